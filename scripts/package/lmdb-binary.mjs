@@ -19,25 +19,34 @@ export default function loadBinary() {
   const mine = [`.abi${process.versions.modules}.`, '.napi.'];
   const files = readdirSync(directory).filter(file => file.endsWith('.node'));
   const fitting = mine.flatMap(kind => files.filter(file => file.includes(kind)));
-  let reason = null;
+  const reasons = [];
   // Those for another C library are there as well, and can't be loaded.
   for (const file of fitting) {
     try {
       return require(join(directory, file));
     } catch (error) {
-      reason = error;
+      reasons.push(error.message.split('\n')[0]);
     }
   }
-  throw new Error(`No binary in ${directory} can be loaded on this machine.`, { cause: reason });
+  throw unsupported(
+    "The server's database does not load on this machine. On Linux it needs glibc 2.34 or newer (Debian 12, " +
+      `Ubuntu 22.04, RHEL 9) or musl (Alpine): run the server on such a system, or in a container.\n${reasons.join('\n')}`,
+  );
+}
+
+/** The command line prints an error of this code without a stack. The library does without the binary. */
+function unsupported(text, cause) {
+  return Object.assign(new Error(text, { cause }), { code: 'UNSUPPORTED_PLATFORM' });
 }
 
 function directoryOf(name) {
   try {
     return dirname(require.resolve(name));
   } catch (cause) {
-    throw new Error(`Data on a disk needs ${name}, which is not installed: ${installing(name)}`, {
+    throw unsupported(
+      `Data on a disk needs ${name}, which is not installed: ${installing(name)}`,
       cause,
-    });
+    );
   }
 }
 
@@ -45,7 +54,7 @@ function checkVersion(name, directory) {
   const { version } = require(join(directory, 'package.json'));
   if (version === LMDB_VERSION) return;
   const text = `Data on a disk needs ${name} ${LMDB_VERSION}, and no other version; ${version} is installed`;
-  throw new Error(`${text}: ${installing(name)}`);
+  throw unsupported(`${text}: ${installing(name)}`);
 }
 
 function installing(name) {

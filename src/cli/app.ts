@@ -178,11 +178,19 @@ function application(): Application<CliContext> {
     versionInfo: { currentVersion: version.join('\n') },
     scanner: { caseStyle: 'allow-kebab-for-camel', allowArgumentEscapeSequence: true },
     documentation: { caseStyle: 'convert-camel-to-kebab', onlyRequiredInUsageLine: true },
-    localization: { text: { ...text_en, exceptionWhileRunningCommand: crashText } },
+    localization: {
+      text: {
+        ...text_en,
+        exceptionWhileLoadingCommandFunction: crashText,
+        exceptionWhileRunningCommand: crashText,
+      },
+    },
   });
 }
 
 function crashText(error: unknown): string {
+  const { code, message } = (error ?? {}) as NodeJS.ErrnoException;
+  if (code === 'UNSUPPORTED_PLATFORM') return `✗ ${message}`;
   const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
   return `✗ This is a bug in kontiki, please report it:\n${text}`;
 }

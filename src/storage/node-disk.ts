@@ -1,10 +1,11 @@
-// The Disk of a real machine, over node:fs. A log batch is one asynchronous write to a descriptor
+// The Disk of a real machine, over node:fs. On Linux a log batch is one write to a descriptor
 // opened with O_DSYNC: the kernel returns when the bytes are durable, so a batch costs one trip
 // through the thread pool instead of two (write, fdatasync), and cannot forget the second.
 
 import fs from 'node:fs';
 import path from 'node:path';
 import { getSystemErrorName, promisify } from 'node:util';
+import { canSyncDirectories, hasDurableWrites } from '../platform.ts';
 import type { Disk, DiskFile, DiskLock, Done, Path } from './disk.ts';
 import { StorageError } from './log-store.ts';
 import { lockFile } from './node-lock.ts';
@@ -113,6 +114,7 @@ export function directoriesAbove(full: string): string[] {
 }
 
 async function syncDirectory(full: string): Promise<void> {
+  if (!canSyncDirectories()) return;
   const fd = await open(full, fs.constants.O_RDONLY);
   try {
     await fsync(fd);
@@ -165,12 +167,13 @@ class NodeFile implements DiskFile {
 
   writeAndSync(offset: number, bytes: Uint8Array, done: Done): void {
     const fd = this.#syncedFd;
-    if (fd !== null && !this.#closed) return this.#writeSynced(fd, offset, bytes, done);
+    if (fd !== null && !this.#closed) return this.#writeFully(fd, offset, bytes, done);
     if (this.#closed) return void process.nextTick(done, this.#closedError());
+    if (!hasDurableWrites()) return this.#writeThenSync(offset, bytes, done);
     fs.open(this.#name, fs.constants.O_RDWR | fs.constants.O_DSYNC, (error, opened) => {
       if (error !== null) return done(storageError(this.#name, error));
       this.#syncedFd = opened;
-      this.#writeSynced(opened, offset, bytes, done);
+      this.#writeFully(opened, offset, bytes, done);
     });
   }
 
@@ -200,13 +203,21 @@ class NodeFile implements DiskFile {
     });
   }
 
+  #writeThenSync(offset: number, bytes: Uint8Array, done: Done): void {
+    this.#writeFully(this.#fd, offset, bytes, failure => {
+      if (failure !== null) return done(failure);
+      if (this.#closed) return done(this.#closedError());
+      fs.fsync(this.#fd, error => done(error === null ? null : storageError(this.#name, error)));
+    });
+  }
+
   /** Writes may be short (a signal, a nearly full disk): go on until all is there or it fails. */
-  #writeSynced(fd: number, offset: number, bytes: Uint8Array, done: Done): void {
+  #writeFully(fd: number, offset: number, bytes: Uint8Array, done: Done): void {
     fs.write(fd, bytes, 0, bytes.length, offset, (error, written) => {
       if (error !== null) return done(storageError(this.#name, error));
       if (written === bytes.length) return done(null);
       if (written === 0) return done(noProgress(this.#name));
-      this.#writeSynced(fd, offset + written, bytes.subarray(written), done);
+      this.#writeFully(fd, offset + written, bytes.subarray(written), done);
     });
   }
 

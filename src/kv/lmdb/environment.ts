@@ -22,6 +22,7 @@ import {
 import { open as openFile, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { RootDatabase } from 'lmdb';
+import { canSyncDirectories } from '../../platform.ts';
 import { BackendError, type BackendSize, NOWHERE, type Position, TABLE_COUNT } from '../backend.ts';
 import type { Overlay } from '../overlay.ts';
 import { type Changes, ChangeWalk, type PhysicalChange, readBlob } from './blobs.ts';
@@ -339,6 +340,7 @@ function removeState(directory: string, number: number): void {
 
 /** Syncs a directory without waiting for the disk on this thread. */
 async function syncDirectorySoon(path: string): Promise<void> {
+  if (!canSyncDirectories()) return;
   const handle = await openFile(path, 'r');
   try {
     await handle.sync();
@@ -349,6 +351,7 @@ async function syncDirectorySoon(path: string): Promise<void> {
 
 /** A new or renamed name is durable only when its directory is synced. */
 function syncDirectory(path: string): void {
+  if (!canSyncDirectories()) return;
   const descriptor = openSync(path, 'r');
   try {
     fsyncSync(descriptor);

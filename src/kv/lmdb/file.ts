@@ -15,6 +15,7 @@ import { endianness } from 'node:os';
 import { join } from 'node:path';
 import { open, type RootDatabase, type RootDatabaseOptionsWithPath } from 'lmdb';
 import { newerFormat, type Versions } from '../../newer-data.ts';
+import { wordBytes } from '../../platform.ts';
 import { BackendError, type DiskProblem } from '../backend.ts';
 import { checkPages, type Tree, treeAt } from './pages.ts';
 import { damaged } from './seal.ts';
@@ -73,6 +74,7 @@ export function openRoot(
  * without a word when it can't have what it asks for. A smaller map grows with its file.
  */
 function mapBytesMax(): number {
+  if (wordBytes() === 4) return MAP_BYTES_MIN;
   try {
     const [limits, usage] = ['limits', 'statm'].map(n => readFileSync(`/proc/self/${n}`, 'latin1'));
     return mapBytesWithin(limits!, usage!);
@@ -132,7 +134,8 @@ interface Head {
 }
 
 function checkFile(file: string, isOurs: boolean): void {
-  if (endianness() !== 'LE' || !existsSync(file)) return;
+  // The places above are those of 64-bit files. A file of another layout would pass for a damaged one.
+  if (endianness() !== 'LE' || wordBytes() !== 8 || !existsSync(file)) return;
   const descriptor = openFile(file);
   try {
     const { size } = fstatSync(descriptor);

@@ -85,8 +85,16 @@ describe('the JSON codec', () => {
     }
   });
 
-  test('does not take what a later release wrote for data', () => {
-    const bytes = new TextEncoder().encode('{"$interval":[1,2]}');
-    expect(() => jsonCodec.decode(bytes)).toThrow('$interval is no kind of value');
+  test.each([
+    '{"$inc":{"count":1}}',
+    '{"update":{"$set":{"name":"ann"}}}',
+    '[{"$set":[1,2]},{"$ref":"#/a"}]',
+    '{"$set":"abc"}',
+    '{"$date":1700000000000}',
+    '{"$number":"12"}',
+    '{"$map":{"input":"$a"}}',
+    '{"$plain":{"a":1}}',
+  ])('reads %s, which the first release stored, as plain data', text => {
+    expect(jsonCodec.decode(new TextEncoder().encode(text))).toEqual(JSON.parse(text));
   });
 });

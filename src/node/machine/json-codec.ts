@@ -19,6 +19,12 @@ const decoder = new TextDecoder();
 
 type Fields = Record<string, unknown>;
 
+/**
+ * Release 18599c6 stored plain JSON, with users' keys such as `$inc` or `$ref` unescaped. One key that encode() can't
+ * have written shows that the whole text is such JSON. So a new kind of mark needs a new format of entries.
+ */
+const NOT_A_MARK = new TypeError('this is plain JSON');
+
 /** JSON, and beside it Map, Set, Date, BigInt, bytes, `undefined`, NaN; nothing else is taken. */
 export const jsonCodec: Codec<unknown> = {
   encode(value) {
@@ -30,7 +36,13 @@ export const jsonCodec: Codec<unknown> = {
     const text = decoder.decode(bytes);
     const value: unknown = JSON.parse(text);
     // Within a text the quote would stand behind a backslash.
-    return text.includes('{"$') ? revive(value) : value;
+    if (!text.includes('{"$')) return value;
+    try {
+      return revive(value);
+    } catch (error) {
+      if (error !== NOT_A_MARK) throw error;
+      return JSON.parse(text);
+    }
   },
 };
 
@@ -126,7 +138,46 @@ function revive(value: unknown): unknown {
   if (Array.isArray(value)) return reviveList(value);
   const keys = Object.keys(value);
   if (!isMarked(keys)) return reviveFields(value as Fields);
-  return reviveKind(keys[0]!, (value as Fields)[keys[0]!]);
+  const content = (value as Fields)[keys[0]!];
+  if (!isMark(keys[0]!, content)) throw NOT_A_MARK;
+  return reviveKind(keys[0]!, content);
+}
+
+/** Whether encode() writes this key with such a content. */
+function isMark(kind: string, content: unknown): boolean {
+  switch (kind) {
+    case '$undefined':
+      return content === true;
+    case '$number':
+      return isText(content, /^(-0|NaN|-?Infinity)$/);
+    case '$bigint':
+      return isText(content, /^-?\d+$/);
+    case '$date':
+      return content === null || isText(content, /^[+-]?\d+-\d\d-\d\dT[\d:]{8}\.\d{3}Z$/);
+    case '$map':
+      return (
+        Array.isArray(content) && content.every(pair => Array.isArray(pair) && pair.length === 2)
+      );
+    case '$set':
+      return Array.isArray(content);
+    case '$bytes':
+    case '$buffer':
+      return (
+        typeof content === 'string' && content.length % 4 === 0 && !/[^A-Za-z\d+/=]/.test(content)
+      );
+    case '$dictionary':
+      return isFields(content);
+    default:
+      return kind === '$plain' && isFields(content) && isMarked(Object.keys(content));
+  }
+}
+
+function isText(value: unknown, form: RegExp): boolean {
+  return typeof value === 'string' && form.test(value);
+}
+
+function isFields(value: unknown): value is Fields {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 function reviveKind(kind: string, content: unknown): unknown {
@@ -149,10 +200,8 @@ function reviveKind(kind: string, content: unknown): unknown {
       return toBuffer(fromBase64(content as string));
     case '$dictionary':
       return Object.assign(Object.create(null), revive(content));
-    case '$plain':
-      return reviveFields(content as Fields);
     default:
-      throw new TypeError(`${kind} is no kind of value that this release knows`);
+      return reviveFields(content as Fields);
   }
 }
 

@@ -20,11 +20,12 @@ import type { ProofParts } from './machine/proof.ts';
 import type { AnyStateMachine, Codecs } from './machine/state-machine.ts';
 import { KontikiNode, type NodeParts } from './node.ts';
 import { type Channel, Meter, NO_CHANNEL } from './observed/meter.ts';
+import { fittedToTransport } from './plain-transport.ts';
 import { Replica, type ReplicaParts } from './replica.ts';
 import type { CreateCalendar } from './schedules/calendar.ts';
 
 export interface OpenOptions<M extends AnyStateMachine> extends Settings {
-  /** 1, 2, 3, ... */
+  /** A whole number from 1, another one for each node. */
   readonly id: NodeId;
   /**
    * Where the nodes find each other: `{ 1: 'host:port', ... }`, this node included. The founders of a
@@ -32,6 +33,7 @@ export interface OpenOptions<M extends AnyStateMachine> extends Settings {
    * knows its members: then only this node's own address counts, and where else one may be found.
    */
   readonly peers: Readonly<Record<number, string>>;
+  /** The state machine. Locks, elections, schedules and maps need none. */
   readonly machine: M;
   /** fileStorage(dir), or memoryStorage() for a node that may forget. */
   readonly storage: StorageKind;
@@ -143,7 +145,8 @@ export async function openReplica(
   return closingOnError(store, () => {
     const transport = options.transport.create({ ...store.identity, address, log });
     const place = { peers, address, join, returns };
-    return { ...place, driver, requestTimeoutMs, clock, random, store, transport, log };
+    const system = { clock, random, store, transport, log };
+    return fittedToTransport({ ...place, ...system, driver, requestTimeoutMs });
   });
 }
 

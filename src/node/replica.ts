@@ -15,8 +15,7 @@ import type { Machine } from './driver/machine.ts';
 import { handOver } from './hand-over.ts';
 import { API_WORDS } from './members/admission.ts';
 import type { MemberCalls } from './members/members.ts';
-import { type MemberChange, Membership } from './members/membership.ts';
-import type { StandingParts } from './members/standing.ts';
+import { type MemberChange, Membership, type MembershipParts } from './members/membership.ts';
 import { CatchUp } from './observed/catch-up.ts';
 
 export interface NodeReport extends DriverReport {
@@ -89,7 +88,7 @@ export interface ReplicaEvents {
 }
 
 export interface ReplicaParts
-  extends Omit<StandingParts, 'id' | 'birth' | 'clusterId' | 'words' | 'finishesUpgrades'> {
+  extends Omit<MembershipParts, 'id' | 'birth' | 'clusterId' | 'words' | 'finishesUpgrades'> {
   readonly store: LogStore;
   readonly driver: Pick<
     DriverOptions,
@@ -116,7 +115,7 @@ export class Replica implements NodeReplica {
     this.#events = events;
     const { store, transport, clock, driver } = parts;
     const { birth = 0, clusterId } = store.identity;
-    const self = { id: driver.raft.id, birth, clusterId };
+    const self = { id: driver.raft.id, birth: parts.birthOf?.(driver.raft.id) ?? birth, clusterId };
     this.place = new Membership({ ...parts, ...self, words: API_WORDS, finishesUpgrades: true });
     const inner = { store, transport, clock, machine, replies: REPLIES };
     this.driver = new Driver({ ...driver, ...inner, events: this.#driverEvents() });

@@ -41,7 +41,10 @@ export type MemberChange =
   | { readonly kind: 'addVoter' | 'addLearner'; readonly node: NodeId; readonly address?: string }
   | { readonly kind: 'remove'; readonly node: NodeId };
 
-export type MembershipParts = StandingParts;
+export interface MembershipParts extends StandingParts {
+  /** Where the transport can't ask a node for its birth, the birth follows from the id. */
+  readonly birthOf?: (node: NodeId) => number;
+}
 
 /** A change of the address book, and of the members if `wishes` name any. */
 interface Write {
@@ -102,7 +105,10 @@ export class Membership implements StandingHost, MembersHost {
     const { heir = null } = store.identity;
     const found = configsIn(store, machine);
     if (isForeign(found, machine.applied.index)) return this.#foreign(driver);
-    const { commitIndex } = driver.report().raft;
+    const { commitIndex, config } = driver.report().raft;
+    // A new log has voters only where the settings found the cluster (plain-transport.ts).
+    if (found.length === 0 && config.voters.length > 0)
+      found.push({ index: 0, config, data: NO_DATA });
     if (driver.lacksState) this.#standing.beginWithoutBook(found.slice(1), commitIndex, heir);
     else this.#standing.begin(found, driver.appliedIndex, heir);
     this.#useFormats();
@@ -352,6 +358,7 @@ export class Membership implements StandingHost, MembersHost {
       );
     }
     if (node === this.#parts.id) return { address, birth: this.#parts.birth };
+    if (this.#parts.birthOf !== undefined) return { address, birth: this.#parts.birthOf(node) };
     const answer = await this.#ask(address);
     if (answer.problem !== null) throw notFound(node, address, answer.problem);
     if (answer.node !== node) throw notFound(node, address, `node ${answer.node} lives there`);

@@ -1,0 +1,38 @@
+// A transport written for release 18599c6 carries messages and nothing else: it can't ask which replica lives at an
+// address. Its nodes go by ids alone, as that release did, and found their cluster from `peers`.
+
+import type { NodeId } from '../raft/types.ts';
+import { givenBirth } from '../storage/given-identity.ts';
+import type { GuardedTransport } from '../transport/transport.ts';
+import type { ReplicaParts } from './replica.ts';
+
+const WARNING =
+  'this transport has no guard() and ask(), so a node that lost its data is not recognised and could vote twice. ' +
+  'Remove such a node, and add it under a new id.';
+
+/** The parts as they are, unless their transport lacks the calls that tell replicas apart. */
+export function fittedToTransport(parts: ReplicaParts): ReplicaParts {
+  const { transport, driver, peers, join, store, log } = parts;
+  if (typeof transport.guard === 'function') return parts;
+  log('warn', WARNING);
+  const initialConfig = { ...driver.initialConfig, voters: join ? [] : peers.map(({ id }) => id) };
+  const birthOf = (node: NodeId): number => givenBirth(store.identity.clusterId, node);
+  return { ...parts, driver: { ...driver, initialConfig }, transport: completed(parts), birthOf };
+}
+
+function completed({ transport, peers, driver, clock }: ReplicaParts): GuardedTransport {
+  const others = peers.filter(({ id }) => id !== driver.raft.id);
+  return {
+    start: events => transport.start(events),
+    // A node that joins knows no members yet, and has to answer its leader.
+    setPeers: members => transport.setPeers(members.length > 0 ? members : others),
+    send: messages => transport.send(messages),
+    links: () => transport.links(),
+    close: () => transport.close(),
+    isUp: () => true,
+    guard() {},
+    ask(_, answered) {
+      clock.after(0, () => answered({ problem: "this transport can't ask" }));
+    },
+  };
+}

@@ -6,6 +6,7 @@ import { gzipSync } from 'node:zlib';
 import { build } from 'esbuild';
 import { bin, packageJson, root, run } from './lib.mjs';
 import { pruneDeclarations } from './package/declarations.mjs';
+import { noticesOf } from './package/notices.mjs';
 
 const CORE_GZIP_BYTES_MAX = 40 * 1000;
 const dist = join(root, 'dist');
@@ -50,7 +51,9 @@ pruneDeclarations(
 
 // Few files, each loaded when it is needed: a command starts in half the time of two hundred modules, and a
 // node that comes back after a crash is part of the quorum that much sooner.
-await build({
+const { metafile } = await build({
+  absWorkingDir: root,
+  metafile: true,
   entryPoints: [
     ...[...libraries, 'cli/main'].map(out => ({ in: join(root, 'src', `${out}.ts`), out })),
     // Beside the module that starts it.
@@ -68,6 +71,8 @@ await build({
   plugins: [binaryOfLmdb, moduleUrl],
   logLevel: 'error',
 });
+const bundled = Object.keys(metafile.inputs).map(file => join(root, file));
+writeFileSync(join(dist, 'NOTICES.md'), noticesOf(bundled));
 
 // The playground, which `kontiki playground` and `kontiki demo` serve.
 run(bin('vite'), ['build', '--config', join(root, 'ui/vite.config.ts'), '--logLevel', 'warn']);

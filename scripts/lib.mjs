@@ -8,6 +8,9 @@ import { fileURLToPath } from 'node:url';
 
 export const root = dirname(dirname(fileURLToPath(import.meta.url)));
 
+/** Scripts read the name of the tarball from the output of `npm pack`. */
+const TO_STDERR = { stdio: ['ignore', 2, 2] };
+
 /** Runs a command in the project; ends this process with its code when it fails. */
 export function run(command, args, options = {}) {
   const { status, signal, error } = spawnSync(command, args, {
@@ -39,16 +42,23 @@ export function ensureInstalled() {
   console.error('Installing dependencies …');
   // Not `npm ci`: it insists on the entries of every platform's optional packages, and a lock file
   // written against a registry that lacks some of them has none. Versions are the locked ones.
-  run('npm', ['install', '--no-save', '--no-audit', '--no-fund', '--loglevel=error']);
+  const quiet = ['--no-save', '--no-audit', '--no-fund', '--loglevel=error'];
+  // Under `npm pack --dry-run` or `npm install --global --omit=dev` this npm inherits those settings.
+  const here = ['--include=dev', '--include=optional', '--no-global', '--no-dry-run', '--no-json'];
+  run('npm', ['install', '--ignore-scripts', ...quiet, ...here], TO_STDERR);
 }
 
-/** Builds dist/ unless it is newer than every source file. */
-export function ensureBuilt() {
+/** @returns {boolean} whether dist/ is newer than all that it is made from */
+export function isBuilt() {
   const marker = join(root, 'dist', '.built');
-  const newestSource = Math.max(newest(join(root, 'src')), newest(join(root, 'ui')));
-  if (existsSync(marker) && statSync(marker).mtimeMs > newestSource) return;
+  const sources = ['src', 'ui', 'scripts'].map(folder => newest(join(root, folder)));
+  return existsSync(marker) && statSync(marker).mtimeMs > Math.max(...sources);
+}
+
+export function ensureBuilt() {
+  if (isBuilt()) return;
   console.error('Building …');
-  run(process.execPath, [join(root, 'scripts', 'build.mjs')]);
+  run(process.execPath, [join(root, 'scripts', 'build.mjs')], TO_STDERR);
 }
 
 export function packageJson() {

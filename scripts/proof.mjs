@@ -23,6 +23,7 @@ const PARTS = {
   chaos: Array.from({ length: CHAOS_ROUNDS }, () => vitest('test/chaos', '--maxWorkers', '1')),
   clients: ['etcd3', 'etcdctl'].map(client => tsx('clients.ts', client, '--seconds', '600')),
   differential: [tsx('differential.ts', '--seeds', '1-200')],
+  installs: [vitest('test/install.long.test.ts')],
   releases: [node('releases.mjs')],
 };
 
@@ -43,7 +44,7 @@ process.exitCode = failed.length === 0 ? 0 : 1;
 /** Runs all of a part, whatever fails in it. */
 function holds(name) {
   console.error(`── ${name}, ${new Date().toLocaleTimeString()}`);
-  const env = { ...process.env, ...STORM_SEEDS };
+  const env = { ...process.env, ...STORM_SEEDS, KONTIKI_INSTALLERS: 'pnpm@10,yarn@1' };
   const results = PARTS[name].map(([command, args]) => {
     return spawnSync(command, args, { cwd: root, stdio: 'inherit', env }).status;
   });

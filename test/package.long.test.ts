@@ -33,7 +33,11 @@ const readme = readFileSync(join(root, 'README.md'), 'utf8');
 const programs = [...readme.matchAll(/```js\n(import .*?)```/gs)].map(([, program]) => program!);
 
 beforeAll(async () => {
-  const packed = await run('npm', ['pack', '--json', '--pack-destination', folder], { cwd: root });
+  const packed = await run(
+    'npm',
+    ['pack', '--ignore-scripts', '--json', '--pack-destination', folder],
+    { cwd: root },
+  );
   const [{ filename }] = JSON.parse(packed.stdout) as [{ filename: string }];
   tarball = join(folder, filename);
   const installed = join(folder, 'node_modules/kontiki');
@@ -274,6 +278,39 @@ test('publint and "Are the types wrong?" find no fault in it', { timeout: 120_00
     tarball,
   ]);
   expect(stdout).toBe('');
+});
+
+test("where the database's binary does not load, the library keeps data and the server says why it can't", async () => {
+  const [port] = await freePorts(1);
+  const text = `
+    import { createNode, fileStorage, tcpTransport } from 'kontiki';
+    for (const round of [1, 2]) {
+      const kinds = { storage: fileStorage('old-system'), transport: tcpTransport() };
+      const node = await createNode({ id: 1, peers: { 1: '127.0.0.1:${port}' }, ...kinds });
+      console.log(await node.map('a').get('round'));
+      await node.map('a').set('round', round);
+      await node.close();
+    }`;
+  const node = (...args: string[]) =>
+    run(process.execPath, ['--no-addons', ...args], { cwd: folder });
+  expect(await node(program(text, 'old.mjs'))).toEqual({ stdout: 'undefined\n1\n', stderr: '' });
+  const stderr = expect.stringMatching(/^✗ The server's database does not load .* glibc 2.34/);
+  for (const command of ['serve', 'demo']) {
+    await expect(node('node_modules/kontiki/dist/cli/main.js', command)).rejects.toMatchObject({
+      code: 1,
+      stderr,
+    });
+  }
+});
+
+test.each([
+  ['dist/NOTICES.md', ['lmdb', 'msgpackr', 'ordered-binary']],
+  ['dist/ui/NOTICES.md', ['preact', '@preact/signals']],
+])('%s has the licences of the code that is bundled', (file, names) => {
+  const sections = readFileSync(join(folder, 'node_modules/kontiki', file), 'utf8').split('\n## ');
+  for (const name of names) {
+    expect(sections.find(section => section.startsWith(`${name} - `))).toContain('Copyright');
+  }
 });
 
 test('it has each document that its README names', () => {

@@ -84,6 +84,7 @@ export default defineConfig({
   build: {
     outDir,
     emptyOutDir: true,
+    license: { fileName: 'NOTICES.md' },
     target: 'es2022',
     modulePreload: { polyfill: false },
     rollupOptions: { output: { format: 'iife' } },

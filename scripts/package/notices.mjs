@@ -1,0 +1,34 @@
+// The licences of other projects' code in a bundle. They ask that their notices travel with each copy.
+
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+const PACKAGE = /^.*node_modules\/(?:@[^/]+\/)?[^/]+/;
+const NOTICE_FILE = /^(licen[cs]e|notice|copyright|copying)\b/i;
+
+/**
+ * @param {string[]} files absolute paths of all that went into the bundle
+ * @returns {string} Markdown, with a section for each package among them
+ */
+export function noticesOf(files) {
+  const folders = files.flatMap(file => PACKAGE.exec(file.replaceAll('\\', '/')) ?? []);
+  const sections = [...new Set(folders)].map(noticeOf).sort();
+  return ['# Code of other projects in this folder\n', ...sections].join('\n');
+}
+
+/** @param {string} folder */
+function noticeOf(folder) {
+  const read = name => readFileSync(join(folder, name), 'utf8').trim();
+  const { name, version, license, author } = JSON.parse(read('package.json'));
+  const texts = readdirSync(folder)
+    .filter(file => NOTICE_FILE.test(file))
+    .map(read);
+  if (texts.length === 0) {
+    if (license !== 'MIT' || !author)
+      throw new Error(`${name} is bundled, but has no licence file`);
+    texts.push(
+      `By ${author.name ?? author}, under the MIT licence, whose terms stand in this file.`,
+    );
+  }
+  return `## ${name} - ${version} (${license})\n\n${texts.join('\n\n')}\n`;
+}

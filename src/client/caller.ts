@@ -151,6 +151,14 @@ export class Caller {
     };
   }
 
+  /** A stream to one server, which needs no leader for it. */
+  streamAt(address: string | undefined, path: string, deadlineMs = Number.POSITIVE_INFINITY) {
+    const endpoint = address === undefined ? this.#endpoints.current : this.#endpoints.get(address);
+    if (this.#closed) throw new Failure(Code.UNAVAILABLE, CLOSED, false).toError(false, endpoint);
+    const stream = endpoint.channel().stream(path, this.#optionsFor(deadlineMs));
+    return { stream, endpoint: endpoint.address };
+  }
+
   /** Calls in flight fail now; those to come, at once. */
   close(): void {
     this.#closed = true;

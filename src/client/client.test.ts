@@ -1,7 +1,7 @@
 // The client against real servers on loopback that answer what a test tells them to.
 
 import { getEventListeners, once } from 'node:events';
-import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
+import { createServer, type Socket } from 'node:net';
 import { afterEach, describe, expect, test } from 'vitest';
 import { Code, etcdErrors, kontikiErrors } from '../api/errors.ts';
 import { encodeHealthCheckResponse } from '../api/health-codec.ts';
@@ -15,63 +15,22 @@ import { methods } from '../api/methods.ts';
 import { toBytes } from '../api/proto-writer.ts';
 import { encodeOpenSessionResponse } from '../api/store-codec.ts';
 import { decodeTxnRequest, encodeTxnResponse } from '../api/txn-codec.ts';
-import type { UnaryCall } from '../grpc/calls.ts';
 import { createGrpcServer } from '../grpc/server.ts';
 import { EtcdClient } from './client.ts';
 import { ClientError } from './client-error.ts';
 import { op, when } from './operations.ts';
+import {
+  cleanup,
+  clientOf,
+  closeAll,
+  errorOf,
+  type Handle,
+  listen,
+  nobody,
+  serve,
+} from './test-servers.ts';
 
-type Handle = (call: UnaryCall, message: Uint8Array) => void;
-
-const cleanup: (() => void)[] = [];
-afterEach(() => {
-  for (const close of cleanup.splice(0)) close();
-});
-
-async function listen(server: Server): Promise<string> {
-  server.listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  return `127.0.0.1:${(server.address() as AddressInfo).port}`;
-}
-
-/** A server with these methods; gives its address. */
-async function serve(handlers: Record<string, Handle>): Promise<string> {
-  const grpc = createGrpcServer({
-    handlers: Object.fromEntries(
-      Object.entries(handlers).map(([path, handle]) => [path, { kind: 'unary', handle }]),
-    ),
-  });
-  const server = createServer(socket => grpc.accept(socket));
-  cleanup.push(() => {
-    server.close();
-    grpc.close();
-  });
-  return listen(server);
-}
-
-/** An address where nobody listens. */
-async function nobody(): Promise<string> {
-  const server = createServer();
-  const address = await listen(server);
-  server.close();
-  await once(server, 'close');
-  return address;
-}
-
-function clientOf(...endpoints: string[]): EtcdClient {
-  const client = new EtcdClient({ endpoints });
-  cleanup.push(() => client.close());
-  return client;
-}
-
-async function errorOf(promise: Promise<unknown>): Promise<ClientError> {
-  const error = await promise.then(
-    () => null,
-    (reason: unknown) => reason,
-  );
-  expect(error).toBeInstanceOf(ClientError);
-  return error as ClientError;
-}
+afterEach(closeAll);
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 const header = { clusterId: 1n, memberId: 2n, revision: 7, raftTerm: 3 };

@@ -16,7 +16,7 @@ import type {
   TxnRequest,
   TxnResponse,
 } from '../api/kv.ts';
-import type { HashKVResponse, StatusResponse } from '../api/maintenance.ts';
+import type { HashKVResponse, SnapshotResponse, StatusResponse } from '../api/maintenance.ts';
 import { methods } from '../api/methods.ts';
 import type { AppendResponse, UpgradeResponse } from '../api/store.ts';
 import { emptyTxnRequest } from '../api/txn-codec.ts';
@@ -54,6 +54,7 @@ import {
 } from './schedules.ts';
 import { Sessions } from './sessions.ts';
 import { SharedMap } from './shared-map.ts';
+import { type SnapshotOptions, snapshotParts } from './snapshot.ts';
 import type { ClientTls } from './tls.ts';
 import { Watch, type WatchOptions } from './watch.ts';
 
@@ -301,6 +302,18 @@ export class EtcdClient implements AsyncDisposable {
   /** A hash of the keys at `revision`, 0 meaning now: equal on all members, or data has diverged. */
   hashKV(revision = 0, settings: ServerSettings = {}): Promise<HashKVResponse> {
     return this.#caller.callAt(settings.endpoint, calls.hashKv, { revision }, settings);
+  }
+
+  /**
+   * A backup of one member, in parts: their `blob`s, one after the other, are the file. The server sends no faster
+   * than the loop takes them. Throws a ClientError when the snapshot breaks off.
+   */
+  async *snapshot(
+    options: SnapshotOptions = {},
+  ): AsyncGenerator<SnapshotResponse, void, undefined> {
+    const { endpoint, deadlineMs, signal } = options;
+    const { path } = methods.maintenance.snapshot;
+    yield* snapshotParts(this.#caller.streamAt(endpoint, path, deadlineMs), signal);
   }
 
   /**

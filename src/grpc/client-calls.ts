@@ -124,8 +124,9 @@ export abstract class ClientCallStream extends Stream implements ClientCall {
     this.finish(new CallError(Status.UNAVAILABLE, why, this.started));
   }
 
+  /** Both sides may have closed the stream while a paused reader still has messages to take. */
   protected override isOver(): boolean {
-    return this.ended || super.isOver();
+    return this.ended;
   }
 }
 

@@ -1,0 +1,84 @@
+// The whole store of one member as a stream. The member sends no faster than the reader takes the parts.
+
+import { Code } from '../api/errors.ts';
+import type { SnapshotResponse } from '../api/maintenance.ts';
+import { decodeSnapshotResponse } from '../api/maintenance-codec.ts';
+import { ProtoError } from '../api/proto-error.ts';
+import type { ClientStream } from '../grpc/calls.ts';
+import type { CallError } from '../grpc/status.ts';
+import { onAbort } from '../node/calls/abort.ts';
+import { ABORTED } from './caller.ts';
+import { ClientError } from './client-error.ts';
+
+export interface SnapshotOptions {
+  /** Which of the client's endpoints to copy. Default: the one in use. */
+  readonly endpoint?: string;
+  /** For the whole snapshot. Default: none, as a large store takes long. A server that falls silent is given up. */
+  readonly deadlineMs?: number;
+  /** Ends the snapshot with an error. */
+  readonly signal?: AbortSignal;
+}
+
+/** Ends without an error only after the server has said that the snapshot is complete. */
+export async function* snapshotParts(
+  { stream, endpoint }: { readonly stream: ClientStream; readonly endpoint: string },
+  signal: AbortSignal | undefined,
+): AsyncGenerator<SnapshotResponse, void, undefined> {
+  const inbox = new Inbox(stream);
+  const forget = onAbort(signal, () => stream.cancel());
+  stream.send(new Uint8Array(0));
+  stream.halfClose();
+  try {
+    for (let part = await inbox.take(); part !== null; part = await inbox.take()) {
+      yield decodeSnapshotResponse(part);
+    }
+  } catch (error) {
+    throw errorOf(error as CallError | ProtoError, endpoint, signal);
+  } finally {
+    forget();
+    stream.cancel();
+  }
+}
+
+function errorOf(error: CallError | ProtoError, endpoint: string, signal?: AbortSignal): Error {
+  const told = (code: number, text: string) =>
+    new ClientError({ code, text, outcome: null, endpoint });
+  if (signal?.aborted) return Object.assign(told(Code.CANCELED, ABORTED), { cause: signal.reason });
+  if (!(error instanceof ProtoError)) return told(error.code, error.message);
+  return told(Code.INTERNAL, `answer is not readable: ${error.message}`);
+}
+
+/** Holds one message. The stream is paused meanwhile, and its window bounds what the server sends ahead. */
+class Inbox {
+  readonly #stream: ClientStream;
+  #message: Uint8Array | null = null;
+  #end: { readonly error: CallError | null } | null = null;
+  #wake = () => {};
+
+  constructor(stream: ClientStream) {
+    this.#stream = stream;
+    stream.onMessage = message => {
+      this.#message = message;
+      stream.pause();
+      this.#wake();
+    };
+    stream.onEnd = error => {
+      this.#end = { error };
+      this.#wake();
+    };
+  }
+
+  /** Null after the last message. */
+  async take(): Promise<Uint8Array | null> {
+    if (this.#message === null) this.#stream.resume();
+    if (this.#message === null && this.#end === null) {
+      await new Promise<void>(resolve => {
+        this.#wake = resolve;
+      });
+    }
+    const message = this.#message;
+    this.#message = null;
+    if (message === null && this.#end?.error) throw this.#end.error;
+    return message;
+  }
+}

@@ -18,6 +18,7 @@ import { leaseRoutes } from './locks/lease.ts';
 import { lockCommand } from './locks/lock.ts';
 import type { RecoverFlags } from './serve/recover.ts';
 import { simCommand } from './sim/sim-command.ts';
+import { snapshotRoutes } from './snapshot/snapshot-commands.ts';
 import { appendCommand } from './store/append.ts';
 import { delCommand } from './store/del.ts';
 import { getCommand } from './store/get.ts';
@@ -148,6 +149,7 @@ const root = buildRouteMap({
     member: memberRoutes,
     'transfer-leader': transferCommand,
     upgrade: upgradeCommand,
+    snapshot: snapshotRoutes,
     recover: recoverCommand,
     sim: simCommand,
     playground: playgroundCommand,

@@ -224,6 +224,11 @@ export class KvMachine {
     return new ReadTxnJob(request, this.#reads, room, () => this.#backend.isCrowded);
   }
 
+  /** The store as clients see it now, to be read for long while commands go on being applied. */
+  freeze(): FrozenStore | ErrorStatus {
+    return this.#backend.isCrowded ? etcdErrors.tooManyRequests : new FrozenStore(this.#reads);
+  }
+
   /** Begins to hash the store at a revision; 0 is the newest. */
   startHash(revision: number): HashJob | ErrorStatus {
     const { store } = this;

@@ -10,7 +10,7 @@ import { EMPTY, prefixEnd, RecordReader, RecordWriter } from './bytes.ts';
 import { leaseKey, readLeaseKey } from './record.ts';
 
 /** etcd's bound, in seconds: about 285 years. */
-const TTL_MAX = 9_000_000_000;
+export const TTL_MAX = 9_000_000_000;
 /**
  * The clock moves on by no more at a time. What it is told of has passed before, so a lease that is
  * renewed between two steps would end too early by what the next two count of the time before it.
@@ -121,7 +121,11 @@ export function clockOf(view: View): number {
 
 export function leaseOf(view: View, id: bigint): Lease | undefined {
   const bytes = view.get(Table.LEASE, leaseKey(id));
-  if (bytes === undefined) return undefined;
+  return bytes === undefined ? undefined : leaseFrom(id, bytes);
+}
+
+/** `bytes` is a value of the table LEASE. */
+export function leaseFrom(id: bigint, bytes: Uint8Array): Lease {
   const [ttl, expiresAt] = decode(bytes);
   return { id, ttl, expiresAt };
 }

@@ -15,6 +15,7 @@ import { EMPTY, RecordReader, RecordWriter } from './bytes.ts';
 
 export const REVISION_BYTES = 10;
 const MAIN_BYTES = 6;
+export const REVISION_MAX = 2 ** (8 * MAIN_BYTES) - 2;
 const SUB_BYTES = 4;
 const VARINT_BYTES_MAX = 8;
 const LEASE_BYTES = 8;

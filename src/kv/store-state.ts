@@ -5,6 +5,8 @@ import { BackendError } from './backend.ts';
 import { RecordReader, type RecordWriter } from './bytes.ts';
 import type { Revision } from './record.ts';
 
+/** In the table META. */
+export const STATE_KEY: Uint8Array = new TextEncoder().encode('state');
 const RECORD_BYTES_MAX = 64;
 const RECORD_BYTES_MIN = 7;
 const FORMAT_VERSION = 1;

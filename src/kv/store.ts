@@ -17,12 +17,17 @@ import { Change, type ChangeListener } from './changes.ts';
 import { LeaseTable } from './lease-table.ts';
 import { advance, decodeEntry, encodeEntry, IndexEntry, writeRecord } from './record.ts';
 import { StoreReads } from './store-reads.ts';
-import { decodeState, encodeState, initialState, type StoreState } from './store-state.ts';
+import {
+  decodeState,
+  encodeState,
+  initialState,
+  STATE_KEY,
+  type StoreState,
+} from './store-state.ts';
 import { currentKv } from './version-reader.ts';
 
 /** A watch is never told of more changes at once: beyond that they only take memory. */
 const GATHERED_CHANGES_MAX = 16_384;
-const STATE_KEY = new TextEncoder().encode('state');
 
 /** The answer to a command that changes nothing but the store's own counters. */
 export interface RevisionResult {

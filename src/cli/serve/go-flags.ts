@@ -1,6 +1,7 @@
 // Flags as etcd takes them: -x v, --x v, --x=v, and booleans without a value. The other commands use
 // Stricli, which knows no single-dash words; scripts and manifests written for etcd have them.
 
+import { splitList } from '../../etcd/member/config.ts';
 import { usageError } from '../terminal/report.ts';
 import { closest, parseDuration } from '../terminal/values.ts';
 
@@ -107,8 +108,5 @@ export function durationOf({ text, source }: GivenValue, hoursMax?: number): num
 }
 
 export function listOf({ text }: GivenValue): readonly string[] {
-  return text
-    .split(',')
-    .map(part => part.trim())
-    .filter(part => part !== '');
+  return splitList(text);
 }

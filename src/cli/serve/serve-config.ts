@@ -6,11 +6,12 @@ import {
   ConfigError,
   checkConfig,
   initialCluster,
+  listedUrls,
   parseUrl,
   type Retention,
   type ServerConfig,
 } from '../../etcd/member/config.ts';
-import { hasMember, isFile, isOfEtcd } from '../../etcd/member/data-dir.ts';
+import { hasMember, isFile, isOfEtcd, unfinishedRestore } from '../../etcd/member/data-dir.ts';
 import { isLevel, type Level } from '../../etcd/member/logger.ts';
 import { openPeersWarnings } from '../../etcd/member/open-peers.ts';
 import { usageError } from '../terminal/report.ts';
@@ -173,11 +174,7 @@ function peerUrls(
   const listenPeerUrls = urls(given, 'listen-peer-urls', CONFIG_DEFAULTS.listenPeerUrls);
   const flag = 'initial-advertise-peer-urls';
   if (given.has(flag)) return { listenPeerUrls, initialAdvertisePeerUrls: urls(given, flag, []) };
-  const listed = cluster
-    .split(',')
-    .map(part => part.trim())
-    .filter(part => part.startsWith(`${name}=`))
-    .map(part => part.slice(name.length + 1));
+  const listed = listedUrls(cluster, name);
   if (listed.length > 0) return { listenPeerUrls, initialAdvertisePeerUrls: listed };
   if (isNew) refuseWildcard('listen-peer-urls', flag, listenPeerUrls);
   else if (listenPeerUrls.some(url => isWildcard('listen-peer-urls', url)))
@@ -208,9 +205,12 @@ function refuseWildcard(listen: string, advertise: string, listening: readonly s
 /** A new member beside the data of etcd would serve nothing of it, without a word. */
 function refuseForeignData(dataDir: string): void {
   if (isFile(dataDir)) throw usageError(`--data-dir: ${dataDir} is a file, not a directory.`);
+  const unfinished = unfinishedRestore(dataDir);
+  if (unfinished !== null) throw usageError(`${unfinished}.`);
   if (!isOfEtcd(dataDir)) return;
   throw usageError(`--data-dir: ${dataDir} holds the data of etcd, which Kontiki can't read.`, [
     '--data-dir DIR                   names another directory, for a new cluster',
+    'kontiki snapshot restore FILE    fills it from a snapshot of etcd, with revisions and leases',
     'etcdctl make-mirror HOST:PORT    copies the keys to it, from etcd while that runs',
   ]);
 }

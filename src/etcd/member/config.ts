@@ -231,13 +231,28 @@ export function initialCluster(config: ServerConfig): InitialCluster {
   return { clusterId: tokenId(config.initialClusterToken), self, members };
 }
 
+/** Templates leave spaces in a list, and a comma at its end. */
+export function splitList(text: string): string[] {
+  return text
+    .split(',')
+    .map(part => part.trim())
+    .filter(part => part !== '');
+}
+
+/** The URLs that --initial-cluster has for one member. */
+export function listedUrls(cluster: string, name: string): string[] {
+  return splitList(cluster)
+    .filter(part => part.startsWith(`${name}=`))
+    .map(part => part.slice(name.length + 1));
+}
+
 function parseInitialCluster(config: ServerConfig): Map<string, string[]> {
   const text =
     config.initialCluster === ''
       ? config.initialAdvertisePeerUrls.map(url => `${config.name}=${url}`).join(',')
       : config.initialCluster;
   const urlsByName = new Map<string, string[]>();
-  for (const part of text.split(',').map(p => p.trim())) {
+  for (const part of splitList(text)) {
     const [, name, url] = /^([^=]+)=(.+)$/.exec(part) ?? [];
     if (name === undefined || url === undefined) {
       throw new ConfigError(

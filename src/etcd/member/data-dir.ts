@@ -21,3 +21,15 @@ export function isOfEtcd(dataDir: string): boolean {
 export function isFile(dataDir: string): boolean {
   return statSync(dataDir, { throwIfNoEntry: false })?.isFile() ?? false;
 }
+
+/** Where a restore builds what becomes the member's directory. */
+export function restoringDir(dataDir: string): string {
+  return join(dataDir, 'restoring');
+}
+
+/** A server that started there would found an empty cluster. Null when no restore is unfinished. */
+export function unfinishedRestore(dataDir: string): string | null {
+  const directory = restoringDir(dataDir);
+  if (hasMember(dataDir) || !existsSync(directory)) return null;
+  return `--data-dir: a restore into ${dataDir} has not finished. If it does not run any more, remove ${directory} and restore again`;
+}

@@ -3,6 +3,7 @@
 import { methods } from '../../api/methods.ts';
 import type { Handlers, StreamCall, UnaryCall } from '../../grpc/calls.ts';
 import type { Member } from '../member/member.ts';
+import { authenticate, authStatus } from './auth-service.ts';
 import { ClusterService } from './cluster-service.ts';
 import { ElectionService } from './election-service.ts';
 import { HealthService } from './health-service.ts';
@@ -12,6 +13,7 @@ import { LeaseKeeper } from './lease-keeper.ts';
 import { LeaseService } from './lease-service.ts';
 import { LockService } from './lock-service.ts';
 import { MaintenanceService } from './maintenance-service.ts';
+import { sendSnapshot } from './snapshot-stream.ts';
 import { StoreService } from './store-service.ts';
 import { upgrade } from './upgrade-service.ts';
 import { WatchService } from './watch-service.ts';
@@ -87,6 +89,9 @@ export function createServices(member: Member): Services {
       [methods.maintenance.hashKv.path]: unary((call, message) =>
         maintenance.hashKv(call, message),
       ),
+      [methods.maintenance.snapshot.path]: serverStream(call => sendSnapshot(member, call)),
+      [methods.auth.authenticate.path]: unary(authenticate),
+      [methods.auth.status.path]: unary(call => authStatus(member, call)),
       [methods.health.check.path]: unary((call, message) => health.check(call, message)),
       [methods.watch.watch.path]: { kind: 'bidi', handle: call => watch.watch(call) },
       [methods.health.watch.path]: serverStream((call, message) => health.watch(call, message)),

@@ -1,0 +1,64 @@
+// `kontiki snapshot save`. The file gets its name only when it is synced and checked, so a failure never
+// takes the place of the backup before.
+
+import { randomUUID } from 'node:crypto';
+import { statSync } from 'node:fs';
+import { open, rm } from 'node:fs/promises';
+import { type Pause, type SnapshotSummary, withSnapshot } from '../../etcd/backup/snapshot-file.ts';
+import { renameDurably } from '../../etcd/member/durable-files.ts';
+import type { CliContext } from '../terminal/context.ts';
+import { usageError } from '../terminal/report.ts';
+import { type ClientFlags, request, runClientCommand, type Session } from '../terminal/session.ts';
+import { formatBytes } from '../terminal/values.ts';
+import { runFileWork } from './file-work.ts';
+
+interface Download {
+  readonly session: Session;
+  readonly pause: Pause;
+  readonly signal: AbortSignal;
+}
+
+export function save(this: CliContext, flags: ClientFlags, file: string): Promise<void> {
+  return runClientCommand(this, flags, session =>
+    runFileWork(this, {
+      file,
+      output: flags.output,
+      done: 'saved',
+      run: (pause, signal) => saveAs(file, { session, pause, signal }),
+    }),
+  );
+}
+
+async function saveAs(file: string, download: Download): Promise<SnapshotSummary> {
+  if (file === '-' || statSync(file, { throwIfNoEntry: false })?.isFile() === false) {
+    throw usageError(
+      `${file} is not a regular file: name the file that the snapshot shall become.`,
+    );
+  }
+  const part = `${file}.${randomUUID().slice(0, 8)}.part`;
+  try {
+    await request(download.session, { kind: 'read' }, () => receive(part, download));
+    const summary = await withSnapshot(part, saved =>
+      saved.check({ skipHashCheck: false }, download.pause),
+    );
+    renameDurably(part, file);
+    return summary;
+  } finally {
+    await rm(part, { force: true });
+  }
+}
+
+async function receive(path: string, { session, pause, signal }: Download): Promise<void> {
+  const output = await open(path, 'w', 0o600);
+  try {
+    let bytes = 0;
+    for await (const { blob, remainingBytes } of session.client.snapshot({ signal })) {
+      await output.writeFile(blob);
+      bytes += blob.length;
+      await pause(`saving: ${formatBytes(bytes)} of ${formatBytes(bytes + remainingBytes)}`);
+    }
+    await output.sync();
+  } finally {
+    await output.close();
+  }
+}

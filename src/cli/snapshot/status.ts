@@ -1,0 +1,23 @@
+// `kontiki snapshot status`.
+
+import { withSnapshot } from '../../etcd/backup/snapshot-file.ts';
+import type { CliContext } from '../terminal/context.ts';
+import { reporting } from '../terminal/report.ts';
+import type { OutputFormat } from '../terminal/session.ts';
+import { runFileWork } from './file-work.ts';
+
+export interface CheckFlags {
+  readonly output?: OutputFormat;
+  readonly skipHashCheck: boolean;
+}
+
+export function status(this: CliContext, flags: CheckFlags, file: string): Promise<void> {
+  return reporting(this, () =>
+    runFileWork(this, {
+      file,
+      output: flags.output,
+      done: 'checked',
+      run: pause => withSnapshot(file, snapshot => snapshot.check(flags, pause)),
+    }),
+  );
+}

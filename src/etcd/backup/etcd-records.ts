@@ -1,0 +1,76 @@
+// What etcd keeps in the buckets of its database. Numbers in keys are big-endian.
+//
+//     key     main(8) "_" sub(8), and "t" for a deletion  ->  KeyValue; of a deletion the key only
+//     lease   id(8)                                       ->  protobuf: 1 id, 2 granted seconds
+//     meta    the two names below                         ->  a revision, written as in `key`
+
+import { decodeKeyValue } from '../../api/common-codec.ts';
+import { readerOf } from '../../api/proto-reader.ts';
+import { toBytes } from '../../api/proto-writer.ts';
+import { readKey } from '../../api/stored-key-value.ts';
+import { type Lease, TTL_MAX } from '../../kv/lease-table.ts';
+import { type LogRecord, REVISION_MAX, type Revision } from '../../kv/record.ts';
+import type { ImportedChange } from '../../kv/store-import.ts';
+import { type BoltEntry, damaged } from './bolt-format.ts';
+
+export const COMPACTION_BEGUN = 'scheduledCompactRev';
+export const COMPACTION_DONE = 'finishedCompactRev';
+
+const REVISION_BYTES = 17;
+const SEPARATOR = 0x5f;
+const DELETION = Buffer.from('t');
+
+export type GrantedLease = Pick<Lease, 'id' | 'ttl'>;
+
+export function encodeRevision({ main, sub }: Revision): Buffer {
+  const bytes = Buffer.alloc(REVISION_BYTES, SEPARATOR);
+  bytes.writeBigUInt64BE(BigInt(main), 0);
+  bytes.writeBigUInt64BE(BigInt(sub), 9);
+  return bytes;
+}
+
+export function decodeRevision(bytes: Buffer): Revision {
+  if (bytes.length < REVISION_BYTES || bytes[8] !== SEPARATOR)
+    throw damaged('a revision is malformed');
+  const main = Number(bytes.readBigUInt64BE(0));
+  const sub = Number(bytes.readBigUInt64BE(9));
+  if (main > REVISION_MAX || sub >= 2 ** 32) throw damaged(`revision ${main}.${sub} is too high`);
+  return { main, sub };
+}
+
+export function encodeChange(revision: Revision, { isTombstone, encodedKv }: LogRecord): BoltEntry {
+  const key = encodeRevision(revision);
+  if (!isTombstone) return { key, value: Buffer.from(encodedKv) };
+  const value = toBytes((deleted: Uint8Array, w) => w.bytes(1, deleted), readKey(encodedKv));
+  return { key: Buffer.concat([key, DELETION]), value };
+}
+
+/** A change with an empty key only moves the revision ahead. */
+export function decodeChange(key: Buffer, value: Buffer): ImportedChange {
+  const revision = decodeRevision(key);
+  const kv = decodeKeyValue(value);
+  const isDeletion = key.length > REVISION_BYTES;
+  const isVersion = kv.version > 0 && kv.createRevision > 0 && kv.modRevision === revision.main;
+  const isSound = revision.main > 0 && (isDeletion ? kv.version === 0 : isVersion);
+  if (isSound || value.length === 0) return { revision, kv };
+  throw damaged(`the change at revision ${revision.main} contradicts itself`);
+}
+
+export function encodeLease(lease: GrantedLease): Uint8Array {
+  return toBytes(({ id, ttl }: GrantedLease, w) => {
+    w.int(2, ttl);
+    w.id(1, id);
+  }, lease);
+}
+
+export function decodeLease(value: Uint8Array): GrantedLease {
+  const reader = readerOf(value);
+  const lease = { id: 0n, ttl: 0 };
+  for (let field = reader.next(); field !== 0; field = reader.next()) {
+    if (field === 1) lease.id = reader.int64();
+    else if (field === 2) lease.ttl = reader.int();
+    else reader.skip();
+  }
+  if (lease.id === 0n || lease.ttl > TTL_MAX) throw damaged('a lease is malformed');
+  return lease;
+}

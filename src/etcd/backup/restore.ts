@@ -1,0 +1,152 @@
+// Makes the data directory of a member of a new cluster from a snapshot (docs/adr/0024). It is built under
+// another name and renamed when it is whole, so no server starts on a part of it.
+
+import { randomUUID } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { mkdir, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Backend } from '../../kv/backend.ts';
+import { KvMachine } from '../../kv/kv-machine.ts';
+import { openDatabase } from '../../kv/lmdb/open.ts';
+import { REVISION_MAX } from '../../kv/record.ts';
+import { StoreImport } from '../../kv/store-import.ts';
+import { CONFIG_DATA } from '../../node/driver/slice.ts';
+import { bookData, NOBODY } from '../../node/members/address-book.ts';
+import { foundingFormats } from '../../node/members/formats.ts';
+import { fileStorage } from '../../node/system-storage.ts';
+import { ConfigError, type InitialCluster, peerAddress } from '../member/config.ts';
+import { memberDir, restoringDir, unfinishedRestore } from '../member/data-dir.ts';
+import { renameDurably } from '../member/durable-files.ts';
+import { tokenId } from '../member/identity.ts';
+import { SnapshotError } from './bolt-format.ts';
+import type { Pause, SnapshotFile, SnapshotSummary } from './snapshot-file.ts';
+
+/** The log begins after the place of a founding entry, so a member that comes later is sent the state. */
+const START = { term: 1, index: 2 };
+const SWEEP_RECORDS = 64;
+/** Changes wait in memory for the disk up to here. */
+const PENDING_BYTES_MAX = 4 * 1024 * 1024;
+
+export interface RestoreSettings {
+  readonly dataDir: string;
+  readonly cluster: InitialCluster;
+  /** Above 0: the revision moves ahead by this much, and all history is compacted. */
+  readonly bumpRevision: number;
+  readonly skipHashCheck: boolean;
+  readonly dropPermissions: boolean;
+}
+
+interface Restoration {
+  readonly file: SnapshotFile;
+  readonly summary: SnapshotSummary;
+  readonly cluster: InitialCluster;
+  readonly pause: Pause;
+}
+
+/** Resolves to the summary with the revisions of the new cluster. */
+export async function restoreSnapshot(
+  file: SnapshotFile,
+  settings: RestoreSettings,
+  pause: Pause,
+): Promise<SnapshotSummary> {
+  const { dataDir, cluster } = settings;
+  checkUnused(dataDir);
+  const summary = restoredSummary(await file.check(settings, pause), settings);
+  const building = restoringDir(dataDir);
+  await mkdir(dataDir, { recursive: true, mode: 0o700 });
+  await mkdir(building, { mode: 0o700 });
+  try {
+    await writeMember(building, { file, summary, cluster, pause });
+    renameDurably(building, memberDir(dataDir));
+  } finally {
+    await rm(building, { recursive: true, force: true });
+  }
+  return summary;
+}
+
+function checkUnused(dataDir: string): void {
+  const unfinished = unfinishedRestore(dataDir);
+  if (unfinished !== null) throw new ConfigError(unfinished);
+  if (!existsSync(memberDir(dataDir))) return;
+  throw new ConfigError(
+    `--data-dir: ${dataDir} holds the data of a member. Move it aside, or name another directory`,
+  );
+}
+
+function restoredSummary(summary: SnapshotSummary, settings: RestoreSettings): SnapshotSummary {
+  if (summary.hasPermissions && !settings.dropPermissions) {
+    throw new SnapshotError(
+      'is of a cluster that checks users and roles. Kontiki has none, and would serve every client: --drop-permissions accepts that',
+    );
+  }
+  if (settings.bumpRevision === 0) return summary;
+  const revision = summary.revision + settings.bumpRevision;
+  if (revision <= REVISION_MAX / 2) return { ...summary, revision, compactRevision: revision };
+  throw new ConfigError(`--bump-revision: ${revision} leaves too few revisions for later writes`);
+}
+
+async function writeMember(directory: string, restoration: Restoration): Promise<void> {
+  const { clusterId, self, members } = restoration.cluster;
+  const { book, birth } = foundingOf(restoration);
+  const log = (): void => {};
+  const identity = { clusterId, nodeId: self.id, birth };
+  const store = await fileStorage(directory).open(identity, { trailingEntries: 0, log });
+  try {
+    const backend = await openDatabase(join(directory, 'db'), log);
+    await fill(backend, book, restoration).finally(() => backend.close());
+    const voters = members.map(({ id }) => id).sort((a, b) => a - b);
+    await store.bootstrap({
+      hardState: { currentTerm: START.term, votedFor: 0, commitIndex: START.index },
+      snapshot: { last: START, config: { ...NOBODY, voters }, configIndex: START.index },
+      entries: [],
+    });
+    await store.useFormats?.(foundingFormats([]));
+  } finally {
+    await store.close();
+  }
+}
+
+/** Members agree on the identity of the cluster only if they restore the same content with the same settings. */
+function foundingOf({ summary, cluster }: Restoration): { book: Uint8Array; birth: number } {
+  const places = cluster.members.map(({ id, peerUrls }) => ({
+    id,
+    address: peerAddress(peerUrls[0]!),
+  }));
+  const shared = [summary.checksum, summary.revision, places.sort((a, b) => a.id - b.id)];
+  const seed = places.length === 1 ? randomUUID() : JSON.stringify(shared);
+  const members = new Map(
+    places.map(({ id, address }) => [id, { address, birth: tokenId(seed + id) }]),
+  );
+  const book = bookData({ cluster: tokenId(seed), members, formats: foundingFormats([]) });
+  return { book, birth: members.get(cluster.self.id)!.birth };
+}
+
+async function fill(backend: Backend, book: Uint8Array, restoration: Restoration): Promise<void> {
+  const written: Pause = async progress => {
+    backend.commit(START);
+    if (backend.pendingBytes > PENDING_BYTES_MAX) await backend.flush();
+    await restoration.pause(progress);
+  };
+  await copyRecords(new StoreImport(backend), { ...restoration, pause: written });
+  const kv = new KvMachine(backend);
+  kv.commit(START, new Map([[CONFIG_DATA, book]]));
+  while (!kv.sweep(SWEEP_RECORDS))
+    await written(`removing compacted history: revision ${kv.store.state.sweptTo.main}`);
+}
+
+async function copyRecords(
+  target: StoreImport,
+  { file, summary, pause }: Restoration,
+): Promise<void> {
+  for (const { id, ttl } of file.leases()) {
+    target.leases.grant(id, ttl);
+    await pause('restoring leases');
+  }
+  let done = 0;
+  for (const batch of file.changes()) {
+    for (const change of batch) if (change.kv.key.length > 0) target.add(change);
+    done += batch.length;
+    await pause(`restoring: ${done} of ${summary.changes} changes`);
+  }
+  target.finish(summary);
+}

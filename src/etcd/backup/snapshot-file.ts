@@ -1,0 +1,144 @@
+// A snapshot on disk: its checksum, what it holds, and its records.
+
+import { createHash } from 'node:crypto';
+import { closeSync, openSync, statSync } from 'node:fs';
+import { ProtoError } from '../../api/proto-error.ts';
+import type { ImportedChange } from '../../kv/store-import.ts';
+import { CHECKSUM_BYTES, damaged, SnapshotError } from './bolt-format.ts';
+import { BoltReader } from './bolt-reader.ts';
+import {
+  COMPACTION_BEGUN,
+  COMPACTION_DONE,
+  decodeChange,
+  decodeLease,
+  decodeRevision,
+  type GrantedLease,
+} from './etcd-records.ts';
+
+const STEP_BYTES = 1024 * 1024;
+const STEP_CHANGES = 1024;
+const SECTOR_BYTES = 512;
+
+/** Called between two steps of long work. It may show the text, and reject to end the work. */
+export type Pause = (progress: string) => Promise<void>;
+
+export interface SnapshotSummary {
+  /** SHA-256 of the database, in hexadecimal. */
+  readonly checksum: string;
+  readonly bytes: number;
+  readonly revision: number;
+  /** -1 when it was never compacted. */
+  readonly compactRevision: number;
+  /** Versions and deletions of keys. */
+  readonly changes: number;
+  readonly leases: number;
+  /** The cluster served only users that it knew. */
+  readonly hasPermissions: boolean;
+}
+
+/** Throws a SnapshotError, or the system's error for a file that can't be opened. */
+export async function withSnapshot<T>(
+  path: string,
+  use: (file: SnapshotFile) => Promise<T>,
+): Promise<T> {
+  // Pages are in any order, so a pipe won't do.
+  if (!statSync(path).isFile()) throw new SnapshotError('is not a regular file');
+  const descriptor = openSync(path, 'r');
+  try {
+    return await use(new SnapshotFile(new BoltReader(descriptor)));
+  } catch (error) {
+    throw error instanceof ProtoError ? damaged(`a record is malformed (${error.message})`) : error;
+  } finally {
+    closeSync(descriptor);
+  }
+}
+
+export class SnapshotFile {
+  readonly #bolt: BoltReader;
+
+  constructor(bolt: BoltReader) {
+    this.#bolt = bolt;
+  }
+
+  /** Reads all of the file. */
+  async check(
+    { skipHashCheck }: { skipHashCheck: boolean },
+    pause: Pause,
+  ): Promise<SnapshotSummary> {
+    const checksum = await this.#checksum(skipHashCheck, pause);
+    if (!this.#bolt.has('key')) throw new SnapshotError('is a database of another program');
+    const compactRevision = this.#compactRevision();
+    const { changes, last } = await this.#countChanges(pause);
+    let leases = 0;
+    for (const _ of this.leases()) leases += 1;
+    const revision = Math.max(last, compactRevision);
+    const hasPermissions = this.#bolt.get('auth', 'authEnabled')?.[0] === 1;
+    return {
+      checksum,
+      bytes: this.#bolt.fileBytes,
+      revision,
+      compactRevision,
+      changes,
+      leases,
+      hasPermissions,
+    };
+  }
+
+  /** In the order of revisions, in batches of a bounded size. */
+  *changes(): Generator<ImportedChange[]> {
+    const batch: ImportedChange[] = [];
+    let bytes = 0;
+    for (const { key, value } of this.#bolt.entries('key')) {
+      batch.push(decodeChange(key, value));
+      bytes += value.length;
+      if (bytes < STEP_BYTES && batch.length < STEP_CHANGES) continue;
+      yield batch.splice(0);
+      bytes = 0;
+    }
+    if (batch.length > 0) yield batch;
+  }
+
+  *leases(): Generator<GrantedLease> {
+    for (const { value } of this.#bolt.entries('lease')) yield decodeLease(value);
+  }
+
+  async #countChanges(pause: Pause): Promise<{ changes: number; last: number }> {
+    const found = { changes: 0, last: 1 };
+    for (const batch of this.changes()) {
+      found.changes += batch.filter(({ kv }) => kv.key.length > 0).length;
+      found.last = batch.at(-1)!.revision.main;
+      await pause(`checking the records: ${found.changes}`);
+    }
+    return found;
+  }
+
+  #compactRevision(): number {
+    const stored = [COMPACTION_BEGUN, COMPACTION_DONE].map(name => this.#bolt.get('meta', name));
+    return Math.max(
+      ...stored.map(bytes => (bytes === undefined ? -1 : decodeRevision(bytes).main)),
+    );
+  }
+
+  async #checksum(isSkipped: boolean, pause: Pause): Promise<string> {
+    const rest = this.#bolt.fileBytes % SECTOR_BYTES;
+    if (rest !== CHECKSUM_BYTES && !isSkipped) {
+      throw new SnapshotError(
+        "has no checksum at its end: it is cut short, or a copy of etcd's member/snap/db, which needs --skip-hash-check",
+      );
+    }
+    const end = this.#bolt.fileBytes - rest;
+    const digest = await this.#hashUpTo(end, pause);
+    if (isSkipped || digest.equals(this.#bolt.read({ at: end, length: rest })))
+      return digest.toString('hex');
+    throw damaged('its content does not match its checksum');
+  }
+
+  async #hashUpTo(end: number, pause: Pause): Promise<Buffer> {
+    const hash = createHash('sha256');
+    for (let at = 0; at < end; at += STEP_BYTES) {
+      hash.update(this.#bolt.read({ at, length: Math.min(STEP_BYTES, end - at) }));
+      await pause(`checking the checksum: ${Math.floor((100 * at) / end)} %`);
+    }
+    return hash.digest();
+  }
+}

@@ -1,0 +1,95 @@
+// Maintenance.Snapshot: one state of the store, sent as fast as the client takes it while writes go on.
+
+import { etcdErrors } from '../../api/errors.ts';
+import { encodeSnapshotResponse } from '../../api/maintenance-codec.ts';
+import type { StreamCall } from '../../grpc/calls.ts';
+import { Status, type StatusCode } from '../../grpc/status.ts';
+import type { FrozenStore } from '../../kv/store-reads.ts';
+import type { Part } from '../backup/bolt-writer.ts';
+import { writeSnapshot } from '../backup/write-snapshot.ts';
+import type { Member } from '../member/member.ts';
+import { refuse } from '../member/replies.ts';
+import type { Step } from '../member/turn-work.ts';
+import { STORAGE_VERSION } from '../member/version.ts';
+
+/** While a state is held the database can't use its free pages again, so a client may not stall for longer. */
+const STALL_MS_MAX = 120_000;
+const NO_STATE = 'kontiki: this member does not have the data of its cluster yet: ask another one';
+
+/** A member with a leader catches up first. Without one it gives what it has: a backup is needed most then. */
+export function sendSnapshot(member: Member, call: StreamCall): void {
+  const begin = (): void => member.work.begin(call.connection, () => beginStream(member, call));
+  if (member.driver.leader === 0) begin();
+  else member.driver.read({ ready: begin, failed: begin });
+}
+
+function beginStream(member: Member, call: StreamCall): void {
+  const { kv, driver, membership } = member;
+  if (call.ended) return;
+  if (kv.isClosed) return refuse(call, etcdErrors.stopped);
+  // The file of such a member would pass every check, and lack the data.
+  const lacksData = driver.lacksState || membership.isComing || kv.applied.index === 0;
+  if (lacksData) return call.fail(Status.FAILED_PRECONDITION, NO_STATE);
+  const store = kv.freeze();
+  if ('text' in store) refuse(call, store);
+  else new SnapshotStream(member, call, store).goOn();
+}
+
+class SnapshotStream {
+  readonly #member: Member;
+  readonly #call: StreamCall;
+  readonly #store: FrozenStore;
+  readonly #parts: Iterator<Part | null, void>;
+  readonly #stall: NodeJS.Timeout;
+
+  constructor(member: Member, call: StreamCall, store: FrozenStore) {
+    this.#member = member;
+    this.#call = call;
+    this.#store = store;
+    this.#parts = writeSnapshot(store, member.kv.isSwept);
+    const stalled = (): null =>
+      this.#end(Status.DEADLINE_EXCEEDED, 'the client does not read the snapshot');
+    this.#stall = setTimeout(stalled, STALL_MS_MAX).unref();
+    call.onCancel = () => this.#end(Status.CANCELLED, 'the call was cancelled');
+    call.sendHeaders();
+  }
+
+  goOn(): void {
+    this.#call.onDrain = null;
+    this.#member.work.goOn(this.#call.connection, this.#step);
+  }
+
+  readonly #step: Step = () => {
+    if (this.#call.ended) return null;
+    this.#stall.refresh();
+    try {
+      const next = this.#parts.next();
+      if (next.done) return this.#end(Status.OK, '');
+      return next.value === null ? this.#step : this.#send(next.value);
+    } catch (error) {
+      return this.#end(Status.INTERNAL, `the snapshot can't be made: ${String(error)}`);
+    }
+  };
+
+  #send({ bytes: blob, remainingBytes }: Part): Step | null {
+    const response = { header: null, blob, remainingBytes, version: STORAGE_VERSION };
+    const message = this.#member.replies.message(
+      this.#store.readRevision,
+      encodeSnapshotResponse,
+      response,
+    );
+    if (this.#call.send(message)) return this.#step;
+    this.#call.onDrain = () => this.goOn();
+    return null;
+  }
+
+  #end(code: StatusCode, why: string): null {
+    clearTimeout(this.#stall);
+    this.#store.release();
+    this.#call.end(code, why);
+    const fields = { revision: this.#store.readRevision, remote: this.#call.peer };
+    if (code === Status.OK) this.#member.logger.info('sent a snapshot to a client', fields);
+    else this.#member.logger.warn('a snapshot for a client is given up', { ...fields, why });
+    return null;
+  }
+}

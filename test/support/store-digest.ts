@@ -1,0 +1,65 @@
+// All that clients can see of a server's store, small enough to compare however large the store is.
+
+import { createHash, type Hash } from 'node:crypto';
+import { encodeKeyValue } from '../../src/api/common-codec.ts';
+import { toBytes } from '../../src/api/proto-writer.ts';
+import { EtcdClient } from '../../src/client/index.ts';
+
+const EVERYTHING = { key: '\0', rangeEnd: '\0' };
+const PAGE_KEYS = 500;
+
+export interface StoreDigest {
+  readonly revision: number;
+  readonly keys: number;
+  readonly leases: readonly string[];
+  /** Of the keys now and at the compacted revision, and of all events between. */
+  readonly hash: string;
+  readonly isCompacted: boolean;
+}
+
+export async function storeDigest(endpoint: string, compacted: number): Promise<StoreDigest> {
+  await using client = new EtcdClient({ endpoints: [endpoint], deadlineMs: 60_000 });
+  const { header, count: keys } = await client.range(EVERYTHING, { countOnly: true });
+  const { revision } = header!;
+  const hash = createHash('sha256');
+  for (const at of [compacted, revision]) await hashKeys(client, at, hash);
+  if (revision > compacted) await hashEvents(client, { from: compacted + 1, to: revision }, hash);
+  const older = await client.get('any', { revision: compacted - 1 }).catch(String);
+  const isCompacted = /compacted/.test(String(older));
+  return { revision, keys, leases: await leasesOf(client), hash: hash.digest('hex'), isCompacted };
+}
+
+async function hashKeys(client: EtcdClient, revision: number, hash: Hash): Promise<void> {
+  for (let key = Buffer.of(0); ; ) {
+    const { kvs, more } = await client.range(
+      { ...EVERYTHING, key },
+      { revision, limit: PAGE_KEYS },
+    );
+    for (const kv of kvs) hash.update(toBytes(encodeKeyValue, kv));
+    if (!more) return;
+    key = Buffer.concat([kvs.at(-1)!.key, Buffer.of(0)]);
+  }
+}
+
+async function hashEvents(
+  client: EtcdClient,
+  { from, to }: { from: number; to: number },
+  hash: Hash,
+): Promise<void> {
+  for await (const { events } of client.watch(EVERYTHING, { startRevision: from, prevKv: true })) {
+    for (const { type, kv, prevKv } of events) {
+      hash.update(type).update(toBytes(encodeKeyValue, kv));
+      if (prevKv !== null) hash.update(toBytes(encodeKeyValue, prevKv));
+    }
+    if (events.at(-1)?.kv?.modRevision === to) return;
+  }
+}
+
+async function leasesOf(client: EtcdClient): Promise<string[]> {
+  const lines: string[] = [];
+  for (const id of await client.leases.list()) {
+    const { grantedTtl, keys } = (await client.leases.get(id))!;
+    lines.push(`${id} ${grantedTtl} ${keys.map(key => Buffer.from(key).toString('hex')).sort()}`);
+  }
+  return lines.sort();
+}

@@ -10,7 +10,7 @@ const table = {
   tls: [],
   kv: ['api', 'newer-data', 'platform'],
   node: ['raft', 'wire', 'storage', 'transport', 'tls', 'newer-data'],
-  etcd: ['node', 'kv', 'grpc', 'api', 'raft', 'tls'],
+  etcd: ['node', 'kv', 'grpc', 'api', 'raft', 'tls', 'platform'],
   client: [
     'grpc',
     'api',

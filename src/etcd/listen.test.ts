@@ -90,7 +90,7 @@ test.skipIf(!hasIpv6)('clients reach a server at localhost in both families', as
   });
   closing.push(() => void listener.close());
   for (const host of ['127.0.0.1', '::1']) {
-    const socket = net.connect({ host, port: listener.port });
+    const socket = net.connect({ host, port: Number(new URL(listener.url).port) });
     await once(socket, 'connect');
     socket.destroy();
   }

@@ -5,7 +5,8 @@ import net from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { HeldBytes } from '../grpc/held-bytes.ts';
 import { listenAt, portOf } from '../node/system-transport.ts';
-import { ConfigError, parseUrl } from './member/config.ts';
+import { ConfigError, parseUrl, socketFileOf } from './member/config.ts';
+import { listenOnFile } from './unix-socket.ts';
 
 /** Connections that the kernel keeps for us while we are busy. */
 const BACKLOG = 1024;
@@ -18,9 +19,8 @@ const HTTP_PIPELINED_MAX = 100;
 const HTTP_REQUEST_BYTES = 16 * 1024;
 
 export interface Listener {
+  /** With the port in use, also when 0 was asked for. */
   readonly url: string;
-  /** The port in use, also when the URL says 0. */
-  readonly port: number;
   close(): Promise<void>;
 }
 
@@ -31,10 +31,14 @@ export async function listen(
   accept: (socket: net.Socket) => void,
 ): Promise<Listener> {
   const create = () => net.createServer({ noDelay: true }, accept);
+  const file = socketFileOf(url);
   try {
-    const servers = await listenAt(create, { ...parseUrl(flag, url), backlog: BACKLOG });
+    const servers =
+      file !== null
+        ? [await listenOnFile(create(), file)]
+        : await listenAt(create, { ...parseUrl(flag, url), backlog: BACKLOG });
     const close = async () => void (await Promise.all(servers.map(closed)));
-    return { url, port: portOf(servers[0]!), close };
+    return { url: file !== null ? url : url.replace(/:\d+\/?$/, `:${portOf(servers[0]!)}`), close };
   } catch (error) {
     if (error instanceof ConfigError) throw error;
     throw listenError(flag, url, error as NodeJS.ErrnoException);
@@ -109,7 +113,10 @@ function listenError(flag: string, url: string, error: NodeJS.ErrnoException): C
   const reasons: Record<string, string> = {
     EADDRINUSE: 'the address is in use: is another server running?',
     EADDRNOTAVAIL: 'this machine has no such address',
-    EACCES: 'not permitted, ports below 1024 need privileges',
+    EACCES:
+      socketFileOf(url) === null
+        ? 'not permitted, ports below 1024 need privileges'
+        : 'its directory is missing, or this user may not write there',
     ENOTFOUND: 'the host name is not known',
   };
   return new ConfigError(

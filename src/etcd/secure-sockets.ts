@@ -9,7 +9,13 @@ import { type Credentials, credentialsIn } from '../tls/credentials.ts';
 import { Handshakes } from '../tls/handshakes.ts';
 import { type Reread, TlsFileError } from '../tls/reread.ts';
 import { selfSignedFiles } from '../tls/self-signed.ts';
-import { ConfigError, parseUrl, type ServerConfig, type TlsConfig } from './member/config.ts';
+import {
+  ConfigError,
+  parseUrl,
+  type ServerConfig,
+  socketFileOf,
+  type TlsConfig,
+} from './member/config.ts';
 import type { Logger } from './member/logger.ts';
 
 /** Who has not agreed by then is turned away. */
@@ -71,7 +77,9 @@ export class SecureSockets {
 
 function ownFiles(config: ServerConfig, tls: TlsConfig, logger: Logger) {
   const urls = [...config.listenClientUrls, ...config.advertiseClientUrls];
-  const hosts = urls.map(url => parseUrl('listen-client-urls', url).host);
+  const hosts = urls
+    .filter(url => socketFileOf(url) === null)
+    .map(url => parseUrl('listen-client-urls', url).host);
   const dir = join(config.dataDir, 'fixtures', 'client');
   const files = selfSignedFiles(dir, ['localhost', ...hosts], tls.selfSignedYears);
   logger.info('clients trust this server by its own certificate', { 'ca-file': files.certFile });

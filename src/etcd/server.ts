@@ -51,7 +51,7 @@ export class EtcdServer {
     this.closed = this.#ending();
     this.clientUrls = parts.listeners
       .slice(0, parts.member.config.listenClientUrls.length)
-      .map(({ url, port }) => url.replace(/:\d+\/?$/, `:${port}`));
+      .map(({ url }) => url);
   }
 
   /** Rejects with a ConfigError or a KontikiError that says what is the matter. */

@@ -5,7 +5,7 @@ import { TlsFileError } from '../tls/reread.ts';
 import { secretsIn, sharedKeys } from '../tls/secrets.ts';
 import { hostOf, isLoopback } from '../transport/address.ts';
 import type { MemoryNetwork } from '../transport/memory.ts';
-import { TcpTransport } from '../transport/tcp.ts';
+import { type TcpOptions, TcpTransport } from '../transport/tcp.ts';
 import { certifiedSockets, secretSockets } from '../transport/tcp-secure.ts';
 import { plainSockets, type SocketLayer } from '../transport/tcp-sockets.ts';
 import type { LinkEvent } from '../transport/transport.ts';
@@ -53,6 +53,11 @@ const TLS_FILES = {
  * a node: keep it on a private network. Throws a KontikiError when a file or the secret can't be used.
  */
 export function tcpTransport(options: TcpTransportOptions = {}): TransportKind {
+  return tcpLinks(options, {});
+}
+
+/** The same with what only a server sets. */
+export function tcpLinks(options: TcpTransportOptions, more: Partial<TcpOptions>): TransportKind {
   // Above all `secret`: misspelled, it would leave the links open to everybody.
   checkNames(options, ['listen', 'allowInsecurePeers', 'tls', 'secret']);
   checkProof(options);
@@ -64,7 +69,15 @@ export function tcpTransport(options: TcpTransportOptions = {}): TransportKind {
       tell = problem => log('warn', problem);
       const listen = options.listen ?? address;
       if (isOpen(options) && !isLoopback(hostOf(listen))) log('warn', openText(listen));
-      return new TcpTransport({ clusterId, nodeId, listen, nameOf, sockets, log: linkLog(log) });
+      return new TcpTransport({
+        clusterId,
+        nodeId,
+        listen,
+        nameOf,
+        sockets,
+        log: linkLog(log),
+        ...more,
+      });
     },
   };
 }

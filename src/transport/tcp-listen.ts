@@ -38,6 +38,21 @@ export async function listenAt(create: () => Server, place: ListenPlace): Promis
   return servers;
 }
 
+/** Rejects, with nothing left open, when one of the addresses can't be had. */
+export async function listenAtAll(
+  create: () => Server,
+  places: readonly ListenPlace[],
+): Promise<Server[]> {
+  const servers: Server[] = [];
+  try {
+    for (const place of places) servers.push(...(await listenAt(create, place)));
+    return servers;
+  } catch (error) {
+    for (const server of servers) server.close();
+    throw error;
+  }
+}
+
 export function portOf(server: Server): number {
   return (server.address() as AddressInfo).port;
 }

@@ -12,7 +12,7 @@ import { Notices } from './notices.ts';
 import { isSameCluster, refusalOf, type Self } from './tcp-handshake.ts';
 import { type LinkHost, TCP_LIMITS, type TcpLimits } from './tcp-host.ts';
 import { InboundLink } from './tcp-inbound.ts';
-import { listenAt } from './tcp-listen.ts';
+import { listenAtAll } from './tcp-listen.ts';
 import { OutboundLink } from './tcp-outbound.ts';
 import { formatProblemOf, listenError, socketProblem } from './tcp-problems.ts';
 import { askWho } from './tcp-question.ts';
@@ -34,6 +34,8 @@ export interface TcpOptions {
   readonly nodeId: NodeId;
   /** `host:port`; port 0 takes a free one, see TcpTransport.address. */
   readonly listen: string;
+  /** Further addresses to listen on. */
+  readonly alsoListen?: readonly string[];
   readonly log?: (event: LinkEvent) => void;
   /** How log lines call a peer; its id when left out. */
   readonly nameOf?: (peer: NodeId) => string;
@@ -61,7 +63,7 @@ interface Peer {
 
 export class TcpTransport implements GuardedTransport {
   readonly #self: { -readonly [Key in keyof Self]: Self[Key] };
-  readonly #listen: HostPort;
+  readonly #listen: readonly HostPort[];
   readonly #limits: TcpLimits;
   readonly #host: LinkHost;
   readonly #log: EventLimiter;
@@ -78,7 +80,7 @@ export class TcpTransport implements GuardedTransport {
     accepted: (link: InboundLink) => this.#accepted(link),
     ended: (link: InboundLink) => this.#ended(link),
   };
-  /** One, or one for each family of addresses (tcp-listen.ts). */
+  /** One for each address, and family of addresses (tcp-listen.ts). */
   #servers: Server[] = [];
   #isStarted = false;
   /** Settles, without an error, once the servers listen or can't; close() must not overtake it. */
@@ -92,7 +94,7 @@ export class TcpTransport implements GuardedTransport {
   constructor(options: TcpOptions) {
     const clock = options.clock ?? systemClock;
     this.#self = { clusterId: options.clusterId, nodeId: options.nodeId, doorkeeper: null };
-    this.#listen = parseAddress(options.listen);
+    this.#listen = [options.listen, ...(options.alsoListen ?? [])].map(parseAddress);
     this.#limits = { ...TCP_LIMITS, ...options.limits };
     this.#log = new EventLimiter(options.log, {
       now: () => clock.now(),
@@ -138,7 +140,7 @@ export class TcpTransport implements GuardedTransport {
     if (this.#isStarted) throw new TransportError('CANNOT_LISTEN', 'already started');
     this.#isStarted = true;
     const create = () => this.#host.sockets.createServer(socket => this.#accept(socket));
-    const starting = listenAt(create, this.#listen);
+    const starting = listenAtAll(create, this.#listen);
     this.#starting = starting.then(
       servers => {
         this.#servers = servers;
@@ -149,7 +151,7 @@ export class TcpTransport implements GuardedTransport {
       await starting;
     } catch (error) {
       this.#isStarted = false;
-      throw listenError(error, formatAddress(this.#listen));
+      throw listenError(error, this.#listen.map(formatAddress).join(' or '));
     }
     for (const server of this.#servers) server.on('error', error => this.#acceptFailed(error));
     if (this.#closing !== null) throw new TransportError('CLOSED', 'closed while starting');

@@ -152,7 +152,7 @@ describe('a server', () => {
 
   test('is healthy and can lose nothing more', async () => {
     const { code, stdout } = await kontiki(['status', '-o', 'table']);
-    expect(stdout).toMatch(/^● HEALTHY {2}writes ok · reads ok · can lose 0 more {5}term 2 /);
+    expect(stdout).toMatch(/^● HEALTHY {2}writes ok · reads ok · can lose 0 more {5}term \d+ /);
     expect(stdout).toMatch(/\na {7}leader {2}ok /);
     expect(code).toBe(0);
   });

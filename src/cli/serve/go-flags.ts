@@ -92,6 +92,11 @@ export function booleanOf({ text, source }: GivenValue): boolean {
   throw usageError(`${source}: ${JSON.stringify(text)} is neither true nor false.`);
 }
 
+export function isOn(given: ReadonlyMap<string, GivenValue>, name: string): boolean {
+  const value = given.get(name);
+  return value !== undefined && booleanOf(value);
+}
+
 export function integerOf({ text, source }: GivenValue): number {
   const value = Number(text);
   if (/^-?\d+$/.test(text) && Number.isSafeInteger(value)) return value;

@@ -20,11 +20,10 @@ function refusal(args: string[], env: Record<string, string> = {}) {
 
 describe('defaults', () => {
   test('are those of etcd', () => {
-    const { config, logLevel, logTo, warnings } = settings([]);
+    const { config, log, warnings } = settings([]);
     expect(config).toEqual({ ...CONFIG_DEFAULTS, dataDir: 'default.etcd' });
-    expect({ logLevel, logTo, warnings }).toEqual({
-      logLevel: 'info',
-      logTo: 'stderr',
+    expect({ log, warnings }).toEqual({
+      log: { level: 'info', streams: ['stderr'], files: [], rotation: null },
       warnings: [],
     });
   });
@@ -139,13 +138,12 @@ describe('what would make the server less safe than it looks is refused', () => 
     ['--peer-cert-allowed-cn=x', 'must name the host of its peer URL'],
     ['--peer-skip-client-san-verification', 'would speak for all'],
     ['--listen-peer-urls=https://127.0.0.1:1', 'or --peer-secret-file'],
-    ['--auth-token=jwt,pub-key=x', 'users and tokens are not supported yet'],
     ['--host-whitelist=a.example', 'host names are not checked'],
     ['--force-new-cluster', 'never forced'],
     ['--discovery-srv=example.com', 'discovery is not supported'],
-    ['--config-file=x.yaml', 'a configuration file is not supported'],
+    ['--config-file=x.yaml', "can't read x.yaml"],
     ['--listen-client-urls=https://h:1', 'needs --cert-file and --key-file, or --auto-tls'],
-    ['--listen-client-urls=unix://s:1', 'the scheme unix'],
+    ['--listen-peer-urls=unix://s:1', 'over TCP only'],
   ])('%s', (flag, words) => {
     const { headline, exitCode } = refusal([flag]);
     expect(headline).toContain(words);
@@ -252,14 +250,26 @@ describe('contradictions', () => {
       'must name the same URLs',
     ],
     ['one port for two things', ['--listen-metrics-urls=http://localhost:2379'], 'both name'],
-    ['two peer URLs', ['--listen-peer-urls=http://a:1,http://a:2'], 'only one URL'],
+    [
+      'a second peer URL that looks secure',
+      ['--listen-peer-urls=http://a:1,https://a:2'],
+      'https://a:2 needs',
+    ],
     ['an election timeout that is too short', ['--election-timeout=200'], '--election-timeout'],
     ['no name', ['--name='], '--name must not be empty'],
     ['no URL', ['--listen-client-urls='], '--listen-client-urls must not be empty'],
     ['a URL without a port', ['--listen-client-urls=http://h'], 'http://host:port'],
     ['an unknown state', ['--initial-cluster-state=old'], 'neither new nor existing'],
     ['an unknown level', ['--log-level=loud'], '"loud" is none of'],
-    ['a log file', ['--log-outputs=/x.log'], 'only stderr and stdout'],
+    [
+      'a rotation that is none',
+      [
+        '--log-outputs=x.log',
+        '--enable-log-rotation',
+        '--log-rotation-config-json={"maxsize":"big"}',
+      ],
+      '"big" is not understood',
+    ],
     ['a number that is none', ['--max-txn-ops=many'], '--max-txn-ops: "many"'],
     ['requests larger than the log takes', ['--max-request-bytes=67108864'], 'log takes in one'],
     ['zero operations', ['--max-txn-ops=0'], '--max-txn-ops must be a positive whole number'],

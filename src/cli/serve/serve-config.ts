@@ -10,30 +10,26 @@ import {
   parseUrl,
   type Retention,
   type ServerConfig,
+  socketFileOf,
 } from '../../etcd/member/config.ts';
 import { hasMember, isFile, isOfEtcd, unfinishedRestore } from '../../etcd/member/data-dir.ts';
-import { isLevel, type Level } from '../../etcd/member/logger.ts';
 import { openPeersWarnings } from '../../etcd/member/open-peers.ts';
 import { usageError } from '../terminal/report.ts';
-import {
-  booleanOf,
-  durationOf,
-  environmentFlags,
-  type GivenValue,
-  integerOf,
-  listOf,
-  parseFlags,
-} from './go-flags.ts';
-import { type Given, IGNORED_FLAGS, REFUSED_FLAGS, SERVE_FLAGS } from './serve-flags.ts';
+import { dataDirOf, givenSettings } from './given-settings.ts';
+import { booleanOf, durationOf, type GivenValue, integerOf, listOf } from './go-flags.ts';
+import { type LogSettings, logSettings, logWarnings } from './log-settings.ts';
+import { IGNORED_FLAGS, REFUSED_FLAGS } from './other-flags.ts';
+import type { Given } from './serve-flags.ts';
 import { clientTls, memberProof, tlsWarnings } from './serve-tls.ts';
+import { systemdWarnings } from './systemd.ts';
 
+const ZERO = /^(0+[a-z]*)?$/;
 /** Ten years. */
 const RETENTION_HOURS_MAX = 87_600;
 
 export interface ServeSettings {
   readonly config: ServerConfig;
-  readonly logLevel: Level;
-  readonly logTo: 'stderr' | 'stdout';
+  readonly log: LogSettings;
   /** For the log: what was given without effect. */
   readonly warnings: readonly string[];
 }
@@ -43,19 +39,18 @@ export function serveSettings(
   args: readonly string[],
   env: Readonly<Partial<Record<string, string>>>,
 ): ServeSettings {
-  const flags = parseFlags(args, SERVE_FLAGS);
-  const environment = environmentFlags(env, SERVE_FLAGS.names);
-  const given: Given = new Map([...environment.given, ...flags]);
+  const { given, warnings } = givenSettings(args, env);
+  const log = logSettings(given);
   refuseUnsupported(given);
   const config = serverConfig(given);
   check(config);
   return {
     config,
-    logLevel: logLevel(given),
-    logTo: logTo(given),
+    log,
     warnings: [
-      ...environment.unknown.map(name => `unrecognized environment variable ${name}`),
-      ...shadowed(environment.given, flags),
+      ...systemdWarnings(env),
+      ...warnings,
+      ...logWarnings(log, given),
       ...ignored(given),
       ...tlsWarnings(config, given),
       ...openPeersWarnings(config),
@@ -71,12 +66,6 @@ function refuseUnsupported(given: Given): void {
   }
 }
 
-function shadowed(environment: Given, flags: Given): string[] {
-  return [...environment]
-    .filter(([name, { text }]) => flags.has(name) && flags.get(name)!.text !== text)
-    .map(([name, { source }]) => `environment variable ${source} is shadowed by --${name}`);
-}
-
 function ignored(given: Given): string[] {
   return [...given]
     .filter(([name]) => IGNORED_FLAGS[name] !== undefined)
@@ -88,33 +77,37 @@ function serverConfig(given: Given): ServerConfig {
   const count = (name: string, otherwise: number) => mapped(given.get(name), integerOf, otherwise);
   const defaults = CONFIG_DEFAULTS;
   const name = text('name', defaults.name);
-  const dataDir = text('data-dir', `${name}.etcd`);
+  const dataDir = dataDirOf(given);
   const cluster = text('initial-cluster', defaults.initialCluster);
   return {
     name,
     dataDir,
+    walDir: text('wal-dir', defaults.walDir),
     ...clientUrls(given),
     ...peerUrls(given, { name, cluster, isNew: !hasMember(dataDir) }),
     initialCluster: cluster,
     initialClusterState: clusterState(given.get('initial-cluster-state')),
     initialClusterToken: text('initial-cluster-token', defaults.initialClusterToken),
-    listenMetricsUrls: mapped(given.get('listen-metrics-urls'), listOf, defaults.listenMetricsUrls),
+    listenMetricsUrls: ['listen-metrics-urls', 'listen-client-http-urls'].flatMap(flag =>
+      urls(given, flag, []),
+    ),
     clientTls: clientTls(given),
     memberProof: memberProof(given),
     allowInsecurePeers: mapped(given.get('allow-insecure-peers'), booleanOf, false),
     heartbeatIntervalMs: count('heartbeat-interval', defaults.heartbeatIntervalMs),
     electionTimeoutMs: count('election-timeout', defaults.electionTimeoutMs),
-    snapshotCount: count('snapshot-count', defaults.snapshotCount),
+    snapshotCount: count('snapshot-count', 0) || defaults.snapshotCount,
     snapshotCatchupEntries: count('snapshot-catchup-entries', defaults.snapshotCatchupEntries),
     quotaBackendBytes: quota(count('quota-backend-bytes', 0)),
     retention: retention(given),
+    maxLearners: count('max-learners', defaults.maxLearners),
     maxTxnOps: count('max-txn-ops', defaults.maxTxnOps),
     maxRequestBytes: count('max-request-bytes', defaults.maxRequestBytes),
     maxConcurrentStreams: count('max-concurrent-streams', defaults.maxConcurrentStreams),
     preVote: mapped(given.get('pre-vote'), booleanOf, defaults.preVote),
     watchProgressNotifyIntervalMs: mapped(
       given.get('watch-progress-notify-interval'),
-      durationOf,
+      progressInterval,
       defaults.watchProgressNotifyIntervalMs,
     ),
   };
@@ -122,6 +115,11 @@ function serverConfig(given: Given): ServerConfig {
 
 function mapped<T>(value: GivenValue | undefined, map: (value: GivenValue) => T, otherwise: T): T {
   return value === undefined ? otherwise : map(value);
+}
+
+/** As in etcd, 0 is the default. */
+function progressInterval(value: GivenValue): number {
+  return ZERO.test(value.text) ? CONFIG_DEFAULTS.watchProgressNotifyIntervalMs : durationOf(value);
 }
 
 /** etcd's meanings: 0 is the default, less than 0 no quota. */
@@ -134,13 +132,13 @@ function quota(bytes: number): number {
 function retention(given: Given): Retention | null {
   const mode = given.get('auto-compaction-mode');
   const isCounted = mode?.text === 'revision';
-  if (mode !== undefined && !isCounted && mode.text !== 'periodic') {
+  if (mode?.text && !isCounted && mode.text !== 'periodic') {
     throw usageError(
       `${mode.source}: ${JSON.stringify(mode.text)} is neither periodic nor revision.`,
     );
   }
   const value = given.get('auto-compaction-retention');
-  if (value === undefined || /^0+[a-z]*$/.test(value.text)) return null;
+  if (value === undefined || ZERO.test(value.text)) return null;
   if (value.text.startsWith('-')) {
     throw usageError(`${value.source}: ${value.text} is less than 0.`);
   }
@@ -189,7 +187,7 @@ function urls(given: Given, flag: string, otherwise: readonly string[]): readonl
 const WILDCARDS = new Set(['0.0.0.0', '::', '*']);
 
 function isWildcard(flag: string, url: string): boolean {
-  return WILDCARDS.has(usage(() => parseUrl(flag, url)).host);
+  return socketFileOf(url) === null && WILDCARDS.has(usage(() => parseUrl(flag, url)).host);
 }
 
 /** Nobody can connect to "any address", so it must not be what others are told. */
@@ -226,11 +224,8 @@ function check(config: ServerConfig): void {
     ...config.listenPeerUrls.map(url => ['listen-peer-urls', url] as const),
     ...config.listenMetricsUrls.map(url => ['listen-metrics-urls', url] as const),
   ];
-  if (config.listenPeerUrls.length > 1) {
-    throw usageError('--listen-peer-urls: only one URL is supported.');
-  }
   const taken = new Map<string, string>();
-  for (const [flag, url] of listeners) {
+  for (const [flag, url] of listeners.filter(([, url]) => socketFileOf(url) === null)) {
     const { host, port } = parseUrl(flag, url);
     const other = taken.get(`${host}:${port}`);
     if (other !== undefined && port !== 0) {
@@ -238,27 +233,6 @@ function check(config: ServerConfig): void {
     }
     taken.set(`${host}:${port}`, flag);
   }
-}
-
-function logLevel(given: Given): Level {
-  const value = given.get('log-level');
-  const text = value?.text ?? 'info';
-  // etcd's levels above error: what they would show is shown.
-  if (['dpanic', 'panic', 'fatal'].includes(text)) return 'error';
-  if (isLevel(text)) return text;
-  throw usageError(
-    `${value!.source}: ${JSON.stringify(text)} is none of debug, info, warn, error.`,
-  );
-}
-
-function logTo(given: Given): 'stderr' | 'stdout' {
-  const value = given.get('log-outputs');
-  const text = value?.text ?? 'default';
-  if (text === 'stdout') return 'stdout';
-  if (['default', 'stderr'].includes(text)) return 'stderr';
-  throw usageError(
-    `${value!.source}: ${JSON.stringify(text)} is not supported, only stderr and stdout are.`,
-  );
 }
 
 /** The server's own complaints about its settings, as usage errors. */

@@ -2,7 +2,8 @@
 
 import { API_VERSION } from '../../etcd/member/version.ts';
 import { kontikiVersion, runtimeLines } from '../terminal/version.ts';
-import { IGNORED_FLAGS, REFUSED_FLAGS, USED_FLAGS } from './serve-flags.ts';
+import { IGNORED_FLAGS, REFUSED_FLAGS } from './other-flags.ts';
+import { USED_FLAGS } from './serve-flags.ts';
 
 const FLAG_CHARS = 40;
 const LINE_CHARS = 96;

@@ -6,7 +6,7 @@ import type { MemberProof } from '../../node/system-transport.ts';
 import type { TlsFiles, TlsLimits } from '../../tls/credentials.ts';
 import { ciphersOf, versionOf } from '../../tls/suites.ts';
 import { usageError } from '../terminal/report.ts';
-import { booleanOf, integerOf, listOf } from './go-flags.ts';
+import { integerOf, isOn, listOf } from './go-flags.ts';
 import type { Given } from './serve-flags.ts';
 
 /** Null when no flag asks for it. Throws a CliError. */
@@ -107,9 +107,4 @@ export function tlsWarnings({ listenClientUrls, clientTls }: ServerConfig, given
 
 function fileOf(given: Given, name: string): string | undefined {
   return given.get(name)?.text || undefined;
-}
-
-function isOn(given: Given, name: string): boolean {
-  const value = given.get(name);
-  return value !== undefined && booleanOf(value);
 }

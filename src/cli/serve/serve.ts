@@ -1,7 +1,7 @@
 // `kontiki serve`: runs a server until a signal or a failure ends it.
 
 import { ConfigError } from '../../etcd/member/config.ts';
-import { jsonLogger, type Logger } from '../../etcd/member/logger.ts';
+import type { Logger } from '../../etcd/member/logger.ts';
 import { EtcdServer } from '../../etcd/server.ts';
 import { KontikiError } from '../../node/driver/errors.ts';
 import type { CliContext } from '../terminal/context.ts';
@@ -9,10 +9,11 @@ import { ExitCode } from '../terminal/exit-codes.ts';
 import { CliError, reporting } from '../terminal/report.ts';
 import { StopSignals } from '../terminal/signals.ts';
 import { styleFor } from '../terminal/style.ts';
-import { LogOutput } from './log-output.ts';
 import { nodeFailureReport } from './node-advice.ts';
+import { openLog } from './open-log.ts';
 import { type ServeSettings, serveSettings } from './serve-config.ts';
 import { serveHelp, serveVersion } from './serve-help.ts';
+import { notifyReady } from './systemd.ts';
 
 export function serve(context: CliContext, args: readonly string[]): Promise<void> {
   const { stdout } = context.process;
@@ -29,18 +30,21 @@ export function serve(context: CliContext, args: readonly string[]): Promise<voi
 }
 
 async function run(context: CliContext, settings: ServeSettings): Promise<void> {
-  const output = new LogOutput(context.process[settings.logTo]);
-  const logger = jsonLogger(settings.logLevel, line => output.write(line));
+  const { logger, finish } = openLog(context.process, settings.log);
   for (const warning of settings.warnings) logger.warn(warning);
   const signals = new StopSignals(logger);
   logUncaught(logger);
   try {
     const server = await start(settings, logger);
     logger.info('serving clients', { urls: server.clientUrls });
-    void server.ready.then(() => hint(context, settings, server));
+    void server.ready.then(() => {
+      notifyReady(context.process.env, logger);
+      hint(context, settings, server);
+    });
     await Promise.race([signals.first, server.closed]);
     await end(server);
   } finally {
+    await finish();
     signals.close();
   }
 }

@@ -16,6 +16,7 @@ import type { CheckFlags } from './status.ts';
 
 export interface RestoreFlags extends CheckFlags {
   readonly dataDir?: string;
+  readonly walDir?: string;
   readonly name?: string;
   readonly initialCluster?: string;
   readonly initialAdvertisePeerUrls?: string;

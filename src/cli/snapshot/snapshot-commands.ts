@@ -38,6 +38,7 @@ const restore = buildCommand<RestoreFlags, [string], CliContext>({
     positional,
     flags: {
       dataDir: option(String, 'DIR', 'The data directory to make [NAME.etcd]'),
+      walDir: option(String, 'DIR', 'Where the member keeps its log [with the data]'),
       name: option(String, 'NAME', 'Name of this member [default]'),
       initialCluster: option(String, 'N=URL,..', 'All members of the new cluster [this one alone]'),
       initialAdvertisePeerUrls: option(

@@ -16,8 +16,9 @@ import { foundingFormats } from '../../node/members/formats.ts';
 import { fileStorage } from '../../node/system-storage.ts';
 import { ConfigError, type InitialCluster, peerAddress } from '../member/config.ts';
 import { memberDir, restoringDir, unfinishedRestore } from '../member/data-dir.ts';
-import { renameDurably } from '../member/durable-files.ts';
+import { makeDirectory, renameDurably } from '../member/durable-files.ts';
 import { tokenId } from '../member/identity.ts';
+import { placeLog } from '../member/wal-dir.ts';
 import { SnapshotError } from './bolt-format.ts';
 import type { Pause, SnapshotFile, SnapshotSummary } from './snapshot-file.ts';
 
@@ -29,6 +30,7 @@ const PENDING_BYTES_MAX = 4 * 1024 * 1024;
 
 export interface RestoreSettings {
   readonly dataDir: string;
+  readonly walDir?: string;
   readonly cluster: InitialCluster;
   /** Above 0: the revision moves ahead by this much, and all history is compacted. */
   readonly bumpRevision: number;
@@ -53,9 +55,10 @@ export async function restoreSnapshot(
   checkUnused(dataDir);
   const summary = restoredSummary(await file.check(settings, pause), settings);
   const building = restoringDir(dataDir);
-  await mkdir(dataDir, { recursive: true, mode: 0o700 });
+  makeDirectory(dataDir);
   await mkdir(building, { mode: 0o700 });
   try {
+    placeLog(building, settings.walDir ?? '');
     await writeMember(building, { file, summary, cluster, pause });
     renameDurably(building, memberDir(dataDir));
   } finally {

@@ -27,6 +27,8 @@ export type Retention =
 export interface ServerConfig {
   readonly name: string;
   readonly dataDir: string;
+  /** Where a new member keeps its log; empty: in dataDir. */
+  readonly walDir: string;
   readonly listenClientUrls: readonly string[];
   readonly advertiseClientUrls: readonly string[];
   readonly listenPeerUrls: readonly string[];
@@ -51,6 +53,7 @@ export interface ServerConfig {
   readonly quotaBackendBytes: number;
   /** Null: history is kept until a client compacts it. */
   readonly retention: Retention | null;
+  readonly maxLearners: number;
   readonly maxTxnOps: number;
   readonly maxRequestBytes: number;
   readonly maxConcurrentStreams: number;
@@ -67,6 +70,7 @@ export const GRPC_OVERHEAD_BYTES = 512 * 1024;
 export const CONFIG_DEFAULTS: ServerConfig = {
   name: 'default',
   dataDir: '',
+  walDir: '',
   listenClientUrls: ['http://localhost:2379'],
   advertiseClientUrls: ['http://localhost:2379'],
   listenPeerUrls: ['http://localhost:2380'],
@@ -84,6 +88,7 @@ export const CONFIG_DEFAULTS: ServerConfig = {
   snapshotCatchupEntries: 5000,
   quotaBackendBytes: QUOTA_DEFAULT_BYTES,
   retention: null,
+  maxLearners: 1,
   maxTxnOps: 128,
   maxRequestBytes: 1_572_864,
   maxConcurrentStreams: 2 ** 32 - 1,
@@ -112,9 +117,9 @@ export function checkConfig(config: ServerConfig): void {
   for (const [flag, urls] of urlFlags(config)) {
     const isOptional = flag === 'initial-advertise-peer-urls';
     if (urls.length === 0 && !isOptional) throw new ConfigError(`--${flag} must not be empty`);
-    for (const url of urls) parseUrl(flag, url);
+    for (const url of urls) checkUrl(flag, url);
   }
-  for (const url of config.listenMetricsUrls) parseUrl('listen-metrics-urls', url);
+  for (const url of config.listenMetricsUrls) checkUrl('listen-metrics-urls', url);
   checkClientTls(config);
   checkPeerTls(config);
   checkTimes(config);
@@ -128,6 +133,14 @@ export function checkConfig(config: ServerConfig): void {
     );
   }
   if (config.name === '') throw new ConfigError('--name must not be empty');
+}
+
+function checkUrl(flag: string, url: string): void {
+  if (socketFileOf(url) === null) parseUrl(flag, url);
+  else if (flag.endsWith('peer-urls'))
+    throw new ConfigError(
+      `--${flag}: ${url} is a socket file, and members reach each other over TCP only`,
+    );
 }
 
 function checkClientTls({ clientTls, listenClientUrls, listenMetricsUrls }: ServerConfig): void {
@@ -149,9 +162,10 @@ function checkPeerTls({ memberProof: { tls, secret }, listenPeerUrls }: ServerCo
       `--listen-peer-urls: ${plain} begins with http, but members have certificates: use https`,
     );
   }
-  if (tls !== undefined || secret !== undefined || plain !== undefined) return;
+  const secure = listenPeerUrls.find(isSecure);
+  if (tls !== undefined || secret !== undefined || secure === undefined) return;
   throw new ConfigError(
-    `--listen-peer-urls: ${listenPeerUrls[0]} needs --peer-cert-file, --peer-key-file and ` +
+    `--listen-peer-urls: ${secure} needs --peer-cert-file, --peer-key-file and ` +
       '--peer-trusted-ca-file, or --peer-secret-file',
   );
 }
@@ -183,7 +197,12 @@ function urlFlags(config: ServerConfig): [string, readonly string[]][] {
 }
 
 export function isSecure(url: string): boolean {
-  return url.startsWith('https:');
+  return /^(https|unixs):/.test(url);
+}
+
+/** The file of unix:///run/etcd.sock, or of unix://name:0 in the working directory; null for other URLs. */
+export function socketFileOf(url: string): string | null {
+  return /^unixs?:\/\/(.+)$/.exec(url)?.[1] ?? null;
 }
 
 /** `host:port` of a URL such as http://127.0.0.1:2379. */

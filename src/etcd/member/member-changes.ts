@@ -37,7 +37,7 @@ export class MemberChanges {
     const address = addressIn(peerUrls);
     const check = () => {
       const sight = this.#look();
-      checkAddition(sight, isLearner);
+      checkAddition(sight, isLearner, this.#member.config.maxLearners);
       checkFree(sight, peerUrls);
     };
     check();

@@ -5,8 +5,6 @@ import type { Member } from '../../api/cluster.ts';
 import { type ErrorStatus, EtcdError, etcdErrors } from '../../api/errors.ts';
 import { ConfigError, peerAddress } from './config.ts';
 
-const LEARNERS_MAX = 1;
-
 /** The members, and how this one sees them. */
 export interface Sight {
   readonly members: readonly Member[];
@@ -19,7 +17,7 @@ export function memberAt({ members }: Sight, id: bigint): Member {
   return members.find(member => member.id === id) ?? refuse(etcdErrors.memberNotFound);
 }
 
-export function checkAddition(sight: Sight, isLearner: boolean): void {
+export function checkAddition(sight: Sight, isLearner: boolean, learnersMax: number): void {
   const { voters, started } = votersOf(sight);
   const quorum = majority(voters.length + 1);
   const isSecond = voters.length === 1 && started.length === 1;
@@ -29,7 +27,7 @@ export function checkAddition(sight: Sight, isLearner: boolean): void {
   const connected = voters.filter(({ id }) => sight.isConnected(id));
   if (voters.length > 1 && connected.length < quorum) refuse(etcdErrors.unhealthy);
   const learners = sight.members.length - voters.length;
-  if (isLearner && learners >= LEARNERS_MAX) refuse(etcdErrors.tooManyLearners);
+  if (isLearner && learners >= learnersMax) refuse(etcdErrors.tooManyLearners);
 }
 
 export function checkRemoval(sight: Sight, id: bigint): void {

@@ -12,13 +12,12 @@ import type { Words } from '../../node/members/admission.ts';
 import { Membership } from '../../node/members/membership.ts';
 import { systemClock } from '../../node/system-clock.ts';
 import { fileStorage } from '../../node/system-storage.ts';
-import { tcpTransport } from '../../node/system-transport.ts';
+import { tcpLinks } from '../../node/system-transport.ts';
 import {
   ConfigError,
   type InitialCluster,
   initialCluster,
   isSecure,
-  parseUrl,
   peerAddress,
   type ServerConfig,
 } from './config.ts';
@@ -31,6 +30,7 @@ import { Member } from './member.ts';
 import { MemberTable } from './members.ts';
 import { openKv } from './open-kv.ts';
 import { Replies } from './replies.ts';
+import { placeLog } from './wal-dir.ts';
 
 export interface OpenMember {
   readonly member: Member;
@@ -46,10 +46,12 @@ export async function openMember(config: ServerConfig, logger: Logger): Promise<
   const initial = await startingPoint(config, logger);
   const [peerUrl] = config.listenPeerUrls as [string];
   const members = new MemberTable(initial?.members ?? [], isSecure(peerUrl) ? 'https' : 'http');
-  const { host, port } = parseUrl('listen-peer-urls', peerUrl);
-  const listen = host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
+  const [listen, ...alsoListen] = config.listenPeerUrls.map(peerAddress) as [string, ...string[]];
   // Files that can't be used are found before any data is opened. openPeersWarnings() tells of open links.
-  const links = tcpTransport({ listen, allowInsecurePeers: true, ...config.memberProof });
+  const links = tcpLinks(
+    { listen, allowInsecurePeers: true, ...config.memberProof },
+    { alsoListen },
+  );
   const log = (level: LogLevel, message: string) => logger[level](message);
   const dir = memberDir(config.dataDir);
   const store = await openStore(dir, config, initial, log);
@@ -132,6 +134,8 @@ function openStore(
     nodeId: initial?.self.id ?? 0,
     birth: randomId(Math.random),
   };
+  const warning = placeLog(dir, config.walDir);
+  if (warning !== null) log('warn', warning);
   const trailingEntries = config.snapshotCatchupEntries;
   return fileStorage(dir)
     .open(identity, { trailingEntries, log, isAnyNode: true })
@@ -195,9 +199,6 @@ function entryBytesMax({ maxRequestBytes }: ServerConfig): number {
 }
 
 function logStart(logger: Logger, config: ServerConfig, id: number): void {
-  if (config.listenPeerUrls.length > 1) {
-    throw new ConfigError('--listen-peer-urls: only one URL is supported');
-  }
   logger.info('starting', {
     name: config.name,
     'data-dir': config.dataDir,

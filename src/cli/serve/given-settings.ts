@@ -1,0 +1,86 @@
+// What `serve` was told, by the names that flags have today: from a file, or else from flags and variables.
+
+import { hasMember } from '../../etcd/member/data-dir.ts';
+import type { Environment } from '../terminal/context.ts';
+import { readConfigFile } from './config-file.ts';
+import { environmentFlags, parseFlags } from './go-flags.ts';
+import { OLD_NAMES } from './other-flags.ts';
+import { type Given, SERVE_FLAGS } from './serve-flags.ts';
+
+/** etcd has no such flags, so its file can't be expected to name them. */
+const BESIDE_A_FILE = new Set(['config-file', 'peer-secret-file', 'allow-insecure-peers']);
+
+export interface GivenSettings {
+  readonly given: Given;
+  readonly warnings: readonly string[];
+}
+
+/** Throws a CliError. */
+export function givenSettings(args: readonly string[], env: Environment): GivenSettings {
+  const environment = environmentFlags(env, SERVE_FLAGS.names);
+  const [variables, flags] = [renamed(environment.given), renamed(parseFlags(args, SERVE_FLAGS))];
+  const raw = new Map([...variables, ...flags]);
+  const plain = unquoted(raw);
+  const file = plain.get('config-file');
+  const { given, warnings } = file?.text
+    ? withFile(readConfigFile(file), plain)
+    : withOldDirectory(plain, raw);
+  const unknown = environment.unknown.map(name => `unrecognized environment variable ${name}`);
+  return { given, warnings: [...unknown, ...shadowed(variables, flags), ...warnings] };
+}
+
+export function dataDirOf(given: Given): string {
+  return given.get('data-dir')?.text || `${given.get('name')?.text ?? 'default'}.etcd`;
+}
+
+/** Where a setting is given under both names, today's wins. */
+function renamed(given: Given): Given {
+  return new Map(
+    [...given].map(([name, value]) => {
+      const today = OLD_NAMES[name] ?? name;
+      return [today, given.get(today) ?? value];
+    }),
+  );
+}
+
+/** `docker run --env-file` and the arguments of a pod pass through no shell that would take quotes away. */
+function unquoted(given: Given): Given {
+  const plain = new Map(given);
+  for (const [name, value] of given) {
+    // Ids are made from the token. With other ones, a member that has lost its disk would not be known again.
+    if (name === 'initial-cluster-token') continue;
+    const text = value.text.replace(/\r$/, '').replace(/^(["'])(.*)\1$/s, '$2');
+    if (text === '' && value.text !== '') plain.delete(name);
+    else plain.set(name, { ...value, text });
+  }
+  return plain;
+}
+
+/** A member whose data is in a directory with quotes in its name must not start empty beside it. */
+function withOldDirectory(given: Given, raw: Given): GivenSettings {
+  const [meant, literal] = [dataDirOf(given), dataDirOf(raw)];
+  if (meant === literal || !hasMember(literal)) return { given, warnings: [] };
+  return {
+    given: new Map(given).set('data-dir', { text: literal, source: '--data-dir' }),
+    warnings: [
+      `the data is in ${JSON.stringify(literal)}, and is used there: stop the server and move it to ${meant}`,
+    ],
+  };
+}
+
+/** As in etcd, a file takes the place of flags and variables. */
+function withFile(file: GivenSettings, others: Given): GivenSettings {
+  const kept = [...others].filter(([name]) => BESIDE_A_FILE.has(name));
+  const given = new Map([...kept, ...renamed(file.given)]);
+  const dropped = [...others].filter(([name, { text }]) => given.get(name)?.text !== text);
+  const warnings = dropped.map(
+    ([, { source }]) => `${source} has no effect here: --config-file takes its place`,
+  );
+  return { given, warnings: [...file.warnings, ...warnings] };
+}
+
+function shadowed(variables: Given, flags: Given): string[] {
+  return [...variables]
+    .filter(([name, { text }]) => flags.has(name) && flags.get(name)!.text !== text)
+    .map(([name, { source }]) => `environment variable ${source} is shadowed by --${name}`);
+}

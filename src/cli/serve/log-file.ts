@@ -1,0 +1,121 @@
+// A file of log lines, rotated with the settings and the file names of etcd. Lines are written at once, not
+// through a stream: the last ones before a crash are the ones that an operator needs.
+
+import {
+  closeSync,
+  createReadStream,
+  createWriteStream,
+  existsSync,
+  fstatSync,
+  mkdirSync,
+  openSync,
+  renameSync,
+  writeFileSync,
+} from 'node:fs';
+import { readdir, rm } from 'node:fs/promises';
+import { dirname, join, parse, resolve } from 'node:path';
+import { pipeline } from 'node:stream/promises';
+import { createGzip } from 'node:zlib';
+
+const DAY_MS = 86_400_000;
+const FILE_MODE = 0o644;
+const STAMP = /\d{4}-\d\d-\d\dT\d\d-\d\d-\d\d\.\d{3}/;
+
+/** The keys of --log-rotation-config-json. */
+export interface Rotation {
+  /** In MiB. */
+  readonly maxsize: number;
+  /** In days; 0 is no limit, as for `maxbackups`. */
+  readonly maxage: number;
+  readonly maxbackups: number;
+  readonly localtime: boolean;
+  readonly compress: boolean;
+}
+
+/** The constructor and write() throw the system's errors. */
+export class LogFile {
+  readonly #path: string;
+  readonly #rotation: Rotation | null;
+  readonly #tidyingFailed: (error: Error) => void;
+  #descriptor: number;
+  #rotatedAtMs = 0;
+  #tidying: Promise<void> = Promise.resolve();
+
+  constructor(path: string, rotation: Rotation | null, tidyingFailed: (error: Error) => void) {
+    this.#path = resolve(path);
+    this.#rotation = rotation;
+    this.#tidyingFailed = tidyingFailed;
+    this.#descriptor = this.#open();
+  }
+
+  /** Resolves when older files are compressed and removed. */
+  get tidied(): Promise<void> {
+    return this.#tidying;
+  }
+
+  write(line: string | Uint8Array): void {
+    if (this.#rotation !== null) this.#makeRoom(Buffer.byteLength(line), this.#rotation);
+    writeFileSync(this.#descriptor, line);
+  }
+
+  #open(): number {
+    mkdirSync(dirname(this.#path), { recursive: true });
+    return openSync(this.#path, 'a', FILE_MODE);
+  }
+
+  #makeRoom(bytes: number, rotation: Rotation): void {
+    const full = this.#descriptor;
+    const { size } = fstatSync(full);
+    if (size === 0 || size + bytes <= rotation.maxsize * 2 ** 20) return;
+    this.#rotatedAtMs = Math.max(Date.now(), this.#rotatedAtMs + 1);
+    if (existsSync(this.#path))
+      renameSync(this.#path, this.#olderFile(stampOf(this.#rotatedAtMs, rotation)));
+    this.#descriptor = this.#open();
+    closeSync(full);
+    this.#tidying = this.#tidying.then(() => this.#tidy(rotation)).catch(this.#tidyingFailed);
+  }
+
+  #olderFile(stamp: string): string {
+    const { dir, name, ext } = parse(this.#path);
+    return join(dir, `${name}-${stamp}${ext}`);
+  }
+
+  async #tidy(rotation: Rotation): Promise<void> {
+    const { maxage, maxbackups, compress } = rotation;
+    const oldest = this.#olderFile(
+      stampOf(maxage > 0 ? Date.now() - maxage * DAY_MS : 0, rotation),
+    );
+    for (const [newer, file] of (await this.#olderFiles()).entries()) {
+      const isKept = file >= oldest && (maxbackups === 0 || newer < maxbackups);
+      if (!isKept) await Promise.all([file, `${file}.gz`].map(path => rm(path, { force: true })));
+      else if (compress && existsSync(file)) await compressFile(file);
+    }
+  }
+
+  /** The newest first, without `.gz`. */
+  async #olderFiles(): Promise<string[]> {
+    const dir = dirname(this.#path);
+    const names = new Set((await readdir(dir)).map(name => name.replace(/\.gz$/, '')));
+    const own = [...names].filter(
+      name => STAMP.test(name) && join(dir, name) === this.#olderFile(STAMP.exec(name)![0]),
+    );
+    return own
+      .map(name => join(dir, name))
+      .sort()
+      .reverse();
+  }
+}
+
+function stampOf(ms: number, { localtime }: Rotation): string {
+  const offsetMs = localtime ? new Date(ms).getTimezoneOffset() * 60_000 : 0;
+  return new Date(ms - offsetMs).toISOString().slice(0, -1).replaceAll(':', '-');
+}
+
+async function compressFile(file: string): Promise<void> {
+  await pipeline(
+    createReadStream(file),
+    createGzip(),
+    createWriteStream(`${file}.gz`, { mode: FILE_MODE }),
+  );
+  await rm(file);
+}

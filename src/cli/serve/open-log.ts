@@ -1,0 +1,42 @@
+// The logger of a server, with all of its outputs.
+
+import { jsonLogger, type Logger } from '../../etcd/member/logger.ts';
+import type { CliProcess } from '../terminal/context.ts';
+import { ExitCode } from '../terminal/exit-codes.ts';
+import { CliError } from '../terminal/report.ts';
+import { LogFile, type Rotation } from './log-file.ts';
+import { LogOutput } from './log-output.ts';
+import type { LogSettings } from './log-settings.ts';
+
+export interface OpenLog {
+  readonly logger: Logger;
+  /** Waits for what a rotation has begun. */
+  finish(): Promise<unknown>;
+}
+
+/** Throws a CliError when a file can't be opened. */
+export function openLog(process: CliProcess, settings: LogSettings): OpenLog {
+  const failed = ({ message }: Error): void =>
+    logger.warn('could not compress or remove older log files', { error: message });
+  const files = settings.files.map(path => openFile(path, settings.rotation, failed));
+  const outputs = [...settings.streams.map(name => process[name]), ...files].map(
+    stream => new LogOutput(stream),
+  );
+  const logger = jsonLogger(settings.level, line => {
+    for (const output of outputs) output.write(line);
+  });
+  return { logger, finish: () => Promise.all(files.map(file => file.tidied)) };
+}
+
+function openFile(
+  path: string,
+  rotation: Rotation | null,
+  failed: (error: Error) => void,
+): LogFile {
+  try {
+    return new LogFile(path, rotation, failed);
+  } catch (error) {
+    const headline = `--log-outputs: can't write to ${path}: ${(error as Error).message}.`;
+    throw new CliError({ headline, details: [], exitCode: ExitCode.FAILED });
+  }
+}

@@ -22,22 +22,25 @@ export async function storeDigest(endpoint: string, compacted: number): Promise<
   const { header, count: keys } = await client.range(EVERYTHING, { countOnly: true });
   const { revision } = header!;
   const hash = createHash('sha256');
-  for (const at of [compacted, revision]) await hashKeys(client, at, hash);
+  for (const at of [compacted, revision]) await hashKeys(client, { revision: at, keys }, hash);
   if (revision > compacted) await hashEvents(client, { from: compacted + 1, to: revision }, hash);
   const older = await client.get('any', { revision: compacted - 1 }).catch(String);
   const isCompacted = /compacted/.test(String(older));
   return { revision, keys, leases: await leasesOf(client), hash: hash.digest('hex'), isCompacted };
 }
 
-async function hashKeys(client: EtcdClient, revision: number, hash: Hash): Promise<void> {
-  for (let key = Buffer.of(0); ; ) {
-    const { kvs, more } = await client.range(
-      { ...EVERYTHING, key },
-      { revision, limit: PAGE_KEYS },
-    );
+/** In ranges that divide the keys of fillStore(). With a limit instead, each page would count all keys behind it. */
+async function hashKeys(
+  client: EtcdClient,
+  { revision, keys }: { revision: number; keys: number },
+  hash: Hash,
+): Promise<void> {
+  const ends = Array.from({ length: keys / PAGE_KEYS }, (_, i) => `key/${i * PAGE_KEYS}`).sort();
+  let { key } = EVERYTHING;
+  for (const rangeEnd of [...ends, EVERYTHING.rangeEnd]) {
+    const { kvs } = await client.range({ key, rangeEnd }, { revision });
     for (const kv of kvs) hash.update(toBytes(encodeKeyValue, kv));
-    if (!more) return;
-    key = Buffer.concat([kvs.at(-1)!.key, Buffer.of(0)]);
+    key = rangeEnd;
   }
 }
 

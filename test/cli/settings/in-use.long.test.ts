@@ -54,7 +54,7 @@ describe.runIf(hasOpenssl())('a server takes writes with the settings of', () =>
     ["kubeadm's static pod", 'https', () => serve(read('kubeadm.args').trim().split(/\s+/))],
     ["a distribution's unit", 'http', () => serve([], variables('unit.vars'))],
     ['a chart', 'http', () => serve([], variables('chart.vars'))],
-    ['a file of defaults', 'http', () => serveFile(read('defaults.yml'))],
+    ['a file of defaults', 'http', () => serveFile(read('defaults.conf'))],
     ['the documented file', 'https', () => serveFile(documented('yaml'))],
   ])('%s', async (name, scheme, start) => {
     mkdirSync(moved('/etc/pki'), { recursive: true });

@@ -1,135 +1,123 @@
-// Makes one call, over as many endpoints and attempts as its kind allows. A read may be repeated
-// whenever a server was unavailable. A write may be repeated only if no server can have seen it:
-// repeating one that was applied would apply it twice.
+// Makes one call, signed in, over as many endpoints and attempts as attempts.ts allows.
 
-import { Code, plainErrors } from '../api/errors.ts';
-import { ProtoError } from '../api/proto-error.ts';
-import type { Decode } from '../api/proto-reader.ts';
-import { type Encode, toBytes } from '../api/proto-writer.ts';
+import { Code } from '../api/errors.ts';
+import { toBytes } from '../api/proto-writer.ts';
 import { SESSION_METADATA } from '../api/store.ts';
-import type { CallOptions, ClientCall, ClientStream } from '../grpc/calls.ts';
-import type { GrpcChannel } from '../grpc/channel.ts';
-import { CallError } from '../grpc/status.ts';
-import { onAbort } from '../node/calls/abort.ts';
-import { ClientError, outcomeOf } from './client-error.ts';
+import type { CallOptions, ClientStream } from '../grpc/calls.ts';
+import { systemClock } from '../node/system-clock.ts';
+import { Attempts } from './attempts.ts';
+import { type Call, calls } from './calls.ts';
+import { ClientError } from './client-error.ts';
 import type { Endpoint, EndpointList } from './endpoints.ts';
+import { CLOSED, Failure } from './failure.ts';
 import { pause } from './pause.ts';
-
-/** An RPC as the client makes it. */
-export interface Call<Request, Response> {
-  readonly path: string;
-  readonly writes: boolean;
-  readonly encode: Encode<Request>;
-  readonly decode: Decode<Response>;
-}
+import { type Outgoing, send } from './send.ts';
+import { type ClientAuth, isTokenRefusal, type Pass, SignIn } from './sign-in.ts';
+import { REASON_MS, within } from './within.ts';
 
 /** Settings of one call; what is left out comes from the client. */
 export interface CallSettings {
-  /** For the whole call, retries included. */
+  /** For the whole call, retries included. Default: the client's `deadlineMs`. */
   readonly deadlineMs?: number;
-  /** Gives up when it is aborted. */
+  /** Gives up the call when it is aborted. */
   readonly signal?: AbortSignal;
 }
 
-export interface WriteSettings extends CallSettings {
+/** What becomes of a write to etcd whose answer is lost. On Kontiki's servers it takes effect once either way. */
+export type Repeat =
+  /** It fails with the outcome 'unknown'. */
+  | 'safe'
+  /** It is sent again, and so may take effect twice, also after a later write. */
+  | 'always';
+
+/** Settings of a put, a deletion or a transaction. */
+export interface RepeatSettings extends CallSettings {
+  /** 'always' sends it again when etcd's answer is lost, so it may take effect twice. Default: the client's `repeat`. */
+  readonly repeat?: Repeat;
+}
+
+export interface WriteSettings extends RepeatSettings {
   /** The number of a write in its session: with it, the write may be repeated. */
   readonly session?: string;
 }
 
-/** Opens a stream to the server that is in use, and tells where it leads. */
+export interface OpenStream {
+  readonly stream: ClientStream;
+  readonly endpoint: string;
+  /** Makes the next calls go to another server. */
+  leave(): void;
+  /** The server has refused the token of this stream. False when the client has no user to sign in as. */
+  dropToken(): boolean;
+}
+
+/** Opens streams to the server that is in use. */
 export interface StreamConnector {
-  open(): { readonly stream: ClientStream; readonly endpoint: string; leave(): void };
+  needsSignIn(): boolean;
+  signIn(): Promise<void>;
+  open(): OpenStream;
 }
 
 export interface CallerDefaults {
   readonly deadlineMs: number;
   readonly metadata: Readonly<Record<string, string>>;
+  readonly auth?: ClientAuth | undefined;
 }
 
-const ATTEMPTS_MAX = 100;
-const PAUSE_MS_MIN = 25;
-const PAUSE_MS_MAX = 500;
-/**
- * A server that does not answer a write in its session leaves time for another one. When none of them answers,
- * they are slow: each round gives them twice as long, or they would get nothing but the same writes again.
- */
-const ATTEMPT_MS_MIN = 1000;
-const ATTEMPT_MS_MAX = 2500;
-export const ABORTED = 'the call was aborted';
-/** What a call is told that comes too late. */
-export const CLOSED = 'the client is closed';
+/** A new JWT is old at once when users or roles change meanwhile. */
+const SIGN_INS_MAX = 5;
+const LAST_ATTEMPT_MS_MIN = 5;
+const NEED_NO_TOKEN: ReadonlySet<string> = new Set([calls.authenticate.path, calls.health.path]);
 
 export class Caller {
+  /** The deadline of calls that name none. */
+  readonly deadlineMs: number;
   readonly #endpoints: EndpointList;
-  /** Shared by the first attempts of all calls: the channel then builds its headers once. */
-  readonly #options: CallOptions & CallerDefaults;
+  readonly #signIn: SignIn;
   #closed = false;
 
-  constructor(endpoints: EndpointList, defaults: CallerDefaults) {
+  constructor(endpoints: EndpointList, { deadlineMs, metadata, auth }: CallerDefaults) {
     this.#endpoints = endpoints;
-    this.#options = { deadlineMs: defaults.deadlineMs, metadata: defaults.metadata };
-  }
-
-  /** The deadline of calls that name none. */
-  get deadlineMs(): number {
-    return this.#options.deadlineMs;
+    this.deadlineMs = deadlineMs;
+    this.#signIn = new SignIn(metadata, auth ? ms => this.#tokenOf(auth, ms) : null);
   }
 
   /** Asks whichever endpoint answers. */
-  async call<Request, Response>(
-    call: Call<Request, Response>,
-    request: Request,
-    settings: WriteSettings = {},
-  ): Promise<Response> {
-    const bytes = toBytes(call.encode, request);
-    const deadlineMs = settings.deadlineMs ?? this.#options.deadlineMs;
-    const endAt = performance.now() + deadlineMs;
+  async call<Q, A>(call: Call<Q, A>, request: Q, settings: WriteSettings = {}): Promise<A> {
     const { signal, session } = settings;
-    let options = this.#optionsFor(deadlineMs, session, 0);
-    /** Some attempt may have taken effect. */
-    let isOpen = false;
-    let before: Failure | null = null;
-    for (let attempt = 1; ; attempt++) {
-      const endpoint = this.#endpoints.current;
-      const failure = await this.#attempt(call, bytes, options, endpoint, signal);
-      if (!(failure instanceof Failure)) return failure;
-      if (failure.leavesEndpoint) this.#endpoints.leave(endpoint);
-      isOpen ||= call.writes && outcomeOf(failure) === 'unknown';
-      if (isAborted(signal)) throw told(failure.aborted(call.writes, endpoint, signal), isOpen);
-      const mayRepeat = this.#mayRepeat(call.writes && session === undefined, failure);
-      const isLate = failure.code === Code.DEADLINE_EXCEEDED && session !== undefined;
-      if (attempt === ATTEMPTS_MAX || !(mayRepeat || isLate)) {
-        // Time that ends during one more try to connect says less than why the tries before it failed.
-        const isSilent = failure.code === Code.DEADLINE_EXCEEDED && !failure.sent;
-        if (isSilent && before !== null)
-          throw told(before.outOfTime(call.writes, endpoint), isOpen);
-        throw told(failure.toError(call.writes, endpoint), isOpen);
-      }
-      before = failure;
-      await this.#pauseAfterRound(attempt, endAt, signal);
-      if (isAborted(signal)) throw told(failure.aborted(call.writes, endpoint, signal), isOpen);
-      const leftMs = endAt - performance.now();
-      if (leftMs <= 0) throw told(failure.outOfTime(call.writes, endpoint), isOpen);
-      options = this.#optionsFor(leftMs, session, attempt);
+    const outgoing = { call, bytes: toBytes(call.encode, request), signal };
+    const attempts = this.#attemptsOf(call.writes, settings);
+    const kind = call.isLocal?.(request) ? 'plain' : 'withLeader';
+    let endpoint = this.#endpoints.current;
+    const ask = (pass: Pass) => {
+      endpoint = this.#endpoints.current;
+      const metadata =
+        session === undefined ? pass[kind] : { ...pass[kind], [SESSION_METADATA]: session };
+      return this.#ask(outgoing, endpoint, { deadlineMs: attempts.nextMs, metadata });
+    };
+    for (;;) {
+      const answer = await this.#signedIn(outgoing, attempts, ask);
+      if (!(answer instanceof Failure)) return answer;
+      await this.#beforeNext(attempts, answer, endpoint, signal);
     }
   }
 
-  /** Asks this endpoint, once. */
-  async callAt<Request, Response>(
+  /** Asks this endpoint, once. It needs no leader. */
+  async callAt<Q, A>(
     address: string | undefined,
-    call: Call<Request, Response>,
-    request: Request,
+    call: Call<Q, A>,
+    request: Q,
     settings: CallSettings = {},
-  ): Promise<Response> {
-    const { current } = this.#endpoints;
-    const endpoint = address === undefined ? current : this.#endpoints.get(address);
-    const options = this.#optionsFor(settings.deadlineMs ?? this.#options.deadlineMs);
-    const bytes = toBytes(call.encode, request);
-    const { signal } = settings;
-    const answer = await this.#attempt(call, bytes, options, endpoint, signal);
+  ): Promise<A> {
+    let endpoint = this.#at(address);
+    const outgoing = { call, bytes: toBytes(call.encode, request), signal: settings.signal };
+    const attempts = this.#attemptsOf(call.writes, settings);
+    const answer = await this.#signedIn(outgoing, attempts, ({ plain }) => {
+      endpoint = this.#at(address);
+      return this.#send(outgoing, endpoint, { deadlineMs: attempts.leftMs, metadata: plain });
+    });
     if (!(answer instanceof Failure)) return answer;
-    if (isAborted(signal)) throw answer.aborted(call.writes, endpoint, signal);
-    throw answer.toError(call.writes, endpoint);
+    attempts.failed(answer);
+    throw attempts.errorOf(answer, endpoint.address, settings.signal);
   }
 
   /**
@@ -137,26 +125,29 @@ export class Caller {
    * have no leader, for others may have one.
    */
   streams(path: string): StreamConnector {
-    const options = { metadata: { ...this.#options.metadata, hasleader: 'true' } };
     return {
+      needsSignIn: () => this.#signIn.pass === null,
+      signIn: () => this.#signIn.renew(this.deadlineMs),
       open: () => {
-        const endpoint = this.#endpoints.current;
-        const leave = () => this.#endpoints.leave(endpoint);
-        return {
-          stream: endpoint.channel().stream(path, options),
-          endpoint: endpoint.address,
-          leave,
-        };
+        const pass = this.#signIn.pass!;
+        const metadata = { ...pass.plain, hasleader: 'true' };
+        return this.#open(this.#endpoints.current, path, pass, { metadata });
       },
     };
   }
 
   /** A stream to one server, which needs no leader for it. */
-  streamAt(address: string | undefined, path: string, deadlineMs = Number.POSITIVE_INFINITY) {
-    const endpoint = address === undefined ? this.#endpoints.current : this.#endpoints.get(address);
-    if (this.#closed) throw new Failure(Code.UNAVAILABLE, CLOSED, false).toError(false, endpoint);
-    const stream = endpoint.channel().stream(path, this.#optionsFor(deadlineMs));
-    return { stream, endpoint: endpoint.address };
+  async streamAt(
+    address: string | undefined,
+    path: string,
+    settings: CallSettings,
+  ): Promise<OpenStream> {
+    const { deadlineMs = Number.POSITIVE_INFINITY, signal } = settings;
+    const pass = await this.#pass(Math.min(deadlineMs, this.deadlineMs), signal);
+    const endpoint = this.#at(address);
+    if (this.#closed) throw closed().toError(false, endpoint.address);
+    if (pass instanceof Failure) throw pass.toError(false, endpoint.address);
+    return this.#open(endpoint, path, pass, { deadlineMs, metadata: pass.plain });
   }
 
   /** Calls in flight fail now; those to come, at once. */
@@ -165,122 +156,116 @@ export class Caller {
     this.#endpoints.close();
   }
 
-  async #attempt<Request, Response>(
-    call: Call<Request, Response>,
-    bytes: Uint8Array,
-    options: CallOptions,
-    endpoint: Endpoint,
-    signal: AbortSignal | undefined,
-  ): Promise<Response | Failure> {
-    if (this.#closed) return new Failure(Code.UNAVAILABLE, CLOSED, false);
-    try {
-      const channel = endpoint.channel();
-      const asked =
-        signal === undefined
-          ? channel.request(call.path, bytes, options)
-          : abortable(channel, call.path, bytes, options, signal);
-      return call.decode(await asked);
-    } catch (error) {
-      if (error instanceof CallError) return new Failure(error.code, error.message, error.sent);
-      if (!(error instanceof ProtoError)) throw error;
-      return new Failure(Code.INTERNAL, `answer is not readable: ${error.message}`, true);
-    }
+  #at(address: string | undefined): Endpoint {
+    return address === undefined ? this.#endpoints.current : this.#endpoints.get(address);
   }
 
-  #mayRepeat(writes: boolean, failure: Failure): boolean {
-    if (this.#closed || failure.code !== Code.UNAVAILABLE) return false;
-    return !writes || !failure.sent;
+  #open(endpoint: Endpoint, path: string, pass: Pass, options: CallOptions): OpenStream {
+    return {
+      stream: endpoint.channel().stream(path, options),
+      endpoint: endpoint.address,
+      leave: () => this.#endpoints.leave(endpoint),
+      dropToken: () => this.#signIn.drop(pass),
+    };
   }
 
-  /** Waits only once all endpoints have failed in turn, each time twice as long. */
-  #pauseAfterRound(attempt: number, endAt: number, signal?: AbortSignal): Promise<void> | null {
-    const { length } = this.#endpoints.all;
-    if (attempt % length !== 0) return null;
-    const doubled = PAUSE_MS_MIN * 2 ** Math.min(attempt / length - 1, 10);
-    const pauseMs = Math.min(doubled, PAUSE_MS_MAX, Math.max(0, endAt - performance.now()));
-    return pause(pauseMs, signal);
-  }
-
-  /** For the next attempt, after so many. */
-  #optionsFor(deadlineMs: number, session?: string, attempts = 0): CallOptions {
-    if (session !== undefined) {
-      const metadata = { ...this.#options.metadata, [SESSION_METADATA]: session };
-      const round = Math.floor(attempts / this.#endpoints.all.length);
-      const halfMs = Math.min(ATTEMPT_MS_MAX, Math.max(ATTEMPT_MS_MIN, deadlineMs / 2));
-      const attemptMs = Math.min(deadlineMs, round === 0 ? halfMs : ATTEMPT_MS_MAX * 2 ** round);
-      return { deadlineMs: attemptMs, metadata };
-    }
-    return deadlineMs === this.#options.deadlineMs
-      ? this.#options
-      : { deadlineMs, metadata: this.#options.metadata };
-  }
-}
-
-/** The outcome speaks for all attempts. */
-function told(error: ClientError, isOpen: boolean): ClientError {
-  return isOpen && error.outcome !== 'applied' ? error.withOutcome('unknown') : error;
-}
-
-function isAborted(signal: AbortSignal | undefined): signal is AbortSignal {
-  return signal?.aborted === true;
-}
-
-function abortable(
-  channel: GrpcChannel,
-  path: string,
-  bytes: Uint8Array,
-  options: CallOptions,
-  signal: AbortSignal,
-): Promise<Uint8Array> {
-  if (signal.aborted) return Promise.reject(new CallError(Code.CANCELED, ABORTED, false));
-  return new Promise((resolve, reject) => {
-    let call: ClientCall | null = null;
-    const forget = onAbort(signal, () => call?.cancel());
-    // The callback may come before there is a call.
-    call = channel.unary(path, bytes, options, (error, answer) => {
-      forget();
-      if (answer === null) reject(error);
-      else resolve(answer);
+  #attemptsOf(writes: boolean, { deadlineMs, session, repeat }: WriteSettings): Attempts {
+    return new Attempts({
+      writes,
+      isInSession: session !== undefined,
+      mayApplyTwice: repeat === 'always',
+      deadlineMs: deadlineMs ?? this.deadlineMs,
+      servers: this.#endpoints.all.length,
     });
-  });
+  }
+
+  /** Resolves when the next attempt is due; throws the call's error when there is none. */
+  async #beforeNext(
+    attempts: Attempts,
+    failure: Failure,
+    endpoint: Endpoint,
+    signal?: AbortSignal,
+  ): Promise<void> {
+    if (failure.leavesEndpoint) this.#endpoints.leave(endpoint);
+    const goesOn = attempts.failed(failure) && !this.#closed;
+    const { pauseMs } = attempts;
+    if (goesOn && pauseMs > 0) await pause(pauseMs, signal);
+    if (!goesOn || signal?.aborted) throw attempts.errorOf(failure, endpoint.address, signal);
+    // A timer may fire a little early, and an attempt without time would only leave the outcome open.
+    if (attempts.leftMs < LAST_ATTEMPT_MS_MIN)
+      throw attempts.errorOf(failure.outOfTime(), endpoint.address);
+  }
+
+  /** Asks with the token of the moment, and again with a new one when the server refuses that. */
+  async #signedIn<A>(
+    { call, signal }: Outgoing<A>,
+    attempts: Attempts,
+    ask: (pass: Pass) => Promise<A | Failure>,
+  ): Promise<A | Failure> {
+    if (NEED_NO_TOKEN.has(call.path)) return ask(this.#signIn.anonymous);
+    for (let signIns = 0; ; signIns++) {
+      const pass = this.#signIn.pass ?? (await this.#pass(attempts.leftMs, signal));
+      if (pass instanceof Failure) return pass;
+      const answer = await ask(pass);
+      const isRefused = answer instanceof Failure && isTokenRefusal(answer.message);
+      if (!isRefused || !this.#signIn.drop(pass) || signIns === SIGN_INS_MAX) return answer;
+    }
+  }
+
+  /** Signs in if need be. A failure of that is the failure of a call that was never sent. */
+  async #pass(leftMs: number, signal: AbortSignal | undefined): Promise<Pass | Failure> {
+    try {
+      while (this.#signIn.pass === null) {
+        // Other calls share this sign-in, so a call with little time must not cut it short.
+        await within(
+          this.#signIn.renew(Math.max(leftMs, this.deadlineMs)),
+          leftMs + REASON_MS,
+          signal,
+        );
+      }
+      return this.#signIn.pass;
+    } catch (error) {
+      if (!(error instanceof ClientError)) throw error;
+      return new Failure(error.code, error.text, false);
+    }
+  }
+
+  async #tokenOf({ username: name, password }: ClientAuth, deadlineMs: number): Promise<string> {
+    return (await this.call(calls.authenticate, { name, password }, { deadlineMs })).token;
+  }
+
+  /**
+   * A read that has no answer after half of its time goes to a second server as well: the first one may hang, or
+   * have lost its peers a moment ago. It may also just be slow, so it is not given up.
+   */
+  #ask<A>(
+    outgoing: Outgoing<A>,
+    endpoint: Endpoint,
+    options: Required<CallOptions>,
+  ): Promise<A | Failure> {
+    const first = this.#send(outgoing, endpoint, options);
+    if (outgoing.call.writes || this.#endpoints.all.length === 1) return first;
+    return new Promise((resolve, reject) => {
+      const deadlineMs = Math.ceil(options.deadlineMs / 2);
+      const askSecond = async () => {
+        const answer = await this.#send(outgoing, this.#endpoints.after(endpoint), {
+          ...options,
+          deadlineMs,
+        });
+        if (answer instanceof Failure) return;
+        this.#endpoints.leave(endpoint);
+        resolve(answer);
+      };
+      const timer = systemClock.after(deadlineMs, () => void askSecond().catch(reject));
+      void first.then(resolve, reject).then(timer.cancel);
+    });
+  }
+
+  #send<A>(outgoing: Outgoing<A>, endpoint: Endpoint, options: CallOptions): Promise<A | Failure> {
+    return this.#closed ? Promise.resolve(closed()) : send(outgoing, endpoint, options);
+  }
 }
 
-/** One attempt that failed. */
-class Failure {
-  readonly code: number;
-  readonly message: string;
-  /** false: surely no server has seen the request. */
-  readonly sent: boolean;
-
-  constructor(code: number, message: string, sent: boolean) {
-    this.code = code;
-    this.message = message;
-    this.sent = sent;
-  }
-
-  /** A server that is gone, without leader or mute: the next call should try another. */
-  get leavesEndpoint(): boolean {
-    return this.code === Code.UNAVAILABLE || this.code === Code.DEADLINE_EXCEEDED;
-  }
-
-  toError(writes: boolean, endpoint: Endpoint): ClientError {
-    const outcome = writes ? outcomeOf(this) : null;
-    const { code, message: text } = this;
-    return new ClientError({ code, text, outcome, endpoint: endpoint.address });
-  }
-
-  /** Given up by its caller; what was in the way before is worth telling. */
-  aborted(writes: boolean, endpoint: Endpoint, { reason }: AbortSignal): ClientError {
-    const text = this.code === Code.CANCELED ? ABORTED : `${ABORTED} (${this.message})`;
-    const error = new Failure(Code.CANCELED, text, this.sent).toError(writes, endpoint);
-    error.cause = reason;
-    return error;
-  }
-
-  /** The deadline passed between two attempts; the reason of the last failure is worth telling. */
-  outOfTime(writes: boolean, endpoint: Endpoint): ClientError {
-    const { code, text } = plainErrors.deadlineExceeded;
-    const why = this.message === text ? text : `${text} (${this.message})`;
-    return new Failure(code, why, this.sent).toError(writes, endpoint);
-  }
+function closed(): Failure {
+  return new Failure(Code.UNAVAILABLE, CLOSED, false);
 }

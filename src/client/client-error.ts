@@ -2,12 +2,16 @@
 
 import { Code, EtcdError, etcdErrors, kontikiErrors } from '../api/errors.ts';
 
-/**
- * 'not-applied': surely had no effect. 'unknown': may have happened, or may still happen. 'applied': has happened,
- * once, and only the answer is lost, for it was too long to be kept.
- */
-export type Outcome = 'not-applied' | 'unknown' | 'applied';
+/** What has become of a write that failed. */
+export type Outcome =
+  /** The write surely had no effect. It can be made again. */
+  | 'not-applied'
+  /** The write may have taken effect, or may still do so. Read the key, or repeat it under a condition. */
+  | 'unknown'
+  /** The write took effect once, but its answer was too long to be kept. Do not repeat it. */
+  | 'applied';
 
+/** A call has failed. `code` is its gRPC status. */
 export class ClientError extends EtcdError {
   override readonly name = 'ClientError';
   /** null for calls that change nothing. */
@@ -50,6 +54,19 @@ function copyOf(
   return error;
 }
 
+/** etcd's Raft has not taken a proposal, as during a change of leader. */
+export const DROPPED = 'raft proposal dropped';
+/** etcd 3.4's words for a token from before the last change of users or roles. */
+export const OLD_TOKEN = 'auth: revision in header is old';
+
+/** Refusals whose codes alone do not say so. */
+const REFUSAL_TEXTS: ReadonlySet<string> = new Set([
+  etcdErrors.noLeader.text,
+  etcdErrors.notSupportedForLearner.text,
+  DROPPED,
+  OLD_TOKEN,
+]);
+
 /** Codes by which etcd refuses a request for what it says, before or instead of applying it. */
 const REFUSALS: ReadonlySet<number> = new Set([
   Code.INVALID_ARGUMENT,
@@ -85,7 +102,9 @@ export function outcomeOf(error: { code: number; message: string; sent: boolean 
   if (!error.sent) return 'not-applied';
   if (error.message === kontikiErrors.answerTooLong.text) return 'applied';
   if (error.code === Code.UNIMPLEMENTED) return 'not-applied';
-  if (error.message === etcdErrors.noLeader.text) return 'not-applied';
+  if (REFUSAL_TEXTS.has(error.message)) return 'not-applied';
+  // etcd applies the writes that take it over its quota, and answers them with this error all the same.
+  if (error.message === etcdErrors.noSpace.text) return 'unknown';
   const refused = REFUSALS.has(error.code) && /^(etcdserver|kontiki): /.test(error.message);
   return refused ? 'not-applied' : 'unknown';
 }

@@ -8,7 +8,7 @@ import { type Bytes, type KeyRange, prefixRange, type RangeOptions } from './ope
 import type { Watch, WatchOptions } from './watch.ts';
 
 export interface ElectOptions {
-  /** See LockOptions. */
+  /** When the elected process dies or stands still, another one is elected after this long. Default 10,000; at least 1000. */
   readonly ttlMs?: number;
   /** Ends the work here, and this process stands no longer: another one goes on. */
   readonly signal?: AbortSignal;

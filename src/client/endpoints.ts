@@ -3,15 +3,17 @@
 // it was lost.
 
 import { Code } from '../api/errors.ts';
-import { GrpcChannel } from '../grpc/channel.ts';
+import { GrpcChannel, KEEP_ALIVE_MS } from '../grpc/channel.ts';
 import type { ChannelOptions } from '../grpc/options.ts';
 import { ClientError } from './client-error.ts';
 import { type ClientTls, secureChannel } from './tls.ts';
 
+const KEEP_ALIVE_MS_MAX = 3_600_000;
+
 export class Endpoint {
   /** host:port, with https:// before it if it is reached by TLS. */
   readonly address: string;
-  readonly #options: ChannelOptions;
+  #options: ChannelOptions;
   #channel: GrpcChannel | null = null;
 
   constructor(address: string, options: ChannelOptions, tls: ClientTls) {
@@ -22,8 +24,17 @@ export class Endpoint {
   channel(): GrpcChannel {
     if (this.#channel === null || !this.#channel.usable) {
       this.#channel = GrpcChannel.connect(this.address.replace(HTTPS, ''), this.#options);
+      this.#channel.onClosing = why => {
+        if (why.includes('too_many_pings')) this.#pingLess();
+      };
     }
     return this.#channel;
+  }
+
+  /** A server does not tell how many pings it allows, only that these were too many. */
+  #pingLess(): void {
+    const { keepAliveMs = KEEP_ALIVE_MS } = this.#options;
+    this.#options = { ...this.#options, keepAliveMs: Math.min(4 * keepAliveMs, KEEP_ALIVE_MS_MAX) };
   }
 
   close(): void {
@@ -33,7 +44,9 @@ export class Endpoint {
 }
 
 export class EndpointList {
-  readonly all: readonly Endpoint[];
+  all: readonly Endpoint[];
+  readonly #given: readonly Endpoint[];
+  readonly #options: ChannelOptions;
   readonly #tls: ClientTls | undefined;
   #current = 0;
 
@@ -44,6 +57,8 @@ export class EndpointList {
     this.all = endpoints.map(endpoint => {
       return new Endpoint(addressOf(endpoint, tls !== undefined), options, tls ?? {});
     });
+    this.#given = this.all;
+    this.#options = options;
   }
 
   get current(): Endpoint {
@@ -58,6 +73,37 @@ export class EndpointList {
     return found;
   }
 
+  after(endpoint: Endpoint): Endpoint {
+    return this.all[(this.all.indexOf(endpoint) + 1) % this.all.length]!;
+  }
+
+  /** Uses these URLs of members beside the given endpoints, which stay: members may advertise what a client can't reach. */
+  follow(urls: readonly string[]): void {
+    const { current, all: before } = this;
+    const addresses = new Set(urls.flatMap(url => this.#usable(url)));
+    const found = [...addresses].map(
+      address =>
+        before.find(one => one.address === address) ??
+        new Endpoint(address, this.#options, this.#tls ?? {}),
+    );
+    this.all = [...new Set([...this.#given, ...found])];
+    this.#current = Math.max(0, this.all.indexOf(current));
+    for (const endpoint of before) if (!this.all.includes(endpoint)) endpoint.close();
+  }
+
+  #usable(url: string): string[] {
+    const given = this.#given.map(endpoint => endpoint.address);
+    // Passwords and values must not travel as plain text because a member also serves so.
+    if (given.every(isSecure) && !isSecure(url)) return [];
+    // The "localhost" of a remote member is another machine, and the server here may be of another cluster.
+    if (THIS_MACHINE.test(url) && !given.some(address => THIS_MACHINE.test(address))) return [];
+    try {
+      return [addressOf(url)];
+    } catch {
+      return []; // a Unix socket, for example
+    }
+  }
+
   /** Turns to the next endpoint, unless another call that failed at this one has done so already. */
   leave(failed: Endpoint): void {
     if (this.current === failed) this.#current = (this.#current + 1) % this.all.length;
@@ -69,6 +115,7 @@ export class EndpointList {
 }
 
 const HTTPS = 'https://';
+const THIS_MACHINE = /^(\w+:\/\/)?(localhost|127\.[\d.]+|0\.0\.0\.0|\[::1?\]):/;
 
 function isSecure(address: string): boolean {
   return address.startsWith(HTTPS);
@@ -91,7 +138,7 @@ export function addressOf(endpoint: string, secure = false): string {
   return scheme === 'https' || (secure && scheme === undefined) ? HTTPS + address! : address!;
 }
 
-function invalid(text: string): ClientError {
+export function invalid(text: string): ClientError {
   return new ClientError({
     code: Code.INVALID_ARGUMENT,
     text,

@@ -5,15 +5,20 @@
  */
 
 export type { KeyValue, ResponseHeader } from '../api/common.ts';
-export type { CallSettings } from './caller.ts';
-export { type ClientOptions, EtcdClient, type ServerSettings } from './client.ts';
+export type { SnapshotResponse } from '../api/maintenance.ts';
+export type { Access, Auth, Grant, Roles, Users } from './access.ts';
+export type { Alarm } from './alarms.ts';
+export type { CallSettings, Repeat, RepeatSettings } from './caller.ts';
+export { EtcdClient, type ServerSettings } from './client.ts';
 export { ClientError, type Outcome } from './client-error.ts';
 export type { ElectOptions, Leader } from './election.ts';
+export { jsonOf } from './json.ts';
 export type { Lease } from './lease.ts';
 export type { LeaseOptions, Leases } from './leases.ts';
 export type { Lock, LockOptions } from './lock.ts';
 export { LockError, type LockErrorCode } from './lock-error.ts';
 export type { Members } from './members.ts';
+export type { Namespace } from './namespace.ts';
 export {
   type Bytes,
   type KeyRange,
@@ -21,9 +26,14 @@ export {
   keyRange,
   op,
   prefixRange,
+  textOf,
   when,
 } from './operations.ts';
+export type { ClientOptions } from './options.ts';
 export type { ScheduledRun, ScheduleHandle, ScheduleOptions } from './schedules.ts';
 export type { MapEntry, MapOptions, SharedMap } from './shared-map.ts';
+export type { ClientAuth } from './sign-in.ts';
+export type { SnapshotOptions } from './snapshot.ts';
 export type { ClientTls } from './tls.ts';
 export type { Watch, WatchEvent, WatchOptions, WatchUpdate } from './watch.ts';
+export { isCompacted } from './watch.ts';

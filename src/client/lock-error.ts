@@ -4,16 +4,21 @@
 import type { Outcome } from './client-error.ts';
 
 export type LockErrorCode =
-  /** Somebody else has the lock, and had it for as long as the caller wanted to wait. */
+  /** Another caller held the lock for all of `waitMs`. Try again, or wait longer. */
   | 'LOCK_HELD'
-  /** The time of a lock is over, or its key is gone: another one may have it. */
+  /** The lock was not renewed in time, or its key was deleted, and another process may hold it. Stop the work under it. */
   | 'LOCK_LOST'
-  /** The same of a lease: its keys are gone. */
+  /** The lease was not renewed in time, and its keys may be gone. Take a new lease and put them again. */
   | 'LEASE_LOST'
+  /** The caller's signal ended the wait. Nothing is held; `cause` has the signal's reason. */
   | 'ABORTED'
+  /** No server answered within `waitMs`. Check the endpoints, and that a majority of the members runs. */
   | 'TIMEOUT'
+  /** The cluster had no leader. Try again; if it lasts, check that a majority of the members runs. */
   | 'NO_LEADER'
+  /** The client is closed. Make a new one. */
   | 'STOPPED'
+  /** A name or an option is not valid. Correct the one that the message names. */
   | 'INVALID_OPTION';
 
 export class LockError extends Error {

@@ -7,11 +7,12 @@ import { etcdErrors } from '../api/errors.ts';
 import { SortOrder, SortTarget, type TxnRequest, type TxnResponse } from '../api/kv.ts';
 import type { Clock } from '../node/driver/clock.ts';
 import type { Caller } from './caller.ts';
-import { calls } from './calls.ts';
+import type { Call } from './calls.ts';
+import { etcd3Holder } from './etcd3-lock.ts';
 import type { HeldLease } from './lease.ts';
 import { checkTimes, isRefusal, type Leases, TTL_MS, WAIT_MS } from './leases.ts';
 import { invalid, LockError } from './lock-error.ts';
-import { type Bytes, op, prefixRange, when } from './operations.ts';
+import { type Bytes, kvAt, op, prefixRange, when } from './operations.ts';
 import { Wait } from './wait.ts';
 import type { Watch, WatchOptions } from './watch.ts';
 
@@ -25,6 +26,11 @@ export interface LockOptions {
   readonly waitMs?: number;
   /** Ends the wait; a lock that is held already stays. */
   readonly signal?: AbortSignal;
+  /**
+   * npm's `etcd3` locks by creating the key of that very name. True: this lock takes that key as well, so each
+   * keeps the other out. False: the key is not looked at. Default: it waits for a holder of that kind, and warns.
+   */
+  readonly sharedWithEtcd3?: boolean;
 }
 
 /** Held until it is released or lost. */
@@ -50,7 +56,9 @@ export interface LockHost {
   readonly clock: Clock;
   readonly caller: Caller;
   readonly leases: Leases;
-  watch(key: string, options: WatchOptions): Watch;
+  /** A transaction that may be repeated, in the namespace of the locks. */
+  readonly txn: Call<TxnRequest, TxnResponse>;
+  watch(key: Bytes, options: WatchOptions): Watch;
 }
 
 interface Place {
@@ -95,7 +103,7 @@ export class Locks {
   /** `value` is what others see of whoever waits or leads. */
   stand(name: string, options: LockOptions, value: Bytes | undefined): Promise<Lock> {
     this.#elections.add(name);
-    return this.#take(name, options, value);
+    return this.#take(name, { ...options, sharedWithEtcd3: false }, value);
   }
 
   async #take(name: string, options: LockOptions, value: Bytes = thisProcess()): Promise<Lock> {
@@ -104,8 +112,8 @@ export class Locks {
       throw invalid(`the name of a lock is a text of 1 to ${NAME_LENGTH_MAX} characters.`);
     }
     checkTimes(ttlMs, waitMs);
-    const attempt = new Attempt(this.#host, name, new Wait(this.#host.clock, waitMs, signal));
-    return attempt.take(ttlMs, value);
+    const wait = new Wait(this.#host.clock, waitMs, signal);
+    return new Attempt(this.#host, name, wait, options.sharedWithEtcd3).take(ttlMs, value);
   }
 }
 
@@ -113,8 +121,10 @@ class Attempt {
   readonly #host: LockHost;
   readonly #name: string;
   readonly #wait: Wait;
+  readonly #isShared: boolean | undefined;
 
-  constructor(host: LockHost, name: string, wait: Wait) {
+  constructor(host: LockHost, name: string, wait: Wait, isShared: boolean | undefined) {
+    this.#isShared = isShared;
     this.#host = host;
     this.#name = name;
     this.#wait = wait;
@@ -144,7 +154,7 @@ class Attempt {
   async #placeOf(lease: HeldLease, value: Bytes): Promise<FirstPlace | null> {
     const place = await this.#enter(lease, value);
     while (place !== null) {
-      const { isThere, before, holder, revision } = await this.#look(place);
+      const { isThere, before, holder, revision } = await this.#lookAtBoth(place, lease.id);
       if (!isThere || lease.signal.aborted) return null;
       if (before === null) return { ...place, seen: revision };
       if (!this.#wait.isOver) await this.#whenGone(before, revision, lease.signal);
@@ -165,6 +175,20 @@ class Attempt {
       return { key, token: there?.createRevision ?? header!.revision };
     } catch (error) {
       if (isRefusal(error, etcdErrors.leaseNotFound.text)) return null;
+      throw error;
+    }
+  }
+
+  /** The first in the line still has a holder of npm's etcd3 before it. */
+  async #lookAtBoth(place: Place, lease: bigint): Promise<Line> {
+    const line = await this.#look(place);
+    if (!line.isThere || line.before !== null || this.#isShared === false) return line;
+    const claim = { name: this.#name, lease: this.#isShared ? lease : null };
+    try {
+      const holder = await etcd3Holder(request => this.#txn(request), claim);
+      return { ...line, before: holder, holder };
+    } catch (error) {
+      if (isRefusal(error, etcdErrors.leaseNotFound.text)) return { ...line, isThere: false };
       throw error;
     }
   }
@@ -190,8 +214,7 @@ class Attempt {
 
   /** Also resolves when it can't be told any more: then the line is looked at again. */
   async #whenGone(before: KeyValue, revision: number, lost: AbortSignal): Promise<void> {
-    const key = new TextDecoder().decode(before.key);
-    const watch = this.#host.watch(key, { startRevision: revision + 1, without: 'put' });
+    const watch = this.#host.watch(before.key, { startRevision: revision + 1, without: 'put' });
     const stop = () => void watch.return();
     const signals = [lost, this.#wait.signal];
     for (const signal of signals) signal.addEventListener('abort', stop);
@@ -207,8 +230,8 @@ class Attempt {
 
   #txn(request: Partial<TxnRequest>): Promise<TxnResponse> {
     const whole = { compare: [], success: [], failure: [], ...request };
-    const { caller } = this.#host;
-    return this.#wait.answerTo(settings => caller.call(calls.repeatableTxn, whole, settings));
+    const { caller, txn } = this.#host;
+    return this.#wait.answerTo(settings => caller.call(txn, whole, settings));
   }
 }
 
@@ -252,11 +275,6 @@ class TakenLock implements Lock {
       this.#lease.fail(lostError(this.name, 'was taken away (its key is deleted)'));
     void this.#watch.return();
   }
-}
-
-function kvAt(responses: TxnResponse['responses'], at: number): KeyValue | null {
-  const response = responses[at];
-  return response?.kind === 'range' ? (response.range.kvs[0] ?? null) : null;
 }
 
 function electionsName(name: string): LockError {

@@ -1,5 +1,7 @@
 // Requests in few words: keys as text or bytes, ranges of keys, and the parts of a transaction.
 
+import { isUint8Array } from 'node:util/types';
+import type { KeyValue } from '../api/common.ts';
 import {
   type Compare,
   CompareResult,
@@ -9,6 +11,7 @@ import {
   type PutRequest,
   type RangeRequest,
   type RequestOp,
+  type TxnResponse,
 } from '../api/kv.ts';
 import { emptyDeleteRangeRequest, emptyPutRequest, emptyRangeRequest } from '../api/kv-codec.ts';
 
@@ -21,18 +24,26 @@ export interface KeyRange {
 }
 
 const utf8 = new TextEncoder();
+const fromUtf8 = new TextDecoder('utf-8', { ignoreBOM: true });
 const NO_BYTES = new Uint8Array(0);
 /** As a range's end: no end. */
-const OPEN_END = Uint8Array.of(0);
+const openEnd = () => Uint8Array.of(0);
 
 /**
+ * Bytes are copied, for a request may be sent later or again, after its caller has used them for something else.
  * Throws a TypeError for anything else, which reaches this from plain JavaScript: copied as bytes, a
  * number would store nothing, and a range of two numbers would be the whole store.
  */
 export function bytesOf(value: Bytes, what = 'a key or value'): Uint8Array {
   if (typeof value === 'string') return utf8.encode(value);
-  if (value instanceof Uint8Array) return value;
+  // Not instanceof: under Jest a Buffer belongs to another realm.
+  if (isUint8Array(value)) return new Uint8Array(value);
   throw new TypeError(`${what} must be text or a Uint8Array, not ${nameOf(value)}`);
+}
+
+/** The text of a key or value in UTF-8. */
+export function textOf(bytes: Uint8Array): string {
+  return fromUtf8.decode(bytes);
 }
 
 /** All keys that start with `prefix`; with an empty one, all keys. */
@@ -42,7 +53,7 @@ export function prefixRange(prefix: Bytes): KeyRange {
   let length = key.length;
   while (length > 0 && key[length - 1] === 0xff) length--;
   // The smallest key there is is a single zero byte; an empty key is not allowed.
-  if (length === 0) return { key: key.length === 0 ? Uint8Array.of(0) : key, rangeEnd: OPEN_END };
+  if (length === 0) return { key: key.length === 0 ? Uint8Array.of(0) : key, rangeEnd: openEnd() };
   const rangeEnd = key.slice(0, length);
   rangeEnd[length - 1]! += 1;
   return { key, rangeEnd };
@@ -50,7 +61,7 @@ export function prefixRange(prefix: Bytes): KeyRange {
 
 /** Keys from `start` on, before `end`; without `end`, all of them. */
 export function keyRange(start: Bytes, end?: Bytes): KeyRange {
-  return { key: bytesOf(start), rangeEnd: end === undefined ? OPEN_END : bytesOf(end) };
+  return { key: bytesOf(start), rangeEnd: end === undefined ? openEnd() : bytesOf(end) };
 }
 
 export type RangeOptions = Partial<Omit<RangeRequest, 'key' | 'rangeEnd'>>;
@@ -122,6 +133,12 @@ export const op = {
     deleteRange: deleteRequest(keys, options),
   }),
 };
+
+/** The first key that a read in a transaction has found. */
+export function kvAt(responses: TxnResponse['responses'], at: number): KeyValue | null {
+  const response = responses[at];
+  return response?.kind === 'range' ? (response.range.kvs[0] ?? null) : null;
+}
 
 export type Relation = '=' | '!=' | '>' | '<';
 

@@ -1,13 +1,15 @@
-// Renews all leases of a client over one stream, which goes to whatever server answers.
+// Renews all leases of a client over one stream, which goes to whatever server answers. The stream ends with its
+// last answer: it would keep the process alive, and its token would grow old.
 
 import { Code } from '../api/errors.ts';
 import { decodeLeaseKeepAliveResponse, encodeLeaseKeepAliveRequest } from '../api/lease-codec.ts';
 import { ProtoError } from '../api/proto-error.ts';
 import { toBytes } from '../api/proto-writer.ts';
-import type { ClientStream } from '../grpc/calls.ts';
 import type { Clock, Timer } from '../node/driver/clock.ts';
-import { CLOSED, type StreamConnector } from './caller.ts';
+import type { OpenStream, StreamConnector } from './caller.ts';
 import { ClientError } from './client-error.ts';
+import { CLOSED } from './failure.ts';
+import { isTokenRefusal } from './sign-in.ts';
 
 interface Renewal {
   readonly id: bigint;
@@ -16,16 +18,10 @@ interface Renewal {
   reject(error: ClientError): void;
 }
 
-interface Open {
-  readonly stream: ClientStream;
-  readonly endpoint: string;
-  leave(): void;
-}
-
 export class Renewals {
   readonly #connector: StreamConnector;
   readonly #clock: Clock;
-  #open: Open | null = null;
+  #open: OpenStream | null = null;
   #isClosed = false;
   /** Without an answer, in order. */
   #waiting: Renewal[] = [];
@@ -39,7 +35,8 @@ export class Renewals {
    * Resolves to the seconds that the lease has again, 0 when it has ended. When there is no answer within
    * the time, the next attempt goes to another server.
    */
-  renew(id: bigint, timeoutMs: number): Promise<number> {
+  async renew(id: bigint, timeoutMs: number): Promise<number> {
+    while (this.#connector.needsSignIn()) await this.#connector.signIn();
     if (this.#isClosed) return Promise.reject(closedError());
     return new Promise((resolve, reject) => {
       const open = this.#connect();
@@ -54,18 +51,21 @@ export class Renewals {
     if (this.#open !== null) this.#lost(this.#open, Code.UNAVAILABLE, CLOSED);
   }
 
-  #connect(): Open {
+  #connect(): OpenStream {
     if (this.#open !== null) return this.#open;
     const open = this.#connector.open();
     this.#open = open;
     open.stream.onMessage = message => this.#received(open, message);
     open.stream.onEnd = error => {
-      this.#lost(open, error?.code ?? Code.UNAVAILABLE, error?.message ?? 'stream ended');
+      const { code, message } = error ?? { code: Code.UNAVAILABLE, message: 'stream ended' };
+      // Another attempt helps after a new sign-in, and after etcd's trouble with its leader, which has the code UNKNOWN.
+      const passes = isTokenRefusal(message) ? open.dropToken() : code === Code.UNKNOWN;
+      this.#lost(open, passes ? Code.UNAVAILABLE : code, message);
     };
     return open;
   }
 
-  #received(open: Open, message: Uint8Array): void {
+  #received(open: OpenStream, message: Uint8Array): void {
     if (this.#open !== open) return;
     try {
       const { id, ttl } = decodeLeaseKeepAliveResponse(message);
@@ -74,13 +74,19 @@ export class Renewals {
       const [renewal] = this.#waiting.splice(at, 1);
       renewal!.timer.cancel();
       renewal!.resolve(ttl);
+      if (this.#waiting.length === 0) this.#end(open);
     } catch (error) {
       if (!(error instanceof ProtoError)) throw error;
       this.#lost(open, Code.INTERNAL, `answer is not readable: ${error.message}`);
     }
   }
 
-  #lost(open: Open, code: number, text: string): void {
+  #end(open: OpenStream): void {
+    this.#open = null;
+    open.stream.halfClose();
+  }
+
+  #lost(open: OpenStream, code: number, text: string): void {
     if (this.#open !== open) return;
     this.#open = null;
     open.leave();

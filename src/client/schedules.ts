@@ -21,6 +21,7 @@ import type { EtcdClient } from './client.ts';
 import type { Lock } from './lock.ts';
 import { invalid } from './lock-error.ts';
 import { op, when } from './operations.ts';
+import { warn } from './options.ts';
 import { pause } from './pause.ts';
 
 /** One due time, as the function gets it that works for it. */
@@ -213,8 +214,4 @@ class Turn {
     const ms = Math.min(Math.max(this.#next - Date.now(), 0), LOOK_MS);
     await pause(ms, this.#lock.signal);
   }
-}
-
-function warn(text: string): void {
-  process.emitWarning(text, 'KontikiWarning');
 }

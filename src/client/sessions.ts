@@ -3,19 +3,17 @@
 // A session has room for a few writes at a time, so a busy client has several. Servers without sessions, etcd's
 // own, get writes as they always did.
 
-import { Code, type ErrorStatus, kontikiErrors, plainErrors } from '../api/errors.ts';
+import { Code, kontikiErrors } from '../api/errors.ts';
 import { SESSION_WRITES_MAX } from '../api/store.ts';
-import { onAbort } from '../node/calls/abort.ts';
 import { SessionNumbers } from '../node/calls/session-numbers.ts';
-import { ABORTED, type Call, type Caller, type CallSettings } from './caller.ts';
-import { calls } from './calls.ts';
+import type { Caller, CallSettings, RepeatSettings } from './caller.ts';
+import { type Call, calls } from './calls.ts';
 import { ClientError } from './client-error.ts';
+import { REASON_MS, within } from './within.ts';
 
 const SESSIONS_MAX = 16;
 /** After an update of all members there may be sessions where there were none. */
 const ASK_AGAIN_MS = 60_000;
-/** A call that fails at its deadline says why, which the deadline alone can't. */
-const REASON_MS = 100;
 
 interface Place {
   readonly session: SessionNumbers;
@@ -36,13 +34,14 @@ export class Sessions {
   }
 
   /** Makes a write that takes effect once, or not at all; only its last failure can leave it open which. */
-  async write<Q, A>(call: Call<Q, A>, request: Q, settings: CallSettings): Promise<A> {
+  async write<Q, A>(call: Call<Q, A>, request: Q, settings: RepeatSettings): Promise<A> {
+    if (performance.now() < this.#missingUntil) return this.#caller.call(call, request, settings);
     const endAt = performance.now() + (settings.deadlineMs ?? this.#caller.deadlineMs);
     for (;;) {
       const place = await this.#place({ ...settings, deadlineMs: endAt - performance.now() });
-      if (place === null) return this.#caller.call(call, request, settings);
-      const { session, number } = place;
       const deadlineMs = Math.max(1, endAt - performance.now());
+      if (place === null) return this.#caller.call(call, request, { ...settings, deadlineMs });
+      const { session, number } = place;
       try {
         const named = { ...settings, deadlineMs, session: `${session.id}/${number}` };
         return await this.#caller.call(call, request, named);
@@ -52,7 +51,7 @@ export class Sessions {
         }
         this.#forget(session);
         // Only what certainly had no effect may go on in another session.
-        if (error.outcome === 'unknown') throw error;
+        if (error.outcome === 'unknown' && settings.repeat !== 'always') throw error;
       } finally {
         session.release(number);
         this.#wake(session.room);
@@ -122,29 +121,4 @@ export class Sessions {
     if (at >= 0) this.#sessions.splice(at, 1);
     this.#wake(SESSION_WRITES_MAX);
   }
-}
-
-/** A write that has no place in time was never sent. */
-function within(next: Promise<void>, leftMs: number, signal?: AbortSignal): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const settle = (end: () => void) => {
-      clearTimeout(timer);
-      forget();
-      end();
-    };
-    const never = ({ code, text }: ErrorStatus, cause?: unknown) => {
-      const error = new ClientError({ code, text, outcome: 'not-applied', endpoint: '' });
-      error.cause = cause;
-      settle(() => reject(error));
-    };
-    const timer = setTimeout(() => never(plainErrors.deadlineExceeded), Math.max(0, leftMs));
-    let forget = () => {};
-    forget = onAbort(signal, () => {
-      never({ code: Code.CANCELED, text: ABORTED }, signal?.reason);
-    });
-    next.then(
-      () => settle(resolve),
-      error => settle(() => reject(error)),
-    );
-  });
 }

@@ -2,16 +2,17 @@
 // service can move from one to the other.
 
 import type { KeyValue } from '../api/common.ts';
-import { etcdErrors } from '../api/errors.ts';
 import { jsonCodec } from '../node/machine/json-codec.ts';
 import type { CallSettings } from './caller.ts';
 import type { EtcdClient } from './client.ts';
-import { isRefusal } from './leases.ts';
 import { invalid } from './lock-error.ts';
 import { op, prefixRange, when } from './operations.ts';
+import { isCompacted } from './watch.ts';
 
 export interface MapOptions {
+  /** For the whole call. Default: the client's `deadlineMs`. */
   readonly timeoutMs?: number;
+  /** Gives up the call when it is aborted. */
   readonly signal?: AbortSignal;
 }
 
@@ -76,7 +77,8 @@ export class SharedMap<T> {
         : when.value(at, '=', jsonCodec.encode(expected));
     const change = value === undefined ? op.delete(at) : op.put(at, jsonCodec.encode(value));
     const request = { compare: [isSo], success: [change] };
-    return (await this.#host.txn(request, settingsOf(options))).succeeded;
+    // A second attempt would find the value of the first one, and answer false.
+    return (await this.#host.txn(request, { ...settingsOf(options), repeat: 'safe' })).succeeded;
   }
 
   /** Gives what is there, then each change. Ends with the signal, and with the client. */
@@ -90,7 +92,7 @@ export class SharedMap<T> {
         return yield* this.#changes(told, { ...options, startRevision: header!.revision + 1 });
       } catch (error) {
         // The reader was away for so long that the store has forgotten what it missed.
-        if (!isRefusal(error, etcdErrors.compacted.text)) throw error;
+        if (!isCompacted(error)) throw error;
       }
     }
   }

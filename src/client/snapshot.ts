@@ -3,12 +3,15 @@
 import { Code } from '../api/errors.ts';
 import type { SnapshotResponse } from '../api/maintenance.ts';
 import { decodeSnapshotResponse } from '../api/maintenance-codec.ts';
+import { methods } from '../api/methods.ts';
 import { ProtoError } from '../api/proto-error.ts';
 import type { ClientStream } from '../grpc/calls.ts';
 import type { CallError } from '../grpc/status.ts';
 import { onAbort } from '../node/calls/abort.ts';
-import { ABORTED } from './caller.ts';
+import type { Caller } from './caller.ts';
 import { ClientError } from './client-error.ts';
+import { ABORTED } from './failure.ts';
+import { isTokenRefusal } from './sign-in.ts';
 
 export interface SnapshotOptions {
   /** Which of the client's endpoints to copy. Default: the one in use. */
@@ -20,7 +23,27 @@ export interface SnapshotOptions {
 }
 
 /** Ends without an error only after the server has said that the snapshot is complete. */
-export async function* snapshotParts(
+export async function* snapshot(
+  caller: Caller,
+  options: SnapshotOptions,
+): AsyncGenerator<SnapshotResponse, void, undefined> {
+  for (let isFirst = true; ; isFirst = false) {
+    const open = await caller.streamAt(
+      options.endpoint,
+      methods.maintenance.snapshot.path,
+      options,
+    );
+    try {
+      return yield* partsOf(open, options.signal);
+    } catch (error) {
+      // A server checks the token before it sends the first part.
+      const isRefused = error instanceof ClientError && isTokenRefusal(error.text);
+      if (!(isFirst && isRefused && open.dropToken())) throw error;
+    }
+  }
+}
+
+async function* partsOf(
   { stream, endpoint }: { readonly stream: ClientStream; readonly endpoint: string },
   signal: AbortSignal | undefined,
 ): AsyncGenerator<SnapshotResponse, void, undefined> {

@@ -13,6 +13,7 @@ export interface ClientTls {
   readonly ca?: SecureContextOptions['ca'];
   /** Who this client is, for servers that ask. */
   readonly cert?: SecureContextOptions['cert'];
+  /** The private key of `cert`. */
   readonly key?: SecureContextOptions['key'];
   /** The name in the server's certificate, when it is not the one in the endpoint. */
   readonly serverName?: string;

@@ -3,8 +3,9 @@
 import { Code, etcdErrors } from '../api/errors.ts';
 import { onAbort } from '../node/calls/abort.ts';
 import { type Clock, pause, type Timer } from '../node/driver/clock.ts';
-import { type CallSettings, CLOSED } from './caller.ts';
+import type { CallSettings } from './caller.ts';
 import { ClientError } from './client-error.ts';
+import { CLOSED, isPassing } from './failure.ts';
 import { LockError, stopped } from './lock-error.ts';
 
 const RETRY_MS = 50;
@@ -54,7 +55,7 @@ export class Wait {
       } catch (error) {
         if (!(error instanceof ClientError)) throw error;
         if (error.text === CLOSED) throw stopped();
-        if (!isPassing(error) || this.isOver) throw error;
+        if (!isUnanswered(error) || this.isOver) throw error;
         await this.pause();
       }
     }
@@ -70,7 +71,7 @@ export class Wait {
       const { reason } = this.#outer;
       return new LockError('ABORTED', `the wait for ${what} was aborted.`, { cause: reason });
     }
-    const isLate = error instanceof ClientError && (isPassing(error) || this.signal.aborted);
+    const isLate = error instanceof ClientError && (isUnanswered(error) || this.signal.aborted);
     return isLate ? unanswered(error) : error;
   }
 }
@@ -86,7 +87,6 @@ function unanswered(cause: ClientError): LockError {
   });
 }
 
-function isPassing({ code, text }: ClientError): boolean {
-  const isSilent = code === Code.UNAVAILABLE || code === Code.DEADLINE_EXCEEDED;
-  return isSilent || text === etcdErrors.tooManyRequests.text;
+function isUnanswered(error: ClientError): boolean {
+  return error.code === Code.DEADLINE_EXCEEDED || isPassing(error);
 }

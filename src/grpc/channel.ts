@@ -20,7 +20,7 @@ import { CallError, Status, StatusError } from './status.ts';
 
 const CONNECT_MS = 5000;
 /** etcd's servers turn away clients that ask more often than every 5 s; with this it is every 10 s. */
-const KEEP_ALIVE_MS = 5000;
+export const KEEP_ALIVE_MS = 5000;
 const PENDING_CALLS_MAX = 100_000;
 
 /** One of each for all channels of the process. */
@@ -38,6 +38,8 @@ export class GrpcChannel implements ClientHost {
   readonly #ready: Promise<void>;
   #resolveReady!: () => void;
   #rejectReady!: (error: CallError) => void;
+  readonly #socket: Duplex & { ref?(): void; unref?(): void };
+  #isBusy = true;
   #isReady = false;
   #closing: string | null = null;
 
@@ -50,6 +52,7 @@ export class GrpcChannel implements ClientHost {
     });
     this.#ready.catch(() => {}); // heard by those who ask; a caller may as well only look at its calls
     const socket = openSocket(address, options);
+    this.#socket = socket;
     const limits = { ...DEFAULT_LIMITS, messageBytesMax: options.messageBytesMax ?? 0x7fffffff };
     const scheme = options.connectEvent === 'secureConnect' ? 'https' : 'http';
     const link = socketLink(socket);
@@ -114,6 +117,14 @@ export class GrpcChannel implements ClientHost {
   connectionReady(): void {
     this.#isReady = true;
     this.#resolveReady();
+  }
+
+  /** A connection without calls does not keep its process from ending. */
+  connectionBusy(isBusy: boolean): void {
+    if (isBusy === this.#isBusy) return;
+    this.#isBusy = isBusy;
+    if (isBusy) this.#socket.ref?.();
+    else this.#socket.unref?.();
   }
 
   connectionClosing(why: string): void {

@@ -8,6 +8,10 @@ import type { ResponseHead } from './response-head.ts';
 import { CallError, Status, type StatusCode, type StatusError } from './status.ts';
 import { Stream } from './stream.ts';
 
+/** How the text of an error begins when a server or a proxy has reset the stream. */
+export const RESET_BY_SERVER = 'stream was reset by the server';
+const LATE = 'context deadline exceeded';
+
 /** The answer of a unary call: exactly one of the two is not null. */
 export type UnaryCallback = (
   error: CallError | null,
@@ -55,7 +59,7 @@ export abstract class ClientCallStream extends Stream implements ClientCall {
   }
 
   override expire(): void {
-    this.giveUp(Status.DEADLINE_EXCEEDED, 'context deadline exceeded');
+    this.giveUp(Status.DEADLINE_EXCEEDED, LATE);
   }
 
   giveUp(code: StatusCode, message: string): void {
@@ -112,8 +116,12 @@ export abstract class ClientCallStream extends Stream implements ClientCall {
   override wasReset(code: number, byPeer: boolean): void {
     if (this.ended) return;
     this.ended = true;
+    // Go's servers reset a stream at its deadline, often before the coarser timer here has fired.
+    if (byPeer && code === ErrorCode.CANCEL && performance.now() >= this.expiresAtMs) {
+      return this.finish(new CallError(Status.DEADLINE_EXCEEDED, LATE, true));
+    }
     const status = byPeer ? statusOfReset(code) : Status.INTERNAL;
-    const text = 'stream was reset ' + (byPeer ? 'by the server' : 'for a protocol error');
+    const text = byPeer ? RESET_BY_SERVER : 'stream was reset for a protocol error';
     const sent = !(byPeer && code === ErrorCode.REFUSED_STREAM);
     this.finish(new CallError(status, text + ' (HTTP/2 code ' + code + ')', sent));
   }

@@ -35,6 +35,8 @@ export interface ClientHost {
   connectionReady(): void;
   /** No new calls: the server is going away, or the connection is gone. */
   connectionClosing(why: string): void;
+  /** Whether any call runs or waits. Told after each change. */
+  connectionBusy(isBusy: boolean): void;
 }
 
 export class ClientConnection extends Connection {
@@ -90,6 +92,7 @@ export class ClientConnection extends Connection {
     const { deadlineMs } = call.request;
     if (deadlineMs !== Number.POSITIVE_INFINITY) this.#host.timer.add(call, deadlineMs);
     if (this.#closing !== null) return this.#refuse(call, this.#closing);
+    this.#host.connectionBusy(true);
     if (this.#ready && this.#pending.size === 0 && this.streams.size < this.#streamsMax) {
       return this.#start(call);
     }
@@ -104,6 +107,11 @@ export class ClientConnection extends Connection {
   forget(call: ClientCallStream): void {
     this.#pending.delete(call);
     if (call.wheelSlot >= 0) this.#host.timer.remove(call);
+    this.#tellIfIdle();
+  }
+
+  #tellIfIdle(): void {
+    if (this.streams.size === 0 && this.#pending.size === 0) this.#host.connectionBusy(false);
   }
 
   #start(call: ClientCallStream): void {
@@ -221,6 +229,7 @@ export class ClientConnection extends Connection {
     if (stream.wheelSlot >= 0) this.#host.timer.remove(stream);
     if (this.closed) return;
     if (this.#pending.size > 0) this.#startPending();
+    this.#tellIfIdle();
     if (this.#closing !== null && this.streams.size === 0) this.finish(this.#closing);
   }
 

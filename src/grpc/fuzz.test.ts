@@ -98,6 +98,7 @@ function fuzzClient(next: (below: number) => number): number[] {
       pendingCallsMax: 100,
       connectionReady() {},
       connectionClosing() {},
+      connectionBusy() {},
     },
     'test:1',
     'http',

@@ -63,6 +63,7 @@ export interface ChannelOptions {
   readonly connect?: (address: { host: string; port: number }) => Duplex;
   /** Tells that the socket of `connect` is usable when this event comes; default `connect`. */
   readonly connectEvent?: 'connect' | 'secureConnect';
+  /** A server that does not take a connection within this time is passed over. Default in a client: 2000. */
   readonly connectMs?: number;
   /**
    * A server that calls wait for and that says nothing for two to three times this long, not even that
@@ -71,6 +72,6 @@ export interface ChannelOptions {
   readonly keepAliveMs?: number;
   /** A larger answer fails with RESOURCE_EXHAUSTED. Default 2^31 - 1, as in etcd's Go client. */
   readonly messageBytesMax?: number;
-  /** Calls waiting for the connection or for the server's stream limit. */
+  /** Calls waiting for the connection or for the server's stream limit; more are refused. Default 100,000. */
   readonly pendingCallsMax?: number;
 }

@@ -1,0 +1,151 @@
+// Users, roles, and the switch of authentication. Once that is on, changes need a user with the role root.
+
+import type { Caller, CallSettings } from './caller.ts';
+import { type Call, calls } from './calls.ts';
+import { type KeyRange, type Keys, rangeOf } from './operations.ts';
+
+export type Access = 'read' | 'write' | 'readwrite';
+
+/** What a role may do with a key, or a range of keys. */
+export interface Grant extends KeyRange {
+  readonly access: Access;
+}
+
+/** In the order of their numbers in the API. */
+const ACCESS: readonly Access[] = ['read', 'write', 'readwrite'];
+const TEXT_FIELDS = ['name', 'user', 'role', 'password'];
+
+/** A password from an environment variable that is not set must not become an empty one. */
+async function ask<Q extends object, A>(
+  caller: Caller,
+  call: Call<Q, A>,
+  request: Q,
+  settings?: CallSettings,
+): Promise<A> {
+  for (const [field, value] of Object.entries(request)) {
+    if (TEXT_FIELDS.includes(field) && typeof value !== 'string')
+      throw new TypeError(`the ${field} must be a text, not ${typeof value}`);
+  }
+  return caller.call(call, request, settings);
+}
+
+export class Users {
+  readonly #caller: Caller;
+
+  constructor(caller: Caller) {
+    this.#caller = caller;
+  }
+
+  /** With null for the password, the user is known by the common name of a client certificate only. */
+  async add(name: string, password: string | null, settings?: CallSettings): Promise<void> {
+    const noPassword = password === null;
+    const request = {
+      name,
+      password: noPassword ? '' : password,
+      options: { noPassword },
+      hashedPassword: '',
+    };
+    await ask(this.#caller, calls.userAdd, request, settings);
+  }
+
+  async delete(name: string, settings?: CallSettings): Promise<void> {
+    await ask(this.#caller, calls.userDelete, { name }, settings);
+  }
+
+  /** The names of all users. */
+  async list(settings?: CallSettings): Promise<string[]> {
+    return (await ask(this.#caller, calls.userList, {}, settings)).users;
+  }
+
+  /** Also ends the user's tokens. */
+  async setPassword(name: string, password: string, settings?: CallSettings): Promise<void> {
+    await ask(
+      this.#caller,
+      calls.userChangePassword,
+      { name, password, hashedPassword: '' },
+      settings,
+    );
+  }
+
+  /** The names of a user's roles. */
+  async roles(name: string, settings?: CallSettings): Promise<string[]> {
+    return (await ask(this.#caller, calls.userGet, { name }, settings)).roles;
+  }
+
+  async grant(user: string, role: string, settings?: CallSettings): Promise<void> {
+    await ask(this.#caller, calls.userGrantRole, { user, role }, settings);
+  }
+
+  async revoke(name: string, role: string, settings?: CallSettings): Promise<void> {
+    await ask(this.#caller, calls.userRevokeRole, { name, role }, settings);
+  }
+}
+
+export class Roles {
+  readonly #caller: Caller;
+
+  constructor(caller: Caller) {
+    this.#caller = caller;
+  }
+
+  async add(name: string, settings?: CallSettings): Promise<void> {
+    await ask(this.#caller, calls.roleAdd, { name }, settings);
+  }
+
+  async delete(role: string, settings?: CallSettings): Promise<void> {
+    await ask(this.#caller, calls.roleDelete, { role }, settings);
+  }
+
+  /** The names of all roles. */
+  async list(settings?: CallSettings): Promise<string[]> {
+    return (await ask(this.#caller, calls.roleList, {}, settings)).roles;
+  }
+
+  async grants(role: string, settings?: CallSettings): Promise<Grant[]> {
+    const { perm } = await ask(this.#caller, calls.roleGet, { role }, settings);
+    return perm.map(({ key, rangeEnd, permType }) => ({
+      key,
+      rangeEnd,
+      access: ACCESS[permType]!,
+    }));
+  }
+
+  /** Replaces what the role had for exactly these keys. */
+  async grant(name: string, access: Access, keys: Keys, settings?: CallSettings): Promise<void> {
+    const permType = ACCESS.indexOf(access);
+    if (permType < 0) throw new TypeError(`access is one of ${ACCESS.join(', ')}, not ${access}`);
+    await ask(
+      this.#caller,
+      calls.roleGrantPermission,
+      { name, perm: { permType, ...rangeOf(keys) } },
+      settings,
+    );
+  }
+
+  /** `keys` are those of one grant. */
+  async revoke(role: string, keys: Keys, settings?: CallSettings): Promise<void> {
+    await ask(this.#caller, calls.roleRevokePermission, { role, ...rangeOf(keys) }, settings);
+  }
+}
+
+export class Auth {
+  readonly #caller: Caller;
+
+  constructor(caller: Caller) {
+    this.#caller = caller;
+  }
+
+  /** From now on each call needs a user. The user root must exist, with the role root. */
+  async enable(settings?: CallSettings): Promise<void> {
+    await this.#caller.call(calls.authEnable, {}, settings);
+  }
+
+  async disable(settings?: CallSettings): Promise<void> {
+    await this.#caller.call(calls.authDisable, {}, settings);
+  }
+
+  /** Needs etcd 3.5 or newer. */
+  async isEnabled(settings?: CallSettings): Promise<boolean> {
+    return (await this.#caller.call(calls.authStatus, {}, settings)).enabled;
+  }
+}

@@ -1,0 +1,285 @@
+// The calls about keys. A client has them for all keys, a namespace for those below its prefix.
+
+import type { KeyValue } from '../api/common.ts';
+import type {
+  DeleteRangeResponse,
+  PutResponse,
+  RangeResponse,
+  TxnRequest,
+  TxnResponse,
+} from '../api/kv.ts';
+import type { AppendResponse } from '../api/store.ts';
+import { emptyTxnRequest } from '../api/txn-codec.ts';
+import { systemClock } from '../node/system-clock.ts';
+import type { CallSettings, RepeatSettings } from './caller.ts';
+import { isAnswerTooLarge, isUnknownCall } from './client-error.ts';
+import { type ElectOptions, elect, type Leader, leaders } from './election.ts';
+import { jsonOf, jsonText } from './json.ts';
+import type { Lease } from './lease.ts';
+import type { LeaseOptions } from './leases.ts';
+import { type Lock, type LockOptions, Locks } from './lock.ts';
+import {
+  type Bytes,
+  bytesOf,
+  type DeleteOptions,
+  deleteRequest,
+  filled,
+  type Keys,
+  type PutOptions,
+  prefixRange,
+  putRequest,
+  type RangeOptions,
+  rangeOf,
+  rangeRequest,
+  textOf,
+} from './operations.ts';
+import type { ClientParts } from './parts.ts';
+import { callsBelow, joined, type KeyCalls, prefixed } from './prefix.ts';
+import {
+  type ScheduledRun,
+  type ScheduleHandle,
+  type ScheduleOptions,
+  schedule,
+} from './schedules.ts';
+import { SharedMap } from './shared-map.ts';
+import { type Change, update } from './update.ts';
+import { Watch, type WatchOptions } from './watch.ts';
+
+/** getAll() reads this many keys a call, so that no answer is huge. */
+const PAGE_KEYS = 1_000;
+
+const NO_APPEND =
+  'the server has no append: it is one of etcd, or older than this client. A transaction with when.modRevision() can do the same';
+
+/** Every method rejects with a ClientError, or with a TypeError for what no request can be made of. */
+export class Namespace {
+  readonly #parts: ClientParts;
+  readonly #prefix: Uint8Array;
+  readonly #calls: KeyCalls;
+  readonly #locks: Locks;
+
+  protected constructor(parts: ClientParts, prefix: Uint8Array) {
+    const { caller, leases } = parts;
+    this.#parts = parts;
+    this.#prefix = prefix;
+    this.#calls = callsBelow(prefix);
+    const watch = (key: Bytes, options: WatchOptions) => this.watch(key, options);
+    this.#locks = new Locks({
+      clock: systemClock,
+      caller,
+      leases,
+      watch,
+      txn: this.#calls.repeatableTxn,
+    });
+  }
+
+  /**
+   * The same calls for the keys below a prefix, which is added to requests and taken from answers. A namespace uses
+   * the connections of its client, and ends with it.
+   */
+  namespace(prefix: Bytes): Namespace {
+    return new Namespace(this.#parts, joined(this.#prefix, bytesOf(prefix, 'a prefix')));
+  }
+
+  async put(
+    key: Bytes,
+    value: Bytes,
+    options: PutOptions & RepeatSettings = {},
+  ): Promise<PutResponse> {
+    const { deadlineMs: _, signal: __, repeat: ___, ...fields } = options;
+    return this.#parts.write(this.#calls.put, putRequest(key, value, fields), options);
+  }
+
+  /** The key's newest state, or that at `revision`; null if it does not exist there. */
+  async get(key: Bytes, options: RangeOptions & CallSettings = {}): Promise<KeyValue | null> {
+    const response = await this.range(key, options);
+    return response.kvs[0] ?? null;
+  }
+
+  /** The value as text; null if the key does not exist. */
+  async getText(key: Bytes, options: RangeOptions & CallSettings = {}): Promise<string | null> {
+    const kv = await this.get(key, options);
+    return kv === null ? null : textOf(kv.value);
+  }
+
+  /** The value as JSON; undefined if the key does not exist. Rejects with a SyntaxError that names the key. */
+  async getJson<T = unknown>(
+    key: Bytes,
+    options: RangeOptions & CallSettings = {},
+  ): Promise<T | undefined> {
+    const kv = await this.get(key, options);
+    return kv === null ? undefined : jsonOf<T>(kv);
+  }
+
+  /** Stores what JSON.stringify() makes of the value. */
+  async putJson(
+    key: Bytes,
+    value: unknown,
+    options: PutOptions & RepeatSettings = {},
+  ): Promise<PutResponse> {
+    return this.put(key, jsonText(value), options);
+  }
+
+  /**
+   * Reads a text, changes it, and writes it unless another write came between; then `change` is called again.
+   * Null stands for a key that does not exist, both ways. The key keeps its lease. Resolves to what was stored.
+   */
+  update<T extends string | null>(
+    key: Bytes,
+    change: (value: string | null) => T | Promise<T>,
+    settings: CallSettings = {},
+  ): Promise<T> {
+    return this.#update(key, settings, async kv => {
+      const result = await change(kv === null ? null : textOf(kv.value));
+      return { result, value: result };
+    });
+  }
+
+  /** update() for JSON. Undefined stands for a key that does not exist, both ways. */
+  updateJson<T>(
+    key: Bytes,
+    change: (value: T | undefined) => T | Promise<T>,
+    settings: CallSettings = {},
+  ): Promise<T> {
+    return this.#update(key, settings, async kv => {
+      const result = await change(kv === null ? undefined : jsonOf<T>(kv));
+      return { result, value: result === undefined ? null : jsonText(result) };
+    });
+  }
+
+  /** One key or a range of keys, with their count and the revision of the store. */
+  async range(keys: Keys, options: RangeOptions & CallSettings = {}): Promise<RangeResponse> {
+    const { deadlineMs: _, signal: __, ...fields } = options;
+    return this.#parts.caller.call(this.#calls.range, rangeRequest(keys, fields), options);
+  }
+
+  /**
+   * All keys with a prefix, in order, as of one revision. Read in pages: rejects with "compacted"
+   * if a compaction overtakes the reading.
+   */
+  async getAll(prefix: Bytes, settings: CallSettings = {}): Promise<KeyValue[]> {
+    const { key: start, rangeEnd } = prefixRange(prefix);
+    const found: KeyValue[] = [];
+    let key = start;
+    let revision = 0;
+    let limit = PAGE_KEYS;
+    for (;;) {
+      const options = { ...settings, limit, revision };
+      const page = await this.range({ key, rangeEnd }, options).catch(error => {
+        if (limit === 1 || !isAnswerTooLarge(error)) throw error;
+        return null;
+      });
+      if (page === null) {
+        limit = Math.ceil(limit / 2);
+        continue;
+      }
+      for (const one of page.kvs) found.push(one);
+      const last = page.kvs.at(-1);
+      if (!page.more || last === undefined) return found;
+      if (revision === 0) revision = page.header?.revision ?? 0;
+      // The smallest key behind the last one.
+      key = new Uint8Array(last.key.length + 1);
+      key.set(last.key);
+    }
+  }
+
+  async delete(
+    keys: Keys,
+    options: DeleteOptions & RepeatSettings = {},
+  ): Promise<DeleteRangeResponse> {
+    const { deadlineMs: _, signal: __, repeat: ___, ...fields } = options;
+    return this.#parts.write(this.#calls.delete, deleteRequest(keys, fields), options);
+  }
+
+  /**
+   * Puts a value behind the one that the key has, in one step; a key that does not exist begins with it. Needs a
+   * Kontiki server. Resolves to the length of the whole value, in bytes.
+   */
+  append(key: Bytes, value: Bytes, settings: CallSettings = {}): Promise<AppendResponse> {
+    const request = { key: bytesOf(key, 'the key'), value: bytesOf(value, 'the value') };
+    return this.#parts.write(this.#calls.append, request, settings).catch(error => {
+      throw isUnknownCall(error) ? error.withText(NO_APPEND) : error;
+    });
+  }
+
+  /** See `when` and `op` for its parts. */
+  async txn(request: Partial<TxnRequest>, settings: RepeatSettings = {}): Promise<TxnResponse> {
+    const whole = filled(emptyTxnRequest(), request);
+    if (isReadOnly(whole))
+      return this.#parts.caller.call(this.#calls.repeatableTxn, whole, settings);
+    return this.#parts.write(this.#calls.txn, whole, settings);
+  }
+
+  /**
+   * Changes of a key, or of the keys in a range such as prefixRange('config/'), as they are made:
+   *
+   *     for await (const { events } of client.watch(prefixRange('config/'))) ...
+   *
+   * Goes on by itself at another server when one is lost. Leaving the loop ends it.
+   */
+  watch(keys: Keys, options: WatchOptions = {}): Watch {
+    const range = prefixed(this.#prefix, rangeOf(keys));
+    return new Watch(this.#parts.watches, range, options, this.#prefix.length);
+  }
+
+  /** A lease that is kept alive until it is released: `await using lease = await client.lease()`. */
+  lease(options: LeaseOptions = {}): Promise<Lease> {
+    return this.#parts.leases.lease(options);
+  }
+
+  /**
+   * Resolves once this caller, of all at all servers, holds the lock of that name. It is renewed until it is
+   * released: `await using lock = await client.lock('invoices')`. Rejects with a LockError.
+   */
+  lock(name: string, options: LockOptions = {}): Promise<Lock> {
+    return this.#locks.lock(name, options);
+  }
+
+  /**
+   * Runs `run` in one process at a time, of all that stand for election under this name. When it loses the
+   * election its signal is aborted, and this process stands again once `run` has ended. Resolves to what `run`
+   * returns while elected, or to undefined once `options.signal` or close() has ended it.
+   */
+  elect<T>(
+    name: string,
+    run: (leadership: Lock) => T | Promise<T>,
+    options: ElectOptions = {},
+  ): Promise<T | undefined> {
+    return elect(this.#locks, name, run, options);
+  }
+
+  /**
+   * Runs `run` at each of the set times in one process of all that call this. Throws a LockError for options that
+   * make no schedule, and needs no waiting for.
+   */
+  schedule(
+    name: string,
+    options: ScheduleOptions,
+    run: (run: ScheduledRun) => unknown,
+  ): ScheduleHandle {
+    return schedule(this, name, options, run);
+  }
+
+  /** The map of that name, shared by all processes: for settings and other small things. */
+  map<T>(name: string): SharedMap<T> {
+    return new SharedMap<T>(this, name);
+  }
+
+  /** Who is elected: now, and then whenever it changes. Null: nobody. Leaving the loop ends it. */
+  leaders(
+    name: string,
+    options: { readonly signal?: AbortSignal } = {},
+  ): AsyncGenerator<Leader | null, void, undefined> {
+    return leaders(this, name, options.signal);
+  }
+
+  async #update<T>(key: Bytes, settings: CallSettings, change: Change<T>): Promise<T> {
+    const { deadlineMs = this.#parts.caller.deadlineMs } = settings;
+    return update(this, bytesOf(key, 'the key'), change, { ...settings, deadlineMs });
+  }
+}
+
+/** Nested transactions count as writes, as they do in etcd. */
+function isReadOnly(txn: TxnRequest): boolean {
+  return [txn.success, txn.failure].every(ops => ops.every(one => one?.kind === 'range'));
+}

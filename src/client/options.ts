@@ -1,0 +1,120 @@
+// The options of a client, and what it says of those that it can't use.
+
+import type { ChannelOptions } from '../grpc/options.ts';
+import type { Repeat } from './caller.ts';
+import { invalid } from './endpoints.ts';
+import type { ClientAuth } from './sign-in.ts';
+import type { ClientTls } from './tls.ts';
+
+export interface ClientOptions {
+  /** A list of 'host:port', 'http://host:port' or 'https://host:port'; at least one. */
+  readonly endpoints: readonly string[];
+  /** Certificates for https endpoints. With it, endpoints without a scheme are reached by TLS as well. Default: none. */
+  readonly tls?: ClientTls;
+  /** The user to sign in as, again whenever the token ends. A cluster without authentication is used as it is. Default: none. */
+  readonly auth?: ClientAuth;
+  /** For every call that sets no deadline of its own, retries included. Default 5000. */
+  readonly deadlineMs?: number;
+  /**
+   * 'always' sends a put, deletion or transaction again when etcd's answer is lost, so it may take effect twice.
+   * Default 'safe': such a write fails with the outcome 'unknown'.
+   */
+  readonly repeat?: Repeat;
+  /**
+   * False: writes go to Kontiki's servers without a session, as they do to etcd, which takes less of this process
+   * when very many are under way. Default true: each takes effect once, however often it has to be sent.
+   */
+  readonly repeatWrites?: boolean;
+  /** True: the client also uses the client URLs of all voting members, and asks for them every 30 s. Default false. */
+  readonly followMembers?: boolean;
+  /** gRPC metadata for every call, names in lower case. Default: none. */
+  readonly metadata?: Readonly<Record<string, string>>;
+  /** Limits and times of the connection to each endpoint. */
+  readonly channel?: ChannelOptions;
+}
+
+const NAMES = [
+  'endpoints',
+  'tls',
+  'auth',
+  'deadlineMs',
+  'repeat',
+  'repeatWrites',
+  'followMembers',
+  'metadata',
+  'channel',
+];
+const TLS_NAMES = ['ca', 'cert', 'key', 'serverName'];
+const CHANNEL_NAMES = [
+  'connect',
+  'connectEvent',
+  'connectMs',
+  'keepAliveMs',
+  'messageBytesMax',
+  'pendingCallsMax',
+];
+/** What other clients call these options. */
+const MEANT = new Map(
+  Object.entries({
+    hosts: 'endpoints',
+    credentials: 'tls',
+    username: 'auth.username',
+    user: 'auth.username',
+    password: 'auth.password',
+    dialTimeout: 'channel.connectMs',
+    timeout: 'deadlineMs',
+    rootCertificate: 'tls.ca',
+    certChain: 'tls.cert',
+    privateKey: 'tls.key',
+  }),
+);
+
+/** Throws for options that make no client. Of others it only warns, for programs that have them must go on running. */
+export function checkedOptions(options: ClientOptions): ClientOptions {
+  checkEndpoints(options);
+  warnOfUnknown('', options, NAMES);
+  warnOfUnknown('tls.', options.tls, TLS_NAMES);
+  warnOfUnknown('channel.', options.channel, CHANNEL_NAMES);
+  if (!isRepeat(options.repeat))
+    warn(`repeat is 'safe' or 'always', not ${options.repeat}: 'safe' is used.`);
+  if (options.auth && !isUser(options.auth))
+    warn('auth needs a username and a password, both texts: the client does not sign in.');
+  return options;
+}
+
+export function isRepeat(repeat: unknown): boolean {
+  return repeat === undefined || repeat === 'safe' || repeat === 'always';
+}
+
+export function isUser(auth: ClientAuth | undefined): boolean {
+  return typeof auth?.username === 'string' && typeof auth.password === 'string';
+}
+
+function checkEndpoints(
+  options: { readonly endpoints?: unknown; readonly hosts?: unknown } | undefined,
+): void {
+  const endpoints = options?.endpoints;
+  if (Array.isArray(endpoints)) return;
+  if (typeof endpoints === 'string') {
+    throw invalid(
+      `endpoints is a list, not a text: { endpoints: ${JSON.stringify(endpoints.split(','))} }`,
+    );
+  }
+  const problem =
+    options?.hosts === undefined
+      ? 'no list of endpoints given'
+      : 'the option is endpoints, not hosts';
+  throw invalid(`${problem}: new EtcdClient({ endpoints: ['127.0.0.1:2379'] })`);
+}
+
+function warnOfUnknown(path: string, options: object | undefined, known: readonly string[]): void {
+  for (const name of Object.keys(options ?? {})) {
+    if (known.includes(name)) continue;
+    const next = MEANT.has(name) ? `Use ${MEANT.get(name)}.` : `There are ${known.join(', ')}.`;
+    warn(`the client has no option ${path}${name}, and ignores it. ${next}`);
+  }
+}
+
+export function warn(text: string): void {
+  process.emitWarning(text, 'KontikiWarning');
+}

@@ -1,0 +1,86 @@
+// What a client and its namespaces share: connections, sessions, leases and watches.
+
+import { methods } from '../api/methods.ts';
+import { systemClock } from '../node/system-clock.ts';
+import { Caller, type CallSettings, type Repeat, type RepeatSettings } from './caller.ts';
+import type { Call } from './calls.ts';
+import { EndpointList } from './endpoints.ts';
+import { Leases } from './leases.ts';
+import { Members } from './members.ts';
+import { type ClientOptions, isRepeat, isUser } from './options.ts';
+import { Renewals } from './renewals.ts';
+import { Sessions } from './sessions.ts';
+import { Watches } from './watches.ts';
+
+const DEADLINE_MS = 5_000;
+const CONNECT_MS = 2_000;
+const FOLLOW_MS = 30_000;
+
+/** How the adapter for etcd3 reaches what a client does not show to its users. */
+export const partsOfClients = new WeakMap<object, ClientParts>();
+
+export class ClientParts {
+  readonly endpoints: EndpointList;
+  readonly caller: Caller;
+  readonly leases: Leases;
+  readonly members: Members;
+  readonly watches: Watches;
+  readonly #sessions: Sessions;
+  readonly #renewals: Renewals;
+  readonly #repeat: Repeat;
+  #following: NodeJS.Timeout | undefined;
+
+  constructor(options: ClientOptions) {
+    const channel = { connectMs: CONNECT_MS, ...options.channel };
+    this.endpoints = new EndpointList(options.endpoints, channel, options.tls);
+    const caller = new Caller(this.endpoints, {
+      deadlineMs: options.deadlineMs ?? DEADLINE_MS,
+      metadata: options.metadata ?? {},
+      auth: isUser(options.auth) ? options.auth : undefined,
+    });
+    this.caller = caller;
+    this.#repeat = options.repeat === 'always' ? 'always' : 'safe';
+    this.#sessions = new Sessions(caller, options.repeatWrites ?? true);
+    this.#renewals = new Renewals(caller.streams(methods.lease.keepAlive.path), systemClock);
+    this.leases = new Leases({
+      caller,
+      sessions: this.#sessions,
+      renewals: this.#renewals,
+      clock: systemClock,
+    });
+    this.members = new Members(caller);
+    this.watches = new Watches(caller.streams(methods.watch.watch.path));
+    if (options.followMembers === true) this.#keepFollowing();
+  }
+
+  write<Q, A>(
+    call: Call<Q, A>,
+    request: Q,
+    { deadlineMs, signal, repeat = this.#repeat }: RepeatSettings,
+  ): Promise<A> {
+    if (!isRepeat(repeat)) throw new TypeError(`repeat is 'safe' or 'always', not ${repeat}`);
+    const settings = { repeat, ...(deadlineMs && { deadlineMs }), ...(signal && { signal }) };
+    return this.#sessions.write(call, request, settings);
+  }
+
+  async follow(settings: CallSettings): Promise<void> {
+    const { members } = await this.members.list(settings);
+    this.endpoints.follow(members.flatMap(member => (member.isLearner ? [] : member.clientUrls)));
+  }
+
+  async close(): Promise<void> {
+    clearInterval(this.#following);
+    const released = this.leases.close();
+    if (released !== null) await released;
+    this.watches.close();
+    this.#renewals.close();
+    this.caller.close();
+  }
+
+  #keepFollowing(): void {
+    // After a failure the endpoints stay as they are, and the program's own calls tell what is wrong.
+    const follow = () => void this.follow({ deadlineMs: DEADLINE_MS }).catch(() => {});
+    this.#following = setInterval(follow, FOLLOW_MS).unref();
+    follow();
+  }
+}

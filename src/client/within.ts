@@ -1,0 +1,33 @@
+import { Code, type ErrorStatus, plainErrors } from '../api/errors.ts';
+import { onAbort } from '../node/calls/abort.ts';
+import { systemClock } from '../node/system-clock.ts';
+import { ClientError } from './client-error.ts';
+import { ABORTED } from './failure.ts';
+
+/** A call that fails at its deadline says why, which the deadline alone can't: those who wait for it wait this much longer. */
+export const REASON_MS = 100;
+
+/** Waits for what a call needs before it is sent, up to its own deadline and signal. */
+export function within(next: Promise<void>, leftMs: number, signal?: AbortSignal): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const settle = (end: () => void) => {
+      timer.cancel();
+      forget();
+      end();
+    };
+    const never = ({ code, text }: ErrorStatus, cause?: unknown) => {
+      const error = new ClientError({ code, text, outcome: 'not-applied', endpoint: '' });
+      error.cause = cause;
+      settle(() => reject(error));
+    };
+    const timer = systemClock.after(Math.max(0, leftMs), () => never(plainErrors.deadlineExceeded));
+    let forget = () => {};
+    forget = onAbort(signal, () => {
+      never({ code: Code.CANCELED, text: ABORTED }, signal?.reason);
+    });
+    next.then(
+      () => settle(resolve),
+      error => settle(() => reject(error)),
+    );
+  });
+}

@@ -1,0 +1,93 @@
+// Where all calls of the adapter go: to an EtcdClient, or to a test's mock.
+
+import type { RepeatSettings } from '../caller.ts';
+import { EtcdClient } from '../client.ts';
+import { type ClientParts, partsOfClients } from '../parts.ts';
+import { type CallOptions, clientOptionsOf, type IOptions } from './options.ts';
+import { translated } from './translate-error.ts';
+
+export interface Mock {
+  exec?(service: string, method: string, params: never, options?: CallOptions): Promise<unknown>;
+}
+
+/** How one call of the API is made. */
+export type Procedure<Q, A> = (
+  parts: ClientParts,
+  request: Q,
+  settings: RepeatSettings,
+) => Promise<A>;
+
+export type Options = (CallOptions & Pick<RepeatSettings, 'repeat'>) | undefined;
+
+/** A call without a request takes its options first. */
+export type Service<T> = {
+  [K in keyof T]: T[K] extends Procedure<infer Q, infer A>
+    ? [Q] extends [undefined]
+      ? (options?: CallOptions) => Promise<A>
+      : (request: Q, options?: Options) => Promise<A>
+    : never;
+};
+
+export class Backend {
+  readonly client: EtcdClient;
+  mock: Mock | null = null;
+  readonly #defaults: IOptions['defaultCallOptions'];
+  readonly #closing = new AbortController();
+
+  constructor(options: Partial<IOptions>) {
+    this.client = new EtcdClient(clientOptionsOf(options));
+    this.#defaults = options.defaultCallOptions;
+  }
+
+  /** Aborted by close(). */
+  get closed(): AbortSignal {
+    return this.#closing.signal;
+  }
+
+  close(): void {
+    this.#closing.abort();
+    void this.client.close();
+  }
+
+  service<T extends Record<string, Procedure<never, unknown>>>(
+    service: string,
+    procedures: T,
+  ): Service<T> {
+    const methods = Object.entries(procedures).map(([method, procedure]) => {
+      const call = (params: unknown, options?: Options) =>
+        this.#run(procedure, { service, method, params }, options);
+      return [
+        method,
+        'hasNoRequest' in procedure ? (options?: Options) => call({}, options) : call,
+      ];
+    });
+    return Object.fromEntries(methods);
+  }
+
+  async #run(
+    procedure: Procedure<never, unknown>,
+    call: { service: string; method: string; params: unknown },
+    options: Options,
+  ): Promise<unknown> {
+    const params = call.params as never;
+    if (this.mock !== null) return this.mock.exec!(call.service, call.method, params, options);
+    const defaults =
+      typeof this.#defaults === 'function'
+        ? this.#defaults({ ...call, isStream: false })
+        : this.#defaults;
+    try {
+      return await procedure(
+        partsOfClients.get(this.client)!,
+        params,
+        settingsOf({ ...defaults, ...options }),
+      );
+    } catch (error) {
+      throw translated(error);
+    }
+  }
+}
+
+export function settingsOf({ deadline, repeat }: Options = {}): RepeatSettings {
+  const time = deadline !== undefined && { deadlineMs: Math.max(1, Number(deadline) - Date.now()) };
+  return { ...time, ...(repeat && { repeat }) };
+}

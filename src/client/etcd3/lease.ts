@@ -1,0 +1,163 @@
+// lease(): granted at once, and renewed until it is revoked, released or lost.
+
+import { EventEmitter } from 'node:events';
+import { onAbort } from '../../node/calls/abort.ts';
+import type { Timer } from '../../node/driver/clock.ts';
+import { systemClock } from '../../node/system-clock.ts';
+import type { CallSettings } from '../caller.ts';
+import { pause } from '../pause.ts';
+import { settingsOf } from './backend.ts';
+import { emitApart } from './emit.ts';
+import { EtcdLeaseInvalidError } from './errors.ts';
+import type { ILeaseKeepAliveResponse } from './messages.ts';
+import type { Namespace } from './namespace.ts';
+import type { CallOptions } from './options.ts';
+import type { Key } from './range.ts';
+import type { KVClient } from './services.ts';
+import { translated } from './translate-error.ts';
+import { bufferOf } from './wire.ts';
+import { PutBuilder } from './writes.ts';
+
+export const LeaseState = { Pending: 0, Alive: 1, Revoked: 2 } as const;
+export type LeaseState = (typeof LeaseState)[keyof typeof LeaseState];
+
+export interface ILeaseOptions extends CallOptions {
+  /** False: only keepaliveOnce() renews it. Default true. */
+  autoKeepAlive?: boolean;
+}
+
+interface LeaseEvents {
+  lost: [error: Error];
+  keepaliveEstablished: [];
+  keepaliveFired: [];
+  keepaliveSucceeded: [response: ILeaseKeepAliveResponse];
+  keepaliveFailed: [error: Error];
+}
+
+const RETRY_MS = 100;
+
+export class Lease extends EventEmitter<LeaseEvents> {
+  readonly #space: Namespace;
+  readonly #id: Promise<string>;
+  readonly #over = new AbortController();
+  readonly #patience: number;
+  #isGranted = false;
+  #expiry: Timer | null = null;
+
+  /** `patience`: after how many of its lifetimes without a renewal it is lost. A new leader gives each lease a new one. */
+  constructor(space: Namespace, seconds: number, options: ILeaseOptions, patience = 2) {
+    super();
+    if (!(seconds >= 1)) throw new RangeError(`a lease lasts 1 second or longer, not ${seconds}`);
+    this.#space = space;
+    this.#patience = patience;
+    this.#id = this.#begin(seconds, options);
+    this.#id.catch(error => this.#lose(error));
+  }
+
+  get state(): LeaseState {
+    if (this.revoked()) return LeaseState.Revoked;
+    return this.#isGranted ? LeaseState.Alive : LeaseState.Pending;
+  }
+
+  /** Resolves to its id. */
+  grant(): Promise<string> {
+    return this.#id;
+  }
+
+  /** A key that goes with the lease. */
+  put(key: Key): PutBuilder {
+    const { kv, prefix } = this.#space;
+    const put: KVClient['put'] = (...call) =>
+      kv.put(...call).catch(error => {
+        if (error instanceof EtcdLeaseInvalidError) this.#lose(error);
+        throw error;
+      });
+    return new PutBuilder({ prefix, kv: { ...kv, put } }, { key: bufferOf(key) }).lease(this.#id);
+  }
+
+  keepaliveOnce(options?: CallOptions): Promise<ILeaseKeepAliveResponse> {
+    return this.#renew(settingsOf(options));
+  }
+
+  /** Stops the renewals. Its keys stay until its time is over. */
+  release(): void {
+    this.#expiry?.cancel();
+    this.#over.abort();
+  }
+
+  /** Deletes its keys now. */
+  async revoke(options?: CallOptions): Promise<void> {
+    this.release();
+    const ID = await this.#id.catch(() => null);
+    if (ID === null) return;
+    await this.#space.leaseClient
+      .leaseRevoke({ ID }, { ...options, repeat: 'always' })
+      .catch(error => {
+        if (!(error instanceof EtcdLeaseInvalidError)) throw error;
+      });
+  }
+
+  revoked(): boolean {
+    return this.#over.signal.aborted;
+  }
+
+  async #begin(seconds: number, { autoKeepAlive, ...options }: ILeaseOptions): Promise<string> {
+    const { ID, TTL } = await this.#space.leaseClient.leaseGrant({ TTL: seconds }, options);
+    this.#isGranted = true;
+    if (autoKeepAlive !== false && this.#space.backend.mock === null)
+      void this.#keepAlive(Number(TTL) * 1000);
+    return ID;
+  }
+
+  async #keepAlive(ttlMs: number): Promise<void> {
+    const forget = onAbort(this.#space.backend.closed, () => this.release());
+    this.#expireAfter(performance.now(), ttlMs);
+    for (let worked = false; !this.revoked(); ) {
+      worked = await this.#round(ttlMs, worked);
+      await pause(worked ? ttlMs / 3 : RETRY_MS, this.#over.signal);
+    }
+    forget();
+  }
+
+  async #round(ttlMs: number, workedBefore: boolean): Promise<boolean> {
+    const askedAt = performance.now();
+    emitApart(() => this.emit('keepaliveFired'));
+    try {
+      const response = await this.#renew({ deadlineMs: 0 });
+      this.#expireAfter(askedAt, ttlMs);
+      if (!workedBefore) emitApart(() => this.emit('keepaliveEstablished'));
+      emitApart(() => this.emit('keepaliveSucceeded', response));
+      return true;
+    } catch (error) {
+      if (!this.revoked()) emitApart(() => this.emit('keepaliveFailed', error as Error));
+      return false;
+    }
+  }
+
+  async #renew(settings: CallSettings): Promise<ILeaseKeepAliveResponse> {
+    const ID = await this.#id;
+    const seconds = await this.#space.backend.client.leases
+      .renew(BigInt(ID), settings)
+      .catch(error => Promise.reject(translated(error)));
+    if (seconds > 0) return { ID, TTL: String(seconds) };
+    const error = new EtcdLeaseInvalidError(`the lease ${ID} is expired or revoked`);
+    this.#lose(error);
+    throw error;
+  }
+
+  #expireAfter(since: number, ttlMs: number): void {
+    this.#expiry?.cancel();
+    if (this.revoked()) return;
+    const leftMs = Math.max(0, since + ttlMs * this.#patience - performance.now());
+    const lose = () =>
+      this.#lose(new EtcdLeaseInvalidError('no server has renewed the lease in time'));
+    this.#expiry = systemClock.after(leftMs, lose);
+  }
+
+  #lose(error: Error): void {
+    if (this.revoked()) return;
+    this.release();
+    // Programs answer 'lost' with a new lease, which a closed client would lose again without end.
+    if (!this.#space.backend.closed.aborted) emitApart(() => this.emit('lost', error));
+  }
+}

@@ -1,0 +1,105 @@
+// The calls of the API one by one, which etcd3 offers as `kv`, `leaseClient`, `cluster`, `maintenance` and `auth`.
+
+import type { EmptyRequest } from '../../api/common.ts';
+import { emptyDeleteRangeRequest, emptyPutRequest, emptyRangeRequest } from '../../api/kv-codec.ts';
+import { type Call, calls } from '../calls.ts';
+import type { Procedure, Service } from './backend.ts';
+import { askedTxn, type ITxnRequest, type ITxnResponse, toldTxn } from './messages.ts';
+import { type Asked, asked, type Told, told } from './wire.ts';
+
+/** Goes to any member. */
+function plain<Q extends object, A>(
+  call: Call<Q, A>,
+  empty: NoInfer<Q>,
+): Procedure<Asked<Q>, Told<A>> {
+  return ({ caller }, request, settings) =>
+    caller.call(call, asked(empty, request as object), settings).then(told);
+}
+
+/** Takes effect once on Kontiki's servers, and is repeated on etcd as `repeat` says. */
+function write<Q extends object, A>(
+  call: Call<Q, A>,
+  empty: NoInfer<Q>,
+): Procedure<Asked<Q>, Told<A>> {
+  return (parts, request, settings) =>
+    parts.write(call, asked(empty, request as object), settings).then(told);
+}
+
+function bare<A>(call: Call<EmptyRequest, A>): Procedure<undefined, Told<A>> {
+  const procedure: Procedure<undefined, Told<A>> = ({ caller }, _, settings) =>
+    caller.call(call, {}, settings).then(told);
+  return Object.assign(procedure, { hasNoRequest: true });
+}
+
+/** A member answers it without a leader. */
+function local<Q, A>(call: Call<Q, A>): Call<Q, A> {
+  return { ...call, isLocal: () => true };
+}
+
+const txn: Procedure<ITxnRequest, ITxnResponse> = (parts, request, settings) =>
+  parts.write(calls.txn, askedTxn(request), settings).then(toldTxn);
+
+const NO_KEYS = { key: new Uint8Array(0), rangeEnd: new Uint8Array(0) };
+const NO_PASSWORD = { name: '', password: '', hashedPassword: '' };
+
+export const KV = {
+  range: plain(calls.range, emptyRangeRequest()),
+  put: write(calls.put, emptyPutRequest()),
+  deleteRange: write(calls.delete, emptyDeleteRangeRequest()),
+  txn,
+  compact: plain(calls.compact, { revision: 0, physical: false }),
+};
+
+export const LEASE = {
+  leaseGrant: write(calls.grant, { id: 0n, ttl: 0 }),
+  leaseRevoke: plain(calls.revoke, { id: 0n }),
+  leaseTimeToLive: plain(calls.timeToLive, { id: 0n, keys: false }),
+  leaseLeases: bare(calls.leases),
+};
+
+export const CLUSTER = {
+  memberAdd: plain(calls.memberAdd, { peerUrls: [], isLearner: false }),
+  memberRemove: plain(calls.memberRemove, { id: 0n }),
+  memberUpdate: plain(calls.memberUpdate, { id: 0n, peerUrls: [] }),
+  memberList: plain(calls.memberList, { linearizable: false }),
+  memberPromote: plain(calls.memberPromote, { id: 0n }),
+};
+
+export const MAINTENANCE = {
+  alarm: plain(calls.alarm, { action: 0, memberId: 0n, alarm: 0 }),
+  status: bare(local(calls.status)),
+  // As a write it never goes to a second member while the first is blocked by it.
+  defragment: bare(local({ ...calls.defragment, writes: true })),
+  hash: bare(local(calls.hash)),
+  hashKV: plain(local(calls.hashKv), { revision: 0 }),
+  moveLeader: plain(calls.moveLeader, { targetId: 0n }),
+};
+
+export const AUTH = {
+  authEnable: bare(calls.authEnable),
+  authDisable: bare(calls.authDisable),
+  authStatus: bare(calls.authStatus),
+  authenticate: plain(calls.authenticate, { name: '', password: '' }),
+  userAdd: plain(calls.userAdd, { ...NO_PASSWORD, options: { noPassword: false } }),
+  userGet: plain(calls.userGet, { name: '' }),
+  userList: bare(calls.userList),
+  userDelete: plain(calls.userDelete, { name: '' }),
+  userChangePassword: plain(calls.userChangePassword, NO_PASSWORD),
+  userGrantRole: plain(calls.userGrantRole, { user: '', role: '' }),
+  userRevokeRole: plain(calls.userRevokeRole, { name: '', role: '' }),
+  roleAdd: plain(calls.roleAdd, { name: '' }),
+  roleGet: plain(calls.roleGet, { role: '' }),
+  roleList: bare(calls.roleList),
+  roleDelete: plain(calls.roleDelete, { role: '' }),
+  roleGrantPermission: plain(calls.roleGrantPermission, {
+    name: '',
+    perm: { permType: 0, ...NO_KEYS },
+  }),
+  roleRevokePermission: plain(calls.roleRevokePermission, { role: '', ...NO_KEYS }),
+};
+
+export type KVClient = Service<typeof KV>;
+export type LeaseClient = Service<typeof LEASE>;
+export type ClusterClient = Service<typeof CLUSTER>;
+export type MaintenanceClient = Service<typeof MAINTENANCE>;
+export type AuthClient = Service<typeof AUTH>;

@@ -1,0 +1,49 @@
+import { etcdErrors } from '../../api/errors.ts';
+import { Status } from '../../grpc/status.ts';
+import { ClientError } from '../client-error.ts';
+import { CLOSED } from '../failure.ts';
+import * as errors from './errors.ts';
+
+type Kind = typeof errors.EtcdError;
+
+const BY_TEXT: readonly (readonly [string, Kind])[] = [
+  [CLOSED, errors.ClientClosedError],
+  [etcdErrors.roleExists.text, errors.EtcdRoleExistsError],
+  [etcdErrors.userExists.text, errors.EtcdUserExistsError],
+  [etcdErrors.roleNotGranted.text, errors.EtcdRoleNotGrantedError],
+  [etcdErrors.roleNotFound.text, errors.EtcdRoleNotFoundError],
+  [etcdErrors.userNotFound.text, errors.EtcdUserNotFoundError],
+  [etcdErrors.authFailed.text, errors.EtcdAuthenticationFailedError],
+  [etcdErrors.permissionDenied.text, errors.EtcdPermissionDeniedError],
+  [etcdErrors.invalidAuthToken.text, errors.EtcdInvalidAuthTokenError],
+  [etcdErrors.leaseNotFound.text, errors.EtcdLeaseInvalidError],
+];
+
+/** In the order of the gRPC status codes. */
+const BY_CODE: readonly Kind[] = [
+  errors.GRPCGenericError,
+  errors.GRPCCancelledError,
+  errors.GRPCUnknownError,
+  errors.GRPCInvalidArgumentError,
+  errors.GRPCDeadlineExceededError,
+  errors.GRPCNotFoundError,
+  errors.GRPCAlreadyExistsError,
+  errors.EtcdPermissionDeniedError,
+  errors.GRPCResourceExhastedError,
+  errors.GRPCFailedPreconditionError,
+  errors.GRPCAbortedError,
+  errors.GRPCOutOfRangeError,
+  errors.GRPCNotImplementedError,
+  errors.GRPCInternalError,
+  errors.GRPCUnavailableError,
+  errors.GRPCDataLossError,
+  errors.GRPCUnauthenticatedError,
+];
+
+/** A ClientError as the error that etcd3 has for it. `fallback` takes the place of the class for its code. */
+export function translated(error: unknown, fallback?: Kind): Error {
+  if (!(error instanceof ClientError)) return error as Error;
+  const { code, text } = error;
+  const kind = BY_TEXT.find(([known]) => text.includes(known))?.[1] ?? fallback ?? BY_CODE[code]!;
+  return new kind(`${code} ${Object.keys(Status)[code]}: ${text}`, { cause: error });
+}

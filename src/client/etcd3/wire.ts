@@ -1,0 +1,163 @@
+// Messages in the form that programs for etcd3 know: the field names of the .proto files, 64-bit numbers as
+// texts, bytes as Buffers, and enums by their names.
+
+import { isUint8Array } from 'node:util/types';
+
+export const SortOrder = { None: 0, Ascend: 1, Descend: 2 } as const;
+export const SortTarget = { Key: 0, Version: 1, Create: 2, Mod: 3, Value: 4 } as const;
+export const CompareResult = { Equal: 0, Greater: 1, Less: 2, NotEqual: 3 } as const;
+export const CompareTarget = { Version: 0, Create: 1, Mod: 2, Value: 3, Lease: 4 } as const;
+export const EventType = { Put: 0, Delete: 1 } as const;
+export const AlarmAction = { Get: 0, Activate: 1, Deactivate: 2 } as const;
+export const AlarmType = { None: 0, Nospace: 1, Corrupt: 2 } as const;
+export const Permission = { Read: 0, Write: 1, Readwrite: 2 } as const;
+
+/** By the field that holds one. */
+const ENUMS = {
+  sortOrder: SortOrder,
+  sortTarget: SortTarget,
+  result: CompareResult,
+  target: CompareTarget,
+  type: EventType,
+  action: AlarmAction,
+  alarm: AlarmType,
+  permType: Permission,
+} as const;
+
+/** Fields whose names differ. */
+const NAMES = {
+  clusterId: 'cluster_id',
+  memberId: 'memberID',
+  createRevision: 'create_revision',
+  modRevision: 'mod_revision',
+  rangeEnd: 'range_end',
+  sortOrder: 'sort_order',
+  sortTarget: 'sort_target',
+  keysOnly: 'keys_only',
+  countOnly: 'count_only',
+  minModRevision: 'min_mod_revision',
+  maxModRevision: 'max_mod_revision',
+  minCreateRevision: 'min_create_revision',
+  maxCreateRevision: 'max_create_revision',
+  prevKv: 'prev_kv',
+  prevKvs: 'prev_kvs',
+  ignoreValue: 'ignore_value',
+  ignoreLease: 'ignore_lease',
+  compactRevision: 'compact_revision',
+  watchId: 'watch_id',
+  cancelReason: 'cancel_reason',
+  remainingBytes: 'remaining_bytes',
+  noPassword: 'no_password',
+  id: 'ID',
+  ttl: 'TTL',
+  grantedTtl: 'grantedTTL',
+  targetId: 'targetID',
+  peerUrls: 'peerURLs',
+  clientUrls: 'clientURLs',
+} as const;
+
+type Name<K> = K extends keyof typeof NAMES ? (typeof NAMES)[K] : K;
+type EnumName<K extends keyof typeof ENUMS> = keyof (typeof ENUMS)[K];
+
+export interface IResponseHeader {
+  cluster_id: string;
+  member_id: string;
+  revision: string;
+  raft_term: string;
+}
+
+/** An answer. As in etcd3's types, a message that may be null is not marked so. */
+export type Told<T> = T extends number | bigint
+  ? string
+  : T extends Uint8Array
+    ? Buffer
+    : T extends readonly (infer Item)[]
+      ? Told<Item>[]
+      : T extends object
+        ? {
+            [K in keyof T as Name<K>]: K extends 'header'
+              ? IResponseHeader
+              : K extends keyof typeof ENUMS
+                ? EnumName<K>
+                : Told<NonNullable<T[K]>>;
+          }
+        : T;
+
+/** A request: each field may be left out. */
+export type Asked<T> = T extends number | bigint
+  ? string | number
+  : T extends Uint8Array
+    ? Buffer
+    : T extends readonly unknown[]
+      ? T
+      : T extends object
+        ? {
+            [K in keyof T as Name<K>]?:
+              | undefined
+              | (K extends keyof typeof ENUMS ? EnumName<K> | number : Asked<NonNullable<T[K]>>);
+          }
+        : T;
+
+type Fields = Record<string, unknown>;
+
+const names: Readonly<Record<string, string>> = NAMES;
+const headerNames: Readonly<Record<string, string>> = {
+  ...NAMES,
+  memberId: 'member_id',
+  raftTerm: 'raft_term',
+};
+const enums: Readonly<Record<string, Readonly<Record<string, number>>>> = ENUMS;
+
+export function told<T>(answer: T): Told<T> {
+  return toldField(answer, '') as Told<T>;
+}
+
+function toldField(value: unknown, field: string): unknown {
+  if (typeof value === 'number' && field in enums) return Object.keys(enums[field]!)[value];
+  if (typeof value === 'number' || typeof value === 'bigint') return String(value);
+  if (typeof value !== 'object' || value === null) return value;
+  if (isUint8Array(value)) return Buffer.from(value.buffer, value.byteOffset, value.length);
+  if (Array.isArray(value)) return value.map(item => toldField(item, field));
+  const renamed = field === 'header' ? headerNames : names;
+  const message: Fields = {};
+  for (const name in value)
+    message[renamed[name] ?? name] = toldField((value as Fields)[name], name);
+  return message;
+}
+
+/** `empty` is the request with no field set, and tells the type of each. */
+export function asked<T extends object>(empty: T, given: object | undefined): T {
+  const request = { ...empty } as Fields;
+  for (const name in request) {
+    const value = (given as Fields | undefined)?.[names[name] ?? name];
+    if (value !== undefined && value !== null)
+      request[name] = askedField(request[name], value, name);
+  }
+  return request as T;
+}
+
+function askedField(empty: unknown, value: unknown, field: string): unknown {
+  if (field in enums && typeof value === 'string') return oneOf(enums[field]!, value);
+  if (typeof empty === 'bigint') return BigInt(value as string);
+  if (typeof empty === 'number') return wholeNumber(value, field);
+  if (isUint8Array(empty)) return bufferOf(value as Buffer);
+  if (typeof empty === 'string') return String(value);
+  return typeof empty === 'object' && !Array.isArray(empty)
+    ? asked(empty!, value as object)
+    : value;
+}
+
+export function wholeNumber(value: unknown, field: string): number {
+  if (Number.isFinite(Number(value))) return Math.trunc(Number(value));
+  throw new TypeError(`${field} must be a number, not ${value}`);
+}
+
+export function oneOf<T>(choices: Readonly<Record<string, T>>, name: string): T {
+  if (Object.hasOwn(choices, name)) return choices[name]!;
+  throw new TypeError(`${JSON.stringify(name)} is not one of ${Object.keys(choices).join(', ')}`);
+}
+
+/** Always a copy. */
+export function bufferOf(value: string | number | Uint8Array): Buffer {
+  return Buffer.from((typeof value === 'number' ? String(value) : value) as string);
+}

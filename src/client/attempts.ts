@@ -7,8 +7,10 @@ import { etcdErrors } from '../api/errors.ts';
 import { type ClientError, outcomeOf } from './client-error.ts';
 import { type Failure, isPassing } from './failure.ts';
 
-/** Refusals for want of a leader do not count: such a cluster is asked until the deadline. */
+/** Refusals for want of a leader do not count. */
 const FAILURES_MAX = 100;
+/** A plain write waits for a leader as long as a server would let it wait, and then gets the server's refusal. */
+const LEADER_WAIT_MS = 7000;
 const PAUSE_MS_MIN = 25;
 const PAUSE_MS_MAX = 500;
 /**
@@ -29,7 +31,7 @@ export interface Plan {
 
 export class Attempts {
   readonly #plan: Plan;
-  readonly #endAt: number;
+  readonly #startAt = performance.now();
   #made = 0;
   #failures = 0;
   #late = 0;
@@ -42,11 +44,10 @@ export class Attempts {
 
   constructor(plan: Plan) {
     this.#plan = plan;
-    this.#endAt = performance.now() + plan.deadlineMs;
   }
 
   get leftMs(): number {
-    return this.#endAt - performance.now();
+    return this.#startAt + this.#plan.deadlineMs - performance.now();
   }
 
   /** The deadline of the next attempt. */
@@ -75,9 +76,9 @@ export class Attempts {
     this.#made++;
     if (failure.isLate) this.#late++;
     else this.#reason = failure;
-    if (failure.message !== etcdErrors.noLeader.text && ++this.#failures >= FAILURES_MAX)
-      return false;
     this.#learners = failure.isOfLearner ? this.#learners + 1 : 0;
+    if (failure.message === etcdErrors.noLeader.text) return this.#waitsForLeader;
+    if (++this.#failures >= FAILURES_MAX) return false;
     if (failure.isOfLearner) return this.#learners < this.#plan.servers;
     if (failure.isLate) return this.#repeatsOpenWrite;
     return isPassing(failure) && (!isOpen || this.#repeatsOpenWrite);
@@ -92,6 +93,11 @@ export class Attempts {
       : named.toError(writes, endpoint);
     if (!writes || error.outcome === 'applied') return error;
     return error.withOutcome(this.#isOpen ? 'unknown' : 'not-applied');
+  }
+
+  get #waitsForLeader(): boolean {
+    if (!this.#plan.writes || this.#repeatsOpenWrite) return true;
+    return performance.now() - this.#startAt < LEADER_WAIT_MS;
   }
 
   get #lateRounds(): number {

@@ -13,6 +13,8 @@ export const DECIDED: Readonly<Record<string, string>> = {
   'LogStore.keepHeir is required':
     'members of a cluster that was recovered do not go on as the old one',
   'Driver.start is gone': 'createNode() has started it, and a second start was an error',
+  "new Watch(ended) can't be (watch: Watch) => void":
+    'Watch is exported as a type only: client.watch() makes it',
   'Plan.bytesPerMs is required': FROM_THE_SIMULATOR,
   'Plan.commitsTravelAlong is required': FROM_THE_SIMULATOR,
   'SimulateOptions.onTrace() needs sentMs': 'only the simulator calls it',

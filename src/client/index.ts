@@ -5,7 +5,16 @@
  */
 
 export type { KeyValue, ResponseHeader } from '../api/common.ts';
-export type { SnapshotResponse } from '../api/maintenance.ts';
+export type {
+  Compare,
+  DeleteRangeResponse,
+  PutResponse,
+  RangeResponse,
+  RequestOp,
+  TxnRequest,
+  TxnResponse,
+} from '../api/kv.ts';
+export type { SnapshotResponse, StatusResponse } from '../api/maintenance.ts';
 export type { Access, Auth, Grant, Roles, Users } from './access.ts';
 export type { Alarm } from './alarms.ts';
 export type { CallSettings, Repeat, RepeatSettings } from './caller.ts';

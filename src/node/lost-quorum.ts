@@ -127,12 +127,15 @@ export async function goOnAlone(parts: AloneParts, accept: Accept): Promise<bool
     // Members that stand aside for another cluster have their data, and are a quorum of nothing.
     const isOver = standsAside(parts);
     const alive = 1 + loss.others.filter(other => other.hasData && !other.standsAside).length;
-    const isQuorum = !isOver && alive >= majority(loss.voters.length);
+    // A member with another history is part of no quorum either.
+    const isDiverged = store.notes?.diverged !== undefined;
+    const isQuorum = !isOver && !isDiverged && alive >= majority(loss.voters.length);
     if (isQuorum) throw quorumLives(alive, loss.voters.length);
     if (!(await accept(loss))) return false;
     if (!parts.acceptSecondCluster) checkNobodyRuns(loss, parts);
     await write(parts, state);
     if (isOver) await store.keepHeir(null);
+    if (isDiverged) await store.keepNote?.('diverged', null);
     return true;
   } finally {
     await transport.close();

@@ -173,6 +173,8 @@ export class Core {
   knownLeader = { term: 0, id: NO_NODE };
   /** The tick at which a leader was heard last; at a start one may have been heard just before. */
   heardAtTick = 0;
+  /** What this replica signs its leaderships with; 0: it does not. */
+  mark = 0;
   /** Once set, this replica does nothing any more. */
   halt: Halt | null = null;
   readonly outbox = new Outbox();
@@ -241,6 +243,14 @@ export class Core {
   /** currentTerm and votedFor are on disk: a reply reveals nothing that a crash would forget. */
   get isVoteDurable(): boolean {
     return this.durable.currentTerm === this.currentTerm && this.durable.votedFor === this.votedFor;
+  }
+
+  /**
+   * A commit is applied only once the term in which it was heard is on disk. Otherwise a crash could leave it
+   * in the state of a replica that still obeys an older leader, which may rightly lack the entry (Figure 8).
+   */
+  get mayApply(): boolean {
+    return this.durable.currentTerm === this.currentTerm;
   }
 
   /** A write to the log has been under way for longer than an election timeout. */

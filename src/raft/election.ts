@@ -2,12 +2,13 @@
 
 import { assert } from './assert.ts';
 import type { Core, LeaderRole } from './core.ts';
+import { markData } from './marks.ts';
 import type { VoteReply, VoteRequest } from './messages.ts';
 import { Progress } from './progress.ts';
 import { isVoter, membersOf, voteResult } from './quorum.ts';
 import { appendOwn, beginRound, uncommittedBytes } from './replication.ts';
 import type { LogIndex, NodeId } from './types.ts';
-import { NO_NODE } from './types.ts';
+import { NO_DATA, NO_NODE } from './types.ts';
 
 type CandidateKind = 'preCandidate' | 'candidate';
 
@@ -134,7 +135,19 @@ function becomeLeader(core: Core): void {
   // it carries one entry.
   core.cite('Lead1');
   beginRound(core, role);
-  if (core.config.noop) appendOwn(core, role, 'noop');
+  if (core.config.noop) appendNoop(core, role);
+}
+
+function appendNoop(core: Core, role: LeaderRole): void {
+  appendOwn(core, role, 'noop', null, core.mark === 0 ? NO_DATA : markData(core.mark));
+}
+
+/** A leader signs at once: its term may last for months. */
+export function useMark(core: Core, value: number): void {
+  assert(Number.isSafeInteger(value) && value > 0, 'a mark is a safe integer above 0');
+  if (core.mark !== 0) return;
+  core.mark = value;
+  if (core.role.kind === 'leader') appendNoop(core, core.role);
 }
 
 function newLeaderRole(

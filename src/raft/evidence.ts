@@ -4,12 +4,18 @@
 // elect a leader without what is committed. Who finds such evidence halts.
 
 import type { Core } from './core.ts';
+import { divergenceOf } from './divergence.ts';
 import type { Halt } from './io.ts';
 import type { AppendRequest, SnapshotRequest } from './messages.ts';
 import type { Rule } from './trace.ts';
 
 /** True when this message of a leader proves that the replica must stop; then it has halted. */
 export function halts(core: Core, m: AppendRequest | SnapshotRequest): boolean {
+  // Before the term is looked at: a member that returns with a higher one would depose a working leader.
+  const divergence = divergenceOf(core, m);
+  if (divergence !== null) {
+    return stop(core, divergence, '§3.8', `${m.from} has another entry ${divergence.index}`);
+  }
   if (m.term < core.currentTerm) return false;
   if (isSecondLeader(core, m)) {
     const { term, from: leader } = m;

@@ -46,6 +46,11 @@ export type Input =
    * begins. Whoever founds must know that all of them are empty.
    */
   | { readonly kind: 'found'; readonly config: Configuration; readonly data: Uint8Array }
+  /**
+   * From now on this replica signs its leaderships with `value` (marks.ts): a safe integer above 0, drawn at
+   * random for each start. All members must keep the marks of messages and snapshots.
+   */
+  | { readonly kind: 'useMark'; readonly value: number }
   | { readonly kind: 'transfer'; readonly to: NodeId }
   /** `read` is fresh at each attempt; a retry under an old number could see an old answer. */
   | { readonly kind: 'readIndex'; readonly read: number }
@@ -125,9 +130,11 @@ export interface SnapshotWrite {
  * votes nor acknowledges.
  * - `lostEntries`: it acknowledged entries up to `acknowledged` to `leader`, and has not got them all;
  * - `lostTerm`: it acknowledged something in `term`, and came back from before that term;
- * - `twoLeaders`: `leader` and `other` both lead `term`, so a vote was given twice.
+ * - `twoLeaders`: `leader` and `other` both lead `term`, so a vote was given twice;
+ * - `diverged`: its log and that of `leader` are two histories.
  */
 export type Halt =
+  | Divergence
   | {
       readonly kind: 'lostEntries';
       readonly leader: NodeId;
@@ -149,6 +156,24 @@ export type Halt =
       readonly other: NodeId;
       readonly term: Term;
     };
+
+export interface Divergence {
+  readonly kind: 'diverged';
+  readonly leader: NodeId;
+  readonly term: Term;
+  /** The first entry that is known to differ. */
+  readonly index: LogIndex;
+  readonly own: Writer;
+  readonly theirs: Writer;
+  readonly commitIndex: LogIndex;
+  readonly last: LogId;
+}
+
+/** The leadership that wrote an entry; `mark` is 0 when it is not known. */
+export interface Writer {
+  readonly term: Term;
+  readonly mark: number;
+}
 
 export interface Ready {
   /** 1, 2, 3, ...; named again in `persisted`. */

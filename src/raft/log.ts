@@ -8,6 +8,7 @@
 // It knows nothing of roles and messages. Indexes are positions in the whole log, never offsets.
 
 import { assert } from './assert.ts';
+import { Marks } from './marks.ts';
 import type {
   Configuration,
   Entry,
@@ -39,6 +40,7 @@ export class Log {
   #snapshot: SnapshotMeta;
   /** Configurations in the log, oldest first; never empty, the last one is in force (§4.1). */
   #configs: PlacedConfig[];
+  #marks: Marks;
   #stableIndex: LogIndex;
   /** Entries up to here were handed out in a Ready; a truncation takes it back. */
   #handedIndex: LogIndex;
@@ -55,6 +57,7 @@ export class Log {
     this.#entries = usable.filter(entry => entry.index > this.#base.index);
     checkConsecutive(this.#base, this.#entries);
     this.#configs = configsOf(snapshot, this.#entries);
+    this.#marks = new Marks({ snapshot, entries: this.#entries });
     const last = this.last.index;
     assert(appliedIndex <= last, 'the recovered log reaches what the state machine has applied');
     this.#stableIndex = last;
@@ -72,6 +75,10 @@ export class Log {
 
   get snapshot(): SnapshotMeta {
     return this.#snapshot;
+  }
+
+  get marks(): Pick<Marks, 'all' | 'newest' | 'from'> {
+    return this.#marks;
   }
 
   get last(): LogId {
@@ -181,6 +188,7 @@ export class Log {
       assert(entry.index === this.lastIndex + 1, 'entries are appended in order');
       assert(entry.term >= this.lastTerm, 'terms never decrease along the log');
       this.#entries.push(entry);
+      if (entry.kind === 'noop') this.#marks.note(entry);
       if (entry.config !== null) this.#configs.push({ index: entry.index, config: entry.config });
     }
   }
@@ -190,6 +198,7 @@ export class Log {
     assert(index > this.#commitIndex, 'committed entries are never truncated');
     assert(index > this.#base.index, 'only entries that are held are truncated');
     this.#entries.length = index - this.#base.index - 1;
+    this.#marks.truncate(index);
     this.#stableIndex = Math.min(this.#stableIndex, index - 1);
     this.#handedIndex = Math.min(this.#handedIndex, index - 1);
     while (this.#configs.at(-1)!.index >= index) this.#configs.pop();
@@ -266,6 +275,7 @@ export class Log {
     this.#base = meta.last;
     this.#entries = suffix;
     this.#configs = configsOf(meta, suffix);
+    this.#marks = new Marks({ snapshot: meta, entries: suffix });
     this.#applyingIndex = meta.last.index;
     // It brings a state that was lost: the log stays as it is.
     if (meta.last.index <= this.#commitIndex) return;

@@ -6,6 +6,7 @@ import type {
   Entry,
   LogId,
   LogIndex,
+  Mark,
   NodeId,
   Proposal,
   SnapshotMeta,
@@ -47,6 +48,8 @@ export interface AppendRequest extends Envelope {
   readonly acknowledged: LogIndex;
   /** Echoed by the reply. Confirms leadership for reads that began before it was sent (§6.4). */
   readonly round: number;
+  /** The marks of the sender's log from `acknowledged` on, mostly just its own (divergence.ts). */
+  readonly marks?: readonly Mark[] | undefined;
 }
 
 export interface AppendAccepted extends Envelope {
@@ -73,6 +76,8 @@ export interface AppendRejected extends Envelope {
    */
   readonly hint: LogId;
   readonly round: number;
+  /** The sender has halted, for it has another history from this index on. From driver to driver. */
+  readonly divergedAt?: LogIndex;
 }
 
 /** InstallSnapshot (Figure 13), one chunk. */
@@ -83,6 +88,8 @@ export interface SnapshotRequest extends Envelope {
   readonly data: Uint8Array;
   readonly done: boolean;
   readonly round: number;
+  /** As in an append. */
+  readonly marks?: readonly Mark[] | undefined;
 }
 
 export interface SnapshotReply extends Envelope {

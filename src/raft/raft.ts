@@ -13,6 +13,7 @@ import {
   hearsLeader,
   ignoresCandidate,
   recordOwnVote,
+  useMark,
 } from './election.ts';
 import { halts } from './evidence.ts';
 import type { Halt, Input, Ready } from './io.ts';
@@ -131,7 +132,7 @@ export class Raft {
     const entries = core.log.takeUnstable();
     const hardState = this.#takeHardState(entries);
     // All1: if commitIndex > lastApplied, apply the entries in between (§5.3).
-    const committed = core.log.takeCommitted();
+    const committed = core.mayApply ? core.log.takeCommitted() : [];
     const isUnchanged = hardState === null && committed.length === 0 && entries.length === 0;
     this.#isIdle = isUnchanged && core.outbox.isEmpty;
     if (this.#isIdle) return null;
@@ -176,7 +177,7 @@ export class Raft {
     const core = this.#core;
     if (this.#isIdle) return false;
     if (core.halt !== null || !core.outbox.isEmpty) return true;
-    if (core.log.hasUnstable() || core.log.hasCommitted()) return true;
+    if (core.log.hasUnstable() || (core.mayApply && core.log.hasCommitted())) return true;
     return this.#voteChanged() || (core.role.kind === 'leader' && wantsFlush(core, core.role));
   }
 
@@ -258,6 +259,8 @@ export class Raft {
         return proposeChange(core, input);
       case 'found':
         return found(core, input.config, input.data);
+      case 'useMark':
+        return useMark(core, input.value);
       case 'transfer':
         if (core.role.kind === 'leader') transferLeadership(core, core.role, input.to);
         return;

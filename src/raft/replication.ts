@@ -186,6 +186,7 @@ function sendAppend(
     leaderCommit: core.log.commitIndex,
     acknowledged: progress.matchIndex,
     round: role.round,
+    marks: core.log.marks.from(progress.matchIndex),
   });
   progress.sentRound = role.round;
   progress.sentCommit = core.log.commitIndex;

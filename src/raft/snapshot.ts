@@ -45,7 +45,8 @@ export function handleSnapshotChunk(core: Core, chunk: SnapshotChunk): void {
   const { meta, offset, data, done } = chunk;
   const { round } = core.role;
   const envelope = { from: core.id, to: chunk.to, term: core.currentTerm };
-  core.send({ kind: 'snapshot', ...envelope, meta, offset, data, done, round });
+  const marks = core.log.marks.from(progress.matchIndex);
+  core.send({ kind: 'snapshot', ...envelope, meta, offset, data, done, round, marks });
 }
 
 export function handleSnapshotReply(core: Core, progress: Progress, m: SnapshotReply): void {

@@ -20,7 +20,7 @@ export const NO_DATA: Uint8Array = new Uint8Array(0);
 
 /**
  * - `command`: a client's bytes, given to the state machine.
- * - `noop`: opens a term (dissertation §6.4).
+ * - `noop`: opens a term (dissertation §6.4); its data is empty, or the leadership's mark.
  * - `config`: carries a whole configuration, in force as soon as it is in the log (§4.1).
  * - `openSession`, `closeSession`: begin and end a client session (§6.3).
  */
@@ -76,12 +76,19 @@ export interface HardState {
   readonly commitIndex: LogIndex;
 }
 
+/** The entry with which a leadership signed the log, and the random number in it (marks.ts). */
+export interface Mark extends LogId {
+  readonly value: number;
+}
+
 /** Which prefix of the log a snapshot replaces, and the configuration at that point. */
 export interface SnapshotMeta {
   readonly last: LogId;
   readonly config: Configuration;
   /** The index of the configuration entry in force at `last`. */
   readonly configIndex: LogIndex;
+  /** The newest marks up to `last`, without a gap; left out when there are none. */
+  readonly marks?: readonly Mark[];
 }
 
 /** All that a restarted node knows: what its storage recovered. */

@@ -14,6 +14,7 @@ import { Liveness } from './liveness.ts';
 import { Judge } from './oracles/judge.ts';
 import { Shadow } from './oracles/shadow.ts';
 import { Traffic } from './oracles/traffic.ts';
+import { PastRun, pastFaultsOf } from './past/past-run.ts';
 import { Prng } from './time/prng.ts';
 import { World } from './time/world.ts';
 import { TraceRing } from './trace-ring.ts';
@@ -26,6 +27,10 @@ const TRACE_MAX = 400;
 
 /** Runs one seed. Resolves whatever happens: a violation is a result, too. */
 export function simulate(options: SimulateOptions): Promise<SimResult> {
+  const plan = drawPlan(options);
+  if (pastFaultsOf(plan).length > 0) {
+    return new PastRun(options, plan, new TraceRing(options.traceMax ?? TRACE_MAX)).run();
+  }
   return simulateWorkload(options, workloadFor(options.stack ?? 'core'));
 }
 

@@ -65,7 +65,26 @@ export const FAULT_CLASSES = [
  * - `founders`: one founder is started with another list of members, until a person corrects it.
  */
 export const NODE_FAULT_CLASSES = ['close', 'move', 'narrow', 'founders'] as const;
-export type FaultClass = (typeof FAULT_CLASSES)[number] | (typeof NODE_FAULT_CLASSES)[number];
+
+/**
+ * Mistakes with backups, which may lose acknowledged writes. No seed draws them; a plan that names one gets a run
+ * of another kind (past/past-run.ts):
+ * - `disksSetBack`: one or two whole disks are as on an earlier day;
+ * - `partsSetBack`: some of log, snapshots, identity and state are older than the rest;
+ * - `disksSwapped`: two nodes get each other's disks;
+ * - `foreignBackup`: a node gets another node's copy, or parts of it.
+ */
+export const PAST_FAULT_CLASSES = [
+  'disksSetBack',
+  'partsSetBack',
+  'disksSwapped',
+  'foreignBackup',
+] as const;
+export type PastFaultClass = (typeof PAST_FAULT_CLASSES)[number];
+export type FaultClass =
+  | PastFaultClass
+  | (typeof FAULT_CLASSES)[number]
+  | (typeof NODE_FAULT_CLASSES)[number];
 
 /**
  * `core`: a small register machine over the driver. `kv`: the multi-version store. `node`: KontikiNode as
@@ -90,6 +109,8 @@ export interface Plan {
   readonly preVoteShare: number;
   /** A commit goes with the next append instead of at once. */
   readonly commitsTravelAlong: boolean;
+  /** Bare drivers sign their leaderships, as whole nodes always do (raft/marks.ts). */
+  readonly marksLeaderships?: boolean;
   /** Bytes of entries that a leader takes beyond its commit. */
   readonly uncommittedBytesMax: number;
   /** Sessions of clients that are remembered; the one used longest ago goes first. */

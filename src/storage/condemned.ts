@@ -16,9 +16,9 @@ export async function condemn(disk: Disk, reason: string): Promise<void> {
   await disk.syncDir('');
 }
 
-/** Rejects with a StorageError `LOST` that gives the reason. */
-export async function checkNotCondemned(disk: Disk): Promise<void> {
-  if (!(await disk.list('')).includes(FILE)) return;
+/** Rejects with a StorageError `LOST` that gives the reason. `names` is what the directory has. */
+export async function checkNotCondemned(disk: Disk, names: readonly string[]): Promise<void> {
+  if (!names.includes(FILE)) return;
   const file = await disk.open(FILE, 'never');
   const reason = new TextDecoder().decode(await file.read(0, REASON_BYTES_MAX));
   await file.close();

@@ -3,8 +3,9 @@
 // file start without it.
 
 import type { Disk } from './disk.ts';
-import { checksum, replaceFile } from './identity.ts';
+import { checksum } from './identity.ts';
 import { type Heir, StorageError } from './log-store.ts';
+import { writeNote } from './notes.ts';
 
 const FILE = 'followed';
 const FILE_BYTES_MAX = 256;
@@ -30,11 +31,7 @@ export async function readHeir(disk: Disk, names: readonly string[]): Promise<He
 
 /** Durable when it returns. */
 export async function writeHeir(disk: Disk, heir: Heir | null): Promise<void> {
-  if (heir !== null) {
-    const lines = `cluster ${heir.of}\nfollowed by ${heir.birth} from ${heir.index}\n`;
-    return replaceFile(disk, FILE, `${lines}checksum ${checksum(lines)}\n`);
-  }
-  if (!(await disk.list('')).includes(FILE)) return;
-  await disk.remove(FILE);
-  await disk.syncDir('');
+  if (heir === null) return writeNote(disk, FILE, null);
+  const lines = `cluster ${heir.of}\nfollowed by ${heir.birth} from ${heir.index}\n`;
+  return writeNote(disk, FILE, `${lines}checksum ${checksum(lines)}\n`);
 }

@@ -30,6 +30,10 @@ export interface Heir extends Origin {
   readonly of: number;
 }
 
+/** Small files beside the log (notes.ts). */
+export type NoteName = 'diverged' | 'answers';
+export type Notes = { readonly [name in NoteName]?: string };
+
 /** What one Ready asks to be made durable. */
 export interface LogBatch {
   readonly hardState: HardState | null;
@@ -87,6 +91,11 @@ export interface LogStore {
 
   /** From now on the directory is for releases that read these formats; durable once it resolves. */
   useFormats?(formats: number): Promise<void>;
+
+  /** As found at open(). */
+  readonly notes?: Notes;
+  /** Durable once it resolves; null removes the note. */
+  keepNote?(name: NoteName, text: string | null): Promise<void>;
 
   /** Bytes of log on disk, for report() and metrics. */
   readonly logBytes: number;

@@ -3,6 +3,8 @@
 //   identity       cluster id, node id, birth, whether the node has begun
 //   followed       whose data went on as another cluster, if this node was told so (heir.ts)
 //   condemned      why this data must never be used again, if so (condemned.ts)
+//   diverged       why this data takes no part in its cluster, if so (notes.ts)
+//   answers        checksums of what the state machine answered lately (notes.ts)
 //   lock           held while the store is open
 //   log/           segments of the write-ahead log (segment.ts, recovery.ts)
 //   snapshots/     snapshot files (snapshot-files.ts)
@@ -26,10 +28,13 @@ import {
   isFull,
   type LogBatch,
   type LogStore,
+  type NoteName,
+  type Notes,
   type SnapshotReader,
   type SnapshotWriter,
   StorageError,
 } from './log-store.ts';
+import { readNotes, writeNote } from './notes.ts';
 import { type RecoveredLog, recoverLog } from './recovery.ts';
 import { ALIGN_BYTES_MAX, LOG_DIR } from './segment.ts';
 import { removeReceivedParts, SNAPSHOT_DIR, SnapshotFiles } from './snapshot-files.ts';
@@ -76,7 +81,9 @@ export async function openLogStore(request: OpenLogStore): Promise<FileLogStore>
   checkOptions(options);
   const lock = await disk.lock(LOCK);
   try {
-    await checkNotCondemned(disk);
+    const names = await disk.list('');
+    await checkNotCondemned(disk, names);
+    const notes = await readNotes(disk, names);
     const stored = await claimDirectory(request);
     const { begun: _, ...identity } = stored;
     const recover = () => recoverFiles(request, options, stored);
@@ -85,7 +92,7 @@ export async function openLogStore(request: OpenLogStore): Promise<FileLogStore>
       if (!isFull(error) || !(await removeReceivedParts(disk))) throw error;
       return recover();
     });
-    return new FileLogStore({ disk, identity, lock, ...files });
+    return new FileLogStore({ disk, identity, lock, notes, ...files });
   } catch (error) {
     await lock.release();
     throw error;
@@ -184,6 +191,7 @@ interface Parts {
   readonly disk: Disk;
   readonly identity: Identity;
   readonly lock: DiskLock;
+  readonly notes: Notes;
   readonly snapshots: SnapshotFiles;
   readonly wal: Wal;
   readonly recovered: PersistentState | null;
@@ -192,6 +200,7 @@ interface Parts {
 export class FileLogStore implements LogStore {
   #identity: Identity;
   readonly recovered: PersistentState | null;
+  readonly notes: Notes;
   readonly #disk: Disk;
   readonly #lock: DiskLock;
   readonly #snapshots: SnapshotFiles;
@@ -200,7 +209,8 @@ export class FileLogStore implements LogStore {
   /** Resolves when the newest write of a small file is through: one goes after the other. */
   #noted: Promise<void> = Promise.resolve();
 
-  constructor({ disk, identity, lock, snapshots, wal, recovered }: Parts) {
+  constructor({ disk, identity, lock, notes, snapshots, wal, recovered }: Parts) {
+    this.notes = notes;
     this.#identity = identity;
     this.recovered = recovered;
     this.#disk = disk;
@@ -278,6 +288,10 @@ export class FileLogStore implements LogStore {
 
   keepHeir(heir: Heir | null): Promise<void> {
     return this.#note(() => writeHeir(this.#disk, heir));
+  }
+
+  keepNote(name: NoteName, text: string | null): Promise<void> {
+    return this.#note(() => writeNote(this.#disk, name, text));
   }
 
   useFormats(formats: number): Promise<void> {

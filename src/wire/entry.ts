@@ -7,10 +7,12 @@
 //
 // Index and term follow from the run, so a plain command costs two or three bytes beside its data.
 
+import { MARKS_MAX, NO_MARKS } from '../raft/marks.ts';
 import {
   type Configuration,
   type Entry,
   type EntryKind,
+  type Mark,
   NO_DATA,
   type NodeId,
   type SnapshotMeta,
@@ -20,6 +22,9 @@ import { type ByteReader, type ByteWriter, WireError } from './bytes.ts';
 /** Bounds what one message or log record can make a decoder allocate. */
 export const ENTRIES_PER_RUN_MAX = 65_536;
 const NODES_PER_LIST_MAX = 4096;
+/** Stands where a snapshot's count of voters would, and is too large for one: marks come first. */
+const MARKS_FOLLOW = NODES_PER_LIST_MAX + 1;
+const MARK_BYTES_MIN = 3;
 /** An upper bound of what an entry costs beside its data and configuration. */
 export const ENTRY_OVERHEAD_BYTES = 32;
 
@@ -123,8 +128,11 @@ export function encodeConfiguration(writer: ByteWriter, config: Configuration): 
   encodeNodes(writer, config.learnersNext);
 }
 
-export function decodeConfiguration(reader: ByteReader): Configuration {
-  const voters = decodeNodes(reader);
+export function decodeConfiguration(
+  reader: ByteReader,
+  voterCount = reader.varint(),
+): Configuration {
+  const voters = decodeNodes(reader, voterCount);
   const outgoing = decodeNodes(reader);
   const learners = decodeNodes(reader);
   const learnersNext = decodeNodes(reader);
@@ -137,17 +145,22 @@ function encodeNodes(writer: ByteWriter, nodes: readonly NodeId[]): void {
   for (let i = 0; i < nodes.length; i++) writer.varint(nodes[i]!);
 }
 
-function decodeNodes(reader: ByteReader): NodeId[] {
-  const count = reader.count(1, NODES_PER_LIST_MAX);
+function decodeNodes(reader: ByteReader, count = reader.varint()): NodeId[] {
+  if (count > NODES_PER_LIST_MAX) throw new WireError(`${count} nodes in a list`);
   const nodes: NodeId[] = [];
   for (let i = 0; i < count; i++) nodes.push(reader.varint());
   return nodes;
 }
 
+/** Without marks these are the bytes that every release reads. */
 export function encodeSnapshotMeta(writer: ByteWriter, meta: SnapshotMeta): void {
   writer.varint(meta.last.term);
   writer.varint(meta.last.index);
   writer.varint(meta.configIndex);
+  if (meta.marks !== undefined && meta.marks.length > 0) {
+    writer.varint(MARKS_FOLLOW);
+    encodeMarks(writer, meta.marks);
+  }
   encodeConfiguration(writer, meta.config);
 }
 
@@ -155,5 +168,31 @@ export function decodeSnapshotMeta(reader: ByteReader): SnapshotMeta {
   const term = reader.varint();
   const index = reader.varint();
   const configIndex = reader.varint();
-  return { last: { term, index }, config: decodeConfiguration(reader), configIndex };
+  const last = { term, index };
+  const next = reader.varint();
+  if (next !== MARKS_FOLLOW)
+    return { last, config: decodeConfiguration(reader, next), configIndex };
+  const marks = decodeMarks(reader) ?? NO_MARKS;
+  return { last, config: decodeConfiguration(reader), configIndex, marks };
+}
+
+export function encodeMarks(writer: ByteWriter, marks = NO_MARKS): void {
+  writer.varint(marks.length);
+  for (let i = 0; i < marks.length; i++) {
+    const { index, term, value } = marks[i]!;
+    writer.varint(index);
+    writer.varint(term);
+    writer.varint(value);
+  }
+}
+
+/** Undefined when there are none. */
+export function decodeMarks(reader: ByteReader): Mark[] | undefined {
+  const count = reader.count(MARK_BYTES_MIN, MARKS_MAX);
+  if (count === 0) return undefined;
+  const marks: Mark[] = new Array(count);
+  for (let i = 0; i < count; i++) {
+    marks[i] = { index: reader.varint(), term: reader.varint(), value: reader.varint() };
+  }
+  return marks;
 }

@@ -6,7 +6,14 @@ import type { AppendRequest, Message, RefusalReason } from '../raft/messages.ts'
 import type { ConfigChange, LogId, Proposal } from '../raft/types.ts';
 import { NO_DATA } from '../raft/types.ts';
 import { ByteReader, type ByteWriter, WireError } from './bytes.ts';
-import { decodeEntries, decodeSnapshotMeta, encodeEntries, encodeSnapshotMeta } from './entry.ts';
+import {
+  decodeEntries,
+  decodeMarks,
+  decodeSnapshotMeta,
+  encodeEntries,
+  encodeMarks,
+  encodeSnapshotMeta,
+} from './entry.ts';
 import { beginFrame, endFrame } from './frame.ts';
 
 /**
@@ -14,9 +21,11 @@ import { beginFrame, endFrame } from './frame.ts';
  * the log and in files comes into use when an upgrade is finished (ADR 16).
  *
  * 2: an append says how far acknowledgements were counted. 3: its answer says for how long to count on it,
- * and whether a snapshot is needed. 4: a cluster knows which formats it uses.
+ * and whether a snapshot is needed. 4: a cluster knows which formats it uses, and leaderships have marks.
  */
 export const WIRE_VERSION = 4;
+/** From these formats on members compare their histories and stores, and keep their answers (ADR 23). */
+export const FORMATS_COMPARING = 4;
 /** What a cluster uses that says nothing of its formats. */
 export const FORMATS_UNSAID = 3;
 /** Members of all releases since this one was current are understood (ADR 16). */
@@ -108,6 +117,7 @@ function encodeMessage(w: ByteWriter, m: Message, version: number): void {
       w.varint(m.acknowledged);
       w.varint(m.round);
       encodeEntries(w, m.entries);
+      if (version >= 4) encodeMarks(w, m.marks);
       break;
     case 'appendAccepted':
       w.varint(m.match);
@@ -120,6 +130,7 @@ function encodeMessage(w: ByteWriter, m: Message, version: number): void {
       w.varint(m.rejected);
       encodeLogId(w, m.hint);
       w.varint(m.round);
+      if (version >= 4) w.varint(m.divergedAt ?? 0);
       break;
     case 'voteRequest':
       w.u8((m.preVote ? 1 : 0) | (m.transfer ? 2 : 0));
@@ -129,11 +140,12 @@ function encodeMessage(w: ByteWriter, m: Message, version: number): void {
       w.u8((m.preVote ? 1 : 0) | (m.granted ? 2 : 0));
       break;
     case 'snapshot':
-      encodeSnapshotMeta(w, m.meta);
+      encodeSnapshotMeta(w, version >= 4 ? m.meta : { ...m.meta, marks: [] });
       w.varint(m.offset);
       w.varint(m.round);
       w.u8(m.done ? 1 : 0);
       w.bytes(m.data);
+      if (version >= 4) encodeMarks(w, m.marks);
       break;
     case 'snapshotReply':
       w.varint(m.lastIndex);
@@ -175,7 +187,7 @@ function decodeMessage(r: ByteReader, version: number): Message {
   const term = r.varint();
   switch (code) {
     case CODE.append:
-      return decodeAppend(r, from, to, term);
+      return decodeAppend(r, version, from, to, term);
     case CODE.appendAccepted:
       return {
         ...{ kind: 'appendAccepted', from, to, term, match: r.varint(), round: r.varint() },
@@ -186,7 +198,10 @@ function decodeMessage(r: ByteReader, version: number): Message {
     case CODE.appendRejected: {
       const rejected = r.varint();
       const hint = decodeLogId(r);
-      return { kind: 'appendRejected', from, to, term, rejected, hint, round: r.varint() };
+      const round = r.varint();
+      const divergedAt = version >= 4 ? r.varint() : 0;
+      const farewell = divergedAt === 0 ? {} : { divergedAt };
+      return { kind: 'appendRejected', from, to, term, rejected, hint, round, ...farewell };
     }
     case CODE.voteRequest: {
       const flags = decodeFlags(r);
@@ -206,11 +221,17 @@ function decodeMessage(r: ByteReader, version: number): Message {
     case CODE.readIndexReply:
       return { kind: 'readIndexReply', from, to, term, read: r.varint(), index: r.varint() - 1 };
     default:
-      return decodeRareMessage(r, code, from, to, term);
+      return decodeRareMessage(r, version, code, from, to, term);
   }
 }
 
-function decodeAppend(r: ByteReader, from: number, to: number, term: number): AppendRequest {
+function decodeAppend(
+  r: ByteReader,
+  version: number,
+  from: number,
+  to: number,
+  term: number,
+): AppendRequest {
   const prev = decodeLogId(r);
   const leaderCommit = r.varint();
   const acknowledged = r.varint();
@@ -230,11 +251,13 @@ function decodeAppend(r: ByteReader, from: number, to: number, term: number): Ap
     leaderCommit,
     acknowledged,
     round,
+    marks: version >= 4 ? decodeMarks(r) : undefined,
   };
 }
 
 function decodeRareMessage(
   r: ByteReader,
+  version: number,
   code: number,
   from: number,
   to: number,
@@ -246,7 +269,9 @@ function decodeRareMessage(
       const offset = r.varint();
       const round = r.varint();
       const done = r.bool();
-      return { kind: 'snapshot', from, to, term, meta, offset, data: r.bytes(), done, round };
+      const data = r.bytes();
+      const marks = version >= 4 ? decodeMarks(r) : undefined;
+      return { kind: 'snapshot', from, to, term, meta, offset, data, done, round, marks };
     }
     case CODE.snapshotReply: {
       const lastIndex = r.varint();

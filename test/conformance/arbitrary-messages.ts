@@ -44,6 +44,9 @@ const meta: fc.Arbitrary<SnapshotMeta> = fc.record({
   configIndex: number,
 });
 
+const mark = fc.record({ index: number, term: number, value: number });
+const marks = fc.option(fc.array(mark, { minLength: 1, maxLength: 3 }), { nil: undefined });
+
 const entryParts = fc.record({
   kind: fc.constantFrom('command', 'noop', 'config', 'openSession', 'closeSession' as const),
   data,
@@ -89,6 +92,7 @@ const append = fc
       entries: arbitraryEntries(head.prev.index + 1, 7),
       leaderCommit: number,
       acknowledged: number,
+      marks,
       round: number,
     }),
   );
@@ -136,6 +140,7 @@ export const BY_KIND: Intersection<KindsOf<Message>> = {
     offset: number,
     data,
     done: fc.boolean(),
+    marks,
     round: number,
   }),
   snapshotReply: fc.record({

@@ -39,14 +39,14 @@ export const LOSS_MUTANTS: readonly Mutant[] = [
     'halt-not-obeyed',
     'the core stops and the node around it stays up, mute',
     'node/driver/loop.ts',
-    '    if (ready.halt !== null) return this.#fail(haltError(ready.halt));\n',
+    '    if (ready.halt !== null) return this.#fail(haltError(ready.halt, this.#options.words));\n',
     '',
   ),
   loss(
     'condemned-opened',
     'a supervisor starts the node again, and it votes',
     'storage/open.ts',
-    '    await checkNotCondemned(disk);\n',
+    '    await checkNotCondemned(disk, names);\n',
     '',
   ),
   loss(

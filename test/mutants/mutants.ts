@@ -296,7 +296,7 @@ export const MUTANTS: readonly Mutant[] = [
     'no-noop',
     'RedisRaft 19: no entry opens the term',
     'election.ts',
-    "if (core.config.noop) appendOwn(core, role, 'noop');",
+    'if (core.config.noop) appendNoop(core, role);',
     '',
   ),
 

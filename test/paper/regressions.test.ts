@@ -71,11 +71,12 @@ describe('Found and fixed', () => {
     c.persist(1, false);
     assert.equal(c.node(1).stored.entries.at(-1)?.term, 3);
     assert.equal(c.report(1).stableIndex, 1);
-    assert.deepEqual(
-      c.node(1).applied.map(e => e.index),
-      [1],
-    );
+    assert.deepEqual(c.node(1).applied, []);
     c.persist(1);
+    assert.deepEqual(
+      c.node(1).applied.map(e => e.term),
+      [1, 2, 4],
+    );
     assert.equal(c.report(1).stableIndex, 3);
   });
 

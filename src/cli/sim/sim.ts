@@ -5,6 +5,7 @@ import {
   FAULT_CLASSES,
   NAMED_PLANS,
   NODE_FAULT_CLASSES,
+  PAST_FAULT_CLASSES,
   type Plan,
   type SimulateOptions,
 } from '../../sim/index.ts';
@@ -92,7 +93,7 @@ function checkNumber(name: string, value: number): void {
 }
 
 function checkClasses(classes: readonly string[]): void {
-  const known: readonly string[] = [...FAULT_CLASSES, ...NODE_FAULT_CLASSES];
+  const known: readonly string[] = [...FAULT_CLASSES, ...NODE_FAULT_CLASSES, ...PAST_FAULT_CLASSES];
   for (const name of classes) {
     if (known.includes(name)) continue;
     const names = closest(name, known);

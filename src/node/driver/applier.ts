@@ -1,6 +1,7 @@
 // Committed entries on their way into the state machine: batches as large as a time slice allows,
 // snapshots in their place between them, sessions' repeats left out, answers given.
 
+import { Marks } from '../../raft/marks.ts';
 import type { Entry, LogId, LogIndex, PersistentState, SnapshotMeta } from '../../raft/types.ts';
 import type { LogStore } from '../../storage/log-store.ts';
 import { ApplyQueue } from './apply-queue.ts';
@@ -81,6 +82,8 @@ export class Applier {
     has: ({ session, index, term }) => session !== 0 || this.#tracker.awaits(index, term),
   };
   readonly #configs: ConfigHistory;
+  /** The marks of what is applied. */
+  #marks: Marks;
 
   constructor(
     parts: {
@@ -107,6 +110,8 @@ export class Applier {
     this.#sessions = new SessionTable(parts.limits.sessionsMax);
     this.#sessions.load(parts.machine.bookkeeping(SESSION_PREFIX));
     this.#configs = new ConfigHistory(parts.state, parts.machine.applied.index);
+    this.#marks = new Marks(parts.state);
+    this.#marks.truncate(parts.machine.applied.index + 1);
     this.#lacksState = parts.machine.applied.index < parts.state.snapshot.last.index;
   }
 
@@ -169,7 +174,8 @@ export class Applier {
 
   /** What a snapshot of the state at `last` says beside the state. */
   metaAt(last: LogId): SnapshotMeta {
-    return { last, ...this.#configs.at(last.index) };
+    const marks = this.#marks.upTo(last.index);
+    return { last, ...this.#configs.at(last.index), ...(marks.length > 0 && { marks }) };
   }
 
   /** Forgets configurations: no snapshot before this index will be named again. */
@@ -345,7 +351,7 @@ export class Applier {
       this.#probe = null;
     }
     this.#commit({ term, index }, slice, results);
-    this.#noteConfigs(entries);
+    this.#noteConfigsAndMarks(entries);
     if (commands.length > 0) this.#events.applied?.(commands, results);
     this.#answer(entries, slice, results);
     this.#tracker.appliedTo(index);
@@ -378,9 +384,10 @@ export class Applier {
     for (const resolve of waiting) resolve(this.#underway === null);
   }
 
-  #noteConfigs(entries: readonly Entry[]): void {
+  #noteConfigsAndMarks(entries: readonly Entry[]): void {
     for (let i = 0; i < entries.length; i++) {
       const entry = entries[i]!;
+      if (entry.kind === 'noop') this.#marks.note(entry);
       if (entry.kind !== 'config' || entry.config === null) continue;
       this.#configs.add(entry.index, entry.config);
       this.#events.configApplied?.(entry);
@@ -423,6 +430,7 @@ export class Applier {
         const { last, config, configIndex } = meta;
         this.#probe = null;
         this.#configs.restart(configIndex, config);
+        this.#marks = new Marks({ snapshot: meta, entries: [] });
         this.#tracker.skippedTo(last.index);
         this.#host.restored(meta);
       },

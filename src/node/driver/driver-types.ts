@@ -123,6 +123,15 @@ export interface DriverEvents {
   log?(level: LogLevel, message: string): void;
 }
 
+/** How messages speak to the operator. */
+export interface DriverWords {
+  nameOf(id: NodeId): string;
+  /** What makes one member's data a new cluster. */
+  readonly recovery: string;
+  /** How a member with an empty directory gets its place back. */
+  readonly rejoining: string;
+}
+
 export interface DriverOptions {
   readonly raft: RaftConfig;
   readonly tickMs: number;
@@ -136,6 +145,8 @@ export interface DriverOptions {
   readonly replies?: ReplyCodec;
   readonly events?: DriverEvents;
   readonly createCore?: CreateCore;
+  /** Those of the embedding API when left out. */
+  readonly words?: DriverWords;
 }
 
 export type DriverState = 'new' | 'running' | 'stopped' | 'failed';
@@ -161,6 +172,8 @@ export interface DriverReport {
   /** Ticks left out because the event loop was late. */
   readonly ticksSkipped: number;
   readonly links: readonly PeerLink[];
+  /** A sentence for each member that has stopped with another history. */
+  readonly alarms?: readonly string[];
 }
 
 /** What a loop is made from: the driver's settings, complete. */

@@ -17,6 +17,7 @@ import type {
 } from '../../raft/types.ts';
 import { NO_DATA, NO_NODE } from '../../raft/types.ts';
 import type { TransportEvents } from '../../transport/transport.ts';
+import { DivergedError, sayFarewell } from './diverged.ts';
 import {
   type DriverEvents,
   type DriverOptions,
@@ -200,6 +201,11 @@ export class Driver {
     this.#running?.step({ kind: 'found', config, data });
   }
 
+  /** From now on this node signs its leaderships; `value` is drawn at random for each start (raft/marks.ts). */
+  useMark(value: number): void {
+    this.#running?.step({ kind: 'useMark', value });
+  }
+
   /** Ends the node, also for a reason that it could not find by itself. */
   fail(error: KontikiError): void {
     if (this.#hasEnded()) return;
@@ -295,6 +301,7 @@ export class Driver {
 
   async #release(flush: boolean): Promise<void> {
     const { transport, machine, store } = this.#options;
+    if (this.#error instanceof DivergedError) await this.#standAside(this.#error);
     await this.#quietly('transport', transport.close());
     await this.#loop?.close();
     // A batch under way is given up: nobody would finish it any more.
@@ -308,6 +315,13 @@ export class Driver {
     const isHalted = error !== null && UNFIT.has(error.code) && this.#loop !== null;
     if (isHalted) await this.#quietly('storage', store.condemn(error.text));
     await this.#quietly('storage', store.close());
+  }
+
+  /** Started again by a supervisor, the node could win an election, and stop the members that work. */
+  async #standAside({ text, index }: DivergedError): Promise<void> {
+    const kept = this.#options.store.keepNote?.('diverged', text);
+    if (kept !== undefined) await this.#quietly('storage', kept);
+    await this.#quietly('transport', sayFarewell(this.#options, index));
   }
 
   /**

@@ -84,6 +84,8 @@ export type ErrorCode =
    * data of all members, and find that member.
    */
   | 'TWO_LEADERS'
+  /** This node and its leader hold different histories. It has ended and keeps its data: choose which history goes on. */
+  | 'HISTORY_DIVERGED'
   /** The node can't listen at its address. Free the port, or correct `peers` or `listen`. */
   | 'TRANSPORT_FAILED'
   /**

@@ -1,10 +1,13 @@
 // Why a replica halted (raft/evidence.ts), in words for the person who runs it.
 
 import type { Halt } from '../../raft/io.ts';
+import { DivergedError } from './diverged.ts';
+import type { DriverWords } from './driver-types.ts';
 import { KontikiError } from './errors.ts';
 
 /** Every call that waits may have taken effect: the others go on without this node. */
-export function haltError(halt: Halt): KontikiError {
+export function haltError(halt: Halt, words?: DriverWords): KontikiError {
+  if (halt.kind === 'diverged') return new DivergedError(halt, words);
   if (halt.kind === 'twoLeaders')
     return new KontikiError('TWO_LEADERS', 'unknown', twoLeaders(halt));
   const cause =
@@ -16,7 +19,7 @@ export function haltError(halt: Halt): KontikiError {
   return new KontikiError('STORAGE_LOST', 'unknown', `${whatIsLost(halt)}. ${cause} ${next}`);
 }
 
-function whatIsLost(halt: Exclude<Halt, { kind: 'twoLeaders' }>): string {
+function whatIsLost(halt: Extract<Halt, { kind: 'lostTerm' | 'lostEntries' }>): string {
   const { leader, term, acknowledged } = halt;
   const promise = `it acknowledged entries up to ${acknowledged} to leader ${leader} in term ${term}`;
   if (halt.kind === 'lostTerm') {

@@ -26,6 +26,7 @@ import { Applier } from './applier.ts';
 import type { Timer } from './clock.ts';
 import { CommitNews } from './commit-news.ts';
 import { Congestion } from './congestion.ts';
+import { DivergedPeers } from './diverged.ts';
 import type {
   DriverReport,
   LoopOptions,
@@ -85,6 +86,7 @@ export class Loop implements TransportEvents {
   readonly #congestion = new Congestion();
   readonly #outgoing: Outgoing;
   readonly #farTerms: FarTerms;
+  readonly #diverged: DivergedPeers;
 
   /** @param fail must end the node, and with it this loop, before it returns. */
   constructor(options: LoopOptions, state: PersistentState, fail: (error: KontikiError) => void) {
@@ -149,6 +151,7 @@ export class Loop implements TransportEvents {
     this.#outgoing = new Outgoing(options.transport, this.#congestion);
     this.#transfer = new Transfer(core, 2 * electionMs);
     this.#farTerms = new FarTerms(text => events.log?.('error', text));
+    this.#diverged = new DivergedPeers(options);
     this.#ticks = new Ticks(core, clock, { tickMs, electionMs });
     this.#news = new CommitNews(core, clock, () => {
       if (this.#hasWork()) this.#schedule();
@@ -222,6 +225,7 @@ export class Loop implements TransportEvents {
       logBytes: store.logBytes,
       ticksSkipped: this.#ticks.skipped,
       links: transport.links(),
+      alarms: this.#diverged.alarms,
     };
   }
 
@@ -297,6 +301,7 @@ export class Loop implements TransportEvents {
       for (let i = 0; i < messages.length; i++) {
         const message = messages[i]!;
         if (this.#farTerms.has(message, this.core.currentTerm)) continue;
+        this.#diverged.heard(message);
         this.#intake.heard(message.from);
         const refusal = this.#congestion.refusal(message, this.core.currentTerm);
         if (refusal === null) this.core.step({ kind: 'receive', message });
@@ -323,6 +328,7 @@ export class Loop implements TransportEvents {
   #restored(meta: SnapshotMeta): void {
     this.#appliedIndex = meta.last.index;
     this.#snapshots.maker.restored(meta);
+    this.#diverged.keepMembers(meta.config);
     this.#options.events?.restored?.(meta);
     this.step({ kind: 'applied', index: meta.last.index });
   }
@@ -453,7 +459,7 @@ export class Loop implements TransportEvents {
   }
 
   #take(ready: Ready, now: number): void {
-    if (ready.halt !== null) return this.#fail(haltError(ready.halt));
+    if (ready.halt !== null) return this.#fail(haltError(ready.halt, this.#options.words));
     const { receipts, reads, messages, snapshotReads, snapshotWrites } = ready;
     const { sender, receiver } = this.#snapshots;
     for (let i = 0; i < receipts.length; i++) this.#tracker.receipt(receipts[i]!);
@@ -472,9 +478,11 @@ export class Loop implements TransportEvents {
 
   #announceConfigs({ entries }: Ready): void {
     const { events } = this.#options;
-    if (events?.configAppended === undefined) return;
     for (let i = 0; i < entries.length; i++) {
-      if (entries[i]!.kind === 'config') events.configAppended(entries[i]!);
+      const entry = entries[i]!;
+      if (entry.config === null) continue;
+      this.#diverged.keepMembers(entry.config);
+      events?.configAppended?.(entry);
     }
   }
 

@@ -16,10 +16,15 @@ import type { Clock } from './clock.ts';
 import type { DriverEvents } from './driver-types.ts';
 import { KontikiError, storageError } from './errors.ts';
 import type { Machine } from './machine.ts';
+import { isOfOtherHistory } from './state-mark.ts';
 
 const LOST =
   'A part of the log is lost, and with it what this node has acknowledged. Remove this member from ' +
   'the cluster, and add it anew with an empty data directory.';
+
+const OTHER_HISTORY =
+  'the state and the log in this directory are of different histories: one is an old copy, or is of another cluster. ' +
+  'Put back both from one copy, or remove the state where other members run: they send theirs.';
 
 export async function recover(
   store: LogStore,
@@ -28,11 +33,28 @@ export async function recover(
   clock: Clock,
   events: DriverEvents = {},
 ): Promise<PersistentState> {
+  const diverged = store.notes?.diverged;
+  if (diverged !== undefined) throw new KontikiError('HISTORY_DIVERGED', 'not-applied', diverged);
   const recovered = store.recovered;
   if (recovered === null) return bootstrap(store, machine, initialConfig);
   await bringUp(machine, store, recovered, clock, events);
   checkAgainstLog(machine.applied, recovered);
+  if (isOfOtherHistory(machine, recovered)) throw mismatch(OTHER_HISTORY);
+  tellOfLaterSnapshot(store, recovered, events);
   return recovered;
+}
+
+/** A crash while a leader's snapshot is installed leaves the same picture, so the node starts. */
+function tellOfLaterSnapshot(store: LogStore, state: PersistentState, { log }: DriverEvents): void {
+  const inFile = store.newestSnapshot?.last.index ?? 0;
+  const inLog = lastIndexOf(state);
+  if (inFile <= inLog) return;
+  const what = `a snapshot reaches index ${inFile} and is not used, for the log ends at ${inLog}`;
+  log?.('warn', `${what}. If an old copy of the log was put back, later writes are missing here.`);
+}
+
+function lastIndexOf({ snapshot, entries }: PersistentState): LogIndex {
+  return Math.max(entries.at(-1)?.index ?? 0, snapshot.last.index);
 }
 
 /**
@@ -131,9 +153,9 @@ async function isRestored(
   }
 }
 
-function checkAgainstLog(applied: LogId, { snapshot, entries }: PersistentState): void {
-  const last: LogIndex = entries.at(-1)?.index ?? 0;
-  const lastIndex = Math.max(last, snapshot.last.index);
+function checkAgainstLog(applied: LogId, state: PersistentState): void {
+  const { entries } = state;
+  const lastIndex = lastIndexOf(state);
   if (applied.index > lastIndex) {
     const text = `the state machine holds index ${applied.index}, the log ends at ${lastIndex}.`;
     throw lost(`${text} ${LOST}`);

@@ -1,11 +1,13 @@
 // One batch of committed entries on its way into the state machine: which of them are commands to
 // apply, what the sessions say to the others, and the bookkeeping that goes along.
 
+import { markOf } from '../../raft/marks.ts';
 import type { Entry, LogIndex } from '../../raft/types.ts';
 import type { ReplyCodec } from './driver-types.ts';
 import { KontikiError } from './errors.ts';
 import type { NameChanges } from './machine.ts';
 import type { Refusal, SessionTable, Slot } from './sessions.ts';
+import { STATE_MARK, stateMarkData } from './state-mark.ts';
 
 /** Holds the data of the newest configuration entry that has any: the addresses of the nodes. */
 export const CONFIG_DATA = 'config';
@@ -42,7 +44,7 @@ export class Slice {
       } else if (entry.kind === 'config' && entry.data.length > 0) {
         this.#names ??= new Map();
         this.#names.set(CONFIG_DATA, entry.data);
-      }
+      } else this.#noteMark(entry);
     }
     this.commands = commands;
   }
@@ -63,6 +65,13 @@ export class Slice {
       this.#sessions.takeChanges(this.#names);
     }
     return this.#names ?? NO_NAMES;
+  }
+
+  #noteMark(entry: Entry): void {
+    const mark = markOf(entry);
+    if (mark === null) return;
+    this.#names ??= new Map();
+    this.#names.set(STATE_MARK, stateMarkData(mark));
   }
 
   #admitToSession(entry: Entry): boolean {

@@ -7,6 +7,7 @@
 // One is made at a time, a few pieces a turn.
 
 import type { Input } from '../../raft/io.ts';
+import { isSameMark } from '../../raft/marks.ts';
 import type { LogIndex, SnapshotMeta } from '../../raft/types.ts';
 import { isFull, type LogStore, type SnapshotWriter } from '../../storage/log-store.ts';
 import type { Applier } from './applier.ts';
@@ -110,9 +111,18 @@ export class SnapshotMaker {
   }
 
   /** A follower can go on from it: the log here continues where the snapshot ends. */
-  isUseful({ last }: SnapshotMeta): boolean {
-    if (this.#applier.lacksState) return false;
+  isUseful(meta: SnapshotMeta): boolean {
+    const { last } = meta;
+    if (this.#applier.lacksState || this.#isOfOtherHistory(meta)) return false;
     return last.index >= this.#host.compactedIndex() && last.index !== this.#damagedIndex;
+  }
+
+  /** A file that was left, or put here, when a copy of the data was put back. Its index may fit by chance. */
+  #isOfOtherHistory({ last, marks }: SnapshotMeta): boolean {
+    const inFile = marks?.at(-1);
+    if (inFile === undefined) return false;
+    const applied = this.#applier.metaAt(last).marks?.at(-1);
+    return applied !== undefined && !isSameMark(inFile, applied);
   }
 
   /** Makes a file for a follower that no present one can help; null when none can be made now. */
@@ -170,6 +180,7 @@ export class SnapshotMaker {
     const newest = this.#store.newestSnapshot;
     // A received file may be newer than the one that the log stands on.
     if (this.#standsOnFile && newest?.last.index !== this.#lastIndex) return;
+    if (this.#standsOnFile && this.#isOfOtherHistory(newest!)) return;
     const stays = newest !== null && (this.#standsOnFile || this.isUseful(newest));
     await this.#store.removeSnapshotsExcept(stays ? newest.last : null);
   }
@@ -189,7 +200,8 @@ export class SnapshotMaker {
     const { index } = this.#machine.applied;
     const newest = this.#store.newestSnapshot;
     // Asked before the image is made, which holds resources until it is read.
-    if (newest?.last.index === index && index !== this.#damagedIndex) return newest;
+    const isThere = newest?.last.index === index && !this.#isOfOtherHistory(newest);
+    if (isThere && index !== this.#damagedIndex) return newest;
     if (this.#applier.restoring || this.#pause.lasts) return null;
     let meta: SnapshotMeta;
     try {

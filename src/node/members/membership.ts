@@ -13,7 +13,7 @@ import {
 import type { LogStore } from '../../storage/log-store.ts';
 import type { Answer } from '../../transport/transport.ts';
 import type { Introduction, Origin } from '../../wire/introduction.ts';
-import { FORMATS_UNSAID } from '../../wire/message.ts';
+import { FORMATS_COMPARING, FORMATS_UNSAID } from '../../wire/message.ts';
 import { onAbort } from '../calls/abort.ts';
 import type { Signal } from '../calls/call.ts';
 import type { Clock } from '../driver/clock.ts';
@@ -82,6 +82,7 @@ export class Membership implements StandingHost, MembersHost {
   /** Calls that wait for somebody's answer. */
   readonly #visitors = new Set<(error: KontikiError) => void>();
   #isRemoved = false;
+  #isMarking = false;
   /** What is asked after the end gets this. */
   #end: KontikiError | null = null;
 
@@ -119,9 +120,24 @@ export class Membership implements StandingHost, MembersHost {
   #useFormats(): void {
     const { formats } = this.#standing.book.committed;
     if (this.#store === null) return;
+    this.#useMark();
     if (formats <= (this.#store.identity.formats ?? FORMATS_UNSAID)) return;
     const failed = (error: Error) => this.#driver?.fail(startError(error));
     this.#store.useFormats?.(formats).catch(failed);
+  }
+
+  #useMark(): void {
+    if (this.#isMarking || !this.compares) return;
+    this.#isMarking = true;
+    this.#driver?.useMark(this.#standing.introduction.run);
+  }
+
+  /** Whether the formats are in use by which members compare their histories, stores and kept answers. */
+  get compares(): boolean {
+    const { committed, newest } = this.#standing.book;
+    // The founding entry is the same in every log, so it counts before it is committed.
+    const { formats } = newest.index === 1 ? newest : committed;
+    return Math.max(formats, this.#store?.identity.formats ?? 0) >= FORMATS_COMPARING;
   }
 
   /** The identity of the cluster; 0 while this node has no place in one. */
@@ -219,6 +235,7 @@ export class Membership implements StandingHost, MembersHost {
 
   configAppended(entry: Entry): void {
     this.#standing.appended(entry);
+    this.#useMark();
   }
 
   configApplied(entry: Entry): void {

@@ -13,12 +13,15 @@ export interface Health {
   readonly isReady: boolean;
   /** Why it is not ready. */
   readonly problem: string | null;
+  /** What a person has to look at although this node works (docs/divergence.md); left out when there is nothing. */
+  readonly alarms?: readonly string[];
 }
 
 export function healthOf(report: NodeReport): Health {
   const isLive = report.state === 'running' || report.state === 'new';
   const problem = problemOf(report);
-  return { isLive, isReady: problem === null, problem };
+  const { alarms = [] } = report;
+  return { isLive, isReady: problem === null, problem, ...(alarms.length > 0 && { alarms }) };
 }
 
 function problemOf(report: NodeReport): string | null {

@@ -37,6 +37,7 @@ export interface Launch {
 }
 
 export const CLUSTER_ID = 1;
+const STARTS_MAX = 1_000_000;
 
 /** Resolves once the node runs; then `incarnation.driver` is set. */
 export async function launchDriver(launch: Launch): Promise<void> {
@@ -67,4 +68,5 @@ export async function launchDriver(launch: Launch): Promise<void> {
   incarnation.machine = machine;
   incarnation.driver = driver;
   await driver.start();
+  if (plan.marksLeaderships === true) driver.useMark(member.id * STARTS_MAX + member.starts);
 }

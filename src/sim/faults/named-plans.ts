@@ -2,7 +2,7 @@
 // often, is drawn by each seed as ever.
 
 import { BATCH_BYTES_TARGET } from '../../storage/open.ts';
-import type { Plan, Stack } from '../types.ts';
+import { PAST_FAULT_CLASSES, type Plan, type Stack } from '../types.ts';
 
 /** Three nodes with etcd's timing; every kind of trouble has its effect in it. */
 const USUAL: Partial<Plan> = {
@@ -16,6 +16,17 @@ const USUAL: Partial<Plan> = {
   turnUs: 0,
 };
 
+/** Some twelve days, with mistakes with backups in the nights between them. */
+const YESTERDAY: Partial<Plan> = {
+  nodes: 3,
+  tickMs: 20,
+  heartbeatTicks: 2,
+  electionTicks: 10,
+  durationMs: 20_000,
+  classes: [...PAST_FAULT_CLASSES, 'snapshot'],
+};
+
 export const NAMED_PLANS: Readonly<Record<string, (stack: Stack) => Partial<Plan>>> = {
   usual: stack => ({ ...USUAL, operationsPerSecond: stack === 'kv' ? 50 : 10 }),
+  yesterday: () => YESTERDAY,
 };

@@ -192,6 +192,7 @@ function drawSeldom({ seed, stack, plan }: SimulateOptions, classes: readonly Fa
     // Without a fault nobody campaigns but in the beginning, when all may do so together.
     preVoteShare: classes.length > 0 ? seldom('preVote', 0.08, () => 0.5, 1) : 1,
     commitsTravelAlong: seldom('news of commits', 0.6, () => true, false),
+    marksLeaderships: seldom('marks', 0.8, () => true, false),
     uncommittedBytesMax: seldom(
       'uncommitted',
       0.05,

@@ -51,11 +51,13 @@ export const registerReplies: ReplyCodec = {
   decode: bytes => RESULTS[bytes[0]!],
 };
 
+type Table = Pick<AppliedTable, 'state' | 'command'>;
+
 export class RegisterMachine implements Machine {
   applied: LogId = ORIGIN;
   durable: LogId = ORIGIN;
   readonly #process: Process;
-  readonly #table: AppliedTable;
+  readonly #table: Table;
   readonly #cell: MachineCell | null;
   #registers = new Map<number, number>();
   #texts = new Map<number, Text>();
@@ -64,7 +66,7 @@ export class RegisterMachine implements Machine {
   /** The sum of the hashes of all keys and values: order does not matter, each change is O(1). */
   #hash = 0;
 
-  constructor(process: Process, table: AppliedTable, cell: MachineCell | null) {
+  constructor(process: Process, table: Table, cell: MachineCell | null) {
     this.#process = process;
     this.#table = table;
     this.#cell = cell;

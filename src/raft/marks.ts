@@ -1,0 +1,77 @@
+// Index and term name an entry only while no disk forgets: a voter that was set back helps to elect a
+// second leader for a term. So each leadership writes a random number, its mark, into its first entry.
+// Two logs part at an entry that begins a leadership, so their marks show where (docs/adr/0023).
+//
+// A list of marks is in log order and has no gaps. It says nothing of the log before its first mark.
+
+import type { Entry, LogIndex, Mark, PersistentState } from './types.ts';
+
+/** The newest marks that a replica remembers; older ones are dropped. */
+export const MARKS_MAX = 256;
+export const NO_MARKS: readonly Mark[] = [];
+const MARK_BYTES = 8;
+
+/** The data of a `noop` entry that carries a mark. */
+export function markData(value: number): Uint8Array {
+  const data = new Uint8Array(MARK_BYTES);
+  new DataView(data.buffer).setBigUint64(0, BigInt(value), true);
+  return data;
+}
+
+/** Null for an entry without a mark. */
+export function markOf({ kind, data, index, term }: Entry): Mark | null {
+  if (kind !== 'noop' || data.length !== MARK_BYTES) return null;
+  const value = Number(new DataView(data.buffer, data.byteOffset).getBigUint64(0, true));
+  return { index, term, value };
+}
+
+export function isSameMark(a: Mark, b: Mark): boolean {
+  return a.index === b.index && a.term === b.term && a.value === b.value;
+}
+
+/** The marks of one log. Lists that were handed out never change: messages and snapshots hold them. */
+export class Marks {
+  #all: readonly Mark[] = NO_MARKS;
+  #newest: readonly Mark[] = NO_MARKS;
+
+  constructor({ snapshot, entries }: Pick<PersistentState, 'snapshot' | 'entries'>) {
+    this.#set(snapshot.marks ?? NO_MARKS);
+    for (const entry of entries) if (entry.index > snapshot.last.index) this.note(entry);
+  }
+
+  get all(): readonly Mark[] {
+    return this.#all;
+  }
+
+  get newest(): Mark | undefined {
+    return this.#newest[0];
+  }
+
+  /** The mark of the leadership that wrote `index`, and all later ones; undefined in a log without marks. */
+  from(index: LogIndex): readonly Mark[] | undefined {
+    if (this.newest === undefined) return undefined;
+    if (index >= this.newest.index) return this.#newest;
+    const first = this.#all.findLastIndex(mark => mark.index <= index);
+    return first <= 0 ? this.#all : this.#all.slice(first);
+  }
+
+  upTo(index: LogIndex): readonly Mark[] {
+    return this.#all.filter(mark => mark.index <= index);
+  }
+
+  /** Takes the next entry of the log. */
+  note(entry: Entry): void {
+    const mark = markOf(entry);
+    if (mark !== null) this.#set([...this.#all, mark]);
+  }
+
+  /** The entry at `index` and all after it are gone. */
+  truncate(index: LogIndex): void {
+    this.#set(this.upTo(index - 1));
+  }
+
+  #set(marks: readonly Mark[]): void {
+    this.#all = marks.slice(-MARKS_MAX);
+    this.#newest = marks.slice(-1);
+  }
+}

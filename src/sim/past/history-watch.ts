@@ -1,0 +1,93 @@
+// What must hold when disks go back so far that acknowledged writes are lost. Each state is the list of all
+// commands that led to it, so two states are of one history when one begins with the other.
+
+import type { KontikiError } from '../../node/driver/errors.ts';
+import type { Raft } from '../../raft/raft.ts';
+import type { LogIndex, NodeId, Term } from '../../raft/types.ts';
+import type { Judge } from '../oracles/judge.ts';
+
+/** What a node may stop with after its disk, or that of another node, was tampered with. */
+const REFUSALS: readonly string[] = [
+  ...['HISTORY_DIVERGED', 'TWO_LEADERS'],
+  ...['STORAGE_LOST', 'STORAGE_MISMATCH', 'STORAGE_CORRUPT'],
+];
+
+export class HistoryWatch {
+  readonly #judge: Judge;
+  readonly #ledTerms = new Set<Term>();
+  readonly #committed = new Map<LogIndex, Term>();
+  /** A term was led twice, or a leader lacked a committed entry. */
+  #isForked = false;
+  /** Today's newest linearizable read of each node that has not stopped. */
+  readonly #reads = new Map<NodeId, string>();
+  /** Today's newest linearizable read in each term. */
+  readonly #readsInTerm = new Map<Term, string>();
+
+  constructor(judge: Judge) {
+    this.#judge = judge;
+  }
+
+  get counts(): { readonly elections: number; readonly committed: number } {
+    return { elections: this.#ledTerms.size, committed: this.#committed.size };
+  }
+
+  elected(leader: Raft): void {
+    const { currentTerm, compacted } = leader.report();
+    this.#isForked ||= this.#ledTerms.has(currentTerm);
+    this.#ledTerms.add(currentTerm);
+    for (const [index, term] of this.#committed) {
+      this.#isForked ||= index >= compacted.index && leader.termAt(index) !== term;
+    }
+  }
+
+  committed(node: Raft, after: LogIndex, upTo: LogIndex): void {
+    for (let index = after + 1; index <= upTo; index++) {
+      const term = node.termAt(index);
+      if (term === undefined) continue;
+      this.#isForked ||= (this.#committed.get(index) ?? term) !== term;
+      this.#committed.set(index, term);
+    }
+  }
+
+  read(node: NodeId, term: Term, history: string): void {
+    const before = this.#readsInTerm.get(term) ?? '';
+    this.#judge.check('history', node, isOneHistory(before, history), () => {
+      return `node ${node} answers a read from another history than a read before it in term ${term}`;
+    });
+    this.#readsInTerm.set(term, history);
+    this.#reads.set(node, history);
+  }
+
+  /** A leader's snapshot took the place of the state. */
+  replaced(node: NodeId, before: string, now: string): void {
+    this.#judge.check('history', node, now.startsWith(before), () => {
+      return `node ${node} has given up writes that it had applied, and has not said so`;
+    });
+  }
+
+  stopped(node: NodeId, { code, message }: KontikiError): void {
+    this.#reads.delete(node);
+    this.#judge.mark(code);
+    this.#judge.check('A-53', node, REFUSALS.includes(code), () => `node ${node}: ${message}`);
+    this.#judge.check('loss', node, code !== 'HISTORY_DIVERGED' || this.#isForked, () => {
+      return `there is one history, and node ${node} stops: ${message}`;
+    });
+  }
+
+  /** The nodes of a day reach each other, so those that still run must agree. */
+  endDay(): void {
+    for (const [a, ours] of this.#reads) {
+      for (const [b, theirs] of this.#reads) {
+        this.#judge.check('history', a, isOneHistory(ours, theirs), () => {
+          return `nodes ${a} and ${b} answer reads from different histories, and neither has said so`;
+        });
+      }
+    }
+    this.#reads.clear();
+    this.#readsInTerm.clear();
+  }
+}
+
+function isOneHistory(a: string, b: string): boolean {
+  return a.startsWith(b) || b.startsWith(a);
+}

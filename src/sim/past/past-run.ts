@@ -1,0 +1,154 @@
+// A run in which disks go back further than Raft can bear. Acknowledged writes do get lost here, so the
+// oracles of other runs don't apply; what must hold is that no two nodes differ in silence (history-watch.ts).
+//
+//   a day     a majority starts, the others come later or stay away; clients write and read everywhere
+//   a night   all lose power; the disks are copied, and perhaps tampered with (backups.ts)
+
+import { majority } from '../../raft/quorum.ts';
+import type { TraceEvent } from '../../raft/trace.ts';
+import { SimNetwork } from '../environment/sim-network.ts';
+import { Judge } from '../oracles/judge.ts';
+import { Prng } from '../time/prng.ts';
+import { World } from '../time/world.ts';
+import type { TraceRing } from '../trace-ring.ts';
+import {
+  type FaultRecord,
+  PAST_FAULT_CLASSES,
+  type PastFaultClass,
+  type Plan,
+  type SimResult,
+  type SimStats,
+  type SimulateOptions,
+} from '../types.ts';
+import { Backups } from './backups.ts';
+import { HistoryWatch } from './history-watch.ts';
+import { Host } from './host.ts';
+
+/** In election timeouts: enough for an election and some writes. */
+const HALF_DAY = 4;
+const OPERATIONS_A_HALF_DAY_MAX = 40;
+
+export function pastFaultsOf({ classes }: Plan): PastFaultClass[] {
+  return PAST_FAULT_CLASSES.filter(name => classes.includes(name));
+}
+
+export class PastRun {
+  readonly #options: SimulateOptions;
+  readonly #plan: Plan;
+  readonly #trace: TraceRing;
+  readonly #world = new World();
+  readonly #judge: Judge;
+  readonly #watch: HistoryWatch;
+  readonly #network: SimNetwork;
+  readonly #hosts: readonly Host[];
+  readonly #backups: Backups;
+  readonly #faults: FaultRecord[] = [];
+  readonly #counts = {
+    steps: 0,
+    operations: 0,
+    acknowledged: 0,
+    restarts: 0,
+    snapshotsInstalled: 0,
+  };
+
+  constructor(options: SimulateOptions, plan: Plan, trace: TraceRing) {
+    this.#options = options;
+    this.#plan = plan;
+    this.#trace = trace;
+    this.#judge = new Judge(this.#world, options.properties ?? null);
+    this.#watch = new HistoryWatch(this.#judge);
+    this.#network = this.#createNetwork();
+    const shared = { world: this.#world, network: this.#network, watch: this.#watch };
+    const onTrace = (event: TraceEvent) => this.#traced(event);
+    const parts = { ...shared, seed: options.seed, plan, counts: this.#counts, onTrace };
+    this.#hosts = Array.from({ length: plan.nodes }, (_, i) => new Host(i + 1, parts));
+    this.#backups = new Backups(this.#hosts);
+  }
+
+  async run(): Promise<SimResult> {
+    const { seed } = this.#options;
+    const [world, judge, plan] = [this.#world, this.#judge, this.#plan];
+    for (let day = 0; world.nowMs < plan.durationMs && judge.violation === null; day++) {
+      if (day > 0) this.#night(day, Prng.stream(seed, 'night', day));
+      await this.#day(day === 0, Prng.stream(seed, 'day', day));
+    }
+    const { violation } = judge;
+    return {
+      ...{ ok: violation === null, seed, stack: 'core', plan, violation, hash: world.hash },
+      ...{
+        stats: this.#stats(),
+        faults: this.#faults,
+        operations: [],
+        trace: this.#trace.events(),
+      },
+    };
+  }
+
+  async #day(isFirst: boolean, chance: Prng): Promise<void> {
+    const hosts = chance.shuffle(this.#hosts);
+    const late = isFirst || chance.chance(0.2) ? [] : hosts.splice(majority(hosts.length));
+    await this.#halfDay(hosts, chance);
+    await this.#halfDay(
+      late.filter(() => chance.chance(0.5)),
+      chance,
+    );
+    this.#watch.endDay();
+    for (const host of this.#hosts) host.powerOff();
+    await this.#world.settle();
+  }
+
+  #halfDay(starting: readonly Host[], chance: Prng): Promise<void> {
+    const world = this.#world;
+    const us = HALF_DAY * this.#plan.electionTicks * this.#plan.tickMs * 1000;
+    for (const host of starting) world.after(0, 'fault', null, () => host.start());
+    for (let left = chance.between(4, OPERATIONS_A_HALF_DAY_MAX); left > 0; left--) {
+      const [writer, reader] = [chance.pick(this.#hosts), chance.pick(this.#hosts)];
+      world.after(chance.below(us), 'client', null, () => {
+        this.#counts.operations += 1;
+        writer.write(this.#counts.operations);
+        reader.read();
+      });
+    }
+    return world.runUntil(world.now + us);
+  }
+
+  #night(number: number, chance: Prng): void {
+    this.#backups.take();
+    if (chance.chance(0.25) || this.#options.only?.faults?.includes(number) === false) return;
+    const classes = pastFaultsOf(this.#plan);
+    // The other faults do most harm once there are two histories.
+    const isSetBack = classes.includes('disksSetBack') && chance.chance(0.3);
+    const fault = isSetBack ? 'disksSetBack' : chance.pick(classes);
+    const what = this.#backups.perform(fault, chance);
+    this.#judge.happened(fault);
+    this.#faults.push({ number, timeMs: this.#world.nowMs, class: fault, what });
+  }
+
+  /** Messages are not encoded: some links would be of the release before, which has no marks. */
+  #createNetwork(): SimNetwork {
+    const links = { corruptRate: 0, encode: false, holdsOverRestart: false, takesChanges: true };
+    const mood = { ...this.#plan, ...links, delayUs: this.#plan.delayMs * 1000 };
+    return new SimNetwork(this.#world, Prng.stream(this.#options.seed, 'network'), mood, {
+      sent() {},
+      happened: what => this.#judge.happened(what),
+      corruptionUnnoticed() {},
+    });
+  }
+
+  #traced(event: TraceEvent): void {
+    this.#counts.steps += 1;
+    this.#trace.push(this.#world.nowMs, event);
+    this.#options.onTrace?.(this.#world.nowMs, event, null);
+  }
+
+  #stats(): SimStats {
+    const { checks, faults, marks } = this.#judge;
+    const { nowMs: simulatedMs, events } = this.#world;
+    const unknown = this.#counts.operations - this.#counts.acknowledged;
+    return {
+      ...{ ...this.#counts, ...this.#watch.counts, checks, faults, marks },
+      ...{ simulatedMs, events, messages: this.#network.delivered },
+      ...{ unknown, failed: 0, snapshotsTaken: 0, membershipChanges: 0 },
+    };
+  }
+}

@@ -1,0 +1,32 @@
+// Small files that a node keeps beside its log. Releases that do not know them start without them.
+//
+//   diverged   why this data takes no part in its cluster (docs/adr/0023); `kontiki recover` removes it
+//   answers    what the state machine answered lately, to compare after a restart (docs/adr/0015)
+
+import type { Disk } from './disk.ts';
+import { replaceFile } from './identity.ts';
+import type { NoteName, Notes } from './log-store.ts';
+
+const NAMES: readonly NoteName[] = ['diverged', 'answers'];
+const NOTE_BYTES_MAX = 4 * 1024 * 1024;
+
+/** `names` is what the directory has. */
+export async function readNotes(disk: Disk, names: readonly string[]): Promise<Notes> {
+  const notes: { [name in NoteName]?: string } = {};
+  for (const name of NAMES) {
+    if (!names.includes(name)) continue;
+    const file = await disk.open(name, 'never');
+    const bytes = await file.read(0, Math.min(await file.size(), NOTE_BYTES_MAX));
+    await file.close();
+    notes[name] = new TextDecoder().decode(bytes);
+  }
+  return notes;
+}
+
+/** Durable when it returns. Null removes the file. */
+export async function writeNote(disk: Disk, name: string, text: string | null): Promise<void> {
+  if (text !== null) return replaceFile(disk, name, text);
+  if (!(await disk.list('')).includes(name)) return;
+  await disk.remove(name);
+  await disk.syncDir('');
+}

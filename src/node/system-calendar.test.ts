@@ -26,6 +26,29 @@ describe('a day on which clocks are changed', () => {
     expect(times).toEqual(['24 00:30', '25 00:30', '26 01:30']);
   });
 
+  test.each([
+    ['30 2,14 * * *', '2026-03-28T12:00Z', ['28 13:30', '29 01:00', '29 12:30', '30 00:30']],
+    ['30 2,14 * * *', '2026-10-24T12:00Z', ['24 12:30', '25 00:30', '25 13:30', '26 01:30']],
+    ['0 30 1-3 * * *', '2026-03-28T12:00Z', ['29 00:30', '29 01:00', '29 01:30', '29 23:30']],
+    ['10,50 2 * * *', '2026-10-24T12:00Z', ['25 00:10', '25 00:50', '26 01:10', '26 01:50']],
+    ['30 2,14 * * *', '2026-10-25T01:10Z', ['25 13:30', '26 01:30', '26 13:30', '27 01:30']],
+  ])('has each time of %s once, from %s on', (cron, from, times) => {
+    expect(next(cron, from, 4)).toEqual(times);
+  });
+
+  test('has each set time once west of Greenwich too', () => {
+    const times = next('30 1,13 * * *', '2026-10-31T20:00Z', 3, 'America/New_York');
+    expect(times).toEqual(['01 05:30', '01 18:30', '02 06:30']);
+  });
+
+  test('counts a set time as passed from its first moment on', () => {
+    const due = Date.parse('2026-10-25T00:30Z');
+    const calendar = systemCalendar('30 2,14 * * *', 'Europe/Berlin');
+    for (const lateMs of [0, 500, 0.75 * HOUR_MS, 2 * HOUR_MS]) {
+      expect(calendar.newest(5, due - HOUR_MS, due + lateMs)).toEqual([due]);
+    }
+  });
+
   test('has a run every half an hour all the same', () => {
     const times = next('*/30 * * * *', '2026-10-25T00:10Z', 4);
     expect(times).toEqual(['25 00:30', '25 01:00', '25 01:30', '25 02:00']);

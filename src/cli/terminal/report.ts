@@ -3,6 +3,7 @@
 
 import { type CliContext, exitWith } from './context.ts';
 import { ExitCode } from './exit-codes.ts';
+import { fileFailure } from './file-failure.ts';
 import { styleFor } from './style.ts';
 
 /** `asked`, `why`, `next`: a label and its lines. */
@@ -50,9 +51,16 @@ export async function reporting(
   try {
     exitWith(context, await command());
   } catch (error) {
-    if (!(error instanceof CliError)) throw error;
+    const report = error instanceof CliError ? error.report : fileReport(error);
+    if (report === null) throw error;
     const { stderr, env } = context.process;
-    stderr.write(formatReport(error.report, styleFor(stderr, env).red));
-    exitWith(context, error.report.exitCode);
+    stderr.write(formatReport(report, styleFor(stderr, env).red));
+    exitWith(context, report.exitCode);
   }
+}
+
+function fileReport(error: unknown): Report | null {
+  const failure = fileFailure(error);
+  if (failure === null) return null;
+  return { headline: failure.what, details: [['next', [failure.next]]], exitCode: ExitCode.FAILED };
 }

@@ -208,8 +208,18 @@ export function storageError(error: unknown): KontikiError {
 export function startError(error: unknown): KontikiError {
   if (error instanceof KontikiError) return error;
   if (error instanceof StorageError || diskProblemOf(error) !== null) return storageError(error);
-  const code = error instanceof TransportError ? 'TRANSPORT_FAILED' : 'INTERNAL';
+  const code =
+    error instanceof TransportError ? 'TRANSPORT_FAILED' : (fileCode(error) ?? 'INTERNAL');
   return new KontikiError(code, 'not-applied', messageOf(error), { cause: error });
+}
+
+/** Null unless it is the system's answer about a file, which is no bug of the node. */
+function fileCode(error: unknown): ErrorCode | null {
+  const { code, syscall, path } = (error ?? {}) as Record<string, unknown>;
+  if (syscall === undefined || path === undefined) return null;
+  if (code === 'ENOSPC' || code === 'EDQUOT') return 'STORAGE_FULL';
+  const isDenied = code === 'EACCES' || code === 'EPERM' || code === 'EROFS';
+  return isDenied ? 'STORAGE_DENIED' : 'STORAGE_FAILED';
 }
 
 /** An exception that nobody expected: a broken assumption, or a caller's callback that threw. */

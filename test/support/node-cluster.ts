@@ -29,6 +29,7 @@ export interface Start {
   /** Where the node lives from now on. */
   readonly address?: string;
   readonly clusterId?: number;
+  readonly options?: Partial<OpenOptions<Counter>>;
 }
 
 export class NodeCluster {
@@ -56,7 +57,7 @@ export class NodeCluster {
     const { join = false, rejoin = false, clusterId = 1 } = options;
     const settings = { ...this.settings(id, ids), join, rejoin, clusterId };
     const opening = this.open(
-      { ...settings, ...SETTINGS, machine: new Counter() },
+      { ...settings, ...SETTINGS, machine: new Counter(), ...options.options },
       { clock: this.clock, random: this.#random, createCalendar: systemCalendar },
     );
     const node = await this.run(opening);
@@ -110,6 +111,15 @@ export class NodeCluster {
       await this.run(file.close());
       disk.poke(path, size - 6, new Uint8Array([0xa5]));
     }
+  }
+
+  /** A copy of the disk of a node that does not run. */
+  backup(id: NodeId): MemoryDisk {
+    return this.#disks.get(id)!.clone();
+  }
+
+  putBack(id: NodeId, backup: MemoryDisk): void {
+    this.#disks.set(id, backup.clone());
   }
 
   /** Takes over a copy of another machine's disk. */

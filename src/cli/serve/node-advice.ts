@@ -38,6 +38,10 @@ const NEXT: Partial<Record<ErrorCode, readonly string[]>> = {
     'remove that one, and add it anew with an empty --data-dir',
     'then start this server again',
   ],
+  HISTORY_DIVERGED: [
+    'copy the --data-dir of this member and of the leader: each may have writes that the other lacks',
+    'choose one of the two ways above; docs/divergence.md has the steps',
+  ],
   STORAGE_VERSION: ['start the version of Kontiki that wrote this --data-dir, or a newer one'],
   TRANSPORT_FAILED: ['check --listen-peer-urls: is the port free, is the address of this machine?'],
   MACHINE_FAILED: ['this is a bug: please report it with the log lines above'],
@@ -45,6 +49,7 @@ const NEXT: Partial<Record<ErrorCode, readonly string[]>> = {
 };
 
 const REMOVED = /was removed from its cluster/;
+const MIXED = /the state and the log in this directory/;
 const MISSING = /ENOENT/;
 /** A disk that fails says so: what is missing has been taken away. */
 const LOOK_WHO = [
@@ -62,5 +67,6 @@ export function nodeFailureReport(what: string, error: KontikiError): Report {
 }
 
 function adviceFor({ code, text }: KontikiError): readonly string[] | undefined {
+  if (MIXED.test(text)) return ['the state is the folder member/db in --data-dir'];
   return code === 'STORAGE_FAILED' && MISSING.test(text) ? LOOK_WHO : NEXT[code];
 }

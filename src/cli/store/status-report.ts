@@ -32,7 +32,7 @@ export function assess({ members }: ClusterView): Assessment {
   const healthy = voters.filter(({ status }) => status !== null && status.leader !== 0n).length;
   const hasLeader = answering.some(({ leader, raftTerm }) => leader !== 0n && raftTerm === term);
   const canLose = hasLeader ? Math.max(0, healthy - quorum) : -1;
-  const troubles = members.flatMap(troubleOf);
+  const troubles = members.flatMap(troubleOf).filter(isFirstWordOfIt);
   const numbers = { voters: voters.length, term, revision, notices: noticesOf(members) };
   if (!hasLeader) {
     const reason = noLeaderReason(voters.length, answeringVoters(voters), quorum);
@@ -41,6 +41,12 @@ export function assess({ members }: ClusterView): Assessment {
   if (troubles.length === 0) return { health: 'healthy', canLose, reasons: [], ...numbers };
   const warning = canLose === 0 ? ['One more failure stops writes.'] : [];
   return { health: 'degraded', canLose, reasons: [...troubles, ...warning], ...numbers };
+}
+
+/** Every member reports one that has stopped with another history; once is enough. */
+function isFirstWordOfIt(trouble: string, at: number, all: readonly string[]): boolean {
+  const news = /reports: .* has stopped: .*/.exec(trouble)?.[0];
+  return news === undefined || all.findIndex(other => other.endsWith(news)) === at;
 }
 
 function answeringVoters(voters: readonly MemberView[]): number {

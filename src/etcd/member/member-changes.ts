@@ -41,7 +41,8 @@ export class MemberChanges {
       checkFree(sight, peerUrls);
     };
     check();
-    const id = memberId(peerUrls, String(Date.now()));
+    // A server that was started first has an id already.
+    const id = this.#member.membership.waitingAt(address) ?? memberId(peerUrls, String(Date.now()));
     // Its URLs first: nobody sees them before it is a member.
     await this.#tell({ id, name: '', peerUrls, clientUrls: [] });
     await this.#edit(() => {

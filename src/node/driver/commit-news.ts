@@ -16,6 +16,7 @@ export class CommitNews {
   readonly #tell = () => this.#tellNow();
   #timer: Timer | null = null;
   #untold: LogIndex = 0;
+  #isStopped = false;
 
   constructor(core: RaftCore, clock: Clock, told: () => void) {
     this.#core = core;
@@ -25,12 +26,14 @@ export class CommitNews {
 
   /** After each turn. */
   watch(): void {
-    if (this.#timer !== null) return;
+    if (this.#timer !== null || this.#isStopped) return;
     this.#untold = this.#core.untoldCommit;
     if (this.#untold > 0) this.#timer = this.#clock.after(NEWS_MS, this.#tell);
   }
 
+  /** A node may fail in the middle of a turn. Its news is never sent, so watch() would wait for ever. */
   stop(): void {
+    this.#isStopped = true;
     this.#timer?.cancel();
   }
 

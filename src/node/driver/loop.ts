@@ -427,6 +427,7 @@ export class Loop implements TransportEvents {
 
   /** Tells of a change of leadership. */
   #observe(): void {
+    if (this.#halted) return;
     const { leader, isLeader } = this.core;
     if (leader === this.#seenLeader && isLeader === this.#seenLeading) return;
     this.#seenLeader = leader;

@@ -147,14 +147,15 @@ export class Admission {
 
   #refusedBy(): string | null {
     const { id, returns, words } = this.#settings;
-    const [member] = this.#members();
+    // A node that has just got its place knows no members yet.
+    const member = this.#members().find(({ members }) => members.length > 0);
     if (member === undefined) return null;
     const names = this.#names(member.members.map(known => known.id));
+    if (this.#isExpectedBy(member)) {
+      return `${words.nameOf(id)} is expected by its cluster (${names}), which lets it in once a majority runs`;
+    }
     if (!this.#hasPlaceIn(member)) {
       return `there is a cluster of ${names}, and ${words.nameOf(id)} is not in it. ${words.add(id)}`;
-    }
-    if (member.members.some(known => known.id === id && known.birth === 0)) {
-      return `${words.nameOf(id)} is expected by its cluster (${names}), which lets it in once a majority runs`;
     }
     const lost =
       `${words.nameOf(id)} is a member of its cluster (${names}), but its data is gone, and with it what ` +
@@ -165,6 +166,12 @@ export class Admission {
       `${lost}. ${back} once a majority runs with its data. If that is lost for good, go on from one ` +
       `member that has it: ${words.recovery}`
     );
+  }
+
+  #isExpectedBy({ members }: Introduction): boolean {
+    const { id, peers, returns } = this.#settings;
+    const own = returns ? peers.find(peer => peer.id === id)?.address : undefined;
+    return members.some(known => known.birth === 0 && (known.id === id || known.address === own));
   }
 
   /** Whether a quorum of its cluster has answered here. */

@@ -46,6 +46,8 @@ export function lostQuorum(
     const newcomer = newcomers.get(id);
     return newcomer !== undefined && newcomer.birth !== members.get(id)?.birth;
   });
+  // A node that has just got its place knows no voters yet.
+  if (wiped.length === 0) return null;
   if (config.voters.length - wiped.length >= majority(config.voters.length)) return null;
   return (
     `${wiped.map(nameOf).join(', ')} came back without data, and nobody can lead without them. Look for their ` +

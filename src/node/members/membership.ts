@@ -67,7 +67,7 @@ interface Watcher extends Waiter<void> {
 const FAREWELL_MS = 300;
 
 export class Membership implements StandingHost, MembersHost {
-  /** Resolves once this node belongs to a cluster that has a leader; rejects if it ends before. */
+  /** Resolves once this node belongs to a cluster that has a leader, and knows its members; rejects if it ends before. */
   readonly ready: Promise<void>;
   readonly members: Members;
   readonly clock: Clock;
@@ -157,6 +157,11 @@ export class Membership implements StandingHost, MembersHost {
     return this.cluster !== 0 && (!isMember(config, id) || wishes.has(id));
   }
 
+  /** The id under which a node without data asks for a place from this address. */
+  waitingAt(address: string): NodeId | undefined {
+    return this.#standing.waitingAt(address);
+  }
+
   get upgrade(): UpgradeState {
     return this.#standing.upgrade;
   }
@@ -230,7 +235,7 @@ export class Membership implements StandingHost, MembersHost {
   // -------------------------------------------------------------------------- the driver's events
 
   leaderChanged(leader: NodeId): void {
-    if (leader !== 0) this.#settleReady.resolve();
+    if (leader !== 0 && isMember(this.page().config, this.#parts.id)) this.#settleReady.resolve();
   }
 
   configAppended(entry: Entry): void {
@@ -406,6 +411,7 @@ export class Membership implements StandingHost, MembersHost {
   }
 
   #look(): void {
+    this.leaderChanged(this.leader);
     for (const watcher of [...this.#watchers]) {
       if (!watcher.isSo(this.page())) continue;
       this.#watchers.delete(watcher);

@@ -154,6 +154,12 @@ export class Standing implements Doorkeeper {
     return this.#newcomers.get(id);
   }
 
+  waitingAt(address: string): NodeId | undefined {
+    const { members, wishes } = this.#book.newest;
+    const there = [...this.#newcomers.present()].filter(([, theirs]) => theirs.address === address);
+    return there.map(([id]) => id).findLast(id => !members.has(id) && !wishes.has(id));
+  }
+
   /** Null while this node has a place in a cluster; otherwise, for whom or what it waits. */
   get waitsFor(): string | null {
     if (this.#cluster === 0) return this.#admission.reason;
@@ -216,8 +222,10 @@ export class Standing implements Doorkeeper {
 
   #learned(): void {
     const { newest } = this.#book;
-    if (newest.cluster !== 0) this.#cluster = newest.cluster;
     if (this.#hearsay !== null && this.#hearsay.index <= newest.index) this.#hearsay = null;
+    // The log of a recovered cluster begins with books of the old one: a newcomer that took on that identity
+    // would be turned away before it has the rest.
+    if (newest.cluster !== 0 && this.#hearsay === null) this.#cluster = newest.cluster;
     const { id, birth } = this.#parts;
     this.#isMember ||= lists(newest, id, birth);
     this.#announce();

@@ -38,6 +38,7 @@ export function nextStep(page: Page, sight: Sight): Step | null {
   return (
     tendAddresses(page, sight) ??
     tendReturns(page, sight) ??
+    tendEarlyComers(page, sight) ??
     tendWishes(page, sight) ??
     tendFormats(page, sight)
   );
@@ -82,6 +83,25 @@ function placeOf(page: Page, id: NodeId, { address, members }: Introduction): No
   if (page.members.has(id) || address === '' || members.length === 0) return id;
   const atAddress = [...page.members].find(([, known]) => known.address === address);
   return atAddress?.[0] ?? id;
+}
+
+/**
+ * A server that was started before it was added has made its own id, and the wish names another one. The
+ * wish is for its address, so it goes over to the id that the server has.
+ */
+function tendEarlyComers({ members, wishes }: Page, sight: Sight): Step | null {
+  for (const [id, { address, birth, returns }] of sight.newcomers) {
+    if (!returns || address === '' || members.has(id) || wishes.has(id)) continue;
+    for (const [wished, wish] of wishes) {
+      if (wish.birth !== 0 || wish.address !== address) continue;
+      const moved = new Map([
+        [wished, null],
+        [id, { ...wish, birth }],
+      ]);
+      return { changes: [], members: new Map(), wishes: moved };
+    }
+  }
+  return null;
 }
 
 function tendWishes(page: Page, sight: Sight): Step | null {

@@ -2,7 +2,7 @@
 // next one must not be restarted, for this one may lack what only that one and a third have.
 
 import { NO_NODE, type NodeId } from '../../raft/types.ts';
-import type { Clock } from '../driver/clock.ts';
+import type { Clock, Timer } from '../driver/clock.ts';
 import type { Driver } from '../driver/driver.ts';
 
 /** A read may be refused at once: while the state is lost, or too many wait. */
@@ -15,6 +15,8 @@ export class CatchUp {
   #isBehind = true;
   /** Counts how often a leader was found: an answer to an earlier question says nothing of the time since. */
   #visit = 0;
+  #retry: Timer | null = null;
+  #isOver = false;
 
   constructor(clock: Clock, driver: Pick<Driver, 'id' | 'read'>) {
     this.#clock = clock;
@@ -39,16 +41,22 @@ export class CatchUp {
 
   /** A linearizable read waits for exactly that: its answer is of no interest. */
   #ask(visit: number): void {
-    if (!this.#isBehind || visit !== this.#visit) return;
+    if (this.#isOver || !this.#isBehind || visit !== this.#visit) return;
     this.#driver.read({
       ready: () => {
         if (visit === this.#visit) this.#isBehind = false;
       },
-      failed: () => void this.#clock.after(RETRY_MS, () => this.#ask(visit)),
+      failed: () => {
+        if (visit !== this.#visit) return;
+        this.#retry?.cancel();
+        this.#retry = this.#clock.after(RETRY_MS, () => this.#ask(visit));
+      },
     });
   }
 
   end(): void {
+    this.#isOver = true;
+    this.#retry?.cancel();
     this.#visit += 1;
   }
 }

@@ -1,0 +1,142 @@
+// Whole nodes in virtual time whose disks are set back so far that two histories come about.
+
+import { describe, expect, test } from 'vitest';
+import { recoverCluster } from '../../src/node/lost-quorum.ts';
+import type { MemoryDisk } from '../../src/storage/memory-disk.ts';
+import { NodeCluster } from '../support/node-cluster.ts';
+
+const ALL = [1, 2, 3];
+
+/** Each leadership writes so many commands, and all nodes restart between two. */
+type Day = readonly number[];
+
+class Story extends NodeCluster {
+  /** Yesterday all counted to 3. Today 1 and 3 add hundreds; then 3 is set back, and goes on with 2. */
+  static async fork(today: Day, after: Day): Promise<Story> {
+    const story = new Story();
+    await story.live(ALL, [3], 1);
+    await story.close();
+    const yesterday = story.backup(3);
+    await story.live([1, 3], today, 100);
+    await story.close();
+    story.putBack(3, yesterday);
+    await story.live([2, 3], after, 1);
+    return story;
+  }
+
+  async live(ids: number[], day: Day, step: number): Promise<void> {
+    for (const commands of day) {
+      await this.close();
+      for (const id of ids) await this.start(id, { with: ALL });
+      const leader = await this.leader();
+      for (let i = 0; i < commands; i++) await this.run(leader.propose(step));
+      await this.clock.advance(60);
+    }
+  }
+
+  /** Without a hand-over, which would begin another term. */
+  override async close(): Promise<void> {
+    await this.run(Promise.all([...this.nodes.values()].map(node => node.driver.stop())));
+    this.nodes.clear();
+  }
+
+  /** The message with which a node ends that is started now. */
+  async returnOf(id: number): Promise<string> {
+    const node = await this.start(id);
+    const read = node.read(({ value }) => value).catch(() => 'refused');
+    const message = await this.run(node.closed.then(String, String));
+    expect(await read).toBe('refused');
+    return message;
+  }
+
+  valueAt(id: number): Promise<number> {
+    return this.run(this.node(id).read(({ value }) => value));
+  }
+}
+
+describe('a member that returns with writes which the others have forgotten', () => {
+  test.each<[string, Day, Day]>([
+    ['the same term, and a longer log', [4], [1]],
+    ['the same term, and a shorter log', [1], [4]],
+    ['its own log compacted past the fork', [30], [1]],
+    ["the leader's log compacted past the fork", [1], [30, 1]],
+    ['both logs compacted', [30], [30]],
+    ['a higher term', [1, 1, 1], [2]],
+    ['a lower term', [4], [0, 0, 1]],
+  ])('stops, and all say so: %s', async (_, today, after) => {
+    const story = await Story.fork(today, after);
+    const leader = await story.leader();
+    const message = await story.returnOf(1);
+    expect(message).toMatch(/HISTORY_DIVERGED: .* entry 6 is of term 3 \(leadership \w+\) here/);
+    expect(message).toMatch(/missing acknowledged writes.*`rejoin: true`.*recoverCluster\(\)/);
+    expect(story.node(1).health()).toMatchObject({ isLive: false, isReady: false });
+    expect(leader.isLeader).toBe(true);
+    for (const id of [2, 3]) {
+      const alarms = [expect.stringContaining('node 1 has stopped: from entry 6 on')];
+      expect(story.node(id).health()).toEqual({
+        isLive: true,
+        isReady: true,
+        problem: null,
+        alarms,
+      });
+      expect(story.log.filter(line => line.startsWith(`${id} error HISTORY_`))).toHaveLength(1);
+      expect(await story.valueAt(id)).toBe(after.reduce((a, b) => a + b, 3));
+    }
+  });
+
+  test('is not started again, and comes back empty with the history of the others', async () => {
+    const story = await Story.fork([4], [1]);
+    await story.returnOf(1);
+    await expect(story.start(1)).rejects.toThrow(/HISTORY_DIVERGED: .* entry 6/);
+    story.wipe(1);
+    await story.run((await story.start(1, { rejoin: true })).ready);
+    expect(await story.valueAt(1)).toBe(4);
+    for (const id of ALL) expect(story.node(id).health().alarms).toBe(undefined);
+  });
+
+  test('keeps its data, from which the cluster can go on instead', async () => {
+    const story = await Story.fork([4], [1]);
+    await story.returnOf(1);
+    const recover = () => story.run(recoverCluster(story.settings(1, ALL), () => true));
+    await expect(recover()).rejects.toThrow('Stop them first');
+    await story.close();
+    await recover();
+    story.wipe(2, 3);
+    for (const id of ALL) await story.run((await story.start(id)).ready);
+    for (const id of ALL) expect(await story.valueAt(id)).toBe(403);
+  });
+});
+
+test('a disk that is set back while the others have all it lost raises no alarm', async () => {
+  const story = new Story();
+  await story.live(ALL, [3], 1);
+  await story.close();
+  const yesterday = story.backup(3);
+  await story.live(ALL, [20, 2], 1);
+  await story.close();
+  story.putBack(3, yesterday);
+  await story.live(ALL, [1], 1);
+  for (const id of ALL) expect(await story.valueAt(id)).toBe(26);
+  expect(story.log.filter(line => line.includes(' error '))).toEqual([]);
+});
+
+test('a snapshot of the other history is refused, although its index and term fit the log', async () => {
+  const story = await Story.fork([9], [9]);
+  await story.close();
+  const [other, own] = [story.backup(1), story.backup(2)];
+  const snapshotOf = (disk: MemoryDisk) => disk.files().find(path => path.endsWith('.snap'))!;
+  expect(snapshotOf(other)).toBe(snapshotOf(own));
+  const file = await own.open(snapshotOf(own), 'never');
+  await file.truncate(0);
+  await file.write(0, other.peek(snapshotOf(other))!);
+  story.putBack(2, own);
+  await expect(story.start(2)).rejects.toThrow(/STORAGE_MISMATCH: .* different histories/);
+});
+
+test("a node refuses another member's disk", async () => {
+  const story = new Story();
+  await story.live(ALL, [1], 1);
+  await story.close();
+  story.putBack(2, story.backup(1));
+  await expect(story.start(2)).rejects.toThrow(/STORAGE_MISMATCH: .* belongs to node 1/);
+});

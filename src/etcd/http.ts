@@ -19,7 +19,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
     return 'text' in answer ? answer.text : null;
   },
   linearizable_read: member => linearizableRead(member),
-  data_corruption: async () => null,
+  data_corruption: async member => corruptionOf(member),
   // One that comes back with an empty disk is not even a learner at first.
   non_learner: async member => {
     const votes = member.driver.report().raft.config.voters.includes(member.id);
@@ -102,6 +102,8 @@ function urlOf({ url = '/' }: IncomingMessage): URL | null {
 
 async function health(member: Member, url: URL, response: ServerResponse): Promise<void> {
   if (member.driver.leader === 0) return sendHealth(response, 'RAFT NO LEADER');
+  const isExcluded = url.searchParams.getAll('exclude').includes('CORRUPT');
+  if (!isExcluded && corruptionOf(member) !== null) return sendHealth(response, 'ALARM CORRUPT');
   const serializable = url.searchParams.get('serializable') === 'true';
   const check = serializable ? CHECKS.serializable_read! : linearizableRead;
   const problem = await check(member);
@@ -129,6 +131,12 @@ async function checks(
   }
   const detailed = failed || url.searchParams.has('verbose');
   sendText(response, failed ? 503 : 200, (detailed ? lines.join('') : '') + (failed ? '' : 'ok\n'));
+}
+
+/** Only where a majority has decided: otherwise probes would take every member out of service. */
+function corruptionOf({ storeCheck, id }: Member): string | null {
+  const alarm = storeCheck.alarms.get(id);
+  return alarm?.isOutvoted ? alarm.text : null;
 }
 
 function linearizableRead(member: Member): Promise<string | null> {

@@ -146,16 +146,22 @@ export class KontikiNode<M extends AnyStateMachine> {
    */
   async start(): Promise<void> {
     await this.#replica.start();
-    this.#herald.begin(this.driver, this.#machine);
-    const leader = this.#tellsTime ? this.driver : FOLLOWER;
-    this.#locks.begin(leader, this.commands);
-    this.#schedules.begin(leader, this.commands);
+    if (this.#end === null) this.#beginTimers();
     await this.#recovered();
   }
 
+  /** Not on a node that has failed while it started: nothing would stop them, and its process would not end. */
+  #beginTimers(): void {
+    this.#herald.begin(this.driver, this.#machine, this.#replica);
+    const leader = this.#tellsTime ? this.driver : FOLLOWER;
+    this.#locks.begin(leader, this.commands);
+    this.#schedules.begin(leader, this.commands);
+  }
+
   /**
-   * Resolves once this node belongs to a cluster that has a leader. A new cluster begins when all its
-   * founders are there; what a node waits for stands in report() and, now and then, in the log.
+   * Resolves once this node belongs to a cluster that has a leader, and knows its members. A new cluster
+   * begins when all its founders are there; what a node waits for stands in report() and,
+   * now and then, in the log.
    */
   get ready(): Promise<void> {
     return this.#replica.place.ready;
@@ -327,12 +333,17 @@ export class KontikiNode<M extends AnyStateMachine> {
    * on without an election. Resolves when nothing is left open.
    */
   async close(): Promise<void> {
-    this.#closing ??= this.#locks.close().then(() => this.#replica.close());
+    this.#closing ??= this.#locks.close().then(() => {
+      // A thread has closed its files by the time that this one hears of the end.
+      this.#herald.keep();
+      return this.#replica.close();
+    });
     await this.#closing;
   }
 
   /** Ends as a crash would: nothing more is sent or written. For tests. */
   async kill(): Promise<void> {
+    this.#herald.stop();
     await this.#replica.kill();
   }
 
@@ -407,6 +418,7 @@ export class KontikiNode<M extends AnyStateMachine> {
   }
 
   #stopped(error: KontikiError | null): void {
+    if (error === null) this.#herald.keep();
     this.#herald.stop();
     this.#schedules.stop();
     this.#locks.stop(error);

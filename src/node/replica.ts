@@ -13,6 +13,7 @@ import type {
 import type { KontikiError } from './driver/errors.ts';
 import type { Machine } from './driver/machine.ts';
 import { handOver } from './hand-over.ts';
+import type { AnswersFile } from './machine/herald.ts';
 import { API_WORDS } from './members/admission.ts';
 import type { MemberCalls } from './members/members.ts';
 import { type MemberChange, Membership, type MembershipParts } from './members/membership.ts';
@@ -64,7 +65,7 @@ export interface Place {
 }
 
 /** A replica, wherever it runs. */
-export interface NodeReplica {
+export interface NodeReplica extends AnswersFile {
   readonly driver: NodeDriver;
   readonly place: Place;
   /** Recovers and takes part. */
@@ -108,6 +109,7 @@ export class Replica implements NodeReplica {
   readonly #machine: Machine;
   readonly #events: ReplicaEvents;
   readonly #catchUp: CatchUp;
+  #hasEnded = false;
 
   constructor(parts: ReplicaParts, machine: Machine, events: ReplicaEvents) {
     this.#parts = parts;
@@ -131,6 +133,18 @@ export class Replica implements NodeReplica {
     const { waitsFor, isComing } = this.place;
     const { isBehind } = this.#catchUp;
     return { ...this.driver.report(), waitsFor, isComing, isBehind, isSilent: false };
+  }
+
+  get keptAnswers(): string {
+    return this.#parts.store.notes?.answers ?? '';
+  }
+
+  /** The file promises nothing to anybody, so the node goes on without it, as it does while the disk is full. */
+  keepAnswers(text: string): void {
+    const { store, log } = this.#parts;
+    if (!this.place.compares || this.#hasEnded) return;
+    const failed = (error: Error) => log('warn', `could not keep the answers: ${error.message}`);
+    store.keepNote?.('answers', text).catch(failed);
   }
 
   async close(): Promise<void> {
@@ -169,6 +183,7 @@ export class Replica implements NodeReplica {
   #stopped(error: KontikiError | null): void {
     this.#catchUp.end();
     this.#events.stopped(error);
+    this.#hasEnded = true;
     this.place.stopped(error);
   }
 }

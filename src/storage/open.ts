@@ -205,6 +205,7 @@ export class FileLogStore implements LogStore {
   readonly #lock: DiskLock;
   readonly #snapshots: SnapshotFiles;
   readonly #wal: Wal;
+  readonly #unwritten = new Map<NoteName, string | null>();
   #closed: Promise<void> | null = null;
   /** Resolves when the newest write of a small file is through: one goes after the other. */
   #noted: Promise<void> = Promise.resolve();
@@ -291,7 +292,15 @@ export class FileLogStore implements LogStore {
   }
 
   keepNote(name: NoteName, text: string | null): Promise<void> {
-    return this.#note(() => writeNote(this.#disk, name, text));
+    // A disk that stalls gets the newest text only.
+    const isWaiting = this.#unwritten.has(name);
+    this.#unwritten.set(name, text);
+    if (isWaiting) return this.#noted;
+    return this.#note(() => {
+      const newest = this.#unwritten.get(name) ?? null;
+      this.#unwritten.delete(name);
+      return writeNote(this.#disk, name, newest);
+    });
   }
 
   useFormats(formats: number): Promise<void> {

@@ -130,8 +130,8 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'src/node/machine/audit.ts',
-        find: '    this.#current = null;\n    this.#ended.clear();',
-        replace: '',
+        find: '    this.#isWhole = false;\n    if (index <= this.#liveAfter) return;',
+        replace: 'return;',
       },
     ],
   },

@@ -12,6 +12,7 @@ import {
   type MemberInfo,
   memberName,
 } from './members.ts';
+import { CHECK_TAG } from './store-check.ts';
 
 /** The answer to a member command: whether it was understood. */
 export interface MemberResult {
@@ -99,18 +100,21 @@ export class ServerMachine implements Machine {
   }
 }
 
-/** A member, null for one that was not understood; undefined for a command of the store. */
+/** A member, null for one that was not understood or a check of the stores; undefined for a command of the store. */
 type Told = MemberInfo | null | undefined;
 
 /** Rare: a member tells its URLs when it starts. Null when none does. */
 function membersIn(commands: readonly Entry[]): Told[] | null {
   for (let i = 0; i < commands.length; i++) {
-    if (commands[i]!.data[0] !== MEMBER_TAG) continue;
-    return commands.map(({ data }) =>
-      data[0] === MEMBER_TAG ? decodeMember(data.subarray(1)) : undefined,
-    );
+    const tag = commands[i]!.data[0];
+    if (tag === MEMBER_TAG || tag === CHECK_TAG) return commands.map(toldBy);
   }
   return null;
+}
+
+function toldBy({ data }: Entry): Told {
+  if (data[0] === CHECK_TAG) return null;
+  return data[0] === MEMBER_TAG ? decodeMember(data.subarray(1)) : undefined;
 }
 
 function isKnown(member: MemberInfo | null): MemberResult {

@@ -11,6 +11,7 @@ import { LateWrites } from './late-writes.ts';
 import type { Logger } from './logger.ts';
 import type { MemberTable } from './members.ts';
 import type { Replies } from './replies.ts';
+import type { StoreCheck } from './store-check.ts';
 import { Sweeper } from './sweeper.ts';
 import { type Caller, type Step, TurnWork } from './turn-work.ts';
 
@@ -43,6 +44,7 @@ export interface MemberParts {
   readonly members: MemberTable;
   readonly replies: Replies;
   readonly logger: Logger;
+  readonly storeCheck: StoreCheck;
   /** Kept up to date by the node's events. */
   readonly counters: Readonly<{ leaderChanges: number }>;
 }
@@ -57,6 +59,7 @@ export class Member {
   readonly replies: Replies;
   readonly logger: Logger;
   readonly counters: Readonly<{ leaderChanges: number }>;
+  readonly storeCheck: StoreCheck;
   readonly sweeper: Sweeper;
   /** What is kept for callers, whoever they are and whatever it is. */
   readonly held = new HeldBytes(HELD_BYTES_MAX);
@@ -81,6 +84,7 @@ export class Member {
     this.replies = parts.replies;
     this.logger = parts.logger;
     this.counters = parts.counters;
+    this.storeCheck = parts.storeCheck;
     this.sweeper = new Sweeper(parts.kv, parts.logger);
     const hasRoom = () => parts.kv.backlogBytes <= BACKLOG_BYTES_MAX;
     this.lateWrites = new LateWrites(this.work, hasRoom);
@@ -94,6 +98,7 @@ export class Member {
     });
     void parts.driver.closed.then(() => {
       this.sweeper.stop();
+      this.storeCheck.stop();
       this.watches.close();
     });
   }

@@ -30,6 +30,7 @@ import { Member } from './member.ts';
 import { MemberTable } from './members.ts';
 import { openKv } from './open-kv.ts';
 import { Replies } from './replies.ts';
+import { StoreCheck } from './store-check.ts';
 import { placeLog } from './wal-dir.ts';
 
 export interface OpenMember {
@@ -88,15 +89,22 @@ export async function openMember(config: ServerConfig, logger: Logger): Promise<
   });
   const machine = new ServerMachine(kv, member => members.set(member));
   const counters = { leaderChanges: 0 };
+  const storeCheck = new StoreCheck({
+    ...{ kv, nameOf, clock: systemClock },
+    isInUse: () => membership.compares,
+    raised: text => logger.error(text),
+  });
   const driver = new Driver({
     ...settings,
     raft: { ...settings.raft, preVote: config.preVote, entryBytesMax: entryBytesMax(config) },
     ...{ clock: systemClock, store, transport, machine, replies: keptAnswers },
     limits: { ...settings.limits, sessionsMax: SESSIONS_MAX },
-    events: driverEvents({ membership, machine, members, counters, logger }),
+    events: driverEvents({ membership, machine, members, counters, logger, storeCheck }),
+    words: { ...wordsFor(nameOf), rejoining: 'start the server again' },
   });
   await driver.start();
   membership.begin(driver, store, machine);
+  storeCheck.begin(driver);
   const replies = new Replies(
     { memberId: id, cluster: () => membership.cluster },
     () => driver.term,
@@ -107,7 +115,7 @@ export async function openMember(config: ServerConfig, logger: Logger): Promise<
     await store.close();
   };
   const parts = { id, config, kv, driver, membership, members, replies, logger, counters };
-  return { member: new Member(parts), abandon };
+  return { member: new Member({ ...parts, storeCheck }), abandon };
 }
 
 /** Null when there is data and the flags make no sense any more, which then does not matter. */
@@ -166,8 +174,9 @@ function driverEvents(parts: {
   readonly members: MemberTable;
   readonly counters: { leaderChanges: number };
   readonly logger: Logger;
+  readonly storeCheck: StoreCheck;
 }): DriverEvents {
-  const { membership, machine, members, counters, logger } = parts;
+  const { membership, machine, members, counters, logger, storeCheck } = parts;
   return {
     leaderChanged(leader, newTerm, role) {
       counters.leaderChanges += 1;
@@ -176,9 +185,19 @@ function driverEvents(parts: {
       logger.info('leader changed', { leader: name, term: newTerm, role });
     },
     configAppended: entry => membership.configAppended(entry),
-    configApplied: entry => membership.configApplied(entry),
-    restored: meta => membership.restored(meta, machine),
-    stopped: error => membership.stopped(error),
+    configApplied(entry) {
+      membership.configApplied(entry);
+      storeCheck.changed(entry.config!);
+    },
+    applied: commands => storeCheck.applied(commands),
+    restored(meta) {
+      membership.restored(meta, machine);
+      storeCheck.changed(meta.config);
+    },
+    stopped(error) {
+      membership.stopped(error);
+      storeCheck.stop();
+    },
     log: (level, message) => logger[level](message),
   };
 }

@@ -67,7 +67,9 @@ export class MaintenanceService {
     const id = BigInt(this.#member.id);
     const isAsked = alarm !== AlarmType.CORRUPT && (memberId === 0n || memberId === id);
     const isOn = isAsked && action !== AlarmAction.ACTIVATE && this.#member.isFull;
-    const alarms = isOn ? [{ memberId: id, alarm: AlarmType.NOSPACE }] : [];
+    const full = isOn ? [{ memberId: id, alarm: AlarmType.NOSPACE }] : [];
+    const listsCorrupt = action === AlarmAction.GET && alarm !== AlarmType.NOSPACE;
+    const alarms = listsCorrupt ? [...full, ...this.#corruptAlarms()] : full;
     const response: AlarmResponse = { header: null, alarms };
     this.#member.replies.send(call, this.#revision, encodeAlarmResponse, response);
   }
@@ -112,7 +114,16 @@ export class MaintenanceService {
     if (lacksState)
       errors.push('kontiki: this member has lost its state, and gets it from the leader');
     if (this.#member.isFull) errors.push(etcdErrors.noSpace.text);
-    return errors;
+    const { driver, storeCheck, id } = this.#member;
+    const corrupt = storeCheck.alarms.get(id);
+    if (corrupt !== undefined) errors.push(corrupt.text);
+    return [...errors, ...(driver.report().alarms ?? [])];
+  }
+
+  /** They go off when the stores agree again, and by nothing else. */
+  #corruptAlarms(): AlarmResponse['alarms'] {
+    const members = [...this.#member.storeCheck.alarms.keys()];
+    return members.map(id => ({ memberId: BigInt(id), alarm: AlarmType.CORRUPT }));
   }
 
   get #revision(): number {

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { keptAnswers, keptText } from './answers.ts';
 import { Audit } from './audit.ts';
 import { contentOf, noteData, type Statement } from './notes.ts';
 
@@ -9,6 +10,8 @@ class Log {
   readonly logged: string[] = [];
   readonly #said: Statement[] = [];
   readonly #answer: (node: number, index: number) => number;
+  /** Nodes of the release before. */
+  older: number[] = [];
   #index = 0;
 
   constructor(nodes: number[], answer: (node: number, index: number) => number, versions = [1]) {
@@ -41,11 +44,14 @@ class Log {
     for (let note = this.#said.shift(); note !== undefined; note = this.#said.shift()) {
       this.#hear(note);
     }
+    for (const [, audit] of [...this.#running(), ...this.#running()]) audit.tick();
   }
 
   #hear(said: Statement): void {
     const index = ++this.#index;
     const { note } = contentOf(noteData(said)) as { note: Statement };
+    if (note.kind === 'answers' && this.older.includes(note.node))
+      Reflect.deleteProperty(note, 'indexes');
     for (const [id, audit] of this.#running()) {
       try {
         audit.heard(index, note);
@@ -95,6 +101,35 @@ describe('the audit', () => {
     }
   });
 
+  test('compares the answers before the first mark', () => {
+    const log = new Log([1, 2, 3], (node, index) => (node === 3 && index === 2 ? 0 : 9));
+    log.commands(3);
+    log.mark();
+    expect([...log.failed.keys()]).toEqual([3]);
+  });
+
+  test('stops nobody when each node is the odd one at another command', () => {
+    const log = compare(new Log([1, 2, 3], (node, index) => (index === node + 2 ? 0 : 9)));
+    expect(log.failed.size).toBe(0);
+    expect(log.logged).toHaveLength(3);
+  });
+
+  test('understands the lists of the release before, which name no indexes', () => {
+    const log = new Log([1, 2, 3], (node, index) => (node === 1 && index === 5 ? 0 : 9));
+    log.older = [2, 3];
+    expect(compare(log).failed.get(1)).toContain('command 5 differently');
+  });
+
+  test('drops kept answers that are damaged, or beyond the end of the log', () => {
+    const kept = [{ version: 1, indexes: [3, 300], hashes: [7, 0xffff_ffff] }];
+    expect(keptAnswers(keptText(kept))).toEqual(kept);
+    expect(keptAnswers(keptText(kept).replace('1', '2'))).toEqual([]);
+    const { audits } = new Log([1, 2], () => 0);
+    audits.get(1)!.recall(299, kept);
+    audits.get(2)!.recall(300, kept);
+    expect([...audits.values()].map(audit => audit.unconfirmed())).toEqual([[], kept]);
+  });
+
   test('does not compare versions with each other', () => {
     const log = compare(new Log([1, 2, 3], node => (node === 1 ? 1 : 0), [2, 1, 1]));
     expect([log.failed.size, log.logged]).toEqual([0, []]);
@@ -102,13 +137,13 @@ describe('the audit', () => {
 
   test('does not compare what was answered before the node started, or before a snapshot', () => {
     const log = new Log([1, 2, 3], node => (node === 1 ? 1 : 0));
-    log.audits.get(1)!.beginAfter(5);
+    log.audits.get(1)!.beginAfter(11);
     log.mark();
     log.commands(10);
     log.mark();
     expect(log.failed.size).toBe(0);
     log.commands(10);
-    log.audits.get(1)!.forget();
+    log.audits.get(1)!.restored(30);
     log.mark();
     expect(log.failed.size).toBe(0);
     log.commands(1);

@@ -7,18 +7,24 @@
 //
 // So all know the first command that was answered differently. A node that a majority of the voters
 // contradicts with one voice stops; without such a majority nobody knows who is right, and all go on.
-// Only answers given since this process started are compared: an apply() that was mended may answer
-// old commands in a new way.
+//
+// Only a node's first answer to a command counts: in a replay an apply() that was mended may answer in a new
+// way. So a restart leaves a node with parts of spans. It lists those at once, for they have no digest.
 
 import type { LogIndex, NodeId } from '../../raft/types.ts';
 import { crc32c } from '../../wire/crc32c.ts';
 import type { DriverEvents } from '../driver/driver-types.ts';
 import { KontikiError } from '../driver/errors.ts';
+import { type Answers, pack, packHashes, unpack, unpackHashes } from './answers.ts';
 import type { Statement } from './notes.ts';
+import { Span } from './span.ts';
 
-/** The leader marks the end of a span at the latest here; twice as many are remembered. */
+/** The leader marks the end of a span at the latest here. */
 export const SPAN_COMMANDS_MAX = 16 * 1024;
-const SPANS_KEPT = 2;
+const SPANS_KEPT_MAX = 32;
+const ANSWERS_KEPT_MAX = 5 * SPAN_COMMANDS_MAX;
+/** Ticks after which a difference is told although no majority has decided it. */
+const WAITS_MAX = 2;
 
 export interface AuditHost {
   readonly id: NodeId;
@@ -32,64 +38,23 @@ export interface AuditHost {
   commandAt(index: LogIndex): string;
 }
 
-/** The answers between two marks. */
-class Span {
-  readonly indexes: LogIndex[] = [];
-  readonly hashes: number[] = [];
-  /** The digests of nodes of this version. */
-  readonly digests = new Map<NodeId, number>();
-  /** Where the answers of another node begin to differ. */
-  readonly differences = new Map<NodeId, LogIndex>();
-  digest = 0;
-  isListed = false;
-  isReported = false;
-
-  add(index: LogIndex, reply: Uint8Array): void {
-    this.indexes.push(index);
-    this.hashes.push(crc32c(reply));
-  }
-
-  /** Four bytes each, low byte first. */
-  list(): Uint8Array {
-    const bytes = new Uint8Array(4 * this.hashes.length);
-    const view = new DataView(bytes.buffer);
-    for (let i = 0; i < this.hashes.length; i++) view.setUint32(4 * i, this.hashes[i]!, true);
-    return bytes;
-  }
-
-  /** Undefined when `list` is the same as ours. */
-  firstDifference(list: Uint8Array): LogIndex | undefined {
-    const view = new DataView(list.buffer, list.byteOffset, list.length);
-    const count = Math.floor(list.length / 4);
-    for (let i = 0; i < this.hashes.length; i++) {
-      if (i >= count || view.getUint32(4 * i, true) !== this.hashes[i]) return this.indexes[i];
-    }
-    return undefined;
-  }
-
-  /** What more than half of the voters say, if they agree. */
-  majority(voters: readonly NodeId[]): number | undefined {
-    const counts = new Map<number, number>();
-    for (const [node, digest] of this.digests) {
-      if (voters.includes(node)) counts.set(digest, (counts.get(digest) ?? 0) + 1);
-    }
-    for (const [digest, count] of counts) if (2 * count > voters.length) return digest;
-    return undefined;
-  }
-}
-
 export class Audit {
   readonly #host: AuditHost;
-  /** The span since the last mark; null while its beginning was not seen. */
-  #current: Span | null = null;
-  /** Spans by the index of the mark that ended them, oldest first. */
-  readonly #ended = new Map<LogIndex, Span>();
-  /** Entries up to here were answered by an earlier process too. */
+  #current: Span;
+  /** Every answer since the last mark is in the current span. */
+  #isWhole = true;
+  /** Oldest first. */
+  #ended: Span[] = [];
+  /** Entries up to here may have been answered before: this time is a replay. */
   #liveAfter: LogIndex = 0;
   #unmarked = 0;
+  #changes = 0;
+  /** Asked for once a span: with a thread of its own, the question holds up the event loop. */
+  #others: NodeId[] | null = null;
 
   constructor(host: AuditHost) {
     this.#host = host;
+    this.#current = this.#newSpan();
   }
 
   /** How many commands came since the last mark. */
@@ -97,84 +62,167 @@ export class Audit {
     return this.#unmarked;
   }
 
-  /** @param last of the log, when the node starts or builds its state anew. */
+  /** Grows whenever `unconfirmed()` has an answer more, or must lose one. */
+  get changes(): number {
+    return this.#changes;
+  }
+
+  /** The answers that some voter has still to be compared with: what a restart must not lose. */
+  unconfirmed(): Answers[] {
+    const others = this.#otherVoters();
+    const spans = [...this.#ended, this.#current].filter(({ size }) => size > 0);
+    const open = spans.filter(
+      span => span.mark === 0 || !others.every(node => span.isConfirmedBy(node)),
+    );
+    while (isTooMuch(open)) open.shift();
+    return open.map(({ answers }) => answers);
+  }
+
+  /** The node starts with a log that ends at `last`, and with what earlier processes have kept. */
+  recall(last: LogIndex, kept: readonly Answers[]): void {
+    // In a thread of its own the replay may have begun already.
+    if (this.#changes > 0) this.restored(Infinity);
+    this.beginAfter(last);
+    // A log that ends before the answers was set back, and other commands will get their indexes.
+    const usable = kept.filter(({ indexes }) => indexes.at(-1)! <= last);
+    if (usable.length < kept.length) this.#changes += 1;
+    for (const answers of usable) this.#end(new Span(answers));
+  }
+
+  /** The state is built anew, by a replay up to `last`. */
   beginAfter(last: LogIndex): void {
     this.#liveAfter = Math.max(this.#liveAfter, last);
   }
 
-  /** The state was replaced: what led to it is not known. */
-  forget(): void {
-    this.#current = null;
-    this.#ended.clear();
+  /** The state is that of a snapshot. If that is a leader's, this node's answers say nothing about it. */
+  restored(index: LogIndex): void {
+    this.#isWhole = false;
+    if (index <= this.#liveAfter) return;
+    if (this.#current.size + this.#ended.length > 0) this.#changes += 1;
+    this.#current = this.#newSpan();
+    this.#ended = [];
   }
 
   answered(index: LogIndex, reply: Uint8Array): void {
     this.#unmarked += 1;
-    if (this.#current === null) return;
-    this.#current.add(index, reply);
-    // No leader has marked for long. What can't be remembered can't be compared.
-    if (this.#current.hashes.length > 2 * SPAN_COMMANDS_MAX) this.#current = null;
+    if (index <= this.#liveAfter) {
+      this.#isWhole = false;
+      return;
+    }
+    const { indexes, hashes } = this.#current.answers;
+    indexes.push(index);
+    hashes.push(crc32c(reply));
+    this.#changes += 1;
+    // No leader has marked for long, and memory is bounded.
+    if (hashes.length > 2 * SPAN_COMMANDS_MAX) this.#endCurrent(0);
   }
 
   /** Throws NON_DETERMINISTIC_APPLY when this node is the odd one. */
   heard(index: LogIndex, note: Statement): void {
     if (note.kind === 'mark') return this.#mark(index);
-    if (note.kind === 'version' || note.version !== this.#host.version) return;
-    const span = this.#ended.get(note.mark);
-    if (span === undefined) return;
-    if (note.kind === 'digest') span.digests.set(note.node, note.hash);
-    else {
-      const first = span.firstDifference(note.hashes);
-      if (first !== undefined) span.differences.set(note.node, first);
+    if (note.kind === 'version') return;
+    const spans = [...this.#ended, this.#current].filter(s => s.answers.version === note.version);
+    const marked = spans.find(({ mark }) => mark !== 0 && mark === note.mark);
+    if (note.kind === 'answers') this.#hearList(note.node, listIn(note, marked), spans);
+    else if (note.node !== this.#host.id) marked?.hearDigest(note.node, note.hash);
+    if (index > this.#liveAfter) for (const span of this.#ended) this.#judge(span);
+  }
+
+  /** Called every second or so. Voters that say nothing must not keep a difference from being told. */
+  tick(): void {
+    for (const span of this.#ended) {
+      if (span.dissents.length === 0) continue;
+      span.waits += 1;
+      this.#report(span);
     }
-    this.#judge(note.mark, span);
+  }
+
+  #newSpan(): Span {
+    return new Span({ version: this.#host.version, indexes: [], hashes: [] });
   }
 
   #mark(index: LogIndex): void {
     this.#unmarked = 0;
-    const span = this.#current;
-    this.#current = index > this.#liveAfter ? new Span() : null;
-    if (span === null || span.hashes.length === 0) return;
-    span.digest = crc32c(span.list());
-    this.#ended.set(index, span);
-    for (const old of this.#ended.keys())
-      if (this.#ended.size > SPANS_KEPT) this.#ended.delete(old);
-    const { id: node, version } = this.#host;
-    this.#host.say({ kind: 'digest', node, version, mark: index, hash: span.digest });
+    this.#others = null;
+    if (index > this.#liveAfter) this.#endCurrent(this.#isWhole ? index : 0);
+    this.#isWhole = this.#current.size === 0;
   }
 
-  #judge(mark: LogIndex, span: Span): void {
-    const others = [...span.digests].filter(([, digest]) => digest !== span.digest);
-    if (others.length === 0) return;
+  #endCurrent(mark: LogIndex): void {
+    const span = this.#current;
+    this.#current = this.#newSpan();
+    this.#isWhole = false;
+    span.mark = mark;
+    if (span.size > 0) this.#end(span);
+  }
+
+  #end(span: Span): void {
+    this.#ended.push(span);
+    while (isTooMuch(this.#ended)) this.#ended.shift();
+    const { mark, answers } = span;
+    if (mark === 0) return this.#list(span);
+    span.digest = crc32c(packHashes(answers.hashes));
     const { id: node, version } = this.#host;
-    if (!span.isListed) {
-      span.isListed = true;
-      this.#host.say({ kind: 'answers', node, version, mark, hashes: span.list() });
+    this.#host.say({ kind: 'digest', node, version, mark, hash: span.digest });
+  }
+
+  #list(span: Span): void {
+    if (span.list !== 'unsaid') return;
+    span.list = 'said';
+    const { id: node } = this.#host;
+    this.#host.say({ kind: 'answers', node, mark: span.mark, ...pack(span.answers) });
+  }
+
+  #hearList(node: NodeId, answers: Answers, spans: readonly Span[]): void {
+    for (const span of spans) {
+      if (node !== this.#host.id) span.hearList(node, answers);
+      else if (span.list === 'said' && span.answers.indexes[0] === answers.indexes[0]) {
+        span.list = 'heard';
+      }
     }
-    const majority = span.majority(this.#host.voters());
-    const found = others.flatMap(([other, digest]) => {
-      const index = span.differences.get(other);
-      return index === undefined ? [] : [{ other, digest, index }];
-    });
-    const against = found.find(({ digest }) => digest === majority);
-    if (against !== undefined) throw oddError(against.index, this.#host);
-    if (found.length === others.length) this.#report(span, found[0]!, majority !== undefined);
+  }
+
+  #judge(span: Span): void {
+    if (!span.isDisputed) return;
+    this.#list(span);
+    // The others need this node's list to name the command, so it stops only once that is in the log.
+    const index = span.list === 'heard' ? span.outvotedAt(this.#host.voters()) : undefined;
+    if (index !== undefined) throw oddError(index, this.#host);
+    this.#report(span);
   }
 
   /** Tells that another node answers differently. That one stops by itself, or nobody does. */
-  #report(
-    span: Span,
-    { other, index }: { other: NodeId; index: LogIndex },
-    isDecided: boolean,
-  ): void {
-    if (span.isReported) return;
+  #report(span: Span): void {
+    const [first] = span.dissents;
+    if (first === undefined || span.isReported) return;
+    const { id, voters, commandAt, log } = this.#host;
+    const agreeing = voters().filter(node => node === id || span.agreesAt(node, first.index));
+    const isDecided = 2 * agreeing.length > voters().length;
+    if (!isDecided && span.waits < WAITS_MAX) return;
     span.isReported = true;
-    const text = `node ${other} answered ${this.#host.commandAt(index)} differently than this one`;
+    const text = `node ${first.node} answered ${commandAt(first.index)} differently than this one`;
     const next = isDecided
       ? 'Most others agree with this one.'
       : 'Without a majority for either nobody knows which is right. Compare their states.';
-    this.#host.log('error', `${text}: apply() is not deterministic. ${next}`);
+    log('error', `${text}: apply() is not deterministic. ${next}`);
   }
+
+  #otherVoters(): NodeId[] {
+    this.#others ??= this.#host.voters().filter(node => node !== this.#host.id);
+    return this.#others;
+  }
+}
+
+/** The release before names no indexes: its list is of all commands up to the mark. */
+function listIn(note: Extract<Statement, { kind: 'answers' }>, marked: Span | undefined): Answers {
+  const { version, indexes, hashes } = note;
+  if (indexes !== undefined) return unpack({ version, indexes, hashes });
+  return { version, indexes: marked?.answers.indexes ?? [], hashes: unpackHashes(hashes) };
+}
+
+function isTooMuch(spans: readonly Span[]): boolean {
+  const answers = spans.reduce((sum, { size }) => sum + size, 0);
+  return spans.length > SPANS_KEPT_MAX || (spans.length > 1 && answers > ANSWERS_KEPT_MAX);
 }
 
 function oddError(index: LogIndex, { commandAt }: AuditHost): KontikiError {

@@ -7,6 +7,7 @@ import type { Clock, Timer } from '../driver/clock.ts';
 import type { Driver } from '../driver/driver.ts';
 import { type DriverEvents, NOBODY } from '../driver/driver-types.ts';
 import { KontikiError } from '../driver/errors.ts';
+import { keptAnswers, keptText } from './answers.ts';
 import { Audit, SPAN_COMMANDS_MAX } from './audit.ts';
 import { contentOf, type Note, noteData } from './notes.ts';
 import type { AnyStateMachine } from './state-machine.ts';
@@ -16,6 +17,8 @@ import type { TypedMachine } from './typed-machine.ts';
 const REPEAT_MS = 1000;
 /** A mark on its way is not followed by another one. */
 const MARK_MS_MIN = 100;
+/** Statements of the audit that wait for another try; older ones are dropped. */
+const UNSAID_MAX = 8;
 
 export interface HeraldParts {
   readonly id: NodeId;
@@ -27,6 +30,13 @@ export interface HeraldParts {
   readonly log: NonNullable<DriverEvents['log']>;
 }
 
+/** The file that keeps a node's answers over a restart. */
+export interface AnswersFile {
+  /** As found at the start; empty when there was none. */
+  readonly keptAnswers: string;
+  keepAnswers(text: string): void;
+}
+
 type HeraldDriver = Pick<Driver, 'leader' | 'isLeader' | 'report' | 'entryAt' | 'propose'>;
 
 export class Herald {
@@ -36,23 +46,29 @@ export class Herald {
   #machine: TypedMachine<AnyStateMachine> | null = null;
   #timer: Timer | null = null;
   #markedAt = 0;
+  #file: AnswersFile | null = null;
+  /** The audit's count of changes when the file was written, and at the last tick. */
+  #keptChanges = 0;
+  #seenChanges = 0;
+  #unsaid: Note[] = [];
 
   constructor(parts: HeraldParts) {
     this.#parts = parts;
     this.audit = new Audit({
       ...parts,
       voters: () => this.#driver?.report().raft.config.voters ?? [],
-      say: note => this.#say(note),
+      say: note => this.#insist(note),
       commandAt: index => this.#describe(index),
     });
   }
 
   /** The driver runs. */
-  begin(driver: HeraldDriver, machine: TypedMachine<AnyStateMachine>): void {
+  begin(driver: HeraldDriver, machine: TypedMachine<AnyStateMachine>, file: AnswersFile): void {
+    this.#file = file;
     this.#driver = driver;
     this.#machine = machine;
     this.#markedAt = this.#parts.clock.now();
-    this.audit.beginAfter(driver.report().raft.last.index);
+    this.audit.recall(driver.report().raft.last.index, keptAnswers(file.keptAnswers));
     this.#wait();
   }
 
@@ -78,6 +94,13 @@ export class Herald {
     if (this.audit.unmarked >= SPAN_COMMANDS_MAX) this.#mark();
   }
 
+  /** Writes the answers that are still to be compared, if there are new ones. */
+  keep(): void {
+    if (this.#driver === null || this.#keptChanges === this.audit.changes) return;
+    this.#keptChanges = this.audit.changes;
+    this.#file?.keepAnswers(keptText(this.audit.unconfirmed()));
+  }
+
   stop(): void {
     this.#timer?.cancel();
     this.#timer = null;
@@ -87,10 +110,28 @@ export class Herald {
   #wait(): void {
     const { clock, compareMs } = this.#parts;
     this.#timer = clock.after(Math.min(compareMs, REPEAT_MS), () => {
+      this.#wait();
       this.#introduce();
       if (clock.now() - this.#markedAt >= compareMs && this.audit.unmarked > 0) this.#mark();
-      this.#wait();
+      this.#tendAudit();
     });
+  }
+
+  #tendAudit(): void {
+    const { audit } = this;
+    audit.tick();
+    for (const note of this.#unsaid.splice(0)) this.#insist(note);
+    // Under heavy load spans end, and are compared, sooner than the file would be written.
+    if (audit.changes - this.#seenChanges < SPAN_COMMANDS_MAX) this.keep();
+    this.#seenChanges = audit.changes;
+  }
+
+  /** Says it again at the next tick if it may be lost; to hear it twice does no harm. */
+  #insist(note: Note): void {
+    const failed = () => {
+      this.#unsaid = [...this.#unsaid, note].slice(-UNSAID_MAX);
+    };
+    this.#driver?.propose(noteData(note), { ...NOBODY, failed });
   }
 
   #introduce(): void {

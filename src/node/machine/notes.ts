@@ -43,8 +43,8 @@ export type Statement =
   | { readonly kind: 'mark' }
   /** All answers of the span that ends with the mark at this index, as one number. */
   | Report<'digest', { readonly hash: number }>
-  /** One number for each answer, to find the first that differs; four bytes each. */
-  | Report<'answers', { readonly hashes: Uint8Array }>;
+  /** One number for each answer, to find the first that differs (answers.ts). Mark 0: of a part of a span. */
+  | Report<'answers', { readonly hashes: Uint8Array; readonly indexes?: Uint8Array }>;
 
 type Report<Kind extends string, Content> = Content & {
   readonly kind: Kind;

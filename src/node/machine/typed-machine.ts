@@ -64,7 +64,7 @@ export interface MachineSettings {
   readonly skipCommands?: readonly LogIndex[];
   /** Then the user's machine is held to a Proof. */
   readonly proof?: ProofParts | undefined;
-  readonly audit?: Pick<Audit, 'answered' | 'heard' | 'forget' | 'beginAfter'>;
+  readonly audit?: Pick<Audit, 'answered' | 'heard' | 'restored' | 'beginAfter'>;
 }
 
 /** A new machine's state is encoded after its 1st, 2nd, 4th, ... command, up to this one. */
@@ -192,7 +192,7 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     this.#applied = last;
     this.#answered = TRIALS_MAX;
     this.#proof?.forget();
-    this.#settings.audit?.forget();
+    this.#settings.audit?.restored(last.index);
   }
 
   async close(): Promise<void> {}

@@ -51,6 +51,8 @@ type MemberOptions = Omit<AddOptions, 'signal'>;
 export interface ReplicaCalls extends ContentCalls {
   /** Gives the first report: the thread may be too busy for questions. */
   start(): Promise<NodeReport>;
+  keptAnswers(): string;
+  keepAnswers(text: string): void;
   /** Resolves once the node has its place. */
   ready(): Promise<void>;
   propose(data: Uint8Array, timeoutMs: number | undefined): Promise<Reply>;

@@ -52,6 +52,7 @@ export class DistantReplica implements NodeReplica, NodeDriver, Place, News {
   readonly ready: Promise<void>;
   readonly closed: Promise<KontikiError | null>;
   readonly members: MemberCalls;
+  keptAnswers = '';
   #hasClosed = false;
   readonly #thread: ReplicaThread;
   readonly #line: Line<ReplicaCalls>;
@@ -85,6 +86,7 @@ export class DistantReplica implements NodeReplica, NodeDriver, Place, News {
 
   async start(): Promise<void> {
     try {
+      this.keptAnswers = await this.#line.ask('keptAnswers');
       this.#lastReport = await this.#line.ask('start');
       if (!this.#isOver) this.#watch.begin();
     } catch (error) {
@@ -99,6 +101,10 @@ export class DistantReplica implements NodeReplica, NodeDriver, Place, News {
     this.#lastReport = report ?? this.#lastReport;
     if (this.#lastReport !== null) return { ...this.#lastReport, isSilent };
     throw new KontikiError('STOPPED', 'not-applied', 'the node has not started.');
+  }
+
+  keepAnswers(text: string): void {
+    if (!this.#isOver) this.#line.tell('keepAnswers', text);
   }
 
   close(): Promise<void> {

@@ -88,6 +88,14 @@ export class ServedReplica extends LentContent implements ReplicaCalls {
     return this.questions.report();
   }
 
+  keptAnswers(): string {
+    return this.#replica.keptAnswers;
+  }
+
+  keepAnswers(text: string): void {
+    this.#replica.keepAnswers(text);
+  }
+
   ready(): Promise<void> {
     return this.#replica.place.ready;
   }

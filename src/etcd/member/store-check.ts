@@ -1,0 +1,170 @@
+// Members compare their stores through the log (docs/adr/0015). One names a revision; each hashes its store
+// up to there, a millisecond at a time, and says the hash. The leader asks when the store has changed, and
+// every member asks once after its start, for its files may have been changed while it was down.
+
+import { HashJob } from '../../kv/hash.ts';
+import type { KvMachine } from '../../kv/kv-machine.ts';
+import type { Clock, Timer } from '../../node/driver/clock.ts';
+import type { Driver } from '../../node/driver/driver.ts';
+import { NOBODY } from '../../node/driver/driver-types.ts';
+import { internalError } from '../../node/driver/errors.ts';
+import { COMPARE_MS } from '../../node/driver/settings.ts';
+import { isMember } from '../../raft/quorum.ts';
+import type { Configuration, Entry, LogIndex } from '../../raft/types.ts';
+import { type StoreHash, StoreVerdicts, type VerdictParts } from './store-verdicts.ts';
+
+/** First byte of the commands below, which change nothing in the store; JSON follows. */
+export const CHECK_TAG = 0x8f;
+const SLICE_MS = 1;
+const PAUSE_MS = 2;
+const RECORDS_A_STEP = 16;
+/** The next round waits this many times as long as hashing took: half a percent of a processor. */
+const REST_FACTOR = 200;
+/** In the place of a hash: the store has not reached a revision that an earlier entry made elsewhere. */
+const LACKS_REVISION = -1;
+
+type Note =
+  | { readonly kind: 'ask'; readonly revision: number }
+  | ({ readonly kind: 'hash'; readonly round: LogIndex } & StoreHash);
+
+export interface StoreCheckParts extends Omit<VerdictParts, 'voters'> {
+  readonly kv: KvMachine;
+  readonly clock: Clock;
+  /** False while members of the release before, which can't apply the commands, may be there. */
+  isInUse(): boolean;
+}
+
+export class StoreCheck {
+  readonly #parts: StoreCheckParts;
+  readonly #verdicts: StoreVerdicts;
+  #driver: Driver | null = null;
+  /** Rounds up to here are replayed, and over. */
+  #liveAfter: LogIndex = 0;
+  /** The newest question since the start. */
+  #round = { index: 0, revision: -1 };
+  #own: number | null = null;
+  #job: HashJob | null = null;
+  #spentMs = 0;
+  #heardAt = 0;
+  #timer: Timer | null = null;
+  #pause: Timer | null = null;
+
+  constructor(parts: StoreCheckParts) {
+    this.#parts = parts;
+    const voters = () => this.#driver?.report().raft.config.voters ?? [];
+    this.#verdicts = new StoreVerdicts({ ...parts, voters });
+  }
+
+  get alarms(): StoreVerdicts['alarms'] {
+    return this.#verdicts.alarms;
+  }
+
+  begin(driver: Driver): void {
+    const { state, raft } = driver.report();
+    if (state !== 'running') return;
+    this.#driver = driver;
+    this.#liveAfter = raft.last.index;
+    this.#wait();
+  }
+
+  stop(): void {
+    this.#driver = null;
+    this.#timer?.cancel();
+    this.#abandon();
+  }
+
+  applied(commands: readonly Entry[]): void {
+    for (let i = 0; i < commands.length; i++) {
+      const { data, index } = commands[i]!;
+      if (data[0] !== CHECK_TAG || index <= this.#liveAfter) continue;
+      this.#hear(index, JSON.parse(new TextDecoder().decode(data.subarray(1))));
+    }
+  }
+
+  /** The members have changed, or a snapshot took the place of the store: what was compared is out of date. */
+  changed(config: Configuration): void {
+    this.#verdicts.keepMembers(member => isMember(config, member));
+    this.#abandon();
+    this.#round = { index: 0, revision: -1 };
+  }
+
+  #wait(): void {
+    this.#timer = this.#parts.clock.after(COMPARE_MS, () => {
+      this.#wait();
+      this.#look();
+    });
+  }
+
+  #look(): void {
+    const { clock, kv, isInUse } = this.#parts;
+    const quietMs = clock.now() - this.#heardAt;
+    if (!isInUse() || this.#job !== null || quietMs < COMPARE_MS / 2) return;
+    this.#verdicts.conclude();
+    const { revision } = kv.store;
+    const isDue = revision !== this.#round.revision && quietMs >= REST_FACTOR * this.#spentMs;
+    const isFirst = this.#round.index === 0;
+    if (isFirst || (isDue && this.#driver?.isLeader)) this.#say({ kind: 'ask', revision });
+  }
+
+  #hear(index: LogIndex, note: Note): void {
+    this.#heardAt = this.#parts.clock.now();
+    if (note.kind === 'ask') return this.#beginRound(index, note.revision);
+    // A member that came back empty reads in the log what its former replica said.
+    const isOfFormer = note.member === this.#driver?.id && note.hash !== this.#own;
+    if (note.round === this.#round.index && !isOfFormer) this.#verdicts.hear(note);
+  }
+
+  #beginRound(index: LogIndex, revision: number): void {
+    const { kv } = this.#parts;
+    this.#abandon();
+    this.#verdicts.beginRound();
+    this.#round = { index, revision };
+    this.#own = null;
+    if (revision > kv.store.revision)
+      return this.#sayHash(LACKS_REVISION, kv.store.compactRevision);
+    const job = kv.startHash(revision);
+    // The revision is compacted, or too many reads are open: this member sits the round out.
+    if (!(job instanceof HashJob)) return;
+    this.#job = job;
+    this.#spentMs = 0;
+    this.#hashLater(job);
+  }
+
+  #hashLater(job: HashJob): void {
+    this.#pause = this.#parts.clock.after(PAUSE_MS, () => {
+      try {
+        this.#hashSome(job);
+      } catch (error) {
+        this.#driver?.fail(internalError(error));
+      }
+    });
+  }
+
+  #hashSome(job: HashJob): void {
+    const { clock } = this.#parts;
+    const from = clock.now();
+    let result = job.step(RECORDS_A_STEP);
+    while (result === null && clock.now() - from < SLICE_MS) result = job.step(RECORDS_A_STEP);
+    this.#spentMs += clock.now() - from;
+    if (result === null) return this.#hashLater(job);
+    this.#job = null;
+    this.#sayHash(result.hash, result.compactRevision);
+  }
+
+  #abandon(): void {
+    this.#pause?.cancel();
+    this.#job?.abandon();
+    this.#job = null;
+  }
+
+  #sayHash(hash: number, compacted: number): void {
+    const { index: round, revision } = this.#round;
+    this.#own = hash;
+    this.#say({ kind: 'hash', round, member: this.#driver?.id ?? 0, revision, compacted, hash });
+  }
+
+  #say(note: Note): void {
+    const json = new TextEncoder().encode(JSON.stringify(note));
+    this.#driver?.propose(Uint8Array.of(CHECK_TAG, ...json), NOBODY);
+  }
+}

@@ -1,0 +1,88 @@
+// What the members' hashes of their stores amount to: which members have an alarm (store-check.ts).
+
+export interface StoreHash {
+  readonly member: number;
+  readonly revision: number;
+  /** A compaction changes the hash, so only hashes with the same one are compared. */
+  readonly compacted: number;
+  readonly hash: number;
+}
+
+export interface VerdictParts {
+  voters(): readonly number[];
+  nameOf(member: number): string;
+  raised(text: string): void;
+}
+
+interface Alarm {
+  readonly text: string;
+  readonly isOutvoted: boolean;
+}
+
+export class StoreVerdicts {
+  readonly #parts: VerdictParts;
+  readonly #alarms = new Map<number, Alarm>();
+  #hashes = new Map<number, StoreHash>();
+
+  constructor(parts: VerdictParts) {
+    this.#parts = parts;
+  }
+
+  /** By member. An alarm lasts until the member agrees with a majority, or is removed. */
+  get alarms(): ReadonlyMap<number, Alarm> {
+    return this.#alarms;
+  }
+
+  beginRound(): void {
+    this.#hashes = new Map();
+  }
+
+  hear(said: StoreHash): void {
+    this.#hashes.set(said.member, said);
+    const all = this.#comparableWith(said);
+    const right = this.#majorityOf(all);
+    if (right === undefined) return;
+    for (const one of all) {
+      if (one.hash === right.hash) this.#alarms.delete(one.member);
+      else this.#raise(one, true);
+    }
+  }
+
+  /** The members have had time to answer: where no majority decides, all that differ get the alarm. */
+  conclude(): void {
+    for (const one of this.#hashes.values()) {
+      const all = this.#comparableWith(one);
+      const differs = all.some(({ hash }) => hash !== one.hash);
+      if (differs && this.#majorityOf(all) === undefined) this.#raise(one, false);
+    }
+  }
+
+  keepMembers(isMember: (member: number) => boolean): void {
+    for (const known of [this.#alarms, this.#hashes]) {
+      for (const member of known.keys()) if (!isMember(member)) known.delete(member);
+    }
+  }
+
+  #comparableWith({ compacted }: StoreHash): StoreHash[] {
+    return [...this.#hashes.values()].filter(other => other.compacted === compacted);
+  }
+
+  #majorityOf(all: readonly StoreHash[]): StoreHash | undefined {
+    const voters = this.#parts.voters();
+    const votes = all.filter(({ member }) => voters.includes(member));
+    return votes.find(
+      one => 2 * votes.filter(({ hash }) => hash === one.hash).length > voters.length,
+    );
+  }
+
+  #raise({ member, revision }: StoreHash, isOutvoted: boolean): void {
+    const known = this.#alarms.get(member);
+    if (known !== undefined && (known.isOutvoted || !isOutvoted)) return;
+    const what = `alarm CORRUPT: the store of ${this.#parts.nameOf(member)} differs at revision ${revision}`;
+    const text = isOutvoted
+      ? `${what} from that of most members. Stop it, move its --data-dir away, and start it again`
+      : `${what} from another member's, and no majority says which is right. Compare their keys`;
+    this.#alarms.set(member, { text, isOutvoted });
+    this.#parts.raised(text);
+  }
+}

@@ -76,10 +76,11 @@ async function hunt(mutant: Mutant, seeds: number): Promise<Outcome> {
   return { mutant, hunt: found, seconds: (performance.now() - started) / 1000 };
 }
 
-function runHunt(file: string, { stack }: Mutant, seeds: number): Promise<Hunt> {
+function runHunt(file: string, { stack, plan }: Mutant, seeds: number): Promise<Hunt> {
+  const where = plan === undefined ? stack : `${stack}/${plan}`;
   return new Promise(done => {
     const stdio: ['ignore', 'pipe', 'pipe', 'ipc'] = ['ignore', 'pipe', 'pipe', 'ipc'];
-    const args = ['--max-old-space-size=2048', file, stack, '1', String(seeds)];
+    const args = ['--max-old-space-size=2048', file, where, '1', String(seeds)];
     if (values.property !== undefined) args.push(values.property);
     const child = spawn(process.execPath, args, { stdio });
     let output = '';

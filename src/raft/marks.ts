@@ -29,6 +29,15 @@ export function isSameMark(a: Mark, b: Mark): boolean {
   return a.index === b.index && a.term === b.term && a.value === b.value;
 }
 
+/** Adds the field to a new message, unless there are no marks: codecs of other drivers don't expect it. */
+export function withMarks<M extends { marks?: readonly Mark[] }>(
+  message: M,
+  marks: readonly Mark[],
+): M {
+  if (marks.length > 0) message.marks = marks;
+  return message;
+}
+
 /** The marks of one log. Lists that were handed out never change: messages and snapshots hold them. */
 export class Marks {
   #all: readonly Mark[] = NO_MARKS;
@@ -47,10 +56,9 @@ export class Marks {
     return this.#newest[0];
   }
 
-  /** The mark of the leadership that wrote `index`, and all later ones; undefined in a log without marks. */
-  from(index: LogIndex): readonly Mark[] | undefined {
-    if (this.newest === undefined) return undefined;
-    if (index >= this.newest.index) return this.#newest;
+  /** The mark of the leadership that wrote `index`, and all later ones. */
+  from(index: LogIndex): readonly Mark[] {
+    if (index >= (this.newest?.index ?? 0)) return this.#newest;
     const first = this.#all.findLastIndex(mark => mark.index <= index);
     return first <= 0 ? this.#all : this.#all.slice(first);
   }

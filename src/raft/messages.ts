@@ -49,7 +49,7 @@ export interface AppendRequest extends Envelope {
   /** Echoed by the reply. Confirms leadership for reads that began before it was sent (§6.4). */
   readonly round: number;
   /** The marks of the sender's log from `acknowledged` on, mostly just its own (divergence.ts). */
-  readonly marks?: readonly Mark[] | undefined;
+  readonly marks?: readonly Mark[];
 }
 
 export interface AppendAccepted extends Envelope {
@@ -89,7 +89,7 @@ export interface SnapshotRequest extends Envelope {
   readonly done: boolean;
   readonly round: number;
   /** As in an append. */
-  readonly marks?: readonly Mark[] | undefined;
+  readonly marks?: readonly Mark[];
 }
 
 export interface SnapshotReply extends Envelope {

@@ -4,6 +4,7 @@ import { assert } from './assert.ts';
 import type { Core, LeaderRole } from './core.ts';
 import { noteRound } from './lease.ts';
 import { entryBytes } from './log.ts';
+import { withMarks } from './marks.ts';
 import type { AppendAccepted, AppendRejected, AppendRequest } from './messages.ts';
 import { Progress } from './progress.ts';
 import { membersOf, quorumIndex } from './quorum.ts';
@@ -176,7 +177,7 @@ function sendAppend(
   prev: LogId,
   entries: readonly Entry[],
 ): void {
-  core.send({
+  const append: AppendRequest = {
     kind: 'append',
     from: core.id,
     to: progress.id,
@@ -186,8 +187,8 @@ function sendAppend(
     leaderCommit: core.log.commitIndex,
     acknowledged: progress.matchIndex,
     round: role.round,
-    marks: core.log.marks.from(progress.matchIndex),
-  });
+  };
+  core.send(withMarks(append, core.log.marks.from(progress.matchIndex)));
   progress.sentRound = role.round;
   progress.sentCommit = core.log.commitIndex;
 }

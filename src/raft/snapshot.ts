@@ -4,6 +4,7 @@
 
 import type { Core } from './core.ts';
 import type { Input, SnapshotWrite } from './io.ts';
+import { withMarks } from './marks.ts';
 import type { SnapshotReply, SnapshotRequest } from './messages.ts';
 import type { Progress } from './progress.ts';
 import type { SnapshotMeta } from './types.ts';
@@ -45,8 +46,8 @@ export function handleSnapshotChunk(core: Core, chunk: SnapshotChunk): void {
   const { meta, offset, data, done } = chunk;
   const { round } = core.role;
   const envelope = { from: core.id, to: chunk.to, term: core.currentTerm };
-  const marks = core.log.marks.from(progress.matchIndex);
-  core.send({ kind: 'snapshot', ...envelope, meta, offset, data, done, round, marks });
+  const m: SnapshotRequest = { kind: 'snapshot', ...envelope, meta, offset, data, done, round };
+  core.send(withMarks(m, core.log.marks.from(progress.matchIndex)));
 }
 
 export function handleSnapshotReply(core: Core, progress: Progress, m: SnapshotReply): void {

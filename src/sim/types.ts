@@ -69,7 +69,7 @@ export const NODE_FAULT_CLASSES = ['close', 'move', 'narrow', 'founders'] as con
 /**
  * Mistakes with backups, which may lose acknowledged writes. No seed draws them; a plan that names one gets a run
  * of another kind (past/past-run.ts):
- * - `disksSetBack`: one or two whole disks are as on an earlier day;
+ * - `disksSetBack`: one whole disk, or those of a majority, are as on an earlier day;
  * - `partsSetBack`: some of log, snapshots, identity and state are older than the rest;
  * - `disksSwapped`: two nodes get each other's disks;
  * - `foreignBackup`: a node gets another node's copy, or parts of it.

@@ -172,7 +172,7 @@ export function decodeSnapshotMeta(reader: ByteReader): SnapshotMeta {
   const next = reader.varint();
   if (next !== MARKS_FOLLOW)
     return { last, config: decodeConfiguration(reader, next), configIndex };
-  const marks = decodeMarks(reader) ?? NO_MARKS;
+  const marks = decodeMarks(reader);
   return { last, config: decodeConfiguration(reader), configIndex, marks };
 }
 
@@ -186,10 +186,9 @@ export function encodeMarks(writer: ByteWriter, marks = NO_MARKS): void {
   }
 }
 
-/** Undefined when there are none. */
-export function decodeMarks(reader: ByteReader): Mark[] | undefined {
+export function decodeMarks(reader: ByteReader): readonly Mark[] {
   const count = reader.count(MARK_BYTES_MIN, MARKS_MAX);
-  if (count === 0) return undefined;
+  if (count === 0) return NO_MARKS;
   const marks: Mark[] = new Array(count);
   for (let i = 0; i < count; i++) {
     marks[i] = { index: reader.varint(), term: reader.varint(), value: reader.varint() };

@@ -65,6 +65,7 @@ test('a member of the release before gets all that it understands, and the rest 
     fc.property(arbitraryMessage, message => {
       const writer = new ByteWriter();
       encodeMessages(writer, [message], WIRE_VERSION_MIN);
+      Reflect.deleteProperty(message, 'marks');
       const received: Message[] = [];
       new FrameSplitter().push(writer.copy(), body => received.push(...decodeMessages(body)));
       const silent = { patienceMs: 0, lacksState: false };

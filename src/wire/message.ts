@@ -2,7 +2,8 @@
 // other, each a kind byte, from, to, term and the fields of its kind in the order of messages.ts.
 // Fields that may be -1 are written plus one.
 
-import type { AppendRequest, Message, RefusalReason } from '../raft/messages.ts';
+import { withMarks } from '../raft/marks.ts';
+import type { AppendRequest, Message, RefusalReason, SnapshotRequest } from '../raft/messages.ts';
 import type { ConfigChange, LogId, Proposal } from '../raft/types.ts';
 import { NO_DATA } from '../raft/types.ts';
 import { ByteReader, type ByteWriter, WireError } from './bytes.ts';
@@ -241,7 +242,7 @@ function decodeAppend(
     throw new WireError('entries do not follow prev');
   }
   // In the order in which the core makes them: then the core sees objects of one shape only.
-  return {
+  const append: AppendRequest = {
     kind: 'append',
     from,
     to,
@@ -251,8 +252,8 @@ function decodeAppend(
     leaderCommit,
     acknowledged,
     round,
-    marks: version >= 4 ? decodeMarks(r) : undefined,
   };
+  return version >= 4 ? withMarks(append, decodeMarks(r)) : append;
 }
 
 function decodeRareMessage(
@@ -270,8 +271,18 @@ function decodeRareMessage(
       const round = r.varint();
       const done = r.bool();
       const data = r.bytes();
-      const marks = version >= 4 ? decodeMarks(r) : undefined;
-      return { kind: 'snapshot', from, to, term, meta, offset, data, done, round, marks };
+      const m: SnapshotRequest = {
+        kind: 'snapshot',
+        from,
+        to,
+        term,
+        meta,
+        offset,
+        data,
+        done,
+        round,
+      };
+      return version >= 4 ? withMarks(m, decodeMarks(r)) : m;
     }
     case CODE.snapshotReply: {
       const lastIndex = r.varint();

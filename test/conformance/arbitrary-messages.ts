@@ -45,7 +45,7 @@ const meta: fc.Arbitrary<SnapshotMeta> = fc.record({
 });
 
 const mark = fc.record({ index: number, term: number, value: number });
-const marks = fc.option(fc.array(mark, { minLength: 1, maxLength: 3 }), { nil: undefined });
+const marks = fc.array(mark, { minLength: 1, maxLength: 3 });
 
 const entryParts = fc.record({
   kind: fc.constantFrom('command', 'noop', 'config', 'openSession', 'closeSession' as const),

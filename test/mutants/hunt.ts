@@ -1,6 +1,7 @@
 // Runs seeds one after another until one breaks an invariant. Bundled once for each mutant and run as
 // a process of its own: a mutant may also hang or run out of memory, which counts as caught too.
 
+import { NAMED_PLANS } from '../../src/sim/faults/named-plans.ts';
 import { simulate } from '../../src/sim/run.ts';
 import type { SimResult, Stack } from '../../src/sim/types.ts';
 
@@ -11,14 +12,16 @@ export interface Hunt {
   readonly message: string;
 }
 
-const [stack, first, last, property] = process.argv.slice(2) as [Stack, string, string, string?];
+const [where, first, last, property] = process.argv.slice(2) as [string, string, string, string?];
+const [stack, name] = where.split('/') as [Stack, string?];
+const named = name === undefined ? {} : { plan: NAMED_PLANS[name]!(stack) };
 const options = property === undefined ? { stack } : { stack, properties: [property] };
 
 let found: SimResult | null = null;
 let seed = Number(first);
 for (; seed <= Number(last); seed++) {
   process.send?.({ running: seed });
-  const result = await simulate({ seed, ...options });
+  const result = await simulate({ seed, ...options, ...named });
   if (result.violation === null) continue;
   found = result;
   break;

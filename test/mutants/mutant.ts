@@ -16,4 +16,6 @@ export interface Mutant {
   readonly edits: readonly Edit[];
   /** What the simulator runs to find it. */
   readonly stack: Stack;
+  /** A named plan, where no seed draws the faults that reveal it. */
+  readonly plan?: string;
 }

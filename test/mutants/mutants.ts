@@ -3,6 +3,7 @@
 // a bundle is built (scripts/mutants.ts), so that the code itself knows nothing of them. The numbers
 // in `trap` are those of the collected traps of other systems and of the students' guide.
 
+import { HISTORY_MUTANTS } from './history-mutants.ts';
 import { LOSS_MUTANTS } from './loss-mutants.ts';
 import type { Edit, Mutant } from './mutant.ts';
 import { NODE_MUTANTS } from './node-mutants.ts';
@@ -585,6 +586,7 @@ export const MUTANTS: readonly Mutant[] = [
     replace: '    await this.#disk.rename(pathOf(name), pathOf(final));\n',
   }),
   ...LOSS_MUTANTS,
+  ...HISTORY_MUTANTS,
   ...NODE_MUTANTS,
   ...STORE_MUTANTS,
   ...WATCH_MUTANTS,

@@ -9,7 +9,6 @@ import type { Driver } from '../../node/driver/driver.ts';
 import { NOBODY } from '../../node/driver/driver-types.ts';
 import { internalError } from '../../node/driver/errors.ts';
 import { COMPARE_MS } from '../../node/driver/settings.ts';
-import { isMember } from '../../raft/quorum.ts';
 import type { Configuration, Entry, LogIndex } from '../../raft/types.ts';
 import { type StoreHash, StoreVerdicts, type VerdictParts } from './store-verdicts.ts';
 
@@ -82,8 +81,8 @@ export class StoreCheck {
   }
 
   /** The members have changed, or a snapshot took the place of the store: what was compared is out of date. */
-  changed(config: Configuration): void {
-    this.#verdicts.keepMembers(member => isMember(config, member));
+  changed({ voters, outgoing, learners }: Configuration): void {
+    this.#verdicts.keepMembers(member => [...voters, ...outgoing, ...learners].includes(member));
     this.#abandon();
     this.#round = { index: 0, revision: -1 };
   }

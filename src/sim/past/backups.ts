@@ -1,5 +1,6 @@
 // Copies of the disks, one each night, and the mistakes that an operator makes with them.
 
+import { majority } from '../../raft/quorum.ts';
 import type { MemoryNames } from '../../storage/memory-names.ts';
 import type { Prng } from '../time/prng.ts';
 import type { PastFaultClass } from '../types.ts';
@@ -35,10 +36,11 @@ export class Backups {
 
   /** While all machines are off. Says in words what it did. */
   perform(fault: PastFaultClass, chance: Prng): string {
-    const [a, b = a] = chance.shuffle(this.#hosts) as [Host, Host?];
+    const all = chance.shuffle(this.#hosts);
+    const [a, b = a] = all as [Host, Host?];
     switch (fault) {
       case 'disksSetBack': {
-        const hosts = chance.chance(0.5) ? [a] : [a, b];
+        const hosts = all.slice(0, chance.chance(0.5) ? 1 : majority(all.length));
         return hosts.map(host => this.#restore(host, host, [], chance)).join('; ');
       }
       case 'partsSetBack':

@@ -1,0 +1,31 @@
+import { expect, test } from 'vitest';
+import { NAMED_PLANS } from '../faults/named-plans.ts';
+import { failureReport } from '../report.ts';
+import { simulate } from '../run.ts';
+import { PAST_FAULT_CLASSES } from '../types.ts';
+
+const plan = NAMED_PLANS['yesterday']!('core');
+
+test.each([3, 5])(
+  '%i nodes with disks from the past never differ in silence',
+  async nodes => {
+    const seen: string[] = [];
+    for (let seed = 1; seed <= 12; seed++) {
+      const result = await simulate({ seed, plan: { ...plan, nodes } });
+      expect(result.ok, failureReport(result)).toBe(true);
+      seen.push(...Object.keys({ ...result.stats.faults, ...result.stats.marks }));
+    }
+    const refusals = ['HISTORY_DIVERGED', 'STORAGE_MISMATCH'];
+    expect(seen).toEqual(expect.arrayContaining([...PAST_FAULT_CLASSES, ...refusals]));
+  },
+  120_000,
+);
+
+test('a snapshot file of the other history is not taken for the own one, twice alike', async () => {
+  const [first, second] = [
+    await simulate({ seed: 129, plan }),
+    await simulate({ seed: 129, plan }),
+  ];
+  expect(first.violation).toBe(null);
+  expect(second.hash).toBe(first.hash);
+}, 60_000);

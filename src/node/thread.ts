@@ -39,7 +39,7 @@ async function open(): Promise<void> {
 
 function failed(error: unknown): void {
   const fail = () => Promise.reject(startError(error));
-  line.serve({ start: fail, ready: fail });
+  line.serve({ keptAnswers: fail, start: fail, ready: fail });
 }
 
 // Not awaited at the top: a bundle in CommonJS can't do that.

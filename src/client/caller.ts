@@ -4,13 +4,13 @@ import { Code } from '../api/errors.ts';
 import { toBytes } from '../api/proto-writer.ts';
 import { SESSION_METADATA } from '../api/store.ts';
 import type { CallOptions, ClientStream } from '../grpc/calls.ts';
-import { systemClock } from '../node/system-clock.ts';
 import { Attempts } from './attempts.ts';
 import { type Call, calls } from './calls.ts';
 import { ClientError } from './client-error.ts';
 import type { Endpoint, EndpointList } from './endpoints.ts';
 import { CLOSED, Failure } from './failure.ts';
 import { pause } from './pause.ts';
+import { firstOrSecond } from './second-server.ts';
 import { type Outgoing, send } from './send.ts';
 import { type ClientAuth, isTokenRefusal, type Pass, SignIn } from './sign-in.ts';
 import { REASON_MS, within } from './within.ts';
@@ -231,13 +231,11 @@ export class Caller {
   }
 
   async #tokenOf({ username: name, password }: ClientAuth, deadlineMs: number): Promise<string> {
-    return (await this.call(calls.authenticate, { name, password }, { deadlineMs })).token;
+    // A sign-in goes through the log, and is lost with a leader as a write is. Leases can't wait for its whole deadline.
+    const settings = { deadlineMs, repeat: 'always' } as const;
+    return (await this.call(calls.authenticate, { name, password }, settings)).token;
   }
 
-  /**
-   * A read that has no answer after half of its time goes to a second server as well: the first one may hang, or
-   * have lost its peers a moment ago. It may also just be slow, so it is not given up.
-   */
   #ask<A>(
     outgoing: Outgoing<A>,
     endpoint: Endpoint,
@@ -245,20 +243,13 @@ export class Caller {
   ): Promise<A | Failure> {
     const first = this.#send(outgoing, endpoint, options);
     if (outgoing.call.writes || this.#endpoints.all.length === 1) return first;
-    return new Promise((resolve, reject) => {
-      const deadlineMs = Math.ceil(options.deadlineMs / 2);
-      const askSecond = async () => {
-        const answer = await this.#send(outgoing, this.#endpoints.after(endpoint), {
-          ...options,
-          deadlineMs,
-        });
-        if (answer instanceof Failure) return;
-        this.#endpoints.leave(endpoint);
-        resolve(answer);
-      };
-      const timer = systemClock.after(deadlineMs, () => void askSecond().catch(reject));
-      void first.then(resolve, reject).then(timer.cancel);
-    });
+    const ask = (deadlineMs: number) =>
+      this.#send(outgoing, this.#endpoints.after(endpoint), { ...options, deadlineMs });
+    return firstOrSecond(
+      first,
+      { ask, won: () => this.#endpoints.leave(endpoint) },
+      options.deadlineMs,
+    );
   }
 
   #send<A>(outgoing: Outgoing<A>, endpoint: Endpoint, options: CallOptions): Promise<A | Failure> {

@@ -123,7 +123,7 @@ export const calls = {
     maintenance.decodeAlarmResponse,
   ),
 
-  authenticate: repeatable(
+  authenticate: write(
     methods.auth.authenticate,
     users.encodeAuthenticateRequest,
     users.decodeAuthenticateResponse,

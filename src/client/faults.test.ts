@@ -14,7 +14,9 @@ import { GrpcChannel } from '../grpc/channel.ts';
 import { ClientConnection } from '../grpc/client-connection.ts';
 import { EtcdClient } from './client.ts';
 import { EndpointList } from './endpoints.ts';
+import { Failure } from './failure.ts';
 import { bytesOf, prefixRange, textOf } from './operations.ts';
+import { firstOrSecond } from './second-server.ts';
 import {
   cleanup,
   clientOf,
@@ -78,6 +80,26 @@ test('a read at a member that hangs is answered by another, which is used from t
   vi.advanceTimersByTime(30_000);
   expect([await read, await client.get('a')]).toEqual([null, null]);
   expect(hung).toHaveBeenCalledOnce();
+});
+
+test('the second member is asked again while it has no leader', async () => {
+  const ask = vi
+    .fn()
+    .mockResolvedValueOnce(new Failure(14, noLeader.text, true))
+    .mockResolvedValue('read');
+  expect(await firstOrSecond(new Promise(() => {}), { ask, won() {} }, 2)).toBe('read');
+});
+
+test('a sign-in leaves time for another member, however long the deadline is', async () => {
+  const signIn = vi.fn(answer);
+  const endpoints = [await serve({ [methods.auth.authenticate.path]: signIn, [RANGE]: answer })];
+  await using client = new EtcdClient({
+    endpoints,
+    deadlineMs: 60_000,
+    auth: { username: 'a', password: 'b' },
+  });
+  await client.get('a');
+  expect(signIn.mock.calls[0]![0].deadlineMs).toBeLessThanOrEqual(2500);
 });
 
 test('a stream that the server resets at its deadline fails as a deadline', async () => {

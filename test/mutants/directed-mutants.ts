@@ -19,7 +19,7 @@ export const DIRECTED_MUTANTS: readonly DirectedMutant[] = [
     edits: [
       {
         file: 'src/raft/lease.ts',
-        find: 'Math.min(electionTicks, promise.patienceMs / tickMs)',
+        find: 'Math.min(electionTicks, (promise.patienceMs ?? 0) / tickMs)',
         replace: 'electionTicks',
       },
     ],
@@ -30,6 +30,24 @@ export const DIRECTED_MUTANTS: readonly DirectedMutant[] = [
     trap: 'B36: two nodes that ask at the same moment run in the same term, and split the votes',
     edits: [STEPS_NOT_BACK],
     scene: ['test/paper/election.test.ts', 'B36'],
+  },
+  {
+    name: 'state-of-other-history',
+    trap: 'a state fits a log by index and term alone',
+    edits: [
+      {
+        file: 'src/node/driver/recovery.ts',
+        find: 'if (isOfOtherHistory(machine, recovered))',
+        replace: 'if (false)',
+      },
+    ],
+    scene: ['test/scenarios/divergence.test.ts', 'a snapshot of the other history'],
+  },
+  {
+    name: 'replay-compared',
+    trap: 'a sound node stops, for its mended apply() answers old commands in a new way',
+    edits: [{ file: 'src/node/machine/audit.ts', find: 'this.beginAfter(last);', replace: '' }],
+    scene: ['test/scenarios/drift.test.ts', 'a replay after kill'],
   },
   {
     name: 'founders-not-compared',

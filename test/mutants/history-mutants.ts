@@ -40,13 +40,6 @@ export const HISTORY_MUTANTS: readonly Mutant[] = [
     'meta.marks !== undefined && meta.marks.length > 0',
     'false',
   ),
-  silence(
-    'state-of-other-history',
-    'a state fits a log by index and term alone',
-    'node/driver/recovery.ts',
-    'if (isOfOtherHistory(machine, recovered))',
-    'if (false)',
-  ),
   alarm(
     'truncated-marks-stay',
     'the mark of a replaced entry stops a healthy member',

@@ -124,18 +124,6 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     ],
   },
   {
-    name: 'answers-compared-over-a-snapshot',
-    trap: 'sound nodes stop, for one compares what it has only heard a part of',
-    stack: 'node',
-    edits: [
-      {
-        file: 'src/node/machine/audit.ts',
-        find: '    this.#isWhole = false;\n    if (index <= this.#liveAfter) return;',
-        replace: 'return;',
-      },
-    ],
-  },
-  {
     name: 'move-not-heard',
     trap: 'a member that comes back at another address is dialed where it was',
     stack: 'node',

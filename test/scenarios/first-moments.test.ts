@@ -60,3 +60,17 @@ test('nodes whose state machine has failed set no more timers', async () => {
   await cluster.clock.advance(2000);
   expect(after).toHaveBeenCalledTimes(0);
 });
+
+test('two members that have swapped places find each other', async () => {
+  const cluster = new NodeCluster();
+  await cluster.found(...FOUNDERS);
+  await cluster.run(cluster.node(1).propose(1));
+  await cluster.close();
+  // As servers with each other's disks: each knows its own address, and nothing new of the other's.
+  const [two, three] = [cluster.address(2), cluster.address(3)];
+  await cluster.start(1, { with: [1], options: { electionMs: 3000 } });
+  await cluster.start(2, { with: [2], address: three });
+  await cluster.start(3, { with: [3], address: two });
+  await cluster.clock.until(() => FOUNDERS.every(id => cluster.node(id).health().isReady));
+  expect(await cluster.run(cluster.node(3).propose(1))).toBe(2);
+});

@@ -466,7 +466,7 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     undo: [
       {
         file: 'src/raft/lease.ts',
-        find: 'Math.min(electionTicks, promise.patienceMs / tickMs)',
+        find: 'Math.min(electionTicks, (promise.patienceMs ?? 0) / tickMs)',
         replace: 'electionTicks',
       },
     ],

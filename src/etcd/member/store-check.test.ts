@@ -82,6 +82,13 @@ describe('members that compare their stores', () => {
     expect(members.logged[0]).toMatch(`the store of m${odd} differs at revision`);
   });
 
+  test('name a follower that has a write more, although nobody writes', async () => {
+    const members = new Members(1, 2, 3);
+    await members.alarms();
+    members.write(id => (id === 3 ? put('a') : null));
+    expect(await members.alarms()).toEqual([[3], [3], [3]]);
+  });
+
   test('all have the alarm where no majority decides', async () => {
     const members = new Members(1, 2);
     members.write(id => put(`${id}`));

@@ -100,9 +100,11 @@ export class StoreCheck {
     if (!isInUse() || this.#job !== null || quietMs < COMPARE_MS / 2) return;
     this.#verdicts.conclude();
     const { revision } = kv.store;
-    const isDue = revision !== this.#round.revision && quietMs >= REST_FACTOR * this.#spentMs;
-    const isFirst = this.#round.index === 0;
-    if (isFirst || (isDue && this.#driver?.isLeader)) this.#say({ kind: 'ask', revision });
+    const restMs = REST_FACTOR * this.#spentMs;
+    // A follower leaves it to the leader, unless that one stays quiet: then only this store has changed.
+    const waitMs = this.#driver?.isLeader ? restMs : restMs + COMPARE_MS;
+    const isDue = revision > this.#round.revision && quietMs >= waitMs;
+    if (this.#round.index === 0 || isDue) this.#say({ kind: 'ask', revision });
   }
 
   #hear(index: LogIndex, note: Note): void {

@@ -459,6 +459,9 @@ export class Standing implements Doorkeeper {
     this.#soughtAt = clock.now();
     const known = new Set([this.#address, ...links.map(({ address }) => address)]);
     for (const peer of peers) if (!known.has(peer.address)) this.#ask(peer);
+    // Two members with each other's disks look for each other at their own addresses. A third one knows better.
+    if (!links.some(({ address }) => address === this.#address)) return;
+    for (const link of links) if (link.state === 'connected') this.#ask(link);
   }
 
   /** One change at a time: the next one begins from what this one has made. */

@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, test, vi } from 'vitest';
-import { type Counter, NodeCluster } from '../../../test/support/node-cluster.ts';
+import { Counter, NodeCluster } from '../../../test/support/node-cluster.ts';
 import { removeDirectory, temporaryDirectory } from '../../../test/support/process-ports.ts';
 import { MemoryNetwork } from '../../transport/memory.ts';
 import { createNode } from '../create-node.ts';
@@ -234,6 +234,20 @@ test('while all services stand still, their nodes keep the leader, and tell the 
   expect(runs).toEqual(runs.map((_, i) => runs[0]! + 1000 * i));
   const next = await cluster.run(leader.lock('till', { waitMs: 0 }));
   expect(next.token).toBeGreaterThan(lock.token);
+  await cluster.close();
+});
+
+test('answers are kept over a restart, although the files belong to the thread', async () => {
+  const cluster = new Threads();
+  const ids = [1, 2, 3];
+  const machine = Object.assign(new Counter(), { apply: () => -1 });
+  for (const id of ids)
+    await cluster.start(id, { with: ids, options: id === 3 ? { machine } : {} });
+  await cluster.run((await cluster.leader()).propose(1));
+  await cluster.clock.advance(100);
+  await cluster.close();
+  await cluster.found(...ids);
+  await expect(cluster.run(cluster.node(3).closed)).rejects.toThrow('NON_DETERMINISTIC_APPLY');
   await cluster.close();
 });
 

@@ -212,6 +212,6 @@ function applyLeaseTime(
   if (items === null) return MALFORMED;
   if (tag === CommandTag.LEASE_RENEW) return applyRenewal(store, items);
   if (tag === CommandTag.LEASE_CLOCK) return applyClock(store, items[0]);
-  if (!store.leases.isOver(items[0])) return { revision: store.revision };
+  if (!store.leases.isOver(items[0], items[1])) return { revision: store.revision };
   return applyLeaseRevoke(store, items[0], keysMax);
 }

@@ -2,6 +2,7 @@
 // they have a form of their own. Eight bytes an item, big-endian.
 
 import { CommandTag } from './command-tag.ts';
+import type { Lease } from './lease-table.ts';
 import type { Store } from './store.ts';
 
 const ITEM_BYTES = 8;
@@ -24,6 +25,11 @@ export function encodeClock(clock: number): Uint8Array {
 /** Ends a lease if its time is over: it may have been renewed just before. */
 export function encodeExpiry(id: bigint): Uint8Array {
   return encode(CommandTag.LEASE_EXPIRE, [id]);
+}
+
+/** Ends a lease within its grace, unless it was renewed since. Members before formats 4 would not end it. */
+export function encodePromptExpiry({ id, expiresAt }: Lease): Uint8Array {
+  return encode(CommandTag.LEASE_EXPIRE, [id, BigInt(expiresAt)]);
 }
 
 export function applyRenewal(store: Store, ids: readonly bigint[]): RenewResult {

@@ -16,7 +16,7 @@ export const TTL_MAX = 9_000_000_000;
  * renewed between two steps would end too early by what the next two count of the time before it.
  */
 export const CLOCK_STEP_MS_MAX = 500;
-const GRACE_MS = 2 * CLOCK_STEP_MS_MAX;
+export const GRACE_MS = 2 * CLOCK_STEP_MS_MAX;
 const RECORD_BYTES_MAX = 24;
 const TIME_BYTES = 8;
 /** The key in the table META under which the log's clock stands. */
@@ -88,10 +88,12 @@ export class LeaseTable {
     this.#backend.remove(Table.LEASE, leaseKey(id));
   }
 
-  /** Whether its time is over. */
-  isOver(id: bigint): boolean {
+  /** Whether its time is over: by the clock, or by a leader that has found the time `due` over. */
+  isOver(id: bigint, due?: bigint): boolean {
     const lease = this.get(id);
-    return lease !== undefined && lease.expiresAt <= this.clock;
+    return (
+      lease !== undefined && (lease.expiresAt <= this.clock || BigInt(lease.expiresAt) === due)
+    );
   }
 
   /** A key leaves one lease for another; 0n is none. Both are there. */

@@ -4,8 +4,9 @@
 
 import type { View } from './backend.ts';
 import { EMPTY } from './bytes.ts';
-import { encodeClock, encodeExpiry } from './lease-commands.ts';
+import { encodeClock, encodeExpiry, encodePromptExpiry } from './lease-commands.ts';
 import { CLOCK_STEP_MS_MAX, clockOf, endingAfter, leasesFrom } from './lease-table.ts';
+import { PromptEnds } from './prompt-ends.ts';
 
 /** Each lease that ends is an entry of the log: so many at a time, and others have their turns between. */
 const ENDING_MAX = 64;
@@ -19,6 +20,8 @@ export interface LeaseTimeParts {
   };
   /** Milliseconds of a clock that never goes back. */
   now(): number;
+  /** Whether all members know the command that ends a lease within its grace. */
+  endsPromptly?(): boolean;
 }
 
 export class LeaseTime {
@@ -28,6 +31,7 @@ export class LeaseTime {
   /** Time that passed and is not in the log yet; more than one step of the clock is no time of service. */
   #owedMs = 0;
   #isTelling = false;
+  readonly #prompt = new PromptEnds();
   readonly #ending = new Set<bigint>();
   /**
    * Leases before this place have ended, or are about to: a store that has not written so many deletions
@@ -47,6 +51,7 @@ export class LeaseTime {
     if (this.#lookedAt === null || before === null) {
       this.#owedMs = 0;
       this.#from = EMPTY;
+      this.#prompt.forget();
       return;
     }
     if (leasesFrom(this.#parts.kv.view, this.#from, 1).ids.length === 0) return;
@@ -60,14 +65,20 @@ export class LeaseTime {
     const { driver, kv } = this.#parts;
     const passedMs = Math.floor(this.#owedMs);
     this.#owedMs = 0;
-    driver.propose(encodeClock(clockOf(kv.view) + passedMs), {
+    const from = clockOf(kv.view);
+    const toldAt = this.#lookedAt!;
+    driver.propose(encodeClock(from + passedMs), {
       applied: () => {
         this.#isTelling = false;
+        // A step of the leader before may have been applied in between.
+        if (clockOf(kv.view) !== from + passedMs) this.#prompt.forget();
+        else this.#prompt.stepped({ from, lagMs: passedMs + this.#parts.now() - toldAt });
         this.#endLeases();
       },
       // Without a quorum nobody could renew a lease either: the time does not count.
       failed: () => {
         this.#isTelling = false;
+        this.#prompt.forget();
       },
     });
   }
@@ -78,10 +89,14 @@ export class LeaseTime {
     const clock = clockOf(kv.view);
     const { ids, next } = leasesFrom(kv.view, this.#from, ENDING_MAX, clock);
     this.#from = next ?? endingAfter(clock);
-    for (const id of ids) if (!this.#ending.has(id)) this.#end(id);
+    for (const id of ids) this.#end(id, encodeExpiry(id));
+    if (this.#parts.endsPromptly?.() !== true) return;
+    const due = this.#prompt.due(kv.view, { clock, max: ENDING_MAX - ids.length });
+    for (const lease of due) this.#end(lease.id, encodePromptExpiry(lease));
   }
 
-  #end(id: bigint): void {
+  #end(id: bigint, command: Uint8Array): void {
+    if (this.#ending.has(id)) return;
     this.#ending.add(id);
     const ended = () => {
       this.#ending.delete(id);
@@ -92,6 +107,6 @@ export class LeaseTime {
       this.#ending.delete(id);
       this.#from = EMPTY;
     };
-    this.#parts.driver.propose(encodeExpiry(id), { applied: ended, failed });
+    this.#parts.driver.propose(command, { applied: ended, failed });
   }
 }

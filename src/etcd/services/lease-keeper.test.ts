@@ -6,6 +6,7 @@ import { encodeLeaseGrantRequest } from '../../api/lease-codec.ts';
 import { toBytes } from '../../api/proto-writer.ts';
 import { CommandTag, encodeCommand } from '../../kv/command.ts';
 import { KvMachine } from '../../kv/kv-machine.ts';
+import { encodePromptExpiry, encodeRenewal } from '../../kv/lease-commands.ts';
 import { clockOf, leaseOf } from '../../kv/lease-table.ts';
 import { MemoryBackend } from '../../kv/memory-backend.ts';
 import type { ProposalSink } from '../../node/driver/driver-types.ts';
@@ -16,6 +17,9 @@ import { LeaseKeeper } from './lease-keeper.ts';
 const TTL_MS = 2000;
 let kv: KvMachine;
 let keeper: LeaseKeeper;
+let formats: number;
+/** How long the next proposal takes to be applied. */
+let commitMs: () => number;
 const driver = {
   isLeader: true,
   /** Of the proposals that end a lease, so many are lost first. */
@@ -24,15 +28,18 @@ const driver = {
     const isLost = command[0] === CommandTag.LEASE_EXPIRE && driver.losses > 0;
     if (isLost) driver.losses -= 1;
     if (isLost) sink.failed({} as KontikiError);
-    else sink.applied(apply(kv, command)[0], 0, 0);
+    else setTimeout(() => sink.applied(apply(kv, command)[0], 0, 0), commitMs());
   },
 };
 
 beforeEach(() => {
-  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval', 'performance'] });
+  vi.useFakeTimers({ toFake: ['setTimeout', 'setInterval', 'clearInterval', 'performance'] });
   kv = new KvMachine(new MemoryBackend());
   driver.isLeader = true;
-  keeper = new LeaseKeeper({ kv, driver } as unknown as Member);
+  formats = 4;
+  commitMs = () => 5;
+  const membership = { page: () => ({ formats }) };
+  keeper = new LeaseKeeper({ kv, driver, membership } as unknown as Member);
 });
 
 afterEach(() => {
@@ -51,14 +58,18 @@ function livesFor(id: bigint): number {
   return performance.now() - from;
 }
 
-test('a lease lives for its time and a second at most, whenever it is granted', () => {
-  grant(99n);
+test.each([
+  [4, 0, 500],
+  [3, 800, 1300],
+])('with formats %i a lease ends %i to %i ms after its time', (inUse, least, most) => {
+  formats = inUse;
+  vi.advanceTimersByTime(500);
   for (let i = 1n; i <= 20n; i++) {
     vi.advanceTimersByTime(70);
     grant(i);
     const ms = livesFor(i);
-    expect(ms).toBeGreaterThanOrEqual(TTL_MS);
-    expect(ms).toBeLessThanOrEqual(TTL_MS + 1300);
+    expect(ms).toBeGreaterThanOrEqual(TTL_MS + least);
+    expect(ms).toBeLessThanOrEqual(TTL_MS + most);
   }
 });
 
@@ -78,4 +89,22 @@ test('an end that the log has lost is tried again, whatever has ended since', ()
   for (let i = 1n; i <= 70n; i++) expect(livesFor(i)).toBeLessThanOrEqual(TTL_MS + 1300);
   grant(71n);
   expect(livesFor(71n)).toBeGreaterThanOrEqual(TTL_MS);
+});
+
+test('no lease ends early, however unevenly commits come', () => {
+  let commits = 0;
+  commitMs = () => [1, 1, 440, 400, 1, 90, 1, 1, 1, 700, 1][commits++ % 11]!;
+  for (let i = 1n; i <= 60n; i++) {
+    grant(1000n + i);
+    vi.advanceTimersByTime(Number(i) * 23);
+    grant(i);
+    expect(livesFor(i)).toBeGreaterThanOrEqual(TTL_MS);
+  }
+});
+
+test('a renewal that comes just before the end keeps the lease', () => {
+  grant(1n);
+  vi.advanceTimersByTime(TTL_MS);
+  apply(kv, encodeRenewal([1n]), encodePromptExpiry(leaseOf(kv.view, 1n)!));
+  expect(livesFor(1n)).toBeGreaterThanOrEqual(TTL_MS);
 });

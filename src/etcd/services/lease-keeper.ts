@@ -3,13 +3,16 @@
 import { LeaseTime } from '../../kv/lease-time.ts';
 import type { Member } from '../member/member.ts';
 
-const LOOK_MS = 250;
+/** Below the short grace of kv/prompt-ends.ts, by the time that a commit may take. */
+const LOOK_MS = 150;
+const PROMPT_ENDS_FORMATS = 4;
 
 export class LeaseKeeper {
   readonly #timer: NodeJS.Timeout;
 
-  constructor({ kv, driver }: Member) {
-    const time = new LeaseTime({ kv, driver, now: () => performance.now() });
+  constructor({ kv, driver, membership }: Member) {
+    const endsPromptly = (): boolean => membership.page().formats >= PROMPT_ENDS_FORMATS;
+    const time = new LeaseTime({ kv, driver, endsPromptly, now: () => performance.now() });
     this.#timer = setInterval(() => time.look(), LOOK_MS).unref();
   }
 

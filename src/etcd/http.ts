@@ -1,8 +1,8 @@
-// The HTTP/1.1 endpoints on the client port: health checks, version, metrics. Probes and scrapers read
+// The HTTP endpoints on the client port: health checks, version, metrics. Probes and scrapers read
 // them, so bodies and status codes are those of etcd.
 
-import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
 import { emptyRangeRequest } from '../api/kv-codec.ts';
+import type { HttpHandler, HttpRequest, HttpResponse } from '../grpc/http-call.ts';
 import type { Member } from './member/member.ts';
 import { API_VERSION, CLUSTER_VERSION, STORAGE_VERSION } from './member/version.ts';
 import { metricsText } from './metrics.ts';
@@ -43,9 +43,9 @@ export interface HttpSources {
 }
 
 /** Each request waits for its connection's turn: metrics cost as much as a hundred small reads. */
-export function httpHandler(sources: HttpSources): RequestListener {
+export function httpHandler(sources: HttpSources): HttpHandler {
   const { work, logger } = sources.member;
-  const run = (request: IncomingMessage, response: ServerResponse) => {
+  const run = (request: HttpRequest, response: HttpResponse) => {
     route(sources, request, response).catch((error: unknown) => {
       logger.warn('http request failed', { url: request.url, error: String(error) });
       if (!response.headersSent) sendText(response, 500, 'internal error\n');
@@ -62,8 +62,8 @@ export function httpHandler(sources: HttpSources): RequestListener {
 
 async function route(
   { member, clientMetrics }: HttpSources,
-  request: IncomingMessage,
-  response: ServerResponse,
+  request: HttpRequest,
+  response: HttpResponse,
 ): Promise<void> {
   const url = urlOf(request);
   if (url === null) return sendText(response, 404, '404 page not found\n');
@@ -95,12 +95,12 @@ async function route(
 }
 
 /** Null for a path that is none, as `//`. */
-function urlOf({ url = '/' }: IncomingMessage): URL | null {
+function urlOf({ url = '/' }: HttpRequest): URL | null {
   const whole = url.startsWith('/') ? `http://localhost${url}` : url;
   return URL.canParse(whole) ? new URL(whole) : null;
 }
 
-async function health(member: Member, url: URL, response: ServerResponse): Promise<void> {
+async function health(member: Member, url: URL, response: HttpResponse): Promise<void> {
   if (member.driver.leader === 0) return sendHealth(response, 'RAFT NO LEADER');
   const isExcluded = url.searchParams.getAll('exclude').includes('CORRUPT');
   if (!isExcluded && corruptionOf(member) !== null) return sendHealth(response, 'ALARM CORRUPT');
@@ -115,7 +115,7 @@ async function checks(
   names: readonly string[],
   only: string | undefined,
   url: URL,
-  response: ServerResponse,
+  response: HttpResponse,
 ): Promise<void> {
   if (only !== undefined && !names.includes(only)) {
     return sendText(response, 404, '404 page not found\n');
@@ -150,17 +150,17 @@ function linearizableRead(member: Member): Promise<string | null> {
   });
 }
 
-function sendHealth(response: ServerResponse, reason: string): void {
+function sendHealth(response: HttpResponse, reason: string): void {
   const healthy = reason === '';
   sendJson(response, healthy ? 200 : 503, { health: healthy ? 'true' : 'false', reason });
 }
 
-function sendJson(response: ServerResponse, status: number, body: object): void {
+function sendJson(response: HttpResponse, status: number, body: object): void {
   response.writeHead(status, { 'Content-Type': 'application/json' });
   response.end(JSON.stringify(body));
 }
 
-function sendText(response: ServerResponse, status: number, body: string): void {
+function sendText(response: HttpResponse, status: number, body: string): void {
   response.writeHead(status, { 'Content-Type': 'text/plain; charset=utf-8' });
   response.end(body);
 }

@@ -4,7 +4,6 @@
 import type { Socket } from 'node:net';
 import { join } from 'node:path';
 import type { TLSSocket } from 'node:tls';
-import type { Protocol } from '../grpc/sniff.ts';
 import { type Credentials, credentialsIn } from '../tls/credentials.ts';
 import { Handshakes } from '../tls/handshakes.ts';
 import { type Reread, TlsFileError } from '../tls/reread.ts';
@@ -20,16 +19,6 @@ import type { Logger } from './member/logger.ts';
 
 /** Who has not agreed by then is turned away. */
 const HANDSHAKE_MS = 10_000;
-
-/**
- * Who offers both gets HTTP/1.1: those are browsers, curl and probes, which want the HTTP endpoints. gRPC
- * clients offer only h2.
- */
-const PROTOCOLS = { 'http/1.1': 'http1', h2: 'h2' } as const;
-type Offer = keyof typeof PROTOCOLS;
-
-/** `protocol` is undefined when the client has not said what it speaks. */
-export type AcceptSecure = (socket: TLSSocket, protocol: Protocol | undefined) => void;
 
 export class SecureSockets {
   readonly #credentials: Reread<Credentials>;
@@ -52,7 +41,7 @@ export class SecureSockets {
   }
 
   /** What a listener does with the sockets that it accepts; `offers` in the order of preference. */
-  door(offers: readonly Offer[], accept: AcceptSecure): (socket: Socket) => void {
+  door(offers: readonly string[], accept: (socket: TLSSocket) => void): (socket: Socket) => void {
     const options = {
       handshakeTimeout: HANDSHAKE_MS,
       requestCert: this.#asksForCertificate,
@@ -61,7 +50,7 @@ export class SecureSockets {
         offers.find(offer => protocols.includes(offer)),
     };
     const handshakes = new Handshakes(options, this.#credentials, {
-      agreed: socket => accept(socket, PROTOCOLS[socket.alpnProtocol as Offer]),
+      agreed: accept,
       failed: (why, remote) =>
         this.#logger.warn('a client was refused: no agreement on TLS', { remote, why }),
     });

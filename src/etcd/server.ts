@@ -20,6 +20,7 @@ import { createServices, type Services } from './services/services.ts';
 
 /** Calls under way at shutdown get this long. */
 const DRAIN_MS = 5000;
+const HTTP_1 = ['http/1.1', 'http/1.0'];
 
 export class EtcdServer {
   readonly member: Member;
@@ -141,7 +142,8 @@ async function serve(member: Member, secure: SecureSockets | null): Promise<Serv
     grpcMetricsText(grpc.stats()) +
     socketMetricsText(places) +
     watchMetricsText(member.watches, services.watch.streams);
-  const http = httpSockets(httpHandler({ member, clientMetrics }), held);
+  const endpoints = httpHandler({ member, clientMetrics });
+  const http = httpSockets(endpoints, held);
   const grpc: GrpcServer = createGrpcServer({
     handlers: services.handlers,
     limits: {
@@ -150,6 +152,7 @@ async function serve(member: Member, secure: SecureSockets | null): Promise<Serv
     },
     held,
     http1: http.accept,
+    http2: endpoints,
     onHandlerError: (error, path) =>
       logger.error('a handler failed', { path, error: String(error) }),
   });
@@ -174,15 +177,14 @@ async function serve(member: Member, secure: SecureSockets | null): Promise<Serv
 
 type Door = (socket: Socket) => void;
 
+/** The first bytes tell the protocol: a proxy may agree on one and pass on another. */
 function clientDoor(url: string, grpc: GrpcServer, secure: SecureSockets | null): Door {
-  if (secure === null || !isSecure(url)) return socket => grpc.accept(socket);
-  return secure.door(['http/1.1', 'h2'], (socket, protocol) => {
-    grpc.accept(socket, protocol === undefined ? {} : { protocol });
-  });
+  const accept: Door = socket => grpc.accept(socket);
+  return secure === null || !isSecure(url) ? accept : secure.door(['h2', ...HTTP_1], accept);
 }
 
 function metricsDoor(url: string, accept: Door, secure: SecureSockets | null): Door {
-  return secure === null || !isSecure(url) ? accept : secure.door(['http/1.1'], accept);
+  return secure === null || !isSecure(url) ? accept : secure.door(HTTP_1, accept);
 }
 
 async function leaveOffice({ driver, members, logger }: Member): Promise<void> {

@@ -1,7 +1,9 @@
 // The settings of a gRPC server and its client, with their defaults and the reason for each bound.
+
 import type { Duplex } from 'node:stream';
 import type { Handlers } from './calls.ts';
 import type { HeldBytes } from './held-bytes.ts';
+import type { HttpHandler } from './http-call.ts';
 
 /** The bounds both sides of a connection keep. */
 export interface ConnectionLimits {
@@ -54,6 +56,8 @@ export interface GrpcServerOptions {
   readonly held?: HeldBytes;
   /** Takes sockets that speak HTTP/1.x, their first bytes put back. Without it they are closed. */
   readonly http1?: (socket: Duplex) => void;
+  /** Takes requests over HTTP/2 that are not gRPC. Without it they are refused. */
+  readonly http2?: HttpHandler;
   /** A handler threw something that is not a StatusError; the client saw INTERNAL. */
   readonly onHandlerError?: (error: unknown, path: string) => void;
 }

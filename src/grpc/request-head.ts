@@ -15,6 +15,8 @@ export interface Refusal {
 export interface RequestHead {
   readonly path: string;
   readonly method: MethodEntry | null;
+  /** GET, say, of a request that is not meant as gRPC; else null. */
+  readonly plainMethod: string | null;
   readonly metadata: Metadata;
   readonly timeoutMs: number;
   readonly encoding: string;
@@ -54,12 +56,24 @@ export function readRequestHead(
   const timeoutMs = parseTimeout(metadata.get('grpc-timeout'));
   const encoding = metadata.get('grpc-encoding') ?? 'identity';
   const method = methods.get(path);
+  const contentType = metadata.get('content-type') ?? '';
+  const plainMethod = method === null && !isGrpcContentType(contentType) ? httpMethod : null;
   const refusal =
-    refuseHttp(httpMethod, metadata.get('content-type') ?? '') ??
+    refuseHttp(httpMethod, contentType) ??
     (method === null
       ? refuse(200, Status.UNIMPLEMENTED, methods.describeUnknown(path))
       : refuseCall(timeoutMs, encoding));
-  return { path, method, metadata, timeoutMs, encoding, contentLength, malformed: false, refusal };
+  return {
+    path,
+    method,
+    plainMethod,
+    metadata,
+    timeoutMs,
+    encoding,
+    contentLength,
+    malformed: false,
+    refusal,
+  };
 }
 
 const refuse = (httpStatus: number, code: StatusCode, message: string): Refusal => ({
@@ -72,6 +86,7 @@ function rejected(path: string, refusal: Refusal | null): RequestHead {
   return {
     path,
     method: null,
+    plainMethod: null,
     metadata: Metadata.empty,
     timeoutMs: Number.POSITIVE_INFINITY,
     encoding: 'identity',

@@ -1,5 +1,6 @@
 // The server's side of one connection: admits requests, answers the small ones in one piece, and
 // says goodbye without losing anybody's call.
+
 import type { EncodeInto } from './calls.ts';
 import { Connection } from './connection.ts';
 import { Deadline, type DeadlineTimer } from './deadline-wheel.ts';
@@ -19,6 +20,7 @@ import {
 import { HeadCache } from './head-cache.ts';
 import { HpackDecoder } from './hpack-decoder.ts';
 import { DEFAULT_TABLE_BYTES } from './hpack-table.ts';
+import { HttpCall, type HttpHandler } from './http-call.ts';
 import type { Link } from './link.ts';
 import { MESSAGE_PREFIX_BYTES } from './message-reader.ts';
 import type { MethodTable } from './methods.ts';
@@ -43,6 +45,7 @@ const DRAIN_PING = new TextEncoder().encode('draining');
 export interface ServerHost {
   readonly limits: ServerLimits;
   readonly methods: MethodTable;
+  readonly http2?: HttpHandler | undefined;
   readonly flusher: Flusher;
   readonly timer: DeadlineTimer;
   handlerThrew(error: unknown, path: string): void;
@@ -89,6 +92,11 @@ export class ServerConnection extends Connection {
   /** What the server keeps for this client. */
   get keptBytes(): number {
     return this.heldBytes + this.unsentBytes + this.untoldBytes + this.sharedBytes;
+  }
+
+  /** As a socket says it, for handlers of plain HTTP. */
+  get destroyed(): boolean {
+    return this.closed;
   }
 
   get isHeldUp(): boolean {
@@ -173,19 +181,28 @@ export class ServerConnection extends Connection {
       return this.#turnAway(id, ErrorCode.REFUSED_STREAM);
     }
     if (head.malformed) return this.#turnAway(id, ErrorCode.PROTOCOL_ERROR);
-    const method = head.method;
-    if (head.refusal !== null || method === null) return this.#refuse(id, endStream, head);
-    const unary = method.handler.kind === 'unary';
     const openBytes = CALL_BYTES + (blockBytes > SHARED_BLOCK_BYTES_MAX ? 2 * blockBytes : 0);
-    const call: ServerStream = unary
-      ? new UnaryServerCall(this, id, head, method, openBytes)
-      : new StreamServerCall(this, id, head, method, openBytes);
+    const call = this.#callFor(id, head, openBytes);
+    if (call === null) return this.#refuse(id, endStream, head);
     this.streams.set(id, call);
     this.holdUnread(openBytes);
-    method.started += 1;
-    if (head.timeoutMs !== Number.POSITIVE_INFINITY) this.#host.timer.add(call, head.timeoutMs);
-    if (!unary) call.begin();
+    call.method.started += 1;
+    if (Number.isFinite(head.timeoutMs)) this.#host.timer.add(call, head.timeoutMs);
+    call.begin();
     if (endStream && !call.remoteClosed) call.receiveEnd();
+  }
+
+  /** Null for a request that is refused. */
+  #callFor(id: number, head: RequestHead, openBytes: number): ServerStream | null {
+    const { method } = head;
+    if (head.refusal === null && method !== null) {
+      return method.handler.kind === 'unary'
+        ? new UnaryServerCall(this, id, head, method, openBytes)
+        : new StreamServerCall(this, id, head, method, openBytes);
+    }
+    const { http2 } = this.#host;
+    if (head.plainMethod === null || http2 === undefined) return null;
+    return new HttpCall(this, id, head, http2, openBytes);
   }
 
   #turnAway(id: number, code: ErrorCode): void {

@@ -5,12 +5,14 @@
 //     call.respond(m);
 //   } } } });
 //   net.createServer({ noDelay: true }, socket => grpc.accept(socket)).listen(port);
+
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { ServerStats } from './calls.ts';
 import { DeadlineTimer, type Timed } from './deadline-wheel.ts';
 import { FlushQueue } from './flush-queue.ts';
 import { HeldBytes } from './held-bytes.ts';
+import type { HttpHandler } from './http-call.ts';
 import { attachSocket, socketLink } from './link.ts';
 import { MethodTable } from './methods.ts';
 import { DEFAULT_LIMITS, type GrpcServerOptions, type ServerLimits } from './options.ts';
@@ -23,8 +25,6 @@ const RELIEF_MS = 50;
 const HELD_BYTES_MAX = 1024 * 1024 * 1024;
 
 export interface AcceptOptions {
-  /** Known already, by ALPN; otherwise the first bytes tell. */
-  readonly protocol?: Protocol;
   /** `address:port` for handlers and logs; by default the socket's own. */
   readonly peer?: string;
 }
@@ -49,6 +49,7 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
 class SocketServer implements GrpcServer, ServerHost {
   readonly limits: ServerLimits;
   readonly methods: MethodTable;
+  readonly http2: HttpHandler | undefined;
   readonly flusher = new FlushQueue();
   readonly timer = new DeadlineTimer();
   readonly #options: GrpcServerOptions;
@@ -67,6 +68,7 @@ class SocketServer implements GrpcServer, ServerHost {
 
   constructor(options: GrpcServerOptions) {
     this.#options = options;
+    this.http2 = options.http2;
     this.limits = { ...DEFAULT_LIMITS, ...options.limits };
     this.methods = new MethodTable(options.handlers);
     this.#held = options.held ?? new HeldBytes(HELD_BYTES_MAX);
@@ -78,9 +80,6 @@ class SocketServer implements GrpcServer, ServerHost {
     tcp.setNoDelay?.(true); // our writes are batches already
     tcp.setKeepAlive?.(true, KEEP_ALIVE_MS); // a client that vanished must not hold its calls for ever
     const peer = options.peer ?? peerName(socket);
-    if (options.protocol !== undefined) {
-      return this.#decided(socket, options.protocol, EMPTY, peer);
-    }
     const sniffer = new Sniffer(socket, (protocol, first) => {
       this.timer.remove(sniffer);
       this.#undecided.delete(sniffer);

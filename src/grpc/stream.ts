@@ -247,6 +247,15 @@ export abstract class Stream implements Timed {
     return below;
   }
 
+  /** The whole body of a plain HTTP answer: bytes without the prefix of a message, then END_STREAM. */
+  protected sendBody(body: Uint8Array): void {
+    this.#queue = [body];
+    this.queuedBytes = body.length;
+    this.connection.holdUnsent(body.length);
+    this.finishSending(null);
+    this.pump(Number.POSITIVE_INFINITY);
+  }
+
   /** END_STREAM after everything queued: with this header block, or (null) with the last DATA frame. */
   protected finishSending(block: Uint8Array | null): void {
     if (block === null) this.#endWithData = true;

@@ -1,10 +1,13 @@
 // Clients over TLS: who is let in, what each client speaks, and certificates that change while the server
 // runs.
 
+import { once } from 'node:events';
 import { copyFileSync, readFileSync } from 'node:fs';
+import http2 from 'node:http2';
 import https from 'node:https';
 import net from 'node:net';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import tls from 'node:tls';
 import { Etcd3 } from 'etcd3';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
@@ -95,18 +98,51 @@ describe.skipIf(!hasOpenssl())('clients over TLS', () => {
     await expect(clientOf(secure.replace('https:', 'http:')).get('k')).rejects.toThrow();
   });
 
-  test('gRPC clients get h2, and all that can speak HTTP/1.1 get that', async () => {
+  test('a client that can speak h2 gets it, and others HTTP/1.1', async () => {
     const { secure } = await serve(served);
     expect(await spoken(secure, ['h2'])).toBe('h2 TLSv1.3');
-    expect(await spoken(secure, ['h2', 'http/1.1'])).toBe('http/1.1 TLSv1.3');
+    expect(await spoken(secure, ['http/1.1', 'h2'])).toBe('h2 TLSv1.3');
     expect(await spoken(secure, [])).toBe('nothing TLSv1.3');
     await expect(spoken(secure, ['spdy/3'])).rejects.toThrow(/no application protocol/i);
     const status = await new Promise(resolve => {
-      https.get(`${secure}/health`, { ca, agent: false }, answer => {
-        answer.resume().once('end', () => resolve(answer.statusCode));
-      });
+      https.get(
+        `${secure}/health`,
+        { ca, agent: new https.Agent({ ALPNProtocols: ['h2', 'http/1.1'] }) },
+        answer => {
+          answer.resume().once('end', () => resolve(answer.statusCode));
+        },
+      );
     });
     expect(status).toBe(200);
+  });
+
+  test('gRPC and HTTP share one connection of HTTP/2, with a window smaller than an answer', async () => {
+    const { secure } = await serve(served);
+    const session = http2.connect(secure, { ca, settings: { initialWindowSize: 1000 } });
+    closing.push(() => session.destroy());
+    const ask = async (method: string, path: string, body?: Buffer, type = 'text/plain') => {
+      const stream = session
+        .request({ ':method': method, ':path': path, 'content-type': type })
+        .end(body);
+      const [headers] = await once(stream, 'response');
+      return `${headers[':status']} ${await text(stream)}`;
+    };
+    const answers = await Promise.all([
+      ask('GET', '/health'),
+      ask('GET', '/metrics'),
+      ask('POST', '/grpc.health.v1.Health/Check', Buffer.alloc(5), 'application/grpc'),
+      ask('GET', '/none'),
+      ask('HEAD', '/health'),
+      ask('POST', '/health', Buffer.from('{}')),
+    ]);
+    expect(answers).toEqual([
+      '200 {"health":"true","reason":""}',
+      expect.stringMatching(/^200 .*etcd_server_has_leader 1.*\n$/s),
+      '200 \0\0\0\0\x02\x08\x01',
+      '404 404 page not found\n',
+      '405 ',
+      '405 Method Not Allowed\n',
+    ]);
   });
 
   test('with an authority, only clients that it knows are served, and none that it revoked', async () => {

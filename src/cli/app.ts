@@ -96,6 +96,7 @@ const recoverCommand = buildCommand<RecoverFlags, [], CliContext>({
       acceptSecondCluster: flag(
         'Go on though other members may live, and accept writes as the old cluster',
       ),
+      peerAutoTls: flag('The members run with this flag'),
       peerSecretFile: fileFlag('How members know each other, as for the server'),
       peerCertFile: fileFlag('The same, by certificates'),
       peerKeyFile: fileFlag('The private key of this member'),

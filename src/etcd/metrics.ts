@@ -65,7 +65,7 @@ function raftMetrics(text: Text, member: Member, report: DriverReport): void {
   const help = 'Leader changes seen by this member.';
   text.one('etcd_server_leader_changes_seen_total', 'counter', help, leaderChanges);
   text.metric('etcd_server_id', 'gauge', 'The id of this member.', [
-    [{ server_id: hexId(member.id) }, 1],
+    [{ server_id: hexId(member.members.shownId(member.id)) }, 1],
   ]);
   text.metric('etcd_server_version', 'gauge', 'The API version.', [
     [{ server_version: API_VERSION }, 1],
@@ -86,31 +86,37 @@ function storeMetrics(text: Text, member: Member): void {
 }
 
 function linkMetrics(text: Text, member: Member, { links }: DriverReport): void {
-  const local = hexId(member.id);
+  const local = hexId(member.members.shownId(member.id));
   const up = links.filter(link => link.state === 'connected');
   text.metric(
     'etcd_network_active_peers',
     'gauge',
     'Connected peers.',
-    up.map(({ id }) => [{ Local: local, Remote: hexId(id) }, 1]),
+    up.map(({ id }) => [{ Local: local, Remote: hexId(member.members.shownId(id)) }, 1]),
   );
   text.metric(
     'etcd_network_peer_sent_bytes_total',
     'counter',
     'Bytes sent to a peer.',
-    links.map(({ id, sentBytes }) => [{ To: hexId(id) }, sentBytes]),
+    links.map(({ id, sentBytes }) => [{ To: hexId(member.members.shownId(id)) }, sentBytes]),
   );
   text.metric(
     'etcd_network_peer_received_bytes_total',
     'counter',
     'Bytes received from a peer.',
-    links.map(({ id, receivedBytes }) => [{ From: hexId(id) }, receivedBytes]),
+    links.map(({ id, receivedBytes }) => [
+      { From: hexId(member.members.shownId(id)) },
+      receivedBytes,
+    ]),
   );
   text.metric(
     'etcd_network_peer_sent_failures_total',
     'counter',
     'Messages dropped on the way to a peer.',
-    links.map(({ id, droppedMessages }) => [{ To: hexId(id) }, droppedMessages]),
+    links.map(({ id, droppedMessages }) => [
+      { To: hexId(member.members.shownId(id)) },
+      droppedMessages,
+    ]),
   );
 }
 

@@ -15,6 +15,8 @@ import type { TransportKind, TransportRequest } from './kinds.ts';
 
 export { isLoopback } from '../transport/address.ts';
 export { listenAt, portOf } from '../transport/tcp-listen.ts';
+export { keyedSockets } from '../transport/tcp-secure.ts';
+export type { KeyClaim, SocketLayer } from '../transport/tcp-sockets.ts';
 export type { Answer } from '../transport/transport.ts';
 
 /** Certificates of the members, in PEM. All files are read again when they change. */

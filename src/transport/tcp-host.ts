@@ -58,6 +58,8 @@ export interface LinkHost {
   refusalOf(theirs: Hello): HelloRefusal | null;
   /** What speaks against the claim to be that node; null when nothing does. */
   doubt(socket: Socket, theirs: Hello): string | null;
+  /** The same by its key. Nothing that a node with a wrong key says is used. */
+  keyDoubt(socket: Socket, theirs: Hello, side: 'dialed' | 'accepted'): string | null;
   /** Hands on how somebody introduced himself. */
   met(theirs: Hello): void;
   /** That node runs the first release, as it has said itself. */

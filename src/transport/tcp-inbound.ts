@@ -128,7 +128,9 @@ export class InboundLink {
     if (nodeOfFirstRelease !== null) return this.#turnAway(nodeOfFirstRelease);
     if (read === null) return;
     const theirs = decodeHello(read.hello);
-    const doubt = this.#host.doubt(this.#socket, theirs);
+    const doubt =
+      this.#host.keyDoubt(this.#socket, theirs, 'accepted') ??
+      this.#host.doubt(this.#socket, theirs);
     if (doubt !== null) return this.#unmask(doubt);
     const refusal = this.#host.refusalOf(theirs);
     this.#socket.write(this.#answer(theirs, refusal));

@@ -230,6 +230,8 @@ export class OutboundLink {
     const read = reader.push(chunk);
     if (read === null) return;
     const theirs = decodeHello(read.hello);
+    const doubt = this.#host.keyDoubt(socket, theirs, 'dialed');
+    if (doubt !== null) return this.#fail(doubt, 'refused');
     const problem = problemOf(theirs, this.#host.self, this.peer);
     this.#host.met(theirs);
     if (problem !== null) {

@@ -58,6 +58,8 @@ export function askWho(host: LinkHost, address: string, answered: (answer: Answe
 function answerOf(host: LinkHost, socket: Socket, bytes: Uint8Array): Answer {
   const theirs = decodeHello(bytes);
   const { nodeId: node, clusterId, introduction, refusal } = theirs;
+  const problem = host.keyDoubt(socket, theirs, 'dialed');
+  if (problem !== null) return { problem };
   if (refusal === 'cluster') host.met(theirs);
   if (refusal !== null || introduction === null) {
     return { problem: problemOf(theirs, host.self, node) ?? 'it does not say who it is' };

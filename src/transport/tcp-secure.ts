@@ -3,11 +3,11 @@
 
 import { isIP, Server } from 'node:net';
 import { type ConnectionOptions, connect, type TLSSocket, type TlsOptions } from 'node:tls';
-import type { Credentials } from '../tls/credentials.ts';
+import type { Credentials, TlsLimits } from '../tls/credentials.ts';
 import { Handshakes } from '../tls/handshakes.ts';
 import type { Reread } from '../tls/reread.ts';
 import type { SharedKey } from '../tls/secrets.ts';
-import { KEEP_ALIVE_MS, names, type SocketLayer } from './tcp-sockets.ts';
+import { KEEP_ALIVE_MS, type KeyClaim, names, type SocketLayer } from './tcp-sockets.ts';
 
 /** Both sides of a link give up after as long. */
 const HANDSHAKE_MS = 3000;
@@ -27,6 +27,22 @@ export function certifiedSockets(credentials: Reread<Credentials>, tell: TellPro
   });
   const layer = secureSockets(dialing, answering, credentials, tell);
   return { ...layer, isFrom: (socket, host) => isNamed(socket as TLSSocket, host) };
+}
+
+/** Each node has a key that no authority vouches for. TLS proves that it holds the key, and `doubt` knows whose it is. */
+export function keyedSockets(
+  { pem, limits }: { readonly pem: string; readonly limits: TlsLimits },
+  doubt: (claim: KeyClaim) => string | null,
+  tell: TellProblem,
+): SocketLayer {
+  const common = { ...limits, key: pem, cert: pem, rejectUnauthorized: false };
+  return {
+    ...secureSockets(() => common, { ...common, requestCert: true }, null, tell),
+    keyDoubt(socket, claim) {
+      const key = (socket as TLSSocket).getPeerCertificate()?.fingerprint256;
+      return key ? doubt({ ...claim, key }) : 'shows no key';
+    },
+  };
 }
 
 /** Whoever knows one of the secrets is a member. */

@@ -13,6 +13,16 @@ export interface DialTarget {
   readonly purpose: HelloPurpose;
 }
 
+/** A node says who it is, and has shown that it holds a key. */
+export interface KeyClaim {
+  readonly nodeId: NodeId;
+  readonly key: string;
+  /** This node has a link to a member of that id, or dials one. */
+  readonly isPeer: boolean;
+  /** It answers at an address that this node has dialed. */
+  readonly isDialed: boolean;
+}
+
 export interface SocketLayer {
   /** Begins to connect; `ready` is called once bytes can be exchanged safely. */
   dial(target: DialTarget, ready: () => void): net.Socket;
@@ -20,6 +30,8 @@ export interface SocketLayer {
   createServer(accepted: (socket: net.Socket) => void): net.Server;
   /** Whether the other side has shown that it lives at this host. Left out where nobody can tell. */
   isFrom?(socket: net.Socket, host: string): boolean;
+  /** Why the other side's key is not that of the node; null if it is. Left out where nodes have no keys of their own. */
+  keyDoubt?(socket: net.Socket, claim: Omit<KeyClaim, 'key'>): string | null;
 }
 
 /** After this silence the kernel probes too: it finds dead hosts while the process is stopped. */

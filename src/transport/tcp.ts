@@ -9,6 +9,7 @@ import type { Hello, HelloRefusal } from '../wire/handshake.ts';
 import { formatAddress, type HostPort, hostOf, parseAddress } from './address.ts';
 import { EventLimiter } from './event-limiter.ts';
 import { Notices } from './notices.ts';
+import { Aliases } from './tcp-aliases.ts';
 import { isSameCluster, refusalOf, type Self } from './tcp-handshake.ts';
 import { type LinkHost, TCP_LIMITS, type TcpLimits } from './tcp-host.ts';
 import { InboundLink } from './tcp-inbound.ts';
@@ -36,6 +37,8 @@ export interface TcpOptions {
   readonly listen: string;
   /** Further addresses to listen on. */
   readonly alsoListen?: readonly string[];
+  /** Where an operator has said that a peer is, or will be after its next start. */
+  readonly announcedAddresses?: (peer: NodeId) => readonly string[];
   readonly log?: (event: LinkEvent) => void;
   /** How log lines call a peer; its id when left out. */
   readonly nameOf?: (peer: NodeId) => string;
@@ -71,6 +74,7 @@ export class TcpTransport implements GuardedTransport {
   readonly #inbound = new Set<InboundLink>();
   /** Every socket that is not closed yet; close() waits for all of them. */
   readonly #sockets = new Set<Socket>();
+  readonly #aliases = new Aliases();
   readonly #notices: Notices;
   readonly #outboundEvents = {
     up: (link: OutboundLink) => this.#linkUp(link),
@@ -111,7 +115,9 @@ export class TcpTransport implements GuardedTransport {
       log: this.#log,
       describe: id => `${nameOf(id)} ${this.#peers.get(id)?.address ?? ''}`.trimEnd(),
       refusalOf: theirs => this.#refusalOf(theirs),
-      doubt: (socket, theirs) => this.#doubt(socket, theirs),
+      doubt: (socket, theirs) =>
+        this.#doubt(socket, theirs, options.announcedAddresses?.(theirs.nodeId) ?? []),
+      keyDoubt: (socket, theirs, side) => this.#keyDoubt(socket, theirs, side === 'dialed'),
       met: theirs => this.#met(theirs),
       metFirstRelease: peer => this.#peers.get(peer)?.messages.metFirstRelease(),
       track: socket => this.#track(socket),
@@ -300,16 +306,35 @@ export class TcpTransport implements GuardedTransport {
    * A certificate speaks for the addresses that it names. So it speaks for a node that is at one of them,
    * and the certificate of one member is not good for all.
    */
-  #doubt(socket: Socket, { nodeId, introduction }: Hello): string | null {
+  #doubt(
+    socket: Socket,
+    { nodeId, introduction }: Hello,
+    announced: readonly string[],
+  ): string | null {
     const { isFrom } = this.#host.sockets;
     if (isFrom === undefined) return null;
     const { doorkeeper } = this.#self;
     const own = this.#peers.get(nodeId)?.address;
     const known = doorkeeper?.addressesOf(nodeId) ?? (own === undefined ? [] : [own]);
-    const places = known.length > 0 ? known : [introduction?.address ?? ''];
-    if (places.some(address => isFrom(socket, hostOf(address)))) return null;
+    const claimed = introduction?.address ?? '';
+    const places = known.length > 0 ? [...known, ...announced] : [claimed];
+    const isNamed = (address: string): boolean => isFrom(socket, hostOf(address));
+    if (places.some(isNamed)) return null;
+    if (isNamed(claimed) && places.some(place => this.#aliases.areSame(place, claimed)))
+      return null;
     const where = [...new Set(places)].join(' or ') || 'no known address';
     return `claims to be node ${nodeId} at ${where}, but its certificate does not name that host`;
+  }
+
+  #keyDoubt(
+    socket: Socket,
+    { nodeId, purpose, introduction }: Hello,
+    isDialed: boolean,
+  ): string | null {
+    // A member that was just added asks for its id. A question without an introduction changes nothing here.
+    if (!isDialed && purpose === 'question' && introduction === null) return null;
+    const claim = { nodeId, isDialed, isPeer: this.#peers.has(nodeId) };
+    return this.#host.sockets.keyDoubt?.(socket, claim) ?? null;
   }
 
   #met(theirs: Hello): void {

@@ -45,7 +45,7 @@ const NEEDLESS_FLAGS = {
     'feature-gates',
   ),
   ...because(
-    'log and snapshots carry checksums',
+    'log and snapshots carry checksums, and members always compare their stores',
     'corrupt-check-time',
     'compact-hash-check-time',
     'compaction-hash-check',
@@ -175,11 +175,6 @@ const refuse = (why: string, harmless: ReadonlySet<string>, ...names: string[]) 
 const NO_DISCOVERY = 'discovery is not supported: name all members in --initial-cluster';
 
 export const REFUSED_FLAGS: Readonly<Record<string, RefusedFlag>> = Object.fromEntries([
-  ...refuse(
-    'certificates that nobody vouches for would let anybody in: use --peer-secret-file',
-    OFF,
-    'peer-auto-tls',
-  ),
   ...refuse(
     "each member's certificate must name the host of its peer URL, and nothing else is checked",
     NOTHING,

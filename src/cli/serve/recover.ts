@@ -14,6 +14,7 @@ export interface RecoverFlags {
   readonly dataDir: string;
   readonly acceptDataLoss: boolean;
   readonly acceptSecondCluster: boolean;
+  readonly peerAutoTls: boolean;
   readonly peerSecretFile?: string;
   readonly peerCertFile?: string;
   readonly peerKeyFile?: string;
@@ -29,10 +30,11 @@ export function recover(this: CliContext, flags: RecoverFlags): Promise<void> {
       if (loss.isFollowed) undone = FOLLOWED;
       return flags.acceptDataLoss;
     };
-    const { dataDir, acceptSecondCluster } = flags;
-    const settings = { proof: proofOf(flags), acceptSecondCluster };
+    const { dataDir, peerAutoTls, acceptSecondCluster } = flags;
+    const settings = { proof: proofOf(flags), peerAutoTls, acceptSecondCluster };
     const isDone = await recoverData(dataDir, settings, accept).catch(refused);
     stdout.write(isDone ? DONE : undone);
+    if (isDone && peerAutoTls) stdout.write(NEW_KEYS);
     return isDone ? ExitCode.OK : ExitCode.FAILED;
   });
 }
@@ -56,11 +58,14 @@ Done: this data is a cluster of one now.
          them would go on as the old cluster
 `;
 
+const NEW_KEYS = `         with --peer-auto-tls they have new keys: first member remove for all of them, then member add
+`;
+
 const UNDONE = `
 Nothing was changed.
   next   if the others can be started, start them instead: nothing is lost then
          if they run, but give no answer, say how members know each other: --peer-secret-file, or
-         --peer-cert-file, --peer-key-file and --peer-trusted-ca-file, as for the server
+         --peer-cert-file, --peer-key-file and --peer-trusted-ca-file, or --peer-auto-tls, as for the server
          if they are gone for good, repeat the command with --accept-data-loss
          run it on the member whose last entry is the newest
 `;

@@ -87,7 +87,7 @@ describe('sources', () => {
       const { config, warnings } = settings(args);
       expect(config.listenPeerUrls).toEqual(['http://10.0.0.1:2380']);
       expect(warnings).toEqual([
-        expect.stringMatching(/--peer-secret-file.*--allow-insecure-peers/),
+        expect.stringMatching(/--peer-auto-tls.*--peer-secret-file.*--allow-insecure-peers/),
       ]);
     }
     expect(settings(open, { ETCD_ALLOW_INSECURE_PEERS: 'true' }).warnings).toEqual([]);
@@ -134,7 +134,6 @@ describe('what would make the server less safe than it looks is refused', () => 
     ['--client-cert-auth', 'needs --trusted-ca-file'],
     ['--client-crl-file=x', 'needs --trusted-ca-file'],
     ['--client-cert-allowed-hostname=x', 'are not checked'],
-    ['--peer-auto-tls', 'would let anybody in'],
     ['--peer-cert-allowed-cn=x', 'must name the host of its peer URL'],
     ['--peer-skip-client-san-verification', 'would speak for all'],
     ['--listen-peer-urls=https://127.0.0.1:1', 'or --peer-secret-file'],

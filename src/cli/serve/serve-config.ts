@@ -20,7 +20,7 @@ import { booleanOf, durationOf, type GivenValue, integerOf, listOf } from './go-
 import { type LogSettings, logSettings, logWarnings } from './log-settings.ts';
 import { IGNORED_FLAGS, REFUSED_FLAGS } from './other-flags.ts';
 import type { Given } from './serve-flags.ts';
-import { clientTls, memberProof, tlsWarnings } from './serve-tls.ts';
+import { clientTls, memberProof, peerAutoTls, tlsWarnings } from './serve-tls.ts';
 import { systemdWarnings } from './systemd.ts';
 
 const ZERO = /^(0+[a-z]*)?$/;
@@ -93,6 +93,7 @@ function serverConfig(given: Given): ServerConfig {
     ),
     clientTls: clientTls(given),
     memberProof: memberProof(given),
+    peerAutoTls: peerAutoTls(given),
     allowInsecurePeers: mapped(given.get('allow-insecure-peers'), booleanOf, false),
     heartbeatIntervalMs: count('heartbeat-interval', defaults.heartbeatIntervalMs),
     electionTimeoutMs: count('election-timeout', defaults.electionTimeoutMs),

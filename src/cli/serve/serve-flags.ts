@@ -87,6 +87,11 @@ export const USED_FLAGS: readonly UsedFlag[] = [
   { name: 'peer-key-file', placeholder: 'FILE', brief: 'Private key of this member, PEM' },
   { name: 'peer-trusted-ca-file', placeholder: 'FILE', brief: 'Who vouches for the members' },
   { name: 'peer-client-cert-auth', placeholder: '', brief: 'Always so with certificates' },
+  {
+    name: 'peer-auto-tls',
+    placeholder: '',
+    brief: 'Members make keys, and know each other from first contact [false]',
+  },
   { name: 'peer-crl-file', placeholder: 'FILE', brief: 'Certificates that are revoked' },
   {
     name: 'allow-insecure-peers',

@@ -42,8 +42,17 @@ function clientFiles(given: Given): TlsFiles | null {
   throw usageError(`--${flag}: TLS for clients needs both --cert-file and --key-file.`);
 }
 
+/** Null when it is off. As in etcd, files that say how members know each other go first. */
+export function peerAutoTls(given: Given): TlsLimits | null {
+  const files = ['secret', 'cert', 'key', 'trusted-ca', 'crl'].map(kind =>
+    fileOf(given, `peer-${kind}-file`),
+  );
+  return isOn(given, 'peer-auto-tls') && !files.some(Boolean) ? tlsLimits(given) : null;
+}
+
 /** Throws a CliError. */
 export function memberProof(given: Given): MemberProof {
+  if (peerAutoTls(given) !== null) return {};
   const secretFile = fileOf(given, 'peer-secret-file');
   const flags = ['peer-cert-file', 'peer-key-file', 'peer-trusted-ca-file'] as const;
   const [certFile, keyFile, caFile] = flags.map(name => fileOf(given, name));
@@ -101,6 +110,9 @@ export function tlsWarnings({ listenClientUrls, clientTls }: ServerConfig, given
   }
   if (clientTls?.files && isOn(given, 'auto-tls')) {
     warnings.push('--auto-tls has no effect here: --cert-file is given');
+  }
+  if (isOn(given, 'peer-auto-tls') && peerAutoTls(given) === null) {
+    warnings.push('--peer-auto-tls has no effect here: members have certificates or a secret');
   }
   return warnings;
 }

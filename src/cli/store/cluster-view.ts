@@ -5,6 +5,7 @@ import type { Member } from '../../api/cluster.ts';
 import type { StatusResponse } from '../../api/maintenance.ts';
 import { ClientError } from '../../client/client-error.ts';
 import { addressOf } from '../../client/endpoints.ts';
+import { innerId } from '../../etcd/member/identity.ts';
 import { connect } from '../terminal/connect.ts';
 import { connectionWords } from '../terminal/failure.ts';
 import type { Session } from '../terminal/session.ts';
@@ -102,7 +103,8 @@ async function askStatus(
     const status = await client.status();
     const roundTripMs = performance.now() - startedAt;
     const other = status.header?.memberId ?? id;
-    if (other === id) return { ...view, status, roundTripMs, problem: null };
+    // A member that waits for its data does not know yet which form the ids of its cluster have.
+    if (innerId(other) === innerId(id)) return { ...view, status, roundTripMs, problem: null };
     return { ...view, problem: `another member (${other.toString(16)}) answers at its address` };
   } catch (error) {
     if (!(error instanceof ClientError)) throw error;

@@ -44,6 +44,8 @@ export interface ServerConfig {
   readonly clientTls: TlsConfig | null;
   /** How members know each other; with neither TLS nor a secret they trust whoever reaches them. */
   readonly memberProof: MemberProof;
+  /** Not null: members know each other by keys that they make themselves, and memberProof is empty. */
+  readonly peerAutoTls: TlsLimits | null;
   /** Only members can reach listenPeerUrls, so that nobody has to be told of missing protection. */
   readonly allowInsecurePeers: boolean;
   readonly heartbeatIntervalMs: number;
@@ -81,6 +83,7 @@ export const CONFIG_DEFAULTS: ServerConfig = {
   listenMetricsUrls: [],
   clientTls: null,
   memberProof: {},
+  peerAutoTls: null,
   allowInsecurePeers: false,
   heartbeatIntervalMs: 100,
   electionTimeoutMs: 1000,
@@ -155,7 +158,12 @@ function checkClientTls({ clientTls, listenClientUrls, listenMetricsUrls }: Serv
   );
 }
 
-function checkPeerTls({ memberProof: { tls, secret }, listenPeerUrls }: ServerConfig): void {
+function checkPeerTls({
+  memberProof: { tls, secret },
+  listenPeerUrls,
+  peerAutoTls,
+}: ServerConfig): void {
+  if (peerAutoTls !== null) return;
   const plain = listenPeerUrls.find(url => !isSecure(url));
   if (tls !== undefined && plain !== undefined) {
     throw new ConfigError(
@@ -166,7 +174,7 @@ function checkPeerTls({ memberProof: { tls, secret }, listenPeerUrls }: ServerCo
   if (tls !== undefined || secret !== undefined || secure === undefined) return;
   throw new ConfigError(
     `--listen-peer-urls: ${secure} needs --peer-cert-file, --peer-key-file and ` +
-      '--peer-trusted-ca-file, or --peer-secret-file',
+      '--peer-trusted-ca-file, or --peer-secret-file, or --peer-auto-tls',
   );
 }
 

@@ -1,6 +1,14 @@
 // Files and directories that are still there after a loss of power.
 
-import { closeSync, existsSync, fsyncSync, mkdirSync, openSync, renameSync } from 'node:fs';
+import {
+  closeSync,
+  existsSync,
+  fsyncSync,
+  mkdirSync,
+  openSync,
+  renameSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { canSyncDirectories } from '../../platform.ts';
 
@@ -8,6 +16,12 @@ import { canSyncDirectories } from '../../platform.ts';
 export function renameDurably(from: string, to: string): void {
   renameSync(from, to);
   syncDirectory(dirname(to));
+}
+
+/** For its owner alone. The file has its old content or the new one, whenever the process ends. */
+export function writeDurably(file: string, text: string): void {
+  writeFileSync(`${file}.new`, text, { mode: 0o600, flush: true });
+  renameDurably(`${file}.new`, file);
 }
 
 /** With those above it that are missing; for its owner alone. */

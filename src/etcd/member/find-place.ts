@@ -3,7 +3,7 @@
 
 import { pause } from '../../node/driver/clock.ts';
 import { systemClock } from '../../node/system-clock.ts';
-import { type Answer, tcpTransport } from '../../node/system-transport.ts';
+import { type Answer, tcpLinks } from '../../node/system-transport.ts';
 import {
   ConfigError,
   type InitialCluster,
@@ -13,6 +13,7 @@ import {
   type ServerConfig,
 } from './config.ts';
 import { hexId } from './identity.ts';
+import { askingLinks } from './peer-keys.ts';
 
 /** The addition may still be on its way to the member that is asked, or that member may start just now. */
 const PATIENCE_MS = 10_000;
@@ -31,7 +32,7 @@ export async function findPlace(config: ServerConfig): Promise<InitialCluster> {
         'there is nobody to join',
     );
   }
-  const transport = tcpTransport(config.memberProof).create({
+  const transport = tcpLinks(config.memberProof, askingLinks(config.peerAutoTls)).create({
     ...{ clusterId: 0, nodeId: 0, address: '127.0.0.1:0' },
     log() {},
   });

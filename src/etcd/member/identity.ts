@@ -23,13 +23,24 @@ export function tokenId(token: string): number {
   return idOf(createHash('sha1').update(token).digest());
 }
 
+/** The same id with sixteen hexadecimal digits. The bits above its own are made from them. */
+export function wideId(id: number): bigint {
+  const high = 0x80 + (id % 0x780);
+  return id === 0 ? 0n : (BigInt(high) << ID_BITS) | BigInt(id);
+}
+
+/** The id inside, of either form. */
+export function innerId(id: bigint): number {
+  return Number(BigInt.asUintN(Number(ID_BITS), id));
+}
+
 /** Ids in logs and URLs are hexadecimal, as etcd prints them. */
 export function hexId(id: number | bigint): string {
   return id.toString(16);
 }
 
 function idOf(digest: Buffer): number {
-  const id = Number(BigInt.asUintN(Number(ID_BITS), digest.readBigUInt64BE(0)));
+  const id = innerId(digest.readBigUInt64BE(0));
   // 0 means "no node" everywhere.
   return id === 0 ? 1 : id;
 }

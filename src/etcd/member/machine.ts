@@ -57,7 +57,7 @@ export class ServerMachine implements Machine {
 
   commit(last: LogId, names: NameChanges): void {
     if (this.#told === null) return this.kv.commit(last, names);
-    const members = this.#told.filter(member => member != null);
+    const members = this.#withFormOfIds(this.#told.filter(member => member != null));
     this.#told = null;
     const records = members.map(member => [memberName(member.id), encodeMember(member)] as const);
     this.kv.commit(last, new Map([...names, ...records]));
@@ -90,6 +90,14 @@ export class ServerMachine implements Machine {
     if (results === null || this.#told === null) return results;
     let next = 0;
     return this.#told.map(member => (member === undefined ? results[next++] : isKnown(member)));
+  }
+
+  /** The ids of a cluster never change: each record gets the form that its first one has. */
+  #withFormOfIds(members: readonly MemberInfo[]): MemberInfo[] {
+    if (members.length === 0) return [];
+    const [stored] = this.kv.bookkeeping(MEMBER_PREFIX);
+    const wideIds = (stored === undefined ? members[0] : decodeMember(stored[1]))?.wideIds;
+    return members.map(({ wideIds: _, ...member }) => ({ ...member, ...(wideIds && { wideIds }) }));
   }
 
   #announceMembers(): void {

@@ -4,7 +4,7 @@
 import type { Member as ListedMember, MemberAddRequest } from '../../api/cluster.ts';
 import { etcdErrors } from '../../api/errors.ts';
 import type { MembersChange } from '../../node/members/members.ts';
-import { memberId } from './identity.ts';
+import { innerId, memberId } from './identity.ts';
 import type { Member } from './member.ts';
 import {
   addressIn,
@@ -49,14 +49,14 @@ export class MemberChanges {
       check();
       return { wishes: new Map([[id, { address, birth: 0, votes: !isLearner }]]) };
     });
-    return { id: BigInt(id), name: '', peerUrls, clientUrls: [], isLearner };
+    return { id: this.#member.members.shownId(id), name: '', peerUrls, clientUrls: [], isLearner };
   }
 
   /** The member is told, and ends. */
   remove(id: bigint): Promise<void> {
     return this.#edit(() => {
       checkRemoval(this.#look(), id);
-      return { remove: Number(id) };
+      return { remove: innerId(id) };
     });
   }
 
@@ -66,8 +66,8 @@ export class MemberChanges {
       checkPromotion(this.#look(), id);
       const { config } = this.#member.membership.page();
       // It was added, and has not come yet.
-      if (!config.learners.includes(Number(id))) refuse(etcdErrors.learnerNotReady);
-      return { promote: Number(id) };
+      if (!config.learners.includes(innerId(id))) refuse(etcdErrors.learnerNotReady);
+      return { promote: innerId(id) };
     });
   }
 
@@ -76,10 +76,10 @@ export class MemberChanges {
     const sight = this.#look();
     memberAt(sight, id);
     checkFree(sight, peerUrls, id);
-    const unstarted = { id: Number(id), name: '', clientUrls: [] };
-    await this.#tell({ ...(this.#member.members.get(Number(id)) ?? unstarted), peerUrls });
+    const unstarted = { id: innerId(id), name: '', clientUrls: [] };
+    await this.#tell({ ...(this.#member.members.get(innerId(id)) ?? unstarted), peerUrls });
     // One that is connected is where it is, and says by itself when it has moved.
-    if (!sight.isConnected(id)) await this.#edit(() => this.#moved(Number(id), address));
+    if (!sight.isConnected(id)) await this.#edit(() => this.#moved(innerId(id), address));
   }
 
   #moved(id: number, address: string): MembersChange {
@@ -93,9 +93,9 @@ export class MemberChanges {
   #look(): Sight {
     const { driver } = this.#member;
     const { links } = driver.report();
-    const up = links.filter(({ state }) => state === 'connected').map(link => BigInt(link.id));
-    const connected = new Set([BigInt(driver.id), ...up]);
-    return { members: this.list(), isConnected: id => connected.has(id) };
+    const up = links.filter(({ state }) => state === 'connected').map(link => link.id);
+    const connected = new Set([driver.id, ...up]);
+    return { members: this.list(), isConnected: id => connected.has(innerId(id)) };
   }
 
   #edit(change: () => MembersChange): Promise<void> {

@@ -37,6 +37,8 @@ const SIZE_MAX_AGE_MS = 200;
 
 export interface MemberParts {
   readonly id: number;
+  /** With --peer-auto-tls: the hash of this replica's certificate. */
+  readonly key: string | undefined;
   readonly config: ServerConfig;
   readonly kv: KvMachine;
   readonly driver: Driver;
@@ -51,6 +53,7 @@ export interface MemberParts {
 
 export class Member {
   readonly id: number;
+  readonly key: string | undefined;
   readonly config: ServerConfig;
   readonly kv: KvMachine;
   readonly driver: Driver;
@@ -76,6 +79,7 @@ export class Member {
 
   constructor(parts: MemberParts) {
     this.id = parts.id;
+    this.key = parts.key;
     this.config = parts.config;
     this.kv = parts.kv;
     this.driver = parts.driver;

@@ -4,6 +4,7 @@
 import type { Member } from '../../api/cluster.ts';
 import type { Page } from '../../node/members/address-book.ts';
 import type { InitialMember } from './config.ts';
+import { hexId, wideId } from './identity.ts';
 
 export interface MemberInfo {
   readonly id: number;
@@ -13,6 +14,10 @@ export interface MemberInfo {
   readonly clientUrls: readonly string[];
   /** The newest commands of the log that it can apply; left out by members that know no more than etcd's. */
   readonly commands?: number;
+  /** With --peer-auto-tls: the hash of its certificate. */
+  readonly key?: string;
+  /** Clients see ids of sixteen digits. The first record of a cluster decides it for all (docs/adr/0026). */
+  readonly wideIds?: true;
 }
 
 /** Appends, and writes in sessions, came with 2. */
@@ -51,12 +56,21 @@ export function decodeMember(bytes: Uint8Array): MemberInfo | null {
   } catch {
     return null;
   }
-  const { id, name, peerUrls, clientUrls, commands } = (value ?? {}) as Partial<MemberInfo>;
+  const { id, name, peerUrls, clientUrls, commands, key, wideIds } = (value ??
+    {}) as Partial<MemberInfo>;
   const valid =
     Number.isSafeInteger(id) && typeof name === 'string' && isUrls(peerUrls) && isUrls(clientUrls);
   if (!valid) return null;
   const version = Number.isSafeInteger(commands) ? { commands: commands! } : {};
-  return { id: id!, name, peerUrls, clientUrls, ...version };
+  return {
+    id: id!,
+    name,
+    peerUrls,
+    clientUrls,
+    ...version,
+    ...(typeof key === 'string' && { key }),
+    ...(wideIds === true && { wideIds }),
+  };
 }
 
 function isUrls(value: unknown): value is string[] {
@@ -69,6 +83,7 @@ export class MemberTable {
   readonly #configuredNames = new Map<number, string>();
 
   readonly #scheme: string;
+  #hasWideIds = true;
 
   /** `scheme`: of the URL of a member that has told none. */
   constructor(initial: readonly InitialMember[], scheme: 'http' | 'https') {
@@ -81,6 +96,22 @@ export class MemberTable {
 
   set(member: MemberInfo): void {
     this.#members.set(member.id, member);
+    this.#hasWideIds = member.wideIds === true;
+  }
+
+  /** True as well before the first record is known. */
+  get hasWideIds(): boolean {
+    return this.#hasWideIds;
+  }
+
+  /** The id of a member or of the cluster, as clients and operators see it. */
+  shownId(id: number): bigint {
+    return this.#hasWideIds ? wideId(id) : BigInt(id);
+  }
+
+  /** Whether this member was started with that one in its cluster. */
+  isInitial(id: number): boolean {
+    return this.#configuredNames.has(id);
   }
 
   get(id: number): MemberInfo | undefined {
@@ -101,7 +132,7 @@ export class MemberTable {
 
   /** For people: the name, or the id of a member that has none. */
   nameOf(id: number): string {
-    return this.#members.get(id)?.name || this.#configuredNames.get(id) || id.toString(16);
+    return this.#members.get(id)?.name || this.#configuredNames.get(id) || hexId(this.shownId(id));
   }
 
   /** The members of a configuration, or who shall found one, sorted by id, as etcd lists them. */
@@ -109,14 +140,14 @@ export class MemberTable {
     const founders = () => new Map([...this.#members.keys()].map(id => [id, { address: '' }]));
     // Who was added and has not come yet is a member to clients.
     return [...(members.size > 0 ? new Map([...wishes, ...members]) : founders())]
-      .sort(([a], [b]) => a - b)
+      .sort(([a], [b]) => Number(this.shownId(a) - this.shownId(b)))
       .map(([id, { address }]) => {
         const fromBook = [`${this.#scheme}://${address}`];
         const { name = '', peerUrls = fromBook, clientUrls = [] } = this.get(id) ?? {};
         const urls = { peerUrls: [...peerUrls], clientUrls: [...clientUrls] };
         const isAwaited = wishes.get(id)?.votes === false && !config.voters.includes(id);
         const isLearner = isAwaited || config.learners.includes(id);
-        return { id: BigInt(id), name, ...urls, isLearner };
+        return { id: this.shownId(id), name, ...urls, isLearner };
       });
   }
 }

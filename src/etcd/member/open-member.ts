@@ -12,7 +12,7 @@ import type { Words } from '../../node/members/admission.ts';
 import { Membership } from '../../node/members/membership.ts';
 import { systemClock } from '../../node/system-clock.ts';
 import { fileStorage } from '../../node/system-storage.ts';
-import { tcpLinks } from '../../node/system-transport.ts';
+import { tcpTransport } from '../../node/system-transport.ts';
 import {
   ConfigError,
   type InitialCluster,
@@ -29,6 +29,8 @@ import { ServerMachine } from './machine.ts';
 import { Member } from './member.ts';
 import { MemberTable } from './members.ts';
 import { openKv } from './open-kv.ts';
+import { PeerKeys } from './peer-keys.ts';
+import { peerLinks } from './peer-links.ts';
 import { Replies } from './replies.ts';
 import { StoreCheck } from './store-check.ts';
 import { placeLog } from './wal-dir.ts';
@@ -47,29 +49,26 @@ export async function openMember(config: ServerConfig, logger: Logger): Promise<
   const initial = await startingPoint(config, logger);
   const [peerUrl] = config.listenPeerUrls as [string];
   const members = new MemberTable(initial?.members ?? [], isSecure(peerUrl) ? 'https' : 'http');
-  const [listen, ...alsoListen] = config.listenPeerUrls.map(peerAddress) as [string, ...string[]];
-  // Files that can't be used are found before any data is opened. openPeersWarnings() tells of open links.
-  const links = tcpLinks(
-    { listen, allowInsecurePeers: true, ...config.memberProof },
-    { alsoListen },
-  );
+  // Files that can't be used are found before any data is opened.
+  tcpTransport(config.memberProof);
   const log = (level: LogLevel, message: string) => logger[level](message);
   const dir = memberDir(config.dataDir);
   const store = await openStore(dir, config, initial, log);
   const { clusterId, nodeId: id, birth = 0 } = store.identity;
-  logStart(logger, config, id);
+  const keys = await openKeys(dir, config, store);
   const kv = await openKv(join(dir, 'db'), store, logger).catch(async error => {
     await store.close();
     throw startError(error);
   });
   const address = ownAddress(config);
   const nameOf = (peer: number) => members.nameOf(peer);
+  const links = peerLinks(config, { members, keys, logger, membership: () => membership });
   const transport = links.create({ clusterId, nodeId: id, address, nameOf, log });
   const settings = driverSettings(timing(config), { id, voters: [], random: Math.random });
   const peers = (initial?.members ?? []).map(peer => {
     return { id: peer.id, address: peerAddress(peer.peerUrls[0]!) };
   });
-  const membership = new Membership({
+  const membership: Membership = new Membership({
     ...{
       id,
       birth,
@@ -88,6 +87,7 @@ export async function openMember(config: ServerConfig, logger: Logger): Promise<
     requestTimeoutMs: settings.limits!.requestTimeoutMs!,
   });
   const machine = new ServerMachine(kv, member => members.set(member));
+  logStart(logger, config, members.shownId(id));
   const counters = { leaderChanges: 0 };
   const storeCheck = new StoreCheck({
     ...{ kv, nameOf, clock: systemClock },
@@ -106,7 +106,7 @@ export async function openMember(config: ServerConfig, logger: Logger): Promise<
   membership.begin(driver, store, machine);
   storeCheck.begin(driver);
   const replies = new Replies(
-    { memberId: id, cluster: () => membership.cluster },
+    { memberId: id, cluster: () => membership.cluster, areWide: () => members.hasWideIds },
     () => driver.term,
   );
   const abandon = async () => {
@@ -115,7 +115,7 @@ export async function openMember(config: ServerConfig, logger: Logger): Promise<
     await store.close();
   };
   const parts = { id, config, kv, driver, membership, members, replies, logger, counters };
-  return { member: new Member({ ...parts, storeCheck }), abandon };
+  return { member: new Member({ ...parts, key: keys?.fingerprint, storeCheck }), abandon };
 }
 
 /** Null when there is data and the flags make no sense any more, which then does not matter. */
@@ -148,6 +148,19 @@ function openStore(
   return fileStorage(dir)
     .open(identity, { trailingEntries, log, isAnyNode: true })
     .catch(error => Promise.reject(startError(error)));
+}
+
+async function openKeys(
+  dir: string,
+  config: ServerConfig,
+  store: { close(): Promise<void> },
+): Promise<PeerKeys | null> {
+  try {
+    return config.peerAutoTls === null ? null : new PeerKeys(dir);
+  } catch (error) {
+    await store.close();
+    throw error;
+  }
 }
 
 function wordsFor(nameOf: (member: number) => string): Words {
@@ -217,7 +230,7 @@ function entryBytesMax({ maxRequestBytes }: ServerConfig): number {
   return maxRequestBytes + 1;
 }
 
-function logStart(logger: Logger, config: ServerConfig, id: number): void {
+function logStart(logger: Logger, config: ServerConfig, id: bigint): void {
   logger.info('starting', {
     name: config.name,
     'data-dir': config.dataDir,

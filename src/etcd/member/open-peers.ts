@@ -7,13 +7,14 @@ import { parseUrl, type ServerConfig } from './config.ts';
 /** Nothing when only members can get in, or somebody has said that he sees to that. */
 export function openPeersWarnings(config: ServerConfig): string[] {
   const { listenPeerUrls, memberProof, allowInsecurePeers } = config;
+  if (config.peerAutoTls !== null) return [];
   if (allowInsecurePeers || memberProof.tls !== undefined || memberProof.secret !== undefined) {
     return [];
   }
   if (listenPeerUrls.every(url => isLoopback(parseUrl('listen-peer-urls', url).host))) return [];
   return [
     'members have no protection: whoever reaches --listen-peer-urls can change and destroy all data. Give all of ' +
-      'them the same --peer-secret-file, or certificates (--peer-cert-file); or say with --allow-insecure-peers ' +
+      'them --peer-auto-tls, the same --peer-secret-file, or certificates (--peer-cert-file); or say with --allow-insecure-peers ' +
       'that nobody else can reach it',
   ];
 }

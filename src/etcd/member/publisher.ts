@@ -5,6 +5,7 @@ import type { KontikiError } from '../../node/driver/errors.ts';
 import type { Member } from './member.ts';
 import { COMMANDS_VERSION, encodeMemberCommand, type MemberInfo } from './members.ts';
 
+const WIDE_IDS_FORMATS = 4;
 const CHECK_MS = 20;
 const WAITING_LOG_MS = 5000;
 const FIRST_CAMPAIGN_SPREAD_MS = 150;
@@ -65,7 +66,8 @@ export class Publisher {
   }
 
   #publish(): void {
-    const { driver, members, config, id } = this.#member;
+    const { driver, members, membership, config, id, key } = this.#member;
+    const wideIds = members.hasWideIds && membership.upgrade.formats >= WIDE_IDS_FORMATS;
     const known = members.get(id);
     const wanted: MemberInfo = {
       id,
@@ -73,6 +75,8 @@ export class Publisher {
       peerUrls: this.#peerUrls(known),
       clientUrls: config.advertiseClientUrls,
       commands: COMMANDS_VERSION,
+      ...(key !== undefined && { key }),
+      ...(wideIds && { wideIds }),
     };
     if (JSON.stringify(known) === JSON.stringify(wanted)) return this.#ready();
     driver.propose(encodeMemberCommand(wanted), {

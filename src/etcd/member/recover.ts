@@ -7,10 +7,11 @@ import { startError } from '../../node/driver/errors.ts';
 import { goOnAlone, type Loss, newestPage } from '../../node/lost-quorum.ts';
 import { configsIn } from '../../node/members/membership.ts';
 import { fileStorage } from '../../node/system-storage.ts';
-import { type MemberProof, tcpTransport } from '../../node/system-transport.ts';
+import { type MemberProof, tcpLinks } from '../../node/system-transport.ts';
 import { ConfigError } from './config.ts';
 import { hasMember, memberDir } from './data-dir.ts';
 import { decodeMember, MEMBER_PREFIX } from './members.ts';
+import { askingLinks } from './peer-keys.ts';
 
 /** What is lost, and how the members are called. */
 export interface NamedLoss extends Loss {
@@ -20,17 +21,18 @@ export interface NamedLoss extends Loss {
 export interface RecoverySettings {
   /** As for the server, or the others give no answer. */
   readonly proof: MemberProof;
+  readonly peerAutoTls?: boolean;
   readonly acceptSecondCluster: boolean;
 }
 
 /** See recoverCluster(). Rejects with a ConfigError or a KontikiError. */
 export async function recoverData(
   dataDir: string,
-  { proof, acceptSecondCluster }: RecoverySettings,
+  { proof, peerAutoTls, acceptSecondCluster }: RecoverySettings,
   accept: (loss: NamedLoss) => boolean | Promise<boolean>,
 ): Promise<boolean> {
   if (!hasMember(dataDir)) throw new ConfigError(`there is no member's data in ${dataDir}`);
-  const links = tcpTransport(proof);
+  const links = tcpLinks(proof, askingLinks(peerAutoTls ? {} : null));
   const dir = memberDir(dataDir);
   const log = () => {};
   const request = { trailingEntries: Number.MAX_SAFE_INTEGER, log, isAnyNode: true };

@@ -8,6 +8,7 @@ import { HeaderEncoder } from '../../api/results-codec.ts';
 import type { ServerCall, UnaryCall } from '../../grpc/calls.ts';
 import { Status, type StatusCode, StatusError } from '../../grpc/status.ts';
 import type { ErrorCode, KontikiError } from '../../node/driver/errors.ts';
+import { wideId } from './identity.ts';
 import type { Step } from './turn-work.ts';
 
 /** A step of encoding a list ends after so many items, or so many bytes of them. */
@@ -44,12 +45,14 @@ export interface HeaderIds {
   readonly memberId: number;
   /** 0 until this member has its place in a cluster. */
   readonly cluster: () => number;
+  readonly areWide?: () => boolean;
 }
 
 export class Replies {
   readonly #ids: HeaderIds;
   readonly #term: () => number;
   #cluster = 0;
+  #areWide = false;
   #encoder: HeaderEncoder;
 
   constructor(ids: HeaderIds, term: () => number) {
@@ -60,10 +63,15 @@ export class Replies {
 
   get #headers(): HeaderEncoder {
     const cluster = this.#ids.cluster();
-    if (cluster === this.#cluster) return this.#encoder;
+    const areWide = this.#ids.areWide?.() ?? false;
+    if (cluster === this.#cluster && areWide === this.#areWide) return this.#encoder;
     this.#cluster = cluster;
-    const memberId = BigInt(this.#ids.memberId);
-    this.#encoder = new HeaderEncoder({ clusterId: BigInt(cluster), memberId });
+    this.#areWide = areWide;
+    const shown = areWide ? wideId : BigInt;
+    this.#encoder = new HeaderEncoder({
+      clusterId: shown(cluster),
+      memberId: shown(this.#ids.memberId),
+    });
     return this.#encoder;
   }
 

@@ -43,7 +43,7 @@ export class MaintenanceService {
       header: null,
       version: API_VERSION,
       dbSize: totalBytes,
-      leader: BigInt(raft.leader),
+      leader: this.#member.members.shownId(raft.leader),
       raftIndex: raft.commitIndex,
       raftTerm: raft.currentTerm,
       raftAppliedIndex: raft.appliedIndex,
@@ -64,7 +64,7 @@ export class MaintenanceService {
    */
   alarm(call: UnaryCall, message: Uint8Array): void {
     const { action, memberId, alarm } = decodeAlarmRequest(message);
-    const id = BigInt(this.#member.id);
+    const id = this.#member.members.shownId(this.#member.id);
     const isAsked = alarm !== AlarmType.CORRUPT && (memberId === 0n || memberId === id);
     const isOn = isAsked && action !== AlarmAction.ACTIVATE && this.#member.isFull;
     const full = isOn ? [{ memberId: id, alarm: AlarmType.NOSPACE }] : [];
@@ -79,7 +79,9 @@ export class MaintenanceService {
     const { driver, replies } = this.#member;
     const { targetId } = decodeMoveLeaderRequest(message);
     if (!driver.isLeader) return refuse(call, etcdErrors.notLeader);
-    const target = driver.report().raft.config.voters.find(id => BigInt(id) === targetId);
+    const target = driver
+      .report()
+      .raft.config.voters.find(id => this.#member.members.shownId(id) === targetId);
     if (target === undefined) return refuse(call, etcdErrors.badLeaderTransferee);
     driver.transferLeadership(target, {
       ready: () => replies.send(call, this.#revision, encodeNothing, null),
@@ -123,7 +125,10 @@ export class MaintenanceService {
   /** They go off when the stores agree again, and by nothing else. */
   #corruptAlarms(): AlarmResponse['alarms'] {
     const members = [...this.#member.storeCheck.alarms.keys()];
-    return members.map(id => ({ memberId: BigInt(id), alarm: AlarmType.CORRUPT }));
+    return members.map(id => ({
+      memberId: this.#member.members.shownId(id),
+      alarm: AlarmType.CORRUPT,
+    }));
   }
 
   get #revision(): number {

@@ -1,0 +1,43 @@
+// The links of a server to the other members, by its settings.
+
+import type { TransportKind } from '../../node/kinds.ts';
+import type { Membership } from '../../node/members/membership.ts';
+import { type KeyClaim, tcpLinks } from '../../node/system-transport.ts';
+import { peerAddress, type ServerConfig } from './config.ts';
+import type { Logger } from './logger.ts';
+import type { MemberTable } from './members.ts';
+import type { PeerKeys } from './peer-keys.ts';
+
+export interface LinkParts {
+  readonly members: MemberTable;
+  /** Null without --peer-auto-tls. */
+  readonly keys: PeerKeys | null;
+  readonly logger: Logger;
+  /** It is made after the links, and before they start. */
+  membership(): Membership;
+}
+
+export function peerLinks(config: ServerConfig, parts: LinkParts): TransportKind {
+  const { members, keys, logger } = parts;
+  const [listen, ...alsoListen] = config.listenPeerUrls.map(peerAddress) as [string, ...string[]];
+  const announcedAddresses = (id: number): string[] =>
+    members.get(id)?.peerUrls.map(url => url.replace(/^\w+:\/\/|\/$/g, '')) ?? [];
+  const cluster = {
+    nameOf: (id: number) => members.nameOf(id),
+    keyOf: (id: number) => members.get(id)?.key,
+    isExpected: (claim: KeyClaim) => isExpected(claim, parts),
+  };
+  const sockets = keys?.sockets(config.peerAutoTls ?? {}, cluster, problem => logger.warn(problem));
+  // openPeersWarnings() tells of open links.
+  const options = { listen, allowInsecurePeers: true, ...config.memberProof };
+  return tcpLinks(options, { alsoListen, announcedAddresses, ...(sockets && { sockets }) });
+}
+
+/** The settings count only until there is a cluster: they may name ids that no member ever had. */
+function isExpected(
+  { nodeId, isPeer, isDialed }: KeyClaim,
+  { members, membership }: LinkParts,
+): boolean {
+  if (membership().cluster === 0) return isDialed || members.isInitial(nodeId);
+  return isPeer || membership().page().wishes.has(nodeId);
+}

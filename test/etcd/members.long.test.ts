@@ -132,9 +132,10 @@ describe.skipIf(!installed)('etcdctl member', () => {
       const ctl = new Etcdctl(...left.map(({ endpoint }) => endpoint));
       const leader = await until('there is a leader', async () => {
         const [first] = await ctl.json(['endpoint', 'status']);
-        return first.Status.leader === undefined ? null : BigInt(first.Status.leader);
+        return first.Status.leader === undefined ? null : Number(first.Status.leader);
       });
-      const { id, name } = (await members(ctl)).find(one => BigInt(`0x${one.id}`) === leader)!;
+      // JSON.parse has rounded the id.
+      const { id, name } = (await members(ctl)).find(one => Number(`0x${one.id}`) === leader)!;
       expect(await ctl.ok(['member', 'remove', id])).toMatch(/removed from cluster/);
       const gone = left.find(member => member.name === name)!;
       await until(`${name} has ended`, () => !gone.isRunning);

@@ -6,12 +6,19 @@ import { expect, test, vi } from 'vitest';
 import { EtcdClient } from '../../src/client/index.ts';
 import { runHere } from '../cli/program.ts';
 import { Authority, hasOpenssl } from '../support/certificates.ts';
+import { freePorts } from '../support/process-ports.ts';
 import { until } from '../support/process-wait.ts';
 import { ProcessCluster } from '../support/processes.ts';
 
 vi.setConfig({ testTimeout: 120_000 });
 
 const clientOf = (endpoints: string[]) => new EtcdClient({ endpoints, deadlineMs: 30_000 });
+
+function certificateFlags(authority: Authority, name: string, host: string): string[] {
+  const { certFile, keyFile } = authority.issue(name, [host]);
+  const own = ['--peer-cert-file', certFile, '--peer-key-file', keyFile];
+  return [...own, '--peer-trusted-ca-file', authority.certFile];
+}
 
 test('with --peer-auto-tls a member keeps its key, and a new key gets in only by remove and add', async () => {
   await using cluster = await ProcessCluster.start({
@@ -81,18 +88,12 @@ test.runIf(hasOpenssl()).each([
   await using client = clientOf(cluster.endpoints);
   const authority = new Authority(cluster.directory);
   const startAt = (host: string, number: number): Promise<void> => {
-    const { certFile, keyFile } = authority.issue(`${host}-${number}`, [host]);
     const urls = cluster.members.map(({ peerUrl }) => peerUrl.replace('127.0.0.1', host));
     cluster
       .member(number)
       .spawn([
-        ...['--peer-cert-file', certFile, '--peer-key-file', keyFile],
-        ...[
-          '--peer-trusted-ca-file',
-          authority.certFile,
-          '--initial-advertise-peer-urls',
-          urls[number]!,
-        ],
+        ...certificateFlags(authority, `${host}-${number}`, host),
+        ...['--initial-advertise-peer-urls', urls[number]!],
         ...['--initial-cluster', urls.map((url, i) => `n${i + 1}=${url}`).join(',')],
       ]);
     return cluster.member(number).waitForOutput('ready to serve', 30_000);
@@ -111,3 +112,23 @@ test.runIf(hasOpenssl()).each([
     );
   });
 });
+
+test.runIf(hasOpenssl())(
+  'a member with a new certificate moves to the URL that member update has named',
+  async () => {
+    await using cluster = await ProcessCluster.create({ size: 2, peerScheme: 'https' });
+    await using client = clientOf(cluster.endpoints);
+    const authority = new Authority(cluster.directory);
+    const flags = certificateFlags(authority, 'old', '127.0.0.1');
+    for (const member of cluster.members) member.spawn(flags);
+    for (const member of cluster.members) await member.waitForOutput('ready to serve', 30_000);
+    const url = `https://localhost:${await freePorts(1)}`;
+    await client.members.update((await cluster.status(1, 30_000)).header!.memberId, [url]);
+    await cluster.converged();
+    await cluster.member(1).terminate();
+    const urls = ['--listen-peer-urls', url, '--initial-advertise-peer-urls', url];
+    cluster.member(1).spawn([...certificateFlags(authority, 'new', 'localhost'), ...urls]);
+    await cluster.explain(() => cluster.ready());
+    expect((await client.put('k', 'v')).header?.revision).toBe(2);
+  },
+);

@@ -22,6 +22,10 @@ const steps = [
   ['seeds of the core', ...seeds('core', '1-6600')],
   ['seeds with the store', ...seeds('kv', '1-400')],
   ['seeds with embedded nodes', ...seeds('node', '1-300')],
+  [
+    'seeds with old disks',
+    ...script('sim.mjs', '--plan', 'yesterday', '--seeds', '1-200', '--workers', '2'),
+  ],
   ['the same hashes on every supported release of Node', ...script('releases.mjs')],
 ];
 for (const [name, command, args] of steps) {

@@ -2,7 +2,7 @@
 // and lets the simulator look for it. Ends with `caught N of M`; exit code 1 when one escapes.
 //
 //   --only NAME,NAME   these mutants        --seeds N   seeds for each (2000)
-//   --jobs N           at once (2)          --write     rewrite the table in docs/MUTANTS.md
+//   --jobs N           at once (2)          --write     rewrite the table in test/mutants/README.md
 //   --property ID      with this property as the only one that is judged
 
 import { spawn } from 'node:child_process';
@@ -122,7 +122,7 @@ function writeTable(outcomes: readonly Outcome[]): void {
     const caught = h.property === null ? '**escaped**' : h.property;
     return `| ${mutant.name} | ${mutant.trap} | ${mutant.stack} | ${caught} | ${h.seeds} |`;
   });
-  const path = 'docs/MUTANTS.md';
+  const path = 'test/mutants/README.md';
   const head = readFileSync(path, 'utf8').split('<!-- table -->')[0]!;
   const columns =
     '| mutant | re-creates | stack | caught by | seeds needed |\n|---|---|---|---|---|';

@@ -19,6 +19,8 @@ const seeds = (stack, hours) =>
 const PARTS = {
   mutants: [tsx('mutants.ts')],
   seeds: [seeds('core', 1), seeds('kv', 1), seeds('node', 1)],
+  yesterday: [node('sim.mjs', '--plan', 'yesterday', '--seeds', '1-5000', '--workers', '2')],
+  client: [tsx('client.ts')],
   storms: [vitest(...STORMS)],
   chaos: Array.from({ length: CHAOS_ROUNDS }, () => vitest('test/chaos', '--maxWorkers', '1')),
   clients: ['etcd3', 'etcdctl'].map(client => tsx('clients.ts', client, '--seconds', '600')),

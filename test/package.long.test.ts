@@ -21,6 +21,7 @@ import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { build } from 'esbuild';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { samplesOf } from './docs/pages.ts';
 import { freePorts } from './support/process-ports.ts';
 
 const run = promisify(execFile);
@@ -30,7 +31,7 @@ const running: ChildProcess[] = [];
 const ended: Promise<unknown>[] = [];
 let tarball = '';
 const readme = readFileSync(join(root, 'README.md'), 'utf8');
-const programs = [...readme.matchAll(/```js\n(import .*?)```/gs)].map(([, program]) => program!);
+const programOf = (page: string) => samplesOf(page, 'js')[0]!;
 
 beforeAll(async () => {
   const packed = await run(
@@ -89,10 +90,10 @@ function heard(child: ChildProcessWithoutNullStreams, text: string): Promise<voi
   });
 }
 
-test('the first program of the README runs as plain JavaScript, prints what it says, and ends', async () => {
-  const output = /It prints\n\n```\n(.*?)```/s.exec(readme)![1];
-  const { stdout } = await run(process.execPath, [program(programs[0]!, 'counter.mjs')]);
-  expect(stdout).toBe(output);
+test('the first state machine of the manual runs as plain JavaScript, prints what it says, and ends', async () => {
+  const { text, prints } = programOf('docs/state-machines.md');
+  const { stdout } = await run(process.execPath, [program(text, 'counter.mjs')]);
+  expect(stdout).toBe(prints);
 });
 
 test('errors are shown under their own names', async () => {
@@ -105,7 +106,7 @@ test('errors are shown under their own names', async () => {
 });
 
 test('of three processes one works at a time, and another when it is killed', async () => {
-  const quick = programs[1]!.replace(/\}\);\n$/, '}, { ttlMs: 1000 });\n');
+  const quick = programOf('docs/locks.md').text.replace(/\}\);\n$/, '}, { ttlMs: 1000 });\n');
   const file = program(await withFreePorts(quick), 'worker.mjs');
   const tokens: number[] = [];
   const heard = new Map<ChildProcess, number>();
@@ -233,16 +234,17 @@ test('a service that is bundled as CommonJS keeps its data on a disk, with and w
   expect(stdout).toBe('undefined\nkept\n');
 });
 
-test('the three processes of the first steps take turns with a lock', async () => {
-  const steps = readFileSync(join(root, 'docs/start.md'), 'utf8');
-  const text = /Save this as `lock\.mjs`.*?```js\n(.*?)```/s.exec(steps)![1]!;
+test('the three processes of the README take turns with a lock', async () => {
+  const { text } = programOf('README.md');
   const file = program(await withFreePorts(text), 'lock/lock.mjs');
   const tokens: number[] = [];
   const workers = new Set<string>();
   await new Promise<void>(resolve => {
     for (const id of ['1', '2', '3']) {
       start(file, id).stdout.on('data', (line: Buffer) => {
-        tokens.push(Number(/token (\d+)/.exec(`${line}`)![1]));
+        const token = /token (\d+)/.exec(`${line}`)?.[1];
+        if (token === undefined) return;
+        tokens.push(Number(token));
         workers.add(id);
         if (workers.size === 3) resolve();
       });
@@ -314,7 +316,7 @@ test.each([
 });
 
 test('it has each document that its README names', () => {
-  const named = new Set(readme.match(/[\w/-]+\.md\b/g));
+  const named = new Set(readme.match(/[\w./-]+\.md\b/g));
   expect(named).toContain('docs/locks.md');
   const installed = join(folder, 'node_modules/kontiki');
   expect([...named].filter(path => !existsSync(join(installed, path)))).toEqual([]);

@@ -1,12 +1,26 @@
 // The site of the docs. scripts/site.mjs puts its pages together in pages/.
 
-import { readdirSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { defineConfig } from 'vitepress';
 
 const pages = join(import.meta.dirname, '../pages');
 const page = (text: string, link: string) => ({ text, link });
 const decisions = readdirSync(join(pages, 'adr')).sort();
+
+const capital = (text: string) => text[0]!.toUpperCase() + text.slice(1);
+
+/** The README's table of pages: a section for each row. */
+function sections() {
+  const readme = readFileSync(join(import.meta.dirname, '../../README.md'), 'utf8');
+  return [...readme.matchAll(/^\| ([\w ]+) \| (\[.*docs\/.*) \|$/gm)].map(([, title, cell]) => {
+    const links = [...cell!.matchAll(/\[([^\]]+)\]\(docs(\/[\w-]+)\.md\)/g)];
+    return {
+      text: capital(title!),
+      items: links.map(([, text, link]) => page(capital(text!), link!)),
+    };
+  });
+}
 
 export default defineConfig({
   title: 'Kontiki',
@@ -18,42 +32,15 @@ export default defineConfig({
     nav: [
       page('Start', '/start'),
       page('Embed', '/locks'),
-      page('Operate', '/operations'),
+      page('Operate', '/running'),
       page('Reference', '/reference/'),
       page('How it works', '/architecture'),
     ],
     sidebar: [
+      ...sections(),
       {
-        text: 'Start',
-        items: [page('In five minutes', '/start'), page('Is it for you?', '/compare')],
-      },
-      {
-        text: 'Embed',
-        items: [
-          page('Locks, elections, schedules, maps', '/locks'),
-          page('Your machine under faults', '/SIMULATOR'),
-        ],
-      },
-      {
-        text: 'Operate',
-        items: [
-          page('Members and disks', '/operations'),
-          page('Upgrading', '/upgrade'),
-          page('etcd', '/etcd'),
-        ],
-      },
-      { text: 'Reference', items: [page('All modules', '/reference/')] },
-      {
-        text: 'How it works',
-        items: [
-          page('Architecture', '/architecture'),
-          page('The rules of Raft', '/FIGURE2'),
-          page('The playground', '/PLAYGROUND'),
-          page('Checking histories', '/CHECKERS'),
-          page('Scenarios', '/SCENARIOS'),
-          page('Planted bugs', '/MUTANTS'),
-          page('Bugs found', '/BUGS'),
-        ],
+        text: 'Reference',
+        items: [page('All modules', '/reference/'), page('Architecture', '/architecture')],
       },
       {
         text: 'Decisions',

@@ -26,8 +26,9 @@ export interface DevClusterOptions<M extends AnyStateMachine> extends Settings {
    * is small, all nodes must have the same after each command, and a copy that is restored from it too.
    */
   readonly machine: () => M;
+  /** As in createNode(). */
   readonly codecs?: Codecs<M>;
-  /** See NodeOptions. */
+  /** As in createNode(). */
   readonly skipCommands?: readonly LogIndex[];
   /** Real files in one directory a node below this one; memory when left out. */
   readonly dir?: string;

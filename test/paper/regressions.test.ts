@@ -1,5 +1,5 @@
 // Bugs that reviews and simulations found in the core, each as the shortest run that shows it.
-// docs/BUGS.md tells their stories.
+// test/BUGS.md tells their stories.
 
 import assert from 'node:assert/strict';
 import { describe, test } from 'vitest';

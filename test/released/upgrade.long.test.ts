@@ -1,5 +1,7 @@
 // A cluster of a released build becomes one of today's under load, as docs/upgrade.md says.
 
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { EtcdClient } from '../../src/client/client.ts';
 import { judge, Workload } from '../chaos/workload.ts';
@@ -53,7 +55,9 @@ async function finish(client: EtcdClient) {
     const { behind } = await client.upgrade();
     return behind.length === 0;
   });
-  const finished = await client.upgrade({ finish: true });
+  const command = ['upgrade', '--finish', '--endpoints', client.endpoints.join()];
+  await promisify(execFile)(process.execPath, ['dist/cli/main.js', ...command]);
+  const finished = await client.upgrade();
   expect(finished.formats).toBe(finished.newest);
 }
 

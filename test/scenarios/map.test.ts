@@ -1,4 +1,4 @@
-// Holds docs/SCENARIOS.md true: every named scenario has a row, and every row that names a test names one
+// Holds test/scenarios/README.md true: every named scenario has a row, and every row that names a test names one
 // that exists.
 
 import { existsSync, readFileSync } from 'node:fs';
@@ -30,7 +30,7 @@ const COUNTS: Record<string, number> = {
 /** Each says why in its row. */
 const WITHOUT_TEST = ['missing', 'not applicable'];
 
-const rows: Row[] = readFileSync('docs/SCENARIOS.md', 'utf8')
+const rows: Row[] = readFileSync('test/scenarios/README.md', 'utf8')
   .split('\n')
   .filter(line => /^\| (?!name |trouble |---)/.test(line))
   .map(line => {

@@ -1,5 +1,5 @@
 // Scenarios L02, L04, L06, L07, S02 and C01, C03: what clients see. The others stand in test/paper and
-// beside the driver: docs/SCENARIOS.md.
+// beside the driver: test/scenarios/README.md.
 
 import assert from 'node:assert/strict';
 import { describe, expect, test } from 'vitest';

@@ -1,5 +1,5 @@
 // Scenarios R03, R08 and R10: how a leader finds its followers again. R01, R02, R04 to R07 and R09
-// stand elsewhere: docs/SCENARIOS.md.
+// stand elsewhere: test/scenarios/README.md.
 
 import assert from 'node:assert/strict';
 import { describe, test } from 'vitest';

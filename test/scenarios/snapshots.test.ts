@@ -1,5 +1,5 @@
 // Scenarios S03 and S10: snapshots on their way, and what may happen to either end. The others stand
-// elsewhere: docs/SCENARIOS.md.
+// elsewhere: test/scenarios/README.md.
 
 import { describe, expect, test } from 'vitest';
 import { Lab, type LabOptions } from '../lab/harness.ts';

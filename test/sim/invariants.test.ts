@@ -11,8 +11,8 @@ function idsOf(cell: string): string[] {
 
 const name = (n: number) => `A-${String(n).padStart(2, '0')}`;
 
-test('docs/SIMULATOR.md says of each invariant once what checks it', () => {
-  const rows = readFileSync('docs/SIMULATOR.md', 'utf8').matchAll(/^\| (A-\d\d[^|]*) \|/gm);
+test('test/sim/README.md says of each invariant once what checks it', () => {
+  const rows = readFileSync('test/sim/README.md', 'utf8').matchAll(/^\| (A-\d\d[^|]*) \|/gm);
   const ids = [...rows].flatMap(([, cell]) => idsOf(cell!));
   expect(ids.sort()).toEqual(Array.from({ length: 53 }, (_, i) => name(i + 1)));
 });

@@ -6,7 +6,7 @@ import type { Plan, SimulateOptions } from '../../src/sim/types.ts';
 import type { Edit } from '../mutants/mutant.ts';
 
 export interface KeptSeed extends SimulateOptions {
-  /** Its line in docs/BUGS.md; `spec` for a mistake of the specification. */
+  /** Its line in test/BUGS.md; `spec` for a mistake of the specification. */
   readonly bug: string;
   readonly why: string;
   /** Without the fix this property is broken. Left out for what comes once in hundreds of seeds. */

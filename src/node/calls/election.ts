@@ -7,7 +7,7 @@ import type { Signal } from './call.ts';
 import type { Lock, LockOptions, Locks } from './locks.ts';
 
 export interface ElectOptions {
-  /** See LockOptions. */
+  /** How soon another node goes on after this one has died. Default 10,000; at least 1000. */
   readonly ttlMs?: number;
   /** Ends the work here, and its node stands no longer: another one goes on. */
   readonly signal?: Signal;

@@ -35,6 +35,7 @@ export interface Settings extends Timing {
    * deterministic. Costs an entry a node. Default 10,000.
    */
   readonly compareMs?: number;
+  /** `console`, or an object with some of its methods debug, info, warn and error. */
   readonly logger?: Logger;
 }
 

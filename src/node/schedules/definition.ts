@@ -9,13 +9,20 @@ import type { CreateCalendar } from './calendar.ts';
 import type { ScheduledRun } from './run.ts';
 
 export interface ScheduleOptions extends Partial<Definition> {
-  /** `0 3 * * *`: five fields from minutes to weekdays, or six with seconds first. */
+  /** `0 3 * * *`: five fields from minutes to weekdays, or six with seconds first. Also `@daily`. */
   readonly cron: string;
   /** `Europe/Berlin`. Default `UTC`, for machines may have zones of their own. */
   readonly timeZone?: string;
-  /** Default `run-once`. */
+  /**
+   * For due times at which no run can begin, because no majority is there or the run before goes on. `run-once`
+   * (default): one run, for the newest of them. `run-all`: each, in order, the newest hundred. `skip`: none that is
+   * more than a minute late.
+   */
   readonly missed?: Definition['missed'];
-  /** Default `run-again`. */
+  /**
+   * For a run whose node dies or is cut off. `run-again` (default): another node has it after `ttlMs`, until three
+   * nodes have died with it. `skip`: it is not repeated.
+   */
   readonly crashed?: Definition['crashed'];
   /** When a node dies, another one has its run after this long, and a second at the most. Default 10,000. */
   readonly ttlMs?: number;

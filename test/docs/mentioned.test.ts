@@ -1,4 +1,4 @@
-// Whatever docs/operations.md tells people to type is tried somewhere. Tests name a flag, a command or a call only
+// What the pages for operators mention in their text is tried somewhere. Tests name a flag, a command or a call only
 // to use it, so looking for its name in them is enough to notice one that nobody tries.
 
 import { readdirSync, readFileSync } from 'node:fs';
@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 
 const CODE = /```\w*\n([\s\S]*?)```|`([^`\n]+)`/g;
 const TYPED =
-  /(?<![\w-])--[a-z-]+[a-z]\b(?!-)|(?:etcdctl member|kontiki) [a-z]+|members\.[a-z]+\(/g;
+  /(?<![\w-])--[a-z-]+[a-z]\b(?!-)|(?:etcdctl member|kontiki) [a-z][a-z-]*|members\.[a-z]+\(/g;
 
 /** As tests write it: the words of a command are arguments there. */
 function inTests(typed: string): RegExp {
@@ -21,10 +21,11 @@ function filesIn(dir: string): string[] {
   return all.filter(file => file.endsWith('.ts')).map(file => `${dir}/${file}`);
 }
 
-test('each command, flag and call in docs/operations.md is used by a test', () => {
+test('each command, flag and call in the pages for operators is used by a test', () => {
   const tests = [...filesIn('test'), ...filesIn('src').filter(file => file.endsWith('.test.ts'))];
   const sources = tests.map(file => readFileSync(file, 'utf8')).join('\n');
-  const code = [...readFileSync('docs/operations.md', 'utf8').matchAll(CODE)];
+  const pages = ['running', 'recovery', 'security', 'upgrade'];
+  const code = pages.flatMap(page => [...readFileSync(`docs/${page}.md`, 'utf8').matchAll(CODE)]);
   const typed = new Set(code.flatMap(([, block, inline]) => (block ?? inline)!.match(TYPED) ?? []));
   expect(typed.size).toBeGreaterThan(25);
   expect([...typed].filter(text => !inTests(text).test(sources))).toEqual([]);

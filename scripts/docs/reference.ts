@@ -1,0 +1,93 @@
+// The pages of the manual whose tables come from the sources.
+
+import { readFileSync } from 'node:fs';
+import { CONFIG_DEFAULTS as SERVER } from '../../src/etcd/member/config.ts';
+import { ANSWER_BYTES_MAX } from '../../src/kv/answer-room.ts';
+import { REWRITTEN_BYTES_MAX } from '../../src/kv/append.ts';
+import { SESSIONS_MAX } from '../../src/kv/kept-answers.ts';
+import { LIMITS } from '../../src/node/driver/driver-types.ts';
+import { DEFAULTS } from '../../src/raft/config.ts';
+import { alternativesOf, membersOf, type Row } from './comments.ts';
+
+const MARKER = '<!-- From here on `npm run docs` writes this page from the sources. -->';
+
+/** For each call, the interfaces of its options: a file below src/node, and a name. */
+const OPTIONS: Readonly<Record<string, readonly string[]>> = {
+  'createNode()': ['open-node OpenOptions', 'create-node NodeOptions'],
+  'createNode() and devCluster()': ['driver/settings Timing', 'driver/settings Settings'],
+  'tcpTransport()': ['system-transport TcpTransportOptions', 'system-transport MemberProof'],
+  'propose(), read() and calls of maps': ['calls/call CallOptions'],
+  'propose()': ['node ProposeOptions'],
+  'session()': ['calls/session-client SessionOptions'],
+  'lock()': ['calls/locks LockOptions'],
+  'elect()': ['calls/election ElectOptions'],
+  'schedule()': ['schedules/definition ScheduleOptions'],
+  'members.add()': ['members/members AddOptions'],
+  'devCluster()': ['dev-cluster DevClusterOptions'],
+  'testCluster()': ['../testing/test-cluster TestClusterOptions'],
+};
+
+/** The whole text of each page, by its file. */
+export function referencePages(): [file: string, text: string][] {
+  const codes = alternativesOf('src/node/driver/errors.ts', 'ErrorCode').sort();
+  const options = Object.entries(OPTIONS).flatMap(([call, sources]) => [
+    `## ${call}`,
+    table(['option', 'meaning'], sources.flatMap(optionsIn)),
+  ]);
+  return [
+    page('docs/errors.md', [table(['code', 'meaning, and what to do'], codes)]),
+    page('docs/options.md', [
+      ...options,
+      '## Limits',
+      table(['what', 'limit', 'beyond it'], limits()),
+    ]),
+  ];
+}
+
+function optionsIn(source: string): Row[] {
+  const [file, name] = source.split(' ');
+  return membersOf(`src/node/${file}.ts`, name!);
+}
+
+function limits(): string[][] {
+  const evicted = 'the least recently used one is forgotten';
+  return [
+    ['a command', bytes(DEFAULTS.entryBytesMax), '`TOO_LARGE`'],
+    ['proposals, or reads, that wait in one node', count(LIMITS.pendingMax), '`OVERLOADED`'],
+    ['bytes of those proposals', bytes(LIMITS.pendingBytesMax), '`OVERLOADED`'],
+    ['sessions of an embedded cluster', count(LIMITS.sessionsMax), evicted],
+    [
+      'log since the last snapshot, unless that was larger',
+      bytes(LIMITS.snapshotBytes),
+      'a new snapshot',
+    ],
+    ['server: a request (`--max-request-bytes`)', bytes(SERVER.maxRequestBytes), 'refused'],
+    ['server: operations of a transaction (`--max-txn-ops`)', count(SERVER.maxTxnOps), 'refused'],
+    ['server: a value that is appended to', bytes(REWRITTEN_BYTES_MAX), 'refused'],
+    [
+      "server: former values and ranges in a write's answer",
+      bytes(ANSWER_BYTES_MAX),
+      'the write is applied, and its caller gets an error',
+    ],
+    ['server: sessions of clients', count(SESSIONS_MAX), evicted],
+  ];
+}
+
+function page(file: string, parts: readonly string[]): [string, string] {
+  const [introduction] = readFileSync(file, 'utf8').split(MARKER);
+  return [file, `${introduction}${[MARKER, ...parts].join('\n\n')}\n`];
+}
+
+function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
+  const line = (cells: readonly string[]): string =>
+    `| ${cells.map(cell => cell.replaceAll('|', '\\|')).join(' | ')} |`;
+  return [head, head.map(() => '---'), ...rows].map(line).join('\n');
+}
+
+function bytes(size: number): string {
+  return size < 1024 ** 2 ? `${size / 1024} KiB` : `${size / 1024 ** 2} MiB`;
+}
+
+function count(value: number): string {
+  return value.toLocaleString('en-US');
+}

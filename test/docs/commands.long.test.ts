@@ -1,0 +1,158 @@
+// Each command of the manual runs in a shell, as it is printed there but for addresses, folders and the length of a
+// simulation. The tests of this file follow each other, as the days of one cluster do.
+
+import { spawn, spawnSync } from 'node:child_process';
+import { chmodSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { afterAll, expect, test } from 'vitest';
+import { RunningProgram, Sandbox } from '../programs/sandbox.ts';
+import { endWithThisProcess } from '../support/process-children.ts';
+import { freePorts } from '../support/process-ports.ts';
+import { until } from '../support/process-wait.ts';
+import { allSamples, commandsIn, samplesOf } from './pages.ts';
+
+const NAMES = ['a', 'b', 'c', 'd'];
+const TEST_MS = 180_000;
+const sandbox = new Sandbox();
+const ports = await freePorts(2 * NAMES.length);
+const env: NodeJS.ProcessEnv = { PATH: `${sandbox.folder}:${process.env['PATH']}` };
+const running: RunningProgram[] = [];
+/** test/install.long.test.ts installs, and this is a run of the tests. */
+const tried = new Set(['npm install', 'npm install /path/to/kontiki', 'npm test']);
+
+script('kontiki', `exec "${process.execPath}" "${resolve('dist/cli/main.js')}" "$@"`);
+script('npx', 'exec "$@"');
+script('backup.sh', 'echo backed up');
+for (const browser of ['xdg-open', 'open']) script(browser, 'true');
+
+afterAll(async () => {
+  await stopAll();
+  await sandbox[Symbol.asyncDispose]();
+});
+
+function script(name: string, text: string): void {
+  sandbox.write(name, `#!/bin/sh\n${text}\n`);
+  chmodSync(join(sandbox.folder, name), 0o700);
+}
+
+const commandsOf = (page: string) => commandsIn(samplesOf(page, 'sh'));
+const stopAll = () => Promise.all(running.splice(0).map(program => program.kill('SIGTERM')));
+
+function here(line: string): string {
+  tried.add(line);
+  return line
+    .replace('127.0.0.1:2379', '10.0.0.1:2379')
+    .replace(/10\.0\.0\.(\d):(\d+)/g, (_, n, port) => `127.0.0.1:${ports[2 * n - (port % 2) - 1]}`)
+    .replace('/var/lib/kontiki', `data-${/--name (\w)/.exec(line)?.[1] ?? 'a'}`)
+    .replace('/etc/kontiki/', '')
+    .replace(/--minutes 1|--hours 2/, '--minutes 0.01')
+    .replace(/--seeds 1-\d+/, '--seeds 1-2')
+    .replace(/--stack \w+$/, '$& --seeds 1-1');
+}
+
+function start(line: string): RunningProgram {
+  const child = spawn('sh', ['-c', `exec ${here(line)}`], { cwd: sandbox.folder, env });
+  endWithThisProcess(child);
+  running.push(new RunningProgram(child));
+  return running.at(-1)!;
+}
+
+/** The command of member `a`, on another machine. */
+function asMember(line: string, i: number): string {
+  const named = line.replace('--name a', `--name ${NAMES[i]}`);
+  return named.replaceAll(' http://10.0.0.1', ` http://10.0.0.${i + 1}`);
+}
+
+async function watch(line: string): Promise<void> {
+  const watcher = start(line);
+  await until('the watch tells of a change', async () => {
+    await start('kontiki put greeting watched').ended();
+    return watcher.output.includes('watched');
+  });
+}
+
+test(
+  'docs/server.md: three members start, and the command line uses them',
+  async () => {
+    const [secret, serve, variable, ...lines] = commandsOf('docs/server.md');
+    await start(secret!).ended();
+    await Promise.all([0, 1, 2].map(i => start(asMember(serve!, i)).says('ready to serve')));
+    const [, name, value] = /^export (\w+)=(.*)/.exec(here(variable!))!;
+    env[name!] = value;
+    let said = '';
+    for (const line of lines) {
+      if (line.includes(' watch ')) await watch(line);
+      else said += await start(line).ended();
+    }
+    expect(said).toMatch(/hello, world.*backed up.*backed up.*healthy/s);
+  },
+  TEST_MS,
+);
+
+test(
+  'README.md: clients are served',
+  async () => {
+    const [put, status, etcdctl] = commandsOf('README.md').filter(line => !line.startsWith('npm'));
+    expect(await start(put!).ended()).toBe('OK\n');
+    expect(await start(status!).ended()).toContain('healthy');
+    if (spawnSync('etcdctl').error && !process.env['CI']) return void tried.add(etcdctl!);
+    expect(await start(etcdctl!).ended()).toBe('greeting\nhello\n');
+  },
+  TEST_MS,
+);
+
+test(
+  'docs/running.md: a member comes and goes',
+  async () => {
+    const [add, serve, ...lines] = commandsOf('docs/running.md');
+    await start(add!).ended();
+    const member = start(serve!);
+    await member.says('ready to serve');
+    for (const line of lines) await start(line).ended();
+    await member.says('was removed');
+  },
+  TEST_MS,
+);
+
+test(
+  "docs/recovery.md: one member's data goes on alone",
+  async () => {
+    await stopAll();
+    const [ask, accept] = commandsOf('docs/recovery.md');
+    const asking = start(ask!);
+    await asking.ended().catch(() => {});
+    await asking.says('--accept-data-loss');
+    await start(accept!).ended();
+    await start(commandsOf('docs/server.md')[1]!).says('ready to serve');
+    expect(await start('kontiki get greeting').ended()).toContain('hello');
+  },
+  TEST_MS,
+);
+
+test.each(commandsOf('docs/SIMULATOR.md'))(
+  'docs/SIMULATOR.md: %s',
+  async line => {
+    if (line.endsWith('--open')) await start(line).says('http://127.0.0.1');
+    else expect(await start(line).ended()).toMatch(/\d/);
+  },
+  TEST_MS,
+);
+
+test.each([
+  ['npm start', 'Leader elected'],
+  ['npm run playground', 'http://127.0.0.1'],
+])(
+  'README.md: %s',
+  async (line, words) => {
+    // In a group of its own, so that all of it gets the signal, as after Ctrl-C.
+    const child = spawn('sh', ['-c', here(line)], { env, detached: true });
+    const program = new RunningProgram(child);
+    await program.says(words).finally(() => process.kill(-child.pid!, 'SIGINT'));
+    await program.ended().catch(() => {});
+  },
+  TEST_MS,
+);
+
+test('no command of the manual is left out', () => {
+  expect(commandsIn(allSamples('sh')).filter(line => !tried.has(line))).toEqual([]);
+});

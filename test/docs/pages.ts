@@ -1,0 +1,47 @@
+// The pages of the manual, and the code that stands in them.
+
+import { readdirSync, readFileSync } from 'node:fs';
+
+export const PAGES = ['.', 'docs'].flatMap(folder => {
+  const names = readdirSync(folder).filter(name => name.endsWith('.md'));
+  return names.map(name => (folder === '.' ? name : `${folder}/${name}`));
+});
+
+/** Their samples need an etcd or damaged data, and are run by the tests of their subject. */
+export const WITH_OWN_TESTS = ['backup', 'client', 'divergence', 'etcd', 'from-etcd3'].map(
+  name => `docs/${name}.md`,
+);
+
+export interface Sample {
+  readonly page: string;
+  readonly language: string;
+  readonly text: string;
+  /** What the page says that it prints. */
+  readonly prints: string | undefined;
+}
+
+const BLOCK = /^```(\w*)\n(.*?)^```$(?:\n\nIt prints\n\n```\n(.*?)^```$)?/gms;
+
+export const textOf = (page: string) => readFileSync(page, 'utf8');
+
+export function samplesOf(page: string, ...languages: string[]): Sample[] {
+  return [...textOf(page).matchAll(BLOCK)]
+    .map(([, language, text, prints]) => ({ page, language: language!, text: text!, prints }))
+    .filter(({ language }) => languages.includes(language));
+}
+
+export function allSamples(...languages: string[]): Sample[] {
+  const pages = PAGES.filter(page => !WITH_OWN_TESTS.includes(page));
+  return pages.flatMap(page => samplesOf(page, ...languages));
+}
+
+/** One command a line, without comments. */
+export function commandsIn(samples: readonly Sample[]): string[] {
+  const lines = samples.flatMap(({ text }) =>
+    text
+      .replace(/\\\n */g, '')
+      .trim()
+      .split('\n'),
+  );
+  return lines.map(line => line.replace(/ +# .*/, ''));
+}

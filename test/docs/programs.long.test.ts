@@ -1,0 +1,81 @@
+// Each program of the manual runs with the built package, as it is printed there.
+
+import { spawnSync } from 'node:child_process';
+import { afterAll, expect, test } from 'vitest';
+import { Sandbox } from '../programs/sandbox.ts';
+import { freePorts } from '../support/process-ports.ts';
+import { allSamples, samplesOf } from './pages.ts';
+
+const sandbox = new Sandbox();
+afterAll(() => sandbox[Symbol.asyncDispose]());
+
+const samples = allSamples('js', 'ts')
+  .filter(({ page }) => page !== 'README.zh-CN.md')
+  .map((sample, i) => ({ ...sample, file: `sample-${i}/main.${sample.language}` }));
+const fragments = samples.filter(({ text }) => !text.startsWith('import '));
+const services = samples.filter(({ text }) => text.includes('process.argv[2]'));
+const programs = samples.filter(one => !fragments.includes(one) && !services.includes(one));
+for (const { file, text } of programs) sandbox.write(file, text);
+
+test.each(programs)(
+  '$page: $file prints what the page says',
+  async ({ file, prints }) => {
+    const output = await sandbox.start(file).ended();
+    expect(output).toEqual(prints ?? expect.any(String));
+  },
+  60_000,
+);
+
+test('the programs compile with the tsconfig.json of the manual', () => {
+  const config = JSON.parse(samplesOf('docs/install.md', 'json')[0]!.text);
+  const files = programs.map(({ file }) => file).filter(file => file.endsWith('.ts'));
+  sandbox.write('manual.json', JSON.stringify({ ...config, files }));
+  const args = ['node_modules/typescript/bin/tsc', '--noEmit', '-p', 'manual.json'];
+  const run = spawnSync(process.execPath, args, { cwd: sandbox.folder, encoding: 'utf8' });
+  expect([run.stdout, run.status]).toEqual(['', 0]);
+}, 120_000);
+
+test('each program of three processes is one that another test starts', () => {
+  // test/package.long.test.ts and test/chaos/service.long.test.ts
+  const pages = ['README.md', 'docs/locks.md', 'docs/service.md', 'docs/start.md'];
+  expect(services.map(({ page }) => page)).toEqual(pages);
+});
+
+/** What fragments take for granted: a node among others, two that wait to be added, a web server, a tracer. */
+function around(text: string, ports: readonly number[]): string {
+  return `
+    import assert from 'node:assert/strict';
+    import fastify from 'fastify';
+    import { createNode, fileStorage, OPEN_METRICS_TYPE, openMetrics, tcpTransport } from 'kontiki';
+    const at = id => '127.0.0.1:' + [${ports}][id - 1];
+    const optionsOf = (id, ...others) => ({
+      id,
+      peers: Object.fromEntries([id, ...others].map(id => [id, at(id)])),
+      machine: { apply: command => command, snapshot: () => null, restore() {} },
+      storage: fileStorage('data/' + id),
+      transport: tcpTransport(),
+    });
+    const [node] = await Promise.all([1, 2].map(id => createNode(optionsOf(id, 1, 2))));
+    await node.ready;
+    for (const id of [4, 5]) {
+      const waiting = await createNode({ ...optionsOf(id, 1), join: true });
+      while (!/add/.test(waiting.report().waitsFor)) await new Promise(go => setTimeout(go, 10));
+    }
+    const [options, command, app, routes] = [optionsOf(3), 1, fastify(), []];
+    const [propagation, context] = [{ inject() {} }, { active() {} }];
+    app.addHook('onRoute', ({ url }) => routes.push(url));
+    ${text.replace("'10.0.0.5:7000'", 'at(5)')}
+    for (const url of routes) assert.equal((await app.inject(url)).statusCode, 200);
+    console.log('done');
+    process.exit();`;
+}
+
+test.each([...new Set(fragments.map(({ page }) => page))])(
+  'the fragments of %s run',
+  async page => {
+    const own = fragments.filter(one => one.page === page).map(({ text }) => `{\n${text}}`);
+    sandbox.write(`${page}/main.js`, around(own.join('\n'), await freePorts(5)));
+    expect(await sandbox.start(`${page}/main.js`).ended()).toBe('done\n');
+  },
+  60_000,
+);

@@ -58,7 +58,10 @@ describe.skipIf(!existsSync(join(root, '.git')))('the first program of docs/star
   const ways = INSTALLERS.flatMap(by => ['tarball', 'clone', 'git URL'].map(from => [by, from]));
   test.each(ways)('installed by %s from a %s', { timeout: INSTALL_MS }, async (by, from) => {
     const project = mkdtempSync(join(folder, 'project-'));
-    const allowed = { pnpm: { onlyBuiltDependencies: ['kontiki'] } };
+    const commit = await run(sources['clone']!, 'git', 'rev-parse', 'HEAD');
+    const allowed = {
+      pnpm: { onlyBuiltDependencies: [`kontiki@${sources['git URL']}#${commit}`] },
+    };
     writeFileSync(join(project, 'package.json'), JSON.stringify(allowed));
     const add = by === 'npm' ? ['npm', 'install'] : ['npx', '--yes', by!, 'add'];
     await run(project, ...add, sources[from!]!);

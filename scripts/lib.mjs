@@ -29,11 +29,17 @@ export function bin(name) {
   return join(root, 'node_modules', '.bin', name);
 }
 
+/** @returns {boolean} false after an installation with NODE_ENV=production, too */
+export function hasTools() {
+  return existsSync(join(root, 'node_modules', 'esbuild'));
+}
+
 /** Installs the locked dependencies unless they are there and as new as the lock file. */
 export function ensureInstalled() {
   const marker = join(root, 'node_modules', '.package-lock.json');
   const lock = join(root, 'package-lock.json');
-  if (existsSync(marker) && statSync(marker).mtimeMs >= statSync(lock).mtimeMs) return;
+  const isCurrent = existsSync(marker) && statSync(marker).mtimeMs >= statSync(lock).mtimeMs;
+  if (isCurrent && hasTools()) return;
   const [major, minor] = process.versions.node.split('.').map(Number);
   if (major < 20 || (major === 20 && minor < 19)) {
     console.error(`Kontiki needs Node 20.19 or newer, this is ${process.versions.node}.`);

@@ -2,6 +2,7 @@
 // edits of test/mutants. Each has a lesson or a seed with which the search for harm begins, and the kinds
 // of trouble that bring it out.
 
+import type { Rule } from '../src/raft/trace.ts';
 import type { Hint } from './engine/hunt.ts';
 
 export const BROKEN_RULES = {
@@ -122,3 +123,19 @@ export interface BrokenCores {
   readonly core: string;
   readonly pieces: Readonly<Record<string, Piece>>;
 }
+
+/** The rules that a core with this bug still cites, and no longer obeys. */
+export const DISOBEYED: Readonly<Partial<Record<BrokenRule, readonly Rule[]>>> = {
+  'vote-twice': ['RV2'],
+  'vote-any-log': ['RV2'],
+  'vote-by-length': ['RV2'],
+  'half-is-a-quorum': ['Cand2', 'Lead4'],
+  'old-vote-replies': ['Cand2'],
+  'term-not-adopted': ['All2'],
+  'prevote-raises-term': ['§9.6'],
+  'truncate-always': ['AE3'],
+  'conflict-kept': ['AE3'],
+  'next-never-backs-up': ['Lead3'],
+  'commit-old-terms': ['Lead4'],
+  'commit-leader-index': ['AE5'],
+};

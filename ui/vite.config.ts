@@ -81,6 +81,7 @@ export default defineConfig({
   root,
   // Works from any folder of any web server.
   base: './',
+  envPrefix: 'KONTIKI_PLAYGROUND_',
   build: {
     outDir,
     emptyOutDir: true,

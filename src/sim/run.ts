@@ -60,6 +60,8 @@ class Simulation {
   readonly #trace: TraceRing;
   readonly #calm: CalmParts;
   readonly #traffic = new Traffic();
+  /** For each node, the number of the start in which it took its last step. */
+  readonly #steppedIn = new Map<number, number>();
 
   constructor(options: SimulateOptions, createWorkload: CreateWorkload) {
     this.#options = options;
@@ -209,7 +211,20 @@ class Simulation {
     if (onTrace === undefined) return;
     const sentAt =
       input.kind === 'receive' ? this.#network.departures?.get(input.message) : undefined;
-    onTrace(this.#world.nowMs, event, sentAt === undefined ? null : sentAt / 1000);
+    const down = this.#downBeside(event.node);
+    onTrace(this.#world.nowMs, event, sentAt === undefined ? null : sentAt / 1000, down);
+  }
+
+  /** A node counts as down until the first step of its process. */
+  #downBeside(node: number): number[] {
+    const { members } = this.#cluster;
+    this.#steppedIn.set(node, this.#cluster.member(node)!.starts);
+    return members
+      .filter(
+        ({ id, incarnation, starts }) =>
+          id !== node && (incarnation === null || this.#steppedIn.get(id) !== starts),
+      )
+      .map(({ id }) => id);
   }
 
   #probeLater(chance: Prng): void {

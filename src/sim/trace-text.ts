@@ -3,9 +3,14 @@
 import type { TraceEvent } from '../raft/trace.ts';
 import type { Violation } from './types.ts';
 
-export function stepLine(timeMs: number, event: TraceEvent, sentMs: number | null): string {
+export function stepLine(
+  timeMs: number,
+  event: TraceEvent,
+  sentMs: number | null,
+  down: readonly number[] = [],
+): string {
   const sent = sentMs === null ? {} : { sentMs };
-  return `${JSON.stringify({ timeMs, ...sent, ...event })}\n`;
+  return `${JSON.stringify({ timeMs, ...sent, ...event, ...(down.length > 0 && { down }) })}\n`;
 }
 
 /** Nothing for a run that broke nothing. */

@@ -177,7 +177,13 @@ export interface SimulateOptions {
   /** Only these properties count: what would one check alone have found? */
   readonly properties?: readonly string[];
   /** Called with every step of every core; `sentMs`: when the message that it received was sent, or null. */
-  readonly onTrace?: (timeMs: number, event: TraceEvent, sentMs: number | null) => void;
+  readonly onTrace?: (
+    timeMs: number,
+    event: TraceEvent,
+    sentMs: number | null,
+    /** The other nodes that do not run at this moment. */
+    down?: readonly number[],
+  ) => void;
   /** Steps of the trace kept for the report. */
   readonly traceMax?: number;
 }

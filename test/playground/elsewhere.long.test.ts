@@ -125,7 +125,7 @@ describe('a log of another Raft', () => {
     ['a role that is a number', 'role=2'],
     ['a term that is none', 'term=x'],
     ['commands with spaces', 'log=[1:put x]'],
-    ['structs without names', 'log=[{1 x}]'],
+    ['structs without a term', 'log=[{x y}]'],
     ['an entry without the one before it', 'entry=3:1:x'],
   ])('with %s says what was left out', (_, field) => {
     const { finding, recording } = readText(`S1 vote=S1 term=1\nS1 ${field}`, '');
@@ -339,6 +339,19 @@ describe('a run of the simulator', () => {
     expect(verdict.violation?.property).toBe('A-46');
     expect(shown.broken).toBe(shown.length);
     expect(shown.frame.n).toBe(shown.length);
+  });
+
+  test('shows a leader that has crashed as down, and a node that has taken no step', async () => {
+    const lines: string[] = [];
+    const onTrace = (...step: Parameters<typeof stepLine>) => lines.push(stepLine(...step));
+    await simulator.simulate({ seed: 3, plan: { ...plan, nodes: 3, classes: ['crash'] }, onTrace });
+    const { recording, finding } = readText(lines.join(''), '');
+    const frames = Array.from({ length: finding.steps }, (_, n) => recording.go(n).frame.servers);
+    const crashes = (was: ServerView, now: ServerView) => was.role === 'leader' && !now.up;
+    expect(
+      frames.slice(1).some((now, n) => now.some((one, i) => crashes(frames[n]![i]!, one))),
+    ).toBe(true);
+    expect(readText(lines[0]!, '').finding.servers).toBe(3);
   });
 
   test('comes as a trace file, too', async () => {

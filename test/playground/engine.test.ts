@@ -7,6 +7,7 @@ import { prepare } from '../../ui/engine/lesson.ts';
 import { Player } from '../../ui/engine/player.ts';
 import { USUAL } from '../../ui/engine/run.ts';
 import { LESSONS } from '../../ui/lessons/index.ts';
+import { publicLink } from '../../ui/page/public-link.ts';
 import { EN } from '../../ui/words/en.ts';
 import type { Words } from '../../ui/words/types.ts';
 import { ZH } from '../../ui/words/zh.ts';
@@ -84,6 +85,19 @@ describe('lessons', () => {
     expect([...listed].sort()).toEqual([...LESSONS.map(({ id }) => id), ...pages].sort());
   });
 
+  test('each remark of the core is said in Chinese, and names servers by their names', () => {
+    const notes = SOUND.flatMap(({ id }) => {
+      const open = player(id);
+      const steps = open.shown.stops.flatMap(stop => open.go(stop).steps);
+      return steps.flatMap(({ rules, broken }) => [
+        ...rules.map(r => r.note),
+        ...broken.map(b => b.message),
+      ]);
+    });
+    expect([...new Set(notes)].filter(note => /[a-z]{3}/.test(ZH.remark(note)))).toEqual([]);
+    expect(EN.remark('term 2 of 3')).toBe('S3 is in term 2');
+  });
+
   test('both languages ask the same questions with the same right answers', () => {
     const asked = ({ lessons }: Words) =>
       LESSONS.map(({ id }) =>
@@ -91,6 +105,14 @@ describe('lessons', () => {
       );
     expect(asked(ZH)).toEqual(asked(EN));
   });
+});
+
+test('a link from a page on this machine leads to the public copy', () => {
+  const copy = 'https://example.org/raft/';
+  expect(publicLink('http://127.0.0.1:81/?lang=zh#step=7', copy)).toBe(`${copy}?lang=zh#step=7`);
+  expect(publicLink('file:///ui/index.html#step=7', copy)).toBe(`${copy}#step=7`);
+  expect(publicLink('https://example.edu/#step=7', copy)).toBe('https://example.edu/#step=7');
+  expect(publicLink('http://localhost/#step=7')).toBe('http://localhost/#step=7');
 });
 
 describe('the figures of the paper, cell by cell', () => {

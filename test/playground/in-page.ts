@@ -12,50 +12,66 @@ export const CUT_OFF = `() => {
   ];
 }`;
 
+/** Runs in the page: the parts of a question, and of the picture that it is about, that are beyond the window. */
+const OUT_OF_SIGHT = `() => {
+  const floor = document.querySelector('.controls').getBoundingClientRect().top;
+  // Seven logs and a question fill a phone, and those questions are about the logs.
+  const isFull = innerWidth < 600 && document.querySelectorAll('.server').length > 5;
+  return ['.answers', '.logs table', ...(isFull ? [] : ['.server .body'])].filter(name => {
+    const { top, bottom } = document.querySelector(name).getBoundingClientRect();
+    return top < 0 || bottom > floor + 1;
+  });
+}`;
+
 /**
- * Runs in the page: a person who goes from stop to stop, answers what is asked, and clicks Next before the
- * last one. Gives the stop that each lesson has come to, and what was cut off on the way. What is looked at is
- * laid out, and nothing painted, which would take four fifths of the time.
+ * Runs in the page: a person who presses Next once for each stop and each lesson, and once more before answering a
+ * question. Gives for each lesson the stops that were shown, what was out of sight, and the messages that were drawn at
+ * both ends of their way. The page's pictures come from here, a second apart, and none is painted.
  */
-export function walkThrough(lessons: readonly string[]): string {
+export function walkThrough(lessons: number): string {
   return `(async () => {
     document.documentElement.style.visibility = 'hidden';
     const rest = new CSSStyleSheet();
-    rest.replaceSync('.lanes, .happened, .what-if { display: none }');
+    rest.replaceSync('.lanes, .happened, .what-if { display: none } * { animation: none !important }');
     document.adoptedStyleSheets.push(rest);
-    const place = () => document.querySelector('h1').textContent + document.querySelector('.fine span').textContent;
-    // Whoever asks again and again takes the time of what he waits for.
-    const moved = act => new Promise(resolve => {
+    const all = name => [...document.querySelectorAll(name)];
+    const turn = () => new Promise(resolve => setTimeout(resolve));
+    const main = document.querySelector('.walk .main');
+    let [now, seen] = [0, null];
+    const look = () => {
+      for (const { dataset: { id, way } } of all('.letter')) {
+        if (way <= 0) seen.left.add(Number(id));
+        if (way >= 1) seen.arrived.add(Number(id));
+      }
+    };
+    window.requestAnimationFrame = draw => scheduler.postTask(() => (look(), draw(now += 1000)));
+    const place = () => all('h1, .fine span').map(part => part.textContent).join();
+    const press = async () => {
       const before = place();
-      const changes = new MutationObserver(() => {
-        if (place() === before) return;
-        changes.disconnect();
-        resolve();
-      });
-      changes.observe(document.body, { childList: true, characterData: true, subtree: true });
-      act();
-    });
-    const ends = [];
-    for (const lesson of ${JSON.stringify(lessons)}) {
-      await moved(() => { location.hash = 'lesson=' + lesson + '&step=0&walk'; });
-      const stops = [...document.querySelectorAll('.stops button')];
-      const current = () => stops.findIndex(stop => stop.hasAttribute('aria-current'));
-      const cut = new Set();
-      const look = () => {
-        for (const what of (${CUT_OFF})()) cut.add(what);
-        document.querySelector('.answers button:not(.right, .wrong, .other)')?.click();
-      };
-      look();
-      for (const stop of stops.slice(1, -1)) {
-        await moved(() => stop.click());
+      main.click();
+      while (place() === before || main.textContent.includes('Skip')) await turn();
+      await turn();
+    };
+    const results = [];
+    while (results.length < ${lessons}) {
+      seen = { stops: [], hidden: new Set(), left: new Set(), arrived: new Set() };
+      for (let isLast = false; !isLast; await press()) {
         look();
+        seen.stops.push(all('.stops button').findIndex(stop => stop.hasAttribute('aria-current')));
+        for (const what of (${CUT_OFF})()) seen.hidden.add(what);
+        if (all('.ask').length > 0) {
+          main.click();
+          await turn();
+          for (const what of (${OUT_OF_SIGHT})()) seen.hidden.add(what + ' at stop ' + seen.stops.at(-1));
+          all('.answers button')[0].click();
+          await turn();
+          if (all('.why strong').length === 0) seen.hidden.add('the answer');
+        }
+        isLast = main.textContent.includes('Next lesson');
       }
-      for (let i = 0; i < 99 && current() < stops.length - 1; i++) {
-        await moved(() => document.querySelector('.walk .main').click());
-      }
-      ends.push([lesson, Math.max(0, current()), ...cut]);
+      results.push(Object.fromEntries(Object.entries(seen).map(([name, list]) => [name, [...list]])));
     }
-    return ends;
+    return results;
   })()`;
 }
 

@@ -8,6 +8,7 @@ import type { Browser, ConsoleMessage, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type PageServer, servePage } from '../../src/cli/demo/page-server.ts';
 import { Raft } from '../../src/raft/raft.ts';
+import { prepare } from '../../ui/engine/lesson.ts';
 import { Player } from '../../ui/engine/player.ts';
 import { USUAL } from '../../ui/engine/run.ts';
 import { LESSONS } from '../../ui/lessons/index.ts';
@@ -20,6 +21,7 @@ const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.mi
 interface Screen {
   readonly viewport: { readonly width: number; readonly height: number };
   readonly colorScheme?: 'light' | 'dark';
+  readonly reducedMotion?: 'reduce' | 'no-preference';
 }
 
 const DESK: Screen = { viewport: { width: 1280, height: 800 } };
@@ -48,7 +50,7 @@ describe.skipIf(path === null)('the playground in a browser', { timeout: PATIENC
 
   /** Somebody who has never been here. */
   async function openPage(): Promise<Page> {
-    // Nothing is judged by its motion, and drawing it takes most of the time.
+    // Drawing motion takes most of the time.
     const context = await browser.newContext({ locale: 'en-US', reducedMotion: 'reduce' });
     context.setDefaultTimeout(PATIENCE_MS);
     const page = await context.newPage();
@@ -81,10 +83,10 @@ describe.skipIf(path === null)('the playground in a browser', { timeout: PATIENC
   async function visit<T>(
     address: string,
     see: (page: Page) => Promise<T>,
-    { viewport, colorScheme = 'light' }: Screen = DESK,
+    { viewport, colorScheme = 'light', reducedMotion = 'reduce' }: Screen = DESK,
   ): Promise<T> {
     await window.setViewportSize(viewport);
-    await window.emulateMedia({ colorScheme });
+    await window.emulateMedia({ colorScheme, reducedMotion });
     try {
       return await look(window, address, see);
     } finally {
@@ -107,10 +109,85 @@ describe.skipIf(path === null)('the playground in a browser', { timeout: PATIENC
   /** Until the address, which names lesson and step, has this in it. */
   const reach = (page: Page, part: string) => page.waitForURL(({ hash }) => hash.includes(part));
 
-  test('each lesson leads to its end', async () => {
-    await visit('#lesson=sandbox&step=9', async page => {
-      const ends = await page.evaluate(walkThrough(LESSONS.map(({ id }) => id)));
-      expect(ends).toEqual(LESSONS.map(({ id, scenes }) => [id, scenes.length]));
+  const TAUGHT = LESSONS.filter(({ scenes }) => scenes.length > 0);
+  type Walk = Record<'stops' | 'hidden' | 'left' | 'arrived', unknown[]>;
+
+  async function walk(screen: Screen): Promise<Walk[]> {
+    const script = walkThrough(TAUGHT.length);
+    const walks = await visit('#lesson=majority', page => page.evaluate<Walk[]>(script), screen);
+    const stops = TAUGHT.map(({ scenes }) => [...scenes.keys(), scenes.length]);
+    expect(walks.map(one => one.stops)).toEqual(stops);
+    expect(
+      walks.flatMap(({ hidden }, i) => hidden.map(what => `${TAUGHT[i]!.id}: ${what}`)),
+    ).toEqual([]);
+    return walks;
+  }
+
+  test('Next leads through all stops of all lessons, and each message is seen to leave and to arrive', async () => {
+    const walks = await walk({
+      viewport: { width: 1024, height: 768 },
+      reducedMotion: 'no-preference',
+    });
+    for (const [i, lesson] of TAUGHT.entries()) {
+      if (lesson.settings?.broken !== undefined) continue;
+      const { run, stops } = prepare(lesson, Raft);
+      const player = new Player(run, Raft);
+      const causes = Array.from(
+        { length: stops.at(-1)! },
+        (_, n) => player.go(n + 1).steps.at(-1)!.cause,
+      );
+      const ids = causes.flatMap(cause => (cause.kind === 'message' ? [cause.flight.id] : []));
+      const { left, arrived } = walks[i]!;
+      expect(ids.length).toBeGreaterThan(0);
+      expect(
+        ids.filter(id => !left.includes(id) || !arrived.includes(id)),
+        lesson.id,
+      ).toEqual([]);
+    }
+  });
+
+  test('on a phone each question is in sight with its picture', async () => {
+    await walk(PHONE);
+  });
+
+  test('a server is touched where it stands, and then the words are about that run', async () => {
+    await visit('#lesson=election&step=7', async page => {
+      await page.locator('.server.leader').click();
+      await page.locator('.touch').getByRole('button', { name: 'Crash' }).click();
+      await page.waitForSelector('.server.down');
+      expect(await text(page, '.say')).toMatch(/S1 crashes.*No server leads\. Down: S1\.$/);
+      await page.keyboard.press('r');
+      await page.locator('.say', { hasText: 'S1 starts again' }).waitFor();
+      await page.getByRole('button', { name: 'Return to the lesson' }).click();
+      await page.waitForSelector('.server.leader');
+    });
+  });
+
+  test('a core without the rule of §5.4.2 does not cite it for its commit', async () => {
+    await visit('#lesson=figure-8-broken', async page => {
+      await page.locator('.stops button').nth(7).click();
+      expect(await text(page, '.rules .disobeyed')).toContain('The rule is taken out here');
+      expect(await text(page, '.rules')).not.toContain('Leaders 4');
+    });
+  });
+
+  test('a log in unknown words is read after three clicks on them, also by its link', async () => {
+    await visit('#lesson=own', async page => {
+      await page.evaluate(dropped('epoch 3: machine 1 rules\nepoch 3: machine 0 rules'));
+      for (const [word, means] of [
+        ['3', 'term'],
+        ['rules', 'is leader'],
+        ['1', 'server'],
+      ] as const) {
+        await page.getByText('No line of this log names a server').waitFor();
+        for (const name of [word, means]) {
+          await page.locator('.reading details').getByRole('button', { name, exact: true }).click();
+        }
+      }
+      await page.getByText('Broken in line 2: S1 and S0 both lead term 3').waitFor();
+      await reach(page, 'step=2&');
+      await page.reload();
+      await page.getByText('Broken in line 2:').waitFor();
     });
   });
 
@@ -302,7 +379,7 @@ describe.skipIf(path === null)('the playground in a browser', { timeout: PATIENC
       expect(await text(page, '.notice')).toContain('Choose an answer first');
       await page.keyboard.press('Enter');
       expect(await text(page, '.why')).toContain('Not quite.');
-      await page.keyboard.press('ArrowRight');
+      await page.keyboard.press('Shift+ArrowRight');
       await reach(page, 'step=1&');
       await page.keyboard.press('2');
       expect(await page.locator('.choice :checked + span').textContent()).toBe('S2');
@@ -349,7 +426,7 @@ describe.skipIf(path === null)('the playground in a browser', { timeout: PATIENC
       async page => {
         expect(await text(page, '.broken')).toContain('Leader Completeness');
         await expectAccessible(page);
-        const motion = "getComputedStyle(document.querySelector('.letter')).transitionDuration";
+        const motion = "getComputedStyle(document.querySelector('.entry div')).animationDuration";
         expect(await page.evaluate(motion)).toBe('0s');
         for (const [place, seen] of [
           ['figure-7&step=40', '.server:nth-of-type(7)'],

@@ -31,8 +31,8 @@ export async function simulated(
   const seen: Seen[] = [];
   const result = await simulate({
     ...options,
-    onTrace: (timeMs, event, sentMs) => {
-      const timed = sentMs === null ? { ...event, timeMs } : { ...event, timeMs, sentMs };
+    onTrace: (timeMs, event, sentMs, down = []) => {
+      const timed = { ...event, timeMs, down, ...(sentMs === null ? {} : { sentMs }) };
       const read = seen.length < STEPS_MAX ? reader.read(timed) : null;
       if (read !== null) seen.push(read);
     },

@@ -38,6 +38,8 @@ export interface ServerView {
   /** The last entry that only the snapshot holds. */
   readonly base: LogId;
   readonly cells: readonly Cell[];
+  /** In a log of another Raft: no line tells what its log holds now. */
+  readonly isLogUnknown?: boolean;
   readonly peers: readonly PeerView[];
   readonly config: Configuration;
   /** The state machine, `x=1 y=2`. */

@@ -2,6 +2,9 @@
 // far it is.
 
 import { decoderOf } from './decoder.ts';
+import type { Correction } from './lines/corrections.ts';
+import type { Example } from './lines/kinds.ts';
+import { plain } from './lines/parts.ts';
 import { Problem } from './problem.ts';
 import { type Finding, Recording } from './recording.ts';
 import type { Gaps, LineReader, Seen } from './seen.ts';
@@ -19,7 +22,12 @@ const SERVERS_MAX = 25;
 export interface LogFinding extends Finding, Gaps {
   /** The last line that was read of a log that is too long; null when all of it was. */
   readonly readTo: number | null;
+  /** One line of each kind. */
+  readonly examples: readonly Example[];
 }
+
+/** A regular expression with named groups, or what a person has corrected in the page's own reading. */
+export type Reading = string | readonly Correction[];
 
 export interface ReadLog {
   readonly recording: Recording;
@@ -28,6 +36,7 @@ export interface ReadLog {
 
 export class LogFile {
   readonly #pattern: RegExp | null;
+  readonly #corrections: readonly Correction[];
   readonly #stepsMax: number;
   readonly #seen: Seen[] = [];
   #reader: LineReader | null = null;
@@ -36,10 +45,10 @@ export class LogFile {
   #lines = 0;
   readonly #servers = new Set<string>();
 
-  /** A trace of `kontiki sim`, lines with `key=value`, or whatever the pattern's named groups find. */
-  constructor(pattern: string, stepsMax = STEPS_MAX) {
+  constructor(reading: Reading, stepsMax = STEPS_MAX) {
     this.#stepsMax = stepsMax;
-    this.#pattern = pattern === '' ? null : patternOf(pattern);
+    this.#pattern = typeof reading === 'string' && reading !== '' ? patternOf(reading) : null;
+    this.#corrections = typeof reading === 'string' ? [] : reading;
   }
 
   /** False when it takes no more. */
@@ -55,17 +64,20 @@ export class LogFile {
     const hasRoom = isWhole && this.#read(this.#rest);
     if (this.#seen.length === 0) throw new Problem('emptyLog');
     const recording = new Recording(this.#seen, this.#reader?.verdict);
-    const gaps = this.#reader?.gaps ?? { unread: null, lacking: null, untold: [] };
+    const gaps = this.#reader?.gaps ?? { unread: null, lacking: null, failed: null, untold: [] };
     const readTo = hasRoom ? null : this.#lines;
-    return { recording, finding: { ...recording.finding, ...gaps, readTo } };
+    const examples = this.#reader?.examples ?? [];
+    return { recording, finding: { ...recording.finding, ...gaps, readTo, examples } };
   }
 
   #read(text: string): boolean {
     if (this.#lines === LINES_MAX || this.#seen.length === this.#stepsMax) return false;
     this.#lines += 1;
-    const line = text.replace(COLOUR, '').trimEnd();
+    const line = plain(text);
     this.#reader ??=
-      this.#pattern === null && isTrace(line) ? new TraceLines() : new TextReader(this.#pattern);
+      this.#pattern === null && isTrace(line)
+        ? new TraceLines()
+        : new TextReader(this.#pattern, this.#corrections);
     const seen = this.#reader.read(line, this.#lines);
     if (seen !== null) this.#add(seen);
     return true;
@@ -73,13 +85,10 @@ export class LogFile {
 
   #add(seen: Seen): void {
     this.#seen.push(seen);
-    this.#servers.add(seen.server);
+    for (const name of [seen.server, ...(seen.others?.keys() ?? [])]) this.#servers.add(name);
     if (this.#servers.size > SERVERS_MAX) throw new Problem('manyServers', seen.text.slice(0, 60));
   }
 }
-
-/** What a terminal shows as colours. */
-const COLOUR = /\u001b\[[\d;]*m/g;
 
 /** Go and Python write `(?P<name>` for what is `(?<name>` here. */
 function patternOf(text: string): RegExp {
@@ -90,8 +99,8 @@ function patternOf(text: string): RegExp {
   }
 }
 
-export function readText(text: string, pattern: string, stepsMax = STEPS_MAX): ReadLog {
-  const file = new LogFile(pattern, stepsMax);
+export function readText(text: string, reading: Reading, stepsMax = STEPS_MAX): ReadLog {
+  const file = new LogFile(reading, stepsMax);
   return file.end(file.take(text));
 }
 
@@ -101,10 +110,10 @@ const FILE_BYTES_MAX = 256_000_000;
 /** `tell` hears which share has been read. */
 export async function readFile(
   blob: Blob,
-  pattern: string,
+  reading: Reading,
   tell: (share: number) => void,
 ): Promise<ReadLog> {
-  const file = new LogFile(pattern);
+  const file = new LogFile(reading);
   const decoder = await decoderOf(blob);
   const end = Math.min(blob.size, FILE_BYTES_MAX);
   let isWhole = blob.size <= FILE_BYTES_MAX;

@@ -1,6 +1,7 @@
 // The logs of all servers as their lines tell them, and whether a log that is printed whole can be one.
 
 import type { Cell } from './frame.ts';
+import { isUnnamed, UnnamedStructs } from './lines/unnamed-structs.ts';
 import { cellOf, wordsOf } from './log-words.ts';
 import type { Seen } from './seen.ts';
 import { SeenLog } from './seen-log.ts';
@@ -8,7 +9,8 @@ import { SeenLog } from './seen-log.ts';
 /** Most lines repeat what the ones before have told of a log: the same text gives the same cells. */
 export class LogReader {
   readonly #cells = new Map<string, Cell | null>();
-  readonly #read = new Map<string, readonly Cell[] | null>();
+  readonly #read = new Map<string, readonly Cell[]>();
+  readonly #structs = new UnnamedStructs();
   readonly #logs = new Map<string, SeenLog>();
   readonly #commits = new Map<string, number>();
   /** Servers whose log has been printed without its beginning. */
@@ -35,14 +37,15 @@ export class LogReader {
   }
 
   /** Null when an entry can't be read. */
-  cellsOf(text: string): readonly Cell[] | null {
-    let cells = this.#read.get(text);
-    if (cells === undefined) {
-      const read = wordsOf(text).map((word, i) => this.#cell(i + 1, word));
-      cells = read.every(cell => cell !== null) ? read : null;
-      if (this.#read.size === LOGS_KNOWN) this.#read.clear();
-      this.#read.set(text, cells);
-    }
+  cellsOf(text: string, termMax: number): readonly Cell[] | null {
+    const known = this.#read.get(text);
+    if (known !== undefined) return known;
+    const words = wordsOf(text);
+    const named = isUnnamed(words[0] ?? '') ? this.#structs.named(words, termMax) : words;
+    const cells = named?.map((word, i) => this.#cell(i + 1, word));
+    if (!cells?.every(cell => cell !== null)) return null;
+    if (this.#read.size === LOGS_KNOWN) this.#read.clear();
+    this.#read.set(text, cells);
     return cells;
   }
 

@@ -105,7 +105,7 @@ export class Player {
 
   /** Does something now. If this run has a future already, it is kept, and another one begins. */
   act(act: Act): Shown {
-    const { run, core, stops, steps, broken } = this.#branch;
+    const { run, core, stops, steps, broken, isOwn } = this.#branch;
     const n = this.#n;
     const acts = [...run.acts.filter(({ after }) => after < n), { after: n, act }];
     const branch = {
@@ -117,7 +117,8 @@ export class Player {
       from: n,
       isOwn: true,
     };
-    const isNew = steps.length > n || acts.length <= run.acts.length;
+    const isLesson = !isOwn && stops.length > 1;
+    const isNew = isLesson || steps.length > n || acts.length <= run.acts.length;
     if (isNew) this.#chosen = this.#branches.push(branch) - 1;
     else this.#branches[this.#chosen] = { ...branch, from: this.#branch.from };
     this.#begin(n);
@@ -127,7 +128,8 @@ export class Player {
   /** A run with the same settings in which something else was done. */
   add(acts: readonly TimedAct[]): void {
     const { run, core, stops } = this.#branch;
-    const from = run.acts.findIndex((act, i) => !isSame(act, acts[i]));
+    const other = run.acts.findIndex((act, i) => !isSame(act, acts[i]));
+    const from = other === -1 ? run.acts.length : other;
     const n = Math.min(run.acts[from]?.after ?? Infinity, acts[from]?.after ?? Infinity);
     const branch = { run: { ...run, acts }, core, stops: stops.filter(stop => stop <= n) };
     this.#chosen =

@@ -3,6 +3,8 @@
 
 import { RaftProperties } from '../../src/check/raft-properties.ts';
 import type { TraceState } from '../../src/raft/trace.ts';
+import { Causes, type Misstep } from './causes.ts';
+import { Coverage, isLogInDoubt, type Uncovered } from './coverage.ts';
 import type { Broken, Cell, Flight, Frame, ServerView, Size, Spell, Step } from './frame.ts';
 import type { Shown } from './player.ts';
 import { USUAL } from './run.ts';
@@ -17,13 +19,13 @@ const TRAILS_SHOWN = 100;
 /** No message takes longer. What is older than this is not looked through for those under way. */
 const UNDER_WAY_STEPS = 300;
 
-export interface Finding {
+export interface Finding extends Uncovered {
   readonly servers: number;
   readonly steps: number;
   /** The first line at which a property is broken. */
   readonly broken: { readonly line: number; readonly step: number; readonly text: string } | null;
-  /** Leaders whose log no line has told. */
-  readonly unseen: readonly string[];
+  /** The broken rule that led there. Where no property is broken: a second vote that did no harm. */
+  readonly cause: Misstep | null;
 }
 
 export class Recording {
@@ -40,29 +42,37 @@ export class Recording {
   #broken: Broken[] = [];
   /** What is added to the times of the log, which may begin anew with each cluster in it. */
   #shiftMs = 0;
-  readonly #unseen = new Set<string>();
+  readonly #coverage = new Coverage();
+  readonly #causes: Causes;
   readonly finding: Finding;
   #n = 0;
 
   /** `verdict`: what somebody who knew more than the log tells has found broken after its last step. */
   constructor(seen: readonly Seen[], verdict: string | null = null) {
-    this.#names = [...new Set(seen.map(({ server }) => server))].sort(byNumber);
+    const names = seen.flatMap(({ server, others }) => [server, ...(others?.keys() ?? [])]);
+    this.#names = [...new Set(names)].sort(byNumber);
+    this.#causes = new Causes(this.#names);
     this.#states = [this.#names.map((_, i) => ({ ...blank(i + 1), up: true }))];
     this.#logs = this.#names.map(() => new SeenLog());
     this.#properties = this.#judge();
     let first: Finding['broken'] = null;
+    let cause: Misstep | null = null;
     for (const what of seen) {
       this.#add(what);
-      const [broken] = this.#steps.at(-1)!.broken;
-      if (broken !== undefined) {
-        first ??= { line: what.line, step: this.#steps.length, text: broken.message };
-      }
+      const {
+        broken: [broken],
+        now,
+      } = this.#steps.at(-1)!;
+      if (broken === undefined || first !== null) continue;
+      first = { line: what.line, step: this.#steps.length, text: broken.message };
+      cause = this.#causes.of(broken, now!.term);
     }
     if (verdict !== null) {
       first ??= { line: seen.at(-1)?.line ?? 0, step: seen.length, text: verdict };
     }
     const [servers, steps] = [this.#names.length, seen.length];
-    this.finding = { servers, steps, broken: first, unseen: [...this.#unseen] };
+    if (first === null) cause = this.#causes.doubleVote;
+    this.finding = { servers, steps, broken: first, cause, ...this.#coverage.gaps };
   }
 
   get shown(): Shown {
@@ -133,6 +143,8 @@ export class Recording {
     this.#shiftMs = Math.max(0, last + LINE_MS - (seen.at ?? last));
     this.#logs = this.#names.map(() => new SeenLog());
     this.#properties = this.#judge();
+    this.#causes.forget();
+    this.#coverage.endCluster();
     const fresh = this.#states[0]!;
     for (const { id: node } of fresh) {
       this.#spells.push({ node, from: last, role: 'follower', term: 0 });
@@ -140,22 +152,53 @@ export class Recording {
     return fresh;
   }
 
-  #add(seen: Seen): void {
-    const before = seen.isAnew ? this.#beginAnew(seen) : this.#states.at(-1)!;
-    const place = this.#names.indexOf(seen.server);
-    const was = before[place]!;
-    const vote = seen.vote === null ? was.votedFor : this.#names.indexOf(seen.vote) + 1;
-    const log = this.#logs[place]!;
+  /** A server that was down is a follower when it comes back. */
+  #withOthers(servers: readonly ServerView[], { others }: Seen): readonly ServerView[] {
+    if (others === undefined || others.size === 0) return servers;
+    const from = this.#steps.at(-1)?.at ?? 0;
+    return servers.map(server => {
+      const up = others.get(this.#names[server.id - 1]!);
+      if (up === undefined) return server;
+      this.#spells.push({
+        node: server.id,
+        from,
+        role: up ? 'follower' : 'down',
+        term: server.term,
+      });
+      return { ...server, up, role: 'follower' };
+    });
+  }
+
+  /** Returns the server as the line leaves it. */
+  #take(told: Seen, was: ServerView): ServerView {
+    const log = this.#logs[was.id - 1]!;
+    const seen = isLogInDoubt(told, was, log) ? { ...told, isCut: true } : told;
+    const kept = (seen.term ?? was.term) === was.term ? was.votedFor : 0;
+    const vote = seen.vote === null ? kept : this.#names.indexOf(seen.vote) + 1;
     // An empty log is none that a trace has to tell of.
     log.isTold = (log.isTold || seen.hasRestarted) && !seen.isCut;
     const isNew = !log.isTold;
     const now = change(was, seen, vote, seen.log === null ? was : log.change(seen.log));
     this.#broken = [];
-    if (log.isTold && isNew) this.#unseen.delete(seen.server);
-    else if (now.up && now.role === 'leader' && !log.isTold) this.#unseen.add(seen.server);
+    this.#coverage.watch(seen.server, now, log);
     judge(this.#properties, seen, { log, isNew }, was, now);
-    this.#states.push(before.map((server, i) => (i === place ? now : server)));
+    return log.isTold === (now.isLogUnknown !== true) ? now : { ...now, isLogUnknown: !log.isTold };
+  }
+
+  #add(seen: Seen): void {
+    const before = this.#withOthers(
+      seen.isAnew ? this.#beginAnew(seen) : this.#states.at(-1)!,
+      seen,
+    );
+    const place = this.#names.indexOf(seen.server);
+    const was = before[place]!;
+    const now = this.#take(seen, was);
+    const servers = before.with(place, now);
+    this.#states.push(servers);
     const n = this.#steps.length + 1;
+    const hasVote = seen.vote !== null && seen.isTermUnsure === false;
+    const isLogTold = ({ id }: ServerView): boolean => this.#logs[id - 1]!.isTold;
+    this.#causes.watch({ line: seen.line, step: n, was, now, servers, hasVote, isLogTold });
     const at = this.#timeOf(seen);
     const hash = hashOf(this.#steps.at(-1)?.hash ?? 0, seen.text);
     const [role, term] = [now.up ? now.role : ('down' as const), now.term];

@@ -4,6 +4,7 @@
 import type { Message } from '../../src/raft/messages.ts';
 import type { RoleName } from '../../src/raft/report.ts';
 import type { Cell } from './frame.ts';
+import type { Example } from './lines/kinds.ts';
 
 /** A line that names a server and anything of its state. What it leaves out is as before. */
 export interface Seen {
@@ -27,14 +28,22 @@ export interface Seen {
   readonly isCut: boolean;
   /** The message that it had received, where a trace tells when that was sent. */
   readonly message: Received | null;
+  /** The server may have entered a higher term without a line. */
+  readonly isTermUnsure?: boolean;
+  /** Its log may have changed without a line. */
+  readonly logMayLag?: boolean;
+  /** Other servers that have gone down (false) or come up (true) since the line before. */
+  readonly others?: ReadonlyMap<string, boolean>;
 }
 
-/** What a judge of the log should know that he was not told. */
+/** What keeps a log from being called sound. */
 export interface Gaps {
   /** The first thing that could not be read, and was left out. */
   readonly unread: { readonly line: number; readonly text: string } | null;
   /** The first log that lacks what its server had committed: a snapshot has it, or it is lost. */
   readonly lacking: { readonly line: number; readonly server: string } | null;
+  /** The first line in which a test says that it has failed. */
+  readonly failed: Example | null;
   /** Fields of which no line says anything. */
   readonly untold: readonly string[];
 }
@@ -50,5 +59,6 @@ export interface LineReader {
   /** What the file itself says was broken at its end. */
   readonly verdict?: string | null;
   readonly gaps?: Gaps;
+  readonly examples?: readonly Example[];
   read(text: string, line: number): Seen | null;
 }

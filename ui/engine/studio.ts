@@ -10,7 +10,7 @@ import { type Simulator, simulated, type Verdict } from './elsewhere.ts';
 import type { Size } from './frame.ts';
 import { type Hint, hunt } from './hunt.ts';
 import { prepare } from './lesson.ts';
-import { type LogFinding, readFile, readText } from './log-file.ts';
+import { type LogFinding, type Reading, readFile, readText } from './log-file.ts';
 import { Player, type Shown } from './player.ts';
 import { Problem } from './problem.ts';
 import type { Recording } from './recording.ts';
@@ -23,6 +23,13 @@ export interface Place {
   readonly step: number;
   readonly settings?: Partial<Settings> | undefined;
   readonly acts?: readonly TimedAct[] | undefined;
+}
+
+/** How far a move goes. `stop`: to a stop of the lesson, and beyond those to a turning point. */
+export type Stride = Size | 'stop';
+
+function sizeOf(stride: Stride): Size {
+  return stride === 'stop' ? 'turn' : stride;
 }
 
 /** What is large or seldom asked for is loaded when it is. */
@@ -76,13 +83,13 @@ export class Studio {
   /** Opens a log at the line at which it breaks a property, or at the step that a link names. */
   async readLog(
     log: string | Blob,
-    pattern: string,
+    reading: Reading,
     step: number | null = null,
   ): Promise<{ shown: Shown; finding: LogFinding }> {
     const { recording, finding } =
       typeof log === 'string'
-        ? readText(log, pattern)
-        : await readFile(log, pattern, this.#parts.reading);
+        ? readText(log, reading)
+        : await readFile(log, reading, this.#parts.reading);
     return { shown: this.#play(recording, step ?? finding.broken?.step ?? 0), finding };
   }
 
@@ -104,16 +111,29 @@ export class Studio {
     return this.#open.forward(size);
   }
 
-  back(size: Size): Shown {
-    return this.#open.back(size);
+  /** Goes forward, and gives each step on the way for the page to play. */
+  travel(stride: Stride): Shown[] {
+    const { frame, stops } = this.#open.shown;
+    const stop = stride === 'stop' ? stops.find(n => n > frame.n) : undefined;
+    const end = stop === undefined ? this.forward(sizeOf(stride)) : this.go(stop);
+    const count = end.frame.n - frame.n;
+    if (end.isRecording || count === 0) return [end];
+    return Array.from({ length: count }, (_, i) => this.go(frame.n + 1 + i));
+  }
+
+  back(stride: Stride): Shown {
+    const { frame, stops } = this.#open.shown;
+    if (stride !== 'stop' || frame.n > stops.at(-1)!) return this.#open.back(sizeOf(stride));
+    return this.go(stops.findLast(n => n < frame.n) ?? 0);
   }
 
   act(act: Act): Shown {
     return this.#player?.act(act) ?? this.#open.shown;
   }
 
-  choose(branch: number): Shown {
-    return this.#player?.choose(branch) ?? this.#open.shown;
+  choose(branch: number, step?: number): Shown {
+    this.#player?.choose(branch);
+    return step === undefined ? this.#open.shown : this.go(step);
   }
 
   #core(broken: string | null): CoreClass | Promise<CoreClass> {

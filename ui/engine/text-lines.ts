@@ -1,6 +1,10 @@
-// Log lines of any Raft: `key=value`, or whatever the named groups of a regular expression find.
+// Log lines of any Raft: as lines/ understands them, or by the named groups of a regular expression.
 
 import type { RoleName } from '../../src/raft/report.ts';
+import { type Correction, correctedParts } from './lines/corrections.ts';
+import { type Example, Kinds } from './lines/kinds.ts';
+import { KnownTerms } from './lines/known-terms.ts';
+import type { Part } from './lines/parts.ts';
 import { LogReader } from './log-reader.ts';
 import type { Gaps, LineReader, Seen } from './seen.ts';
 
@@ -12,124 +16,134 @@ const ROLES: readonly (readonly [RegExp, RoleName | 'down'])[] = [
   [/^(f|s)|follower/i, 'follower'],
 ];
 
-/** The names of Figure 2 and of the lab's skeleton. */
-const ALIASES: Readonly<Record<string, string>> = {
-  currentterm: 'term',
-  votedfor: 'vote',
-  commitindex: 'commit',
-  lastapplied: 'applied',
-  state: 'role',
-};
-
-/** Commands that are bytes are printed in brackets of their own. */
-const PAIR =
-  /\b(time|server|term|role|vote|commit|applied|log|entry|currentTerm|votedFor|commitIndex|lastApplied|state)=(\[(?:[^[\]]|\[[^[\]]*\])*\]|"[^"]*"|\S+)/gi;
-/** As Go's `log` package begins its lines; whole seconds are too coarse to draw anything by. */
-const CLOCK =
-  /^\s*(?:\d{4}[-/]\d\d[-/]\d\d[ T])?(\d\d):(\d\d):(\d\d)(?:[.,](\d+))?(?:Z|[+-]\d\d:\d\d)?\s+/;
-/** A word like LOG1 before a server is the topic of the line. */
-const LEADING =
-  /^\s*(?:(\d+(?:\.\d+)?)(?:ms)?\s+)?(?:[A-Z]{3,}\d?\s+(?=S\d|\[\d))?(?:\[(\w+)\]|([A-Za-z]+\d+|[A-Za-z])(?=[\s:]|$))/;
 /** What the course's tests and `go test -v` print between two clusters. */
-const NEXT_CLUSTER = /^(Test \(|=== RUN)/;
+const NEXT_CLUSTER = /^(Test \(|Test: |=== RUN)/;
+const TESTER_FAILED = /^(\s*--- FAIL|FAIL\b|panic: |Fatal: )|\bapply error: /;
+const TESTER_SAYS = /^\s*(config|test|\w+_test)\.go:\d+: /;
 const DAY_MS = 86_400_000;
-const JUDGED = ['role', 'log', 'commit'] as const;
+const JUDGED = ['term', 'role', 'log', 'commit'] as const;
+const STATE = [...JUDGED, 'vote', 'applied', 'entry'];
 
 type Fields = Readonly<Partial<Record<string, string>>>;
+type Take = <T>(name: string, read: (text: string) => T | null) => T | null;
 
-/**
- * `120 S1 term=2 role=leader vote=S1 log=[1:x=1 2:y=2] commit=1`. `log` is the whole log, each entry as its
- * term or as term:command; `entry=3:2:z=1` is what stands at index 3 and last.
- */
 export class TextReader implements LineReader {
   readonly #pattern: RegExp | null;
+  readonly #corrections: readonly Correction[];
   readonly #logs = new LogReader();
   readonly #told = new Set<string>();
+  readonly #kinds = new Kinds();
+  #terms = new KnownTerms();
   #unread: Gaps['unread'] = null;
   #lacking: Gaps['lacking'] = null;
+  #failed: Example | null = null;
   #midnight: number | null = null;
   #isAnew = false;
+  /** Only `log=` promises that each change of a log is printed. */
+  #mayLag = false;
 
-  /** `pattern`: named groups instead of `key=value`. */
-  constructor(pattern: RegExp | null = null) {
+  constructor(pattern: RegExp | null = null, corrections: readonly Correction[] = []) {
     this.#pattern = pattern;
+    this.#corrections = corrections;
   }
 
   get gaps(): Gaps {
     const untold = JUDGED.filter(name => !this.#told.has(name));
-    return { unread: this.#unread, lacking: this.#lacking, untold };
+    return { unread: this.#unread, lacking: this.#lacking, failed: this.#failed, untold };
+  }
+
+  get examples(): readonly Example[] {
+    return this.#kinds.examples;
   }
 
   read(text: string, line: number): Seen | null {
-    if (NEXT_CLUSTER.test(text)) {
-      this.#isAnew = true;
-      this.#logs.forget();
-    }
-    const fields = this.#pattern === null ? this.#pairsOf(text) : this.#pattern.exec(text)?.groups;
-    if (fields?.['server'] === undefined) return null;
-    const isAnew = this.#isAnew;
+    if (this.#isOfTester({ line, text })) return null;
+    const parts = this.#pattern === null ? this.#partsOf({ line, text }) : [];
+    const fields: Fields =
+      this.#pattern?.exec(text)?.groups ?? Object.fromEntries(parts.map(p => [p.field, p.value]));
+    const hasState = STATE.some(name => fields[name] !== undefined);
+    if (fields['server'] === undefined) return hasState ? this.#leaveOut(line, text) : null;
+    const isEvent = parts.some(part => part.field === 'role' && part.isEvent);
+    const seen = this.#seen(fields, nameOf(fields['server']), { line, text }, isEvent);
+    if (!hasState && this.#pattern === null) return null;
     this.#isAnew = false;
-    return this.#seen(fields, fields['server'], { line, text, isAnew });
+    return seen;
   }
 
-  #seen(fields: Fields, server: string, about: Pick<Seen, 'line' | 'text' | 'isAnew'>): Seen {
-    const take = <T>(name: string, read: (text: string) => T | null): T | null => {
+  #isOfTester({ line, text }: Example): boolean {
+    if (NEXT_CLUSTER.test(text)) {
+      [this.#isAnew, this.#terms] = [true, new KnownTerms()];
+      this.#logs.forget();
+      return true;
+    }
+    if (!TESTER_FAILED.test(text)) return TESTER_SAYS.test(text) && !/\w=/.test(text);
+    this.#failed ??= { line, text: text.trim().slice(0, 2 * UNREAD_SHOWN) };
+    return true;
+  }
+
+  #partsOf(example: Example): Part[] {
+    this.#kinds.add(example);
+    const parts = correctedParts(example.text, this.#corrections);
+    const log = parts.find(({ field }) => field === 'log');
+    if (log !== undefined) this.#mayLag ||= !example.text.endsWith('log=', log.from);
+    return parts;
+  }
+
+  #seen(fields: Fields, server: string, about: Example, isEvent: boolean): Seen {
+    const take = this.#taker(fields, about.line);
+    const [role, vote] = [take('role', roleOf), take('vote', nameOf)];
+    const term = this.#terms.take(server, {
+      ...{ term: take('term', numberOf), carried: Number(fields['carried']) || 0 },
+      ...{ isState: (role ?? vote) !== null, beginsElection: isEvent && role === 'candidate' },
+    });
+    const isTermSure = this.#terms.isSure(server);
+    return {
+      ...{ ...about, server, term, vote, ...this.#logOf(server, take, about.line) },
+      role: role === 'leader' && !isTermSure ? this.#leaveOut(about.line, about.text) : role,
+      at: take('time', text => ({ ms: this.#timeOf(text) }))?.ms ?? null,
+      applied: take('applied', numberOf),
+      ...{ isAnew: this.#isAnew, hasRestarted: false, message: null },
+      ...{ isTermUnsure: !isTermSure, logMayLag: this.#mayLag },
+    };
+  }
+
+  #logOf(server: string, take: Take, line: number): Pick<Seen, 'log' | 'isCut' | 'commit'> {
+    const commit = take('commit', numberOf);
+    const entry = take('entry', text => this.#logs.entry(server, text));
+    const whole = take('log', text => this.#logs.cellsOf(text, this.#terms.highest));
+    const log = whole === null ? null : this.#logs.whole(server, whole, commit ?? 0);
+    const isCut = whole !== null && log === null;
+    if (isCut) this.#lacking ??= { line, server };
+    if (commit !== null) this.#logs.commits(server, commit);
+    return { log: entry ?? log, isCut, commit };
+  }
+
+  #taker(fields: Fields, line: number): Take {
+    return (name, read) => {
       const text = fields[name];
       if (text === undefined) return null;
       const value = read(text);
       if (value !== null) this.#told.add(name === 'entry' ? 'log' : name);
-      else this.#unread ??= { line: about.line, text: `${name}=${text}`.slice(0, UNREAD_SHOWN) };
-      return value;
-    };
-    const name = nameOf(server);
-    const commit = take('commit', numberOf);
-    const entry = take('entry', text => this.#logs.entry(name, text));
-    const whole = take('log', text => this.#logs.cellsOf(text));
-    const log = whole === null ? null : this.#logs.whole(name, whole, commit ?? 0);
-    const isCut = whole !== null && log === null;
-    if (isCut) this.#lacking ??= { line: about.line, server: name };
-    if (commit !== null) this.#logs.commits(name, commit);
-    return {
-      ...about,
-      server: name,
-      at: take('time', numberOf),
-      term: take('term', numberOf),
-      role: take('role', roleOf),
-      vote: take('vote', nameOf),
-      commit,
-      applied: take('applied', numberOf),
-      ...{ hasRestarted: false, isCut },
-      log: entry ?? log,
-      message: null,
+      else if (name === 'log') this.#mayLag = true;
+      return value ?? this.#leaveOut(line, `${name}=${text}`);
     };
   }
 
-  #pairsOf(line: string): Fields | null {
-    const fields: Record<string, string> = {};
-    for (const [, key = '', value = ''] of line.matchAll(PAIR)) {
-      const name = key.toLowerCase();
-      fields[ALIASES[name] ?? name] = value.replace(/^"|"$/g, '');
-    }
-    if (Object.keys(fields).length === 0) return null;
-    const clock = CLOCK.exec(line);
-    const rest = clock === null ? line : line.slice(clock[0].length);
-    const [, time = this.#timeOf(clock), bracketed, server = bracketed] = LEADING.exec(rest) ?? [];
-    return {
-      ...(time === undefined ? {} : { time }),
-      ...(server === undefined ? {} : { server }),
-      ...fields,
-    };
+  #leaveOut(line: number, text: string): null {
+    this.#unread ??= { line, text: text.slice(0, UNREAD_SHOWN) };
+    return null;
   }
 
-  /** Since the first line that tells the time of day. */
-  #timeOf(clock: RegExpExecArray | null): string | undefined {
-    if (clock?.[4] === undefined) return undefined;
-    const [, hours, minutes, seconds, fraction] = clock;
+  /** A time of day counts from the first one. Whole seconds are too coarse to draw anything by. */
+  #timeOf(text: string): number | null {
+    if (!text.includes(':')) return numberOf(text);
+    const [hours, minutes, seconds, fraction] = text.split(/[:.,]/);
     const ofDay = (Number(hours) * 60 + Number(minutes)) * 60 + Number(`${seconds}.${fraction}`);
+    if (Number.isNaN(ofDay)) return null;
     this.#midnight ??= ofDay * 1_000;
     const since = ofDay * 1_000 - this.#midnight;
     // A little before the first line: of two servers that wrote at the same time one was later to print.
-    return String(since < -DAY_MS / 2 ? since + DAY_MS : since);
+    return Math.max(0, since < -DAY_MS / 2 ? since + DAY_MS : since);
   }
 }
 

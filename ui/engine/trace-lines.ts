@@ -11,6 +11,8 @@ export interface TimedEvent extends TraceEvent {
   readonly timeMs: number;
   /** When the message was sent that it received; missing in other steps and in old files. */
   readonly sentMs?: number;
+  /** The other nodes that do not run at this moment. */
+  readonly down?: readonly number[];
 }
 
 /** Ticks and heartbeats that change nothing would be nine of ten steps. */
@@ -28,6 +30,7 @@ export class TraceReader {
   readonly #logs = new Map<number, number[]>();
   #line = 0;
   #at = 0;
+  #down: readonly number[] = [];
 
   read(event: TimedEvent): Seen | null {
     this.#line += 1;
@@ -35,8 +38,10 @@ export class TraceReader {
     const isAnew = event.timeMs < this.#at;
     this.#at = event.timeMs;
     if (isAnew) for (const known of [this.#before, this.#logs]) known.clear();
+    if (isAnew) this.#down = [];
     this.#learn(event);
-    if (!isWorthSeeing(event) && event.step > 1) return null;
+    const others = this.#changesOfOthers(event);
+    if (!isWorthSeeing(event) && event.step > 1 && others.size === 0) return null;
     const { now, node, rules, input, from, timeMs } = event;
     const cause = from === 0 ? input : `${input} of S${from}`;
     const notes = rules.map(({ rule, note }) => (note === '' ? rule : `${rule}: ${note}`));
@@ -54,7 +59,15 @@ export class TraceReader {
       log: this.#changeOf(node, now.last),
       isCut: false,
       message: receivedBy(event),
+      others,
     };
+  }
+
+  #changesOfOthers({ down }: TimedEvent): Map<string, boolean> {
+    const [was, now] = [this.#down, Array.isArray(down) ? down : []];
+    this.#down = now;
+    const changed = [...was, ...now].filter(id => was.includes(id) !== now.includes(id));
+    return new Map(changed.map(id => [`S${id}`, was.includes(id)]));
   }
 
   /** Only a leader makes entries, one behind the other, all of its term. */

@@ -3,6 +3,7 @@ import { Fidelity } from './fidelity.tsx';
 import { Happened } from './happened.tsx';
 import { Lanes } from './lanes.tsx';
 import { LessonPanel } from './lesson-panel.tsx';
+import { LineReading } from './line-reading.tsx';
 import { Logs } from './logs.tsx';
 import { Menu } from './menu.tsx';
 import { Ring } from './ring.tsx';
@@ -92,6 +93,7 @@ function Page() {
         </p>
       </div>
       {!isUnread.value && <Stage />}
+      {lesson.value === 'own' && <LineReading />}
     </div>
   );
 }

@@ -1,26 +1,68 @@
+import { useComputed } from '@preact/signals';
 import type { Size } from '../engine/frame.ts';
+import { clock } from './journey.ts';
 import { hashText } from './link.ts';
-import { back, go, hasGaps, isPlaying, next, play, shown, size, words } from './store.ts';
+import {
+  back,
+  followingLesson,
+  forward,
+  go,
+  hasGaps,
+  isAsked,
+  isPlaying,
+  next,
+  play,
+  shown,
+  size,
+  words,
+} from './store.ts';
+
+function mainWord(): 'skip' | 'next' | 'nextLesson' {
+  if (clock.value !== null) return 'skip';
+  return followingLesson.value === undefined || isAsked.value ? 'next' : 'nextLesson';
+}
 
 export function Controls() {
   const { ui, sizes, said, properties } = words.value;
   const { frame, length, stops, ended, broken } = shown.value!;
+  const isOver = ended && frame.n === length;
+  const main = useComputed(() => words.value.ui[mainWord()]);
   return (
     <section class="controls" aria-label={ui.position}>
       <div class="walk">
-        <button type="button" onClick={back} disabled={frame.n === 0}>
+        <button type="button" onClick={() => back()} disabled={frame.n === 0}>
           ← {ui.back}
         </button>
         <button
           type="button"
           class="main"
           onClick={() => next()}
-          disabled={ended && frame.n === length}
+          disabled={isOver && followingLesson.value === undefined}
         >
-          {ui.next} →
+          {main} →
         </button>
         <button type="button" onClick={play} aria-pressed={isPlaying.value}>
           {isPlaying.value ? ui.pause : ui.play}
+        </button>
+        <button
+          type="button"
+          class="step"
+          onClick={() => back(size.value)}
+          disabled={frame.n === 0}
+          aria-label={ui.stepBack}
+          title={ui.stepBack}
+        >
+          ‹
+        </button>
+        <button
+          type="button"
+          class="step"
+          onClick={() => forward(size.value)}
+          disabled={isOver}
+          aria-label={ui.stepOn}
+          title={ui.stepOn}
+        >
+          ›
         </button>
       </div>
       <input
@@ -33,7 +75,7 @@ export function Controls() {
       />
       <div class="fine">
         <span title={hashText(frame.hash)}>{said.step(frame.n, Math.round(frame.at))}</span>
-        {ended && frame.n === length && <span class="ended">{ui.ended}</span>}
+        {isOver && <span class="ended">{ui.ended}</span>}
         {broken === null ? (
           !hasGaps.value && <span title={Object.keys(properties).join(', ')}>✓ {ui.sound}</span>
         ) : (

@@ -1,15 +1,21 @@
 // The last steps in words, the newest in full: which rule acted, and what it said.
 
+import { useComputed } from '@preact/signals';
+import type { Citation } from '../../src/raft/trace.ts';
+import { type BrokenRule, DISOBEYED } from '../broken.ts';
 import type { Step } from '../engine/frame.ts';
 import { Facts } from './facts.tsx';
+import { clock } from './journey.ts';
 import { causeOf, changesOf, effectsOf } from './sentences.ts';
-import { gap, go, shown, words } from './store.ts';
+import { gap, go, nameOf, shown, words } from './store.ts';
+import { Text } from './text.tsx';
 
 const OLDER = 5;
 
 export function Happened() {
   const { steps } = shown.value!;
   const { ui, said } = words.value;
+  const isMoving = useComputed(() => clock.value !== null);
   const newest = steps.at(-1);
   const older = steps
     .slice(0, -1)
@@ -19,7 +25,7 @@ export function Happened() {
   return (
     <section class="happened">
       <h2>{ui.happened}</h2>
-      <div aria-live="polite">
+      <div aria-live="polite" aria-busy={isMoving}>
         {newest === undefined ? <p>{said.begin()}</p> : <Newest step={newest} />}
       </div>
       <ol>
@@ -42,11 +48,26 @@ function jointOf(step: Step): string {
   return step.cause.kind === 'line' && effectsOf(step).length > 0 ? ' → ' : gap.value;
 }
 
+function Cited({ rule, note }: Citation) {
+  const { rules, broken, remark, ui } = words.value;
+  const bug = shown.value!.run.settings.broken as BrokenRule;
+  const isDisobeyed = DISOBEYED[bug]?.includes(rule) === true;
+  const figure = rule.startsWith('IS') ? ui.figure13 : ui.figure2;
+  const source = rule.startsWith('§') ? `${ui.thesis} ${rule}` : figure;
+  return (
+    <li class={isDisobeyed ? 'disobeyed' : ''}>
+      <small>{isDisobeyed ? ui.disobeyed : source}</small>
+      <Text>{isDisobeyed ? broken[bug] : rules[rule]}</Text>{' '}
+      {note !== '' && <q>{remark(note, nameOf)}</q>}
+    </li>
+  );
+}
+
 /** How the core begins what it finds wrong with itself. */
 const ASSERTED = /^raft: .*does not: /;
 
 function Newest({ step }: { step: Step }) {
-  const { rules, properties, ui } = words.value;
+  const { remark, properties, ui } = words.value;
   const { cause } = step;
   const facts =
     cause.kind === 'message' ? cause.flight.facts.filter(([, value]) => value !== '') : [];
@@ -60,10 +81,8 @@ function Newest({ step }: { step: Step }) {
       <Facts facts={facts} />
       {cause.kind !== 'line' && <Facts facts={changesOf(step)} />}
       <ul class="rules">
-        {step.rules.map(({ rule, note }, i) => (
-          <li key={`${i}/${rule}`}>
-            {rules[rule]} {note !== '' && <q lang="en">{note}</q>}
-          </li>
+        {step.rules.map((citation, i) => (
+          <Cited key={`${i}/${citation.rule}`} {...citation} />
         ))}
       </ul>
       {step.failure !== null && (
@@ -78,7 +97,7 @@ function Newest({ step }: { step: Step }) {
           <strong>
             {ui.broken}: {property}.
           </strong>{' '}
-          {properties[property]} <q lang="en">{message}</q>
+          {properties[property]} <q>{remark(message)}</q>
         </p>
       ))}
     </>

@@ -5,18 +5,21 @@ import {
   chosenServer,
   closeMenu,
   dropLog,
+  forward,
   go,
   isMenuOpen,
   next,
   openMenu,
   play,
   shown,
+  size,
 } from './store.ts';
+import { closeTouch, isTouched, touchBy } from './touch.tsx';
 
 /** What a key does as often as it repeats while it is held. */
-const MOVES: Readonly<Record<string, (isHeld: boolean) => unknown>> = {
-  ArrowRight: next,
-  ArrowLeft: back,
+const MOVES: Readonly<Record<string, (event: KeyboardEvent) => unknown>> = {
+  ArrowRight: ({ shiftKey, repeat }) => (shiftKey ? forward(size.value, repeat) : next(repeat)),
+  ArrowLeft: ({ shiftKey }) => back(shiftKey ? size.value : 'stop'),
 };
 
 const KEYS: Readonly<Record<string, () => unknown>> = {
@@ -24,7 +27,7 @@ const KEYS: Readonly<Record<string, () => unknown>> = {
   End: () => go(shown.value?.length ?? 0),
   ' ': play,
   l: () => (isMenuOpen.value ? closeMenu() : openMenu()),
-  Escape: closeMenu,
+  Escape: () => (isMenuOpen.value ? closeMenu() : closeTouch()),
 };
 
 /** Keys that the focused element has a use for. */
@@ -37,6 +40,9 @@ function isTaken(key: string, target: Element): boolean {
 }
 
 export function listenToKeys(): void {
+  addEventListener('pointerdown', ({ target }) => {
+    if ((target as Element).closest('.server, .touch') === null) isTouched.value = false;
+  });
   addEventListener('keydown', event => {
     const { key, repeat, target } = event;
     if (event.ctrlKey || event.metaKey || event.altKey || isTaken(key, target as Element)) return;
@@ -44,10 +50,11 @@ export function listenToKeys(): void {
     if (server >= 1 && server <= (shown.value?.frame.servers.length ?? 0)) {
       chosenServer.value = server;
     }
+    if (!repeat) touchBy(key);
     const act = repeat ? undefined : KEYS[key];
     if (act === undefined && MOVES[key] === undefined) return;
     event.preventDefault();
-    if (act === undefined) MOVES[key]!(repeat);
+    if (act === undefined) MOVES[key]!(event);
     else act();
   });
 }

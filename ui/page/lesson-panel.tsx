@@ -1,10 +1,14 @@
+import { actText } from './sentences.ts';
 import {
   answer,
+  choose,
   chosenAnswer,
+  followingLesson,
   gap,
   go,
-  lesson,
+  isOffScript,
   lessonWords,
+  nameOf,
   scene,
   sceneWords,
   shown,
@@ -24,12 +28,14 @@ export function LessonPanel() {
         <Text>{said.goal(goal)}</Text>
       </p>
       <Stops />
-      <p class="say" aria-live="polite">
-        <Text>{sceneWords.value.say}</Text>
-      </p>
-      <Ask />
+      <div class="told">
+        <p class="say" aria-live="polite">
+          <Text>{isOffScript.value ? ownRun() : sceneWords.value.say}</Text>
+        </p>
+        {!isOffScript.value && <Ask />}
+        <WayOn />
+      </div>
       <Tool />
-      <NextLesson />
     </article>
   );
 }
@@ -100,12 +106,36 @@ function Ask() {
   );
 }
 
-function NextLesson() {
-  const { groups, lessons, ui } = words.value;
-  const order = groups.flatMap(([, ids]) => ids);
-  const following = order[order.indexOf(lesson.value) + 1];
-  const { stops, frame } = shown.value!;
-  if (following === undefined || stops.length < 2 || frame.n < stops.at(-1)!) return null;
+/** What the person has done last, and how the cluster stands now. */
+function ownRun(): string {
+  const { ui, said } = words.value;
+  const { frame, run } = shown.value!;
+  const last = run.acts.findLast(({ after }) => after < frame.n);
+  const leaders = frame.servers.filter(({ up, role }) => up && role === 'leader');
+  const down = frame.servers.filter(({ up }) => !up).map(({ id }) => nameOf(id));
+  return [
+    ui.ownRun,
+    last?.after === frame.n - 1 && actText(last.act),
+    leaders.length === 0 && ui.noLeader,
+    ...leaders.map(({ id, term, commit }) => said.leads(nameOf(id), term, commit)),
+    down.length > 0 && said.areDown(down.join(', ')),
+  ]
+    .filter(Boolean)
+    .join(gap.value);
+}
+
+function WayOn() {
+  const { lessons, ui } = words.value;
+  const following = followingLesson.value;
+  if (isOffScript.value) {
+    const stop = shown.value!.stops.at(-1)!;
+    return (
+      <button type="button" class="next-lesson" onClick={() => choose(0, stop)}>
+        {ui.toLesson}
+      </button>
+    );
+  }
+  if (following === undefined) return null;
   return (
     <button type="button" class="next-lesson" onClick={() => visit(following)}>
       {ui.nextLesson}: {lessons[following]?.title}

@@ -12,6 +12,7 @@ export interface Link extends Place {
   /** Of a log that is short enough to travel, and the pattern that reads it. */
   readonly text?: string;
   readonly pattern?: string;
+  readonly corrections?: unknown;
   /** The length of a log that is too long for that. */
   readonly left?: number;
   /** Cut short on its way: what was done in the run is missing. */

@@ -69,13 +69,13 @@ function Row({ server, leader, indexes }: RowParts) {
         const isOther = cell !== undefined && differs(cell, leader);
         return <Entry key={index} {...{ server, index, cell, peer, isOther }} />;
       })}
-      <td class="data">{server.data}</td>
+      <td class="data">{server.isLogUnknown ? '?' : server.data}</td>
     </tr>
   );
 }
 
 function differs(cell: Cell, leader: ServerView | undefined): boolean {
-  if (leader === undefined) return false;
+  if (leader === undefined || leader.isLogUnknown) return false;
   const place = cell.index - leader.base.index - 1;
   return place >= 0 && leader.cells[place]?.term !== cell.term;
 }
@@ -105,7 +105,7 @@ function Entry({ server, index, cell, peer, isOther }: EntryParts) {
   if (isOther) states.push('conflict');
   return (
     <td class={`entry tinted ${states.join(' ')}`} style={{ '--term': cell.term }}>
-      <div>
+      <div key={cell.term}>
         <b>{cell.term}</b>
         <span>{cell.text || (cell.kind === 'noop' ? '∅' : '')}</span>
       </div>

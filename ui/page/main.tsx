@@ -5,6 +5,9 @@ import { recall } from './memory.ts';
 import { begin, type Language, speak } from './store.ts';
 import { applyTheme } from './theme.ts';
 import './style.css';
+import './touch.css';
+import './reading.css';
+import './phone.css';
 
 const wished = new URLSearchParams(location.search).get('lang') ?? recall('language');
 const language: Language = (wished ?? navigator.language).startsWith('zh') ? 'zh' : 'en';

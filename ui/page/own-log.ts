@@ -2,15 +2,24 @@
 
 import { signal } from '@preact/signals';
 import { decoderOf } from '../engine/decoder.ts';
+import type { Correction } from '../engine/lines/corrections.ts';
 import { SAMPLE_LOG } from '../lessons/sample-log.ts';
 import type { Own } from './link.ts';
 import { recall, remember } from './memory.ts';
 
-/** A long file stays a file, and the field shows its beginning. */
-export const ownLog = signal<{ text: string; file: File | null; pattern: string }>({
+export interface OwnLog {
+  readonly text: string;
+  /** A long file stays a file, and the field shows its beginning. */
+  readonly file: File | null;
+  readonly pattern: string;
+  readonly corrections: readonly Correction[];
+}
+
+export const ownLog = signal<OwnLog>({
   text: SAMPLE_LOG,
   file: null,
   pattern: '',
+  corrections: [],
 });
 /** A text field with megabytes in it stops the page. */
 const TEXT_SHOWN = 100_000;
@@ -29,9 +38,9 @@ export function canTravel(): boolean {
 }
 
 export function logForLink(): Own | null {
-  const { text, pattern } = ownLog.value;
-  if (text === SAMPLE_LOG && pattern === '') return null;
-  return canTravel() ? { text, pattern } : { left: text.length, pattern };
+  const { text, pattern, corrections } = ownLog.value;
+  if (text === SAMPLE_LOG && pattern === '' && corrections.length === 0) return null;
+  return { ...(canTravel() ? { text } : { left: text.length }), pattern, corrections };
 }
 
 /** One that is too long for the address is still there after a reload of this tab. */

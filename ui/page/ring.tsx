@@ -1,7 +1,9 @@
 // The servers in a circle, and the messages between them.
 
 import type { Flight, Frame, ServerView } from '../engine/frame.ts';
+import { clock } from './journey.ts';
 import { chosenMessage, chosenServer, nameOf, shown, words } from './store.ts';
+import { isTouched, TouchMenu } from './touch.tsx';
 
 const WIDTH = 380;
 const HEIGHT = 350;
@@ -11,7 +13,7 @@ const CENTER = { x: WIDTH / 2, y: 186 };
 const RADIUS = 118;
 const SIZE = 27;
 /** Between a server and a message that leaves or reaches it. */
-const GAP = 20;
+const GAP = 10;
 /** Messages in opposite directions pass each other at this distance. */
 const ASIDE = 7;
 
@@ -21,11 +23,12 @@ interface Point {
 }
 
 export function Ring() {
-  const { frame, steps } = shown.value!;
+  const { frame, steps, isRecording } = shown.value!;
   const { ui } = words.value;
   const cause = steps.at(-1)?.cause;
   const height = frame.servers.length % 2 === 0 ? HEIGHT_EVEN : HEIGHT;
   const arrived = cause?.kind === 'message' ? cause.flight : null;
+  const chosen = placeOf(chosenServer.value, frame.servers.length);
   return (
     <section class="ring" aria-label={ui.cluster}>
       <svg viewBox={`0 0 ${WIDTH} ${height}`} role="group" aria-label={ui.cluster}>
@@ -38,6 +41,8 @@ export function Ring() {
         ))}
         {arrived !== null && <Letter key={arrived.id} flight={arrived} frame={frame} />}
       </svg>
+      <TouchMenu x={chosen.x / WIDTH} y={chosen.y / height} />
+      {!isRecording && <p class="hint">{ui.touch}</p>}
     </section>
   );
 }
@@ -79,6 +84,7 @@ function Server({ server, frame }: { server: ServerView; frame: Frame }) {
   // What is written beside a server stands outside the circle, where no messages pass.
   const outside = y > CENTER.y + 1 ? 1 : -1;
   const choose = () => {
+    isTouched.value = !isTouched.value || chosenServer.value !== id;
     chosenServer.value = id;
   };
   return (
@@ -90,8 +96,13 @@ function Server({ server, frame }: { server: ServerView; frame: Frame }) {
       tabindex={0}
       aria-pressed={chosenServer.value === id}
       onClick={choose}
+      onFocus={({ currentTarget }) => {
+        if (currentTarget.matches(':focus-visible') && !isTouched.value) chosenServer.value = id;
+      }}
       onKeyDown={event => {
-        if (event.key === 'Enter' || event.key === ' ') choose();
+        if (event.key !== 'Enter' && event.key !== ' ') return;
+        event.preventDefault();
+        choose();
       }}
     >
       <circle class="halo" r={SIZE + 9} />
@@ -118,7 +129,7 @@ const TIMEOUT_MS = 300;
 /** What is left of the election timer: the shortest ring runs out first. */
 function Timer({ server: { timer }, now }: { server: ServerView; now: number }) {
   if (timer === null) return null;
-  const left = Math.min(1, Math.max(0, (timer.to - now) / TIMEOUT_MS));
+  const left = Math.min(1, Math.max(0, (timer.to - (clock.value ?? now)) / TIMEOUT_MS));
   const length = 2 * Math.PI * (SIZE + 5);
   return (
     <circle
@@ -146,12 +157,15 @@ function Votes({ server, y }: { server: ServerView; y: number }) {
 }
 
 function Letter({ flight, frame }: { flight: Flight; frame: Frame }) {
-  const { id, from, to, kind, term, granted, sentAt, arrivesAt } = flight;
-  const way = Math.min(1, Math.max(0, (frame.at - sentAt) / Math.max(1, arrivesAt - sentAt)));
+  const { id, from, to, kind, term, granted, sentAt, arrivesAt, lost } = flight;
+  const way = ((clock.value ?? frame.at) - sentAt) / Math.max(1, arrivesAt - sentAt);
+  // A message on a cut link gets half the way. At its end it fades.
+  const end = lost ? 0.5 : 1;
+  const opacity = Math.min(1, Math.max(0, 1 - 4 * (way - end)));
   const { x, y } = between(
     placeOf(from, frame.servers.length),
     placeOf(to, frame.servers.length),
-    way,
+    Math.min(end, Math.max(0, way)),
   );
   const label = labelOf(flight);
   const width = Math.max(16, 7 + label.length * 5.6);
@@ -161,8 +175,10 @@ function Letter({ flight, frame }: { flight: Flight; frame: Frame }) {
   const verdict = granted === null ? '' : granted ? 'yes' : 'no';
   return (
     <g
-      class={`letter tinted ${kind} ${verdict} ${chosenMessage.value === id ? 'chosen' : ''}`}
-      style={{ transform: `translate(${x}px, ${y}px)`, '--term': term }}
+      class={`letter tinted ${kind} ${verdict} ${lost ? 'lost' : ''} ${chosenMessage.value === id ? 'chosen' : ''}`}
+      style={{ transform: `translate(${x}px, ${y}px)`, '--term': term, opacity }}
+      data-id={id}
+      data-way={way / end}
       aria-hidden="true"
       onClick={choose}
     >

@@ -29,7 +29,7 @@ export function causeOf({ cause, node, rules }: Step): string {
   }
 }
 
-function actText(act: Act): string {
+export function actText(act: Act): string {
   const { said } = words.value;
   if (act.do === 'split') {
     // Who is in no group is alone.

@@ -4,23 +4,29 @@ import { batch, computed, effect, signal } from '@preact/signals';
 import type { SimulateOptions } from '../../src/sim/types.ts';
 import type { Verdict } from '../engine/elsewhere.ts';
 import type { Size } from '../engine/frame.ts';
+import { checkedCorrections } from '../engine/lines/corrections.ts';
 import type { LogFinding } from '../engine/log-file.ts';
 import type { Shown } from '../engine/player.ts';
 import type { ProblemName } from '../engine/problem.ts';
 import type { Act, Settings } from '../engine/run.ts';
-import type { Found } from '../engine/studio.ts';
+import type { Found, Stride } from '../engine/studio.ts';
+import { isSound } from '../engine/verdict.ts';
 import { changedSettings } from '../lessons/index.ts';
 import { SAMPLE_LOG } from '../lessons/sample-log.ts';
 import { EN } from '../words/en.ts';
 import type { LessonWords, SceneWords, Words } from '../words/types.ts';
 import { ZH } from '../words/zh.ts';
 import { abandon, ask } from './engine.ts';
+import { clock, cutShort, isStill, travel } from './journey.ts';
 import { hashText, type Link, type Own, readLink, writeLink } from './link.ts';
 import { recall, remember } from './memory.ts';
-import { canTravel, fillIn, keepLog, keptLog, logForLink, ownLog } from './own-log.ts';
+import { canTravel, fillIn, keepLog, keptLog, logForLink, type OwnLog, ownLog } from './own-log.ts';
+import { publicLink } from './public-link.ts';
 
 export type Language = 'en' | 'zh';
-const PLAY_MS = 900;
+const PLAY_MS = 600;
+/** Play rests this long at a stop of a lesson. */
+const READ_MS = 4000;
 const SEARCH_MS = 1500;
 
 /** What the tools beside the lessons have found. */
@@ -37,7 +43,7 @@ export const language = signal<Language>('en');
 export const gap = computed(() => (language.value === 'zh' ? '' : ' '));
 export const lesson = signal('election');
 export const shown = signal<Shown | null>(null);
-export const size = signal<Size>('turn');
+export const size = signal<Size>('message');
 export const problem = signal<string | null>(null);
 /** A word about what was just done: a copied link, a question that waits. */
 export const notice = signal('');
@@ -79,14 +85,29 @@ export const isAsked = computed(() => {
   return isHere && sceneWords.value.ask !== undefined && chosenAnswer.value === undefined;
 });
 
+/** A person has left the script of a lesson, whose words no longer fit the picture. */
+export const isOffScript = computed(() => {
+  if (shown.value === null || lessonWords.value.scenes.length < 2) return false;
+  return shown.value.isOwn && shown.value.frame.n > shown.value.stops.at(-1)!;
+});
+
+/** The next lesson, once this one is at its end. */
+export const followingLesson = computed(() => {
+  if (shown.value === null || shown.value.isOwn) return undefined;
+  const { stops, frame } = shown.value;
+  const order = words.value.groups.flatMap(([, ids]) => ids);
+  const isOver = stops.length > 1 && frame.n >= stops.at(-1)!;
+  return isOver ? order[order.indexOf(lesson.value) + 1] : undefined;
+});
+
 /** The log in the field has not been read, and there is no picture of it. */
 export const isUnread = computed(() => lesson.value === 'own' && news.value === null);
 
 /** The log tells too little to say that all properties hold. */
 export const hasGaps = computed(() => {
   if (news.value?.kind !== 'log') return false;
-  const { unread, lacking, untold, unseen } = news.value.finding;
-  return unread !== null || lacking !== null || untold.length + unseen.length > 0;
+  const { finding } = news.value;
+  return finding.broken === null && !isSound(finding);
 });
 
 export const chosenAnswer = computed(() => answers.value[`${lesson.value}/${scene.value}`]);
@@ -103,7 +124,7 @@ effect(() => {
 
 /** A search, a long file, a run of the simulator: the engine answers nobody else meanwhile. */
 export const isBusy = signal(false);
-let isMoving = false;
+let moving: Promise<void> | null = null;
 let wanted: (() => Promise<void>) | null = null;
 
 /**
@@ -112,54 +133,92 @@ let wanted: (() => Promise<void>) | null = null;
  */
 async function move(wish: () => Promise<void>): Promise<void> {
   if (isBusy.value || isUnread.value || lesson.value === 'fidelity') return;
-  if (isMoving) {
+  if (moving !== null) {
     wanted = wish;
-    return;
+    return cutShort('halt');
   }
-  isMoving = true;
-  await wish();
-  isMoving = false;
+  const own = wish();
+  moving = own;
+  await own;
+  if (moving !== own) return;
   const newest = wanted;
-  wanted = null;
+  [moving, wanted] = [null, null];
   if (newest !== null) await move(newest);
 }
 
-/** Whoever opens something else does not wait for what he has left. */
+/** Grows when something else is opened: a journey that began before must not draw into it. */
+let visits = 0;
+
 function leave(): void {
   if (isBusy.value) abandon();
-  [isBusy.value, isPlaying.value, isMoving, wanted] = [false, false, false, null];
+  visits += 1;
+  cutShort('halt');
+  [isBusy.value, isPlaying.value, moving, wanted] = [false, false, null, null];
 }
 
-let nudged = -1;
+let nudged = '';
 
-/** `isHeld`: by a key that repeats, which must not run over a question. */
-export function next(isHeld = false): Promise<void> {
+/** Goes to the next stop, or from the last one to the next lesson. `isHeld`: by a key that repeats. */
+export async function next(isHeld = false): Promise<void> {
+  if (clock.value !== null) return cutShort('skip');
+  if (followingLesson.value === undefined || isAsked.value) return forward('stop', isHeld);
+  if (!isHeld) await visit(followingLesson.value);
+}
+
+/** A held key does not run over a question. */
+export function forward(stride: Stride, isHeld = false): Promise<void> {
   return move(async () => {
     const at = shown.value?.frame.n ?? 0;
-    if (isAsked.value && (nudged !== at || isHeld)) {
-      nudged = at;
-      isPlaying.value = false;
-      notice.value = words.value.ui.answerFirst;
-      document.querySelector<HTMLElement>('.answers button')?.focus();
-      return;
-    }
-    await show(ask('forward', size.value));
-    const { frame, steps, stops } = shown.value ?? {};
-    if (frame?.n === at) isPlaying.value = false;
-    const isQuiet = size.value === 'turn' && steps?.at(-1)?.size !== 'turn';
-    if (isQuiet && !stops?.includes(frame?.n ?? 0)) notice.value = words.value.ui.quiet;
+    if (isAsked.value && (nudged !== `${lesson.value}/${at}` || isHeld)) return nudge(at);
+    if (!(await journey(stride))) return;
+    const { frame, steps, stops } = shown.value!;
+    const isQuiet = stride === 'stop' && steps.at(-1)?.size !== 'turn';
+    if (frame.n === at || frame.n === stops.at(-1)) isPlaying.value = false;
+    if (stops.includes(frame.n)) bringIntoSight('.told', 'nearest');
+    else if (isQuiet && !isPlaying.value) notice.value = words.value.ui.quiet;
   });
 }
 
-export const back = () => move(() => show(ask('back', size.value)));
-export const go = (step: number) => move(() => show(ask('go', step)));
-export const choose = (branch: number) => move(() => show(ask('choose', branch)));
+function nudge(at: number): void {
+  nudged = `${lesson.value}/${at}`;
+  isPlaying.value = false;
+  notice.value = words.value.ui.answerFirst;
+  bringIntoSight('.told', 'nearest');
+  document.querySelector<HTMLElement>('.answers button')?.focus({ preventScroll: true });
+}
 
+/** Resolves to whether it has come to its end. */
+async function journey(stride: Stride): Promise<boolean> {
+  const [from, visitNow] = [shown.value!, visits];
+  const way = await ask('travel', stride).catch(error => void (problem.value = error.message));
+  if (way === undefined || visits !== visitNow) return false;
+  notice.value = '';
+  if (stride === 'stop' && !from.isRecording && !isPlaying.value)
+    bringIntoSight('.picture', 'nearest');
+  const end = await travel(from, way, step => void (shown.value = step));
+  if (visits !== visitNow) return false;
+  await show(end === way.at(-1) ? end : ask('go', end.frame.n));
+  return end === way.at(-1);
+}
+
+/** Once the page is drawn. */
+function bringIntoSight(selector: string, block: ScrollLogicalPosition): void {
+  setTimeout(() => document.querySelector(selector)?.scrollIntoView({ block }));
+}
+
+export const back = (stride: Stride = 'stop') => move(() => show(ask('back', stride)));
+export const go = (step: number) => move(() => show(ask('go', step)));
+export const choose = (branch: number, step?: number) =>
+  move(() => show(ask('choose', branch, step)));
+
+/** Unlike a move, an act is never dropped for a newer one. It happens at the step that is shown. */
 export async function act(what: Act): Promise<void> {
   if (isBusy.value) return;
-  const before = shown.value?.branch;
-  await show(ask('act', what));
-  if (before === 0 && shown.value?.branch !== 0) notice.value = words.value.ui.leftLesson;
+  while (moving !== null) {
+    cutShort('halt');
+    await Promise.race([moving, new Promise(requestAnimationFrame)]);
+  }
+  await move(() => show(ask('act', what)));
 }
 
 export async function open(id: string, settings?: Partial<Settings>): Promise<void> {
@@ -167,11 +226,7 @@ export async function open(id: string, settings?: Partial<Settings>): Promise<vo
   isMenuOpen.value = false;
   chosenServer.value = 1;
   news.value = null;
-  if (id === 'own') {
-    const { text, file, pattern } = ownLog.value;
-    if (text === '') ownLog.value = { ...ownLog.value, text: SAMPLE_LOG };
-    return readLog(file ?? ownLog.value.text, pattern);
-  }
+  if (id === 'own') return readLog({ text: ownLog.value.text || SAMPLE_LOG });
   // A text: whatever was open stays open behind it.
   if (id === 'fidelity')
     return show(shown.value ?? ask('open', { lesson: 'election', step: 0 }), id);
@@ -201,20 +256,26 @@ function focusSoon(selector: string): void {
   setTimeout(() => document.querySelector<HTMLElement>(selector)?.focus());
 }
 
+let plays = 0;
+
 /** Plays by itself until a question waits or nothing more happens. */
-export function play(): void {
+export async function play(): Promise<void> {
+  const own = ++plays;
   isPlaying.value = !isPlaying.value;
-  const turn = async () => {
-    if (!isPlaying.value) return;
-    await next();
-    setTimeout(turn, PLAY_MS);
-  };
-  void turn();
+  if (!isPlaying.value) cutShort('halt');
+  while (isPlaying.value && plays === own) {
+    await (moving ?? forward('stop'));
+    const { stops, frame, steps, isRecording } = shown.value!;
+    const isQuiet = !isRecording && !isStill() && steps.at(-1)?.size !== 'turn';
+    const restMs = stops.includes(frame.n) ? READ_MS : isQuiet ? 0 : PLAY_MS;
+    await new Promise(resolve => setTimeout(resolve, restMs));
+  }
 }
 
 export function answer(chosen: number): void {
   answers.value = { ...answers.value, [`${lesson.value}/${scene.value}`]: chosen };
   notice.value = '';
+  bringIntoSight('.why', 'nearest');
 }
 
 // -------------------------------------------------------------------------- other runs
@@ -230,30 +291,36 @@ async function showLate(told: News, wish: Promise<Shown>, id: string): Promise<v
 
 /** Takes a rule out of the core and shows what comes of it. */
 export async function breakRule(rule: string): Promise<void> {
+  leave();
   const wish = ask('breakRule', rule, SEARCH_MS).then(({ shown: value, found }) => {
     news.value = { kind: 'rule', rule, found };
     return value;
   });
   await showLate({ kind: 'waiting', rule }, wish, 'break');
   // The picture stands below a long list there.
-  if (isNarrow.value) document.querySelector('.happened')?.scrollIntoView({ block: 'center' });
+  if (isNarrow.value) bringIntoSight('.happened', 'center');
 }
 
 export async function dropLog(file: File): Promise<void> {
   await fillIn(file);
-  await readLog(ownLog.value.file ?? ownLog.value.text, ownLog.value.pattern);
+  await readLog();
 }
 
+/** Reads the log of the field, after this change of it. */
 export async function readLog(
-  log: string | File,
-  pattern: string,
+  change: Partial<OwnLog> = {},
   step: number | null = null,
 ): Promise<void> {
   leave();
-  const wish = ask('readLog', log, pattern, step).then(({ shown: value, finding }) => {
-    news.value = { kind: 'log', finding };
-    return value;
-  });
+  ownLog.value = { ...ownLog.value, ...change };
+  const { file, text, pattern, corrections } = ownLog.value;
+  const log = file ?? text;
+  const wish = ask('readLog', log, pattern || corrections, step).then(
+    ({ shown: value, finding }) => {
+      news.value = { kind: 'log', finding };
+      return value;
+    },
+  );
   await showLate({ kind: 'reading' }, wish, 'own');
   if (problem.value !== null) await showUnread(problem.value);
   else keepLog(log);
@@ -361,22 +428,22 @@ function follow(link: Link): Promise<void> {
   // A link that was written by hand names no hash: the run opens where something is to be seen.
   const at = hash === null ? null : step;
   if (link.seed !== undefined) return openSeed(link.seed, at);
-  if (id === 'own' && link.left !== undefined) return findLog(link.left, String(pattern), at);
   if (id === 'own') {
     // One that names no log is of the example.
     const text = typeof link.text === 'string' ? link.text : SAMPLE_LOG;
-    ownLog.value = { text, file: null, pattern: String(pattern) };
-    return readLog(text, String(pattern), at);
+    const corrections = checkedCorrections(link.corrections);
+    ownLog.value = { text, file: null, pattern: String(pattern), corrections };
+    return link.left === undefined ? readLog({}, at) : findLog(link.left, at);
   }
   if (id === 'fidelity') return open(id);
   return show(ask('open', { lesson: id, step, settings, acts }), id);
 }
 
 /** A log that is too long for the address. */
-async function findLog(length: number, pattern: string, step: number | null): Promise<void> {
+async function findLog(length: number, step: number | null): Promise<void> {
   const text = keptLog(length);
-  ownLog.value = { text, file: null, pattern };
-  if (text !== '') return readLog(text, pattern, step);
+  ownLog.value = { ...ownLog.value, text };
+  if (text !== '') return readLog({}, step);
   await showUnread(words.value.ui.logLeft);
   // The address goes on to say so.
   clearTimeout(addressTimer);
@@ -384,10 +451,11 @@ async function findLog(length: number, pattern: string, step: number | null): Pr
 
 export async function share(): Promise<void> {
   writeAddress();
+  const link = publicLink(location.href, import.meta.env['KONTIKI_PLAYGROUND_URL']);
   try {
-    await navigator.clipboard.writeText(location.href);
+    await navigator.clipboard.writeText(link);
   } catch {
-    prompt(words.value.ui.share, location.href);
+    prompt(words.value.ui.share, link);
   }
   const { shared, logStays } = words.value.ui;
   const isLeft = lesson.value === 'own' && !canTravel();

@@ -3,23 +3,10 @@
 
 import { BROKEN_RULES, type BrokenGroup, type BrokenRule } from '../broken.ts';
 import { SERVERS_MAX } from '../engine/checked.ts';
-import type { LogFinding } from '../engine/log-file.ts';
 import type { Settings } from '../engine/run.ts';
-import { shareRead } from './engine.ts';
+import { Finding } from './finding.tsx';
 import { ownLog } from './own-log.ts';
-import {
-  breakRule,
-  dropLog,
-  gap,
-  go,
-  hasGaps,
-  lesson,
-  news,
-  open,
-  readLog,
-  shown,
-  words,
-} from './store.ts';
+import { breakRule, dropLog, lesson, news, open, readLog, shown, words } from './store.ts';
 import { Text } from './text.tsx';
 
 export function Tool() {
@@ -144,7 +131,7 @@ function OwnLog() {
       class="tool"
       onSubmit={event => {
         event.preventDefault();
-        void readLog(file ?? text, pattern);
+        void readLog();
       }}
     >
       <Finding />
@@ -165,77 +152,21 @@ function OwnLog() {
         value={text}
         onInput={event => change({ text: event.currentTarget.value })}
       />
-      <p>{file === null ? <code>{ui.format}</code> : ui.fileBegins}</p>
-      <label>
-        {ui.pattern}
+      {file !== null && <p>{ui.fileBegins}</p>}
+      <button type="submit">{ui.readLog}</button>
+      <details open={pattern !== ''}>
+        <summary class="help">{ui.pattern}</summary>
         <input
+          aria-label={ui.pattern}
           type="text"
           value={pattern}
           title={ui.patternHelp}
           placeholder={PATTERN}
           onInput={event => change({ pattern: event.currentTarget.value })}
         />
-      </label>
-      <p class="help">{ui.patternHelp}</p>
-      <button type="submit">{ui.readLog}</button>
+        <p class="help">{ui.patternHelp}</p>
+      </details>
     </form>
-  );
-}
-
-function Finding() {
-  const { ui, said } = words.value;
-  const told = news.value;
-  if (told?.kind === 'reading') {
-    return (
-      <p>
-        <span role="status">{ui.reading}</span>{' '}
-        <progress value={shareRead.value} aria-label={ui.reading} />
-      </p>
-    );
-  }
-  if (told?.kind !== 'log') return null;
-  const { servers, steps, broken, readTo } = told.finding;
-  return (
-    <div class={broken === null ? 'sound' : 'broken'} role="status">
-      {said.logRead(servers, steps)}
-      {gap}
-      {readTo !== null && said.logCut(readTo) + gap.value}
-      {broken === null ? (
-        <Sound finding={told.finding} />
-      ) : (
-        <button type="button" onClick={() => go(broken.step)}>
-          {ui.brokenLog} {broken.line}: {broken.text}
-        </button>
-      )}
-    </div>
-  );
-}
-
-/** No more than the log tells can be said of it. */
-function Sound({ finding: { unread, lacking, untold, unseen } }: { finding: LogFinding }) {
-  const { ui, said } = words.value;
-  if (!hasGaps.value) return <>{ui.soundLog}</>;
-  const gaps = [
-    unread !== null && said.unread(unread.line, unread.text),
-    lacking !== null && said.lacking(lacking.line, lacking.server),
-    untold.length > 0 && said.untold(untold.join('`, `')),
-    // Where no line tells any log, or only its end, that was said.
-    unseen.length > 0 &&
-      !untold.includes('log') &&
-      lacking === null &&
-      said.unseen(unseen.join(', ')),
-  ];
-  return (
-    <>
-      {ui.notBroken}
-      {gaps
-        .filter(gap => gap !== false)
-        .map(gap => (
-          <p class="help" key={gap}>
-            <Text>{gap}</Text>
-          </p>
-        ))}
-    </>
   );
 }
 

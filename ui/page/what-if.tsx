@@ -5,6 +5,7 @@ import type { Act } from '../engine/run.ts';
 import { Facts } from './facts.tsx';
 import { labelOf } from './ring.tsx';
 import { act, chosenMessage, chosenServer, nameOf, shown, words } from './store.ts';
+import { cutOff } from './touch.tsx';
 
 export function WhatIf() {
   const { ui } = words.value;
@@ -89,7 +90,7 @@ function Servers() {
           <Do what={{ do: 'restart', at }}>{ui.restart}</Do>
         )}
         <Do what={{ do: 'wipe', at }}>{ui.wipe}</Do>
-        {!isApart && <Do what={{ do: 'split', groups: [others] }}>{ui.cutOff}</Do>}
+        {!isApart && <Do what={cutOff(frame, at)}>{ui.cutOff}</Do>}
         {frame.cuts.length > 0 && <Do what={{ do: 'heal' }}>{ui.healAll}</Do>}
       </div>
     </fieldset>

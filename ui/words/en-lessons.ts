@@ -253,7 +253,7 @@ export const EN_LESSONS: Readonly<Record<string, LessonWords>> = {
         },
       },
       {
-        say: 'Four votes and its own: S1 leads. It has not looked at the other logs. It need not: its own is right by definition.',
+        say: 'Four votes and its own: S1 leads. It need not look at the other logs: by the election restriction (§5.4.1), its own has every committed entry.',
         ask: {
           text: '(f) has entries of terms 2 and 3 that nobody else has. What becomes of them?',
           answers: [

@@ -285,6 +285,9 @@ export const EN_SERVICES: Readonly<Record<string, LessonWords>> = {
         say: 'Simulated are the clock, the network, the disks of the lessons (they keep what they confirm, and lose the rest in a crash) and the clients. They follow from one seed, so each run can be repeated step by step.',
       },
       {
+        say: 'A candidate or pre-candidate that a majority refuses is a follower again at once. In the paper, a candidate that fails stays one until its timer runs out or a leader appears.',
+      },
+      {
         say: 'Timing is that of the paper: election timeouts from 150 to 290 ms and heartbeats every 50 ms, where a production node waits a second or more. Followers hear of a commit at once; in production it travels with the next entries or a few milliseconds later. Some lessons turn off what came after the paper, to show its figures as printed:',
       },
     ],

@@ -1,5 +1,7 @@
 import { EN_BROKEN } from './en-broken.ts';
 import { EN_LESSONS } from './en-lessons.ts';
+import { EN_LOG } from './log-words.ts';
+import { remarkerFor } from './remarks.ts';
 import type { Words } from './types.ts';
 
 const ACTS: Readonly<Record<string, (who: string, other: string) => string>> = {
@@ -29,6 +31,8 @@ function count(n: number, what: string): string {
 
 export const EN: Words = {
   lessons: EN_LESSONS,
+  log: EN_LOG,
+  remark: remarkerFor('en'),
   groups: [
     ['Leaders', ['majority', 'election', 'split-vote', 'cut-off']],
     ['The log', ['append', 'figure-6', 'figure-7', 'back-up']],
@@ -136,15 +140,14 @@ export const EN: Words = {
     logFile: 'A log file',
     pattern: 'A regular expression for other formats',
     patternHelp: 'Named groups: server, time, term, role, vote, commit, applied, log, entry',
-    format: '120 S1 term=2 role=leader log=[1:x=1 2:y=2] commit=1',
     readLog: 'Check this log',
     soundLog: 'All five properties hold.',
-    notBroken: 'Nothing is broken as far as this log tells.',
+    notBroken: 'What was read breaks no property, but it is not enough to call the run sound.',
     brokenLog: 'Broken in line',
     sound: 'all 5 properties hold',
     soundRun: 'This run breaks nothing.',
     harm: 'broken at step',
-    quiet: 'Only heartbeats for a while. Do something to the cluster below the picture.',
+    quiet: 'Only heartbeats for a while. Click a server to do something to it.',
     faults: 'Done to the cluster before',
     isOn: 'on',
     isOff: 'off',
@@ -155,7 +158,7 @@ export const EN: Words = {
     back: 'Back',
     play: 'Play',
     pause: 'Pause',
-    stepSize: 'Stop at',
+    stepSize: 'Small steps:',
     position: 'Position in the run',
     cluster: 'Servers and messages',
     logs: 'Logs',
@@ -186,7 +189,6 @@ export const EN: Words = {
     paths: 'Runs',
     lessonPath: 'The lesson',
     yours: 'What if',
-    leftLesson: 'This is your own run now. The lesson is still there, above the picture.',
     server: 'Server',
     message: 'Message',
     crash: 'Crash',
@@ -222,8 +224,19 @@ export const EN: Words = {
     ended: 'Nothing more happens by itself.',
     loading: 'The cluster is starting …',
     failed: 'The playground could not start',
+    skip: 'Skip',
+    stepOn: 'A small step on',
+    stepBack: 'A small step back',
+    touch: 'Click a server to crash it or cut it off.',
+    ownRun: 'You have changed the run, and the lesson does nothing more in it.',
+    noLeader: 'No server leads.',
+    toLesson: 'Return to the lesson',
+    figure2: 'Rule of the paper, Figure 2',
+    figure13: 'Rule of the paper, Figure 13',
+    thesis: 'The Raft dissertation,',
+    disobeyed: 'The rule is taken out here',
     stop: 'Stop',
-    keys: '→ next · ← back · space play · Home beginning · 1 to 9 choose a server · l lessons',
+    keys: '→ next · ← back · with Shift a small step · space play · Home beginning · 1 to 9 choose a server, then c crash, r restart, t time out, x cut off, w write · l lessons',
   },
   problems: {
     noLesson: 'There is no such lesson.',
@@ -233,18 +246,18 @@ export const EN: Words = {
       'A page that was opened from a folder can not load this part. `kontiki playground` serves it.',
     tooLarge: 'This run is too large for a browser. `kontiki sim` has no limit.',
     emptyLog:
-      'No line of this log names a server and anything of its state. Print lines like the one below the field, or say by a regular expression how yours are to be read.',
+      'No line of this log names a server and anything of its state. Click the words of your lines below to say what they mean.',
     badPattern: 'This is no regular expression.',
     badTrace: 'This trace is damaged in the line named here.',
     otherTrace: 'This trace was written by another version of Kontiki.',
     manyServers:
-      'This log names more servers than a cluster has. Say by `server=S1` or by a regular expression where their names stand.',
+      'This log names more servers than a cluster has. Click their names in the lines below.',
   },
   said: {
     unread: (line, text) => `Line ${line}: \`${text}\` could not be read, and was left out.`,
     untold: fields => `No line tells \`${fields}\`, so what depends on that could not be checked.`,
     unseen: servers =>
-      `No line tells the log of ${servers}, so nobody can say whether it had what was committed when it became leader.`,
+      `No line tells the log of ${servers} as leader, so nobody can say whether it had what was committed when it became leader.`,
     lacking: (line, server) =>
       `Line ${line}: this log lacks entries that ${server} had committed, and was left out. If no snapshot has taken them, ${server} has lost them.`,
     logCut: line => `The log is long: only lines up to ${line} were read.`,
@@ -253,6 +266,9 @@ export const EN: Words = {
       `${count(servers, 'server')}, ${count(steps, 'line')} with something to show.`,
     goal: text => `You will see ${text}.`,
     step: (n, ms) => `Step ${n} · ${ms} ms`,
+    leads: (who, term, commit) =>
+      `${who} leads term ${term} and has committed ${commit === 0 ? 'nothing' : `up to entry ${commit}`}.`,
+    areDown: who => `Down: ${who}.`,
     begin: () => 'Nothing has happened yet.',
     heartbeat: who => `${who} sends heartbeats.`,
     timeout: who => `${who} has heard no leader for its whole election timeout.`,

@@ -7,6 +7,8 @@ import type { Rule } from '../../src/raft/trace.ts';
 import type { BrokenGroup, BrokenRule } from '../broken.ts';
 import type { Property, Size } from '../engine/frame.ts';
 import type { ProblemName } from '../engine/problem.ts';
+import type { LogWords } from './log-words.ts';
+import type { Remarker } from './remarks.ts';
 
 export interface Question {
   readonly text: string;
@@ -44,6 +46,8 @@ export interface Words {
   readonly ui: Readonly<Record<UiWord, string>>;
   readonly problems: Readonly<Record<ProblemName, string>>;
   readonly said: Sentences;
+  readonly log: LogWords;
+  readonly remark: Remarker;
 }
 
 /** Sentences about a step. `who` and `from` are names of servers. */
@@ -59,6 +63,8 @@ export interface Sentences {
   goal(text: string): string;
   step(n: number, ms: number): string;
   begin(): string;
+  leads(who: string, term: number, commit: number): string;
+  areDown(who: string): string;
   heartbeat(who: string): string;
   timeout(who: string): string;
   otherTimer(who: string): string;
@@ -103,7 +109,6 @@ export type UiWord =
   | 'paths'
   | 'lessonPath'
   | 'yours'
-  | 'leftLesson'
   | 'server'
   | 'message'
   | 'links'
@@ -147,7 +152,6 @@ export type UiWord =
   | 'logFile'
   | 'pattern'
   | 'patternHelp'
-  | 'format'
   | 'readLog'
   | 'soundLog'
   | 'notBroken'
@@ -168,4 +172,15 @@ export type UiWord =
   | 'serverCount'
   | 'preVote'
   | 'checkQuorum'
+  | 'skip'
+  | 'stepOn'
+  | 'stepBack'
+  | 'touch'
+  | 'ownRun'
+  | 'noLeader'
+  | 'toLesson'
+  | 'figure2'
+  | 'figure13'
+  | 'thesis'
+  | 'disobeyed'
   | 'stop';

@@ -83,7 +83,7 @@ export const ZH_LESSONS: Readonly<Record<string, LessonWords>> = {
     ],
   },
   'split-vote': {
-    title: '选票瓜分，以及怎样结束',
+    title: '选票瓜分与随机超时',
     goal: '选举超时为什么要随机',
     scenes: [
       { say: '这次有四台服务器，选票可以平分。我们让 S1 和 S3 的计时器同时到期。' },
@@ -233,7 +233,7 @@ export const ZH_LESSONS: Readonly<Record<string, LessonWords>> = {
         },
       },
       {
-        say: '四票加上自己的一票：S1 当选。它没有查看其他服务器的日志，也不需要查看：以它自己的日志为准。',
+        say: '四票加上自己的一票：S1 当选。它不必查看其他服务器的日志：选举限制（§5.4.1）保证它拥有所有已提交的条目。',
         ask: {
           text: '(f) 有任期 2 和 3 的条目，别人都没有。它们会怎样？',
           answers: ['领导者把它们复制到自己的日志', '与领导者的条目并存', '被覆盖'],
@@ -335,7 +335,7 @@ export const ZH_LESSONS: Readonly<Record<string, LessonWords>> = {
     ],
   },
   'figure-8-e': {
-    title: '图 8 (e)：好的结局',
+    title: '图 8 (e)：安全地提交',
     goal: '自己任期的一个条目怎样使之前的条目全部提交',
     scenes: [
       { say: '到 (c) 为止是同样的故事。这次 S1 多活了一会儿。' },

@@ -49,7 +49,7 @@ export const ZH_SERVICES: Readonly<Record<string, LessonWords>> = {
     ],
   },
   'loss-found': {
-    title: '能被发现的磁盘丢失',
+    title: '发现磁盘数据丢失',
     goal: '这份代码怎样发现忘记了承诺的服务器',
     scenes: [
       { say: '同样的错误，空磁盘用了原来的名字，但这次领导者还活着。' },
@@ -93,7 +93,7 @@ export const ZH_SERVICES: Readonly<Record<string, LessonWords>> = {
     ],
   },
   repeat: {
-    title: '发送了两次的请求',
+    title: '重复的请求',
     goal: '客户端不得不重发时，命令怎样只生效一次',
     scenes: [
       {
@@ -166,7 +166,7 @@ export const ZH_SERVICES: Readonly<Record<string, LessonWords>> = {
     ],
   },
   returns: {
-    title: '重新连上后干扰集群的服务器',
+    title: '重连的服务器扰乱集群',
     goal: '一台链路不好的服务器怎样让好的领导者下台',
     scenes: [
       { say: '一台服务器断网了一会儿。它能造成什么危害？' },
@@ -252,6 +252,9 @@ export const ZH_SERVICES: Readonly<Record<string, LessonWords>> = {
       },
       {
         say: '时钟、网络、课程中的磁盘（保留已确认的内容，崩溃时丢失其余部分）和客户端是模拟的。它们都由一个种子决定，所以每次运行都可以逐步重现。',
+      },
+      {
+        say: '候选人或预候选人一旦被多数服务器拒绝，就立即变回跟随者。而在论文中，落选的候选人仍是候选人，直到计时器再次到期或出现领导者。',
       },
       {
         say: '时间与论文相同：选举超时为 150 到 290 毫秒，心跳每 50 毫秒一次，而生产节点会等待一秒或更久。提交的消息会立即告诉跟随者；在生产中，它随下一批条目一起发送，或晚几毫秒。有些课程关闭了论文之后才有的功能，以便按原样展示论文的图：',

@@ -1,3 +1,5 @@
+import { ZH_LOG } from './log-words.ts';
+import { remarkerFor } from './remarks.ts';
 import type { Words } from './types.ts';
 import { ZH_BROKEN } from './zh-broken.ts';
 import { ZH_LESSONS } from './zh-lessons.ts';
@@ -25,6 +27,8 @@ const ACTS: Readonly<Record<string, (who: string, other: string) => string>> = {
 
 export const ZH: Words = {
   lessons: ZH_LESSONS,
+  log: ZH_LOG,
+  remark: remarkerFor('zh'),
   groups: [
     ['领导者', ['majority', 'election', 'split-vote', 'cut-off']],
     ['日志', ['append', 'figure-6', 'figure-7', 'back-up']],
@@ -131,15 +135,14 @@ export const ZH: Words = {
     logFile: '日志文件',
     pattern: '其他格式用正则表达式',
     patternHelp: '命名组：server, time, term, role, vote, commit, applied, log, entry',
-    format: '120 S1 term=2 role=leader log=[1:x=1 2:y=2] commit=1',
     readLog: '检查这份日志',
     soundLog: '五条性质全部成立。',
-    notBroken: '就这份日志所说，没有出错。',
+    notBroken: '读到的内容没有违反任何性质，但还不足以判定这次运行正确。',
     brokenLog: '出错的行',
     sound: '五条性质全部成立',
     soundRun: '这次运行没有破坏任何性质。',
     harm: '出错步骤：',
-    quiet: '一段时间内只有心跳。可以在图的下方对集群做点什么。',
+    quiet: '一段时间内只有心跳。点击一台服务器，对它做点什么。',
     faults: '在此之前对集群做过的事',
     isOn: '开',
     isOff: '关',
@@ -150,7 +153,7 @@ export const ZH: Words = {
     back: '后退',
     play: '播放',
     pause: '暂停',
-    stepSize: '停在',
+    stepSize: '单步：',
     position: '运行中的位置',
     cluster: '服务器与消息',
     logs: '日志',
@@ -174,12 +177,11 @@ export const ZH: Words = {
     checkQuorum: '得不到多数服务器答复的领导者主动下台',
     answerFirst: '请先选择答案，或再按一次直接继续。',
     right: '正确。',
-    notQuite: '不完全对。',
+    notQuite: '不对。',
     nextLesson: '下一课',
     paths: '运行',
     lessonPath: '本课',
     yours: '如果',
-    leftLesson: '现在是你自己的运行。本课仍在图的上方。',
     server: '服务器',
     message: '消息',
     crash: '崩溃',
@@ -215,8 +217,19 @@ export const ZH: Words = {
     ended: '不会再自动发生任何事情。',
     loading: '集群正在启动……',
     failed: '无法启动',
+    skip: '跳过',
+    stepOn: '单步前进',
+    stepBack: '单步后退',
+    touch: '点击服务器，可以让它崩溃、超时或将它隔离。',
+    ownRun: '你改变了这次运行，课程不再对它做任何操作。',
+    noLeader: '目前没有领导者。',
+    toLesson: '回到课程',
+    figure2: '论文图 2 的规则',
+    figure13: '论文图 13 的规则',
+    thesis: 'Raft 博士论文',
+    disobeyed: '这里的规则已被去掉',
     stop: '进度',
-    keys: '→ 下一步 · ← 后退 · 空格 播放 · Home 回到开头 · 1 到 9 选择服务器 · l 课程',
+    keys: '→ 下一步 · ← 后退 · 按住 Shift 单步 · 空格 播放 · Home 回到开头 · 1 到 9 选择服务器，再按 c 崩溃、r 重启、t 超时、x 隔离、w 写入 · l 课程',
   },
   problems: {
     noLesson: '没有这一课。',
@@ -224,12 +237,11 @@ export const ZH: Words = {
     noRule: '不能去掉这条规则。',
     fromFolder: '直接从文件夹打开的页面无法加载这一部分，请用 `kontiki playground` 打开。',
     tooLarge: '这次运行对浏览器来说太大了。`kontiki sim` 没有限制。',
-    emptyLog:
-      '日志里没有一行写明服务器及其状态。请按输入框下方的格式输出，或者用正则表达式说明怎样读取。',
+    emptyLog: '日志里没有一行写明服务器及其状态。请点击下面各行中的单词，指明它们的含义。',
     badPattern: '正则表达式有误。',
     badTrace: '跟踪文件在这一行损坏。',
     otherTrace: '跟踪文件来自另一个版本的 Kontiki。',
-    manyServers: '这份日志中的服务器比一个集群还多。请用 `server=S1` 或正则表达式说明名字在哪里。',
+    manyServers: '这份日志中的服务器比一个集群还多。请在下面各行中点出服务器的名字。',
   },
   said: {
     unread: (line, text) => `第 ${line} 行的 \`${text}\` 无法识别，已略过。`,
@@ -243,6 +255,9 @@ export const ZH: Words = {
     logRead: (servers, steps) => `${servers} 台服务器，${steps} 行含有状态信息。`,
     goal: text => `你将看到${text}。`,
     step: (n, ms) => `第 ${n} 步 · ${ms} 毫秒`,
+    leads: (who, term, commit) =>
+      `${who} 是任期 ${term} 的领导者，${commit === 0 ? '尚未提交条目' : `已提交到条目 ${commit}`}。`,
+    areDown: who => `宕机：${who}。`,
     begin: () => '还没有发生任何事情。',
     heartbeat: who => `${who} 发送心跳。`,
     timeout: who => `${who} 在整个选举超时时间内没有收到领导者的消息。`,

@@ -1,0 +1,130 @@
+// The named values of a line: `term=2`, `T:2`, `commitIndex 0 -> 1`, `log [{1 7}]`. A value that belongs to a
+// message or to an entry is not the server's own, and taking it for that would accuse a sound run.
+
+import { eventsIn } from './events.ts';
+import { headOf } from './head.ts';
+import { before, type Field, LIST, type Part, partOf, ROLE } from './parts.ts';
+
+const IS = '"?(?: is| now| to| up to| from| at)* ?[:=[(]? ?"?';
+/** Of `0 -> 1` and `from 0 to 1`, the second number counts. */
+const NUMBER = String.raw`(?:-?\d+ ?(?:-+>|=>|→| to(?<=from \d+ to)) ?(?:T:?)?)?(-?\d+)\b`;
+/** Behind `=` anything is a value, so that the page can say what it could not read. */
+const ANY = String.raw`=("[^"]*"|[^\s,]+)`;
+
+function named(names: string, value: string): RegExp {
+  return new RegExp(String.raw`(?<!\w)(${names})(?:${IS}${value}|${ANY})`, 'dgi');
+}
+
+const TERM = named(
+  String.raw`(?:(?:cur(?:r|rent)?|my|new)[ _]?)?term|T(?=:? ?\d+(?![.:]?\d))|任期`,
+  NUMBER,
+);
+const LOG = named('(?:my ?)?logs?', `(${LIST})`);
+const OTHERS: readonly (readonly [Field, RegExp])[] = [
+  ['role', named('state|role', String.raw`(${ROLE})\b`)],
+  ['vote', named('voted?_?for|vote(?==)', String.raw`(S?-?\d+)\b`)],
+  [
+    'commit',
+    named('commit(?:s|ted)?[ _]?(?:index|idx)|commit(?:s|ted)?(?= up to|"?[=:])|CI', NUMBER),
+  ],
+  ['applied', named('last_?applied|applied(?==)', NUMBER)],
+  ['entry', /\b(entry)=("[^"]*"|\S+)/dgi],
+  ['time', /\b(time)=("?[\d.]+"?)(?![\d:-])/dgi],
+];
+/** A role among the labels at the start of a line: `[1][T3][Leader]`. */
+const LABELLED = new RegExp(
+  String.raw`^\W*(?:T(?:erm)?[ :=]?\d+\W+)?(${ROLE})\b(?![ =:]+(?:is\b|S?\d)|'s)(?=[^ ]| \W| T(?:erm)?[ :=]?\d|$)`,
+  'di',
+);
+const MESSAGE =
+  /(?:->|<-) ?(?:S|\[)\d|^\W*(?:->|<-)|\b(?:sen[dt]|rece?i?v|got|reject|refus|den[yi]|ignor|request|reply|respon|args|stale|handl|AppendEntr|InstallSnap|heartbeat|from (?!\d+ to))|收到|发送|拒绝/i;
+const FOREIGN =
+  /(?:(?<!\b(?:rf|r|self|this))(?<=\w)\.|\w's |\b(?:last|prev|previous|log|conflict|entry|old|their|its|his|snapshot|args|reply|included) )$/i;
+const OWN = /\b(?:my|own|cur\w*|rf|self|saved|now)\b|^(?:my|cur)/i;
+/** Some entries, and not the whole log. */
+const PIECE =
+  /\b(?:append\w*|add\w*|sen[dt]\w*|receiv\w*|got|new|appl\w+|commit\w*|truncat\w+|delet\w+) $/i;
+const ENTRIES = new RegExp(String.raw`(?=\[&?\{)${LIST}`, 'g');
+const STRUCT = /\{(?:[^{}]|\{[^{}]*\})*\}/g;
+
+interface Line {
+  /** Without its head, its entries and the structs of its messages. */
+  readonly text: string;
+  /** From here on the line speaks of a message. */
+  readonly messageAt: number;
+}
+
+/** At most one part for each field. */
+export function partsOf(whole: string): Part[] {
+  const head = headOf(whole);
+  const line = lineOf(whole, head);
+  const events = eventsIn(line.text);
+  const others = OTHERS.flatMap(([field, form]) => own(line.text, form).map(m => partOf(field, m)));
+  const role = others.find(({ field }) => field === 'role');
+  const terms = termsIn(line, role, events.length > 0);
+  const all = [...events, ...others, ...head, ...terms, ...logIn(whole, line, role)];
+  if (terms[0]?.field === 'term') all.push(...labelledRole(line, head));
+  return all.filter((part, i) => all.findIndex(({ field }) => field === part.field) === i);
+}
+
+function lineOf(whole: string, head: readonly Part[]): Line {
+  const hidden = (text: string): string => '~'.repeat(text.length);
+  const bare = head
+    .reduce((text, { from, to }) => text.slice(0, from).padEnd(to) + text.slice(to), whole)
+    .replace(ENTRIES, hidden);
+  const messageAt = MESSAGE.exec(bare)?.index ?? bare.length;
+  const text = bare.slice(0, messageAt) + bare.slice(messageAt).replace(STRUCT, hidden);
+  return { text, messageAt };
+}
+
+const MATCHES_MAX = 8;
+
+function own(text: string, form: RegExp): RegExpExecArray[] {
+  const matches = [...text.matchAll(form)].slice(0, MATCHES_MAX);
+  const isLeaders = (match: RegExpExecArray): boolean =>
+    /^c/i.test(match[0]) && form !== TERM && /(?<![=:]|state|role) leader $/i.test(before(match));
+  return matches.filter(match => !FOREIGN.test(before(match)) && !isLeaders(match));
+}
+
+/** A server that takes a role or votes is in the highest term that its line names. */
+function termsIn(line: Line, role: Part | undefined, hasEvent: boolean): Part[] {
+  const matches = own(line.text, TERM);
+  const highest = (field: Field): Part[] =>
+    matches.map(match => partOf(field, match)).sort((a, b) => Number(b.value) - Number(a.value));
+  if (hasEvent) return highest('term');
+  const mine =
+    matches.find(isCalledOwn) ??
+    matches.find(match => match.index < line.messageAt) ??
+    matches.findLast(
+      match => role !== undefined && standTogether(line, partOf('term', match), role),
+    );
+  return mine === undefined ? highest('carried') : [partOf('term', mine)];
+}
+
+function isCalledOwn(match: RegExpExecArray): boolean {
+  const word = /\w*\W?$/.exec(before(match))![0];
+  return OWN.test(match[0].slice(0, 16)) || OWN.test(word);
+}
+
+/** Messages carry no role, so a term right beside one is part of the server's state. */
+function standTogether({ text }: Line, a: Part, b: Part): boolean {
+  return /^[ ",]{1,3}\w+\W+$/.test(text.slice(Math.min(a.to, b.to), Math.max(a.from, b.from)));
+}
+
+function logIn(whole: string, { text, messageAt }: Line, role: Part | undefined): Part[] {
+  const isWhole = (match: RegExpExecArray): boolean => {
+    if (text[match.index] === '~') return false;
+    if (match[0].startsWith('log=') || isCalledOwn(match)) return true;
+    return !PIECE.test(before(match)) && (match.index < messageAt || (role?.from ?? 0) > messageAt);
+  };
+  const match = own(whole, LOG).findLast(isWhole);
+  return match === undefined ? [] : [partOf('log', match)];
+}
+
+function labelledRole({ text }: Line, head: readonly Part[]): Part[] {
+  const from = head.at(-1)?.to ?? 0;
+  const match = LABELLED.exec(text.slice(from, from + 80));
+  if (match === null) return [];
+  const part = partOf('role', match);
+  return [{ ...part, from: from + part.from, to: from + part.to }];
+}

@@ -108,3 +108,10 @@ test('a renewal that comes just before the end keeps the lease', () => {
   apply(kv, encodeRenewal([1n]), encodePromptExpiry(leaseOf(kv.view, 1n)!));
   expect(livesFor(1n)).toBeGreaterThanOrEqual(TTL_MS);
 });
+
+test('an end as it stands in logs of formats 4 is applied: lease 1, due at 3000 ms', () => {
+  grant(1n);
+  const items = Buffer.from('00000000000000010000000000000bb8', 'hex');
+  apply(kv, encodeCommand(CommandTag.LEASE_EXPIRE, items));
+  expect(leaseOf(kv.view, 1n)).toBeUndefined();
+});

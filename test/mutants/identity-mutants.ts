@@ -54,8 +54,9 @@ export const IDENTITY_MUTANTS: readonly IdentityMutant[] = [
     edits: [
       {
         file: 'src/node/members/address-book.ts',
-        find: '  const { cluster, wishes, origin } = written ?? before;',
-        replace: '  const { cluster, origin } = written ?? before;\n  const wishes = NONE;',
+        find: '  const { cluster, wishes, origin, formats } = written ?? before;',
+        replace:
+          '  const { cluster, origin, formats } = written ?? before;\n  const wishes = NONE;',
       },
     ],
   },

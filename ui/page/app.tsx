@@ -6,9 +6,10 @@ import { LessonPanel } from './lesson-panel.tsx';
 import { LineReading } from './line-reading.tsx';
 import { Logs } from './logs.tsx';
 import { Menu } from './menu.tsx';
+import { choose } from './moves.ts';
 import { Ring } from './ring.tsx';
+import { share } from './show.ts';
 import {
-  choose,
   closeMenu,
   isMenuOpen,
   isUnread,
@@ -17,7 +18,6 @@ import {
   notice,
   openMenu,
   problem,
-  share,
   shown,
   speak,
   words,

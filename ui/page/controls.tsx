@@ -2,20 +2,9 @@ import { useComputed } from '@preact/signals';
 import type { Size } from '../engine/frame.ts';
 import { clock } from './journey.ts';
 import { hashText } from './link.ts';
-import {
-  back,
-  followingLesson,
-  forward,
-  go,
-  hasGaps,
-  isAsked,
-  isPlaying,
-  next,
-  play,
-  shown,
-  size,
-  words,
-} from './store.ts';
+import { back, forward, go, play } from './moves.ts';
+import { next } from './opening.ts';
+import { followingLesson, hasGaps, isAsked, isPlaying, shown, size, words } from './store.ts';
 
 function mainWord(): 'skip' | 'next' | 'nextLesson' {
   if (clock.value !== null) return 'skip';

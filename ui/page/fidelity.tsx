@@ -4,7 +4,8 @@ import { DEFAULTS } from '../../src/raft/config.ts';
 import type { BrokenRule } from '../broken.ts';
 import { USUAL } from '../engine/run.ts';
 import { LESSONS } from '../lessons/index.ts';
-import { visit, words } from './store.ts';
+import { visit } from './opening.ts';
+import { words } from './store.ts';
 import { Text } from './text.tsx';
 
 const SWITCHES = ['preVote', 'checkQuorum', 'noop', 'timers'] as const;

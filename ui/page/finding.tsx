@@ -3,7 +3,8 @@
 import type { Misstep } from '../engine/causes.ts';
 import type { LogFinding } from '../engine/log-file.ts';
 import { shareRead } from './engine.ts';
-import { gap, go, hasGaps, news, words } from './store.ts';
+import { go } from './moves.ts';
+import { gap, hasGaps, news, words } from './store.ts';
 import { Text } from './text.tsx';
 
 const PRINT =

@@ -6,8 +6,9 @@ import { type BrokenRule, DISOBEYED } from '../broken.ts';
 import type { Step } from '../engine/frame.ts';
 import { Facts } from './facts.tsx';
 import { clock } from './journey.ts';
+import { go } from './moves.ts';
 import { causeOf, changesOf, effectsOf } from './sentences.ts';
-import { gap, go, nameOf, shown, words } from './store.ts';
+import { gap, nameOf, shown, words } from './store.ts';
 import { Text } from './text.tsx';
 
 const OLDER = 5;

@@ -1,19 +1,8 @@
 // Single keys for what is done most. They leave fields, buttons and lists that scroll their own.
 
-import {
-  back,
-  chosenServer,
-  closeMenu,
-  dropLog,
-  forward,
-  go,
-  isMenuOpen,
-  next,
-  openMenu,
-  play,
-  shown,
-  size,
-} from './store.ts';
+import { back, forward, go, play } from './moves.ts';
+import { dropLog, next } from './opening.ts';
+import { chosenServer, closeMenu, isMenuOpen, openMenu, shown, size } from './store.ts';
 import { closeTouch, isTouched, touchBy } from './touch.tsx';
 
 /** What a key does as often as it repeats while it is held. */

@@ -2,7 +2,8 @@
 
 import { computed } from '@preact/signals';
 import type { Flight, Frame, Spell, Step } from '../engine/frame.ts';
-import { go, isNarrow, nameOf, shown, words } from './store.ts';
+import { go } from './moves.ts';
+import { isNarrow, nameOf, shown, words } from './store.ts';
 
 const LEFT = 44;
 const LANE = 26;

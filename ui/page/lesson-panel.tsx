@@ -1,18 +1,17 @@
+import { choose, go } from './moves.ts';
+import { visit } from './opening.ts';
 import { actText } from './sentences.ts';
 import {
   answer,
-  choose,
   chosenAnswer,
   followingLesson,
   gap,
-  go,
   isOffScript,
   lessonWords,
   nameOf,
   scene,
   sceneWords,
   shown,
-  visit,
   words,
 } from './store.ts';
 import { Text } from './text.tsx';

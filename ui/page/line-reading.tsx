@@ -10,8 +10,9 @@ import {
 } from '../engine/lines/corrections.ts';
 import { type Example, Kinds } from '../engine/lines/kinds.ts';
 import { overlap, plain } from '../engine/lines/parts.ts';
+import { readLog } from './opening.ts';
 import { ownLog } from './own-log.ts';
-import { hasGaps, isUnread, news, readLog, shown, words } from './store.ts';
+import { hasGaps, isUnread, news, shown, words } from './store.ts';
 
 const WORD_SHOWN = 60;
 

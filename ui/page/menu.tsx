@@ -1,4 +1,5 @@
-import { lesson, visit, words } from './store.ts';
+import { visit } from './opening.ts';
+import { lesson, words } from './store.ts';
 
 export function Menu() {
   const { groups, lessons, ui } = words.value;

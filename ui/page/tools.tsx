@@ -5,8 +5,9 @@ import { BROKEN_RULES, type BrokenGroup, type BrokenRule } from '../broken.ts';
 import { SERVERS_MAX } from '../engine/checked.ts';
 import type { Settings } from '../engine/run.ts';
 import { Finding } from './finding.tsx';
+import { breakRule, dropLog, open, readLog } from './opening.ts';
 import { ownLog } from './own-log.ts';
-import { breakRule, dropLog, lesson, news, open, readLog, shown, words } from './store.ts';
+import { lesson, news, shown, words } from './store.ts';
 import { Text } from './text.tsx';
 
 export function Tool() {

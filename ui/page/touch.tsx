@@ -4,7 +4,8 @@ import { signal } from '@preact/signals';
 import type { Frame } from '../engine/frame.ts';
 import type { Act } from '../engine/run.ts';
 import type { UiWord } from '../words/types.ts';
-import { act, chosenServer, lesson, nameOf, shown, words } from './store.ts';
+import { act } from './moves.ts';
+import { chosenServer, lesson, nameOf, shown, words } from './store.ts';
 
 /** The menu of the chosen server is open. */
 export const isTouched = signal(false);

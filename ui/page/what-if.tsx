@@ -3,8 +3,9 @@
 import type { ServerView } from '../engine/frame.ts';
 import type { Act } from '../engine/run.ts';
 import { Facts } from './facts.tsx';
+import { act } from './moves.ts';
 import { labelOf } from './ring.tsx';
-import { act, chosenMessage, chosenServer, nameOf, shown, words } from './store.ts';
+import { chosenMessage, chosenServer, nameOf, shown, words } from './store.ts';
 import { cutOff } from './touch.tsx';
 
 export function WhatIf() {

@@ -1,0 +1,170 @@
+// Opens another run: a lesson, a broken rule, a log, a seed, or what a link names.
+
+import type { SimulateOptions } from '../../src/sim/types.ts';
+import { checkedCorrections } from '../engine/lines/corrections.ts';
+import type { Shown } from '../engine/player.ts';
+import type { Settings } from '../engine/run.ts';
+import { SAMPLE_LOG } from '../lessons/sample-log.ts';
+import { ask } from './engine.ts';
+import { clock, cutShort } from './journey.ts';
+import { hashText, type Link, readLink } from './link.ts';
+import { recall } from './memory.ts';
+import { forward, leave } from './moves.ts';
+import { fillIn, keepLog, keptLog, type OwnLog, ownLog } from './own-log.ts';
+import { keepAddress, OWN_ENTRY, show } from './show.ts';
+import { bringIntoSight, focusSoon } from './sight.ts';
+import {
+  chosenServer,
+  followingLesson,
+  gap,
+  isAsked,
+  isBusy,
+  isMenuOpen,
+  isNarrow,
+  type News,
+  news,
+  notice,
+  problem,
+  seed,
+  shown,
+  words,
+} from './store.ts';
+
+const SEARCH_MS = 1500;
+
+export async function open(id: string, settings?: Partial<Settings>): Promise<void> {
+  leave();
+  isMenuOpen.value = false;
+  chosenServer.value = 1;
+  news.value = null;
+  if (id === 'own') return readLog({ text: ownLog.value.text || SAMPLE_LOG });
+  // A text: whatever was open stays open behind it.
+  if (id === 'fidelity')
+    return show(shown.value ?? ask('open', { lesson: 'election', step: 0 }), id);
+  await show(ask('open', { lesson: id, step: 0, settings }), id);
+}
+
+/** As open(), by somebody who has chosen it: the button that he pressed is gone, and he reads on from the top. */
+export async function visit(id: string): Promise<void> {
+  await open(id);
+  focusSoon('h1');
+}
+
+/** Goes to the next stop, or from the last one to the next lesson. `isHeld`: by a key that repeats. */
+export async function next(isHeld = false): Promise<void> {
+  if (clock.value !== null) return cutShort('skip');
+  if (followingLesson.value === undefined || isAsked.value) return forward('stop', isHeld);
+  if (!isHeld) await visit(followingLesson.value);
+}
+
+/** Shows what takes its time; `told` is what stands beside it until then. */
+async function showLate(told: News, wish: Promise<Shown>, id: string): Promise<void> {
+  news.value = told;
+  isBusy.value = true;
+  await show(wish, id);
+  isBusy.value = false;
+  if (problem.value !== null) news.value = null;
+}
+
+/** Takes a rule out of the core and shows what comes of it. */
+export async function breakRule(rule: string): Promise<void> {
+  leave();
+  const wish = ask('breakRule', rule, SEARCH_MS).then(({ shown: value, found }) => {
+    news.value = { kind: 'rule', rule, found };
+    return value;
+  });
+  await showLate({ kind: 'waiting', rule }, wish, 'break');
+  // The picture stands below a long list there.
+  if (isNarrow.value) bringIntoSight('.happened', 'center');
+}
+
+export async function dropLog(file: File): Promise<void> {
+  await fillIn(file);
+  await readLog();
+}
+
+/** Reads the log of the field, after this change of it. */
+export async function readLog(
+  change: Partial<OwnLog> = {},
+  step: number | null = null,
+): Promise<void> {
+  leave();
+  ownLog.value = { ...ownLog.value, ...change };
+  const { file, text, pattern, corrections } = ownLog.value;
+  const log = file ?? text;
+  const wish = ask('readLog', log, pattern || corrections, step).then(
+    ({ shown: value, finding }) => {
+      news.value = { kind: 'log', finding };
+      return value;
+    },
+  );
+  await showLate({ kind: 'reading' }, wish, 'own');
+  if (problem.value !== null) await showUnread(problem.value);
+  else keepLog(log);
+}
+
+/** Only the field, and what is wrong. The engine has the example open behind it. */
+async function showUnread(why: string): Promise<void> {
+  await show(
+    ask('readLog', SAMPLE_LOG, '').then(({ shown: value }) => value),
+    'own',
+  );
+  [problem.value, news.value] = [why, null];
+}
+
+/** `step` null: where the run breaks something. */
+function openSeed(options: SimulateOptions, step: number | null): Promise<void> {
+  seed.value = options;
+  const wish = ask('simulate', options, step).then(({ shown: value, verdict }) => {
+    news.value = { kind: 'seed', seed: options.seed, verdict };
+    return value;
+  });
+  return showLate({ kind: 'reading' }, wish, 'sim');
+}
+
+/** Opens what the address names, or what was open last. */
+export async function begin(address: string): Promise<void> {
+  const isOwn = address === '' || history.state === OWN_ENTRY;
+  keepAddress();
+  const link = readLink(address) ?? readLink(recall('lesson') ?? '');
+  if (link === null) return open('election');
+  leave();
+  await follow(link);
+  if (problem.value !== null && link.lesson !== 'own') {
+    const why = problem.value;
+    await open('election');
+    notice.value = words.value.ui.badLink + gap.value + why;
+    return;
+  }
+  if (problem.value !== null) return;
+  if (link.isDamaged) notice.value = words.value.ui.damaged;
+  if (link.isDamaged || isOwn || link.hash === null || shown.value === null) return;
+  const isSame = link.hash === hashText(shown.value.frame.hash);
+  notice.value = isSame ? words.value.ui.verified : words.value.ui.differs;
+}
+
+function follow(link: Link): Promise<void> {
+  const { lesson: id, step, hash, settings, acts, pattern = '' } = link;
+  // A link that was written by hand names no hash: the run opens where something is to be seen.
+  const at = hash === null ? null : step;
+  if (link.seed !== undefined) return openSeed(link.seed, at);
+  if (id === 'own') {
+    // One that names no log is of the example.
+    const text = typeof link.text === 'string' ? link.text : SAMPLE_LOG;
+    const corrections = checkedCorrections(link.corrections);
+    ownLog.value = { text, file: null, pattern: String(pattern), corrections };
+    return link.left === undefined ? readLog({}, at) : findLog(link.left, at);
+  }
+  if (id === 'fidelity') return open(id);
+  return show(ask('open', { lesson: id, step, settings, acts }), id);
+}
+
+/** A log that is too long for the address. */
+async function findLog(length: number, step: number | null): Promise<void> {
+  const text = keptLog(length);
+  ownLog.value = { ...ownLog.value, text };
+  if (text !== '') return readLog({}, step);
+  await showUnread(words.value.ui.logLeft);
+  // The address goes on to say so.
+  keepAddress();
+}

@@ -21,6 +21,7 @@ const PARTS = {
   seeds: [seeds('core', 1), seeds('kv', 1), seeds('node', 1)],
   yesterday: [node('sim.mjs', '--plan', 'yesterday', '--seeds', '1-5000', '--workers', '2')],
   client: [tsx('client.ts')],
+  snapshots: [tsx('round-trip.ts', '--etcd', 'newest')],
   storms: [vitest(...STORMS)],
   chaos: Array.from({ length: CHAOS_ROUNDS }, () => vitest('test/chaos', '--maxWorkers', '1')),
   clients: ['etcd3', 'etcdctl'].map(client => tsx('clients.ts', client, '--seconds', '600')),

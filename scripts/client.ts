@@ -58,7 +58,9 @@ function commands(): string[][] {
     ['npx', 'tsc', ...strict, '--module', 'commonjs', '--moduleResolution', 'node'],
     ['npx', 'tsc', ...strict, '--module', 'esnext', '--moduleResolution', 'bundler'],
     ['npx', 'tsc', ...strict, 'c.mts', '--module', 'node16'],
-    [bin('tsc'), ...strict, 'c.mts', '--module', 'nodenext', '--skipLibCheck'],
+    // A new TypeScript needs new types of Node.
+    ['npm', 'install', '--no-audit', '--loglevel=error', '@types/node@20.19'],
+    [bin('tsc'), ...strict, 'c.mts', '--module', 'nodenext'],
   ];
 }
 

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { build } from 'esbuild';
 import { bin, packageJson, root, run } from './lib.mjs';
+import { buildCommonJsClient } from './package/client-bundles.mjs';
 import { pruneDeclarations } from './package/declarations.mjs';
 import { noticesOf } from './package/notices.mjs';
 
@@ -73,6 +74,8 @@ const { metafile } = await build({
 });
 const bundled = Object.keys(metafile.inputs).map(file => join(root, file));
 writeFileSync(join(dist, 'NOTICES.md'), noticesOf(bundled));
+
+await buildCommonJsClient(dist);
 
 // The playground, which `kontiki playground` and `kontiki demo` serve.
 run(bin('vite'), ['build', '--config', join(root, 'ui/vite.config.ts'), '--logLevel', 'warn']);

@@ -19,6 +19,8 @@ const REPEAT_MS = 1000;
 const MARK_MS_MIN = 100;
 /** Statements of the audit that wait for another try; older ones are dropped. */
 const UNSAID_MAX = 8;
+/** From this load on spans are compared within four ticks, and the file would cost some percent of the rate. */
+const BUSY_COMMANDS_A_TICK = SPAN_COMMANDS_MAX / 4;
 
 export interface HeraldParts {
   readonly id: NodeId;
@@ -121,8 +123,7 @@ export class Herald {
     const { audit } = this;
     audit.tick();
     for (const note of this.#unsaid.splice(0)) this.#insist(note);
-    // Under heavy load spans end, and are compared, sooner than the file would be written.
-    if (audit.changes - this.#seenChanges < SPAN_COMMANDS_MAX) this.keep();
+    if (audit.changes - this.#seenChanges < BUSY_COMMANDS_A_TICK) this.keep();
     this.#seenChanges = audit.changes;
   }
 

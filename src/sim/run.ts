@@ -27,18 +27,18 @@ const TRACE_MAX = 400;
 
 /** Runs one seed. Resolves whatever happens: a violation is a result, too. */
 export function simulate(options: SimulateOptions): Promise<SimResult> {
-  const plan = drawPlan(options);
-  if (pastFaultsOf(plan).length > 0) {
-    return new PastRun(options, plan, new TraceRing(options.traceMax ?? TRACE_MAX)).run();
-  }
   return simulateWorkload(options, workloadFor(options.stack ?? 'core'));
 }
 
-/** As simulate(), with a workload, and so a state machine, of the caller's. */
+/** As simulate(), with a workload, and so a state machine, of the caller's. Runs with PAST_FAULT_CLASSES bring their own. */
 export async function simulateWorkload(
   options: SimulateOptions,
   createWorkload: CreateWorkload,
 ): Promise<SimResult> {
+  const plan = drawPlan(options);
+  if (pastFaultsOf(plan).length > 0) {
+    return new PastRun(options, plan, new TraceRing(options.traceMax ?? TRACE_MAX)).run();
+  }
   const simulation = new Simulation(options, createWorkload);
   await simulation.run();
   return simulation.result();

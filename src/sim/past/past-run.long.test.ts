@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest';
 import { NAMED_PLANS } from '../faults/named-plans.ts';
 import { failureReport } from '../report.ts';
-import { simulate } from '../run.ts';
+import { simulate, simulateWorkload } from '../run.ts';
 import { PAST_FAULT_CLASSES } from '../types.ts';
+import { workloadFor } from '../workloads/stacks.ts';
 
 const plan = NAMED_PLANS['yesterday']!('core');
 
@@ -11,7 +12,11 @@ test.each([3, 5])(
   async nodes => {
     const seen: string[] = [];
     for (let seed = 1; seed <= 12; seed++) {
-      const result = await simulate({ seed, plan: { ...plan, nodes } });
+      // As `kontiki sim` calls it.
+      const result = await simulateWorkload(
+        { seed, plan: { ...plan, nodes } },
+        workloadFor('core'),
+      );
       expect(result.ok, failureReport(result)).toBe(true);
       seen.push(...Object.keys({ ...result.stats.faults, ...result.stats.marks }));
     }

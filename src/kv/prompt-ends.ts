@@ -19,8 +19,9 @@ export class PromptEnds {
   /** `lagMs`: how far the clock, standing at `from`, was behind when the step was applied. */
   stepped({ from, lagMs }: { from: number; lagMs: number }): void {
     if (this.#slow.size === SLOW_STEPS_MAX) this.forget();
-    this.#knownFrom = Math.min(this.#knownFrom, from);
+    // A slow first step may pass over times that the leader before has told: those must stay unknown.
     if (lagMs > SHORT_GRACE_MS) this.#slow.add(from);
+    else this.#knownFrom = Math.min(this.#knownFrom, from);
   }
 
   forget(): void {

@@ -6,7 +6,7 @@ import { encodeLeaseGrantRequest } from '../../api/lease-codec.ts';
 import { toBytes } from '../../api/proto-writer.ts';
 import { CommandTag, encodeCommand } from '../../kv/command.ts';
 import { KvMachine } from '../../kv/kv-machine.ts';
-import { encodePromptExpiry, encodeRenewal } from '../../kv/lease-commands.ts';
+import { encodeClock, encodePromptExpiry, encodeRenewal } from '../../kv/lease-commands.ts';
 import { clockOf, leaseOf } from '../../kv/lease-table.ts';
 import { MemoryBackend } from '../../kv/memory-backend.ts';
 import type { ProposalSink } from '../../node/driver/driver-types.ts';
@@ -100,6 +100,16 @@ test('no lease ends early, however unevenly commits come', () => {
     grant(i);
     expect(livesFor(i)).toBeGreaterThanOrEqual(TTL_MS);
   }
+});
+
+test('no lease ends early that begins between the last step of a leader and a slow first one of the next', () => {
+  grant(1n);
+  commitMs = () => 440;
+  vi.advanceTimersByTime(730);
+  commitMs = () => 1;
+  apply(kv, encodeClock(10));
+  grant(2n);
+  expect(livesFor(2n)).toBeGreaterThanOrEqual(TTL_MS);
 });
 
 test('a renewal that comes just before the end keeps the lease', () => {

@@ -6,7 +6,7 @@ import type { Incarnation } from '../cluster/member.ts';
 import type { World } from '../time/world.ts';
 import type { HeardKvMachine } from './heard-kv-machine.ts';
 
-const LOOK_US = 250_000;
+const LOOK_US = 150_000;
 
 export class LeaseKeepers {
   readonly #world: World;
@@ -30,7 +30,12 @@ export class LeaseKeepers {
     if (keeper === undefined) {
       const { driver, machine, clock } = incarnation;
       const kv = machine as HeardKvMachine;
-      keeper = new LeaseTime({ kv, driver: driver!, now: () => clock.now() });
+      keeper = new LeaseTime({
+        kv,
+        driver: driver!,
+        endsPromptly: () => true,
+        now: () => clock.now(),
+      });
       this.#keepers.set(incarnation, keeper);
     }
     return keeper;

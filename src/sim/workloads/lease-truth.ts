@@ -60,7 +60,7 @@ export class LeaseTruth {
         }
         return 0;
       case CommandTag.LEASE_EXPIRE:
-        return this.#expire(items[0]!);
+        return this.#expire(items[0]!, items[1]);
       default:
         throw new Error(`nobody has made this command: ${command}`);
     }
@@ -80,9 +80,10 @@ export class LeaseTruth {
     }
   }
 
-  #expire(lease: number): number {
+  /** `due`: the end that a leader has found to be over within its grace. */
+  #expire(lease: number, due?: number): number {
     const life = this.#lives.get(lease);
-    if (life === undefined || life.endsAt > this.#clock) return 0;
+    if (life === undefined || (life.endsAt > this.#clock && life.endsAt !== due)) return 0;
     const now = this.#now();
     const age = now === null ? life.ttlMs : now - life.renewedAt;
     this.#judge.check('A-44', 0, age >= life.ttlMs, () => {

@@ -18,7 +18,7 @@ import { ConfigError, type InitialCluster, peerAddress } from '../member/config.
 import { memberDir, restoringDir, unfinishedRestore } from '../member/data-dir.ts';
 import { makeDirectory, renameDurably } from '../member/durable-files.ts';
 import { tokenId } from '../member/identity.ts';
-import { placeLog } from '../member/wal-dir.ts';
+import { claimLog, placeLog, walDirOf } from '../member/wal-dir.ts';
 import { SnapshotError } from './bolt-format.ts';
 import type { Pause, SnapshotFile, SnapshotSummary } from './snapshot-file.ts';
 
@@ -58,9 +58,10 @@ export async function restoreSnapshot(
   makeDirectory(dataDir);
   await mkdir(building, { mode: 0o700 });
   try {
-    placeLog(building, settings.walDir ?? '');
+    placeLog(building, walDirOf(settings));
     await writeMember(building, { file, summary, cluster, pause });
     renameDurably(building, memberDir(dataDir));
+    claimLog(memberDir(dataDir));
   } finally {
     await rm(building, { recursive: true, force: true });
   }

@@ -33,7 +33,7 @@ import { PeerKeys } from './peer-keys.ts';
 import { peerLinks } from './peer-links.ts';
 import { Replies } from './replies.ts';
 import { StoreCheck } from './store-check.ts';
-import { placeLog } from './wal-dir.ts';
+import { placeLog, walDirOf } from './wal-dir.ts';
 
 export interface OpenMember {
   readonly member: Member;
@@ -142,7 +142,7 @@ function openStore(
     nodeId: initial?.self.id ?? 0,
     birth: randomId(Math.random),
   };
-  const warning = placeLog(dir, config.walDir);
+  const warning = placeLog(dir, walDirOf(config));
   if (warning !== null) log('warn', warning);
   const trailingEntries = config.snapshotCatchupEntries;
   return fileStorage(dir)

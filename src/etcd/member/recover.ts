@@ -12,6 +12,7 @@ import { ConfigError } from './config.ts';
 import { hasMember, memberDir } from './data-dir.ts';
 import { decodeMember, MEMBER_PREFIX } from './members.ts';
 import { askingLinks } from './peer-keys.ts';
+import { claimLog } from './wal-dir.ts';
 
 /** What is lost, and how the members are called. */
 export interface NamedLoss extends Loss {
@@ -34,6 +35,7 @@ export async function recoverData(
   if (!hasMember(dataDir)) throw new ConfigError(`there is no member's data in ${dataDir}`);
   const links = tcpLinks(proof, askingLinks(peerAutoTls ? {} : null));
   const dir = memberDir(dataDir);
+  claimLog(dir);
   const log = () => {};
   const request = { trailingEntries: Number.MAX_SAFE_INTEGER, log, isAnyNode: true };
   const store = await fileStorage(dir)

@@ -93,8 +93,8 @@ test('a socket file, two peer URLs and a log elsewhere are used, also after a ki
     await once(connect(ports[2]!, '127.0.0.1').end().resume(), 'close');
     await server.end();
   }
-  expect(readdirSync(walDir)).toHaveLength(1);
-  expect(readdirSync(walDir, { recursive: true }).length).toBeGreaterThan(1);
+  expect(readdirSync(walDir).filter(name => !name.endsWith('.owner'))).toHaveLength(1);
+  expect(readdirSync(walDir, { recursive: true }).length).toBeGreaterThan(2);
   await serve(flags).said(/--wal-dir must be/);
   renameSync(walDir, `${walDir}.unmounted`);
   await serve([...flags, '--wal-dir', walDir]).said(/is missing. Mount its disk/);

@@ -1,0 +1,33 @@
+import { cpSync, renameSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, expect, test } from 'vitest';
+import { removeDirectory, temporaryDirectory } from '../../../test/support/process-ports.ts';
+import { recoverData } from './recover.ts';
+import { placeLog, walDirOf } from './wal-dir.ts';
+
+const root = temporaryDirectory();
+afterAll(() => removeDirectory(root));
+const place = (name: string) => placeLog(join(root, name, 'member'), join(root, 'wal'));
+
+test('a copy of a data directory gets the log only when the original has left its place', async () => {
+  place('first');
+  writeFileSync(join(root, 'first/member/identity'), '');
+  cpSync(join(root, 'first'), join(root, 'copy'), { recursive: true });
+  expect(() => place('copy')).toThrow('is a copy of');
+  const settings = { proof: {}, acceptSecondCluster: true };
+  await expect(recoverData(join(root, 'copy'), settings, () => true)).rejects.toThrow(
+    'is a copy of',
+  );
+  expect(place('first')).toBeNull();
+  renameSync(join(root, 'first'), join(root, 'aside'));
+  expect(place('copy')).toBeNull();
+  expect(() => place('aside')).toThrow('is a copy of');
+});
+
+test.each([
+  ['data/member/wal', ''],
+  ['./data/member/', ''],
+  ['data/member-wal', 'data/member-wal'],
+])('--wal-dir %s counts as %j', (walDir, meant) => {
+  expect(walDirOf({ dataDir: 'data', walDir })).toBe(meant);
+});

@@ -7,8 +7,9 @@ import { hasTerminal } from '../terminal/programs.ts';
 
 const LOOK_MS = 20;
 
-/** Waits for the end of its input, which comes when this program dies. */
-const GUARD = 'read -r _; kill -s TERM -- "$1"; sleep "$2"; kill -s KILL -- "$1"';
+/** Reads what it guards, then waits for the end of its input, which comes when this program dies. */
+const GUARD =
+  'read -r id || exit; read -r _; kill -s TERM -- "$id"; sleep "$1"; kill -s KILL -- "$id"';
 
 export class CommandGroup {
   readonly child: ChildProcess;
@@ -18,9 +19,11 @@ export class CommandGroup {
 
   /** `graceMs`: the time between being asked to end and being killed, should this program die. */
   constructor([program, ...args]: readonly string[], env: Environment, graceMs: number) {
+    // Starting a process takes time, in which the command must not run without a guard.
+    this.#guard = guard(graceMs);
     this.child = spawn(program!, args, { stdio: 'inherit', env, detached: this.#isOwn });
     const { pid } = this.child;
-    this.#guard = pid === undefined ? null : guard(this.#isOwn ? -pid : pid, graceMs);
+    if (pid !== undefined) this.#guard?.stdin?.write(`${this.#isOwn ? -pid : pid}\n`);
   }
 
   signal(signal: NodeJS.Signals): void {
@@ -54,12 +57,13 @@ export class CommandGroup {
 }
 
 /** In a group of its own, for it must outlive this one. */
-function guard(target: number, graceMs: number): ChildProcess | null {
+function guard(graceMs: number): ChildProcess | null {
   if (process.platform === 'win32') return null;
-  const args = ['-c', GUARD, 'guard', String(target), String(Math.ceil(graceMs / 1000))];
+  const args = ['-c', GUARD, 'guard', String(Math.ceil(graceMs / 1000))];
   const child = spawn('sh', args, { stdio: ['pipe', 'ignore', 'ignore'], detached: true });
   // Without a shell the command has no guard.
   child.on('error', () => {});
+  child.stdin?.on('error', () => {});
   child.unref();
   return child;
 }

@@ -14,8 +14,8 @@ import {
 } from '../../etcd/member/config.ts';
 import { hasMember, isFile, isOfEtcd, unfinishedRestore } from '../../etcd/member/data-dir.ts';
 import { openPeersWarnings } from '../../etcd/member/open-peers.ts';
-import { usageError } from '../terminal/report.ts';
-import { dataDirOf, givenSettings } from './given-settings.ts';
+import { CliError, usageError } from '../terminal/report.ts';
+import { dataDirOf, type GivenSettings, givenSettings } from './given-settings.ts';
 import { booleanOf, durationOf, type GivenValue, integerOf, listOf } from './go-flags.ts';
 import { type LogSettings, logSettings, logWarnings } from './log-settings.ts';
 import { IGNORED_FLAGS, REFUSED_FLAGS } from './other-flags.ts';
@@ -39,7 +39,7 @@ export function serveSettings(
   args: readonly string[],
   env: Readonly<Partial<Record<string, string>>>,
 ): ServeSettings {
-  const { given, warnings } = givenSettings(args, env);
+  const { given, warnings } = withoutUnusable(givenSettings(args, env));
   const log = logSettings(given);
   refuseUnsupported(given);
   const config = serverConfig(given);
@@ -56,6 +56,23 @@ export function serveSettings(
       ...openPeersWarnings(config),
     ],
   };
+}
+
+/** Earlier releases start with any value of these flags, so a bad one is only a warning. */
+function withoutUnusable(settings: GivenSettings): GivenSettings {
+  const [given, warnings] = [new Map(settings.given), [...settings.warnings]];
+  for (const [name, value] of settings.given) {
+    try {
+      if (name === 'max-learners') integerOf(value);
+      if (/experimental.watch.progress/i.test(value.source) && name.startsWith('watch-'))
+        progressInterval(value);
+    } catch (error) {
+      if (!(error instanceof CliError)) throw error;
+      given.delete(name);
+      warnings.push(`${error.message} The default is used`);
+    }
+  }
+  return { given, warnings };
 }
 
 function refuseUnsupported(given: Given): void {

@@ -53,6 +53,16 @@ test("an old name works, and today's wins", () => {
   expect(learners('--max-learners=3', '--experimental-max-learners=2')).toBe(3);
 });
 
+test.each([
+  ['--experimental-watch-progress-notify-interval', '48h'],
+  ['--max-learners', ''],
+  ['--experimental-max-learners', 'two'],
+])('%s=%s, with which earlier releases start, is a warning', (flag, value) => {
+  const { config, warnings } = serveSettings([`${flag}=${value}`], {});
+  expect(config).toEqual(serveSettings([], {}).config);
+  expect(warnings).toEqual([expect.stringMatching(`^${flag}: .* The default is used`)]);
+});
+
 test('quotes and a line end are no part of a directory, unless a member already lives there', () => {
   const dataDir = (text: string) => serveSettings([], { ETCD_DATA_DIR: text }).config.dataDir;
   const meant = join(directory, 'data');

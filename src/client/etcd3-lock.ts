@@ -11,12 +11,11 @@ type Transact = (request: Partial<TxnRequest>) => Promise<TxnResponse>;
 
 let hasWarned = false;
 
-/** The key of another holder, or null. With a lease, the key is taken if it is free. */
+/** The key of another holder, or null. A free key is taken with this lease. */
 export async function etcd3Holder(
   txn: Transact,
-  { name, lease }: { readonly name: string; readonly lease: bigint | null },
+  { name, lease }: { readonly name: string; readonly lease: bigint },
 ): Promise<KeyValue | null> {
-  if (lease === null) return seenHolder(txn, name);
   const { responses } = await txn({
     compare: [when.createRevision(name, '=', 0)],
     success: [op.put(name, '', { lease })],
@@ -26,20 +25,17 @@ export async function etcd3Holder(
   return holder?.lease === lease ? null : holder;
 }
 
-/** A key of that name may also be plain data, or outside of the user's permissions. */
-async function seenHolder(txn: Transact, name: string): Promise<KeyValue | null> {
+/** Only a warning: such a key may also be a program's own data, for which a lock must not wait. */
+export async function warnOfEtcd3Holder(txn: Transact, name: string): Promise<void> {
   const answer = await txn({ compare: [when.value(name, '=', '')], success: [op.get(name)] }).catch(
     error => {
       if (!isRefusal(error, etcdErrors.permissionDenied.text)) throw error;
     },
   );
   const kv = kvAt(answer?.responses ?? [], 0);
-  if (kv === null || kv.lease === 0n || kv.version !== 1) return null;
-  if (!hasWarned) {
-    warn(
-      `the key ${JSON.stringify(name)} looks like a lock of npm's etcd3, so this lock waits for it. Pass sharedWithEtcd3: true to keep etcd3 out in turn, or false if the key is no lock.`,
-    );
-  }
+  if (hasWarned || kv === null || kv.lease === 0n || kv.version !== 1) return;
   hasWarned = true;
-  return kv;
+  warn(
+    `the key ${JSON.stringify(name)} looks like a lock of npm's etcd3, and this lock does not wait for it. Pass sharedWithEtcd3: true so that each keeps the other out, or false if the key is no lock.`,
+  );
 }

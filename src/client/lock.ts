@@ -8,13 +8,13 @@ import { SortOrder, SortTarget, type TxnRequest, type TxnResponse } from '../api
 import type { Clock } from '../node/driver/clock.ts';
 import type { Caller } from './caller.ts';
 import type { Call } from './calls.ts';
-import { etcd3Holder } from './etcd3-lock.ts';
+import { etcd3Holder, warnOfEtcd3Holder } from './etcd3-lock.ts';
 import type { HeldLease } from './lease.ts';
 import { checkTimes, isRefusal, type Leases, TTL_MS, WAIT_MS } from './leases.ts';
 import { invalid, LockError } from './lock-error.ts';
 import { type Bytes, kvAt, op, prefixRange, when } from './operations.ts';
 import { Wait } from './wait.ts';
-import type { Watch, WatchOptions } from './watch.ts';
+import { isCompacted, type Watch, type WatchOptions } from './watch.ts';
 
 export interface LockOptions {
   /**
@@ -28,7 +28,7 @@ export interface LockOptions {
   readonly signal?: AbortSignal;
   /**
    * npm's `etcd3` locks by creating the key of that very name. True: this lock takes that key as well, so each
-   * keeps the other out. False: the key is not looked at. Default: it waits for a holder of that kind, and warns.
+   * keeps the other out. False: the key is not looked at. Default: it warns of a holder of that kind, and does not wait.
    */
   readonly sharedWithEtcd3?: boolean;
 }
@@ -179,13 +179,14 @@ class Attempt {
     }
   }
 
-  /** The first in the line still has a holder of npm's etcd3 before it. */
+  /** The first in the line may still have a holder of npm's etcd3 before it. */
   async #lookAtBoth(place: Place, lease: bigint): Promise<Line> {
     const line = await this.#look(place);
     if (!line.isThere || line.before !== null || this.#isShared === false) return line;
-    const claim = { name: this.#name, lease: this.#isShared ? lease : null };
+    const txn = (request: Partial<TxnRequest>) => this.#txn(request);
+    if (!this.#isShared) return warnOfEtcd3Holder(txn, this.#name).then(() => line);
     try {
-      const holder = await etcd3Holder(request => this.#txn(request), claim);
+      const holder = await etcd3Holder(txn, { name: this.#name, lease });
       return { ...line, before: holder, holder };
     } catch (error) {
       if (isRefusal(error, etcdErrors.leaseNotFound.text)) return { ...line, isThere: false };
@@ -240,15 +241,19 @@ class TakenLock implements Lock {
   readonly key: string;
   readonly token: number;
   readonly #lease: HeldLease;
-  readonly #watch: Watch;
+  readonly #host: LockHost;
+  /** Over when the lock is released or lost. */
+  readonly #holding: Wait;
 
   constructor(host: LockHost, name: string, { key, token, seen }: FirstPlace, lease: HeldLease) {
     this.name = name;
     this.key = key;
     this.token = token;
     this.#lease = lease;
-    this.#watch = host.watch(key, { startRevision: seen + 1, without: 'put' });
-    void this.#whenDeleted();
+    this.#host = host;
+    this.#holding = new Wait(host.clock, Number.POSITIVE_INFINITY, lease.signal);
+    // It fails when the client is closed or may no longer read the key. The lease still guards the lock.
+    this.#guard(seen).catch(() => {});
   }
 
   get signal(): AbortSignal {
@@ -260,7 +265,7 @@ class TakenLock implements Lock {
   }
 
   release(): Promise<void> {
-    void this.#watch.return();
+    this.#holding.end();
     return this.#lease.release();
   }
 
@@ -269,11 +274,38 @@ class TakenLock implements Lock {
   }
 
   /** Somebody may take the lock away by deleting its key. */
-  async #whenDeleted(): Promise<void> {
-    const { done } = await this.#watch.next().catch(() => ({ done: true }));
-    if (done !== true)
-      this.#lease.fail(lostError(this.name, 'was taken away (its key is deleted)'));
-    void this.#watch.return();
+  async #guard(since: number): Promise<void> {
+    for (let seen: number | null = since; seen !== null; seen = await this.#seenAgain()) {
+      if (await this.#isDeletedAfter(seen)) break;
+      if (this.#holding.isOver) return;
+    }
+    this.#lease.fail(lostError(this.name, 'was taken away (its key is deleted)'));
+  }
+
+  /** False when the watch ends without telling, as it does after a compaction. */
+  async #isDeletedAfter(revision: number): Promise<boolean> {
+    const { signal } = this.#holding;
+    const watch = this.#host.watch(this.key, {
+      startRevision: revision + 1,
+      without: 'put',
+      signal,
+    });
+    try {
+      return (await watch.next()).done !== true;
+    } catch (error) {
+      if (!isCompacted(error)) throw error;
+      return false;
+    }
+  }
+
+  /** The store's revision, or null when the key is gone. */
+  async #seenAgain(): Promise<number | null> {
+    const { caller, txn } = this.#host;
+    const read = { compare: [], success: [op.get(this.key)], failure: [] };
+    const { header, responses } = await this.#holding.answerTo(settings =>
+      caller.call(txn, read, settings),
+    );
+    return kvAt(responses, 0)?.createRevision === this.token ? header!.revision : null;
   }
 }
 

@@ -117,8 +117,18 @@ export class Watches implements WatchHost {
       for (const subscriber of stream.subscribers) this.#refused(stream, subscriber, error);
       return;
     }
+    if (isTooLarge(error) && !stream.isSingle) return this.#split(stream.subscribers);
     if (mayPass(error)) stream.open.leave();
     this.#failed(stream.subscribers, error);
+  }
+
+  /** A message that is too large ends its stream and names no watch. Halving finds that watch with few streams. */
+  #split(subscribers: readonly Subscriber[]): void {
+    const middle = subscribers.length >> 1;
+    for (const half of [subscribers.slice(0, middle), subscribers.slice(middle)]) {
+      this.#current = null;
+      for (const subscriber of half) this.add(subscriber);
+    }
   }
 
   #failed(subscribers: readonly Subscriber[], error: ClientError): void {
@@ -167,6 +177,10 @@ export class Watches implements WatchHost {
 
 function mayPass(error: unknown): boolean {
   return error instanceof ClientError && (PASSING.has(error.code) || isPassing(error));
+}
+
+function isTooLarge({ code, text }: ClientError): boolean {
+  return code === Code.RESOURCE_EXHAUSTED && text.includes('larger than max');
 }
 
 function endAll(subscribers: readonly Subscriber[], error: ClientError): void {

@@ -1,6 +1,7 @@
 // The same tests of the client against Kontiki and against etcd, directly and through a proxy that misbehaves.
 
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { once } from 'node:events';
+import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
 import {
   EtcdClient,
   isCompacted,
@@ -204,6 +205,53 @@ describe.each(SERVERS)('%s', name => {
     await Promise.allSettled([client.updateJson<number>('once', (n = 0) => n + 1)]);
     expect(await client.getJson('once')).toBe(1);
   });
+
+  test('a watch whose request or change is too large ends alone', async () => {
+    await using client = new EtcdClient({
+      endpoints: server.endpoints,
+      channel: { messageBytesMax: 10_000 },
+    });
+    const others = numbers(4).map(() => client.watch('small'));
+    await Promise.all(others.map(watch => watch.ready));
+    const large = client.watch('large');
+    await large.ready;
+    await client.put('large', new Uint8Array(20_000));
+    await expect(large.next()).rejects.toThrow('larger than max');
+    others.push(client.watch('small'));
+    await others.at(-1)!.ready;
+    await expect(client.watch('k'.repeat(3_000_000)).ready).rejects.toThrow('larger than max');
+    await client.put('small', '');
+    for (const watch of others) expect(await nextKeys(watch, 1)).toEqual(['small']);
+  });
+
+  test('a holder hears that its key is deleted after a compaction has overtaken its watch', async () => {
+    await using holder = new EtcdClient({ endpoints: [proxy.endpoint] });
+    await using other = new EtcdClient({ endpoints: server.endpoints });
+    await using lock = await holder.lock('quiet', { ttlMs: 600_000 });
+    const beside = holder.watch('quiet');
+    await beside.ready;
+    await other.put('busy', '');
+    await other.compact((await other.put('busy', '')).header!.revision);
+    proxy.cut();
+    await expect(beside.next()).rejects.toSatisfy(isCompacted);
+    await holder.get('any');
+    lock.check();
+    await Promise.all([once(lock.signal, 'abort'), other.delete(lock.key)]);
+    expect(() => lock.check()).toThrow('taken away');
+  });
+
+  test.runIf(name === 'kontiki')(
+    'a lost lock leaves no watch that keeps the process alive',
+    async () => {
+      const way = await RoughProxy.to(server.endpoints[0]!);
+      await using client = new EtcdClient({ endpoints: [way.endpoint] });
+      const watch = vi.spyOn(client, 'watch');
+      const { signal } = await client.lock('cut off', { ttlMs: 2000 });
+      way.close();
+      expect(await watch.mock.results.at(-1)!.value.next()).toMatchObject({ done: true });
+      expect(signal.aborted).toBe(true);
+    },
+  );
 
   test('a client with a user works where there are no users', async () => {
     await using client = new EtcdClient({

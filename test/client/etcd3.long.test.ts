@@ -58,14 +58,22 @@ describe.each(SERVERS)('%s', name => {
     },
   );
 
-  test("the client's own lock waits for etcd3's, and keeps it out when it is shared", async () => {
+  test('an empty key with a lease does not hold up a lock of its name, which warns once', async () => {
     const warning = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    await using lease = await ours.native.lease();
+    await ours.native.put('worker', '', { lease: lease.id });
+    await (await ours.native.lock('worker', { waitMs: 0 })).release();
+    expect(warning).toHaveBeenCalledTimes(name === SERVERS[0] ? 1 : 0);
+  });
+
+  test("a shared lock waits for etcd3's, and keeps it out", async () => {
     const held = await old.lock('till').acquire();
     await expect(ours.lock('till').acquire()).rejects.toThrow(adapter.EtcdLockFailedError);
-    await expect(ours.native.lock('till', { waitMs: 0 })).rejects.toMatchObject({
+    await expect(
+      ours.native.lock('till', { waitMs: 0, sharedWithEtcd3: true }),
+    ).rejects.toMatchObject({
       code: 'LOCK_HELD',
     });
-    expect(warning).toHaveBeenCalledTimes(name === SERVERS[0] ? 1 : 0);
     await (await ours.native.lock('till', { sharedWithEtcd3: false })).release();
     const waiting = ours.native.lock('till', { sharedWithEtcd3: true });
     await held.release();

@@ -108,6 +108,16 @@ describe.each(SERVERS)('%s', name => {
     await c!.resign();
   });
 
+  test('close() lets a call under way finish, refuses new ones, and ends watchers', async () => {
+    const client = new adapter.Etcd3({ hosts: server.endpoints });
+    const ended = once(await client.watch().key('none').create(), 'end');
+    const put = client.kv.put({ key: Buffer.from('last'), value: Buffer.from('word') });
+    client.close();
+    await expect(client.get('last').string()).rejects.toThrow(adapter.ClientClosedError);
+    await Promise.all([put, ended]);
+    expect(await ours.get('last')).toBe('word');
+  });
+
   test('a lock whose answer is lost is held all the same', async () => {
     proxy.losesNextAnswer = true;
     expect(await proxied.lock('lost').do(() => 'held')).toBe('held');

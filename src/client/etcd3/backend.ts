@@ -2,7 +2,9 @@
 
 import type { RepeatSettings } from '../caller.ts';
 import { EtcdClient } from '../client.ts';
+import { CLOSED } from '../failure.ts';
 import { type ClientParts, partsOfClients } from '../parts.ts';
+import { ClientClosedError } from './errors.ts';
 import { type CallOptions, clientOptionsOf, type IOptions } from './options.ts';
 import { translated } from './translate-error.ts';
 
@@ -28,11 +30,14 @@ export type Service<T> = {
     : never;
 };
 
+const CLOSE_MS = 5000;
+
 export class Backend {
   readonly client: EtcdClient;
   mock: Mock | null = null;
   readonly #defaults: IOptions['defaultCallOptions'];
   readonly #closing = new AbortController();
+  #callsUnderWay = 0;
 
   constructor(options: Partial<IOptions>) {
     this.client = new EtcdClient(clientOptionsOf(options));
@@ -44,9 +49,11 @@ export class Backend {
     return this.#closing.signal;
   }
 
+  /** As in etcd3, calls that are under way may finish. */
   close(): void {
     this.#closing.abort();
-    void this.client.close();
+    if (this.#callsUnderWay === 0) void this.client.close();
+    else setTimeout(() => this.client.close(), CLOSE_MS).unref();
   }
 
   service<T extends Record<string, Procedure<never, unknown>>>(
@@ -75,6 +82,8 @@ export class Backend {
       typeof this.#defaults === 'function'
         ? this.#defaults({ ...call, isStream: false })
         : this.#defaults;
+    if (this.closed.aborted) throw new ClientClosedError(CLOSED);
+    this.#callsUnderWay++;
     try {
       return await procedure(
         partsOfClients.get(this.client)!,
@@ -83,6 +92,8 @@ export class Backend {
       );
     } catch (error) {
       throw translated(error);
+    } finally {
+      if (--this.#callsUnderWay === 0 && this.closed.aborted) void this.client.close();
     }
   }
 }

@@ -372,6 +372,7 @@ export class KontikiNode<M extends AnyStateMachine> {
 
   #replicaEvents(log: NonNullable<DriverEvents['log']>): ReplicaEvents {
     return {
+      joined: index => this.#herald.audit.joined(index),
       leaderChanged: (leader, term) => {
         this.#herald.leaderChanged();
         this.#meter.leaderChanged(leader, term);

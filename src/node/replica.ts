@@ -1,7 +1,7 @@
 // What runs below the state machine of a node that users embed: its driver, and its place among the
 // members. In the thread of its user, or in one of its own (thread/).
 
-import type { Configuration, Entry, NodeId, SnapshotMeta, Term } from '../raft/types.ts';
+import type { Configuration, Entry, LogIndex, NodeId, SnapshotMeta, Term } from '../raft/types.ts';
 import type { LogStore } from '../storage/log-store.ts';
 import { Driver } from './driver/driver.ts';
 import type {
@@ -80,6 +80,7 @@ export interface NodeReplica extends AnswersFile {
 /** What it tells the node above; all of it synchronously. */
 export interface ReplicaEvents {
   leaderChanged(leader: NodeId, term: Term): void;
+  joined(index: LogIndex): void;
   /** Commands that were applied, with their replies, in order. */
   applied(commands: readonly Entry[], replies: readonly unknown[]): void;
   /** The state was replaced by a snapshot. */
@@ -168,6 +169,7 @@ export class Replica implements NodeReplica {
         this.#catchUp.leaderChanged(leader);
         this.#events.leaderChanged(leader, term);
       },
+      joined: index => this.#events.joined(index),
       configAppended: entry => this.place.configAppended(entry),
       configApplied: entry => this.place.configApplied(entry),
       applied: (commands, results) => this.#events.applied(commands, results),

@@ -28,5 +28,5 @@ test.each([
 test('the file `answers`', () => {
   const text =
     '[{"version":2,"indexes":{"$bytes":"AwI="},"hashes":{"$bytes":"BwAAAAgAAAA="}}]\n7787c7b5\n';
-  expect(keptAnswers(text)).toEqual([{ version: 2, indexes: [3, 5], hashes: [7, 8] }]);
+  expect(keptAnswers(text)).toEqual([{ version: 2, since: 0, indexes: [3, 5], hashes: [7, 8] }]);
 });

@@ -1,11 +1,12 @@
 // Whole nodes in virtual time whose apply() answers differently, around starts and restarts.
 
 import { describe, expect, test } from 'vitest';
-import { Counter, NodeCluster } from '../support/node-cluster.ts';
+import { Counter, NodeCluster, type Start } from '../support/node-cluster.ts';
 
 const ALL = [1, 2, 3];
 const ODD_STEP = 13;
 const COMPARE_MS = 3000;
+const WHOLE_LOG = { snapshotCount: 1000 };
 
 /** Answers one command with something of its own. */
 function counter(extra: number, commandVersion = 1): Counter {
@@ -27,10 +28,14 @@ class Service extends NodeCluster {
     return service;
   }
 
-  async launch(ids: number[], machine: (id: number) => Counter): Promise<void> {
+  async launch(
+    ids: number[],
+    machine: (id: number) => Counter,
+    more: Start['options'] = {},
+  ): Promise<void> {
     const timing = { heartbeatMs: 200, electionMs: 600, compareMs: COMPARE_MS };
     for (const id of ids) {
-      await this.start(id, { with: ALL, options: { ...timing, machine: machine(id) } });
+      await this.start(id, { with: ALL, options: { ...timing, ...more, machine: machine(id) } });
     }
   }
 
@@ -75,4 +80,58 @@ test.each(['close', 'kill'] as const)('a replay after %s() may answer in a new w
   await service.run(service.node(3).propose(1));
   expect(await service.stopped()).toEqual([]);
   expect(service.log.filter(line => line.includes(' error '))).toEqual([]);
+});
+
+test('a node that catches up is compared with the nodes that still run', async () => {
+  const service = await Service.begin(0, 0);
+  await service.stop(3);
+  await service.run((await service.leader()).propose(ODD_STEP));
+  await service.launch([3], () => counter(1));
+  expect(await service.stopped()).toEqual([3]);
+});
+
+describe('a node that catches up is not held to what earlier programs answered', () => {
+  async function expectPeace(service: Service): Promise<void> {
+    const value = await service.run(service.node(1).propose(1));
+    expect(await service.stopped()).toEqual([]);
+    expect(service.log.filter(line => line.includes(' error '))).toEqual([]);
+    expect(await service.run(service.node(3).read(state => state.value))).toBe(value);
+  }
+
+  /** Node 3 is away while the others answer; then they stop too. */
+  async function missed(): Promise<{ service: Service; index: number }> {
+    const service = await Service.begin(0, 0);
+    await service.stop(3);
+    const leader = await service.leader();
+    await service.run(leader.propose(ODD_STEP));
+    const { index } = leader.report().raft.last;
+    await service.run(leader.propose(1));
+    await service.clock.advance(300);
+    await service.stop(1, 2);
+    return { service, index };
+  }
+
+  test('with an empty disk, after apply() was mended on all', async () => {
+    const service = await Service.begin(0, 0);
+    await service.stop(...ALL);
+    await service.launch(ALL, () => counter(1), WHOLE_LOG);
+    expect(await service.stopped()).toEqual([]);
+    await service.stop(3);
+    service.wipe(3);
+    await service.launch([3], () => counter(1), { ...WHOLE_LOG, rejoin: true });
+    await service.run(service.node(3).ready);
+    await expectPeace(service);
+  });
+
+  test('after it was away, and apply() was mended on all', async () => {
+    const { service } = await missed();
+    await service.launch(ALL, () => counter(1), WHOLE_LOG);
+    await expectPeace(service);
+  });
+
+  test('after it was away, and all skip a command', async () => {
+    const { service, index } = await missed();
+    await service.launch(ALL, () => counter(0), { ...WHOLE_LOG, skipCommands: [index] });
+    await expectPeace(service);
+  });
 });

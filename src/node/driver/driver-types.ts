@@ -109,6 +109,8 @@ export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
 export interface DriverEvents {
   /** NO_NODE while none is known. */
   leaderChanged?(leader: NodeId, term: Term, role: RoleName): void;
+  /** The first append since the start has come: its sender's log reached at least this far. */
+  joined?(index: LogIndex): void;
   /** A configuration entry entered this node's log; it counts from now on, but may yet go. */
   configAppended?(entry: Entry): void;
   configApplied?(entry: Entry): void;

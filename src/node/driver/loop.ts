@@ -87,6 +87,7 @@ export class Loop implements TransportEvents {
   readonly #outgoing: Outgoing;
   readonly #farTerms: FarTerms;
   readonly #diverged: DivergedPeers;
+  #hasJoined = false;
 
   /** @param fail must end the node, and with it this loop, before it returns. */
   constructor(options: LoopOptions, state: PersistentState, fail: (error: KontikiError) => void) {
@@ -301,6 +302,7 @@ export class Loop implements TransportEvents {
       for (let i = 0; i < messages.length; i++) {
         const message = messages[i]!;
         if (this.#farTerms.has(message, this.core.currentTerm)) continue;
+        if (!this.#hasJoined) this.#join(message);
         this.#diverged.heard(message);
         this.#intake.heard(message.from);
         const refusal = this.#congestion.refusal(message, this.core.currentTerm);
@@ -311,6 +313,12 @@ export class Loop implements TransportEvents {
       this.#broke(error);
     }
     if (this.#hasWork()) this.#schedule();
+  }
+
+  #join(message: Message): void {
+    if (message.kind !== 'append' || message.term < this.core.currentTerm) return;
+    this.#hasJoined = true;
+    this.#options.events?.joined?.(Math.max(message.leaderCommit, message.prev.index));
   }
 
   #persisted(ready: number, afterPersist: readonly Message[], wrote: boolean): void {

@@ -6,9 +6,13 @@ import { checksum } from '../../storage/identity.ts';
 import { ByteReader, ByteWriter } from '../../wire/bytes.ts';
 import { jsonCodec } from './json-codec.ts';
 
+const PROCESSES_KEPT_MAX = 8;
+
 export interface Answers {
   /** Of the state machine that gave them: answers of different versions may differ. */
   readonly version: number;
+  /** How far the cluster's log reached when the process that gave them began. */
+  readonly since: LogIndex;
   /** Ascending. */
   readonly indexes: LogIndex[];
   readonly hashes: number[];
@@ -16,6 +20,7 @@ export interface Answers {
 
 export interface PackedAnswers {
   readonly version: number;
+  readonly since?: LogIndex;
   /** The distance of each from the one before, as varints. */
   readonly indexes: Uint8Array;
   /** Four bytes each, low byte first. */
@@ -44,27 +49,28 @@ export function unpackHashes(bytes: Uint8Array): number[] {
   return Array.from({ length: Math.floor(bytes.length / 4) }, () => reader.u32());
 }
 
-export function pack({ version, indexes, hashes }: Answers): PackedAnswers {
+export function pack({ version, since, indexes, hashes }: Answers): PackedAnswers {
   const writer = new ByteWriter(indexes.length + 8);
   for (let i = 0; i < indexes.length; i++) writer.varint(indexes[i]! - (indexes[i - 1] ?? 0));
-  return { version, indexes: writer.copy(), hashes: packHashes(hashes) };
+  return { version, since, indexes: writer.copy(), hashes: packHashes(hashes) };
 }
 
 export function unpack(packed: PackedAnswers): Answers {
   const reader = new ByteReader(packed.indexes);
   const indexes: LogIndex[] = [];
   while (reader.remaining > 0) indexes.push((indexes.at(-1) ?? 0) + reader.varint());
-  return { version: packed.version, indexes, hashes: unpackHashes(packed.hashes) };
+  const { version, since = 0 } = packed;
+  return { version, since, indexes, hashes: unpackHashes(packed.hashes) };
 }
 
-/** Joins the runs of each version, so that a start says few lists. */
+/** Joins the runs of each process, so that a start says few lists. */
 export function keptText(runs: readonly Answers[]): string {
-  const versions = [...new Set(runs.map(({ version }) => version))];
-  const joined = versions.map(version => {
-    const own = runs.filter(run => run.version === version);
+  const processes = new Map(runs.map(run => [`${run.version} ${run.since}`, run]));
+  const joined = [...processes.values()].slice(-PROCESSES_KEPT_MAX).map(({ version, since }) => {
+    const own = runs.filter(run => run.version === version && run.since === since);
     const all = (part: 'indexes' | 'hashes') =>
       own.map(run => run[part]).reduce((a, b) => a.concat(b));
-    return pack({ version, indexes: all('indexes'), hashes: all('hashes') });
+    return pack({ version, since, indexes: all('indexes'), hashes: all('hashes') });
   });
   const json = new TextDecoder().decode(jsonCodec.encode(joined));
   return `${json}\n${checksum(json)}\n`;

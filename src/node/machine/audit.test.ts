@@ -121,7 +121,7 @@ describe('the audit', () => {
   });
 
   test('drops kept answers that are damaged, or beyond the end of the log', () => {
-    const kept = [{ version: 1, indexes: [3, 300], hashes: [7, 0xffff_ffff] }];
+    const kept = [{ version: 1, since: 2, indexes: [3, 300], hashes: [7, 0xffff_ffff] }];
     expect(keptAnswers(keptText(kept))).toEqual(kept);
     expect(keptAnswers(keptText(kept).replace('1', '2'))).toEqual([]);
     const { audits } = new Log([1, 2], () => 0);

@@ -10,6 +10,8 @@
 //
 // Only a node's first answer to a command counts: in a replay an apply() that was mended may answer in a new
 // way. So a restart leaves a node with parts of spans. It lists those at once, for they have no digest.
+// A node that catches up answers old commands for the first time, perhaps with a newer program than the
+// others had. So lists are compared only between processes that ran at the same time.
 
 import type { LogIndex, NodeId } from '../../raft/types.ts';
 import { crc32c } from '../../wire/crc32c.ts';
@@ -25,6 +27,8 @@ const SPANS_KEPT_MAX = 32;
 const ANSWERS_KEPT_MAX = 5 * SPAN_COMMANDS_MAX;
 /** Ticks after which a difference is told although no majority has decided it. */
 const WAITS_MAX = 2;
+
+type List = Extract<Statement, { kind: 'answers' }>;
 
 export interface AuditHost {
   readonly id: NodeId;
@@ -47,6 +51,8 @@ export class Audit {
   #ended: Span[] = [];
   /** Entries up to here may have been answered before: this time is a replay. */
   #liveAfter: LogIndex = 0;
+  /** How far the cluster's log reached when this process began; final with its first answer. */
+  #since: LogIndex = 0;
   #unmarked = 0;
   #changes = 0;
   /** Asked for once a span: with a thread of its own, the question holds up the event loop. */
@@ -83,10 +89,18 @@ export class Audit {
     // In a thread of its own the replay may have begun already.
     if (this.#changes > 0) this.restored(Infinity);
     this.beginAfter(last);
+    this.joined(last);
     // A log that ends before the answers was set back, and other commands will get their indexes.
     const usable = kept.filter(({ indexes }) => indexes.at(-1)! <= last);
     if (usable.length < kept.length) this.#changes += 1;
-    for (const answers of usable) this.#end(new Span(answers));
+    for (const answers of usable) this.#end(new Span(answers, true));
+  }
+
+  /** The entries up to `index` were written before this process took part. */
+  joined(index: LogIndex): void {
+    if (this.#current.size > 0 || this.#ended.some(span => !span.isKept)) return;
+    this.#since = Math.max(this.#since, index);
+    this.#current = this.#newSpan();
   }
 
   /** The state is built anew, by a replay up to `last`. */
@@ -123,7 +137,7 @@ export class Audit {
     if (note.kind === 'version') return;
     const spans = [...this.#ended, this.#current].filter(s => s.answers.version === note.version);
     const marked = spans.find(({ mark }) => mark !== 0 && mark === note.mark);
-    if (note.kind === 'answers') this.#hearList(note.node, listIn(note, marked), spans);
+    if (note.kind === 'answers') this.#hearList(index, note, listIn(note, marked), spans);
     else if (note.node !== this.#host.id) marked?.hearDigest(note.node, note.hash);
     if (index > this.#liveAfter) for (const span of this.#ended) this.#judge(span);
   }
@@ -138,7 +152,7 @@ export class Audit {
   }
 
   #newSpan(): Span {
-    return new Span({ version: this.#host.version, indexes: [], hashes: [] });
+    return new Span({ version: this.#host.version, since: this.#since, indexes: [], hashes: [] });
   }
 
   #mark(index: LogIndex): void {
@@ -170,13 +184,21 @@ export class Audit {
     if (span.list !== 'unsaid') return;
     span.list = 'said';
     const { id: node } = this.#host;
-    this.#host.say({ kind: 'answers', node, mark: span.mark, ...pack(span.answers) });
+    const { mark, isKept, answers } = span;
+    this.#host.say({ kind: 'answers', node, mark, isKept, ...pack(answers) });
   }
 
-  #hearList(node: NodeId, answers: Answers, spans: readonly Span[]): void {
+  #hearList(
+    index: LogIndex,
+    { node, isKept }: List,
+    answers: Answers,
+    spans: readonly Span[],
+  ): void {
+    const until = isKept ? answers.indexes.at(-1)! : index;
     for (const span of spans) {
-      if (node !== this.#host.id) span.hearList(node, answers);
-      else if (span.list === 'said' && span.answers.indexes[0] === answers.indexes[0]) {
+      if (node !== this.#host.id) {
+        if (span.ranBeside(answers, until)) span.hearList(node, answers);
+      } else if (span.list === 'said' && span.answers.indexes[0] === answers.indexes[0]) {
         span.list = 'heard';
       }
     }
@@ -214,10 +236,15 @@ export class Audit {
 }
 
 /** The release before names no indexes: its list is of all commands up to the mark. */
-function listIn(note: Extract<Statement, { kind: 'answers' }>, marked: Span | undefined): Answers {
+function listIn(note: List, marked: Span | undefined): Answers {
   const { version, indexes, hashes } = note;
-  if (indexes !== undefined) return unpack({ version, indexes, hashes });
-  return { version, indexes: marked?.answers.indexes ?? [], hashes: unpackHashes(hashes) };
+  if (indexes !== undefined) return unpack({ ...note, indexes });
+  return {
+    version,
+    since: 0,
+    indexes: marked?.answers.indexes ?? [],
+    hashes: unpackHashes(hashes),
+  };
 }
 
 function isTooMuch(spans: readonly Span[]): boolean {

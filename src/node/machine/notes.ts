@@ -44,7 +44,16 @@ export type Statement =
   /** All answers of the span that ends with the mark at this index, as one number. */
   | Report<'digest', { readonly hash: number }>
   /** One number for each answer, to find the first that differs (answers.ts). Mark 0: of a part of a span. */
-  | Report<'answers', { readonly hashes: Uint8Array; readonly indexes?: Uint8Array }>;
+  | Report<
+      'answers',
+      {
+        readonly hashes: Uint8Array;
+        readonly indexes?: Uint8Array;
+        readonly since?: LogIndex;
+        /** An earlier process of the node gave these answers. */
+        readonly isKept?: boolean;
+      }
+    >;
 
 type Report<Kind extends string, Content> = Content & {
   readonly kind: Kind;

@@ -12,6 +12,8 @@ export interface Dissent {
 
 export class Span {
   readonly answers: Answers;
+  /** An earlier process gave these answers. */
+  readonly isKept: boolean;
   /** The index of the mark that ended it; 0 unless this process has given every answer since the mark before. */
   mark: LogIndex = 0;
   digest = 0;
@@ -25,8 +27,9 @@ export class Span {
   readonly #dissents = new Map<NodeId, Dissent>();
   #hasOtherDigest = false;
 
-  constructor(answers: Answers) {
+  constructor(answers: Answers, isKept = false) {
     this.answers = answers;
+    this.isKept = isKept;
   }
 
   get size(): number {
@@ -44,6 +47,11 @@ export class Span {
   hearDigest(node: NodeId, digest: number): void {
     if (digest === this.digest) this.#sameDigest.add(node);
     else this.#hasOtherDigest = true;
+  }
+
+  /** Whether the two processes ran at the same time; the other one is known to have run up to `until`. */
+  ranBeside({ since }: Answers, until: LogIndex): boolean {
+    return this.answers.since < until && (!this.isKept || since < this.answers.indexes.at(-1)!);
   }
 
   hearList(node: NodeId, answers: Answers): void {

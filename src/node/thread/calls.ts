@@ -38,6 +38,7 @@ export interface MachineCalls extends ContentCalls {
 /** What the node's side is told besides. */
 export interface NodeCalls extends MachineCalls {
   leaderChanged(leader: NodeId, term: Term): void;
+  joined(index: LogIndex): void;
   restored(meta: SnapshotMeta): void;
   log(level: LogLevel, message: string): void;
   stopped(error: KontikiError | null, report: NodeReport | null): void;

@@ -243,6 +243,10 @@ export class DistantReplica implements NodeReplica, NodeDriver, Place, News {
     this.#events.leaderChanged(leader, term);
   }
 
+  joined(index: LogIndex): void {
+    this.#events.joined(index);
+  }
+
   restored(...[meta]: Parameters<News['restored']>): void {
     this.#events.restored(meta);
   }

@@ -49,6 +49,7 @@ export class ServedReplica extends LentContent implements ReplicaCalls {
         this.#show();
         line.tell('leaderChanged', leader, term);
       },
+      joined: index => line.tell('joined', index),
       // The other thread knows: it has applied them.
       applied() {},
       restored: meta => line.tell('restored', meta),

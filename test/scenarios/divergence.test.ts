@@ -107,6 +107,25 @@ describe('a member that returns with writes which the others have forgotten', ()
   });
 });
 
+test('a member that is restarted while it copies the log of a recovered cluster goes on', async () => {
+  const story = new Story();
+  // More than a leader sends at once.
+  const command = { encode: () => new Uint8Array(600_000).fill(49), decode: () => 1 };
+  const start = { with: [1, 2], options: { codecs: { command }, snapshotCount: 1000 } };
+  for (const id of [1, 2]) await story.start(id, start);
+  for (let i = 0; i < 32; i++) await story.run((await story.leader()).propose(1));
+  await story.close();
+  await story.run(recoverCluster(story.settings(1, [1, 2]), () => true));
+  story.wipe(2);
+  for (const id of [1, 2]) await story.start(id, start);
+  await story.clock.until(() => story.node(2).report().raft.last.index > 0);
+  await story.run(story.node(2).driver.stop());
+  const node = await story.start(2, start);
+  expect(node.report().raft.last.index).toBeLessThan(34);
+  await story.run(node.ready);
+  expect(await story.valueAt(2)).toBe(32);
+});
+
 test('a disk that is set back while the others have all it lost raises no alarm', async () => {
   const story = new Story();
   await story.live(ALL, [3], 1);

@@ -304,8 +304,16 @@ export class Standing implements Doorkeeper {
   }
 
   #metStranger(peer: NodeId, theirs: Introduction): void {
+    if (this.#wasCopying(theirs)) return this.#takePlace(theirs);
     this.#succession.met(peer, theirs, this.#book.newest);
     this.#weighSuccession();
+  }
+
+  /** A new member of a recovered cluster was restarted while its log had only the books of the old one. */
+  #wasCopying({ origin, members }: Introduction): boolean {
+    if (this.#isMember || this.#hearsay !== null) return false;
+    if (origin === null || origin.index <= this.#book.newest.index) return false;
+    return members.some(({ id, birth }) => id === this.#parts.id && birth === this.#parts.birth);
   }
 
   #weighSuccession(): void {
@@ -352,7 +360,10 @@ export class Standing implements Doorkeeper {
     const decision = this.#admission.decide();
     if (decision === null) return;
     if (decision.kind === 'found') return this.#found(decision.founders);
-    const { by } = decision;
+    this.#takePlace(decision.by);
+  }
+
+  #takePlace(by: Introduction): void {
     this.#cluster = by.cluster;
     this.#hearsay = by;
     this.#parts.log('info', `this node has its place in a cluster: ${this.#names(by)}`);

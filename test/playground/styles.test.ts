@@ -9,6 +9,7 @@ import {
 import { partsOf } from '../../ui/engine/lines/fields.ts';
 import { readText } from '../../ui/engine/log-file.ts';
 import { isSound } from '../../ui/engine/verdict.ts';
+import { DOUBTFUL, FAULTY, SOUND } from './students.ts';
 import { election, type Line, printed, STYLES, write } from './styles.ts';
 
 const read = (...lines: string[]) => readText(lines.join('\n'), '').finding;
@@ -73,11 +74,32 @@ test.each([
   ['S2 failed to become leader', {}],
   ['S2 learns that S1 became leader', {}],
   ['S2 T4 leader is S1', { term: '4' }],
+  ['S2 received entries term=2 log=[1 2]', { term: '2', log: '[1 2]' }],
+  ['S2 became leader commit=1 term=2', { role: 'leader', commit: '1', term: '2' }],
+  ['S2 appended to log term=2', { term: '2' }],
+  ['S2 role=leader -> role=follower term=1 -> term=2', { role: 'follower', term: '2' }],
   ['S2 requests vote for 2', {}],
   ['S2 lastLogTerm 4, last log term 4, leaderCommit 9, leader commit=9', {}],
 ])('"%s" tells of its server only what is its own', (line, fields) => {
   const parts = Object.fromEntries(partsOf(line).map(({ field, value }) => [field, value]));
   expect(parts).toEqual({ server: 'S2', ...fields });
+});
+
+test.each(Object.entries(SOUND))('a sound run is not accused: %s', (_, log) => {
+  expect(read(log)).toMatchObject({ broken: null, cause: null });
+});
+
+test.each(Object.entries(FAULTY))('a fault is found at its line: %s', (_, log) => {
+  expect(read(log).broken?.line).toBe(log.split('\n').length);
+});
+
+test.each(Object.entries(DOUBTFUL))('a faulty run is not green: %s', (_, log) => {
+  expect(isSound(read(log))).toBe(false);
+});
+
+test.each(['1 x', 'Term:1 Command:x'])('a very long command is read: {%s…}', start => {
+  const command = `${'x'.repeat(400_000)}${' '.repeat(400_000)}x`;
+  expect(read(`S0 term=1 log=[{${start}${command}}]`)).toMatchObject({ steps: 1, unread: null });
 });
 
 const LEADS = 'S0 term 1 state Leader log [{1 7}] commitIndex 1';

@@ -18,14 +18,14 @@ export interface Moment {
   readonly was: ServerView;
   readonly now: ServerView;
   readonly servers: readonly ServerView[];
-  /** The line itself names the vote. */
-  readonly hasVote: boolean;
+  /** The candidate that the line itself names. */
+  readonly vote: string | null;
   isLogTold(server: ServerView): boolean;
 }
 
 export class Causes {
   readonly #names: readonly string[];
-  readonly #votes = new Map<string, number>();
+  readonly #votes = new Map<string, string>();
   readonly #missteps: Misstep[] = [];
   /** Worth telling though nothing has come of it. */
   doubleVote: Misstep | null = null;
@@ -41,8 +41,9 @@ export class Causes {
   }
 
   watch(moment: Moment): void {
-    const { was, now, hasVote } = moment;
-    if (hasVote && now.votedFor !== 0) this.#voted(moment);
+    const { was, now, vote } = moment;
+    // A candidate may have printed no line. 0 and -1 can stand for no vote.
+    if (vote !== null && (now.votedFor !== 0 || /^S[1-9]$/.test(vote))) this.#voted(moment, vote);
     if (was.role === 'leader' && now.role === 'leader' && now.commit > was.commit) {
       this.#committed(moment);
     }
@@ -59,17 +60,17 @@ export class Causes {
     return this.#missteps.find(isVote) ?? this.#missteps.find(isCommit) ?? null;
   }
 
-  #voted(moment: Moment): void {
+  #voted(moment: Moment, name: string): void {
     const { now, servers, isLogTold } = moment;
     const first = this.#votes.get(`${now.id}/${now.term}`);
-    if (first === now.votedFor) return;
-    this.#votes.set(`${now.id}/${now.term}`, now.votedFor);
-    const [candidate, name] = [servers[now.votedFor - 1]!, this.#names[now.votedFor - 1]!];
+    if (first === name) return;
+    this.#votes.set(`${now.id}/${now.term}`, name);
+    const candidate = servers[now.votedFor - 1];
     if (first !== undefined) {
-      const misstep = this.#note('votedTwice', moment, [this.#names[first - 1]!, name]);
+      const misstep = this.#note('votedTwice', moment, [first, name]);
       this.doubleVote ??= misstep;
     }
-    if (isLogTold(candidate) && isAhead(now, candidate))
+    if (candidate !== undefined && isLogTold(candidate) && isAhead(now, candidate))
       this.#note('votedForStale', moment, [name]);
   }
 

@@ -52,8 +52,9 @@ export class Coverage {
 }
 
 /** Whether this line would be judged by a printed log that its server may have replaced since. */
-export function isLogInDoubt(seen: Seen, was: ServerView, { cells }: SeenLog): boolean {
-  if (seen.logMayLag !== true || seen.log !== null) return false;
+export function isLogInDoubt(seen: Seen, was: ServerView, { cells, isBehind }: SeenLog): boolean {
+  const mayLag = seen.logMayLag !== undefined && (seen.logMayLag || isBehind);
+  if (!mayLag || seen.log !== null) return false;
   const term = seen.term ?? was.term;
   // Within one term a leader replaces no entry, and a follower none up to an entry of that term.
   if (was.role === 'leader' && was.term === term) return false;

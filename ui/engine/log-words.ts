@@ -21,7 +21,7 @@ export function cellOf(index: number, word: string): Cell | null {
   return { index, term: Number(term), kind: 'command', text: text.replace(POINTER, '') };
 }
 
-const FIELD = /(\w+):(.*?)(?=\s+\w+:|\}$)/gs;
+const FIELD = /\b(\w+):(.*?)(?=(?<!\s)\s+\w+:|\}$)/gs;
 
 /** The command is what is neither term nor index. */
 function structOf(word: string): readonly (string | undefined)[] | null {

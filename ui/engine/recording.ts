@@ -179,6 +179,7 @@ export class Recording {
     log.isTold = (log.isTold || seen.hasRestarted) && !seen.isCut;
     const isNew = !log.isTold;
     const now = change(was, seen, vote, seen.log === null ? was : log.change(seen.log));
+    log.isBehind ||= seen.log === null && now.commit > Math.max(was.commit, log.cells.length);
     this.#broken = [];
     this.#coverage.watch(seen.server, now, log);
     judge(this.#properties, seen, { log, isNew }, was, now);
@@ -196,9 +197,9 @@ export class Recording {
     const servers = before.with(place, now);
     this.#states.push(servers);
     const n = this.#steps.length + 1;
-    const hasVote = seen.vote !== null && seen.isTermUnsure === false;
+    const vote = seen.isTermUnsure === false ? seen.vote : null;
     const isLogTold = ({ id }: ServerView): boolean => this.#logs[id - 1]!.isTold;
-    this.#causes.watch({ line: seen.line, step: n, was, now, servers, hasVote, isLogTold });
+    this.#causes.watch({ line: seen.line, step: n, was, now, servers, vote, isLogTold });
     const at = this.#timeOf(seen);
     const hash = hashOf(this.#steps.at(-1)?.hash ?? 0, seen.text);
     const [role, term] = [now.up ? now.role : ('down' as const), now.term];

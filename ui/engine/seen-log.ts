@@ -14,6 +14,8 @@ export class SeenLog {
   #own: Cell[] | null = null;
   /** Until then it may hold anything. */
   isTold = false;
+  /** Its server has since committed beyond its end, so a change was not printed. */
+  isBehind = false;
 
   get cells(): readonly Cell[] {
     return this.#cells;
@@ -21,7 +23,7 @@ export class SeenLog {
 
   /** Returns its end, which is all that is shown of it. */
   change({ from, cells }: NonNullable<Seen['log']>): LogPart {
-    this.isTold = true;
+    [this.isTold, this.isBehind] = [true, false];
     if (from === 1) {
       [this.#cells, this.#own] = [cells, null];
     } else {

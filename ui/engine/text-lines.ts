@@ -1,6 +1,7 @@
 // Log lines of any Raft: as lines/ understands them, or by the named groups of a regular expression.
 
 import type { RoleName } from '../../src/raft/report.ts';
+import { Claims } from './lines/claims.ts';
 import { type Correction, correctedParts } from './lines/corrections.ts';
 import { type Example, Kinds } from './lines/kinds.ts';
 import { KnownTerms } from './lines/known-terms.ts';
@@ -34,6 +35,7 @@ export class TextReader implements LineReader {
   readonly #told = new Set<string>();
   readonly #kinds = new Kinds();
   #terms = new KnownTerms();
+  #claims = new Claims();
   #unread: Gaps['unread'] = null;
   #lacking: Gaps['lacking'] = null;
   #failed: Example | null = null;
@@ -49,7 +51,12 @@ export class TextReader implements LineReader {
 
   get gaps(): Gaps {
     const untold = JUDGED.filter(name => !this.#told.has(name));
-    return { unread: this.#unread, lacking: this.#lacking, failed: this.#failed, untold };
+    return { unread: this.#firstUnread(), lacking: this.#lacking, failed: this.#failed, untold };
+  }
+
+  #firstUnread(): Gaps['unread'] {
+    const claim = this.#claims.unconfirmed;
+    return this.#unread ?? (claim && { ...claim, text: claim.text.slice(0, UNREAD_SHOWN) });
   }
 
   get examples(): readonly Example[] {
@@ -65,6 +72,7 @@ export class TextReader implements LineReader {
     if (fields['server'] === undefined) return hasState ? this.#leaveOut(line, text) : null;
     const isEvent = parts.some(part => part.field === 'role' && part.isEvent);
     const seen = this.#seen(fields, nameOf(fields['server']), { line, text }, isEvent);
+    if (this.#pattern === null) this.#claims.watch(seen.server, seen.role, { line, text });
     if (!hasState && this.#pattern === null) return null;
     this.#isAnew = false;
     return seen;
@@ -73,6 +81,7 @@ export class TextReader implements LineReader {
   #isOfTester({ line, text }: Example): boolean {
     if (NEXT_CLUSTER.test(text)) {
       [this.#isAnew, this.#terms] = [true, new KnownTerms()];
+      [this.#unread, this.#claims] = [this.#firstUnread(), new Claims()];
       this.#logs.forget();
       return true;
     }

@@ -1,5 +1,6 @@
 // What a line says in words that its server has done: taken a role, or given its vote.
 
+import { headOf } from './head.ts';
 import { before, type Part, partOf, ROLE, SERVER_WORD } from './parts.ts';
 
 const form = (text: string): RegExp => new RegExp(text, 'di');
@@ -24,6 +25,17 @@ const OF_ANOTHER = form(
   String.raw`(?:\bS|\b${SERVER_WORD} |that |\bsees |\[)\d+\]? (?:has |is |was )?$`,
 );
 const RECEIVED = /\b(?:got|gets?|receiv\w+|send\w*)\b[^,;:]*$/i;
+const HOPED = /\b(?:to|can|could|may|might|should|would|until) $/i;
+const CLAIM =
+  /\b(?:is ?(?:the |a )?(?:new )?leader\b(?![ :=?]*false)|leader[=:] ?true|elected\b|won\b|enough votes)|当选/i;
+
+export function soundsLikeLeader(line: string): boolean {
+  if (!/leader|elected|won|enough|当选/i.test(line)) return false;
+  const { from = 0, to = 0 } = headOf(line).at(-1) ?? {};
+  if (/\bleader\W{0,2}S?$/i.test(line.slice(0, from))) return true;
+  const match = CLAIM.exec(line.slice(to));
+  return match !== null && isOwn(match);
+}
 
 /** `text` is a line without its server. */
 export function eventsIn(text: string): Part[] {
@@ -33,7 +45,7 @@ export function eventsIn(text: string): Part[] {
 function roleIn(text: string): Part | null {
   for (const [words, value] of ROLES) {
     const match = words.exec(text);
-    if (match !== null && isOwn(match))
+    if (match !== null && isOwn(match) && !HOPED.test(before(match)))
       return { ...partOf('role', match), ...(value && { value }) };
   }
   return null;

@@ -7,7 +7,7 @@ import { before, type Field, LIST, type Part, partOf, ROLE } from './parts.ts';
 
 const IS = '"?(?: is| now| to| up to| from| at)* ?[:=[(]? ?"?';
 /** Of `0 -> 1` and `from 0 to 1`, the second number counts. */
-const NUMBER = String.raw`(?:-?\d+ ?(?:-+>|=>|→| to(?<=from \d+ to)) ?(?:T:?)?)?(-?\d+)\b`;
+const NUMBER = String.raw`(?:-?\d+ ?(?:-+>|=>|→| to(?<=from \d+ to)) ?(?:T:?|term=)?)?(-?\d+)\b`;
 /** Behind `=` anything is a value, so that the page can say what it could not read. */
 const ANY = String.raw`=("[^"]*"|[^\s,]+)`;
 
@@ -21,7 +21,7 @@ const TERM = named(
 );
 const LOG = named('(?:my ?)?logs?', `(${LIST})`);
 const OTHERS: readonly (readonly [Field, RegExp])[] = [
-  ['role', named('state|role', String.raw`(${ROLE})\b`)],
+  ['role', named('state|role', String.raw`(?:\w+ ?-> ?(?:state|role)=)?(${ROLE}|\d)\b`)],
   ['vote', named('voted?_?for|vote(?==)', String.raw`(S?-?\d+)\b`)],
   [
     'commit',
@@ -39,7 +39,7 @@ const LABELLED = new RegExp(
 const MESSAGE =
   /(?:->|<-) ?(?:S|\[)\d|^\W*(?:->|<-)|\b(?:sen[dt]|rece?i?v|got|reject|refus|den[yi]|ignor|request|reply|respon|args|stale|handl|AppendEntr|InstallSnap|heartbeat|from (?!\d+ to))|收到|发送|拒绝/i;
 const FOREIGN =
-  /(?:(?<!\b(?:rf|r|self|this))(?<=\w)\.|\w's |\b(?:last|prev|previous|log|conflict|entry|old|their|its|his|snapshot|args|reply|included) )$/i;
+  /(?:(?<!\b(?:rf|r|self|this))(?<=\w)\.|\w's |\b(?:last|prev|previous|(?<!to )log|conflict|entry|old|their|its|his|snapshot|args|reply|included) )$/i;
 const OWN = /\b(?:my|own|cur\w*|rf|self|saved|now)\b|^(?:my|cur)/i;
 /** Some entries, and not the whole log. */
 const PIECE =
@@ -82,7 +82,9 @@ const MATCHES_MAX = 8;
 function own(text: string, form: RegExp): RegExpExecArray[] {
   const matches = [...text.matchAll(form)].slice(0, MATCHES_MAX);
   const isLeaders = (match: RegExpExecArray): boolean =>
-    /^c/i.test(match[0]) && form !== TERM && /(?<![=:]|state|role) leader $/i.test(before(match));
+    /^c/i.test(match[0]) &&
+    form !== TERM &&
+    /(?<![=:]|state|role|bec[oa]mes?) leader $/i.test(before(match));
   return matches.filter(match => !FOREIGN.test(before(match)) && !isLeaders(match));
 }
 
@@ -96,7 +98,9 @@ function termsIn(line: Line, role: Part | undefined, hasEvent: boolean): Part[] 
     matches.find(isCalledOwn) ??
     matches.find(match => match.index < line.messageAt) ??
     matches.findLast(
-      match => role !== undefined && standTogether(line, partOf('term', match), role),
+      match =>
+        isBesideLog(match) ||
+        (role !== undefined && standTogether(line, partOf('term', match), role)),
     );
   return mine === undefined ? highest('carried') : [partOf('term', mine)];
 }
@@ -104,6 +108,11 @@ function termsIn(line: Line, role: Part | undefined, hasEvent: boolean): Part[] 
 function isCalledOwn(match: RegExpExecArray): boolean {
   const word = /\w*\W?$/.exec(before(match))![0];
   return OWN.test(match[0].slice(0, 16)) || OWN.test(word);
+}
+
+/** `log=` and `entry=` are always the server's own, and so is a `term=` in the same row of pairs. */
+function isBesideLog({ input, index }: RegExpExecArray): boolean {
+  return /^term=\d+,? (?:(?:commit|vote|applied)=\S+ )*(?:log|entry)=/.test(input.slice(index));
 }
 
 /** Messages carry no role, so a term right beside one is part of the server's state. */

@@ -163,6 +163,30 @@ describe.skipIf(path === null)('the playground in a browser', { timeout: PATIENC
     });
   });
 
+  test('Play waits while the menu of a server is open, and Back ends it', async () => {
+    const see = async (page: Page) => {
+      // Each picture is a second after the one before, and comes only when the test draws it.
+      await page.evaluate(`{
+        let now = 0;
+        const waiting = [];
+        window.requestAnimationFrame = draw => waiting.push(draw);
+        window.draw = async count => {
+          while (count-- > 0) await new Promise(done => setTimeout(done, 0, waiting.shift()?.(now += 1000)));
+        };
+      }`);
+      await page.keyboard.press(' ');
+      await page.locator('.walk .main', { hasText: 'Skip' }).waitFor();
+      await page.locator('.server').nth(1).dispatchEvent('click');
+      await page.evaluate('draw(5)');
+      const step = await text(page, '.fine span');
+      await page.evaluate('draw(30)');
+      expect([await text(page, '.touch b'), await text(page, '.fine span')]).toEqual(['S2', step]);
+      await page.keyboard.press('ArrowLeft');
+      expect(await text(page, '.walk [aria-pressed]')).toBe('Play');
+    };
+    await visit('#lesson=figure-8', see, { ...DESK, reducedMotion: 'no-preference' });
+  });
+
   test('a core without the rule of §5.4.2 does not cite it for its commit', async () => {
     await visit('#lesson=figure-8-broken', async page => {
       await page.locator('.stops button').nth(7).click();

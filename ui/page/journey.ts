@@ -2,6 +2,7 @@
 
 import { signal } from '@preact/signals';
 import type { Shown } from '../engine/player.ts';
+import { isTouched } from './store.ts';
 
 /** Real milliseconds for one of the run. */
 const PACE = { news: 55, heartbeats: 22, silence: 7 };
@@ -69,11 +70,16 @@ async function play({ from, to, restMs, ms }: Leg, haste: number): Promise<void>
   const [begin, end] = [from.frame.at, to.frame.at];
   clock.value = begin;
   let now = await nextPicture();
-  const leavesAt = now + restMs * haste;
+  let leavesAt = now + restMs * haste;
   while (cut === null && (clock.value < end || now < leavesAt)) {
     const share = ms === 0 ? 1 : Math.max(0, (now + PICTURE_MS - leavesAt) / (ms * haste));
     clock.value = share >= 1 ? end : begin + share * (end - begin);
     now = await nextPicture();
+    // The run waits while a person chooses what to do to a server.
+    while (isTouched.value && cut === null) {
+      const later = await nextPicture();
+      [leavesAt, now] = [leavesAt + later - now, later];
+    }
   }
 }
 

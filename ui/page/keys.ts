@@ -2,8 +2,8 @@
 
 import { back, forward, go, play } from './moves.ts';
 import { dropLog, next } from './opening.ts';
-import { chosenServer, closeMenu, isMenuOpen, openMenu, shown, size } from './store.ts';
-import { closeTouch, isTouched, touchBy } from './touch.tsx';
+import { chosenServer, closeMenu, isMenuOpen, isTouched, openMenu, shown, size } from './store.ts';
+import { closeTouch, touchBy } from './touch.tsx';
 
 /** What a key does as often as it repeats while it is held. */
 const MOVES: Readonly<Record<string, (event: KeyboardEvent) => unknown>> = {

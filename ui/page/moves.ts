@@ -10,6 +10,7 @@ import {
   isAsked,
   isBusy,
   isPlaying,
+  isTouched,
   isUnread,
   lesson,
   notice,
@@ -58,6 +59,7 @@ let nudged = '';
 
 /** A held key does not run over a question. */
 export function forward(stride: Stride, isHeld = false): Promise<void> {
+  if (!isPlaying.value) isTouched.value = false;
   return move(async () => {
     const at = shown.value?.frame.n ?? 0;
     if (isAsked.value && (nudged !== `${lesson.value}/${at}` || isHeld)) return nudge(at);
@@ -92,10 +94,16 @@ async function journey(stride: Stride): Promise<boolean> {
   return end === way.at(-1);
 }
 
-export const back = (stride: Stride = 'stop') => move(() => show(ask('back', stride)));
-export const go = (step: number) => move(() => show(ask('go', step)));
+/** Play ends, or it would run away from the step that a person has asked for. */
+function jump(wish: () => Promise<void>): Promise<void> {
+  isPlaying.value = false;
+  return move(wish);
+}
+
+export const back = (stride: Stride = 'stop') => jump(() => show(ask('back', stride)));
+export const go = (step: number) => jump(() => show(ask('go', step)));
 export const choose = (branch: number, step?: number) =>
-  move(() => show(ask('choose', branch, step)));
+  jump(() => show(ask('choose', branch, step)));
 
 /** Unlike a move, an act is never dropped for a newer one. It happens at the step that is shown. */
 export async function act(what: Act): Promise<void> {
@@ -112,10 +120,11 @@ let plays = 0;
 /** Plays by itself until a question waits or nothing more happens. */
 export async function play(): Promise<void> {
   const own = ++plays;
+  isTouched.value = false;
   isPlaying.value = !isPlaying.value;
   if (!isPlaying.value) cutShort('halt');
   while (isPlaying.value && plays === own) {
-    await (moving ?? forward('stop'));
+    if (!isTouched.value) await (moving ?? forward('stop'));
     const { stops, frame, steps, isRecording } = shown.value!;
     const isQuiet = !isRecording && !isStill() && steps.at(-1)?.size !== 'turn';
     const restMs = stops.includes(frame.n) ? READ_MS : isQuiet ? 0 : PLAY_MS;

@@ -2,8 +2,8 @@
 
 import type { Flight, Frame, ServerView } from '../engine/frame.ts';
 import { clock } from './journey.ts';
-import { chosenMessage, chosenServer, nameOf, shown, words } from './store.ts';
-import { isTouched, TouchMenu } from './touch.tsx';
+import { chosenMessage, chosenServer, isTouched, nameOf, shown, words } from './store.ts';
+import { TouchMenu } from './touch.tsx';
 
 const WIDTH = 380;
 const HEIGHT = 350;
@@ -168,7 +168,7 @@ function Letter({ flight, frame }: { flight: Flight; frame: Frame }) {
     Math.min(end, Math.max(0, way)),
   );
   const label = labelOf(flight);
-  const width = Math.max(16, 7 + label.length * 5.6);
+  const width = Math.max(16, 7 + label.length * 6.5);
   const choose = () => {
     chosenMessage.value = id;
   };

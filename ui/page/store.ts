@@ -38,6 +38,8 @@ export const news = signal<News | null>(null);
 /** Of the run of the simulator that is shown. */
 export const seed = signal<SimulateOptions | null>(null);
 export const isPlaying = signal(false);
+/** The menu of the chosen server is open. */
+export const isTouched = signal(false);
 export const isMenuOpen = signal(false);
 export const chosenServer = signal(1);
 export const chosenMessage = signal<number | null>(null);

@@ -1,14 +1,11 @@
 // What a person does to a server where it stands: by the menu beside it, or by a key.
 
-import { signal } from '@preact/signals';
 import type { Frame } from '../engine/frame.ts';
 import type { Act } from '../engine/run.ts';
 import type { UiWord } from '../words/types.ts';
 import { act } from './moves.ts';
-import { chosenServer, lesson, nameOf, shown, words } from './store.ts';
+import { chosenServer, isTouched, lesson, nameOf, shown, words } from './store.ts';
 
-/** The menu of the chosen server is open. */
-export const isTouched = signal(false);
 lesson.subscribe(() => {
   isTouched.value = false;
 });
@@ -64,6 +61,7 @@ export function TouchMenu({ x, y }: { x: number; y: number }) {
   const style = { ...side, top: `${100 * y}%`, translate: `0 ${-100 * y}%` };
   return (
     <fieldset class="touch" style={style} aria-label={nameOf(chosenServer.value)}>
+      <b>{nameOf(chosenServer.value)}</b>
       {touches().map(([key, word]) => (
         <button type="button" key={key} aria-keyshortcuts={key} onClick={() => touchBy(key)}>
           {words.value.ui[word]} <kbd>{key}</kbd>

@@ -11,7 +11,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { wordBytes } from '../platform.ts';
 import type { DiskLock } from './disk.ts';
-import type { Attempt } from './node-system-lock.ts';
+import { type Attempt, lookForHolder } from './node-system-lock.ts';
 
 const TRIES = 10;
 const TRY_AGAIN_MS = 50;
@@ -45,7 +45,7 @@ interface Environment {
 
 export async function lockByLmdb(name: string): Promise<Attempt> {
   const native = await loadNative();
-  if (native === null) return { kind: 'unavailable' };
+  if (native === null) return lookForHolder(`${name}.mdb-lock`);
   mend(native, `${name}.mdb`);
   for (let tries = 1; tries <= TRIES; tries++) {
     const attempt = tryLock(native, `${name}.mdb`);

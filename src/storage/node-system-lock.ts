@@ -74,3 +74,21 @@ export async function lockBySocket(file: FileHandle): Promise<Attempt> {
   server.on('error', () => {});
   return { kind: 'taken', release: () => new Promise(resolve => server.close(() => resolve())) };
 }
+
+/** For a lock that this process can't take: Linux lists its holder, if that runs in the same container. */
+export async function lookForHolder(name: string): Promise<Attempt> {
+  try {
+    const file = listedAs(await fs.promises.stat(name, { bigint: true }));
+    const locks = await fs.promises.readFile('/proc/locks', 'latin1');
+    const holder = new RegExp(` (\\d+) ${file} `).exec(locks)?.[1];
+    return holder === undefined ? { kind: 'unavailable' } : { kind: 'held', holder };
+  } catch {
+    return { kind: 'unavailable' };
+  }
+}
+
+/** As /proc/locks names a file: the major and minor number of its device, and its inode. */
+function listedAs({ dev, ino }: fs.BigIntStats): string {
+  const device = [(dev >> 8n) & 0xfffn, (dev & 0xffn) | ((dev >> 12n) & 0xfff00n)];
+  return [...device.map(part => part.toString(16).padStart(2, '0')), ino].join(':');
+}

@@ -57,6 +57,13 @@ describe.skipIf(!hasHistory())('the lock of a data directory', () => {
     expect((await lockAs(one, one + other)).said).toBe('LOCKED');
   });
 
+  test('a node without LMDB sees the lock of 9cc92a9', async () => {
+    const older = await lockAs('9cc92a9', 'seen');
+    expect((await lockAs('today without LMDB', 'seen')).said).toBe('LOCKED');
+    await older.kill();
+    expect((await lockAs('today without LMDB', 'seen')).said).toBe('taken');
+  });
+
   test('warns where it can not hold between containers', async () => {
     const { stderr } = await lockAs('today without LMDB and flock', 'weak');
     expect(`${await once(stderr, 'data')}`).toContain('another container');

@@ -8,6 +8,8 @@ import { type FileLogStore, type LogStoreOptions, openLogStore } from '../storag
 import { wrong } from './driver/check-options.ts';
 import type { StorageKind, StorageRequest } from './kinds.ts';
 
+export { givenCluster } from '../storage/given-identity.ts';
+
 /** A directory of this node alone. Created when absent; locked while the node runs. */
 export function fileStorage(dir: string): StorageKind {
   if (typeof dir !== 'string' || dir === '') throw wrong('dir', dir, "a directory's path");

@@ -6,6 +6,7 @@
 import { crc32c } from '../wire/crc32c.ts';
 import { WIRE_VERSION } from '../wire/message.ts';
 import type { Disk } from './disk.ts';
+import { givenBirth } from './given-identity.ts';
 import { type Identity, StorageError } from './log-store.ts';
 
 const FILE = 'identity';
@@ -63,9 +64,11 @@ function newerError(disk: Disk, version: number): StorageError {
 /** Writes or replaces the file, atomically and durably. */
 export async function writeIdentity(disk: Disk, identity: StoredIdentity): Promise<void> {
   const { clusterId, nodeId, birth, begun, formats = FIRST_FORMAT } = identity;
+  // The first release calls a file with a birth damaged, and advises to empty the directory.
+  const isImplied = birth === undefined || birth === givenBirth(clusterId, nodeId);
   const lines =
     `kontiki data directory\nformat ${formats}\ncluster ${clusterId}\nnode ${nodeId}\n` +
-    `${birth === undefined ? '' : `birth ${birth}\n`}state ${begun ? 'begun' : 'new'}\n`;
+    `${isImplied ? '' : `birth ${birth}\n`}state ${begun ? 'begun' : 'new'}\n`;
   await replaceFile(disk, FILE, `${lines}checksum ${checksum(lines)}\n`);
 }
 

@@ -1,6 +1,7 @@
 // A cluster of a released build becomes one of today's under load, as docs/upgrade.md says.
 
 import { execFile } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { EtcdClient } from '../../src/client/client.ts';
@@ -61,6 +62,11 @@ async function finish(client: EtcdClient) {
   expect(finished.formats).toBe(finished.newest);
 }
 
+async function idsOf(cluster: ProcessCluster) {
+  const all = await Promise.all(MEMBERS.map(member => cluster.status(member, 20_000)));
+  return all.map(({ header }) => [header!.clusterId, header!.memberId]);
+}
+
 /** The released build refuses the data, and says why. */
 async function refusesTheData(before: ProcessCluster, member: number, words: string) {
   before.spawn(member);
@@ -91,14 +97,23 @@ test.skipIf(!hasHistory())(
 );
 
 test.skipIf(!hasHistory())(
-  'members of 18599c6 stop together and go on in this release',
+  'members of 18599c6 stop together and go on with their ids, also one that loses its disk then',
   () =>
     underLoad('18599c6', async ({ before, now, client, workload }) => {
       await until('there is much to lose', () => workload.counts().acknowledged > 100);
+      const ids = await idsOf(before);
       await Promise.all(MEMBERS.map(member => before.member(member).terminate()));
       for (const member of MEMBERS) now.spawn(member);
       await now.ready();
       await finish(client);
+      const wiped = await now.follower();
+      const identity = `${now.member(wiped).dataDir}/member/identity`;
+      await until('it is marked', () => !readFileSync(identity, 'utf8').includes('format 1\n'));
+      expect(await now.member(wiped).terminate()).toBe(0);
+      await refusesTheData(before, wiped, 'has data format');
+      removeDirectory(now.member(wiped).dataDir);
+      await now.restart(wiped);
+      expect(await idsOf(now)).toEqual(ids);
     }),
   300_000,
 );

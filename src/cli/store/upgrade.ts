@@ -50,7 +50,7 @@ function describe(isFinished: boolean, behind: readonly string[], endpoints: str
     return `The upgrade is under way: ${names} run an older release, or are out of reach.`;
   }
   return (
-    'All members run this release, and each can still go back to the one before.\n' +
+    'All members run this release, and the upgrade is not finished.\n' +
     `  next   kontiki upgrade --finish${endpoints}     uses what is new; there is no way back then`
   );
 }

@@ -1,6 +1,7 @@
-// The first start of a member that others have added (--initial-cluster-state existing). Nobody tells it
+// The start of a member without data. One that others have added (--initial-cluster-state existing) is not told
 // who it is: it asks the members that run, and finds itself among theirs by its peer URLs.
 
+import { setTimeout as sleep } from 'node:timers/promises';
 import { pause } from '../../node/driver/clock.ts';
 import { systemClock } from '../../node/system-clock.ts';
 import { type Answer, tcpLinks } from '../../node/system-transport.ts';
@@ -18,6 +19,8 @@ import { askingLinks } from './peer-keys.ts';
 /** The addition may still be on its way to the member that is asked, or that member may start just now. */
 const PATIENCE_MS = 10_000;
 const PAUSE_MS = 250;
+/** A founder whose machine is down delays the start of the others by this long. */
+const BRIEF_MS = 2000;
 
 type Found = Extract<Answer, { problem: null }>;
 
@@ -32,14 +35,7 @@ export async function findPlace(config: ServerConfig): Promise<InitialCluster> {
         'there is nobody to join',
     );
   }
-  const transport = tcpLinks(config.memberProof, askingLinks(config.peerAutoTls)).create({
-    ...{ clusterId: 0, nodeId: 0, address: '127.0.0.1:0' },
-    log() {},
-  });
-  const ask = (address: string) =>
-    new Promise<Answer>(resolve => {
-      transport.ask(address, resolve);
-    });
+  const { ask, close } = asker(config);
   const endAt = systemClock.now() + PATIENCE_MS;
   try {
     for (;;) {
@@ -53,8 +49,43 @@ export async function findPlace(config: ServerConfig): Promise<InitialCluster> {
       await pause(systemClock, PAUSE_MS);
     }
   } finally {
-    await transport.close();
+    await close();
   }
+}
+
+/**
+ * The founders, for a member without data. The first release derived a cluster's id from its members, not from the
+ * token, so a member of such a cluster that lost its disk has to take the id from the others.
+ */
+export async function findFounders(config: ServerConfig): Promise<InitialCluster> {
+  const initial = initialCluster(config);
+  const others = initial.members.filter(member => member !== initial.self).flatMap(addressesOf);
+  // Ids of members are derived from the token: a cluster with another token has none of them.
+  const isFounder = ({ id }: { id: number }) => initial.members.some(member => member.id === id);
+  const found = await askBriefly(config, others);
+  const own = found.find(({ introduction }) => introduction.members.some(isFounder));
+  return { ...initial, clusterId: own?.clusterId ?? initial.clusterId };
+}
+
+async function askBriefly(config: ServerConfig, addresses: readonly string[]): Promise<Found[]> {
+  const { ask, close } = asker(config);
+  const answers: Answer[] = [];
+  const all = Promise.all(addresses.map(async address => answers.push(await ask(address))));
+  await Promise.race([all, sleep(BRIEF_MS, undefined, { ref: false })]);
+  await close();
+  return answers.filter(isInCluster);
+}
+
+function asker(config: ServerConfig) {
+  const transport = tcpLinks(config.memberProof, askingLinks(config.peerAutoTls)).create({
+    ...{ clusterId: 0, nodeId: 0, address: '127.0.0.1:0' },
+    log() {},
+  });
+  const ask = (address: string) =>
+    new Promise<Answer>(resolve => {
+      transport.ask(address, resolve);
+    });
+  return { ask, close: () => transport.close() };
 }
 
 function isInCluster(answer: Answer): answer is Found {

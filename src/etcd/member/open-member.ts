@@ -11,7 +11,7 @@ import { driverSettings } from '../../node/driver/settings.ts';
 import type { Words } from '../../node/members/admission.ts';
 import { Membership } from '../../node/members/membership.ts';
 import { systemClock } from '../../node/system-clock.ts';
-import { fileStorage } from '../../node/system-storage.ts';
+import { fileStorage, givenCluster } from '../../node/system-storage.ts';
 import { tcpTransport } from '../../node/system-transport.ts';
 import {
   ConfigError,
@@ -22,7 +22,7 @@ import {
   type ServerConfig,
 } from './config.ts';
 import { hasMember, memberDir } from './data-dir.ts';
-import { findPlace } from './find-place.ts';
+import { findFounders, findPlace } from './find-place.ts';
 import { hexId } from './identity.ts';
 import type { Logger } from './logger.ts';
 import { ServerMachine } from './machine.ts';
@@ -106,7 +106,11 @@ export async function openMember(config: ServerConfig, logger: Logger): Promise<
   membership.begin(driver, store, machine);
   storeCheck.begin(driver);
   const replies = new Replies(
-    { memberId: id, cluster: () => membership.cluster, areWide: () => members.hasWideIds },
+    {
+      memberId: id,
+      cluster: shownCluster(membership, clusterId),
+      areWide: () => members.hasWideIds,
+    },
     () => driver.term,
   );
   const abandon = async () => {
@@ -118,14 +122,21 @@ export async function openMember(config: ServerConfig, logger: Logger): Promise<
   return { member: new Member({ ...parts, key: keys?.fingerprint, storeCheck }), abandon };
 }
 
+/** A cluster of the first release keeps the id that its clients know. */
+function shownCluster(membership: Membership, clusterId: number): () => number {
+  const given = givenCluster(clusterId);
+  return () => (membership.cluster === given ? clusterId : membership.cluster);
+}
+
 /** Null when there is data and the flags make no sense any more, which then does not matter. */
 async function startingPoint(config: ServerConfig, logger: Logger): Promise<InitialCluster | null> {
-  const hasData = hasMember(config.dataDir);
-  if (config.initialClusterState === 'existing' && !hasData) return findPlace(config);
+  if (!hasMember(config.dataDir)) {
+    return config.initialClusterState === 'existing' ? findPlace(config) : findFounders(config);
+  }
   try {
     return initialCluster(config);
   } catch (error) {
-    if (!(error instanceof ConfigError) || !hasData) throw error;
+    if (!(error instanceof ConfigError)) throw error;
     logger.info('the --initial-* flags are not looked at: there is data', { why: error.message });
     return null;
   }

@@ -275,6 +275,7 @@ describe('a node', () => {
       [{ machine: { apply() {}, snapshot() {} } }, 'the state machine has no restore()'],
       [{ electionMS: 500 }, 'there is no option electionMS. Did you mean electionMs?'],
       [{ id: '1' }, 'id is "1", but node ids are whole numbers'],
+      [{ id: Number.NaN }, 'id is NaN, but'],
       [{ storag: 1 }, 'there is no option storag. Did you mean storage?'],
       [{ storage: 'data' }, 'storage is "data", but must be fileStorage(dir)'],
       [{ transport: 'tcp' }, 'transport is "tcp", but must be tcpTransport()'],

@@ -109,7 +109,8 @@ function votersOnly(voters: readonly NodeId[]): Configuration {
 /** A text, as arguments of a program are, would be no member's id. */
 export function checkId(name: string, id: NodeId): void {
   if (!Number.isSafeInteger(id) || id < 1) {
-    throw invalid(`${name} is ${JSON.stringify(id)}, but node ids are whole numbers from 1.`);
+    const shown = typeof id === 'number' ? id : JSON.stringify(id);
+    throw invalid(`${name} is ${shown}, but node ids are whole numbers from 1.`);
   }
 }
 

@@ -129,6 +129,7 @@ describe('kontiki lock', () => {
     for (const ending of ['taken away', 'stopped', 'killed']) {
       const holder = start('lock', 'script', '--', 'sh', '-c', script);
       const [, key, pid] = await holder.said(/(script\/[0-9a-f]+) (\d+)/);
+      expect(await printed('get', key!)).toContain(key);
       if (ending === 'taken away') await printed('del', key!);
       else holder.signal(ending === 'stopped' ? 'SIGTERM' : 'SIGKILL');
       await until(`what the script has started ends when its lock is ${ending}`, () => {

@@ -18,6 +18,7 @@ import { MemoryBackend } from '../../src/kv/memory-backend.ts';
 import type { ProposalSink } from '../../src/node/driver/driver-types.ts';
 import type { KontikiError } from '../../src/node/driver/errors.ts';
 import { Prng } from '../../src/sim/time/prng.ts';
+import { WIRE_VERSION } from '../../src/wire/message.ts';
 import { apply, bytes, put, text } from '../support/kv-commands.ts';
 
 const TTL_S = 3;
@@ -53,7 +54,8 @@ class Leader {
 
   constructor(prng: Prng) {
     this.#prng = prng;
-    this.keeper = new LeaseKeeper({ kv, driver: this } as unknown as Member);
+    const membership = { page: () => ({ formats: WIRE_VERSION }) };
+    this.keeper = new LeaseKeeper({ kv, driver: this, membership } as unknown as Member);
   }
 
   propose(command: Uint8Array, sink: ProposalSink): void {

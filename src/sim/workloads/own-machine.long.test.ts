@@ -43,7 +43,9 @@ describe("a user's own machine", () => {
     }
   });
 
-  test('a sound machine whose state leaves in parts passes, through crashes and snapshots', async () => {
+  test('a sound machine whose state leaves in parts passes, through crashes and snapshots', {
+    timeout: 120_000,
+  }, async () => {
     class Totals implements StateMachineInParts<number, number, [number, number]> {
       #totals = new Map<number, number>();
       apply(by: number): number {

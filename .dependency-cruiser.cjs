@@ -1,34 +1,42 @@
 // The import table of ARCHITECTURE.md, one row a folder. Anything outside it fails the check.
 const table = {
+  base: [],
   raft: [],
   check: [],
-  wire: ['raft'],
-  storage: ['raft', 'wire', 'newer-data', 'platform'],
-  transport: ['raft', 'wire', 'tls'],
   api: [],
   grpc: [],
   tls: [],
-  kv: ['api', 'newer-data', 'platform'],
-  node: ['raft', 'wire', 'storage', 'transport', 'tls', 'newer-data'],
-  etcd: ['node', 'kv', 'grpc', 'api', 'raft', 'tls', 'platform'],
-  client: [
-    'grpc',
-    'api',
-    // What locks, schedules and maps mean is the same beside a server and inside a service.
-    'node/machine/(json-codec|schedule-table)',
-    'node/schedules/(calendar|definition|due-order|failure)',
-    'node/driver/(clock|errors)',
-    'node/calls/(abort|held-time|session-numbers)',
-    'node/system-(calendar|clock)',
+  wire: ['raft'],
+  storage: ['base', 'raft', 'wire'],
+  transport: ['raft', 'wire', 'tls'],
+  kv: ['base', 'api'],
+  members: ['base', 'raft', 'wire'],
+  duties: ['base', 'raft'],
+  replica: ['base', 'raft', 'members', 'wire', 'storage', 'transport', 'tls'],
+  node: ['base', 'replica', 'duties', 'raft', 'members', 'wire', 'storage', 'transport'],
+  etcd: ['base', 'replica', 'members', 'kv', 'grpc', 'api', 'raft', 'tls'],
+  client: ['base', 'duties', 'grpc', 'api'],
+  sim: [
+    'base',
+    'raft',
+    'members',
+    'wire',
+    'storage',
+    'transport',
+    'replica',
+    'duties',
+    'kv',
+    'node',
+    'check',
   ],
-  sim: ['raft', 'wire', 'storage', 'transport', 'kv', 'node', 'check'],
-  testing: ['raft', 'node', 'sim'],
+  testing: ['base', 'raft', 'replica', 'node', 'sim'],
   cli: [
+    'base',
     'raft',
     'wire',
     'storage',
     'transport',
-    'node',
+    'replica',
     'kv',
     'grpc',
     'api',
@@ -45,10 +53,10 @@ const layer = ([folder, allowed]) => ({
   comment: `src/${folder} may import: ${allowed.join(', ') || 'nothing of ours'}`,
   severity: 'error',
   from: { path: `^src/${folder}/` },
-  to: { path: '^src/', pathNot: `^src/(${[folder, ...allowed].join('|')})(/|\\.ts$)` },
+  to: { path: '^src/', pathNot: `^src/(${[folder, ...allowed].join('|')})/` },
 });
 
-const pure = ['raft', 'wire', 'api', 'kv', 'sim', 'check'].join('|');
+const pure = ['raft', 'members', 'wire', 'api', 'kv', 'sim', 'check'].join('|');
 
 module.exports = {
   forbidden: [
@@ -64,7 +72,7 @@ module.exports = {
       comment: 'ui/ holds no Raft: it runs the core, the simulator and the checkers as they are',
       severity: 'error',
       from: { path: '^ui/', pathNot: 'vite\\.config\\.ts$' },
-      to: { path: '^src/', pathNot: '^src/(raft|wire|sim|check|node/driver/sessions)' },
+      to: { path: '^src/', pathNot: '^src/(raft|wire|sim|check|replica)' },
     },
     {
       name: 'no-cycles',
@@ -85,9 +93,9 @@ module.exports = {
       to: { dependencyTypes: ['core', 'npm'] },
     },
     {
-      name: 'etcd-takes-only-types-from-raft',
+      name: 'takes-only-types-from-raft',
       severity: 'error',
-      from: { path: '^src/etcd/', pathNot: '\\.test\\.ts$' },
+      from: { path: '^src/(etcd|duties)/', pathNot: '\\.test\\.ts$' },
       to: { path: '^src/raft/', dependencyTypesNot: ['type-only'] },
     },
     {

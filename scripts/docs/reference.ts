@@ -5,31 +5,34 @@ import { CONFIG_DEFAULTS as SERVER } from '../../src/etcd/member/config.ts';
 import { ANSWER_BYTES_MAX } from '../../src/kv/answer-room.ts';
 import { REWRITTEN_BYTES_MAX } from '../../src/kv/append.ts';
 import { SESSIONS_MAX } from '../../src/kv/kept-answers.ts';
-import { LIMITS } from '../../src/node/driver/driver-types.ts';
 import { DEFAULTS } from '../../src/raft/config.ts';
+import { LIMITS } from '../../src/replica/driver/driver-types.ts';
 import { alternativesOf, membersOf, type Row } from './comments.ts';
 
 const MARKER = '<!-- From here on `npm run docs` writes this page from the sources. -->';
 
-/** For each call, the interfaces of its options: a file below src/node, and a name. */
+/** For each call, the interfaces of its options: a file below src, and a name. */
 const OPTIONS: Readonly<Record<string, readonly string[]>> = {
-  'createNode()': ['open-node OpenOptions', 'create-node NodeOptions'],
-  'createNode() and devCluster()': ['driver/settings Timing', 'driver/settings Settings'],
-  'tcpTransport()': ['system-transport TcpTransportOptions', 'system-transport MemberProof'],
-  'propose(), read() and calls of maps': ['calls/call CallOptions'],
-  'propose()': ['node ProposeOptions'],
-  'session()': ['calls/session-client SessionOptions'],
-  'lock()': ['calls/locks LockOptions'],
-  'elect()': ['calls/election ElectOptions'],
-  'schedule()': ['schedules/definition ScheduleOptions'],
-  'members.add()': ['members/members AddOptions'],
-  'devCluster()': ['dev-cluster DevClusterOptions'],
-  'testCluster()': ['../testing/test-cluster TestClusterOptions'],
+  'createNode()': ['node/open-node OpenOptions', 'node/create-node NodeOptions'],
+  'createNode() and devCluster()': ['replica/settings Timing', 'replica/settings Settings'],
+  'tcpTransport()': [
+    'replica/system-transport TcpTransportOptions',
+    'replica/system-transport MemberProof',
+  ],
+  'propose(), read() and calls of maps': ['base/call CallOptions'],
+  'propose()': ['node/node ProposeOptions'],
+  'session()': ['node/calls/session-client SessionOptions'],
+  'lock()': ['node/calls/locks LockOptions'],
+  'elect()': ['node/calls/election ElectOptions'],
+  'schedule()': ['duties/definition ScheduleOptions'],
+  'members.add()': ['replica/members/members AddOptions'],
+  'devCluster()': ['node/dev-cluster DevClusterOptions'],
+  'testCluster()': ['testing/test-cluster TestClusterOptions'],
 };
 
 /** The whole text of each page, by its file. */
 export function referencePages(): [file: string, text: string][] {
-  const codes = alternativesOf('src/node/driver/errors.ts', 'ErrorCode').sort();
+  const codes = alternativesOf('src/base/errors.ts', 'ErrorCode').sort();
   const options = Object.entries(OPTIONS).flatMap(([call, sources]) => [
     `## ${call}`,
     table(['option', 'meaning'], sources.flatMap(optionsIn)),
@@ -46,7 +49,7 @@ export function referencePages(): [file: string, text: string][] {
 
 function optionsIn(source: string): Row[] {
   const [file, name] = source.split(' ');
-  return membersOf(`src/node/${file}.ts`, name!);
+  return membersOf(`src/${file}.ts`, name!);
 }
 
 function limits(): string[][] {

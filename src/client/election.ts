@@ -2,7 +2,7 @@
 
 import type { KeyValue } from '../api/common.ts';
 import { type RangeResponse, SortOrder, SortTarget } from '../api/kv.ts';
-import { either } from '../node/calls/abort.ts';
+import { either } from '../base/abort.ts';
 import type { Lock, Locks } from './lock.ts';
 import { type Bytes, type KeyRange, prefixRange, type RangeOptions } from './operations.ts';
 import type { Watch, WatchOptions } from './watch.ts';

@@ -1,7 +1,7 @@
 // A lease that this process keeps alive: renewed in time, and given up here before its keys can be gone.
 
-import { HeldTime } from '../node/calls/held-time.ts';
-import type { Clock, Timer } from '../node/driver/clock.ts';
+import type { Clock, Timer } from '../base/clock.ts';
+import { HeldTime } from '../duties/held-time.ts';
 import { LockError } from './lock-error.ts';
 
 /** Kept alive until it is released or lost. */

@@ -4,7 +4,7 @@ import { randomBytes } from 'node:crypto';
 import type { HeaderOnlyResponse } from '../api/common.ts';
 import { etcdErrors } from '../api/errors.ts';
 import type { LeaseGrantResponse, LeaseTimeToLiveResponse } from '../api/lease.ts';
-import type { Clock } from '../node/driver/clock.ts';
+import type { Clock } from '../base/clock.ts';
 import type { Caller, CallSettings } from './caller.ts';
 import { calls } from './calls.ts';
 import { ClientError } from './client-error.ts';

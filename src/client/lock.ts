@@ -5,7 +5,7 @@ import { hostname } from 'node:os';
 import type { KeyValue } from '../api/common.ts';
 import { etcdErrors } from '../api/errors.ts';
 import { SortOrder, SortTarget, type TxnRequest, type TxnResponse } from '../api/kv.ts';
-import type { Clock } from '../node/driver/clock.ts';
+import type { Clock } from '../base/clock.ts';
 import type { Caller } from './caller.ts';
 import type { Call } from './calls.ts';
 import { etcd3Holder, warnOfEtcd3Holder } from './etcd3-lock.ts';

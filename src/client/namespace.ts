@@ -10,7 +10,7 @@ import type {
 } from '../api/kv.ts';
 import type { AppendResponse } from '../api/store.ts';
 import { emptyTxnRequest } from '../api/txn-codec.ts';
-import { systemClock } from '../node/system-clock.ts';
+import { systemClock } from '../base/system-clock.ts';
 import type { CallSettings, RepeatSettings } from './caller.ts';
 import { isAnswerTooLarge, isUnknownCall } from './client-error.ts';
 import { type ElectOptions, elect, type Leader, leaders } from './election.ts';

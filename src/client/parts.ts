@@ -1,7 +1,7 @@
 // What a client and its namespaces share: connections, sessions, leases and watches.
 
 import { methods } from '../api/methods.ts';
-import { systemClock } from '../node/system-clock.ts';
+import { systemClock } from '../base/system-clock.ts';
 import { Caller, type CallSettings, type Repeat, type RepeatSettings } from './caller.ts';
 import type { Call } from './calls.ts';
 import { EndpointList } from './endpoints.ts';

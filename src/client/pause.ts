@@ -1,5 +1,5 @@
-import { onAbort } from '../node/calls/abort.ts';
-import { systemClock } from '../node/system-clock.ts';
+import { onAbort } from '../base/abort.ts';
+import { systemClock } from '../base/system-clock.ts';
 
 /** Resolves after this time, or early with the signal. */
 export function pause(ms: number, signal?: AbortSignal): Promise<void> {

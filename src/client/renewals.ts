@@ -5,7 +5,7 @@ import { Code } from '../api/errors.ts';
 import { decodeLeaseKeepAliveResponse, encodeLeaseKeepAliveRequest } from '../api/lease-codec.ts';
 import { ProtoError } from '../api/proto-error.ts';
 import { toBytes } from '../api/proto-writer.ts';
-import type { Clock, Timer } from '../node/driver/clock.ts';
+import type { Clock, Timer } from '../base/clock.ts';
 import type { OpenStream, StreamConnector } from './caller.ts';
 import { ClientError } from './client-error.ts';
 import { CLOSED } from './failure.ts';

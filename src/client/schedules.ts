@@ -1,7 +1,12 @@
 // Work at set times, with the promises of node.schedule() in the library. The state of a schedule is a key of the
 // store. Only whoever is elected for it changes it: he says which times are due, and runs them one after the other.
 
-import { KontikiError, messageOf } from '../node/driver/errors.ts';
+import { KontikiError, messageOf } from '../base/errors.ts';
+import { systemClock } from '../base/system-clock.ts';
+import type { Calendar } from '../duties/calendar.ts';
+import { definitionOf, type ScheduleOptions as NodeOptions } from '../duties/definition.ts';
+import { dueOrder, isBehind } from '../duties/due-order.ts';
+import { failureOf } from '../duties/failure.ts';
 import {
   type Definition,
   lockOf,
@@ -10,13 +15,8 @@ import {
   type Schedule,
   type ScheduleOrder,
   ScheduleTable,
-} from '../node/machine/schedule-table.ts';
-import type { Calendar } from '../node/schedules/calendar.ts';
-import { definitionOf, type ScheduleOptions as NodeOptions } from '../node/schedules/definition.ts';
-import { dueOrder, isBehind } from '../node/schedules/due-order.ts';
-import { failureOf } from '../node/schedules/failure.ts';
-import { systemCalendar } from '../node/system-calendar.ts';
-import { systemClock } from '../node/system-clock.ts';
+} from '../duties/schedule-table.ts';
+import { systemCalendar } from '../duties/system-calendar.ts';
 import type { EtcdClient } from './client.ts';
 import type { Lock } from './lock.ts';
 import { invalid } from './lock-error.ts';

@@ -1,7 +1,7 @@
 // A read that has no answer after half of its time goes to a second server as well: the first one may hang, or have
 // lost its peers a moment ago. It may also just be slow, so it is not given up.
 
-import { systemClock } from '../node/system-clock.ts';
+import { systemClock } from '../base/system-clock.ts';
 import { Failure, isPassing } from './failure.ts';
 
 const RETRY_MS = 100;

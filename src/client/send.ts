@@ -2,10 +2,10 @@
 
 import { Code } from '../api/errors.ts';
 import { ProtoError } from '../api/proto-error.ts';
+import { onAbort } from '../base/abort.ts';
 import type { CallOptions, ClientCall } from '../grpc/calls.ts';
 import type { GrpcChannel } from '../grpc/channel.ts';
 import { CallError } from '../grpc/status.ts';
-import { onAbort } from '../node/calls/abort.ts';
 import type { Call } from './calls.ts';
 import type { Endpoint } from './endpoints.ts';
 import { ABORTED, Failure } from './failure.ts';

@@ -5,7 +5,7 @@
 
 import { Code, kontikiErrors } from '../api/errors.ts';
 import { SESSION_WRITES_MAX } from '../api/store.ts';
-import { SessionNumbers } from '../node/calls/session-numbers.ts';
+import { SessionNumbers } from '../base/session-numbers.ts';
 import type { Caller, CallSettings, RepeatSettings } from './caller.ts';
 import { type Call, calls } from './calls.ts';
 import { ClientError } from './client-error.ts';

@@ -2,7 +2,7 @@
 // service can move from one to the other.
 
 import type { KeyValue } from '../api/common.ts';
-import { jsonCodec } from '../node/machine/json-codec.ts';
+import { jsonCodec } from '../base/json-codec.ts';
 import type { CallSettings } from './caller.ts';
 import type { EtcdClient } from './client.ts';
 import { invalid } from './lock-error.ts';

@@ -1,8 +1,8 @@
 // How long a caller wants to wait, over all the calls that it takes, and what was in the way last.
 
 import { Code, etcdErrors } from '../api/errors.ts';
-import { onAbort } from '../node/calls/abort.ts';
-import { type Clock, pause, type Timer } from '../node/driver/clock.ts';
+import { onAbort } from '../base/abort.ts';
+import { type Clock, pause, type Timer } from '../base/clock.ts';
 import type { CallSettings } from './caller.ts';
 import { ClientError } from './client-error.ts';
 import { CLOSED, isPassing } from './failure.ts';

@@ -7,7 +7,7 @@ import { etcdErrors } from '../api/errors.ts';
 import { toBytes } from '../api/proto-writer.ts';
 import { type WatchCreateRequest, WatchFilter, type WatchResponse } from '../api/watch.ts';
 import { emptyWatchCreateRequest, encodeWatchCreateRequest } from '../api/watch-codec.ts';
-import { onAbort } from '../node/calls/abort.ts';
+import { onAbort } from '../base/abort.ts';
 import { ClientError } from './client-error.ts';
 import { stripKeys } from './prefix.ts';
 import type { Subscriber } from './watch-stream.ts';

@@ -1,6 +1,6 @@
 import { Code, type ErrorStatus, plainErrors } from '../api/errors.ts';
-import { onAbort } from '../node/calls/abort.ts';
-import { systemClock } from '../node/system-clock.ts';
+import { onAbort } from '../base/abort.ts';
+import { systemClock } from '../base/system-clock.ts';
 import { ClientError } from './client-error.ts';
 import { ABORTED } from './failure.ts';
 

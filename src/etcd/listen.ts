@@ -4,7 +4,7 @@ import http, { type RequestListener } from 'node:http';
 import net from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { HeldBytes } from '../grpc/held-bytes.ts';
-import { listenAt, portOf } from '../node/system-transport.ts';
+import { listenAt, portOf } from '../replica/system-transport.ts';
 import { ConfigError, parseUrl, socketFileOf } from './member/config.ts';
 import { listenOnFile } from './unix-socket.ts';
 

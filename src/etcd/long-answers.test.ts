@@ -18,7 +18,7 @@ import type { UnaryCall } from '../grpc/calls.ts';
 import { CommandTag, encodeCommand } from '../kv/command.ts';
 import { KvMachine } from '../kv/kv-machine.ts';
 import { MemoryBackend } from '../kv/memory-backend.ts';
-import type { ProposalSink, ReadSink } from '../node/driver/driver-types.ts';
+import type { ProposalSink, ReadSink } from '../replica/driver/driver-types.ts';
 import { LateWrites } from './member/late-writes.ts';
 import type { Member } from './member/member.ts';
 import { Replies } from './member/replies.ts';

@@ -4,7 +4,7 @@
 import type { MethodStats, ServerStats } from '../grpc/calls.ts';
 import { statusName } from '../grpc/status.ts';
 import type { WatchHub } from '../kv/watch-hub.ts';
-import type { DriverReport } from '../node/driver/driver-types.ts';
+import type { DriverReport } from '../replica/driver/driver-types.ts';
 import type { SocketPlaces } from './descriptors.ts';
 import { hexId } from './member/identity.ts';
 import type { Member } from './member/member.ts';

@@ -2,9 +2,9 @@
 // and the HTTP endpoints. Starting tells what it waits for; stopping hands over, finishes and flushes.
 
 import type { Socket } from 'node:net';
+import type { KontikiError } from '../base/errors.ts';
 import { createGrpcServer, type GrpcServer } from '../grpc/server.ts';
-import type { KontikiError } from '../node/driver/errors.ts';
-import { handOver } from '../node/hand-over.ts';
+import { handOver } from '../replica/hand-over.ts';
 import { clientSocketsMax, SocketPlaces } from './descriptors.ts';
 import { httpHandler } from './http.ts';
 import { httpSockets, type Listener, listen } from './listen.ts';

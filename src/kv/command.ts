@@ -13,7 +13,7 @@ import { ProtoError } from '../api/proto-error.ts';
 import { ProtoReader } from '../api/proto-reader.ts';
 import type { DeleteRangeResult, PutResult, TxnResult } from '../api/results.ts';
 import { decodeTxnRequest } from '../api/txn-codec.ts';
-import { newerData } from '../newer-data.ts';
+import { newerData } from '../base/newer-data.ts';
 import { ANSWER_TOO_LARGE, type AnswerRoom, NO_ROOM } from './answer-room.ts';
 import { type AppendResult, applyAppend } from './append.ts';
 import { BackendError } from './backend.ts';

@@ -6,7 +6,7 @@
 //     table(1) keyLength key valueLength value            for each entry, in order of table and key
 //     255 entries hash(4)                                 the end; hash over all keys and values
 
-import { newerFormat, RELEASE_BYTES } from '../newer-data.ts';
+import { newerFormat, RELEASE_BYTES } from '../base/newer-data.ts';
 import {
   type Backend,
   BackendError,

@@ -1,6 +1,6 @@
 // The store's counters, kept in one record that changes with every batch of commands.
 
-import { newerFormat } from '../newer-data.ts';
+import { newerFormat } from '../base/newer-data.ts';
 import { BackendError } from './backend.ts';
 import { RecordReader, type RecordWriter } from './bytes.ts';
 import type { Revision } from './record.ts';

@@ -3,12 +3,12 @@
 
 import { getEventListeners } from 'node:events';
 import { describe, expect, test } from 'vitest';
+import { KontikiError } from '../base/errors.ts';
+import { memoryStorage } from '../replica/system-storage.ts';
+import { memoryTransport } from '../replica/system-transport.ts';
 import { MemoryNetwork } from '../transport/memory.ts';
 import { createNode } from './create-node.ts';
 import { devCluster } from './dev-cluster.ts';
-import { KontikiError } from './driver/errors.ts';
-import { memoryStorage } from './system-storage.ts';
-import { memoryTransport } from './system-transport.ts';
 
 class Counter {
   value = 0;

@@ -1,7 +1,7 @@
 // One node of a cluster, in this process and its time.
 
-import { checkSignal } from './calls/call.ts';
-import { checkNames, wrong } from './driver/check-options.ts';
+import { checkSignal } from '../base/call.ts';
+import { checkNames, wrong } from '../base/check-options.ts';
 import { type NoMachine, noMachine } from './machine/no-machine.ts';
 import type { AnyStateMachine } from './machine/state-machine.ts';
 import type { KontikiNode } from './node.ts';

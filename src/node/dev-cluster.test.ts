@@ -4,13 +4,13 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { KontikiError } from '../base/errors.ts';
+import type { StorageKind } from '../replica/kinds.ts';
+import { fileStorage, memoryStorage } from '../replica/system-storage.ts';
+import { memoryTransport, tcpTransport } from '../replica/system-transport.ts';
 import { MemoryNetwork } from '../transport/memory.ts';
 import { createNode } from './create-node.ts';
 import { type DevCluster, devCluster } from './dev-cluster.ts';
-import { KontikiError } from './driver/errors.ts';
-import type { StorageKind } from './kinds.ts';
-import { fileStorage, memoryStorage } from './system-storage.ts';
-import { memoryTransport, tcpTransport } from './system-transport.ts';
 
 class Counter {
   value = 0;

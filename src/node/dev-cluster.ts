@@ -1,24 +1,25 @@
 // A whole cluster in one process, for the first minutes, for tests, and for killing leaders.
 
 import { join } from 'node:path';
+import type { CallOptions } from '../base/call.ts';
+import { invalid } from '../base/check-options.ts';
+import { pause } from '../base/clock.ts';
+import { KontikiError } from '../base/errors.ts';
+import { systemClock } from '../base/system-clock.ts';
 import type { LogIndex, NodeId, SessionId } from '../raft/types.ts';
+import type { ProposalSink } from '../replica/driver/driver-types.ts';
+import type { StorageKind } from '../replica/kinds.ts';
+import type { Settings } from '../replica/settings.ts';
+import { fileStorage, memoryStorage } from '../replica/system-storage.ts';
+import { memoryTransport } from '../replica/system-transport.ts';
 import { MemoryNetwork, memoryAddress } from '../transport/memory.ts';
-import type { CallOptions } from './calls/call.ts';
 import { SessionClient, type SessionTarget } from './calls/session-client.ts';
-import { pause } from './driver/clock.ts';
-import type { ProposalSink } from './driver/driver-types.ts';
-import { KontikiError } from './driver/errors.ts';
-import { invalid, type Settings } from './driver/settings.ts';
-import type { StorageKind } from './kinds.ts';
 import { type NoMachine, noMachine } from './machine/no-machine.ts';
 import { SharedStates } from './machine/proof.ts';
 import type { AnyStateMachine, Codecs, CommandOf, ResultOf } from './machine/state-machine.ts';
 import type { KontikiNode } from './node.ts';
 import { openNode, type Surroundings } from './open-node.ts';
-import { systemClock } from './system-clock.ts';
-import { fileStorage, memoryStorage } from './system-storage.ts';
 import { systemSurroundings } from './system-surroundings.ts';
-import { memoryTransport } from './system-transport.ts';
 
 export interface DevClusterOptions<M extends AnyStateMachine> extends Settings {
   /**

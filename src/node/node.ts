@@ -1,22 +1,27 @@
 // One node of a replicated state machine, as an application holds it: typed commands in, results
 // out. The driver below works on bytes and callbacks; here they become values and promises.
 
+import { type CallOptions, call } from '../base/call.ts';
+import { checkId, checkNames } from '../base/check-options.ts';
+import type { Clock, Random } from '../base/clock.ts';
+import { KontikiError, messageOf } from '../base/errors.ts';
+import type { Codec } from '../base/json-codec.ts';
+import type { CreateCalendar } from '../duties/calendar.ts';
+import type { ScheduledRun, ScheduleOptions } from '../duties/definition.ts';
+import type { Fence } from '../duties/lock-table.ts';
 import type { Configuration, Entry, LogIndex, NodeId } from '../raft/types.ts';
-import { type CallOptions, call } from './calls/call.ts';
+import type { DriverEvents } from '../replica/driver/driver-types.ts';
+import type { Machine } from '../replica/driver/machine.ts';
+import type { MemberCalls } from '../replica/members/members.ts';
+import { explained, type MemberChange } from '../replica/members/membership.ts';
+import type { NodeDriver, NodeReplica, NodeReport, ReplicaEvents } from '../replica/replica.ts';
 import { type Change, ChangeStream } from './calls/changes.ts';
 import { type ElectOptions, elect } from './calls/election.ts';
 import { type Lock, type LockOptions, Locks, userLockName } from './calls/locks.ts';
 import { SessionClient, type SessionOptions } from './calls/session-client.ts';
 import { SharedMap } from './calls/shared-map.ts';
 import { encodeCommand, TypedDriver } from './calls/typed-driver.ts';
-import { checkNames } from './driver/check-options.ts';
-import type { Clock, Random } from './driver/clock.ts';
-import type { DriverEvents } from './driver/driver-types.ts';
-import { KontikiError, messageOf } from './driver/errors.ts';
-import type { Machine } from './driver/machine.ts';
-import { checkId } from './driver/settings.ts';
 import { Herald } from './machine/herald.ts';
-import type { Fence } from './machine/lock-table.ts';
 import {
   commandData,
   contentOf,
@@ -29,22 +34,15 @@ import type { ProofParts } from './machine/proof.ts';
 import { resultOf, tookEffect } from './machine/reply.ts';
 import {
   type AnyStateMachine,
-  type Codec,
   type Codecs,
   type CommandOf,
   jsonCodec,
   type ResultOf,
 } from './machine/state-machine.ts';
 import { TypedMachine } from './machine/typed-machine.ts';
-import type { MemberCalls } from './members/members.ts';
-import { explained, type MemberChange } from './members/membership.ts';
 import { type Health, healthOf } from './observed/health.ts';
 import type { Meter } from './observed/meter.ts';
 import { type Metrics, metricsOf } from './observed/metrics.ts';
-import type { NodeDriver, NodeReplica, NodeReport, ReplicaEvents } from './replica.ts';
-import type { CreateCalendar } from './schedules/calendar.ts';
-import type { ScheduleOptions } from './schedules/definition.ts';
-import type { ScheduledRun } from './schedules/run.ts';
 import { type ScheduleControl, type ScheduleHandle, Schedules } from './schedules/schedules.ts';
 
 export interface LeaderChange {

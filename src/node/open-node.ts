@@ -1,28 +1,30 @@
 // One node of a cluster: opens its storage and transport, recovers, takes part. The clock and chance
 // are the caller's, so that the simulator starts its nodes exactly as createNode() does.
 
+import { wrong } from '../base/check-options.ts';
+import { type Clock, type Random, randomId } from '../base/clock.ts';
+import type { LogLevel } from '../base/log.ts';
+import { logTo } from '../base/log.ts';
+import type { CreateCalendar } from '../duties/calendar.ts';
 import type { LogIndex, NodeId } from '../raft/types.ts';
-import type { LogStore } from '../storage/log-store.ts';
-import { checkNodeOptions, wrong } from './driver/check-options.ts';
-import { type Clock, type Random, randomId } from './driver/clock.ts';
-import type { CreateCore, LogLevel } from './driver/driver-types.ts';
-import { startError } from './driver/errors.ts';
+import type { CreateCore } from '../replica/driver/driver-types.ts';
+import { startError } from '../replica/driver/errors.ts';
+import type { StorageKind, TransportKind } from '../replica/kinds.ts';
+import { Replica, type ReplicaParts } from '../replica/replica.ts';
 import {
   COMPARE_MS,
   driverSettings,
-  logTo,
   peerList,
   REQUEST_TIMEOUT_MS,
   type Settings,
-} from './driver/settings.ts';
-import type { StorageKind, TransportKind } from './kinds.ts';
+} from '../replica/settings.ts';
+import type { LogStore } from '../storage/log-store.ts';
+import { checkNodeOptions } from './check-node-options.ts';
 import type { ProofParts } from './machine/proof.ts';
 import type { AnyStateMachine, Codecs } from './machine/state-machine.ts';
 import { KontikiNode, type NodeParts } from './node.ts';
 import { type Channel, Meter, NO_CHANNEL } from './observed/meter.ts';
 import { fittedToTransport } from './plain-transport.ts';
-import { Replica, type ReplicaParts } from './replica.ts';
-import type { CreateCalendar } from './schedules/calendar.ts';
 
 export interface OpenOptions<M extends AnyStateMachine> extends Settings {
   /** A whole number from 1, another one for each node. */

@@ -2,9 +2,9 @@
 // address. Its nodes go by ids alone, as that release did, and found their cluster from `peers`.
 
 import type { NodeId } from '../raft/types.ts';
-import { givenBirth } from '../storage/given-identity.ts';
+import type { ReplicaParts } from '../replica/replica.ts';
 import type { GuardedTransport } from '../transport/transport.ts';
-import type { ReplicaParts } from './replica.ts';
+import { givenBirth } from '../wire/given-identity.ts';
 
 const WARNING =
   'this transport has no guard() and ask(), so a node that lost its data is not recognised and could vote twice. ' +

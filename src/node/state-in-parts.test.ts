@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { applyBatch } from '../../test/support/apply-batch.ts';
 import { command } from '../../test/support/scripted-core.ts';
-import type { LogLevel } from './driver/driver-types.ts';
+import type { LogLevel } from '../base/log.ts';
 import type { Codecs, StateMachineInParts } from './machine/state-machine.ts';
 import { type MachineSettings, TypedMachine } from './machine/typed-machine.ts';
 

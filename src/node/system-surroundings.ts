@@ -1,9 +1,9 @@
 // What the nodes of this process take from it.
 
 import { channel } from 'node:diagnostics_channel';
+import { systemClock } from '../base/system-clock.ts';
+import { systemCalendar } from '../duties/system-calendar.ts';
 import type { Surroundings } from './open-node.ts';
-import { systemCalendar } from './system-calendar.ts';
-import { systemClock } from './system-clock.ts';
 
 export const systemSurroundings: Surroundings = {
   clock: systemClock,

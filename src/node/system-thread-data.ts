@@ -1,8 +1,8 @@
 // What a node's thread gets when it is started.
 
 import type { MessagePort } from 'node:worker_threads';
+import type { TcpTransportOptions } from '../replica/system-transport.ts';
 import type { ReplicaOptions } from './open-node.ts';
-import type { TcpTransportOptions } from './system-transport.ts';
 import type { SharedClocks } from './thread/glance.ts';
 
 export interface ThreadOptions extends Omit<ReplicaOptions, 'storage' | 'transport'> {

@@ -1,13 +1,13 @@
 // The thread of a node with `thread`: log, agreement and links, without the user's state machine.
 
 import { parentPort, workerData } from 'node:worker_threads';
-import { startError } from './driver/errors.ts';
+import { systemClock } from '../base/system-clock.ts';
+import { startError } from '../replica/driver/errors.ts';
+import { fileStorage } from '../replica/system-storage.ts';
+import { tcpTransport } from '../replica/system-transport.ts';
 import { type Log, openReplica } from './open-node.ts';
-import { systemClock } from './system-clock.ts';
-import { fileStorage } from './system-storage.ts';
 import { systemSurroundings } from './system-surroundings.ts';
 import { sharedClocks, type ThreadData } from './system-thread-data.ts';
-import { tcpTransport } from './system-transport.ts';
 import type { NodeCalls, Questions } from './thread/calls.ts';
 import { Glance } from './thread/glance.ts';
 import { Line } from './thread/line.ts';

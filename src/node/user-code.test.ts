@@ -5,13 +5,13 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { memoryStorage } from '../replica/system-storage.ts';
+import { memoryTransport } from '../replica/system-transport.ts';
 import { MemoryNetwork } from '../transport/memory.ts';
 import { createNode } from './create-node.ts';
 import { type DevCluster, devCluster } from './dev-cluster.ts';
 import { RefusedError } from './machine/reply.ts';
 import type { AnyStateMachine } from './machine/state-machine.ts';
-import { memoryStorage } from './system-storage.ts';
-import { memoryTransport } from './system-transport.ts';
 
 type Command = { readonly op: string; readonly amount: number };
 

@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import { expect, test, vi } from 'vitest';
+import { memoryStorage } from '../replica/system-storage.ts';
+import { memoryTransport } from '../replica/system-transport.ts';
 import { MemoryNetwork } from '../transport/memory.ts';
 import { createNode } from './create-node.ts';
-import { memoryStorage } from './system-storage.ts';
-import { memoryTransport } from './system-transport.ts';
 
 const kinds = () => {
   const network = new MemoryNetwork({ schedule: setImmediate, now: () => 0 });

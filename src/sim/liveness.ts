@@ -2,8 +2,8 @@
 // stays broken for good, and in bounded time the quorum must elect a leader, commit what clients ask
 // for, and come to equal states. Raft promises no more, and no less.
 
-import type { ProposalSink } from '../node/driver/driver-types.ts';
 import type { LogIndex, NodeId } from '../raft/types.ts';
+import type { ProposalSink } from '../replica/driver/driver-types.ts';
 import type { Cluster } from './cluster/cluster.ts';
 import type { Member } from './cluster/member.ts';
 import type { SimNetwork } from './environment/sim-network.ts';

@@ -4,9 +4,9 @@
 // other that the same node had or will have.
 
 import { crc32c } from '../wire/crc32c.ts';
+import { givenBirth } from '../wire/given-identity.ts';
 import { WIRE_VERSION } from '../wire/message.ts';
 import type { Disk } from './disk.ts';
-import { givenBirth } from './given-identity.ts';
 import { type Identity, StorageError } from './log-store.ts';
 
 const FILE = 'identity';

@@ -5,7 +5,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { getSystemErrorName, promisify } from 'node:util';
-import { canSyncDirectories, hasDurableWrites } from '../platform.ts';
+import { canSyncDirectories, hasDurableWrites } from '../base/platform.ts';
 import type { Disk, DiskFile, DiskLock, Done, Path } from './disk.ts';
 import { StorageError } from './log-store.ts';
 import { lockFile } from './node-lock.ts';

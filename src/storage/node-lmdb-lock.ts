@@ -9,7 +9,7 @@
 
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { wordBytes } from '../platform.ts';
+import { wordBytes } from '../base/platform.ts';
 import type { DiskLock } from './disk.ts';
 import { type Attempt, lookForHolder } from './node-system-lock.ts';
 

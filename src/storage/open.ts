@@ -10,10 +10,10 @@
 //   snapshots/     snapshot files (snapshot-files.ts)
 
 import type { LogId, LogIndex, NodeId, PersistentState, SnapshotMeta } from '../raft/types.ts';
+import { givenBirth } from '../wire/given-identity.ts';
 import { SECTOR_BYTES } from './batch.ts';
 import { checkNotCondemned, condemn } from './condemned.ts';
 import type { Disk, DiskLock, Done } from './disk.ts';
-import { givenBirth } from './given-identity.ts';
 import { readHeir, writeHeir } from './heir.ts';
 import {
   type Adopts,

@@ -8,7 +8,7 @@
 //   52 zero, or the first release that reads a later version (newer-data.ts)
 //   511 stamp, then zeros up to the alignment
 
-import { newerFormat, RELEASE_BYTES } from '../newer-data.ts';
+import { newerFormat, RELEASE_BYTES } from '../base/newer-data.ts';
 import { ByteReader, ByteWriter, WireError } from '../wire/bytes.ts';
 import { crc32c } from '../wire/crc32c.ts';
 import { SECTOR_BYTES, stampSector, u32 } from './batch.ts';

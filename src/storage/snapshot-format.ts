@@ -8,7 +8,7 @@
 // and nobody is given content that was not checked: neither a receiver that takes up an interrupted
 // transfer, nor the state machine.
 
-import { newerFormat } from '../newer-data.ts';
+import { newerFormat } from '../base/newer-data.ts';
 import type { SnapshotMeta } from '../raft/types.ts';
 import { ByteReader, ByteWriter, WireError } from '../wire/bytes.ts';
 import { crc32c } from '../wire/crc32c.ts';

@@ -2,7 +2,7 @@
 
 import { relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { invalid } from '../node/driver/settings.ts';
+import { invalid } from '../base/check-options.ts';
 
 const VARIABLE = 'KONTIKI_SEED';
 

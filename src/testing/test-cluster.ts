@@ -4,9 +4,9 @@
 import { DevCluster, type DevClusterOptions } from '../node/dev-cluster.ts';
 import type { AnyStateMachine, CommandOf, ResultOf } from '../node/machine/state-machine.ts';
 import type { KontikiNode } from '../node/node.ts';
-import type { NodeReport } from '../node/replica.ts';
 import { systemSurroundings } from '../node/system-surroundings.ts';
 import type { NodeId } from '../raft/types.ts';
+import type { NodeReport } from '../replica/replica.ts';
 import { seedOfRun } from './seeds.ts';
 import { seededRandom, VirtualClock } from './virtual-clock.ts';
 

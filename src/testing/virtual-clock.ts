@@ -1,7 +1,7 @@
 // Time for tests: it stands still until a test moves it on. Promises of the code under test are let
 // run between events, so asynchronous storage works in virtual time as well.
 
-import type { Clock, Timer } from '../node/driver/clock.ts';
+import type { Clock, Timer } from '../base/clock.ts';
 
 interface Waiting {
   readonly at: number;

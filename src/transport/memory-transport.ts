@@ -5,6 +5,7 @@ import type { NodeId } from '../raft/types.ts';
 import { ByteWriter, WireError } from '../wire/bytes.ts';
 import { FRAME_HEADER_BYTES } from '../wire/frame.ts';
 import type { HelloRefusal, LinkPurpose } from '../wire/handshake.ts';
+import type { PeerAddress } from '../wire/introduction.ts';
 import { decodeMessages, encodeMessages } from '../wire/message.ts';
 import type { MemoryNetwork, MemoryTransportOptions } from './memory.ts';
 import { Notices } from './notices.ts';
@@ -15,7 +16,6 @@ import {
   type GuardedTransport,
   type LinkEvent,
   type LinkEventCode,
-  type PeerAddress,
   type PeerLink,
   type PeerState,
   TransportError,

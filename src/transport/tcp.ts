@@ -6,6 +6,7 @@ import type { AddressInfo, Server, Socket } from 'node:net';
 import type { Message } from '../raft/messages.ts';
 import { NO_NODE, type NodeId } from '../raft/types.ts';
 import type { Hello, HelloRefusal } from '../wire/handshake.ts';
+import type { PeerAddress } from '../wire/introduction.ts';
 import { formatAddress, type HostPort, hostOf, parseAddress } from './address.ts';
 import { EventLimiter } from './event-limiter.ts';
 import { Notices } from './notices.ts';
@@ -24,7 +25,6 @@ import {
   type GuardedTransport,
   type LinkClock,
   type LinkEvent,
-  type PeerAddress,
   type PeerLink,
   TransportError,
   type TransportEvents,

@@ -5,7 +5,7 @@
 import type { Message } from '../raft/messages.ts';
 import type { NodeId } from '../raft/types.ts';
 import type { HelloRefusal } from '../wire/handshake.ts';
-import type { Introduction } from '../wire/introduction.ts';
+import type { Introduction, PeerAddress } from '../wire/introduction.ts';
 
 /** None of these is ever called from inside a method of the transport, so no caller is re-entered. */
 export interface TransportEvents {
@@ -20,12 +20,6 @@ export interface TransportEvents {
   moving?(peer: NodeId): void;
   /** The link came up, after a successful handshake. */
   connected?(peer: NodeId): void;
-}
-
-export interface PeerAddress {
-  readonly id: NodeId;
-  /** `host:port`, as the peer advertises it. */
-  readonly address: string;
 }
 
 export type PeerState = 'connecting' | 'connected' | 'refused';

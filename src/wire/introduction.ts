@@ -95,3 +95,9 @@ function decodeAddress(reader: ByteReader): string {
   if (length > ADDRESS_BYTES_MAX) throw new WireError(`an address of ${length} bytes`);
   return text.decode(reader.raw(length));
 }
+
+export interface PeerAddress {
+  readonly id: NodeId;
+  /** `host:port`, as the peer advertises it. */
+  readonly address: string;
+}

@@ -12,8 +12,8 @@ import { CommandTag, encodeCommand } from '../../src/kv/command.ts';
 import { KvMachine } from '../../src/kv/kv-machine.ts';
 import { LmdbBackend } from '../../src/kv/lmdb/backend.ts';
 import { MemoryBackend } from '../../src/kv/memory-backend.ts';
-import type { Machine } from '../../src/node/driver/machine.ts';
 import type { Entry } from '../../src/raft/types.ts';
+import type { Machine } from '../../src/replica/driver/machine.ts';
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();

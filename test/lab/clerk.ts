@@ -2,12 +2,12 @@
 // production session, which makes the repeats harmless; gets are linearizable reads. Its calls cross
 // the same network as those between servers.
 
+import type { Clock } from '../../src/base/clock.ts';
+import { KontikiError } from '../../src/base/errors.ts';
 import { SessionClient, type SessionTarget } from '../../src/node/calls/session-client.ts';
-import type { Clock } from '../../src/node/driver/clock.ts';
-import type { Driver } from '../../src/node/driver/driver.ts';
-import type { ProposalSink } from '../../src/node/driver/driver-types.ts';
-import { KontikiError } from '../../src/node/driver/errors.ts';
 import type { SessionId } from '../../src/raft/types.ts';
+import type { Driver } from '../../src/replica/driver/driver.ts';
+import type { ProposalSink } from '../../src/replica/driver/driver-types.ts';
 import { SimClock } from '../../src/sim/time/sim-clock.ts';
 import { type LabCluster, type ProgramClock, wake } from './cluster.ts';
 import { encodeKvCommand, type KvCommand, type KvMachine } from './kv-machine.ts';

@@ -2,10 +2,10 @@
 // kills, partitions, and programs that run beside it (clients, partitioners). Every promise that the
 // servers make to each other is watched all the time (src/sim/oracles/shadow.ts).
 
-import type { DriverLimits } from '../../src/node/driver/driver-types.ts';
-import type { Machine } from '../../src/node/driver/machine.ts';
 import type { RaftConfig } from '../../src/raft/config.ts';
 import type { NodeId } from '../../src/raft/types.ts';
+import type { DriverLimits } from '../../src/replica/driver/driver-types.ts';
+import type { Machine } from '../../src/replica/driver/machine.ts';
 import { Judge } from '../../src/sim/oracles/judge.ts';
 import { Shadow } from '../../src/sim/oracles/shadow.ts';
 import { Prng } from '../../src/sim/time/prng.ts';

@@ -1,9 +1,9 @@
 // The key/value state machine of the labs: put, append and get of text. Its snapshot is as small as
 // the state, because the labs bound it to a few hundred bytes.
 
-import type { Machine, NameChanges } from '../../src/node/driver/machine.ts';
 import type { Entry, LogId } from '../../src/raft/types.ts';
 import { ORIGIN } from '../../src/raft/types.ts';
+import type { Machine, NameChanges } from '../../src/replica/driver/machine.ts';
 import type { Process } from '../../src/sim/time/process.ts';
 import { ByteReader, ByteWriter } from '../../src/wire/bytes.ts';
 import { pieces } from './log-machine.ts';

@@ -1,9 +1,9 @@
 // The state machine of the Raft labs: it remembers the value at each index and tells the harness.
 // The labs' applier, in other words; its snapshot is the whole list, as theirs.
 
-import type { Machine, NameChanges } from '../../src/node/driver/machine.ts';
 import type { Entry, LogId, LogIndex } from '../../src/raft/types.ts';
 import { ORIGIN } from '../../src/raft/types.ts';
+import type { Machine, NameChanges } from '../../src/replica/driver/machine.ts';
 import type { Process } from '../../src/sim/time/process.ts';
 
 export interface LogWatch {

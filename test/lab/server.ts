@@ -2,13 +2,13 @@
 // other on it. Driver, core, write-ahead log and snapshot files are those of production; clock, disk,
 // wires and chance are simulated.
 
-import { Driver } from '../../src/node/driver/driver.ts';
-import type { DriverLimits, ReplyCodec } from '../../src/node/driver/driver-types.ts';
-import type { Machine } from '../../src/node/driver/machine.ts';
 import { jsonCodec } from '../../src/node/machine/state-machine.ts';
 import { DEFAULTS, type RaftConfig } from '../../src/raft/config.ts';
 import type { RaftReport } from '../../src/raft/report.ts';
 import type { Configuration, Entry, LogIndex, NodeId } from '../../src/raft/types.ts';
+import { Driver } from '../../src/replica/driver/driver.ts';
+import type { DriverLimits, ReplyCodec } from '../../src/replica/driver/driver-types.ts';
+import type { Machine } from '../../src/replica/driver/machine.ts';
 import { SimDisk } from '../../src/sim/environment/sim-disk.ts';
 import type { Judge } from '../../src/sim/oracles/judge.ts';
 import type { Shadow } from '../../src/sim/oracles/shadow.ts';

@@ -36,7 +36,7 @@ export const DIRECTED_MUTANTS: readonly DirectedMutant[] = [
     trap: 'a state fits a log by index and term alone',
     edits: [
       {
-        file: 'src/node/driver/recovery.ts',
+        file: 'src/replica/driver/recovery.ts',
         find: 'if (isOfOtherHistory(machine, recovered))',
         replace: 'if (false)',
       },
@@ -54,7 +54,7 @@ export const DIRECTED_MUTANTS: readonly DirectedMutant[] = [
     trap: 'founders that were started with different lists begin different clusters',
     edits: [
       {
-        file: 'src/node/members/admission.ts',
+        file: 'src/members/admission.ts',
         find: 'theirs.cluster === 0 && this.#isSameList(theirs)',
         replace: 'theirs.cluster === 0',
       },
@@ -78,7 +78,7 @@ export const DIRECTED_MUTANTS: readonly DirectedMutant[] = [
     trap: 'apply() broke half way, and what it had changed by then stays in the state',
     edits: [
       {
-        file: 'src/node/driver/applier.ts',
+        file: 'src/replica/driver/applier.ts',
         find: '      else await machine.reset!();\n',
         replace: '',
       },
@@ -90,7 +90,7 @@ export const DIRECTED_MUTANTS: readonly DirectedMutant[] = [
     trap: 'a member that was told of another cluster keeps that to itself, and the others go on as the old one',
     edits: [
       {
-        file: 'src/node/members/standing.ts',
+        file: 'src/replica/members/standing.ts',
         find: 'this.#succession.heir ?? newest.origin',
         replace: 'newest.origin',
       },
@@ -114,11 +114,11 @@ export const DIRECTED_MUTANTS: readonly DirectedMutant[] = [
     trap: 'as many slow commands as quick ones go into the state machine in one go, and hold the event loop',
     edits: [
       {
-        file: 'src/node/driver/batch-size.ts',
+        file: 'src/replica/driver/batch-size.ts',
         find: '    this.max = Math.max(1, Math.floor((commands * applySliceMs) / ms));\n',
         replace: '',
       },
     ],
-    scene: ['src/node/driver/batch-size.test.ts', 'slow commands'],
+    scene: ['src/replica/driver/batch-size.test.ts', 'slow commands'],
   },
 ];

@@ -15,12 +15,12 @@ export const IDENTITY_MUTANTS: readonly IdentityMutant[] = [
     trap: 'a member that lost its disk goes on under its old id, and votes again',
     edits: [
       {
-        file: 'src/node/members/admission.ts',
+        file: 'src/members/admission.ts',
         find: 'member => member.id === id && member.birth === birth',
         replace: 'member => member.id === id',
       },
       {
-        file: 'src/node/members/address-book.ts',
+        file: 'src/members/address-book.ts',
         find: 'page.members.get(id)?.birth === birth',
         replace: 'page.members.has(id)',
       },
@@ -31,7 +31,7 @@ export const IDENTITY_MUTANTS: readonly IdentityMutant[] = [
     trap: 'a member that was away refuses those that came meanwhile',
     edits: [
       {
-        file: 'src/node/members/standing.ts',
+        file: 'src/replica/members/standing.ts',
         find: '    if (theirs.index > newest.index) return null;\n',
         replace: '',
       },
@@ -42,7 +42,7 @@ export const IDENTITY_MUTANTS: readonly IdentityMutant[] = [
     trap: 'a member that moved is dialed where it was',
     edits: [
       {
-        file: 'src/node/members/whereabouts.ts',
+        file: 'src/members/whereabouts.ts',
         find: 'places.set(member, { birth, address });',
         replace: 'return;',
       },
@@ -53,7 +53,7 @@ export const IDENTITY_MUTANTS: readonly IdentityMutant[] = [
     trap: 'the next leader does not know who was on his way',
     edits: [
       {
-        file: 'src/node/members/address-book.ts',
+        file: 'src/members/address-book.ts',
         find: '  const { cluster, wishes, origin, formats } = written ?? before;',
         replace:
           '  const { cluster, origin, formats } = written ?? before;\n  const wishes = NONE;',

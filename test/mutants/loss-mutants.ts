@@ -38,7 +38,7 @@ export const LOSS_MUTANTS: readonly Mutant[] = [
   loss(
     'halt-not-obeyed',
     'the core stops and the node around it stays up, mute',
-    'node/driver/loop.ts',
+    'replica/driver/loop.ts',
     '    if (ready.halt !== null) return this.#fail(haltError(ready.halt, this.#options.words));\n',
     '',
   ),
@@ -52,7 +52,7 @@ export const LOSS_MUTANTS: readonly Mutant[] = [
   loss(
     'state-ahead-of-log',
     'a state machine that holds more than the log is not noticed',
-    'node/driver/recovery.ts',
+    'replica/driver/recovery.ts',
     '  if (applied.index > lastIndex) {',
     '  if (applied.index < 0) {',
   ),
@@ -66,7 +66,7 @@ export const LOSS_MUTANTS: readonly Mutant[] = [
   loss(
     'lost-state-refused',
     'a node whose snapshot is damaged refuses to start, though the others have the state',
-    'node/driver/recovery.ts',
+    'replica/driver/recovery.ts',
     'if (!isLost || !hasOthers(store.identity.nodeId, recovered)) throw error;',
     'throw error;',
   ),

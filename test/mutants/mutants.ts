@@ -466,12 +466,12 @@ export const MUTANTS: readonly Mutant[] = [
     'fsync-error-ignored',
     'trap 27: fsyncgate (PostgreSQL 2018)',
     {
-      file: 'src/node/driver/persister.ts',
+      file: 'src/replica/driver/persister.ts',
       find: 'if (error !== null) return this.#failed(error);',
       replace: '',
     },
     {
-      file: 'src/node/driver/persister.ts',
+      file: 'src/replica/driver/persister.ts',
       find: '    store.onFailure = failed;\n',
       replace: '',
     },
@@ -480,7 +480,7 @@ export const MUTANTS: readonly Mutant[] = [
     'after-persist-at-once',
     'trap 18 of the pains: the driver sends before it has persisted',
     {
-      file: 'src/node/driver/persister.ts',
+      file: 'src/replica/driver/persister.ts',
       find: '    this.#store.append({ hardState, entries, snapshot }, error => this.#written(pending, error));',
       replace:
         '    this.#finish(pending.number, pending.afterPersist, true);\n    this.#store.append({ hardState, entries, snapshot }, error => error && this.#written(pending, error));',
@@ -490,30 +490,30 @@ export const MUTANTS: readonly Mutant[] = [
     'error-says-not-applied',
     'trap 33: an error is taken for "not committed" (RedisRaft 23)',
     {
-      file: 'src/node/driver/proposals.ts',
+      file: 'src/replica/driver/proposals.ts',
       find: "const text = 'the command was not committed in time; it may still be.';\n  return new KontikiError('TIMEOUT', 'unknown',",
       replace:
         "const text = 'the command was not committed in time; it may still be.';\n  return new KontikiError('TIMEOUT', 'not-applied',",
     },
   ),
   mutant('leader-change-says-not-applied', 'trap 33: an error is taken for "not committed"', {
-    file: 'src/node/driver/proposals.ts',
+    file: 'src/replica/driver/proposals.ts',
     find: "const text = 'the leader that had the command is gone, and with it the answer.';\n  return new KontikiError('LEADER_CHANGED', 'unknown',",
     replace:
       "const text = 'the leader that had the command is gone, and with it the answer.';\n  return new KontikiError('LEADER_CHANGED', 'not-applied',",
   }),
   mutant('wrong-client-answered', 'guide 18: the index is reused by another leader', {
-    file: 'src/node/driver/proposals.ts',
+    file: 'src/replica/driver/proposals.ts',
     find: 'if (batch.term === term) return sink;',
     replace: 'if (batch.term > 0) return sink;',
   }),
   mutant('session-forgets', 'guide 20: a repeat is taken for a new command', {
-    file: 'src/node/driver/sessions.ts',
+    file: 'src/replica/driver/sessions.ts',
     find: 'if (known !== undefined) return known;',
     replace: '',
   }),
   mutant('sessions-not-stored', 'guide 19, trap 23: the session table is not part of the state', {
-    file: 'src/node/driver/sessions.ts',
+    file: 'src/replica/driver/sessions.ts',
     find: 'puts.set(sessionName(id), session === undefined ? null : encodeSession(session));',
     replace:
       'puts.set(sessionName(id), session === undefined ? null : encodeSession({ ...session, slots: [] }));',
@@ -522,12 +522,12 @@ export const MUTANTS: readonly Mutant[] = [
     'read-not-waited',
     'a read is served before the state has reached its index',
     {
-      file: 'src/node/driver/reads.ts',
+      file: 'src/replica/driver/reads.ts',
       find: 'const due = this.#untilApplied.filter(group => group.index <= index);',
       replace: 'const due = this.#untilApplied;',
     },
     {
-      file: 'src/node/driver/reads.ts',
+      file: 'src/replica/driver/reads.ts',
       find: 'this.#untilApplied = this.#untilApplied.filter(group => group.index > index);',
       replace: 'this.#untilApplied = [];',
     },
@@ -559,13 +559,13 @@ export const MUTANTS: readonly Mutant[] = [
     replace: 'if (total < 0) {',
   }),
   mutant('applied-index-ahead', 'etcd 13766: the applied index is ahead of the state', {
-    file: 'src/node/driver/loop.ts',
+    file: 'src/replica/driver/loop.ts',
     find: 'this.#appliedIndex = machine.applied.index;',
     replace:
       'this.#appliedIndex = Math.min(state.entries.at(-1)?.index ?? 0, machine.applied.index + 1);',
   }),
   mutant('read-number-reused', 'trap 17, etcd 20418: a repeated question keeps its number', {
-    file: 'src/node/driver/reads.ts',
+    file: 'src/replica/driver/reads.ts',
     find: 'this.#number = this.#nextNumber++;',
     replace: 'this.#number = overdue ? this.#number : this.#nextNumber++;',
   }),

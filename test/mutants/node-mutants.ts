@@ -45,7 +45,7 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     stack: 'node',
     edits: [
       {
-        file: 'src/node/driver/loop.ts',
+        file: 'src/replica/driver/loop.ts',
         find: "    this.#reads.failAll(reason('not-applied'));",
         replace: '',
       },
@@ -81,7 +81,7 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     stack: 'node',
     edits: [
       {
-        file: 'src/node/machine/schedule-table.ts',
+        file: 'src/duties/schedule-table.ts',
         find: 'if (schedule.isPaused || schedule.until !== from) return false;',
         replace: 'if (schedule.isPaused) return false;',
       },
@@ -93,7 +93,7 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     stack: 'node',
     edits: [
       {
-        file: 'src/node/schedules/due-order.ts',
+        file: 'src/duties/due-order.ts',
         find: "definition.missed === 'run-all' ? WAITING_MAX : 1;",
         replace: "definition.missed === 'run-all' ? 1 : 1;",
       },
@@ -105,7 +105,7 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     stack: 'node',
     edits: [
       {
-        file: 'src/node/machine/schedule-table.ts',
+        file: 'src/duties/schedule-table.ts',
         find: 'if (!isHeld({ name: lockOf(order.name), token: order.token })) return false;',
         replace: 'if (order.token === 0 && isHeld({ name: order.name, token: 0 })) return false;',
       },
@@ -117,7 +117,7 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     stack: 'node',
     edits: [
       {
-        file: 'src/node/machine/map-table.ts',
+        file: 'src/duties/map-table.ts',
         find: 'if (expected !== undefined && (before ?? null) !== expected) return false;',
         replace: '',
       },
@@ -129,7 +129,7 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     stack: 'node',
     edits: [
       {
-        file: 'src/node/members/whereabouts.ts',
+        file: 'src/members/whereabouts.ts',
         find: 'places.set(member, { birth, address });',
         replace: 'return;',
       },

@@ -2,7 +2,8 @@
 // members any more. The nodes are those that users embed; time is virtual.
 
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { type Loss, recoverCluster } from '../../src/node/lost-quorum.ts';
+import { recoverCluster } from '../../src/node/recover-cluster.ts';
+import type { Loss } from '../../src/replica/lost-quorum.ts';
 import { NodeCluster } from '../support/node-cluster.ts';
 
 let cluster: NodeCluster;

@@ -1,17 +1,17 @@
 // Drivers with real cores on one virtual clock, linked in memory, each with a disk that survives
 // kill(). Everything that happens is decided by the seed and the test.
 
-import { Driver } from '../../src/node/driver/driver.ts';
+import type { KontikiError } from '../../src/base/errors.ts';
+import { jsonCodec } from '../../src/node/machine/state-machine.ts';
+import { DEFAULTS, type RaftConfig } from '../../src/raft/config.ts';
+import type { Configuration, NodeId } from '../../src/raft/types.ts';
+import { Driver } from '../../src/replica/driver/driver.ts';
 import type {
   DriverLimits,
   ProposalSink,
   ReadSink,
   ReplyCodec,
-} from '../../src/node/driver/driver-types.ts';
-import type { KontikiError } from '../../src/node/driver/errors.ts';
-import { jsonCodec } from '../../src/node/machine/state-machine.ts';
-import { DEFAULTS, type RaftConfig } from '../../src/raft/config.ts';
-import type { Configuration, NodeId } from '../../src/raft/types.ts';
+} from '../../src/replica/driver/driver-types.ts';
 import { MemoryNetwork, memoryAddress } from '../../src/transport/memory.ts';
 import { FakeDisk, FakeStore } from './fake-store.ts';
 import { JournalDisk, JournalMachine } from './journal-machine.ts';

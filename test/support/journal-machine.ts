@@ -1,9 +1,9 @@
 // A state machine for tests that shows what it was given: it keeps every command and batch. Durable
 // or in memory, as a test asks; a durable one keeps its state in a JournalDisk.
 
-import type { AwaitedResults, Machine, NameChanges } from '../../src/node/driver/machine.ts';
 import type { Entry, LogId } from '../../src/raft/types.ts';
 import { ORIGIN } from '../../src/raft/types.ts';
+import type { AwaitedResults, Machine, NameChanges } from '../../src/replica/driver/machine.ts';
 
 interface State {
   applied: LogId;

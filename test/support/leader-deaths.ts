@@ -1,10 +1,10 @@
 // How long a cluster is without a leader when its leader dies: cores with the production settings, over
 // links and disks that take time, on a virtual clock. Thousands of deaths take a second.
 
-import { driverSettings } from '../../src/node/driver/settings.ts';
 import type { Message } from '../../src/raft/messages.ts';
 import { Raft } from '../../src/raft/raft.ts';
 import { type NodeId, ORIGIN } from '../../src/raft/types.ts';
+import { driverSettings } from '../../src/replica/settings.ts';
 import { EventQueue } from '../../src/sim/time/event-queue.ts';
 import { Prng } from '../../src/sim/time/prng.ts';
 

@@ -1,8 +1,8 @@
 // `kontiki demo`: a whole cluster in one process, with keys to break it. Shows leader changes as they
 // happen.
 
+import { KontikiError } from '../../base/errors.ts';
 import { jsonLogger, silentLogger } from '../../etcd/member/logger.ts';
-import { KontikiError } from '../../node/driver/errors.ts';
 import { nodeFailureReport } from '../serve/node-advice.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { KontikiError } from '../../node/driver/errors.ts';
+import { KontikiError } from '../../base/errors.ts';
 import { formatReport } from '../terminal/report.ts';
 import { nodeFailureReport } from './node-advice.ts';
 

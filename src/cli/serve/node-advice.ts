@@ -1,7 +1,7 @@
 // Why a server did not start or had to stop, in words, and what its operator can do. A node that could
 // not write stops for good: it must not go on with a state that its disk may not have.
 
-import type { ErrorCode, KontikiError } from '../../node/driver/errors.ts';
+import type { ErrorCode, KontikiError } from '../../base/errors.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import type { Detail, Report } from '../terminal/report.ts';
 

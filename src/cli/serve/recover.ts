@@ -1,9 +1,9 @@
 // `kontiki recover`: says what would be lost, and does it only with an explicit yes.
 
+import { KontikiError } from '../../base/errors.ts';
 import { ConfigError } from '../../etcd/member/config.ts';
 import { type NamedLoss, recoverData } from '../../etcd/member/recover.ts';
-import { KontikiError } from '../../node/driver/errors.ts';
-import type { MemberProof } from '../../node/system-transport.ts';
+import type { MemberProof } from '../../replica/system-transport.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { CliError, reporting, usageError } from '../terminal/report.ts';

@@ -2,7 +2,7 @@
 // usage and not a warning.
 
 import { isSecure, type ServerConfig, type TlsConfig } from '../../etcd/member/config.ts';
-import type { MemberProof } from '../../node/system-transport.ts';
+import type { MemberProof } from '../../replica/system-transport.ts';
 import type { TlsFiles, TlsLimits } from '../../tls/credentials.ts';
 import { ciphersOf, versionOf } from '../../tls/suites.ts';
 import { usageError } from '../terminal/report.ts';

@@ -1,9 +1,9 @@
 // `kontiki serve`: runs a server until a signal or a failure ends it.
 
+import { KontikiError } from '../../base/errors.ts';
 import { ConfigError } from '../../etcd/member/config.ts';
 import type { Logger } from '../../etcd/member/logger.ts';
 import { EtcdServer } from '../../etcd/server.ts';
-import { KontikiError } from '../../node/driver/errors.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { CliError, reporting } from '../terminal/report.ts';

@@ -1,9 +1,9 @@
 // lease(): granted at once, and renewed until it is revoked, released or lost.
 
 import { EventEmitter } from 'node:events';
-import { onAbort } from '../../node/calls/abort.ts';
-import type { Timer } from '../../node/driver/clock.ts';
-import { systemClock } from '../../node/system-clock.ts';
+import { onAbort } from '../../base/abort.ts';
+import type { Timer } from '../../base/clock.ts';
+import { systemClock } from '../../base/system-clock.ts';
 import type { CallSettings } from '../caller.ts';
 import { pause } from '../pause.ts';
 import { settingsOf } from './backend.ts';

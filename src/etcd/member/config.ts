@@ -1,7 +1,7 @@
 // The settings of a server and the checks that need no other member: URLs, the initial cluster, and
 // what contradicts what. Errors name the flags, because that is where people mend them.
 
-import type { MemberProof } from '../../node/system-transport.ts';
+import type { MemberProof } from '../../replica/system-transport.ts';
 import type { TlsFiles, TlsLimits } from '../../tls/credentials.ts';
 import { memberId, tokenId } from './identity.ts';
 

@@ -10,7 +10,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { canSyncDirectories } from '../../platform.ts';
+import { canSyncDirectories } from '../../base/platform.ts';
 
 /** The content of `from` must be synced before. */
 export function renameDurably(from: string, to: string): void {

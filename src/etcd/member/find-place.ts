@@ -2,9 +2,9 @@
 // who it is: it asks the members that run, and finds itself among theirs by its peer URLs.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { pause } from '../../node/driver/clock.ts';
-import { systemClock } from '../../node/system-clock.ts';
-import { type Answer, tcpLinks } from '../../node/system-transport.ts';
+import { pause } from '../../base/clock.ts';
+import { systemClock } from '../../base/system-clock.ts';
+import { type Answer, tcpLinks } from '../../replica/system-transport.ts';
 import {
   ConfigError,
   type InitialCluster,

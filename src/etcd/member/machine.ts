@@ -2,8 +2,8 @@
 // members. Commands of the store pass through untouched.
 
 import type { KvMachine } from '../../kv/kv-machine.ts';
-import type { AwaitedResults, Machine, NameChanges } from '../../node/driver/machine.ts';
 import type { Entry, LogId } from '../../raft/types.ts';
+import type { AwaitedResults, Machine, NameChanges } from '../../replica/driver/machine.ts';
 import {
   decodeMember,
   encodeMember,

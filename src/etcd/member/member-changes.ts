@@ -3,7 +3,7 @@
 
 import type { Member as ListedMember, MemberAddRequest } from '../../api/cluster.ts';
 import { etcdErrors } from '../../api/errors.ts';
-import type { MembersChange } from '../../node/members/members.ts';
+import type { MembersChange } from '../../replica/members/members.ts';
 import { innerId, memberId } from './identity.ts';
 import type { Member } from './member.ts';
 import {

@@ -2,7 +2,7 @@
 // state, kept in the machine's bookkeeping, so that every member answers the same after a restart.
 
 import type { Member } from '../../api/cluster.ts';
-import type { Page } from '../../node/members/address-book.ts';
+import type { Page } from '../../members/address-book.ts';
 import type { InitialMember } from './config.ts';
 import { hexId, wideId } from './identity.ts';
 

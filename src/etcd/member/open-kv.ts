@@ -3,11 +3,12 @@
 // has neither stays as it is, for a person to decide.
 
 import { rename, rm } from 'node:fs/promises';
+import { messageOf } from '../../base/errors.ts';
 import { KvMachine } from '../../kv/kv-machine.ts';
 import { openDatabase } from '../../kv/lmdb/open.ts';
-import { diskProblemOf, messageOf } from '../../node/driver/errors.ts';
-import { hasOthers } from '../../node/driver/recovery.ts';
 import type { NodeId, PersistentState, SnapshotMeta } from '../../raft/types.ts';
+import { diskProblemOf } from '../../replica/driver/errors.ts';
+import { hasOthers } from '../../replica/driver/recovery.ts';
 import type { Logger } from './logger.ts';
 
 /** What this member has beside the database. */

@@ -2,17 +2,18 @@
 // of which cluster, and where the others are. The --initial-* flags found a cluster and nothing more.
 
 import { join } from 'node:path';
+import { randomId } from '../../base/clock.ts';
+import type { LogLevel } from '../../base/log.ts';
+import { systemClock } from '../../base/system-clock.ts';
 import { keptAnswers, SESSIONS_MAX } from '../../kv/kept-answers.ts';
-import { randomId } from '../../node/driver/clock.ts';
-import { Driver } from '../../node/driver/driver.ts';
-import type { DriverEvents, LogLevel } from '../../node/driver/driver-types.ts';
-import { startError } from '../../node/driver/errors.ts';
-import { driverSettings } from '../../node/driver/settings.ts';
-import type { Words } from '../../node/members/admission.ts';
-import { Membership } from '../../node/members/membership.ts';
-import { systemClock } from '../../node/system-clock.ts';
-import { fileStorage, givenCluster } from '../../node/system-storage.ts';
-import { tcpTransport } from '../../node/system-transport.ts';
+import type { Words } from '../../members/admission.ts';
+import { Driver } from '../../replica/driver/driver.ts';
+import type { DriverEvents } from '../../replica/driver/driver-types.ts';
+import { startError } from '../../replica/driver/errors.ts';
+import { Membership } from '../../replica/members/membership.ts';
+import { driverSettings } from '../../replica/settings.ts';
+import { fileStorage, givenCluster } from '../../replica/system-storage.ts';
+import { tcpTransport } from '../../replica/system-transport.ts';
 import {
   ConfigError,
   type InitialCluster,

@@ -6,7 +6,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type KeyClaim, keyedSockets, type SocketLayer } from '../../node/system-transport.ts';
+import { type KeyClaim, keyedSockets, type SocketLayer } from '../../replica/system-transport.ts';
 import type { TlsLimits } from '../../tls/credentials.ts';
 import { selfSigned } from '../../tls/self-signed.ts';
 import { ConfigError } from './config.ts';

@@ -1,8 +1,8 @@
 // The links of a server to the other members, by its settings.
 
-import type { TransportKind } from '../../node/kinds.ts';
-import type { Membership } from '../../node/members/membership.ts';
-import { type KeyClaim, tcpLinks } from '../../node/system-transport.ts';
+import type { TransportKind } from '../../replica/kinds.ts';
+import type { Membership } from '../../replica/members/membership.ts';
+import { type KeyClaim, tcpLinks } from '../../replica/system-transport.ts';
 import { peerAddress, type ServerConfig } from './config.ts';
 import type { Logger } from './logger.ts';
 import type { MemberTable } from './members.ts';

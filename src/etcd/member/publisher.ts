@@ -1,7 +1,7 @@
 // After a start: says what this member waits for while there is no leader, and tells the others under
 // which name and URLs it serves clients. Until that is in the log the member is not ready.
 
-import type { KontikiError } from '../../node/driver/errors.ts';
+import type { KontikiError } from '../../base/errors.ts';
 import type { Member } from './member.ts';
 import { COMMANDS_VERSION, encodeMemberCommand, type MemberInfo } from './members.ts';
 

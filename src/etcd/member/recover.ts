@@ -3,11 +3,11 @@
 import { join } from 'node:path';
 import { KvMachine } from '../../kv/kv-machine.ts';
 import { openDatabase } from '../../kv/lmdb/open.ts';
-import { startError } from '../../node/driver/errors.ts';
-import { goOnAlone, type Loss, newestPage } from '../../node/lost-quorum.ts';
-import { configsIn } from '../../node/members/membership.ts';
-import { fileStorage } from '../../node/system-storage.ts';
-import { type MemberProof, tcpLinks } from '../../node/system-transport.ts';
+import { startError } from '../../replica/driver/errors.ts';
+import { goOnAlone, type Loss, newestPage } from '../../replica/lost-quorum.ts';
+import { configsIn } from '../../replica/members/membership.ts';
+import { fileStorage } from '../../replica/system-storage.ts';
+import { type MemberProof, tcpLinks } from '../../replica/system-transport.ts';
 import { ConfigError } from './config.ts';
 import { hasMember, memberDir } from './data-dir.ts';
 import { decodeMember, MEMBER_PREFIX } from './members.ts';

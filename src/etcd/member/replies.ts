@@ -5,9 +5,9 @@ import { type ErrorStatus, EtcdError, etcdErrors, kontikiErrors } from '../../ap
 import { ProtoError } from '../../api/proto-error.ts';
 import { copyWritten, type Encode, ProtoWriter } from '../../api/proto-writer.ts';
 import { HeaderEncoder } from '../../api/results-codec.ts';
+import type { ErrorCode, KontikiError } from '../../base/errors.ts';
 import type { ServerCall, UnaryCall } from '../../grpc/calls.ts';
 import { Status, type StatusCode, StatusError } from '../../grpc/status.ts';
-import type { ErrorCode, KontikiError } from '../../node/driver/errors.ts';
 import { wideId } from './identity.ts';
 import type { Step } from './turn-work.ts';
 

@@ -4,7 +4,7 @@ import { VirtualClock } from '../../../test/support/virtual-clock.ts';
 import { CommandTag } from '../../kv/command-tag.ts';
 import { KvMachine } from '../../kv/kv-machine.ts';
 import { MemoryBackend } from '../../kv/memory-backend.ts';
-import type { Driver } from '../../node/driver/driver.ts';
+import type { Driver } from '../../replica/driver/driver.ts';
 import { ServerMachine } from './machine.ts';
 import { StoreCheck } from './store-check.ts';
 

@@ -2,14 +2,14 @@
 // up to there, a millisecond at a time, and says the hash. The leader asks when the store has changed, and
 // every member asks once after its start, for its files may have been changed while it was down.
 
+import type { Clock, Timer } from '../../base/clock.ts';
 import { HashJob } from '../../kv/hash.ts';
 import type { KvMachine } from '../../kv/kv-machine.ts';
-import type { Clock, Timer } from '../../node/driver/clock.ts';
-import type { Driver } from '../../node/driver/driver.ts';
-import { NOBODY } from '../../node/driver/driver-types.ts';
-import { internalError } from '../../node/driver/errors.ts';
-import { COMPARE_MS } from '../../node/driver/settings.ts';
 import type { Configuration, Entry, LogIndex } from '../../raft/types.ts';
+import type { Driver } from '../../replica/driver/driver.ts';
+import { NOBODY } from '../../replica/driver/driver-types.ts';
+import { internalError } from '../../replica/driver/errors.ts';
+import { COMPARE_MS } from '../../replica/settings.ts';
 import { type StoreHash, StoreVerdicts, type VerdictParts } from './store-verdicts.ts';
 
 /** First byte of the commands below, which change nothing in the store; JSON follows. */

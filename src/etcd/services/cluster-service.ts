@@ -11,9 +11,9 @@ import {
   encodeMembersResponse,
 } from '../../api/cluster-codec.ts';
 import { EtcdError } from '../../api/errors.ts';
+import { KontikiError } from '../../base/errors.ts';
 import type { UnaryCall } from '../../grpc/calls.ts';
 import { Status, type StatusCode } from '../../grpc/status.ts';
-import { KontikiError } from '../../node/driver/errors.ts';
 import type { Member } from '../member/member.ts';
 import { MemberChanges } from '../member/member-changes.ts';
 import { failWith } from '../member/replies.ts';

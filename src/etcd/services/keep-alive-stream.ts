@@ -4,9 +4,9 @@ import {
   decodeLeaseKeepAliveRequest,
   encodeLeaseKeepAliveResponse,
 } from '../../api/lease-codec.ts';
+import type { KontikiError } from '../../base/errors.ts';
 import type { StreamCall } from '../../grpc/calls.ts';
 import type { StatusCode } from '../../grpc/status.ts';
-import type { KontikiError } from '../../node/driver/errors.ts';
 import type { Member } from '../member/member.ts';
 import { statusOf } from '../member/replies.ts';
 import { inTurn } from './in-turn.ts';

@@ -19,6 +19,7 @@ import {
 } from '../../api/results-codec.ts';
 import { decodeAppendRequest, encodeAppendResponse } from '../../api/store-codec.ts';
 import { decodeTxnRequest } from '../../api/txn-codec.ts';
+import type { KontikiError } from '../../base/errors.ts';
 import type { StreamCall, UnaryCall } from '../../grpc/calls.ts';
 import { Status, type StatusCode } from '../../grpc/status.ts';
 import { ANSWER_BYTES_MAX } from '../../kv/answer-room.ts';
@@ -33,8 +34,7 @@ import {
 } from '../../kv/check.ts';
 import { CommandTag, encodeCommand } from '../../kv/command.ts';
 import { isRefusal } from '../../kv/store.ts';
-import type { ReadSink } from '../../node/driver/driver-types.ts';
-import type { KontikiError } from '../../node/driver/errors.ts';
+import type { ReadSink } from '../../replica/driver/driver-types.ts';
 import type { LateWrite } from '../member/late-writes.ts';
 import type { Member } from '../member/member.ts';
 import { bytesOf, encodeNothing, failWith, isLongList, refuse } from '../member/replies.ts';

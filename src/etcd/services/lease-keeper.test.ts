@@ -4,13 +4,13 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { apply } from '../../../test/support/kv-commands.ts';
 import { encodeLeaseGrantRequest } from '../../api/lease-codec.ts';
 import { toBytes } from '../../api/proto-writer.ts';
+import type { KontikiError } from '../../base/errors.ts';
 import { CommandTag, encodeCommand } from '../../kv/command.ts';
 import { KvMachine } from '../../kv/kv-machine.ts';
 import { encodeClock, encodePromptExpiry, encodeRenewal } from '../../kv/lease-commands.ts';
 import { clockOf, leaseOf } from '../../kv/lease-table.ts';
 import { MemoryBackend } from '../../kv/memory-backend.ts';
-import type { ProposalSink } from '../../node/driver/driver-types.ts';
-import type { KontikiError } from '../../node/driver/errors.ts';
+import type { ProposalSink } from '../../replica/driver/driver-types.ts';
 import type { Member } from '../member/member.ts';
 import { LeaseKeeper } from './lease-keeper.ts';
 

@@ -1,8 +1,8 @@
 // Keep-alives of many clients, and what they cost the log.
 
 import { beforeEach, expect, test } from 'vitest';
-import type { ProposalSink } from '../../node/driver/driver-types.ts';
-import { KontikiError } from '../../node/driver/errors.ts';
+import { KontikiError } from '../../base/errors.ts';
+import type { ProposalSink } from '../../replica/driver/driver-types.ts';
 import { type RenewalSink, Renewals } from './renewals.ts';
 
 const ID_BYTES = 8;

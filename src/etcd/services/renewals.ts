@@ -2,9 +2,9 @@
 // entry of the log at a time, for the entries that lie together are applied in one go. What arrives while
 // one is on its way goes with the next.
 
+import type { KontikiError } from '../../base/errors.ts';
 import { encodeRenewal, type RenewResult } from '../../kv/lease-commands.ts';
-import type { ProposalSink } from '../../node/driver/driver-types.ts';
-import type { KontikiError } from '../../node/driver/errors.ts';
+import type { ProposalSink } from '../../replica/driver/driver-types.ts';
 import type { Member } from '../member/member.ts';
 
 /** About two milliseconds to apply and answer. */

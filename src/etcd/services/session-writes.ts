@@ -5,7 +5,7 @@ import { EtcdError, kontikiErrors } from '../../api/errors.ts';
 import { SESSION_METADATA } from '../../api/store.ts';
 import type { UnaryCall } from '../../grpc/calls.ts';
 import { KeptAnswer } from '../../kv/kept-answers.ts';
-import type { ProposalSink } from '../../node/driver/driver-types.ts';
+import type { ProposalSink } from '../../replica/driver/driver-types.ts';
 import type { Member } from '../member/member.ts';
 
 export interface WriteSink extends ProposalSink {

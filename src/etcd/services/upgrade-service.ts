@@ -2,10 +2,10 @@
 
 import type { UpgradeResponse } from '../../api/store.ts';
 import { decodeUpgradeRequest, encodeUpgradeResponse } from '../../api/store-codec.ts';
+import { KontikiError } from '../../base/errors.ts';
 import type { UnaryCall } from '../../grpc/calls.ts';
 import { Status } from '../../grpc/status.ts';
-import { KontikiError } from '../../node/driver/errors.ts';
-import type { UpgradeState } from '../../node/members/formats.ts';
+import type { UpgradeState } from '../../members/formats.ts';
 import type { Member } from '../member/member.ts';
 import { failWith } from '../member/replies.ts';
 import { readCurrent } from './current-reads.ts';

@@ -22,7 +22,7 @@ import {
 import { open as openFile, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { RootDatabase } from 'lmdb';
-import { canSyncDirectories } from '../../platform.ts';
+import { canSyncDirectories } from '../../base/platform.ts';
 import { BackendError, type BackendSize, NOWHERE, type Position, TABLE_COUNT } from '../backend.ts';
 import type { Overlay } from '../overlay.ts';
 import { type Changes, ChangeWalk, type PhysicalChange, readBlob } from './blobs.ts';

@@ -1,8 +1,8 @@
 // The applied commands as an async iterator, for caches and feeds. A reader that falls behind must
 // not hold the node or its memory: its buffer is bounded, and it is told that it lost touch.
 
+import { KontikiError } from '../../base/errors.ts';
 import type { LogIndex, Term } from '../../raft/types.ts';
-import { KontikiError } from '../driver/errors.ts';
 import type { TraceContext } from '../machine/notes.ts';
 
 /** One applied command, in log order. */

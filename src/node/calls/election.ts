@@ -1,9 +1,8 @@
 // Work that one node of a service does at a time, for as long as it can.
 
-import { checkNames } from '../driver/check-options.ts';
-import { invalid } from '../driver/settings.ts';
-import { either } from './abort.ts';
-import type { Signal } from './call.ts';
+import type { Signal } from '../../base/abort.ts';
+import { either } from '../../base/abort.ts';
+import { checkNames, invalid } from '../../base/check-options.ts';
 import type { Lock, LockOptions, Locks } from './locks.ts';
 
 export interface ElectOptions {

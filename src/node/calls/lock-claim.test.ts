@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { VirtualClock } from '../../../test/support/virtual-clock.ts';
-import { type LockOrder, LockTable } from '../machine/lock-table.ts';
+import { type LockOrder, LockTable } from '../../duties/lock-table.ts';
 import { LockClaim } from './lock-claim.ts';
 
 const TTL_MS = 9000;

@@ -1,10 +1,10 @@
 // A place in the line for a lock, kept from this node: renewed in time, and given up here before the others may
 // think that it has ended.
 
-import { type Clock, pause, type Timer } from '../driver/clock.ts';
-import { KontikiError } from '../driver/errors.ts';
-import type { LockOrder, LockTable } from '../machine/lock-table.ts';
-import { HeldTime } from './held-time.ts';
+import { type Clock, pause, type Timer } from '../../base/clock.ts';
+import { KontikiError } from '../../base/errors.ts';
+import { HeldTime } from '../../duties/held-time.ts';
+import type { LockOrder, LockTable } from '../../duties/lock-table.ts';
 import { PASSING } from './session-client.ts';
 
 const RENEWALS = 3;

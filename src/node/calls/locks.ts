@@ -1,21 +1,20 @@
 // The locks that are taken through one node, and its part in the time by which they end.
 
-import type { NodeId } from '../../raft/types.ts';
-import { checkNames, checkTtl } from '../driver/check-options.ts';
-import type { Clock, Random, Timer } from '../driver/clock.ts';
-import type { Driver } from '../driver/driver.ts';
-import { NOBODY } from '../driver/driver-types.ts';
-import { endedError, KontikiError, stoppedError } from '../driver/errors.ts';
-import { checkNumber, invalid } from '../driver/settings.ts';
+import { onAbort, type Signal } from '../../base/abort.ts';
+import { checkSignal } from '../../base/call.ts';
+import { checkNames, checkNumber, checkTtl, invalid } from '../../base/check-options.ts';
+import type { Clock, Random, Timer } from '../../base/clock.ts';
+import { endedError, KontikiError, stoppedError } from '../../base/errors.ts';
 import {
   type Fence,
   type LockOrder,
   type LockTable,
   PASSED_MS_MAX,
-} from '../machine/lock-table.ts';
+} from '../../duties/lock-table.ts';
+import type { NodeId } from '../../raft/types.ts';
+import type { Driver } from '../../replica/driver/driver.ts';
+import { NOBODY } from '../../replica/driver/driver-types.ts';
 import { noteData } from '../machine/notes.ts';
-import { onAbort } from './abort.ts';
-import { checkSignal, type Signal } from './call.ts';
 import { LockClaim } from './lock-claim.ts';
 import { give, type TypedDriver } from './typed-driver.ts';
 

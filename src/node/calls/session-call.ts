@@ -1,6 +1,6 @@
 // One command of a session, over all attempts at it: what is known of its fate.
 
-import { KontikiError } from '../driver/errors.ts';
+import { KontikiError } from '../../base/errors.ts';
 
 export class SessionCall<Result> {
   readonly data: Uint8Array;

@@ -4,17 +4,16 @@
 // Every command has a time limit of its own, from the moment at which it was handed in. A session that
 // the cluster has forgotten is replaced by a new one; what certainly was not applied goes on there.
 
+import { checkNames, checkPositive } from '../../base/check-options.ts';
+import type { Clock, Timer } from '../../base/clock.ts';
+import { type ErrorCode, KontikiError } from '../../base/errors.ts';
+import { ownError } from '../../base/own-error.ts';
+import { SessionNumbers } from '../../base/session-numbers.ts';
 import type { SessionId } from '../../raft/types.ts';
-import { checkNames } from '../driver/check-options.ts';
-import type { Clock, Timer } from '../driver/clock.ts';
-import { NOBODY, type ProposalSink } from '../driver/driver-types.ts';
-import { type ErrorCode, KontikiError } from '../driver/errors.ts';
-import { SESSION_WINDOW } from '../driver/sessions.ts';
-import { checkPositive } from '../driver/settings.ts';
+import { NOBODY, type ProposalSink } from '../../replica/driver/driver-types.ts';
+import { SESSION_WINDOW } from '../../replica/driver/sessions.ts';
 import { type TraceContext, tracedData } from '../machine/notes.ts';
-import { ownError } from './own-error.ts';
 import { SessionCall } from './session-call.ts';
-import { SessionNumbers } from './session-numbers.ts';
 
 export interface SessionOptions {
   /** A command that has no answer after this long rejects. Default 30,000. */

@@ -1,11 +1,12 @@
 // A map that all nodes of a service share, without a state machine of one's own: for settings and other
 // small things. It is in memory on every node, and goes into each snapshot as a whole.
 
-import { invalid } from '../driver/settings.ts';
-import { jsonCodec } from '../machine/json-codec.ts';
-import type { MapOrder, MapTable } from '../machine/map-table.ts';
-import { onAbort } from './abort.ts';
-import type { CallOptions, Signal } from './call.ts';
+import type { Signal } from '../../base/abort.ts';
+import { onAbort } from '../../base/abort.ts';
+import type { CallOptions } from '../../base/call.ts';
+import { invalid } from '../../base/check-options.ts';
+import { jsonCodec } from '../../base/json-codec.ts';
+import type { MapOrder, MapTable } from '../../duties/map-table.ts';
 import { encodeCommand, give, type TypedDriver } from './typed-driver.ts';
 
 export interface MapEntry<T> {

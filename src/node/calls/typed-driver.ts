@@ -1,14 +1,15 @@
 // The driver as callers of a typed machine need it: its results are replies (reply.ts), read here for
 // whoever waits for one. A refusal by apply() becomes an error of the caller's.
 
+import { type CallOptions, call } from '../../base/call.ts';
+import { KontikiError, messageOf, stoppedError } from '../../base/errors.ts';
+import type { Codec } from '../../base/json-codec.ts';
 import type { LogIndex, SessionId, Term } from '../../raft/types.ts';
-import type { Driver } from '../driver/driver.ts';
-import type { ProposalSink } from '../driver/driver-types.ts';
-import { KontikiError, messageOf, stoppedError } from '../driver/errors.ts';
+import type { Driver } from '../../replica/driver/driver.ts';
+import type { ProposalSink } from '../../replica/driver/driver-types.ts';
 import { noteData, type Order } from '../machine/notes.ts';
 import { readReply } from '../machine/reply.ts';
-import { type Codec, jsonCodec } from '../machine/state-machine.ts';
-import { type CallOptions, call } from './call.ts';
+import { jsonCodec } from '../machine/state-machine.ts';
 import type { SessionTarget } from './session-client.ts';
 
 type CommandTaker = Pick<Driver, 'propose' | 'proposeInSession' | 'openSession' | 'closeSession'>;

@@ -1,10 +1,10 @@
 // What one state machine answered to a run of commands: a checksum for each reply. As bytes for the log, and
 // as text for the file that keeps them over a restart.
 
+import { jsonCodec } from '../../base/json-codec.ts';
 import type { LogIndex } from '../../raft/types.ts';
 import { checksum } from '../../storage/identity.ts';
 import { ByteReader, ByteWriter } from '../../wire/bytes.ts';
-import { jsonCodec } from './json-codec.ts';
 
 const PROCESSES_KEPT_MAX = 8;
 

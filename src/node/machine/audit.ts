@@ -13,10 +13,10 @@
 // A node that catches up answers old commands for the first time, perhaps with a newer program than the
 // others had. So lists are compared only between processes that ran at the same time.
 
+import { KontikiError } from '../../base/errors.ts';
 import type { LogIndex, NodeId } from '../../raft/types.ts';
+import type { DriverEvents } from '../../replica/driver/driver-types.ts';
 import { crc32c } from '../../wire/crc32c.ts';
-import type { DriverEvents } from '../driver/driver-types.ts';
-import { KontikiError } from '../driver/errors.ts';
 import { type Answers, pack, packHashes, unpack, unpackHashes } from './answers.ts';
 import type { Statement } from './notes.ts';
 import { Span } from './span.ts';

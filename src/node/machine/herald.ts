@@ -1,12 +1,13 @@
 // Speaks for a node in the log, and listens there: which versions the state machines of the members
 // have, and whether all answer alike (audit.ts).
 
+import type { Clock, Timer } from '../../base/clock.ts';
+import { KontikiError } from '../../base/errors.ts';
 import type { LogIndex, NodeId } from '../../raft/types.ts';
 import { NO_NODE } from '../../raft/types.ts';
-import type { Clock, Timer } from '../driver/clock.ts';
-import type { Driver } from '../driver/driver.ts';
-import { type DriverEvents, NOBODY } from '../driver/driver-types.ts';
-import { KontikiError } from '../driver/errors.ts';
+import type { Driver } from '../../replica/driver/driver.ts';
+import { type DriverEvents, NOBODY } from '../../replica/driver/driver-types.ts';
+import type { AnswersFile } from '../../replica/replica.ts';
 import { keptAnswers, keptText } from './answers.ts';
 import { Audit, SPAN_COMMANDS_MAX } from './audit.ts';
 import { contentOf, type Note, noteData } from './notes.ts';
@@ -30,13 +31,6 @@ export interface HeraldParts {
   /** How often the nodes compare their answers. */
   readonly compareMs: number;
   readonly log: NonNullable<DriverEvents['log']>;
-}
-
-/** The file that keeps a node's answers over a restart. */
-export interface AnswersFile {
-  /** As found at the start; empty when there was none. */
-  readonly keptAnswers: string;
-  keepAnswers(text: string): void;
 }
 
 type HeraldDriver = Pick<Driver, 'leader' | 'isLeader' | 'report' | 'entryAt' | 'propose'>;

@@ -9,8 +9,8 @@
 // Lengths and the count are 4 bytes, low byte first. An image is read frame by frame, so that no more
 // than a frame of it is in memory, and its end is known to be good before it is reported.
 
-import { newerFormat, RELEASE_BYTES } from '../../newer-data.ts';
-import { KontikiError } from '../driver/errors.ts';
+import { KontikiError } from '../../base/errors.ts';
+import { newerFormat, RELEASE_BYTES } from '../../base/newer-data.ts';
 
 const PIECE_BYTES = 64 * 1024;
 const MAGIC = Uint8Array.of(0x4b, 0x4d, 0x53);

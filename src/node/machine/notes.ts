@@ -7,14 +7,14 @@
 //     1 3 fence command        one that counts only while its proposer holds a lock; may begin with a 1 too
 //     1 4 trace command        one that was proposed within a trace; may begin with a 1 too
 
-import { newerData } from '../../newer-data.ts';
+import { KontikiError } from '../../base/errors.ts';
+import { jsonCodec } from '../../base/json-codec.ts';
+import { newerData } from '../../base/newer-data.ts';
+import type { Fence, LockOrder } from '../../duties/lock-table.ts';
+import type { MapOrder } from '../../duties/map-table.ts';
+import type { ScheduleOrder } from '../../duties/schedule-table.ts';
 import type { LogIndex, NodeId } from '../../raft/types.ts';
 import { ByteReader, ByteWriter } from '../../wire/bytes.ts';
-import { KontikiError } from '../driver/errors.ts';
-import { jsonCodec } from './json-codec.ts';
-import type { Fence, LockOrder } from './lock-table.ts';
-import type { MapOrder } from './map-table.ts';
-import type { ScheduleOrder } from './schedule-table.ts';
 
 /** No JSON begins with it. */
 const MARK = 1;

@@ -3,10 +3,11 @@
 // same state. A machine that fails here would lose data after its first 100,000 commands. devCluster()
 // does this while the state is small.
 
+import { KontikiError, messageOf } from '../../base/errors.ts';
+import type { Codec } from '../../base/json-codec.ts';
 import type { LogIndex } from '../../raft/types.ts';
 import { crc32c } from '../../wire/crc32c.ts';
-import { KontikiError, messageOf } from '../driver/errors.ts';
-import type { AnyStateMachine, Codec, StateMachine } from './state-machine.ts';
+import type { AnyStateMachine, StateMachine } from './state-machine.ts';
 
 /** Larger states are looked at after the 1st, 2nd, 4th, 8th, ... command only. */
 const STATE_BYTES_MAX = 16 * 1024;

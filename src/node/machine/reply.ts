@@ -6,11 +6,11 @@
 // error that the language or the system throws is not: it shows that apply() itself is broken, perhaps
 // half way through its changes.
 
+import { KontikiError, messageOf, type Outcome } from '../../base/errors.ts';
+import type { Codec } from '../../base/json-codec.ts';
+import { jsonCodec } from '../../base/json-codec.ts';
+import type { Fence } from '../../duties/lock-table.ts';
 import type { LogIndex } from '../../raft/types.ts';
-import { KontikiError, messageOf, type Outcome } from '../driver/errors.ts';
-import { jsonCodec } from './json-codec.ts';
-import type { Fence } from './lock-table.ts';
-import type { Codec } from './state-machine.ts';
 
 const RESULT = 0;
 const REFUSED = 1;

@@ -1,10 +1,11 @@
 // A user's state machine, and how its commands, results and states become bytes. This is all that
 // somebody who embeds a node has to write.
 
+import type { Codec } from '../../base/json-codec.ts';
 import type { LogIndex, Term } from '../../raft/types.ts';
 import type { TraceContext } from './notes.ts';
 
-export { jsonCodec } from './json-codec.ts';
+export { jsonCodec } from '../../base/json-codec.ts';
 
 /** Where a command stands in the log: the same on every node, so safe to use in the state. */
 export interface ApplyContext {
@@ -89,11 +90,6 @@ export function leavesInParts(
   machine: AnyStateMachine,
 ): machine is StateMachineInParts<never, unknown, unknown> {
   return 'snapshotParts' in machine && 'restoreParts' in machine;
-}
-
-export interface Codec<T> {
-  encode(value: T): Uint8Array;
-  decode(bytes: Uint8Array): T;
 }
 
 /** All is jsonCodec unless said otherwise. Must be the same on all nodes. */

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { applyBatch } from '../../../test/support/apply-batch.ts';
 import { command } from '../../../test/support/scripted-core.ts';
-import { jsonCodec } from './json-codec.ts';
+import { jsonCodec } from '../../base/json-codec.ts';
 import { readReply } from './reply.ts';
 import { TypedMachine } from './typed-machine.ts';
 

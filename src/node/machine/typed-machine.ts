@@ -2,13 +2,17 @@
 // beside the state, images of both. It lives in memory, so the log and its snapshots are all that
 // survives a restart.
 
+import { KontikiError, messageOf } from '../../base/errors.ts';
+import type { Codec } from '../../base/json-codec.ts';
+import { type Fence, LockTable } from '../../duties/lock-table.ts';
+import { MapTable } from '../../duties/map-table.ts';
+import { ScheduleTable } from '../../duties/schedule-table.ts';
 import type { Entry, LogId, LogIndex, NodeId } from '../../raft/types.ts';
 import { ORIGIN } from '../../raft/types.ts';
-import type { DriverEvents } from '../driver/driver-types.ts';
-import { HalfAppliedError, KontikiError, messageOf } from '../driver/errors.ts';
-import type { Machine, NameChanges } from '../driver/machine.ts';
+import type { DriverEvents } from '../../replica/driver/driver-types.ts';
+import { HalfAppliedError } from '../../replica/driver/errors.ts';
+import type { Machine, NameChanges } from '../../replica/driver/machine.ts';
 import type { Audit } from './audit.ts';
-import { type Fence, LockTable } from './lock-table.ts';
 import {
   chain,
   type Frame,
@@ -20,7 +24,6 @@ import {
   takeNames,
   writeImage,
 } from './machine-image.ts';
-import { MapTable } from './map-table.ts';
 import { type Content, contentOf, type Note, type Written } from './notes.ts';
 import { Proof, type ProofParts } from './proof.ts';
 import {
@@ -40,10 +43,8 @@ import {
   tooNewError,
   undecodableError,
 } from './reply.ts';
-import { ScheduleTable } from './schedule-table.ts';
 import {
   type AnyStateMachine,
-  type Codec,
   type Codecs,
   jsonCodec,
   leavesInParts,

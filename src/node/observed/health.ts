@@ -1,7 +1,7 @@
 // Whether a node does its work, in the words of the probes of orchestrators.
 
-import { leaderProblem } from '../driver/leader-link.ts';
-import type { NodeReport } from '../replica.ts';
+import { leaderProblem } from '../../replica/driver/leader-link.ts';
+import type { NodeReport } from '../../replica/replica.ts';
 
 export interface Health {
   /** False: the node has ended, and only a new start of the process brings it back. */

@@ -1,9 +1,9 @@
 // Counts what a node is asked for, and tells whoever listens on this process's diagnostics channels.
 
+import type { Clock } from '../../base/clock.ts';
+import type { KontikiError } from '../../base/errors.ts';
 import type { LogIndex, NodeId, Term } from '../../raft/types.ts';
-import type { Clock } from '../driver/clock.ts';
-import type { ProposalSink } from '../driver/driver-types.ts';
-import type { KontikiError } from '../driver/errors.ts';
+import type { ProposalSink } from '../../replica/driver/driver-types.ts';
 import type { TraceContext } from '../machine/notes.ts';
 
 /** A channel of node:diagnostics_channel, as far as it is needed. */

@@ -1,8 +1,8 @@
 // A node in numbers, and the same as text for Prometheus and its kin.
 
+import type { NodeReport } from '../../replica/replica.ts';
 import type { AnyStateMachine } from '../machine/state-machine.ts';
 import type { KontikiNode } from '../node.ts';
-import type { NodeReport } from '../replica.ts';
 import type { Meter } from './meter.ts';
 
 type Kind = 'gauge' | 'counter';

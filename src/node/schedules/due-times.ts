@@ -1,14 +1,14 @@
 // A leader's part in schedules: it says which due times have passed by its clock on the wall. What it says
 // counts only while it leads, and only once, so each due time is seen to by one leader.
 
+import { type Clock, type Timer, wallOf } from '../../base/clock.ts';
+import { messageOf } from '../../base/errors.ts';
+import type { Calendar, CreateCalendar } from '../../duties/calendar.ts';
+import { dueOrder, isBehind } from '../../duties/due-order.ts';
+import type { Definition, Schedule, ScheduleTable } from '../../duties/schedule-table.ts';
+import { type DriverEvents, NOBODY } from '../../replica/driver/driver-types.ts';
 import type { TimeTeller } from '../calls/locks.ts';
-import { type Clock, type Timer, wallOf } from '../driver/clock.ts';
-import { type DriverEvents, NOBODY } from '../driver/driver-types.ts';
-import { messageOf } from '../driver/errors.ts';
 import { noteData } from '../machine/notes.ts';
-import type { Definition, Schedule, ScheduleTable } from '../machine/schedule-table.ts';
-import type { Calendar, CreateCalendar } from './calendar.ts';
-import { dueOrder, isBehind } from './due-order.ts';
 
 export interface DueParts {
   readonly clock: Clock;

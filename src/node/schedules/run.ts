@@ -1,36 +1,19 @@
 // One run of a schedule on this node, from the lock to the entry that says how it ended.
 
-import { isHeld } from '../calls/election.ts';
-import { type Clock, pause } from '../driver/clock.ts';
-import type { DriverEvents } from '../driver/driver-types.ts';
-import { KontikiError } from '../driver/errors.ts';
-import type { Fence } from '../machine/lock-table.ts';
+import { type Clock, pause } from '../../base/clock.ts';
+import { KontikiError } from '../../base/errors.ts';
+import type { ScheduledRun } from '../../duties/definition.ts';
+import { failureOf } from '../../duties/failure.ts';
+import type { Fence } from '../../duties/lock-table.ts';
 import type {
   LastRun,
   Run,
   RunEnd,
   ScheduleOrder,
   ScheduleTable,
-} from '../machine/schedule-table.ts';
-import { failureOf } from './failure.ts';
-
-/** One due time, as the function gets it that works for it. */
-export interface ScheduledRun extends Fence {
-  /** The same whenever this due time is run again: give it to whatever must not be done twice. */
-  readonly key: string;
-  readonly due: Date;
-  /** 1, and more when the run was interrupted before. */
-  readonly attempt: number;
-  /** Larger than that of every former run; see Lock. `propose(command, { lock: run })` is bound to it. */
-  readonly token: number;
-  /**
-   * Aborted when the node is closed, the schedule is stopped here, or the right to run ends: in time, as long as
-   * the event loop runs. A function that rejects then is interrupted; the run goes on elsewhere.
-   */
-  readonly signal: AbortSignal;
-  /** Throws LOCK_LOST when another node may have the run, also right after the process stood still. */
-  check(): void;
-}
+} from '../../duties/schedule-table.ts';
+import type { DriverEvents } from '../../replica/driver/driver-types.ts';
+import { isHeld } from '../calls/election.ts';
 
 export interface RunParts {
   readonly name: string;

@@ -2,10 +2,9 @@
 
 import { expect, test } from 'vitest';
 import { type Counter, NodeCluster } from '../../../test/support/node-cluster.ts';
-import type { Clock } from '../driver/clock.ts';
+import type { Clock } from '../../base/clock.ts';
+import type { ScheduledRun, ScheduleOptions } from '../../duties/definition.ts';
 import type { OpenOptions, Surroundings } from '../open-node.ts';
-import type { ScheduleOptions } from './definition.ts';
-import type { ScheduledRun } from './run.ts';
 
 const TTL_MS = 1000;
 const EVERY_SECOND = { cron: '* * * * * *', ttlMs: TTL_MS } as const;

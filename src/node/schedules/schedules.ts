@@ -1,23 +1,28 @@
 // Work at set times: what the nodes of a service do for it, and what its people may ask of it.
 
-import type { NodeId } from '../../raft/types.ts';
-import { either } from '../calls/abort.ts';
-import type { Locks, TimeTeller } from '../calls/locks.ts';
-import { give, type TypedDriver } from '../calls/typed-driver.ts';
-import { pause, wallOf } from '../driver/clock.ts';
-import { KontikiError, messageOf, stoppedError } from '../driver/errors.ts';
-import { invalid } from '../driver/settings.ts';
+import { either } from '../../base/abort.ts';
+import { invalid } from '../../base/check-options.ts';
+import { pause, wallOf } from '../../base/clock.ts';
+import { KontikiError, messageOf, stoppedError } from '../../base/errors.ts';
+import type { Calendar } from '../../duties/calendar.ts';
+import {
+  definitionOf,
+  type ScheduledRun,
+  type ScheduleOptions,
+  TTL_MS,
+} from '../../duties/definition.ts';
 import {
   type Definition,
   lockOf,
   type RunEnd,
   type Schedule,
   type ScheduleOrder,
-} from '../machine/schedule-table.ts';
-import type { Calendar } from './calendar.ts';
-import { definitionOf, type ScheduleOptions, TTL_MS } from './definition.ts';
+} from '../../duties/schedule-table.ts';
+import type { NodeId } from '../../raft/types.ts';
+import type { Locks, TimeTeller } from '../calls/locks.ts';
+import { give, type TypedDriver } from '../calls/typed-driver.ts';
 import { type DueParts, DueTimes } from './due-times.ts';
-import { type RunParts, runNext, type ScheduledRun } from './run.ts';
+import { type RunParts, runNext } from './run.ts';
 
 /** This node's part in a schedule. */
 export interface ScheduleHandle extends AsyncDisposable {

@@ -1,6 +1,8 @@
 // What the two sides of a node with a thread of its own say to each other. The replica (log, agreement,
 // links) runs in the thread; the user's state machine, and all that he calls, stay with his event loop.
 
+import type { KontikiError } from '../../base/errors.ts';
+import type { LogLevel } from '../../base/log.ts';
 import type {
   ConfigChange,
   Configuration,
@@ -12,12 +14,10 @@ import type {
   SnapshotMeta,
   Term,
 } from '../../raft/types.ts';
-import type { LogLevel } from '../driver/driver-types.ts';
-import type { KontikiError } from '../driver/errors.ts';
-import type { NameChanges } from '../driver/machine.ts';
-import type { AddOptions, MemberInfo } from '../members/members.ts';
-import type { MemberChange } from '../members/membership.ts';
-import type { NodeReport } from '../replica.ts';
+import type { NameChanges } from '../../replica/driver/machine.ts';
+import type { AddOptions, MemberInfo } from '../../replica/members/members.ts';
+import type { MemberChange } from '../../replica/members/membership.ts';
+import type { NodeReport } from '../../replica/replica.ts';
 import type { ContentCalls } from './lent-content.ts';
 
 export type Names = ReadonlyMap<string, Uint8Array>;

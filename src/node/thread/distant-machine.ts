@@ -3,7 +3,7 @@
 
 import type { Entry, LogId } from '../../raft/types.ts';
 import { ORIGIN } from '../../raft/types.ts';
-import type { Machine, NameChanges } from '../driver/machine.ts';
+import type { Machine, NameChanges } from '../../replica/driver/machine.ts';
 import type { MachineCalls, Names } from './calls.ts';
 import { borrowed, type LentContent } from './lent-content.ts';
 import { type Line, ownBytes } from './line.ts';

@@ -1,5 +1,9 @@
 // A node's replica that runs in another thread, in the place of one that runs here.
 
+import type { Signal } from '../../base/abort.ts';
+import { onAbort } from '../../base/abort.ts';
+import type { Clock } from '../../base/clock.ts';
+import { endedError, KontikiError, type Outcome } from '../../base/errors.ts';
 import type {
   ConfigChange,
   Configuration,
@@ -9,15 +13,17 @@ import type {
   SessionId,
   Term,
 } from '../../raft/types.ts';
-import { onAbort } from '../calls/abort.ts';
-import type { Signal } from '../calls/call.ts';
-import type { Clock } from '../driver/clock.ts';
-import type { ProposalSink, ReadSink } from '../driver/driver-types.ts';
-import { endedError, KontikiError, type Outcome } from '../driver/errors.ts';
-import type { AddOptions, MemberCalls, MemberInfo } from '../members/members.ts';
-import type { MemberChange } from '../members/membership.ts';
+import type { ProposalSink, ReadSink } from '../../replica/driver/driver-types.ts';
+import type { AddOptions, MemberCalls, MemberInfo } from '../../replica/members/members.ts';
+import type { MemberChange } from '../../replica/members/membership.ts';
+import type {
+  NodeDriver,
+  NodeReplica,
+  NodeReport,
+  Place,
+  ReplicaEvents,
+} from '../../replica/replica.ts';
 import type { Log } from '../open-node.ts';
-import type { NodeDriver, NodeReplica, NodeReport, Place, ReplicaEvents } from '../replica.ts';
 import type { MachineCalls, NodeCalls, Questions, ReplicaCalls, Reply } from './calls.ts';
 import type { Glance } from './glance.ts';
 import type { Limit, Line } from './line.ts';

@@ -1,7 +1,8 @@
 // Calls from one thread to the other and back. What is said in a turn of the event loop goes as one
 // message, in order; answers come when they are there.
 
-import { HalfAppliedError, KontikiError, messageOf, type Outcome } from '../driver/errors.ts';
+import { KontikiError, messageOf, type Outcome } from '../../base/errors.ts';
+import { HalfAppliedError } from '../../replica/driver/errors.ts';
 
 type Call = (...args: unknown[]) => unknown;
 type Arguments<Call> = Call extends (...args: infer Args) => unknown ? Args : never;

@@ -1,12 +1,12 @@
 // Locks and schedules by what is committed. The state machine may be behind, for as long as the event loop of
 // its service is blocked; a leader tells the others all the same how time passes, and what is due.
 
+import { LockTable } from '../../duties/lock-table.ts';
+import { ScheduleTable } from '../../duties/schedule-table.ts';
 import type { Entry, LogId, LogIndex } from '../../raft/types.ts';
 import type { TimeTeller } from '../calls/locks.ts';
 import { Locks } from '../calls/locks.ts';
-import { LockTable } from '../machine/lock-table.ts';
 import { noteOf } from '../machine/notes.ts';
-import { ScheduleTable } from '../machine/schedule-table.ts';
 import { type DueParts, DueTimes } from '../schedules/due-times.ts';
 import type { Names } from './calls.ts';
 

@@ -1,8 +1,8 @@
 // The state machine in the thread of its user, for a replica in another one.
 
+import type { Clock } from '../../base/clock.ts';
 import type { Entry, LogId } from '../../raft/types.ts';
-import type { Clock } from '../driver/clock.ts';
-import type { Machine, NameChanges } from '../driver/machine.ts';
+import type { Machine, NameChanges } from '../../replica/driver/machine.ts';
 import type { MachineCalls, Names, ReplicaCalls } from './calls.ts';
 import { borrowed, LentContent } from './lent-content.ts';
 import type { Line } from './line.ts';

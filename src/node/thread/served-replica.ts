@@ -1,12 +1,12 @@
 // A replica in a thread of its own: what the node in the other thread asks of it, and hears.
 
+import type { CreateCalendar } from '../../duties/calendar.ts';
 import type { ConfigChange, Configuration, LogIndex, NodeId, SessionId } from '../../raft/types.ts';
+import type { ProposalSink, ReadSink } from '../../replica/driver/driver-types.ts';
+import type { AddOptions } from '../../replica/members/members.ts';
+import type { MemberChange } from '../../replica/members/membership.ts';
+import { type NodeReport, Replica, type ReplicaParts } from '../../replica/replica.ts';
 import type { TimeTeller } from '../calls/locks.ts';
-import type { ProposalSink, ReadSink } from '../driver/driver-types.ts';
-import type { AddOptions } from '../members/members.ts';
-import type { MemberChange } from '../members/membership.ts';
-import { type NodeReport, Replica, type ReplicaParts } from '../replica.ts';
-import type { CreateCalendar } from '../schedules/calendar.ts';
 import type { NodeCalls, Questions, ReplicaCalls, Reply } from './calls.ts';
 import { DistantMachine } from './distant-machine.ts';
 import type { Glance } from './glance.ts';

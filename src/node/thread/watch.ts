@@ -1,6 +1,6 @@
 // Whether the thread of a replica goes on. One that stands still answers nothing, and can't say so.
 
-import type { Clock, Timer } from '../driver/clock.ts';
+import type { Clock, Timer } from '../../base/clock.ts';
 import type { Glance } from './glance.ts';
 
 /** After this long nobody expects it to go on. */

@@ -1,12 +1,12 @@
 // A whole cluster of production nodes in one process: starts, kills and watches them. What happens
 // to it is decided elsewhere (faults.ts, clients.ts); here is only how.
 
-import type { CreateCore } from '../../node/driver/driver-types.ts';
-import { KontikiError } from '../../node/driver/errors.ts';
+import { KontikiError } from '../../base/errors.ts';
 import type { RaftConfig } from '../../raft/config.ts';
 import type { Input } from '../../raft/io.ts';
 import type { TraceEvent } from '../../raft/trace.ts';
 import type { Configuration, NodeId } from '../../raft/types.ts';
+import type { CreateCore } from '../../replica/driver/driver-types.ts';
 import type { Identity, LogStore } from '../../storage/log-store.ts';
 import type { Loss } from '../../storage/memory-inode.ts';
 import { openLogStore } from '../../storage/open.ts';

@@ -1,7 +1,7 @@
 // A node that stops by itself, or refuses to start, must have a good reason: something that we broke
 // and that it can't do without.
 
-import { KontikiError } from '../../node/driver/errors.ts';
+import { KontikiError } from '../../base/errors.ts';
 import { StorageError } from '../../storage/log-store.ts';
 import type { Member } from './member.ts';
 

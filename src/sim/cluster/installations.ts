@@ -1,8 +1,8 @@
 // What stands in the settings of each node: written by a person when the node was installed, from what
 // that person knew then, and seldom looked at again.
 
-import type { Settings } from '../../node/driver/settings.ts';
 import type { NodeId } from '../../raft/types.ts';
+import type { Settings } from '../../replica/settings.ts';
 import { Prng } from '../time/prng.ts';
 import type { Plan } from '../types.ts';
 import type { Surroundings } from '../workloads/workload.ts';

@@ -1,11 +1,12 @@
 // How a node begins to run on its simulated machine. Most stacks have a driver with a state machine in
 // it; a workload may bring another assembly of production code (`Workload.launch`).
 
-import { Driver } from '../../node/driver/driver.ts';
-import type { CreateCore, LogLevel } from '../../node/driver/driver-types.ts';
-import type { KontikiError } from '../../node/driver/errors.ts';
+import type { KontikiError } from '../../base/errors.ts';
+import type { LogLevel } from '../../base/log.ts';
 import type { RaftConfig } from '../../raft/config.ts';
 import type { Configuration } from '../../raft/types.ts';
+import { Driver } from '../../replica/driver/driver.ts';
+import type { CreateCore } from '../../replica/driver/driver-types.ts';
 import type { Identity, LogStore } from '../../storage/log-store.ts';
 import type { SimNetwork } from '../environment/sim-network.ts';
 import type { Plan } from '../types.ts';

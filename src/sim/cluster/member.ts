@@ -1,10 +1,10 @@
 // One node of the simulated cluster: what lives as long as its disk, and what one incarnation of its
 // process has. Everything that runs in it is production code but clock, disk, wires and chance.
 
-import type { Driver } from '../../node/driver/driver.ts';
-import type { KontikiError } from '../../node/driver/errors.ts';
-import type { Machine } from '../../node/driver/machine.ts';
+import type { KontikiError } from '../../base/errors.ts';
 import type { NodeId } from '../../raft/types.ts';
+import type { Driver } from '../../replica/driver/driver.ts';
+import type { Machine } from '../../replica/driver/machine.ts';
 import type { Transport } from '../../transport/transport.ts';
 import type { SimDisk } from '../environment/sim-disk.ts';
 import type { NodeShadow } from '../oracles/node-shadow.ts';

@@ -9,11 +9,11 @@ import type {
   Answer,
   Doorkeeper,
   GuardedTransport,
-  PeerAddress,
   PeerLink,
   Transport,
   TransportEvents,
 } from '../../transport/transport.ts';
+import type { PeerAddress } from '../../wire/introduction.ts';
 import type { Process } from '../time/process.ts';
 import type { World } from '../time/world.ts';
 import type { SimNetwork } from './sim-network.ts';

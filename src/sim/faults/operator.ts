@@ -1,8 +1,8 @@
 // The person who runs the cluster: adds and removes nodes, replaces dead ones, hands leadership over.
 // Like a real one it acts on what a leader reports, which may be out of date.
 
-import type { ProposalSink, ReadSink } from '../../node/driver/driver-types.ts';
 import { type ConfigChange, type Configuration, NO_DATA } from '../../raft/types.ts';
+import type { ProposalSink, ReadSink } from '../../replica/driver/driver-types.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { Member } from '../cluster/member.ts';
 import type { Judge } from '../oracles/judge.ts';

@@ -2,8 +2,8 @@
 // of trouble it will meet and how much of each. A tenth of the seeds meet none, a quarter one kind
 // only: a fault that hides another one's effect is left out often enough (swarm testing).
 
-import { LIMITS } from '../../node/driver/driver-types.ts';
 import { DEFAULTS } from '../../raft/config.ts';
+import { LIMITS } from '../../replica/driver/driver-types.ts';
 import { BATCH_BYTES_TARGET } from '../../storage/open.ts';
 import { Prng } from '../time/prng.ts';
 import {

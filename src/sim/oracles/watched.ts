@@ -2,7 +2,6 @@
 // unchanged and telling the shadow of it. They also count asynchronous calls, so that the world
 // knows when promises may be ready (process.ts).
 
-import type { RaftCore } from '../../node/driver/driver-types.ts';
 import type { RaftConfig } from '../../raft/config.ts';
 import type { Input, Ready } from '../../raft/io.ts';
 import { Raft } from '../../raft/raft.ts';
@@ -18,6 +17,7 @@ import type {
   SnapshotMeta,
   Term,
 } from '../../raft/types.ts';
+import type { RaftCore } from '../../replica/driver/driver-types.ts';
 import type { Done } from '../../storage/disk.ts';
 import type {
   Heir,

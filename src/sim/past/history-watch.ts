@@ -1,7 +1,7 @@
 // What must hold when disks go back so far that acknowledged writes are lost. Each state is the list of all
 // commands that led to it, so two states are of one history when one begins with the other.
 
-import type { KontikiError } from '../../node/driver/errors.ts';
+import type { KontikiError } from '../../base/errors.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { LogIndex, NodeId, Term } from '../../raft/types.ts';
 import type { Judge } from '../oracles/judge.ts';

@@ -1,13 +1,14 @@
 // A machine whose disk is copied and put back: the production driver and log, and a state that lists every
 // command that led to it.
 
-import { randomId } from '../../node/driver/clock.ts';
-import { Driver } from '../../node/driver/driver.ts';
-import { type DriverEvents, NOBODY } from '../../node/driver/driver-types.ts';
-import { type KontikiError, startError } from '../../node/driver/errors.ts';
+import { randomId } from '../../base/clock.ts';
+import type { KontikiError } from '../../base/errors.ts';
 import { Raft } from '../../raft/raft.ts';
 import type { TraceEvent } from '../../raft/trace.ts';
 import type { NodeId } from '../../raft/types.ts';
+import { Driver } from '../../replica/driver/driver.ts';
+import { type DriverEvents, NOBODY } from '../../replica/driver/driver-types.ts';
+import { startError } from '../../replica/driver/errors.ts';
 import { openLogStore } from '../../storage/open.ts';
 import type { Transport } from '../../transport/transport.ts';
 import { CLUSTER_ID } from '../cluster/launch.ts';

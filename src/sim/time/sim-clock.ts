@@ -1,7 +1,7 @@
 // A node's own idea of time: it runs a little fast or slow, and steps now and then. The driver
 // promises to need nothing of it but that it never goes back.
 
-import type { Clock, Timer } from '../../node/driver/clock.ts';
+import type { Clock, Timer } from '../../base/clock.ts';
 import type { SimEvent } from './event-queue.ts';
 import type { Process } from './process.ts';
 

@@ -2,9 +2,9 @@
 // for the answer for a while, and tries elsewhere when it may. With a session it repeats a command
 // until it knows; without one, an answer that does not come leaves the outcome unknown for ever.
 
-import { NOBODY, type ProposalSink, type ReadSink } from '../../node/driver/driver-types.ts';
-import type { KontikiError } from '../../node/driver/errors.ts';
+import type { KontikiError } from '../../base/errors.ts';
 import type { LogIndex } from '../../raft/types.ts';
+import { NOBODY, type ProposalSink, type ReadSink } from '../../replica/driver/driver-types.ts';
 import type { AppliedTable } from '../cluster/applied.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { Member } from '../cluster/member.ts';

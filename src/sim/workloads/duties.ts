@@ -1,10 +1,10 @@
 // What the nodes of a service do beside the calls of clients: they hold locks, stand for elections, run jobs at set
 // times and count in a shared map. What they see is judged by duty-truth.ts.
 
-import { KontikiError } from '../../node/driver/errors.ts';
-import type { Fence } from '../../node/machine/lock-table.ts';
+import { KontikiError } from '../../base/errors.ts';
+import type { ScheduledRun } from '../../duties/definition.ts';
+import type { Fence } from '../../duties/lock-table.ts';
 import type { KontikiNode } from '../../node/node.ts';
-import type { ScheduledRun } from '../../node/schedules/run.ts';
 import type { Incarnation } from '../cluster/member.ts';
 import type { Judge } from '../oracles/judge.ts';
 import { Prng } from '../time/prng.ts';

@@ -1,8 +1,8 @@
 // Code of users, beside a node in its process: it proposes commands, in sessions and without, reads,
 // follows the changes, and makes mistakes. Each call must end in time, and say what is true.
 
+import { type ErrorCode, KontikiError } from '../../base/errors.ts';
 import type { SessionClient } from '../../node/calls/session-client.ts';
-import { type ErrorCode, KontikiError } from '../../node/driver/errors.ts';
 import type { Incarnation, Member } from '../cluster/member.ts';
 import { Prng } from '../time/prng.ts';
 import type { Plan } from '../types.ts';

@@ -1,7 +1,7 @@
 // Who follows the changes of a node, as caches and feeds do, quickly or slowly. Each command must be
 // told once, in order and with its result; a gap must be admitted.
 
-import { KontikiError } from '../../node/driver/errors.ts';
+import { KontikiError } from '../../base/errors.ts';
 import type { NodeId } from '../../raft/types.ts';
 import type { Incarnation } from '../cluster/member.ts';
 import type { Judge } from '../oracles/judge.ts';

@@ -1,13 +1,13 @@
 // The stack `node`: the very KontikiNode that users embed, with its typed state machine, codecs,
 // sessions and addresses, started as createNode() starts it.
 
-import type { Driver } from '../../node/driver/driver.ts';
-import type { ProposalSink, ReadSink, ReplyCodec } from '../../node/driver/driver-types.ts';
-import { KontikiError } from '../../node/driver/errors.ts';
+import { KontikiError } from '../../base/errors.ts';
 import { jsonCodec } from '../../node/machine/state-machine.ts';
 import type { KontikiNode } from '../../node/node.ts';
 import { openNode } from '../../node/open-node.ts';
 import type { ConfigChange, NodeId } from '../../raft/types.ts';
+import type { Driver } from '../../replica/driver/driver.ts';
+import type { ProposalSink, ReadSink, ReplyCodec } from '../../replica/driver/driver-types.ts';
 import { isCalm } from '../calm.ts';
 import { Installations } from '../cluster/installations.ts';
 import type { Launch } from '../cluster/launch.ts';

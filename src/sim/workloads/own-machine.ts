@@ -3,17 +3,15 @@
 // states while these are small: an apply() that is not deterministic is named by the first entry at
 // which two replicas are seen to differ.
 
+import type { Codec } from '../../base/json-codec.ts';
 import type { HistoryRecorder } from '../../check/history.ts';
 import { HistoryRecorder as Recorder } from '../../check/history.ts';
 import type { Model } from '../../check/models.ts';
 import { STEPS_MAX_DEFAULT } from '../../check/wgl.ts';
-import type { ReplyCodec } from '../../node/driver/driver-types.ts';
-import type { Machine } from '../../node/driver/machine.ts';
 import { readReply } from '../../node/machine/reply.ts';
 import {
   type AnyStateMachine,
   type ApplyContext,
-  type Codec,
   type Codecs,
   type CommandOf,
   jsonCodec,
@@ -24,6 +22,8 @@ import {
 } from '../../node/machine/state-machine.ts';
 import { TypedMachine } from '../../node/machine/typed-machine.ts';
 import type { LogIndex, NodeId } from '../../raft/types.ts';
+import type { ReplyCodec } from '../../replica/driver/driver-types.ts';
+import type { Machine } from '../../replica/driver/machine.ts';
 import type { Judge } from '../oracles/judge.ts';
 import { simulateWorkload } from '../run.ts';
 import { hashBytes, type Prng } from '../time/prng.ts';

@@ -2,10 +2,10 @@
 // appended to. Small, so that a run's time goes into consensus; hashed after every command, so that
 // two replicas that differ are noticed at the first entry.
 
-import type { ReplyCodec } from '../../node/driver/driver-types.ts';
-import type { Machine, NameChanges } from '../../node/driver/machine.ts';
 import type { Entry, LogId } from '../../raft/types.ts';
 import { ORIGIN } from '../../raft/types.ts';
+import type { ReplyCodec } from '../../replica/driver/driver-types.ts';
+import type { Machine, NameChanges } from '../../replica/driver/machine.ts';
 import type { AppliedTable } from '../cluster/applied.ts';
 import { hashText, mix32 } from '../time/prng.ts';
 import type { Process } from '../time/process.ts';

@@ -13,8 +13,8 @@ import {
   type RegisterOutput,
 } from '../../check/models.ts';
 import { isExplainedBy } from '../../check/witness.ts';
-import type { Machine } from '../../node/driver/machine.ts';
 import { type LogIndex, NO_DATA, type NodeId } from '../../raft/types.ts';
+import type { Machine } from '../../replica/driver/machine.ts';
 import type { Prng } from '../time/prng.ts';
 import type { Process } from '../time/process.ts';
 import { judgeLinearizable } from './judge-history.ts';

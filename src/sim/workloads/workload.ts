@@ -1,9 +1,9 @@
 // What clients do to a cluster and how their history is judged. The cluster around it does not know
 // which state machine it runs: the register machine, the key-value store, or a user's own.
 
-import type { ProposalSink, ReadSink, ReplyCodec } from '../../node/driver/driver-types.ts';
-import type { Machine } from '../../node/driver/machine.ts';
 import type { ConfigChange, NodeId } from '../../raft/types.ts';
+import type { ProposalSink, ReadSink, ReplyCodec } from '../../replica/driver/driver-types.ts';
+import type { Machine } from '../../replica/driver/machine.ts';
 import type { AppliedTable } from '../cluster/applied.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { Launch } from '../cluster/launch.ts';

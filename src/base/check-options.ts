@@ -1,0 +1,71 @@
+// Options as plain JavaScript passes them: left out, misspelled, or of another kind than the types say.
+
+import { KontikiError } from './errors.ts';
+
+export function invalid(text: string): KontikiError {
+  return new KontikiError('INVALID_OPTION', 'not-applied', text);
+}
+
+/** A text, as arguments of a program are, would be no member's id. */
+export function checkId(name: string, id: number): void {
+  if (!Number.isSafeInteger(id) || id < 1) {
+    const shown = typeof id === 'number' ? id : JSON.stringify(id);
+    throw invalid(`${name} is ${shown}, but node ids are whole numbers from 1.`);
+  }
+}
+
+export function checkPositive(name: string, value: number): void {
+  checkNumber(name, value, value > 0, 'positive');
+}
+
+/** A text, as environment variables are, would be written behind other numbers and not added to them. */
+export function checkNumber(
+  name: string,
+  value: unknown,
+  isInRange: boolean,
+  wanted: string,
+): void {
+  if (typeof value === 'string') {
+    throw invalid(`${name} is the text ${JSON.stringify(value)}, but must be a number.`);
+  }
+  if (!isInRange) throw invalid(`${name} is ${value}, but must be ${wanted}.`);
+}
+
+export function wrong(name: string, value: unknown, wanted: string): KontikiError {
+  return invalid(`${name} is ${inspected(value)}, but must be ${wanted}.`);
+}
+
+function inspected(value: unknown): string {
+  return typeof value === 'object' && value !== null ? 'an object' : JSON.stringify(value);
+}
+
+/** A misspelled option would be left at its default without a word, and so would all in the place of an object. */
+export function checkNames(options: unknown, known: readonly string[]): void {
+  if (typeof options !== 'object' || options === null) {
+    throw invalid(`options are an object with any of ${known.join(', ')}, not ${options}.`);
+  }
+  for (const name of Object.keys(options)) {
+    if (known.includes(name)) continue;
+    const meant = known.find(one => isNear(one.toLowerCase(), name.toLowerCase()));
+    const next = meant === undefined ? `There are ${known.join(', ')}.` : `Did you mean ${meant}?`;
+    throw invalid(`there is no option ${name}. ${next}`);
+  }
+}
+
+/** One is the beginning of the other, or has a letter too many, too few or a wrong one. */
+function isNear(a: string, b: string): boolean {
+  if (Math.min(a.length, b.length) < 3) return false;
+  if (a.startsWith(b) || b.startsWith(a)) return true;
+  const withoutOne = (text: string) =>
+    Array.from(text, (_, i) => text.slice(0, i) + text.slice(i + 1)).concat(text);
+  const shortened = new Set(withoutOne(a));
+  return withoutOne(b).some(text => shortened.has(text));
+}
+
+const TTL_MS_MIN = 1000;
+
+/** Checks the time to live of a lock, or of anything else that ends by itself when its node dies. */
+export function checkTtl(ttlMs: number): void {
+  const isInRange = ttlMs >= TTL_MS_MIN && ttlMs < 2 ** 31;
+  checkNumber('ttlMs', ttlMs, isInRange, `at least ${TTL_MS_MIN}, and less than 2^31`);
+}

@@ -1,0 +1,167 @@
+// The one error type that callers of a node see. Every failed write says whether it can still take
+// effect, because that decides if the caller may simply try again.
+
+/**
+ * - `not-applied`: the command did not take effect and never will; trying again is safe.
+ * - `unknown`: it may have taken effect, or may still do; only a session can repeat it safely.
+ */
+export type Outcome = 'not-applied' | 'unknown';
+
+export type ErrorCode =
+  /** The call needs the leader, and this node does not lead. Try again, or ask the leader. */
+  | 'NOT_LEADER'
+  /**
+   * No leader is known or in reach, or this node has no place or state yet. The text names the nodes that are out of
+   * reach and why. Try again; if it lasts, check that a majority runs.
+   */
+  | 'NO_LEADER'
+  /** More calls wait than the node has room or time for. Try again after a pause. */
+  | 'OVERLOADED'
+  /** The command is larger than an entry of the log may be. Split it. */
+  | 'TOO_LARGE'
+  /** No answer came within the time limit. Look at `outcome` before you repeat a write. */
+  | 'TIMEOUT'
+  /** The node was closed, or has failed with the error in `cause`. Ask another node. */
+  | 'STOPPED'
+  /** The call's `signal` was aborted; its reason is the `cause`. A write may still take effect. */
+  | 'ABORTED'
+  /** The leader that had the command is gone or out of reach. Look at `outcome` before you repeat it. */
+  | 'LEADER_CHANGED'
+  /** The node caught up by a snapshot and never saw the command's result. Read the state, or use a session. */
+  | 'RESULT_LOST'
+  /** The cluster has closed or evicted the session. The next command of `node.session()` opens a new one. */
+  | 'SESSION_EXPIRED'
+  /** The session no longer remembers this command. Do not repeat it; read the state. */
+  | 'SEQUENCE_TOO_OLD'
+  /** Leadership is being handed over. Try again at once. */
+  | 'TRANSFER_IN_PROGRESS'
+  /** The chosen node is no voter, or did not take over in time. Choose a voter that runs and has caught up. */
+  | 'TRANSFER_FAILED'
+  /** Another change of members is under way. Try again once it is done. */
+  | 'MEMBERSHIP_IN_PROGRESS'
+  /** The leader is new and has committed nothing yet. Try again in a moment. */
+  | 'MEMBERSHIP_NOT_READY'
+  /** The members have changed since this node read them. Read them again and decide anew. */
+  | 'MEMBERSHIP_CONFLICT'
+  /** The change removes a stranger, leaves no voter or contradicts itself. Correct it. */
+  | 'MEMBERSHIP_INVALID'
+  /** The learner lacks too many entries to vote. Try again when it has caught up. */
+  | 'MEMBERSHIP_LEARNER_BEHIND'
+  /** The new member does not answer at its address, or another node does. Start it, or correct the address. */
+  | 'MEMBER_NOT_FOUND'
+  /** This node was removed from its cluster and has ended. To come back it needs an empty data directory. */
+  | 'REMOVED'
+  /** @deprecated No call fails with it: `health()` tells of a disk that does not answer. */
+  | 'STORAGE_STALLED'
+  /** The disk is full, and the node has stopped. Make room and start it again. */
+  | 'STORAGE_FULL'
+  /** A read, write or sync failed, and the node has stopped. Check the disk and start it again. */
+  | 'STORAGE_FAILED'
+  /**
+   * Stored data is damaged; the text names the file. While a majority is well, treat the node as one that lost its
+   * disk.
+   */
+  | 'STORAGE_CORRUPT'
+  /** The process may not read and write its data directory. Correct its owner, mode or mount. */
+  | 'STORAGE_DENIED'
+  /** Another node uses this data directory. Stop it, or give each node a directory of its own. */
+  | 'STORAGE_LOCKED'
+  /** The data belongs to another node or cluster. Correct the id or the directory. */
+  | 'STORAGE_MISMATCH'
+  /** A newer release has written the data, which is intact. Start that release or a later one. */
+  | 'STORAGE_VERSION'
+  /**
+   * The node lacks writes that it had acknowledged: an old copy was put back, or its disk lies about syncs. Treat it
+   * as one that lost its disk.
+   */
+  | 'STORAGE_LOST'
+  /**
+   * The node met two leaders of one term and has stopped: a member has forgotten its vote, or runs twice. Keep the
+   * data of all members, and find that member.
+   */
+  | 'TWO_LEADERS'
+  /** This node and its leader hold different histories. It has ended and keeps its data: choose which history goes on. */
+  | 'HISTORY_DIVERGED'
+  /** The node can't listen at its address. Free the port, or correct `peers` or `listen`. */
+  | 'TRANSPORT_FAILED'
+  /**
+   * The state machine failed in a way that the node can't undo, or failed a check of `devCluster()`. Correct the
+   * method that the text names.
+   */
+  | 'MACHINE_FAILED'
+  /** A bug in Kontiki has stopped the node. Start it again, and report the error with its stack. */
+  | 'INTERNAL'
+  /** An option or argument is missing, misspelled, or of the wrong kind. The text names it. */
+  | 'INVALID_OPTION'
+  /** The command can't be encoded. Use plain data, or a codec of your own. */
+  | 'INVALID_COMMAND'
+  /** The command was applied, but its result can't be encoded. Do not repeat it; correct `apply()`. */
+  | 'INVALID_RESULT'
+  /** The snapshot can't be encoded. The node goes on, and its log grows until `snapshot()` is corrected. */
+  | 'INVALID_STATE'
+  /** `apply()` threw. The error is a `RefusedError` with the message that was thrown. */
+  | 'REFUSED'
+  /** The command's index is in `skipCommands`, so no node applies it. */
+  | 'COMMAND_SKIPPED'
+  /** The command needs a `commandVersion` that some member lacks. Update all members. */
+  | 'VERSION_AHEAD'
+  /** The stream of `changes()` has a gap. Read the state anew, then begin a new stream. */
+  | 'READER_TOO_SLOW'
+  /**
+   * This node's `apply()` answered differently from most others, and the node has stopped. Correct `apply()`, then
+   * treat the node as one that lost its disk.
+   */
+  | 'NON_DETERMINISTIC_APPLY'
+  /** Another caller held the lock for all of `waitMs`. Try later, or wait longer. */
+  | 'LOCK_HELD'
+  /** The lock's time is over, and another caller may hold it. Stop the work. */
+  | 'LOCK_LOST';
+
+export class KontikiError extends Error {
+  readonly code: ErrorCode;
+  readonly outcome: Outcome;
+  /** The message without the code. */
+  readonly text: string;
+
+  /** `text` says what happened and what to do next. */
+  constructor(code: ErrorCode, outcome: Outcome, text: string, options?: { cause?: unknown }) {
+    super(`${code}: ${text}`, options);
+    this.name = 'KontikiError';
+    this.code = code;
+    this.outcome = outcome;
+    this.text = text;
+  }
+
+  /** The same error for a caller whose own command fares differently. */
+  withOutcome(outcome: Outcome): KontikiError {
+    return outcome === this.outcome ? this : copyWith(outcome, this);
+  }
+}
+
+/** Outside of the class: bundlers give another name to one that speaks of itself, and stacks would show it. */
+function copyWith(outcome: Outcome, error: KontikiError): KontikiError {
+  return new KontikiError(error.code, outcome, error.text, { cause: error });
+}
+
+/** What a call gets once the node was stopped. */
+export function stoppedError(outcome: Outcome): KontikiError {
+  const text = outcome === 'unknown' ? 'was stopped before the answer was known' : 'has stopped';
+  return new KontikiError('STOPPED', outcome, `the node ${text}. Ask another node.`);
+}
+
+/** What a call gets once the node has ended by `error`, or was stopped when that is null. */
+export function endedError(error: KontikiError | null, outcome: Outcome): KontikiError {
+  if (error === null) return stoppedError(outcome);
+  return new KontikiError('STOPPED', outcome, `the node failed: ${error.message}`, {
+    cause: error,
+  });
+}
+
+/** Whatever was thrown: people throw texts, null, and objects that have no text. */
+export function messageOf(error: unknown): string {
+  try {
+    return String(error instanceof Error ? error.message : error);
+  } catch {
+    return 'an error without a text';
+  }
+}

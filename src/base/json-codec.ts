@@ -1,0 +1,297 @@
+// JSON that keeps what programs keep. JSON.stringify() turns a Map into {}, loses `undefined` and
+// NaN, and makes text of a Date; a state machine whose state went that way has lost it. Here plain
+// data is the JSON that everybody knows, anything else is an object with one key:
+//
+//     {"$map":[["ann",{"$bigint":"12"}]]}   {"$date":"2030-01-01T00:00:00.000Z"}   {"$set":[1,2]}
+//
+// What can't be kept (a function, an instance of a class, a promise) is refused, by its place. The
+// same value gives the same bytes on every release of Node.
+
+/** Deep enough for data, and far from where a recursion ends, on whichever node reads it. */
+const DEPTH_MAX = 500;
+/** A multiple of 3, so that the parts can be joined. */
+const BASE64_BYTES_AT_ONCE = 6144;
+const NO_BYTES = new Uint8Array(0);
+const encoder = new TextEncoder();
+const decoder = new TextDecoder();
+
+type Fields = Record<string, unknown>;
+
+/**
+ * Release 18599c6 stored plain JSON, with users' keys such as `$inc` or `$ref` unescaped. One key that encode() can't
+ * have written shows that the whole text is such JSON. So a new kind of mark needs a new format of entries.
+ */
+const NOT_A_MARK = new TypeError('this is plain JSON');
+
+/** JSON, and beside it Map, Set, Date, BigInt, bytes, `undefined`, NaN; nothing else is taken. */
+export const jsonCodec: Codec<unknown> = {
+  encode(value) {
+    if (value === undefined) return NO_BYTES;
+    return encoder.encode(JSON.stringify(toJson(value, [])));
+  },
+  decode(bytes) {
+    if (bytes.length === 0) return undefined;
+    const text = decoder.decode(bytes);
+    const value: unknown = JSON.parse(text);
+    // Within a text the quote would stand behind a backslash.
+    if (!text.includes('{"$')) return value;
+    try {
+      return revive(value);
+    } catch (error) {
+      if (error !== NOT_A_MARK) throw error;
+      return JSON.parse(text);
+    }
+  },
+};
+
+/** The value itself where JSON keeps it, else a copy that it keeps. `within`: what holds the value. */
+function toJson(value: unknown, within: object[]): unknown {
+  switch (typeof value) {
+    case 'string':
+    case 'boolean':
+      return value;
+    case 'number':
+      if (Number.isFinite(value) && !Object.is(value, -0)) return value;
+      return { $number: Object.is(value, -0) ? '-0' : String(value) };
+    case 'undefined':
+      return { $undefined: true };
+    case 'bigint':
+      return { $bigint: String(value) };
+    case 'object':
+      return value === null ? null : objectToJson(value, within);
+    default:
+      throw refusal(value, within, `a ${typeof value}`);
+  }
+}
+
+function objectToJson(value: object, within: object[]): unknown {
+  if (within.includes(value)) throw refusal(value, within, 'a part of itself');
+  if (within.length === DEPTH_MAX) throw new TypeError(`it is nested more than ${DEPTH_MAX} deep`);
+  within.push(value);
+  let json: unknown;
+  if (Array.isArray(value)) json = listToJson(value, within);
+  else if (isPlain(value)) json = fieldsToJson(value as Fields, within);
+  else json = kindToJson(value, within);
+  within.pop();
+  return json;
+}
+
+function listToJson(list: unknown[], within: object[]): unknown[] {
+  let copy: unknown[] | null = null;
+  for (let i = 0; i < list.length; i++) {
+    const json = toJson(list[i], within);
+    if (json === list[i]) continue;
+    copy ??= list.slice();
+    copy[i] = json;
+  }
+  return copy ?? list;
+}
+
+function pairsToJson(map: Map<unknown, unknown>, within: object[]): unknown[] {
+  const pairs: unknown[] = [];
+  for (const [key, value] of map) pairs.push([toJson(key, within), toJson(value, within)]);
+  return pairs;
+}
+
+function fieldsToJson(fields: Fields, within: object[]): Fields {
+  const keys = Object.keys(fields);
+  let copy: Fields | null = null;
+  for (let i = 0; i < keys.length; i++) {
+    const key = keys[i]!;
+    const value = fields[key];
+    const json = toJson(value, within);
+    if (json === value) continue;
+    copy ??= { ...fields };
+    setField(copy, key, json);
+  }
+  const json = copy ?? fields;
+  // Data that looks like one of ours: `{ $set: ... }` is common in commands.
+  return isMarked(keys) ? { $plain: json } : json;
+}
+
+function kindToJson(value: object, within: object[]): Fields {
+  switch (kindOf(value)) {
+    case 'Map':
+      return { $map: pairsToJson(value as Map<unknown, unknown>, within) };
+    case 'Set':
+      return { $set: listToJson([...(value as Set<unknown>)], within) };
+    case 'Date': {
+      const isValid = !Number.isNaN((value as Date).getTime());
+      return { $date: isValid ? (value as Date).toISOString() : null };
+    }
+    case 'Uint8Array':
+      return { $bytes: toBase64(value as Uint8Array) };
+    case 'Buffer':
+      return { $buffer: toBase64(value as Uint8Array) };
+    case 'null':
+      return { $dictionary: fieldsToJson({ ...value }, within) };
+    default:
+      within.pop();
+      throw refusal(value, within, `an instance of ${kindOf(value)}`);
+  }
+}
+
+function revive(value: unknown): unknown {
+  if (typeof value !== 'object' || value === null) return value;
+  if (Array.isArray(value)) return reviveList(value);
+  const keys = Object.keys(value);
+  if (!isMarked(keys)) return reviveFields(value as Fields);
+  const content = (value as Fields)[keys[0]!];
+  if (!isMark(keys[0]!, content)) throw NOT_A_MARK;
+  return reviveKind(keys[0]!, content);
+}
+
+/** Whether encode() writes this key with such a content. */
+function isMark(kind: string, content: unknown): boolean {
+  switch (kind) {
+    case '$undefined':
+      return content === true;
+    case '$number':
+      return isText(content, /^(-0|NaN|-?Infinity)$/);
+    case '$bigint':
+      return isText(content, /^-?\d+$/);
+    case '$date':
+      return content === null || isText(content, /^[+-]?\d+-\d\d-\d\dT[\d:]{8}\.\d{3}Z$/);
+    case '$map':
+      return (
+        Array.isArray(content) && content.every(pair => Array.isArray(pair) && pair.length === 2)
+      );
+    case '$set':
+      return Array.isArray(content);
+    case '$bytes':
+    case '$buffer':
+      return (
+        typeof content === 'string' && content.length % 4 === 0 && !/[^A-Za-z\d+/=]/.test(content)
+      );
+    case '$dictionary':
+      return isFields(content);
+    default:
+      return kind === '$plain' && isFields(content) && isMarked(Object.keys(content));
+  }
+}
+
+function isText(value: unknown, form: RegExp): boolean {
+  return typeof value === 'string' && form.test(value);
+}
+
+function isFields(value: unknown): value is Fields {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
+
+function reviveKind(kind: string, content: unknown): unknown {
+  switch (kind) {
+    case '$undefined':
+      return undefined;
+    case '$number':
+      return Number(content);
+    case '$bigint':
+      return BigInt(content as string);
+    case '$date':
+      return new Date((content as string | null) ?? Number.NaN);
+    case '$map':
+      return reviveMap(content as [unknown, unknown][]);
+    case '$set':
+      return new Set(reviveList(content as unknown[]));
+    case '$bytes':
+      return fromBase64(content as string);
+    case '$buffer':
+      return toBuffer(fromBase64(content as string));
+    case '$dictionary':
+      return Object.assign(Object.create(null), revive(content));
+    default:
+      return reviveFields(content as Fields);
+  }
+}
+
+function reviveMap(pairs: readonly [unknown, unknown][]): Map<unknown, unknown> {
+  const map = new Map<unknown, unknown>();
+  for (const [key, value] of pairs) map.set(revive(key), revive(value));
+  return map;
+}
+
+/** In place: what JSON.parse() made belongs to nobody else. */
+function reviveList(list: unknown[]): unknown[] {
+  for (let i = 0; i < list.length; i++) list[i] = revive(list[i]);
+  return list;
+}
+
+function reviveFields(fields: Fields): Fields {
+  for (const key of Object.keys(fields)) {
+    const value = revive(fields[key]);
+    if (value !== fields[key]) setField(fields, key, value);
+  }
+  return fields;
+}
+
+/** An assignment to `__proto__` would make no field. */
+function setField(fields: Fields, key: string, value: unknown): void {
+  if (key !== '__proto__') fields[key] = value;
+  else Object.defineProperty(fields, key, { value, enumerable: true, configurable: true });
+}
+
+function isMarked(keys: readonly string[]): boolean {
+  return keys.length === 1 && keys[0]!.startsWith('$');
+}
+
+/** Also one of another realm, as test runners make them. */
+function isPlain(value: object): boolean {
+  const prototype: unknown = Object.getPrototypeOf(value);
+  return prototype !== null && Object.getPrototypeOf(prototype) === null;
+}
+
+/** The class, where the value is what that name says: a class of the user's may be called Map too. */
+function kindOf(value: object): string {
+  const prototype = Object.getPrototypeOf(value) as object | null;
+  if (prototype === null) return 'null';
+  const name = String(prototype.constructor?.name ?? '');
+  if (name === '') return 'a class without a name';
+  const tag = Object.prototype.toString.call(value).slice(8, -1);
+  const isBuiltIn = tag === name || (name === 'Buffer' && tag === 'Uint8Array');
+  return isBuiltIn ? name : `the class ${name}`;
+}
+
+function refusal(value: unknown, within: readonly object[], what: string): TypeError {
+  const steps = [...within, value].slice(1);
+  const place = steps.map((step, i) => stepTo(within[i]!, step)).join('');
+  const text = place === '' ? `it is ${what}` : `${place} is ${what}`;
+  const next = 'Use plain data, Map, Set, Date, BigInt and Uint8Array, or a codec of your own';
+  return new TypeError(`${text}, which can't be kept. ${next}`);
+}
+
+function stepTo(parent: object, child: unknown): string {
+  if (Array.isArray(parent)) return `[${parent.indexOf(child)}]`;
+  if (parent instanceof Map) {
+    for (const [key, value] of parent) if (value === child) return `.get(${JSON.stringify(key)})`;
+    return '.keys()';
+  }
+  if (parent instanceof Set) return '.values()';
+  return `.${Object.keys(parent).find(key => (parent as Fields)[key] === child)}`;
+}
+
+function toBase64(bytes: Uint8Array): string {
+  let text = '';
+  for (let at = 0; at < bytes.length; at += BASE64_BYTES_AT_ONCE) {
+    // Not spread: that takes the bytes one by one through an iterator.
+    const part: ArrayLike<number> = bytes.subarray(at, at + BASE64_BYTES_AT_ONCE);
+    text += btoa(Reflect.apply(String.fromCharCode, null, part));
+  }
+  return text;
+}
+
+function fromBase64(base64: string): Uint8Array {
+  const text = atob(base64);
+  const bytes = new Uint8Array(text.length);
+  for (let i = 0; i < text.length; i++) bytes[i] = text.charCodeAt(i);
+  return bytes;
+}
+
+/** Bytes where there is no Buffer, as in a browser. */
+function toBuffer(bytes: Uint8Array): Uint8Array {
+  const { Buffer } = globalThis as { Buffer?: { from(bytes: Uint8Array): Uint8Array } };
+  return Buffer === undefined ? bytes : Buffer.from(bytes);
+}
+
+export interface Codec<T> {
+  encode(value: T): Uint8Array;
+  decode(bytes: Uint8Array): T;
+}

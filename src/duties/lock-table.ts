@@ -1,0 +1,136 @@
+// Who holds which lock, and who waits for it: replicated state beside the user's machine, changed by log
+// entries alone. For each name there is a line; its first claim holds the lock, and the index of the entry
+// that put a claim there is its fencing token, so tokens only grow.
+//
+// Time here is a clock of the log's own. Whoever leads tells the time that passes while it does, so every
+// node has the same time at the same index, and a new leader neither renews nor shortens a claim.
+
+import { jsonCodec } from '../base/json-codec.ts';
+import type { LogIndex, Term } from '../raft/types.ts';
+
+/** No leader moves the clock on by more than this at a time. */
+export const PASSED_MS_MAX = 300;
+/**
+ * Two steps of the clock that come after a claim may speak of time before it: the one under way, and the
+ * one whose leader was held up between its look at its watch and the log.
+ */
+const EARLIER_MS_MAX = 2 * PASSED_MS_MAX;
+const NAME = 'locks';
+
+export type LockOrder =
+  /** Into the line, or longer in it; a claim that is repeated keeps its place. Gives its token. */
+  | { readonly do: 'claim'; readonly name: string; readonly id: string; readonly ttlMs: number }
+  /** The whole time again. Gives the token, 0 when the claim has ended. */
+  | { readonly do: 'renew'; readonly name: string; readonly id: string }
+  | { readonly do: 'release'; readonly name: string; readonly id: string }
+  /** Time that has passed, told by a leader; it counts only as long as that one appends. */
+  | { readonly do: 'pass'; readonly term: Term; readonly ms: number };
+
+/** What a command is bound to: it is refused when this claim does not hold the lock. */
+export interface Fence {
+  readonly name: string;
+  readonly token: number;
+}
+
+interface Claim {
+  /** The claimer's own choice. */
+  readonly id: string;
+  readonly token: LogIndex;
+  readonly ttlMs: number;
+  /** When the claim ends, by the log's clock. */
+  endsAt: number;
+}
+
+interface Image {
+  readonly clock: number;
+  readonly lines: Map<string, Claim[]>;
+}
+
+export class LockTable {
+  /** Called when a claim may have become the first in its line, and after a new state. */
+  moved: () => void = () => {};
+  #clock = 0;
+  #lines = new Map<string, Claim[]>();
+
+  get isEmpty(): boolean {
+    return this.#lines.size === 0;
+  }
+
+  /** Whose claim is the first; undefined while the lock is free. */
+  holder(name: string): Readonly<Claim> | undefined {
+    return this.#lines.get(name)?.[0];
+  }
+
+  isHeldBy({ name, token }: Fence): boolean {
+    return this.holder(name)?.token === token;
+  }
+
+  /** Gives the token of the claim, or 0. */
+  apply(
+    { index, term }: { readonly index: LogIndex; readonly term: Term },
+    order: LockOrder,
+  ): number {
+    if (order.do === 'pass') {
+      // A leader that was replaced hands its entry to the next one, whose own steps cover that time.
+      if (order.term === term) this.#pass(order.ms);
+      return 0;
+    }
+    const claim = this.#find(order);
+    if (order.do === 'release') {
+      if (claim !== undefined) this.#keep(order.name, other => other !== claim);
+      return claim?.token ?? 0;
+    }
+    if (claim !== undefined) return this.#extend(claim).token;
+    return order.do === 'claim' ? this.#join(index, order) : 0;
+  }
+
+  /** Writes the table into the bookkeeping that goes into a snapshot. */
+  save(names: Map<string, Uint8Array>): void {
+    if (this.#clock === 0 && this.isEmpty) return void names.delete(NAME);
+    const image: Image = { clock: this.#clock, lines: this.#lines };
+    names.set(NAME, jsonCodec.encode(image));
+  }
+
+  load(names: ReadonlyMap<string, Uint8Array>): void {
+    const saved = names.get(NAME);
+    const image = saved === undefined ? null : (jsonCodec.decode(saved) as Image);
+    this.#clock = image?.clock ?? 0;
+    this.#lines = image?.lines ?? new Map();
+    this.moved();
+  }
+
+  #find({ name, id }: { readonly name: string; readonly id: string }): Claim | undefined {
+    return this.#lines.get(name)?.find(claim => claim.id === id);
+  }
+
+  #join(token: LogIndex, order: LockOrder & { readonly do: 'claim' }): number {
+    const { name, id, ttlMs } = order;
+    const claim = this.#extend({ id, token, ttlMs, endsAt: 0 });
+    const line = this.#lines.get(name);
+    if (line === undefined) this.#lines.set(name, [claim]);
+    else line.push(claim);
+    this.moved();
+    return token;
+  }
+
+  #extend(claim: Claim): Claim {
+    claim.endsAt = this.#clock + EARLIER_MS_MAX + claim.ttlMs;
+    return claim;
+  }
+
+  #pass(ms: number): void {
+    this.#clock += Math.min(ms, PASSED_MS_MAX);
+    for (const [name, line] of this.#lines) {
+      if (line.some(({ endsAt }) => endsAt <= this.#clock)) {
+        this.#keep(name, ({ endsAt }) => endsAt > this.#clock);
+      }
+    }
+  }
+
+  #keep(name: string, stays: (claim: Claim) => boolean): void {
+    const line = this.#lines.get(name)!.filter(stays);
+    if (line.length === 0) this.#lines.delete(name);
+    else this.#lines.set(name, line);
+    this.moved();
+  }
+}

@@ -1,0 +1,250 @@
+// Who is where. The book travels in the data of configuration entries, always as a whole, and the
+// machine's bookkeeping keeps the newest one: so every member knows the others' addresses and births,
+// whatever its own settings say, and finds them again when it starts.
+
+import { isMember, membersOf } from '../raft/quorum.ts';
+import type { Configuration, Entry, LogIndex, NodeId } from '../raft/types.ts';
+import { givenBirth, givenCluster } from '../wire/given-identity.ts';
+import type { KnownMember, Origin } from '../wire/introduction.ts';
+import { FORMATS_UNSAID } from '../wire/message.ts';
+
+export interface Residence {
+  readonly address: string;
+  /** The birth of the replica that is meant; 0 while nobody has seen it. */
+  readonly birth: number;
+}
+
+/** Somebody shall take part: the leader sees to it. A birth of 0 waits for whoever comes. */
+export interface Wish extends Residence {
+  /** Whether the node votes as soon as it has caught up. */
+  readonly votes: boolean;
+}
+
+/** A configuration with the residences of its members. */
+export interface Page {
+  readonly index: LogIndex;
+  readonly config: Configuration;
+  /** The identity of the cluster; 0 before it is known. */
+  readonly cluster: number;
+  readonly members: ReadonlyMap<NodeId, Residence>;
+  readonly wishes: ReadonlyMap<NodeId, Wish>;
+  /** Null for a cluster that was founded. */
+  readonly origin: Origin | null;
+  /** What members write into the log and into their files; more than that some could not read. */
+  readonly formats: number;
+  /** The log does not have this book: it is from a cluster of the first release. */
+  readonly isGiven: boolean;
+}
+
+type Written = Pick<Page, 'cluster' | 'members' | 'wishes' | 'origin' | 'formats'>;
+type Changes<T> = ReadonlyMap<NodeId, T | null>;
+
+export const NOBODY: Configuration = { voters: [], outgoing: [], learners: [], learnersNext: [] };
+const NONE: ReadonlyMap<NodeId, never> = new Map<NodeId, never>();
+const BLANK: Page = {
+  ...{ index: 0, config: NOBODY, cluster: 0 },
+  ...{ members: NONE, wishes: NONE, origin: null, formats: FORMATS_UNSAID, isGiven: false },
+};
+
+/** The pages that may still count: the newest committed one and all after it. */
+export class AddressBook {
+  readonly #clusterId: number;
+  #pages: Page[] = [BLANK];
+  #committedIndex: LogIndex = 0;
+
+  /** @param clusterId what people have chosen, or 0; a cluster without an identity gets one by it. */
+  constructor(clusterId = 0) {
+    this.#clusterId = clusterId;
+  }
+
+  /** In force: what a member has in its log counts at once (§4.1). */
+  get newest(): Page {
+    return this.#pages.at(-1)!;
+  }
+
+  /** Nothing can take it back. */
+  get committed(): Page {
+    let committed = this.#pages[0]!;
+    for (const page of this.#pages) if (page.index <= this.#committedIndex) committed = page;
+    return committed;
+  }
+
+  /** A configuration entry entered the log, perhaps in the place of others that were never committed. */
+  append({ index, config, data }: Pick<Entry, 'index' | 'config' | 'data'>): void {
+    if (config === null || index <= this.#pages[0]!.index) return;
+    while (this.#pages.length > 1 && this.newest.index >= index) this.#pages.pop();
+    this.#pages.push(nextPage(this.newest, { index, config, data }, this.#clusterId));
+  }
+
+  commitTo(index: LogIndex): void {
+    this.#committedIndex = Math.max(this.#committedIndex, index);
+    while (this.#pages.length > 1 && this.#pages[1]!.index <= index) this.#pages.shift();
+  }
+
+  /** The log has no later configuration: what was never committed may be gone. */
+  truncateAfter(index: LogIndex): void {
+    while (this.#pages.length > 1 && this.newest.index > index) this.#pages.pop();
+  }
+
+  /**
+   * A snapshot, or what was found on disk, takes the place of all pages up to there. Entries after a
+   * snapshot may have come while the state was still being read.
+   */
+  restore(page: Pick<Entry, 'index' | 'config' | 'data'>): void {
+    const later = this.#pages.filter(({ index }) => index > page.index);
+    this.#pages = [nextPage(BLANK, page, this.#clusterId), ...later];
+    this.#committedIndex = page.index;
+  }
+}
+
+/**
+ * What a change of the members writes into the log: all of `page` but for these changes. Who is to leave
+ * stays in it: a node that restores a joint configuration has to know its members of both sides, or it would
+ * send home those whose votes still count. The configuration says when they are gone.
+ */
+export function bookData(
+  page: Pick<Page, 'cluster' | 'members'> & Partial<Page>,
+  members: Changes<Residence> = NONE,
+  wishes: Changes<Wish> = NONE,
+): Uint8Array {
+  const stay = [...members].filter(([, residence]) => residence !== null);
+  const book = {
+    cluster: page.cluster,
+    members: merged(page.members, new Map(stay)).map(([id, m]) => [id, m.address, m.birth]),
+    wishes: merged(page.wishes ?? NONE, wishes).map(([id, w]) => [id, w.address, w.birth, w.votes]),
+    // Founders of two releases have to write the same bytes.
+    ...(page.origin ? { origin: [page.origin.birth, page.origin.index] } : {}),
+    ...((page.formats ?? 0) > FORMATS_UNSAID ? { formats: page.formats } : {}),
+  };
+  return new TextEncoder().encode(JSON.stringify(book));
+}
+
+/** In the order of ids: all founders write the same bytes. */
+function merged<T>(before: ReadonlyMap<NodeId, T>, changes: Changes<T>): [NodeId, T][] {
+  const all = new Map<NodeId, T | null>([...before, ...changes]);
+  const left = [...all].filter((item): item is [NodeId, T] => item[1] !== null);
+  return left.sort(([a], [b]) => a - b);
+}
+
+/**
+ * All members that are known, and those that shall come, with a birth of 0: a new member finds out
+ * who it is by its address.
+ */
+export function knownMembers({ members, wishes }: Page): KnownMember[] {
+  const known = [...members].map(([id, { address, birth }]) => ({ id, address, birth }));
+  const awaited = [...wishes].filter(([id, { address }]) => !members.has(id) && address !== '');
+  return [...known, ...awaited.map(([id, { address }]) => ({ id, address, birth: 0 }))];
+}
+
+function nextPage(
+  before: Page,
+  entry: Pick<Entry, 'index' | 'config' | 'data'>,
+  clusterId: number,
+): Page {
+  const { index, data } = entry;
+  const config = entry.config ?? NOBODY;
+  const read = data.length === 0 ? null : parse(data);
+  const isGiven = read === null && config.voters.length > 0 && (before.isGiven || isBlank(before));
+  const written = isGiven ? givenBook(before, config, data, clusterId) : read;
+  const members = new Map<NodeId, Residence>();
+  for (const id of everybodyIn(config)) {
+    const residence = written?.members.get(id) ?? before.members.get(id);
+    if (residence !== undefined) members.set(id, residence);
+  }
+  const { cluster, wishes, origin, formats } = written ?? before;
+  return { index, config, cluster, members, wishes, origin, formats, isGiven };
+}
+
+function isBlank({ cluster }: Page): boolean {
+  return cluster === 0;
+}
+
+function everybodyIn(config: Configuration): NodeId[] {
+  return [...membersOf(config), ...config.learnersNext];
+}
+
+/** What the first release would have written, had it known identities. Its entries have addresses only. */
+function givenBook(
+  before: Page,
+  config: Configuration,
+  data: Uint8Array,
+  clusterId: number,
+): Written {
+  const addresses = parseAddresses(data);
+  const members = everybodyIn(config).map((id): [NodeId, Residence] => {
+    const address = addresses.get(id) ?? before.members.get(id)?.address ?? '';
+    return [id, { address, birth: givenBirth(clusterId, id) }];
+  });
+  const cluster = givenCluster(clusterId);
+  return { ...before, cluster, members: new Map(members) };
+}
+
+function parseAddresses(data: Uint8Array): Map<NodeId, string> {
+  try {
+    const book = Object.entries(JSON.parse(new TextDecoder().decode(data)) ?? {});
+    const known = book.filter((item): item is [string, string] => typeof item[1] === 'string');
+    return new Map(known.map(([id, address]) => [Number(id), address]));
+  } catch {
+    return new Map();
+  }
+}
+
+/**
+ * Whether a state can not have come from the log beside it: somebody has put another cluster's there. `own` has
+ * the book of the state, `later` are the configurations of the log, up to and after what is applied.
+ */
+export function isForeign(
+  [own, ...later]: readonly Pick<Entry, 'index' | 'config' | 'data'>[],
+  appliedIndex: LogIndex,
+): boolean {
+  const book = own === undefined ? null : parse(own.data);
+  if (book === null) return false;
+  const applied = later.filter(({ index }) => index <= appliedIndex).map(({ data }) => parse(data));
+  const written = applied.findLast(page => page !== null);
+  if (written) return written.cluster !== book.cluster;
+  const voters = own?.config?.voters ?? [];
+  return voters.length > 0 && !voters.some(id => book.members.has(id));
+}
+
+/** Null for data of another make: it is none of ours. */
+function parse(data: Uint8Array): Written | null {
+  try {
+    const book = JSON.parse(new TextDecoder().decode(data));
+    const { cluster, members, wishes, origin, formats = FORMATS_UNSAID } = book;
+    if (!isId(cluster) || cluster === 0 || !isId(formats)) return null;
+    const residences = (members as unknown[]).map(parseResidence);
+    return {
+      ...{ cluster, members: new Map(residences), wishes: new Map(wishes.map(parseWish)) },
+      origin: origin === undefined ? null : parseOrigin(origin),
+      formats,
+    };
+  } catch {
+    return null;
+  }
+}
+
+function parseResidence(value: unknown): [NodeId, Residence] {
+  const [id, address, birth] = value as unknown[];
+  if (!isId(id) || typeof address !== 'string' || !isId(birth)) throw new TypeError('no member');
+  return [id, { address, birth }];
+}
+
+function parseOrigin(value: unknown): Origin {
+  const [birth, index] = value as unknown[];
+  if (!isId(birth) || !isId(index)) throw new TypeError('no origin');
+  return { birth, index };
+}
+
+function parseWish(value: unknown): [NodeId, Wish] {
+  const [id, residence] = parseResidence(value);
+  return [id, { ...residence, votes: (value as unknown[])[3] === true }];
+}
+
+function isId(value: unknown): value is number {
+  return Number.isSafeInteger(value) && (value as number) >= 0;
+}
+
+/** Whether this very replica belongs to the configuration. */
+export function lists(page: Page, id: NodeId, birth: number): boolean {
+  return isMember(page.config, id) && page.members.get(id)?.birth === birth;
+}

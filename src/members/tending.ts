@@ -1,0 +1,142 @@
+// What a leader does by itself for the members: it brings into the address book what they say of
+// themselves, and leads everybody who shall take part, one step after the other, to his place. What is
+// wished for stands in the book, and each step follows from the configuration in force; so the next
+// leader goes on where this one stops.
+//
+//   other replica of this id is a member -> remove it
+//   no member                            -> add as a learner
+//   learner that has caught up           -> vote; the wish is fulfilled
+
+import { isMember } from '../raft/quorum.ts';
+import type { ConfigChange, NodeId } from '../raft/types.ts';
+import type { Introduction } from '../wire/introduction.ts';
+import type { Page, Residence, Wish } from './address-book.ts';
+
+export interface Step {
+  readonly changes: readonly ConfigChange[];
+  readonly members: ReadonlyMap<NodeId, Residence | null>;
+  readonly wishes: ReadonlyMap<NodeId, Wish | null>;
+  /** Left out: they stay as they are. */
+  readonly formats?: number;
+}
+
+/** What the leader sees of the others. */
+export interface Sight {
+  /** Where a member says that it is now. */
+  residenceOf(id: NodeId, known: Residence): Residence;
+  /** Nodes without data that have asked lately. */
+  readonly newcomers: ReadonlyMap<NodeId, Introduction>;
+  isConnected(id: NodeId): boolean;
+  /** The member has been out of reach for a while. */
+  isGone(id: NodeId): boolean;
+  /** What the cluster may use from now on: all members read it, and none shall go back to the release before. */
+  readonly formats: number;
+}
+
+/** The next step for the members; null when there is nothing to do. */
+export function nextStep(page: Page, sight: Sight): Step | null {
+  return (
+    tendAddresses(page, sight) ??
+    tendReturns(page, sight) ??
+    tendEarlyComers(page, sight) ??
+    tendWishes(page, sight) ??
+    tendFormats(page, sight)
+  );
+}
+
+function tendAddresses({ members, isGiven }: Page, sight: Sight): Step | null {
+  const moved = new Map<NodeId, Residence>();
+  for (const [id, known] of members) {
+    const residence = sight.residenceOf(id, known);
+    if (residence.address !== known.address) moved.set(id, residence);
+  }
+  return moved.size === 0 && !isGiven ? null : { changes: [], members: moved, wishes: new Map() };
+}
+
+/**
+ * A member that has lost its data asks for its place, or one comes that was wished for. While somebody
+ * with the data is there, whoever asks was started with another's id by mistake.
+ */
+function tendReturns(page: Page, sight: Sight): Step | null {
+  for (const [id, newcomer] of sight.newcomers) {
+    const { birth, address } = newcomer;
+    const wish = page.wishes.get(id);
+    const place = wish === undefined ? placeOf(page, id, newcomer) : id;
+    const known = page.members.get(place);
+    const expected = wish ?? (newcomer.returns ? known : undefined);
+    if (expected === undefined || expected.birth === birth) continue;
+    if (known !== undefined && !sight.isGone(place)) continue;
+    const votes = wish?.votes ?? page.config.voters.includes(place);
+    const wishes = new Map([[id, { address, birth, votes }]]);
+    return known === undefined
+      ? { changes: [], members: new Map(), wishes }
+      : remove(place, wishes);
+  }
+  return null;
+}
+
+/**
+ * A server's id is made from its address. One that moved and then lost its disk has another id now, and
+ * is known by the address. Nodes that join (they name no founders) never take another's place.
+ */
+function placeOf(page: Page, id: NodeId, { address, members }: Introduction): NodeId {
+  if (page.members.has(id) || address === '' || members.length === 0) return id;
+  const atAddress = [...page.members].find(([, known]) => known.address === address);
+  return atAddress?.[0] ?? id;
+}
+
+/**
+ * A server that was started before it was added has made its own id, and the wish names another one. The
+ * wish is for its address, so it goes over to the id that the server has.
+ */
+function tendEarlyComers({ members, wishes }: Page, sight: Sight): Step | null {
+  for (const [id, { address, birth, returns }] of sight.newcomers) {
+    if (!returns || address === '' || members.has(id) || wishes.has(id)) continue;
+    for (const [wished, wish] of wishes) {
+      if (wish.birth !== 0 || wish.address !== address) continue;
+      const moved = new Map([
+        [wished, null],
+        [id, { ...wish, birth }],
+      ]);
+      return { changes: [], members: new Map(), wishes: moved };
+    }
+  }
+  return null;
+}
+
+function tendWishes(page: Page, sight: Sight): Step | null {
+  const { config, members } = page;
+  for (const [id, { address, birth, votes }] of page.wishes) {
+    // Nobody has come yet.
+    if (birth === 0) continue;
+    if (!isMember(config, id)) {
+      return step({ kind: 'addLearner', node: id }, new Map([[id, { address, birth }]]));
+    }
+    if (members.get(id)?.birth !== birth) return remove(id);
+    const fulfilled = new Map([[id, null]]);
+    if (!votes || config.voters.includes(id)) {
+      return { changes: [], members: new Map(), wishes: fulfilled };
+    }
+    // The core refuses it while too many entries are missing.
+    if (sight.isConnected(id)) return step({ kind: 'addVoter', node: id }, new Map(), fulfilled);
+  }
+  return null;
+}
+
+/** The last step of an upgrade. */
+function tendFormats({ formats }: Page, sight: Sight): Step | null {
+  if (sight.formats <= formats) return null;
+  return { changes: [], members: new Map(), wishes: new Map(), formats: sight.formats };
+}
+
+function remove(id: NodeId, wishes: Step['wishes'] = new Map()): Step {
+  return step({ kind: 'remove', node: id }, new Map([[id, null]]), wishes);
+}
+
+function step(
+  change: ConfigChange,
+  members: Step['members'],
+  wishes: Step['wishes'] = new Map(),
+): Step {
+  return { changes: [change], members, wishes };
+}

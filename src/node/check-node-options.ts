@@ -1,0 +1,46 @@
+// Checks the options of createNode() and the methods of a state machine.
+
+import { checkNames, invalid, wrong } from '../base/check-options.ts';
+
+/** What has to be there, and what to write. */
+const REQUIRED = {
+  id: 'a whole number from 1, another one for each node',
+  peers: "where the nodes find each other: { 1: 'host:port', ... }",
+  machine: 'an object with apply(), snapshot() and restore()',
+  storage: 'fileStorage(dir), or memoryStorage() for a node that may forget',
+  transport: 'tcpTransport(), or memoryTransport(network) within one process',
+};
+
+/** A text, as environment variables are, would count as true, whatever it says. */
+const SWITCHES = ['join', 'rejoin', 'leaseReads'];
+const METHODS = { storage: 'open', transport: 'create' } as const;
+
+/** Throws INVALID_OPTION for an option that is missing, of another kind, or that nobody would read. */
+export function checkNodeOptions(options: object, known: readonly string[]): void {
+  checkNames(options, known);
+  const values = options as Record<string, unknown>;
+  for (const [name, wanted] of Object.entries(REQUIRED)) {
+    const value = values[name];
+    if (value === undefined || value === null) throw invalid(`${name} is missing: ${wanted}.`);
+  }
+  checkMachine(values.machine as object);
+  for (const [name, method] of Object.entries(METHODS)) {
+    const isMade = typeof (values[name] as Record<string, unknown>)[method] === 'function';
+    if (!isMade) throw wrong(name, values[name], REQUIRED[name as keyof typeof METHODS]);
+  }
+  for (const name of SWITCHES) {
+    const value = values[name] ?? false;
+    if (typeof value !== 'boolean') throw wrong(name, value, 'true or false');
+  }
+  const { logger } = values;
+  if (typeof (logger ?? {}) !== 'object') throw wrong('logger', logger, 'console, or like it');
+}
+
+export function checkMachine(machine: object): void {
+  const has = (method: string) =>
+    typeof (machine as Record<string, unknown>)[method] === 'function';
+  const inParts = has('snapshotParts') || has('restoreParts');
+  const methods = inParts ? ['snapshotParts', 'restoreParts'] : ['snapshot', 'restore'];
+  const missing = ['apply', ...methods].find(method => !has(method));
+  if (missing !== undefined) throw invalid(`the state machine has no ${missing}().`);
+}

@@ -1,0 +1,62 @@
+// Whether a node has what was committed while it was without a leader: started again, or cut off. Until then the
+// next one must not be restarted, for this one may lack what only that one and a third have.
+
+import type { Clock, Timer } from '../base/clock.ts';
+import { NO_NODE, type NodeId } from '../raft/types.ts';
+import type { Driver } from './driver/driver.ts';
+
+/** A read may be refused at once: while the state is lost, or too many wait. */
+const RETRY_MS = 250;
+
+export class CatchUp {
+  readonly #clock: Clock;
+  readonly #driver: Pick<Driver, 'id' | 'read'>;
+  #leader: NodeId = NO_NODE;
+  #isBehind = true;
+  /** Counts how often a leader was found: an answer to an earlier question says nothing of the time since. */
+  #visit = 0;
+  #retry: Timer | null = null;
+  #isOver = false;
+
+  constructor(clock: Clock, driver: Pick<Driver, 'id' | 'read'>) {
+    this.#clock = clock;
+    this.#driver = driver;
+  }
+
+  get isBehind(): boolean {
+    return this.#isBehind;
+  }
+
+  leaderChanged(leader: NodeId): void {
+    const isFound = this.#leader === NO_NODE && leader !== NO_NODE;
+    this.#leader = leader;
+    // A leader has every committed entry (§5.4).
+    if (leader === this.#driver.id) this.#isBehind = false;
+    else if (isFound) {
+      this.#isBehind = true;
+      this.#visit += 1;
+      this.#ask(this.#visit);
+    }
+  }
+
+  /** A linearizable read waits for exactly that: its answer is of no interest. */
+  #ask(visit: number): void {
+    if (this.#isOver || !this.#isBehind || visit !== this.#visit) return;
+    this.#driver.read({
+      ready: () => {
+        if (visit === this.#visit) this.#isBehind = false;
+      },
+      failed: () => {
+        if (visit !== this.#visit) return;
+        this.#retry?.cancel();
+        this.#retry = this.#clock.after(RETRY_MS, () => this.#ask(visit));
+      },
+    });
+  }
+
+  end(): void {
+    this.#isOver = true;
+    this.#retry?.cancel();
+    this.#visit += 1;
+  }
+}

@@ -1,0 +1,46 @@
+// A leader tells its followers how far the log is committed with the next append. Where none follows
+// within a moment, the news goes by itself: under load that saves every other message between nodes.
+
+import type { Clock, Timer } from '../../base/clock.ts';
+import type { LogIndex } from '../../raft/types.ts';
+import type { RaftCore } from './driver-types.ts';
+
+/** A follower's state is behind the leader's by this much and a message's way, at most twice this. */
+const NEWS_MS = 2;
+
+export class CommitNews {
+  readonly #core: RaftCore;
+  readonly #clock: Clock;
+  /** Called when the core may have something to send. */
+  readonly #told: () => void;
+  readonly #tell = () => this.#tellNow();
+  #timer: Timer | null = null;
+  #untold: LogIndex = 0;
+  #isStopped = false;
+
+  constructor(core: RaftCore, clock: Clock, told: () => void) {
+    this.#core = core;
+    this.#clock = clock;
+    this.#told = told;
+  }
+
+  /** After each turn. */
+  watch(): void {
+    if (this.#timer !== null || this.#isStopped) return;
+    this.#untold = this.#core.untoldCommit;
+    if (this.#untold > 0) this.#timer = this.#clock.after(NEWS_MS, this.#tell);
+  }
+
+  /** A node may fail in the middle of a turn. Its news is never sent, so watch() would wait for ever. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#timer?.cancel();
+  }
+
+  #tellNow(): void {
+    this.#timer = null;
+    this.#core.step({ kind: 'tellCommit', index: this.#untold });
+    this.watch();
+    this.#told();
+  }
+}

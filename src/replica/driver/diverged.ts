@@ -1,0 +1,104 @@
+// A node that holds another history than its leader (raft/divergence.ts): what it tells its operator, what
+// it tells the other members before it ends, and what those remember of it.
+
+import { pause } from '../../base/clock.ts';
+import { KontikiError } from '../../base/errors.ts';
+import type { Divergence, Writer } from '../../raft/io.ts';
+import type { AppendRejected, Message } from '../../raft/messages.ts';
+import { isMember } from '../../raft/quorum.ts';
+import { type Configuration, type LogIndex, type NodeId, ORIGIN } from '../../raft/types.ts';
+import type { DriverOptions, DriverWords } from './driver-types.ts';
+
+/** A node notices right after its start, when its own links may still be connecting. */
+const FAREWELLS = 10;
+const FAREWELL_PAUSE_MS = 100;
+
+const PLAIN_WORDS: DriverWords = {
+  nameOf: id => `node ${id}`,
+  recovery: 'recoverCluster()',
+  rejoining: 'start it with `rejoin: true`',
+};
+
+export class DivergedError extends KontikiError {
+  readonly index: LogIndex;
+
+  constructor(divergence: Divergence, words = PLAIN_WORDS) {
+    const text = `${whatDiffers(divergence, words)} ${whatIsMissing(divergence)} ${waysOut(words)}`;
+    super('HISTORY_DIVERGED', 'unknown', text);
+    this.index = divergence.index;
+  }
+}
+
+function whatDiffers({ index, own, theirs, leader }: Divergence, { nameOf }: DriverWords): string {
+  return (
+    `this member and its leader, ${nameOf(leader)}, have different histories: entry ${index} is of ` +
+    `${writerText(own)} here, and of ${writerText(theirs)} there. An old copy of a member's data was put ` +
+    'back, or a disk has lost what it confirmed.'
+  );
+}
+
+function writerText({ term, mark }: Writer): string {
+  return mark === 0 ? `term ${term}` : `term ${term} (leadership ${mark.toString(16)})`;
+}
+
+function whatIsMissing({ index, commitIndex, last }: Divergence): string {
+  return index <= commitIndex
+    ? `The leader is missing acknowledged writes: entries ${index} to ${commitIndex} are committed here.`
+    : `The leader may be missing acknowledged writes: it lacks entries ${index} to ${last.index}.`;
+}
+
+function waysOut({ recovery, rejoining }: DriverWords): string {
+  return (
+    "This member has stopped and keeps its data. To keep the leader's history, move this data directory " +
+    `away and ${rejoining}. To keep this history, stop all members, run ${recovery} on this one, and ` +
+    'start the others with empty directories.'
+  );
+}
+
+/** Tells every member, for any of them may lead next or be asked for its status. */
+export async function sayFarewell(
+  { transport, clock, raft }: DriverOptions,
+  divergedAt: LogIndex,
+): Promise<void> {
+  // Term 0: the cores of all releases pass over the message as an old one.
+  const rejection = { from: raft.id, term: 0, rejected: 0, hint: ORIGIN, round: 0, divergedAt };
+  const to = (id: NodeId): AppendRejected => ({ kind: 'appendRejected', to: id, ...rejection });
+  for (let i = 0; i < FAREWELLS; i++) {
+    transport.send(transport.links().map(({ id }) => to(id)));
+    await pause(clock, FAREWELL_PAUSE_MS);
+  }
+}
+
+/** The members that have said farewell, until they are removed or take part again. */
+export class DivergedPeers {
+  readonly #options: Pick<DriverOptions, 'words' | 'events'>;
+  readonly #alarms = new Map<NodeId, string>();
+
+  constructor(options: Pick<DriverOptions, 'words' | 'events'>) {
+    this.#options = options;
+  }
+
+  get alarms(): string[] {
+    return [...this.#alarms.values()];
+  }
+
+  heard(message: Message): void {
+    const index = message.kind === 'appendRejected' ? message.divergedAt : undefined;
+    if (index !== undefined) this.#add(message.from, index);
+    else if (this.#alarms.size > 0) this.#alarms.delete(message.from);
+  }
+
+  #add(peer: NodeId, index: LogIndex): void {
+    if (this.#alarms.has(peer)) return;
+    const { words = PLAIN_WORDS, events } = this.#options;
+    const text =
+      `${words.nameOf(peer)} has stopped: from entry ${index} on it has another history than the leader, and ` +
+      'writes that were acknowledged there are missing in the cluster. Keep its data; its log names the two ways out';
+    this.#alarms.set(peer, text);
+    events?.log?.('error', `HISTORY_DIVERGED: ${text}.`);
+  }
+
+  keepMembers(config: Configuration): void {
+    for (const peer of this.#alarms.keys()) if (!isMember(config, peer)) this.#alarms.delete(peer);
+  }
+}

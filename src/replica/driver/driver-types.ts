@@ -1,0 +1,183 @@
+// What a driver is made of, and how others talk to it: the etcd layer, the simulator and the embedding API can
+// be read without the loop itself.
+
+import type { Clock } from '../../base/clock.ts';
+import type { KontikiError } from '../../base/errors.ts';
+import type { LogLevel } from '../../base/log.ts';
+import type { RaftConfig } from '../../raft/config.ts';
+import type { Input, Ready } from '../../raft/io.ts';
+import type { RaftReport, RoleName } from '../../raft/report.ts';
+import type {
+  Configuration,
+  Entry,
+  LogIndex,
+  NodeId,
+  PersistentState,
+  SnapshotMeta,
+  Term,
+} from '../../raft/types.ts';
+import type { LogStore } from '../../storage/log-store.ts';
+import type { PeerLink, Transport } from '../../transport/transport.ts';
+import type { Machine } from './machine.ts';
+
+/** Gets exactly one of the two calls, once. An object, so that the hot path needs no closure. */
+export interface ProposalSink {
+  /** `result` is the machine's; the session's id for openSession; null for closeSession. */
+  applied(result: unknown, index: LogIndex, term: Term): void;
+  failed(error: KontikiError): void;
+}
+
+/** For proposals that nobody waits for. */
+export const NOBODY: ProposalSink = { applied() {}, failed() {} };
+
+/** Gets exactly one of the two calls, once. */
+export interface ReadSink {
+  /** The state machine now includes all that was committed when the read was asked for. */
+  ready(): void;
+  failed(error: KontikiError): void;
+}
+
+/** The core as the driver needs it. Tests put a scripted one in its place. */
+export interface RaftCore {
+  step(input: Input): void;
+  ready(): Ready | null;
+  /** Whether ready() would give anything. */
+  readonly hasReady: boolean;
+  report(): RaftReport;
+  /** Undefined once the log is compacted past it. */
+  entryAt(index: LogIndex): Entry | undefined;
+  /** NO_NODE while none is known. */
+  readonly leader: NodeId;
+  readonly isLeader: boolean;
+  /** How far the log is committed, while a follower has not heard of it; else 0. */
+  readonly untoldCommit: LogIndex;
+  /** It leads, and a quorum said so within an election timeout, these ticks that have passed included. */
+  leadsNow(ticksPassed: number): boolean;
+  readonly currentTerm: Term;
+}
+
+export type CreateCore = (
+  config: RaftConfig,
+  state: PersistentState,
+  appliedIndex: LogIndex,
+) => RaftCore;
+
+/** Replies of session commands are kept as bytes. The same on every node. */
+export interface ReplyCodec {
+  encode(result: unknown): Uint8Array;
+  decode(bytes: Uint8Array): unknown;
+}
+
+export interface DriverLimits {
+  /** A proposal or read that waits longer fails. */
+  readonly requestTimeoutMs: number;
+  /** Proposals and reads without an answer, each; more fail as OVERLOADED. */
+  readonly pendingMax: number;
+  readonly pendingBytesMax: number;
+  /** Applied entries since the last snapshot that make a new one due. */
+  readonly snapshotCount: number;
+  /** The same in bytes of the log; more when the last snapshot was larger. */
+  readonly snapshotBytes: number;
+  readonly snapshotChunkBytes: number;
+  /** Applying goes on in the next turn once it took this long in one. */
+  readonly applySliceMs: number;
+  readonly applyEntriesMax: number;
+  /** A node with more than this committed and not applied takes no more from others. */
+  readonly applyBacklogBytesMax: number;
+  /** Nothing is applied while more than this waits in memory for the machine's own disk. */
+  readonly machineBacklogBytesMax: number;
+  /** Must be equal on all nodes: they evict the same session at the same log index. */
+  readonly sessionsMax: number;
+}
+
+export const LIMITS: DriverLimits = {
+  requestTimeoutMs: 5000,
+  pendingMax: 50_000,
+  pendingBytesMax: 128 * 1024 * 1024,
+  snapshotCount: 100_000,
+  snapshotBytes: 64 * 1024 * 1024,
+  snapshotChunkBytes: 256 * 1024,
+  applySliceMs: 2,
+  applyEntriesMax: 128,
+  applyBacklogBytesMax: 128 * 1024 * 1024,
+  machineBacklogBytesMax: 512 * 1024 * 1024,
+  sessionsMax: 1024,
+};
+
+/** What a driver tells while it runs. All optional; all called synchronously, so keep them short. */
+export interface DriverEvents {
+  /** NO_NODE while none is known. */
+  leaderChanged?(leader: NodeId, term: Term, role: RoleName): void;
+  /** The first append since the start has come: its sender's log reached at least this far. */
+  joined?(index: LogIndex): void;
+  /** A configuration entry entered this node's log; it counts from now on, but may yet go. */
+  configAppended?(entry: Entry): void;
+  configApplied?(entry: Entry): void;
+  /** Entries that are committed, in order, before the state machine has them. */
+  committed?(entries: readonly Entry[]): void;
+  /** The state was replaced by a snapshot. */
+  restored?(meta: SnapshotMeta): void;
+  /** Commands that were applied, with their results, in order. */
+  applied?(commands: readonly Entry[], results: readonly unknown[]): void;
+  /** Once, at the end; null after stop(). */
+  stopped?(error: KontikiError | null): void;
+  log?(level: LogLevel, message: string): void;
+}
+
+/** How messages speak to the operator. */
+export interface DriverWords {
+  nameOf(id: NodeId): string;
+  /** What makes one member's data a new cluster. */
+  readonly recovery: string;
+  /** How a member with an empty directory gets its place back. */
+  readonly rejoining: string;
+}
+
+export interface DriverOptions {
+  readonly raft: RaftConfig;
+  readonly tickMs: number;
+  readonly clock: Clock;
+  readonly store: LogStore;
+  readonly transport: Transport;
+  readonly machine: Machine;
+  /** Used once, in an empty store. No voters: the node waits until a leader adds it. */
+  readonly initialConfig: Configuration;
+  readonly limits?: Partial<DriverLimits>;
+  readonly replies?: ReplyCodec;
+  readonly events?: DriverEvents;
+  readonly createCore?: CreateCore;
+  /** Those of the embedding API when left out. */
+  readonly words?: DriverWords;
+}
+
+export type DriverState = 'new' | 'running' | 'stopped' | 'failed';
+
+/** A frozen picture; see RaftReport for the core's part. */
+export interface DriverReport {
+  readonly state: DriverState;
+  readonly error: KontikiError | null;
+  readonly raft: RaftReport;
+  readonly pendingProposals: number;
+  readonly pendingBytes: number;
+  readonly pendingReads: number;
+  /** Readys that are being made durable. */
+  readonly persistsInFlight: number;
+  /** How long the oldest of them has waited. */
+  readonly persistOldestMs: number;
+  /** True once a write has had no answer from the disk for an election timeout. */
+  readonly stalled: boolean;
+  readonly applyBacklog: number;
+  readonly sessions: number;
+  readonly newestSnapshot: SnapshotMeta | null;
+  readonly logBytes: number;
+  /** Ticks left out because the event loop was late. */
+  readonly ticksSkipped: number;
+  readonly links: readonly PeerLink[];
+  /** A sentence for each member that has stopped with another history. */
+  readonly alarms?: readonly string[];
+}
+
+/** What a loop is made from: the driver's settings, complete. */
+export interface LoopOptions extends DriverOptions {
+  readonly limits: DriverLimits;
+}

@@ -1,0 +1,352 @@
+// A node's life and the calls that it takes. Clock, storage, transport, state machine and chance come
+// from outside, so the simulator runs exactly this class.
+//
+//   new --start(): recover, connect--> running --stop(), kill()--> stopped
+//                                         '----- a failure ------> failed
+
+import {
+  type ErrorCode,
+  endedError,
+  KontikiError,
+  messageOf,
+  type Outcome,
+  stoppedError,
+} from '../../base/errors.ts';
+import type { Message } from '../../raft/messages.ts';
+import type {
+  ConfigChange,
+  Configuration,
+  Entry,
+  LogIndex,
+  NodeId,
+  PersistentState,
+  Proposal,
+  SessionId,
+} from '../../raft/types.ts';
+import { NO_DATA, NO_NODE } from '../../raft/types.ts';
+import type { TransportEvents } from '../../transport/transport.ts';
+import { DivergedError, sayFarewell } from './diverged.ts';
+import {
+  type DriverEvents,
+  type DriverOptions,
+  type DriverReport,
+  type DriverState,
+  LIMITS,
+  type ProposalSink,
+  type ReadSink,
+} from './driver-types.ts';
+import { lacksStateError, startError } from './errors.ts';
+import { Loop } from './loop.ts';
+import { recover } from './recovery.ts';
+
+/** No batch of proposals has this number. */
+const NO_BATCH = 0;
+/** Errors after which the data of this node is not to be used again. */
+const UNFIT: ReadonlySet<ErrorCode> = new Set([
+  'STORAGE_LOST',
+  'REMOVED',
+  'NON_DETERMINISTIC_APPLY',
+]);
+
+export class Driver {
+  readonly id: NodeId;
+  /** Resolves once everything is let go of: null after stop(), else why the node failed. */
+  readonly closed: Promise<KontikiError | null>;
+  /** While it is true, this node neither votes nor is voted for, but follows a leader that there is. */
+  abstains = false;
+  readonly #options: DriverOptions;
+  readonly #events: DriverEvents;
+  #state: DriverState = 'new';
+  #error: KontikiError | null = null;
+  /** Null until the node takes part. */
+  #loop: Loop | null = null;
+  #resolveClosed: (error: KontikiError | null) => void = () => {};
+
+  constructor(options: DriverOptions) {
+    this.#options = options;
+    this.#events = options.events ?? {};
+    this.id = options.raft.id;
+    this.closed = new Promise(resolve => {
+      this.#resolveClosed = resolve;
+    });
+  }
+
+  /**
+   * Recovers and begins to take part. Rejects with a KontikiError when the data or the transport
+   * can't be used; what was passed in is closed then.
+   */
+  async start(): Promise<void> {
+    const { store, machine, transport, clock, initialConfig } = this.#options;
+    if (this.#state !== 'new') throw new KontikiError('STOPPED', 'not-applied', 'already started.');
+    try {
+      const state = await recover(store, machine, initialConfig, clock, this.#events);
+      await transport.start(this.#transportEvents());
+      // Stopped meanwhile, the node has no use for a loop.
+      if (!this.#hasEnded()) this.#loop = this.#createLoop(state);
+    } catch (error) {
+      const failure = startError(error);
+      await this.#end('failed', failure);
+      throw failure;
+    }
+    if (this.#loop === null) {
+      await transport.close();
+      throw stoppedError('not-applied');
+    }
+    this.#state = 'running';
+    this.#loop.run();
+  }
+
+  /** NO_NODE while none is known. */
+  get leader(): NodeId {
+    return this.#running?.core.leader ?? NO_NODE;
+  }
+
+  /**
+   * Whether this node leads; false after a pause of the process or the machine, until a quorum has
+   * confirmed it again.
+   */
+  get isLeader(): boolean {
+    return this.#running?.isLeading ?? false;
+  }
+
+  /** As `isLeader`, and nobody else can lead before so much time has passed. */
+  leadsFor(ms: number): boolean {
+    return this.#running?.leadsFor(ms) ?? false;
+  }
+
+  /** The state machine's content is lost, and nobody may read what it has until the leader has sent it. */
+  get lacksState(): boolean {
+    return this.#running?.lacksState ?? false;
+  }
+
+  /** The current term; 0 before start(). */
+  get term(): number {
+    return this.#loop?.core.currentTerm ?? 0;
+  }
+
+  /** The state machine includes everything up to here. */
+  get appliedIndex(): LogIndex {
+    return this.#loop?.appliedIndex ?? 0;
+  }
+
+  /** Undefined once the log is compacted past it. */
+  entryAt(index: LogIndex): Entry | undefined {
+    return this.#loop?.core.entryAt(index);
+  }
+
+  /** The bytes must not change afterwards. A refusal may be told before this returns. */
+  propose(data: Uint8Array, sink: ProposalSink, timeoutMs?: number): void {
+    this.#propose({ kind: 'command', data, session: 0, sequence: 0 }, sink, timeoutMs);
+  }
+
+  /**
+   * As propose(), of a leader to the others, and nobody waits for an answer: so it is never refused because
+   * answers would come late.
+   */
+  tell(data: Uint8Array): void {
+    const proposal: Proposal = { kind: 'command', data, session: 0, sequence: 0 };
+    this.#running?.step({ kind: 'propose', batch: NO_BATCH, proposals: [proposal] });
+  }
+
+  /** `sequence` counts from 1 in each session; at most SESSION_WINDOW may be under way. */
+  proposeInSession(
+    session: SessionId,
+    sequence: number,
+    data: Uint8Array,
+    sink: ProposalSink,
+  ): void {
+    this.#propose({ kind: 'command', data, session, sequence }, sink);
+  }
+
+  /** The result is the session's id. */
+  openSession(sink: ProposalSink): void {
+    this.#propose({ kind: 'openSession', data: NO_DATA, session: 0, sequence: 0 }, sink);
+  }
+
+  closeSession(session: SessionId, sink: ProposalSink): void {
+    this.#propose({ kind: 'closeSession', data: NO_DATA, session, sequence: 0 }, sink);
+  }
+
+  /** Linearizable: once ready, the state machine holds all that was committed before this call. */
+  read(sink: ReadSink, timeoutMs?: number): void {
+    this.#servingFor(sink)?.read(sink, timeoutMs);
+  }
+
+  /** Ready once the state machine includes `index`, however long that takes. */
+  whenApplied(index: LogIndex, sink: ReadSink): void {
+    this.#loopFor(sink)?.whenApplied(index, sink);
+  }
+
+  /**
+   * Applied once the first entry of the change is; the result is its configuration, which is still
+   * joint when more than one voter changes. `expectedConfigIndex` -1 takes any.
+   */
+  changeMembership(
+    changes: readonly ConfigChange[],
+    data: Uint8Array,
+    expectedConfigIndex: LogIndex,
+    sink: ProposalSink,
+  ): void {
+    this.#servingFor(sink)?.changeMembership(changes, data, expectedConfigIndex, sink);
+  }
+
+  /** Ready once `to` leads. Only the leader can hand over. */
+  transferLeadership(to: NodeId, sink: ReadSink): void {
+    this.#loopFor(sink)?.transferLeadership(to, sink);
+  }
+
+  /** Founds a cluster with this node, whose store is empty; each founder is given the same. */
+  found(config: Configuration, data: Uint8Array): void {
+    this.#running?.step({ kind: 'found', config, data });
+  }
+
+  /** From now on this node signs its leaderships; `value` is drawn at random for each start (raft/marks.ts). */
+  useMark(value: number): void {
+    this.#running?.step({ kind: 'useMark', value });
+  }
+
+  /** Ends the node, also for a reason that it could not find by itself. */
+  fail(error: KontikiError): void {
+    if (this.#hasEnded()) return;
+    this.#events.log?.('error', error.message);
+    void this.#end('failed', error);
+  }
+
+  /** Asks for an election now, as if the election timeout had passed. */
+  campaign(): void {
+    this.#running?.step({ kind: 'campaign' });
+  }
+
+  report(): DriverReport {
+    if (this.#loop === null) {
+      throw new KontikiError('STOPPED', 'not-applied', 'the node has not started.');
+    }
+    return Object.freeze({ state: this.#state, error: this.#error, ...this.#loop.report() });
+  }
+
+  /** Ends in order: waiting calls fail, the state machine is flushed, everything is closed. */
+  async stop(): Promise<void> {
+    if (!this.#hasEnded()) await this.#end('stopped', null);
+    await this.closed;
+  }
+
+  /** Ends like a power cut: nothing more is written, sent or closed. For tests and simulation. */
+  kill(): void {
+    if (this.#hasEnded()) return;
+    this.#state = 'stopped';
+    this.#halt();
+    this.#resolveClosed(null);
+  }
+
+  get #running(): Loop | null {
+    return this.#state === 'running' ? this.#loop : null;
+  }
+
+  /** The loop of a running node. Null when the node does not run: the caller has then been told. */
+  #loopFor(sink: ProposalSink | ReadSink): Loop | null {
+    const loop = this.#running;
+    if (loop === null) sink.failed(endedError(this.#error, 'not-applied'));
+    return loop;
+  }
+
+  /**
+   * The loop for a call that needs the state. Null when there is none to read: the caller has then
+   * been told.
+   */
+  #servingFor(sink: ProposalSink | ReadSink): Loop | null {
+    const loop = this.#loopFor(sink);
+    if (loop?.lacksState !== true) return loop;
+    sink.failed(lacksStateError());
+    return null;
+  }
+
+  #createLoop(state: PersistentState): Loop {
+    const limits = { ...LIMITS, ...this.#options.limits };
+    return new Loop({ ...this.#options, limits }, state, error => this.fail(error));
+  }
+
+  #propose(proposal: Proposal, sink: ProposalSink, timeoutMs?: number): void {
+    this.#servingFor(sink)?.propose(proposal, sink, timeoutMs);
+  }
+
+  /** What a peer says before the node takes part is dropped: it is said again. */
+  #transportEvents(): TransportEvents {
+    return {
+      receive: messages =>
+        this.#running?.receive(this.abstains ? messages.filter(isNoVote) : messages),
+      unreachable: peer => this.#running?.unreachable(peer),
+      moving: peer => this.#running?.moving(peer),
+      connected: peer => this.#running?.connected(peer),
+    };
+  }
+
+  #hasEnded(): boolean {
+    return this.#state === 'stopped' || this.#state === 'failed';
+  }
+
+  async #end(state: 'stopped' | 'failed', error: KontikiError | null): Promise<void> {
+    this.#state = state;
+    this.#error = error;
+    this.#halt();
+    this.#events.stopped?.(error);
+    await this.#release(state === 'stopped');
+    this.#resolveClosed(error);
+  }
+
+  #halt(): void {
+    const error = this.#error;
+    this.#loop?.halt((outcome: Outcome) => endedError(error, outcome));
+  }
+
+  async #release(flush: boolean): Promise<void> {
+    const { transport, machine, store } = this.#options;
+    if (this.#error instanceof DivergedError) await this.#standAside(this.#error);
+    await this.#quietly('transport', transport.close());
+    await this.#loop?.close();
+    // A batch under way is given up: nobody would finish it any more.
+    const isWhole = this.#loop?.isMidway !== true;
+    if (flush && isWhole) await this.#quietly('state machine', machine.flush());
+    if (flush) await this.#quietly('storage', this.#keepCommitIndex());
+    await this.#quietly('state machine', machine.close());
+    const error = this.#error;
+    // Started again, the node would vote with what it has forgotten, or answer from a state that no
+    // other has.
+    const isHalted = error !== null && UNFIT.has(error.code) && this.#loop !== null;
+    if (isHalted) await this.#quietly('storage', store.condemn(error.text));
+    await this.#quietly('storage', store.close());
+  }
+
+  /** Started again by a supervisor, the node could win an election, and stop the members that work. */
+  async #standAside({ text, index }: DivergedError): Promise<void> {
+    const kept = this.#options.store.keepNote?.('diverged', text);
+    if (kept !== undefined) await this.#quietly('storage', kept);
+    await this.#quietly('transport', sayFarewell(this.#options, index));
+  }
+
+  /**
+   * Writes the commit index, which the log otherwise has with the next write only: the next start
+   * then applies up to it at once.
+   */
+  #keepCommitIndex(): Promise<void> {
+    if (this.#loop === null) return Promise.resolve();
+    const { currentTerm, votedFor, ...raft } = this.#loop.core.report();
+    const commitIndex = Math.min(raft.commitIndex, raft.stableIndex);
+    const hardState = { currentTerm, votedFor, commitIndex };
+    const batch = { hardState, entries: [], snapshot: null };
+    return new Promise((resolve, reject) => {
+      this.#options.store.append(batch, error => (error === null ? resolve() : reject(error)));
+    });
+  }
+
+  async #quietly(what: string, work: Promise<unknown>): Promise<void> {
+    try {
+      await work;
+    } catch (error) {
+      this.#events.log?.('warn', `closing the ${what}: ${messageOf(error)}`);
+    }
+  }
+}
+
+function isNoVote({ kind }: Message): boolean {
+  return kind !== 'voteRequest' && kind !== 'voteReply';
+}

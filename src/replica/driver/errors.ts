@@ -1,0 +1,115 @@
+// Turns refusals of the core and failures of storage, transport and state machine into KontikiErrors.
+
+import { type ErrorCode, KontikiError, messageOf } from '../../base/errors.ts';
+import type { RefusalReason } from '../../raft/messages.ts';
+import { StorageError } from '../../storage/log-store.ts';
+import { TransportError } from '../../transport/transport.ts';
+
+/** A command broke the state machine half way; the machine can be reset(), and then does without it. */
+export class HalfAppliedError extends KontikiError {}
+
+const REFUSALS: Record<RefusalReason, readonly [ErrorCode, string]> = {
+  noLeader: ['NO_LEADER', 'no leader is known. Try again; if it lasts, check that a quorum runs'],
+  notLeader: ['NOT_LEADER', 'this node does not lead. Try again, or ask the leader'],
+  overloaded: ['OVERLOADED', 'too much is waiting to be committed. Try again after a short pause'],
+  transferring: ['TRANSFER_IN_PROGRESS', 'leadership is being handed over. Try again at once'],
+  tooLarge: ['TOO_LARGE', 'the command exceeds the largest entry. Split it'],
+  changeInProgress: [
+    'MEMBERSHIP_IN_PROGRESS',
+    'another membership change is under way. Try again once it is done',
+  ],
+  notReady: [
+    'MEMBERSHIP_NOT_READY',
+    'the leader has not committed an entry of its own term yet. Try again in a moment',
+  ],
+  configMismatch: [
+    'MEMBERSHIP_CONFLICT',
+    'the configuration changed since you read it. Read report() again and decide anew',
+  ],
+  invalidChange: [
+    'MEMBERSHIP_INVALID',
+    'the change makes no valid configuration: it removes a node that is no member, leaves no voter, or says two ' +
+      'things of one node. report() names the members',
+  ],
+  learnerBehind: [
+    'MEMBERSHIP_LEARNER_BEHIND',
+    'the learner lacks too many entries to vote. Try again when it has caught up',
+  ],
+  stopped: ['STOPPED', 'the node is stopped'],
+};
+
+/** Refusals are definite: nothing was appended and nothing will be. */
+export function refusalError(reason: RefusalReason): KontikiError {
+  const [code, text] = REFUSALS[reason];
+  return new KontikiError(code, 'not-applied', `${text}.`);
+}
+
+const STORAGE_CODES: Record<StorageError['code'], ErrorCode> = {
+  LOCKED: 'STORAGE_LOCKED',
+  IDENTITY_MISMATCH: 'STORAGE_MISMATCH',
+  CORRUPT: 'STORAGE_CORRUPT',
+  UNSUPPORTED_VERSION: 'STORAGE_VERSION',
+  LOST: 'STORAGE_LOST',
+  FULL: 'STORAGE_FULL',
+  DENIED: 'STORAGE_DENIED',
+  IO: 'STORAGE_FAILED',
+};
+
+/** What storage threw, as a KontikiError that keeps the original as its cause. */
+export function storageError(error: unknown): KontikiError {
+  if (error instanceof KontikiError) return error;
+  const code = error instanceof StorageError ? STORAGE_CODES[error.code] : machineDiskCode(error);
+  return new KontikiError(code, 'unknown', messageOf(error), { cause: error });
+}
+
+/** Why a node could not start. */
+export function startError(error: unknown): KontikiError {
+  if (error instanceof KontikiError) return error;
+  if (error instanceof StorageError || diskProblemOf(error) !== null) return storageError(error);
+  const code =
+    error instanceof TransportError ? 'TRANSPORT_FAILED' : (fileCode(error) ?? 'INTERNAL');
+  return new KontikiError(code, 'not-applied', messageOf(error), { cause: error });
+}
+
+/** Null unless it is the system's answer about a file, which is no bug of the node. */
+function fileCode(error: unknown): ErrorCode | null {
+  const { code, syscall, path } = (error ?? {}) as Record<string, unknown>;
+  if (syscall === undefined || path === undefined) return null;
+  if (code === 'ENOSPC' || code === 'EDQUOT') return 'STORAGE_FULL';
+  const isDenied = code === 'EACCES' || code === 'EPERM' || code === 'EROFS';
+  return isDenied ? 'STORAGE_DENIED' : 'STORAGE_FAILED';
+}
+
+/** An exception that nobody expected: a broken assumption, or a caller's callback that threw. */
+export function internalError(error: unknown): KontikiError {
+  if (error instanceof KontikiError) return error;
+  // A caller reads the state machine in a turn of the node.
+  if (diskProblemOf(error) !== null) return storageError(error);
+  const text = `${messageOf(error)}. The node has stopped: please report this with the stack.`;
+  return new KontikiError('INTERNAL', 'unknown', text, { cause: error });
+}
+
+/** What a call gets from a node that waits for its state (docs/adr/0020). */
+export function lacksStateError(): KontikiError {
+  const text = 'this node has lost its state, and gets it from the leader. Ask another node.';
+  return new KontikiError('NO_LEADER', 'not-applied', text);
+}
+
+/** A state machine's error may say that its own disk is to blame, see Machine.apply. */
+export function diskProblemOf(error: unknown): keyof typeof DISK_CODES | null {
+  const { diskProblem } = (error ?? {}) as { diskProblem?: unknown };
+  const isKnown = typeof diskProblem === 'string' && Object.hasOwn(DISK_CODES, diskProblem);
+  return isKnown ? (diskProblem as keyof typeof DISK_CODES) : null;
+}
+
+const DISK_CODES = {
+  full: 'STORAGE_FULL',
+  failed: 'STORAGE_FAILED',
+  damaged: 'STORAGE_CORRUPT',
+  denied: 'STORAGE_DENIED',
+  version: 'STORAGE_VERSION',
+} as const satisfies Record<string, ErrorCode>;
+
+function machineDiskCode(error: unknown): ErrorCode {
+  return DISK_CODES[diskProblemOf(error) ?? 'failed'];
+}

@@ -1,0 +1,204 @@
+// Proposals between propose() and the core: gathered over a turn, handed in as batches at its end,
+// held back while the leader is out of reach.
+
+import type { Clock } from '../../base/clock.ts';
+import { KontikiError } from '../../base/errors.ts';
+import type { Input } from '../../raft/io.ts';
+import type { ConfigChange, LogIndex, NodeId, Proposal } from '../../raft/types.ts';
+import { NO_NODE } from '../../raft/types.ts';
+import type { ProposalSink, RaftCore } from './driver-types.ts';
+import {
+  createBatch,
+  type Payload,
+  type ProposalBatch,
+  type ProposalTracker,
+} from './proposals.ts';
+import { Refusals } from './refusals.ts';
+
+/** One batch is forwarded as one message. */
+const BATCH_PROPOSALS_MAX = 4096;
+const BATCH_BYTES_MAX = 4 * 1024 * 1024;
+const TOO_SLOW =
+  'commands come faster than the state machine of this node applies them. Try again after a short pause.';
+
+export class Intake {
+  readonly #core: RaftCore;
+  readonly #tracker: ProposalTracker;
+  readonly #clock: Clock;
+  readonly #refusals: Refusals;
+  readonly #entryBytesMax: number;
+  readonly #requestTimeoutMs: number;
+  readonly #isLate: () => boolean;
+  readonly #isLinkUp: (peer: NodeId) => boolean;
+  #proposals: Proposal[] = [];
+  #sinks: ProposalSink[] = [];
+  #bytes = 0;
+  /** The time limit of the proposals that are gathered: a batch fails as a whole. */
+  #timeoutMs = 0;
+  /** Full batches of this turn, and membership changes, in order. */
+  #handIns: ProposalBatch[] = [];
+  #nextBatch: number;
+  /** Peers that could not be reached lately and have not been heard since. */
+  readonly #down = new Set<NodeId>();
+  #retryParked = false;
+
+  /** @param firstBatch random, so that no answer to an earlier run of this node fits a batch. */
+  constructor(
+    parts: {
+      readonly core: RaftCore;
+      readonly tracker: ProposalTracker;
+      readonly clock: Clock;
+      readonly entryBytesMax: number;
+      readonly requestTimeoutMs: number;
+      /** Whether what is proposed now would be applied too late for its caller. */
+      readonly isLate: () => boolean;
+      readonly isLinkUp: (peer: NodeId) => boolean;
+    },
+    firstBatch: number,
+  ) {
+    this.#core = parts.core;
+    this.#tracker = parts.tracker;
+    this.#clock = parts.clock;
+    this.#refusals = new Refusals(parts.clock);
+    this.#entryBytesMax = parts.entryBytesMax;
+    this.#requestTimeoutMs = parts.requestTimeoutMs;
+    this.#isLate = parts.isLate;
+    this.#isLinkUp = parts.isLinkUp;
+    this.#nextBatch = firstBatch;
+  }
+
+  propose(proposal: Proposal, sink: ProposalSink, timeoutMs = this.#requestTimeoutMs): void {
+    const { length } = proposal.data;
+    if (!this.#admit(length, sink)) return;
+    if (timeoutMs !== this.#timeoutMs) this.#cutBatch();
+    this.#timeoutMs = timeoutMs;
+    this.#proposals.push(proposal);
+    this.#sinks.push(sink);
+    this.#bytes += length;
+    const full = this.#proposals.length === BATCH_PROPOSALS_MAX;
+    if (full || this.#bytes >= BATCH_BYTES_MAX) this.#cutBatch();
+  }
+
+  changeMembership(
+    changes: readonly ConfigChange[],
+    data: Uint8Array,
+    expectedConfigIndex: LogIndex,
+    sink: ProposalSink,
+  ): void {
+    if (!this.#admit(data.length, sink)) return;
+    this.#cutBatch();
+    const change = { changes, data, expectedConfigIndex };
+    this.#timeoutMs = this.#requestTimeoutMs;
+    this.#add({ kind: 'changeMembership', ...change }, [sink], data.length);
+  }
+
+  /** Called at the end of a turn: gives the core what was gathered. */
+  handIn(): void {
+    this.#cutBatch();
+    if (this.#retryParked) this.#takeParked();
+    if (this.#handIns.length === 0) return;
+    const { leader } = this.#core;
+    // One by one: should the core fail, failAll() still finds those that were not handed in.
+    for (let batch = this.#handIns.shift(); batch !== undefined; batch = this.#handIns.shift()) {
+      // Handed to a leader out of reach it would be lost, and its outcome unknown.
+      if (this.#isOutOfReach(leader)) {
+        this.#tracker.park(batch);
+        continue;
+      }
+      this.#tracker.add(batch, leader);
+      this.#core.step(inputOf(batch));
+    }
+  }
+
+  /** Proposes again in this turn what was refused for want of a leader. */
+  tick(): void {
+    this.#retryParked = this.#tracker.hasParked;
+  }
+
+  /** Whether something is to be handed in at the end of the turn. */
+  get hasWork(): boolean {
+    return this.#retryParked || this.#proposals.length > 0 || this.#handIns.length > 0;
+  }
+
+  linkDown(peer: NodeId): void {
+    this.#down.add(peer);
+    this.#tracker.linkLost(peer);
+  }
+
+  linkUp(peer: NodeId): void {
+    this.heard(peer);
+    this.#retryParked = this.#tracker.hasParked;
+  }
+
+  heard(peer: NodeId): void {
+    if (this.#down.size > 0) this.#down.delete(peer);
+  }
+
+  failAll(error: KontikiError): void {
+    this.#cutBatch();
+    const handIns = this.#handIns;
+    this.#handIns = [];
+    for (const batch of handIns) this.#tracker.failRest(batch, error);
+  }
+
+  #admit(bytes: number, sink: ProposalSink): boolean {
+    if (bytes > this.#entryBytesMax) {
+      const text = `the command has ${bytes} bytes, the largest may have ${this.#entryBytesMax}.`;
+      sink.failed(new KontikiError('TOO_LARGE', 'not-applied', `${text} Split it.`));
+      return false;
+    }
+    const isLate = this.#isLate();
+    if (!isLate && this.#tracker.reserve(bytes)) return true;
+    this.#refusals.add(sink, () =>
+      isLate ? new KontikiError('OVERLOADED', 'not-applied', TOO_SLOW) : overloaded('commands'),
+    );
+    return false;
+  }
+
+  /** A leader may be heard before this node has a connection to it. */
+  #isOutOfReach(leader: NodeId): boolean {
+    if (this.#core.isLeader || leader === NO_NODE) return false;
+    return this.#down.has(leader) || !this.#isLinkUp(leader);
+  }
+
+  #takeParked(): void {
+    this.#retryParked = false;
+    const { leader } = this.#core;
+    if (leader === NO_NODE || this.#isOutOfReach(leader)) return;
+    for (const batch of this.#tracker.takeParked()) {
+      batch.number = this.#nextBatch++;
+      this.#handIns.push(batch);
+    }
+  }
+
+  /** What was gathered becomes a batch with one receipt. */
+  #cutBatch(): void {
+    if (this.#proposals.length === 0) return;
+    this.#add({ kind: 'propose', proposals: this.#proposals }, this.#sinks, this.#bytes);
+    this.#proposals = [];
+    this.#sinks = [];
+    this.#bytes = 0;
+  }
+
+  #add(payload: Payload, sinks: ProposalSink[], bytes: number): void {
+    const expiresAt = this.#clock.now() + this.#timeoutMs;
+    this.#handIns.push(createBatch(this.#nextBatch++, expiresAt, payload, sinks, bytes));
+  }
+}
+
+/** Where numbers begin that a node must not have used before it was started again. */
+export function randomStart(random: () => number): number {
+  return 1 + Math.floor(random() * 2 ** 40) * 2 ** 12;
+}
+
+/** What the core gets of a batch; its number changes when it is handed in again. */
+function inputOf({ number: batch, payload }: ProposalBatch): Input {
+  if (payload.kind === 'propose') return { kind: 'propose', batch, proposals: payload.proposals };
+  const { kind, changes, data, expectedConfigIndex } = payload;
+  return { kind, batch, changes, data, expectedConfigIndex };
+}
+
+export function overloaded(what: string): KontikiError {
+  const text = `too many ${what} wait for an answer on this node. Try again after a short pause.`;
+  return new KontikiError('OVERLOADED', 'not-applied', text);
+}

@@ -1,0 +1,41 @@
+// Whether a node can talk to its leader. It may hear one that it can't reach.
+
+import { KontikiError } from '../../base/errors.ts';
+import { NO_NODE, type NodeId } from '../../raft/types.ts';
+import type { PeerLink } from '../../transport/transport.ts';
+
+/** Null when there is a leader, and it can be reached or is this node. */
+export function leaderProblem(
+  self: NodeId,
+  leader: NodeId,
+  links: readonly PeerLink[],
+): string | null {
+  if (leader === NO_NODE) return `no leader is known${outOfReach(links)}`;
+  if (leader === self) return null;
+  const link = links.find(({ id }) => id === leader);
+  if (link?.state === 'connected') return null;
+  const why = link?.problem ?? 'not connected yet';
+  return `the leader, node ${leader}, can't be reached from here: ${why}`;
+}
+
+/** One of them may lead: this node would not hear of it, for want of the right secret, say. */
+function outOfReach(links: readonly PeerLink[]): string {
+  const down = links.filter(({ state, problem }) => state !== 'connected' && problem !== null);
+  if (down.length === 0) return '';
+  return `, and no way from here to ${down.map(({ id, problem }) => `node ${id} (${problem})`).join(', ')}`;
+}
+
+/** What a call gets that found no way to a leader in time; null when there is one. */
+export function noWayError(
+  self: NodeId,
+  leader: NodeId,
+  links: readonly PeerLink[],
+): KontikiError | null {
+  const problem = leaderProblem(self, leader, links);
+  if (problem === null) return null;
+  const next =
+    leader === NO_NODE
+      ? 'Try again; if it lasts, check that a quorum runs, and that its nodes can connect to each other.'
+      : 'Ask another node, and see that these two can connect to each other.';
+  return new KontikiError('NO_LEADER', 'not-applied', `${problem}. ${next}`);
+}

@@ -1,0 +1,511 @@
+// The turns of a running node: persist, send, apply, answer. Made whole once the log and the state
+// machine are recovered, so nothing here waits to be filled in.
+//
+//   what arrives in a turn          the turn's end, once
+//   messages      --step-->         proposals, reads --step--> core
+//   completions   --step-->         while (ready): store.append, gather messages
+//   proposals, reads: gathered      transport.send, once; machine.apply in one batch; answers
+//
+// Nothing on the path of one proposal allocates more than the proposal itself: no promise, timer
+// or closure. A write that fails stops the node for good (rule 5 of the contract).
+
+import type { Timer } from '../../base/clock.ts';
+import type { KontikiError, Outcome } from '../../base/errors.ts';
+import type { Input, Ready } from '../../raft/io.ts';
+import type { Message } from '../../raft/messages.ts';
+import { Raft } from '../../raft/raft.ts';
+import type {
+  ConfigChange,
+  LogIndex,
+  NodeId,
+  PersistentState,
+  Proposal,
+  SnapshotMeta,
+} from '../../raft/types.ts';
+import { NO_NODE } from '../../raft/types.ts';
+import type { TransportEvents } from '../../transport/transport.ts';
+import { Applier } from './applier.ts';
+import { CommitNews } from './commit-news.ts';
+import { Congestion } from './congestion.ts';
+import { DivergedPeers } from './diverged.ts';
+import type {
+  DriverReport,
+  LoopOptions,
+  ProposalSink,
+  RaftCore,
+  ReadSink,
+} from './driver-types.ts';
+import { internalError, storageError } from './errors.ts';
+import { FarTerms } from './far-terms.ts';
+import { haltError } from './halt-error.ts';
+import { Intake, overloaded, randomStart } from './intake.ts';
+import { noWayError } from './leader-link.ts';
+import { Outgoing } from './outgoing.ts';
+import { Persister } from './persister.ts';
+import { ProposalTracker } from './proposals.ts';
+import { ReadRounds } from './reads.ts';
+import { Refusals } from './refusals.ts';
+import { Snapshots } from './snapshots.ts';
+import { Ticks } from './ticks.ts';
+import { Transfer } from './transfer.ts';
+
+/** More work than this in one turn goes on in the next. */
+const ROUNDS_A_TURN_MAX = 64;
+const SWEEP_MS = 50;
+
+export class Loop implements TransportEvents {
+  readonly core: RaftCore;
+  readonly #options: LoopOptions;
+  readonly #fail: (error: KontikiError) => void;
+  readonly #persister: Persister;
+  readonly #tracker: ProposalTracker;
+  readonly #intake: Intake;
+  readonly #reads: ReadRounds;
+  readonly #refusedReads: Refusals;
+  readonly #applier: Applier;
+  readonly #snapshots: Snapshots;
+  readonly #transfer: Transfer;
+  readonly #ticks: Ticks;
+  readonly #news: CommitNews;
+  readonly #runTurn = () => this.#turn();
+  readonly #runTick = () => this.#tick();
+  readonly #noWay = () =>
+    noWayError(this.#options.raft.id, this.core.leader, this.#options.transport.links());
+
+  #halted = false;
+  #appliedIndex: LogIndex;
+  #scheduled = false;
+  #inTurn = false;
+  /** Something came up during the turn that is for the next one. */
+  #again = false;
+  #seenLeader: NodeId = NO_NODE;
+  #seenLeading = false;
+  #tickTimer: Timer | null = null;
+  #sweptAt = 0;
+  /** The state machine is so far behind that answers would come after their callers have gone. */
+  #isLate = false;
+  readonly #congestion = new Congestion();
+  readonly #outgoing: Outgoing;
+  readonly #farTerms: FarTerms;
+  readonly #diverged: DivergedPeers;
+  #hasJoined = false;
+
+  /** @param fail must end the node, and with it this loop, before it returns. */
+  constructor(options: LoopOptions, state: PersistentState, fail: (error: KontikiError) => void) {
+    this.#options = options;
+    this.#fail = fail;
+    const { store, machine, clock, raft, tickMs, limits, events = {}, replies = null } = options;
+    const createCore = options.createCore ?? ((c, s, a) => new Raft(c, s, a));
+    const electionMs = raft.electionTicks * tickMs;
+    this.#appliedIndex = machine.applied.index;
+    const core = createCore({ ...raft, tickMs }, state, this.#appliedIndex);
+    this.core = core;
+    const tracker = new ProposalTracker(limits, this.#appliedIndex);
+    this.#tracker = tracker;
+    this.#intake = new Intake(
+      {
+        core,
+        tracker,
+        clock,
+        entryBytesMax: raft.entryBytesMax,
+        requestTimeoutMs: limits.requestTimeoutMs,
+        isLate: () => this.#isLate,
+        isLinkUp: peer => options.transport.isUp(peer),
+      },
+      randomStart(raft.random),
+    );
+    this.#refusedReads = new Refusals(options.clock);
+    this.#reads = new ReadRounds({
+      requestTimeoutMs: limits.requestTimeoutMs,
+      pendingMax: limits.pendingMax,
+      retryMs: Math.max(electionMs / 2, 2 * tickMs),
+      groupMs: tickMs,
+      firstNumber: randomStart(raft.random),
+    });
+    this.#persister = new Persister(store, {
+      persisted: (ready, messages, wrote) => this.#persisted(ready, messages, wrote),
+      persistFailed: error => fail(storageError(error)),
+    });
+    const applier = new Applier(
+      { machine, store, clock, limits, events, replies, tracker, state },
+      {
+        applied: index => this.#applied(index),
+        restored: meta => this.#restored(meta),
+        entryAt: index => core.entryAt(index),
+        logBegins: () => {
+          const { snapshotIndex: index, compacted } = core.report();
+          return { index, term: core.entryAt(index)?.term ?? compacted.term };
+        },
+        wake: () => this.#schedule(),
+        rebuilt: () => {
+          this.#snapshots.maker.takeSoon();
+          this.#schedule();
+        },
+        fail,
+      },
+    );
+    this.#applier = applier;
+    this.#snapshots = new Snapshots(options, applier, state.snapshot.last.index, {
+      step: input => this.step(input),
+      fail,
+      compactedIndex: () => core.report().compacted.index,
+    });
+    this.#outgoing = new Outgoing(options.transport, this.#congestion);
+    this.#transfer = new Transfer(core, 2 * electionMs);
+    this.#farTerms = new FarTerms(text => events.log?.('error', text));
+    this.#diverged = new DivergedPeers(options);
+    this.#ticks = new Ticks(core, clock, { tickMs, electionMs });
+    this.#news = new CommitNews(core, clock, () => {
+      if (this.#hasWork()) this.#schedule();
+    });
+  }
+
+  run(): void {
+    const { clock, tickMs } = this.#options;
+    this.#tickTimer = clock.after(tickMs, this.#runTick);
+    if (this.#isAlone()) this.step({ kind: 'campaign' });
+    this.#schedule();
+  }
+
+  /** From here on nothing is sent or written, and nobody is left waiting. */
+  halt(reason: (outcome: Outcome) => KontikiError): void {
+    this.#halted = true;
+    this.#tickTimer?.cancel();
+    this.#news.stop();
+    this.#outgoing.drop();
+    this.#persister.stop();
+    this.#applier.stop();
+    this.#snapshots.receiver.stop();
+    this.#intake.failAll(reason('not-applied'));
+    this.#tracker.failAll(reason);
+    this.#reads.failAll(reason('not-applied'));
+    this.#transfer.fail(reason('unknown'));
+  }
+
+  /** Lets go of snapshot files; after halt(). */
+  close(): Promise<void> {
+    return this.#snapshots.close();
+  }
+
+  /** The state machine includes everything up to here. */
+  get appliedIndex(): LogIndex {
+    return this.#appliedIndex;
+  }
+
+  get lacksState(): boolean {
+    return this.#applier.lacksState;
+  }
+
+  /** Whether this node leads, by the clock (ticks.ts). */
+  get isLeading(): boolean {
+    return this.#ticks.isLeading;
+  }
+
+  leadsFor(ms: number): boolean {
+    return this.#ticks.leadsFor(ms);
+  }
+
+  /** Whether the state machine is in the middle of a batch. */
+  get isMidway(): boolean {
+    return this.#applier.isMidway;
+  }
+
+  report(): Omit<DriverReport, 'state' | 'error'> {
+    const { clock, store, transport, raft, tickMs } = this.#options;
+    const persistOldestMs = this.#persister.oldestMs(clock.now());
+    return {
+      raft: this.core.report(),
+      pendingProposals: this.#tracker.count,
+      pendingBytes: this.#tracker.bytes,
+      pendingReads: this.#reads.count,
+      persistsInFlight: this.#persister.inFlight,
+      persistOldestMs,
+      stalled: persistOldestMs > raft.electionTicks * tickMs,
+      applyBacklog: this.#applier.backlog,
+      sessions: this.#applier.sessions,
+      newestSnapshot: store.newestSnapshot,
+      logBytes: store.logBytes,
+      ticksSkipped: this.#ticks.skipped,
+      links: transport.links(),
+      alarms: this.#diverged.alarms,
+    };
+  }
+
+  // -------------------------------------------------------------------------- what arrives
+
+  propose(proposal: Proposal, sink: ProposalSink, timeoutMs?: number): void {
+    this.#intake.propose(proposal, sink, timeoutMs);
+    this.#schedule();
+  }
+
+  changeMembership(
+    changes: readonly ConfigChange[],
+    data: Uint8Array,
+    expectedConfigIndex: LogIndex,
+    sink: ProposalSink,
+  ): void {
+    this.#intake.changeMembership(changes, data, expectedConfigIndex, sink);
+    this.#schedule();
+  }
+
+  read(sink: ReadSink, timeoutMs?: number): void {
+    const isTaken = this.#reads.add(sink, this.#options.clock.now(), timeoutMs);
+    if (!isTaken) return this.#refusedReads.add(sink, () => overloaded('reads'));
+    this.#schedule();
+  }
+
+  whenApplied(index: LogIndex, sink: ReadSink): void {
+    this.#reads.awaitApplied(sink, index);
+    this.#schedule();
+  }
+
+  transferLeadership(to: NodeId, sink: ReadSink): void {
+    try {
+      this.#transfer.begin(to, sink, this.#options.clock.now());
+    } catch (error) {
+      this.#broke(error);
+    }
+    this.#schedule();
+  }
+
+  /** An input that the core deals with in this turn. */
+  step(input: Input): void {
+    if (this.#halted) return;
+    try {
+      this.core.step(input);
+    } catch (error) {
+      this.#broke(error);
+    }
+    this.#schedule();
+  }
+
+  unreachable(peer: NodeId): void {
+    if (this.#halted) return;
+    this.#intake.linkDown(peer);
+    this.step({ kind: 'unreachable', peer });
+  }
+
+  moving(peer: NodeId): void {
+    this.step({ kind: 'moving', peer });
+  }
+
+  connected(peer: NodeId): void {
+    this.#intake.linkUp(peer);
+    if (this.#halted) return;
+    this.#outgoing.repeatReceipts(peer);
+    if (!this.#outgoing.isEmpty || this.#intake.hasWork) this.#schedule();
+  }
+
+  receive(messages: readonly Message[]): void {
+    if (this.#halted) return;
+    try {
+      if (this.#options.raft.leaseReads) this.#catchUpFor(messages);
+      for (let i = 0; i < messages.length; i++) {
+        const message = messages[i]!;
+        if (this.#farTerms.has(message, this.core.currentTerm)) continue;
+        if (!this.#hasJoined) this.#join(message);
+        this.#diverged.heard(message);
+        this.#intake.heard(message.from);
+        const refusal = this.#congestion.refusal(message, this.core.currentTerm);
+        if (refusal === null) this.core.step({ kind: 'receive', message });
+        else this.#outgoing.add([refusal]);
+      }
+    } catch (error) {
+      this.#broke(error);
+    }
+    if (this.#hasWork()) this.#schedule();
+  }
+
+  #join(message: Message): void {
+    if (message.kind !== 'append' || message.term < this.core.currentTerm) return;
+    this.#hasJoined = true;
+    this.#options.events?.joined?.(Math.max(message.leaderCommit, message.prev.index));
+  }
+
+  #persisted(ready: number, afterPersist: readonly Message[], wrote: boolean): void {
+    if (this.#halted) return;
+    this.#outgoing.add(afterPersist);
+    if (wrote) this.step({ kind: 'persisted', ready });
+  }
+
+  #applied(index: LogIndex): void {
+    this.#appliedIndex = index;
+    this.core.step({ kind: 'applied', index });
+    this.#snapshots.maker.appliedTo(index);
+  }
+
+  #restored(meta: SnapshotMeta): void {
+    this.#appliedIndex = meta.last.index;
+    this.#snapshots.maker.restored(meta);
+    this.#diverged.keepMembers(meta.config);
+    this.#options.events?.restored?.(meta);
+    this.step({ kind: 'applied', index: meta.last.index });
+  }
+
+  #tick(): void {
+    if (this.#halted) return;
+    const { clock } = this.#options;
+    const now = clock.now();
+    try {
+      this.#ticks.catchUp(now);
+      this.#tickTimer = clock.after(this.#ticks.untilNext(now), this.#runTick);
+      this.#intake.tick();
+      if (now - this.#sweptAt >= SWEEP_MS) this.#sweep(now);
+      if (this.#hasWork()) this.#schedule();
+    } catch (error) {
+      this.#broke(error);
+    }
+  }
+
+  /** What comes in before the tick's timer may be an answer to a lease, or a follower's read. */
+  #catchUpFor(messages: readonly Message[]): void {
+    if (messages.some(({ kind }) => kind === 'readIndex')) this.#ticks.catchUpForRead();
+    else this.#ticks.catchUp(this.#options.clock.now());
+  }
+
+  #sweep(now: number): void {
+    this.#sweptAt = now;
+    this.#tracker.expire(now, this.#noWay);
+    this.#reads.expire(now, this.#noWay);
+    this.#transfer.check(now);
+    this.#snapshots.sweep(now);
+  }
+
+  // -------------------------------------------------------------------------- the turn
+
+  /** Most ticks and many answers change nothing: an idle node must not cost a turn for each. */
+  #hasWork(): boolean {
+    const { hasReady, leader, isLeader } = this.core;
+    const hasChanged = leader !== this.#seenLeader || isLeader !== this.#seenLeading;
+    return hasReady || hasChanged || this.#reads.count > 0 || this.#intake.hasWork;
+  }
+
+  #schedule(): void {
+    if (this.#inTurn) this.#again = true;
+    if (this.#scheduled || this.#inTurn || this.#halted) return;
+    this.#scheduled = true;
+    this.#options.clock.endOfTurn(this.#runTurn);
+  }
+
+  #turn(): void {
+    this.#scheduled = false;
+    if (this.#halted) return;
+    this.#inTurn = true;
+    this.#again = false;
+    let goesOn = false;
+    try {
+      goesOn = this.#runRounds();
+      this.#options.store.flush();
+    } catch (error) {
+      this.#broke(error);
+    }
+    this.#inTurn = false;
+    this.#news.watch();
+    if (goesOn || this.#again) this.#schedule();
+  }
+
+  /** True when work is left for the next turn. */
+  #runRounds(): boolean {
+    const now = this.#options.clock.now();
+    this.#observe();
+    this.#intake.handIn();
+    this.#askRead(now);
+    for (let round = 0; round < ROUNDS_A_TURN_MAX; round++) {
+      const worked = this.#drain(now);
+      if (!this.#halted) this.#outgoing.send();
+      const more = this.#applier.run(this.#persister.persistedReady);
+      this.#measure(now);
+      if (!this.#applier.isRebuilding) this.#reads.appliedTo(this.#appliedIndex);
+      if (more) return true;
+      if (!worked || this.#halted) return false;
+    }
+    return true;
+  }
+
+  /** Looks how the state machine keeps up. */
+  #measure(now: number): void {
+    const { limits, raft } = this.#options;
+    // Entries that came while the backlog was growing wait longer still, and should be answered in
+    // time.
+    const isElsewhere = this.#options.machine.working !== undefined;
+    this.#isLate = !isElsewhere && this.#applier.lagMs(now) > limits.requestTimeoutMs / 4;
+    const bytesMax = Math.min(limits.applyBacklogBytesMax, raft.heldBytesMax);
+    const { backlogBytes } = this.#applier;
+    this.#congestion.measure(backlogBytes, bytesMax, () => this.core.report().last.index);
+  }
+
+  /** Tells of a change of leadership. */
+  #observe(): void {
+    if (this.#halted) return;
+    const { leader, isLeader } = this.core;
+    if (leader === this.#seenLeader && isLeader === this.#seenLeading) return;
+    this.#seenLeader = leader;
+    this.#seenLeading = isLeader;
+    if (leader !== NO_NODE) this.#tracker.leaderChanged(leader);
+    this.#transfer.check(this.#options.clock.now());
+    const { events } = this.#options;
+    if (events?.leaderChanged === undefined) return;
+    const { currentTerm, role } = this.core.report();
+    events.leaderChanged(leader, currentTerm, role);
+  }
+
+  #askRead(now: number): void {
+    const read = this.#reads.ask(now);
+    if (read === 0) return;
+    if (this.#options.raft.leaseReads) this.#ticks.catchUpForRead();
+    this.core.step({ kind: 'readIndex', read });
+  }
+
+  /** Takes what the core has decided; false when that was nothing. */
+  #drain(now: number): boolean {
+    let ready = this.core.ready();
+    if (ready === null) return false;
+    for (let i = 0; ready !== null && i < ROUNDS_A_TURN_MAX; i++) {
+      this.#take(ready, now);
+      ready = this.#halted ? null : this.core.ready();
+    }
+    if (ready !== null) this.#take(ready, now);
+    return true;
+  }
+
+  #take(ready: Ready, now: number): void {
+    if (ready.halt !== null) return this.#fail(haltError(ready.halt, this.#options.words));
+    const { receipts, reads, messages, snapshotReads, snapshotWrites } = ready;
+    const { sender, receiver } = this.#snapshots;
+    for (let i = 0; i < receipts.length; i++) this.#tracker.receipt(receipts[i]!);
+    this.#outgoing.add(messages);
+    this.#announceConfigs(ready);
+    this.#persister.submit(ready, now);
+    if (ready.snapshot !== null) this.#applier.enqueueSnapshot(ready.snapshot, ready.number);
+    if (ready.committed.length > 0) this.#options.events?.committed?.(ready.committed);
+    this.#applier.enqueue(ready.committed);
+    for (let i = 0; i < snapshotReads.length; i++) sender.read(snapshotReads[i]!);
+    for (let i = 0; i < snapshotWrites.length; i++) receiver.write(snapshotWrites[i]!);
+    for (let i = 0; i < reads.length; i++) {
+      if (this.#reads.answer(reads[i]!, now)) this.#askRead(now);
+    }
+  }
+
+  #announceConfigs({ entries }: Ready): void {
+    const { events } = this.#options;
+    for (let i = 0; i < entries.length; i++) {
+      const entry = entries[i]!;
+      if (entry.config === null) continue;
+      this.#diverged.keepMembers(entry.config);
+      events?.configAppended?.(entry);
+    }
+  }
+
+  // --------------------------------------------------------------------------
+
+  /** The only voter has nobody to wait for. */
+  #isAlone(): boolean {
+    const { voters, outgoing } = this.core.report().config;
+    return outgoing.length === 0 && voters.length === 1 && voters[0] === this.#options.raft.id;
+  }
+
+  /** An exception is a broken assumption or a broken machine: the node stops. */
+  #broke(error: unknown): void {
+    this.#fail(internalError(error));
+  }
+}

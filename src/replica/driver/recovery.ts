@@ -1,0 +1,177 @@
+// What a node knows when it starts: its log as storage recovered it, and a state machine brought to
+// a state that the log can go on from. Refuses to start where the two contradict each other.
+
+import type { Clock } from '../../base/clock.ts';
+import { KontikiError } from '../../base/errors.ts';
+import type {
+  Configuration,
+  LogId,
+  LogIndex,
+  NodeId,
+  PersistentState,
+  SnapshotMeta,
+} from '../../raft/types.ts';
+import { NO_NODE, ORIGIN } from '../../raft/types.ts';
+import { type LogStore, StorageError } from '../../storage/log-store.ts';
+import { restoreMachine } from './applier.ts';
+import type { DriverEvents } from './driver-types.ts';
+import { storageError } from './errors.ts';
+import type { Machine } from './machine.ts';
+import { isOfOtherHistory } from './state-mark.ts';
+
+const LOST =
+  'A part of the log is lost, and with it what this node has acknowledged. Remove this member from ' +
+  'the cluster, and add it anew with an empty data directory.';
+
+const OTHER_HISTORY =
+  'the state and the log in this directory are of different histories: one is an old copy, or is of another cluster. ' +
+  'Put back both from one copy, or remove the state where other members run: they send theirs.';
+
+export async function recover(
+  store: LogStore,
+  machine: Machine,
+  initialConfig: Configuration,
+  clock: Clock,
+  events: DriverEvents = {},
+): Promise<PersistentState> {
+  const diverged = store.notes?.diverged;
+  if (diverged !== undefined) throw new KontikiError('HISTORY_DIVERGED', 'not-applied', diverged);
+  const recovered = store.recovered;
+  if (recovered === null) return bootstrap(store, machine, initialConfig);
+  await bringUp(machine, store, recovered, clock, events);
+  checkAgainstLog(machine.applied, recovered);
+  if (isOfOtherHistory(machine, recovered)) throw mismatch(OTHER_HISTORY);
+  tellOfLaterSnapshot(store, recovered, events);
+  return recovered;
+}
+
+/** A crash while a leader's snapshot is installed leaves the same picture, so the node starts. */
+function tellOfLaterSnapshot(store: LogStore, state: PersistentState, { log }: DriverEvents): void {
+  const inFile = store.newestSnapshot?.last.index ?? 0;
+  const inLog = lastIndexOf(state);
+  if (inFile <= inLog) return;
+  const what = `a snapshot reaches index ${inFile} and is not used, for the log ends at ${inLog}`;
+  log?.('warn', `${what}. If an old copy of the log was put back, later writes are missing here.`);
+}
+
+function lastIndexOf({ snapshot, entries }: PersistentState): LogIndex {
+  return Math.max(entries.at(-1)?.index ?? 0, snapshot.last.index);
+}
+
+/**
+ * Somebody else may have the state. What this node has acknowledged is in its log, so it goes on voting and
+ * storing, and the leader sends it a snapshot (docs/adr/0020).
+ */
+export function hasOthers(own: NodeId, { snapshot, entries }: PersistentState): boolean {
+  const changed = entries.findLast(({ config }) => config !== null);
+  const { voters } = changed?.config ?? snapshot.config;
+  // A new node may have been sent entries, and not yet the one that names the members.
+  return voters.length !== 1 || voters[0] !== own;
+}
+
+/**
+ * Brings the machine to a state that the log goes on from; leaves it as it is when that one is lost
+ * and others have it.
+ */
+async function bringUp(
+  machine: Machine,
+  store: LogStore,
+  recovered: PersistentState,
+  clock: Clock,
+  { log }: DriverEvents,
+): Promise<void> {
+  const { snapshot } = recovered;
+  const ahead = snapshotAhead(store, machine, recovered);
+  const isDamaged = ahead !== null && !(await isRestored(machine, store, ahead, clock));
+  if (machine.applied.index < snapshot.last.index) {
+    await restoreMachine(machine, store, snapshot, clock).catch(error => {
+      const isLost = storageError(error).code === 'STORAGE_CORRUPT';
+      if (!isLost || !hasOthers(store.identity.nodeId, recovered)) throw error;
+      const what = `the state up to index ${snapshot.last.index} is lost`;
+      log?.(
+        'warn',
+        `${what}. The log is whole, so this node takes part and asks the leader for it.`,
+      );
+    });
+  }
+  if (!isDamaged) return;
+  const what = `the snapshot at index ${ahead.last.index} is damaged`;
+  log?.('warn', `${what}. The log has what it holds, so it is removed and not missed.`);
+  // Left in place, the damaged file could be taken for a good one when the state is at that index
+  // again.
+  await store.removeSnapshotsExcept(snapshot.last);
+}
+
+async function bootstrap(
+  store: LogStore,
+  machine: Machine,
+  config: Configuration,
+): Promise<PersistentState> {
+  if (machine.applied.index > 0) {
+    const text = `the state machine holds index ${machine.applied.index}, but the log is new.`;
+    throw mismatch(`${text} Remove the state machine's data, or bring the log back.`);
+  }
+  const state: PersistentState = {
+    hardState: { currentTerm: 0, votedFor: NO_NODE, commitIndex: 0 },
+    snapshot: { last: ORIGIN, config, configIndex: 0 },
+    entries: [],
+  };
+  await store.bootstrap(state);
+  return state;
+}
+
+/**
+ * A file that spares an empty machine a part of the log; null when there is none. A machine with a
+ * state of its own goes on from there: another one would need the room of both on its disk.
+ */
+function snapshotAhead(
+  store: LogStore,
+  machine: Machine,
+  { snapshot, entries }: PersistentState,
+): SnapshotMeta | null {
+  const newest = store.newestSnapshot;
+  if (newest === null || newest.last.index <= snapshot.last.index) return null;
+  if (machine.applied.index > 0 && machine.applied.index >= snapshot.last.index) return null;
+  // It is good only where the log agrees with it: a received one whose record was not yet written is
+  // not part of this log.
+  const entry = entries.find(({ index }) => index === newest.last.index);
+  return entry?.term === newest.last.term ? newest : null;
+}
+
+/** False when the file is damaged: the machine is then as it was. */
+async function isRestored(
+  machine: Machine,
+  store: LogStore,
+  meta: SnapshotMeta,
+  clock: Clock,
+): Promise<boolean> {
+  try {
+    await restoreMachine(machine, store, meta, clock);
+    return true;
+  } catch (error) {
+    if (!(error instanceof StorageError) || error.code !== 'CORRUPT') throw error;
+    return false;
+  }
+}
+
+function checkAgainstLog(applied: LogId, state: PersistentState): void {
+  const { entries } = state;
+  const lastIndex = lastIndexOf(state);
+  if (applied.index > lastIndex) {
+    const text = `the state machine holds index ${applied.index}, the log ends at ${lastIndex}.`;
+    throw lost(`${text} ${LOST}`);
+  }
+  const entry = entries.find(({ index }) => index === applied.index);
+  if (entry !== undefined && entry.term !== applied.term) {
+    const terms = `term ${applied.term} in the state machine, term ${entry.term} in the log`;
+    throw mismatch(`index ${applied.index} has ${terms}. Log and state belong to different nodes.`);
+  }
+}
+
+function lost(text: string): KontikiError {
+  return new KontikiError('STORAGE_LOST', 'not-applied', text);
+}
+
+function mismatch(text: string): KontikiError {
+  return new KontikiError('STORAGE_MISMATCH', 'not-applied', text);
+}

@@ -1,0 +1,81 @@
+// The core's time: one tick for each interval that has passed, however late the event loop was, and word of
+// it when the machine stood still together with its clock.
+
+import type { Clock } from '../../base/clock.ts';
+import type { Input } from '../../raft/io.ts';
+import type { RaftCore } from './driver-types.ts';
+import { Suspension } from './suspension.ts';
+
+/** After a pause of the event loop, more ticks at once would start elections on stale news. */
+const TICKS_AT_ONCE_MAX = 3;
+const TICK: Input = { kind: 'tick' };
+const SUSPENDED: Input = { kind: 'suspended' };
+
+export class Ticks {
+  readonly #core: RaftCore;
+  readonly #clock: Clock;
+  readonly #tickMs: number;
+  readonly #suspension: Suspension;
+  #tickedAt: number;
+  #skipped = 0;
+
+  constructor(
+    core: RaftCore,
+    clock: Clock,
+    times: { readonly tickMs: number; readonly electionMs: number },
+  ) {
+    this.#core = core;
+    this.#clock = clock;
+    this.#tickMs = times.tickMs;
+    this.#suspension = new Suspension(clock, times.tickMs, times.electionMs);
+    this.#tickedAt = clock.now();
+  }
+
+  /**
+   * Whether this node leads, by the clock: after a pause another node may lead, until a quorum says
+   * that none does.
+   */
+  get isLeading(): boolean {
+    return this.leadsFor(0);
+  }
+
+  /** Whether this node still leads when so much time has passed. */
+  leadsFor(ms: number): boolean {
+    if (!this.#core.isLeader || this.#suspension.isLikely) return false;
+    const passed = Math.floor((this.#clock.now() + ms - this.#tickedAt) / this.#tickMs);
+    return this.#core.leadsNow(Math.max(0, passed));
+  }
+
+  /** Ticks left out because the event loop was late. */
+  get skipped(): number {
+    return this.#skipped;
+  }
+
+  untilNext(now: number): number {
+    return Math.max(this.#tickedAt + this.#tickMs - now, 0);
+  }
+
+  /** Steps the ticks that are due, a few at the most; the rest is told as missed. */
+  catchUp(now: number): void {
+    const due = Math.floor((now - this.#tickedAt) / this.#tickMs);
+    const ticks = Math.min(due, TICKS_AT_ONCE_MAX);
+    const missed = due - ticks;
+    this.#skipped += missed;
+    // The rest of a tick counts for the next one. Dropped at each pause, it would let leases
+    // outlive their time.
+    this.#tickedAt += due * this.#tickMs;
+    for (let i = 0; i < ticks; i++) {
+      this.#core.step(i === 0 && missed > 0 ? { kind: 'tick', missed } : TICK);
+    }
+    if (this.#suspension.noticed()) this.#core.step(SUSPENDED);
+  }
+
+  /**
+   * Before a read is answered, perhaps under a lease: that must not outlive a pause of the process, and
+   * where nobody can tell whether the machine stood still there is none.
+   */
+  catchUpForRead(): void {
+    this.catchUp(this.#clock.now());
+    if (this.#clock.wall === undefined) this.#core.step(SUSPENDED);
+  }
+}

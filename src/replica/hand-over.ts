@@ -1,0 +1,32 @@
+// A leader that is about to stop names its successor, so that writes go on without an election
+// (dissertation §3.10).
+
+import type { KontikiError } from '../base/errors.ts';
+import type { NodeId } from '../raft/types.ts';
+import { NO_NODE } from '../raft/types.ts';
+import type { Driver } from './driver/driver.ts';
+
+export interface HandOver {
+  /** NO_NODE when this node did not lead, or nobody is there to take over. */
+  readonly to: NodeId;
+  /** Null when it worked. */
+  readonly error: KontikiError | null;
+}
+
+/** Resolves once another node leads, or none will; takes two election timeouts at the most. */
+export function handOver(driver: Driver): Promise<HandOver> {
+  if (!driver.isLeader) return Promise.resolve({ to: NO_NODE, error: null });
+  const { raft, links } = driver.report();
+  const connected = new Set(links.filter(link => link.state === 'connected').map(({ id }) => id));
+  const best = raft.progress
+    .filter(({ id }) => raft.config.voters.includes(id) && connected.has(id))
+    .sort((a, b) => b.matchIndex - a.matchIndex)[0];
+  if (best === undefined) return Promise.resolve({ to: NO_NODE, error: null });
+  const to = best.id;
+  return new Promise(resolve => {
+    driver.transferLeadership(to, {
+      ready: () => resolve({ to, error: null }),
+      failed: error => resolve({ to, error }),
+    });
+  });
+}

@@ -1,0 +1,40 @@
+// What a node is given to keep its data in and to reach the others by. The kinds that run on a real
+// machine are in system-storage.ts and system-transport.ts; the simulator has its own.
+
+import type { LogLevel } from '../base/log.ts';
+import type { NodeId } from '../raft/types.ts';
+import type { Identity, LogStore } from '../storage/log-store.ts';
+import type { GuardedTransport } from '../transport/transport.ts';
+
+export interface StorageRequest {
+  readonly trailingEntries: number;
+  readonly log: (level: LogLevel, message: string) => void;
+  /** Data of another node than was asked for is taken as it is: it says who this is. */
+  readonly isAnyNode?: boolean;
+}
+
+export interface StorageKind {
+  /**
+   * Plain data from which another thread makes this kind anew. A kind without it can't leave its
+   * own thread.
+   */
+  readonly recipe?: unknown;
+  /** `identity` is for a new store; one that has data keeps its own cluster and birth. */
+  open(identity: Identity, request: StorageRequest): Promise<LogStore>;
+}
+
+export interface TransportRequest {
+  readonly clusterId: number;
+  readonly nodeId: NodeId;
+  /** Under which the others find this node. */
+  readonly address: string;
+  /** How log lines call a node; its id when left out. */
+  readonly nameOf?: (node: NodeId) => string;
+  readonly log: (level: LogLevel, message: string) => void;
+}
+
+export interface TransportKind {
+  /** See StorageKind. */
+  readonly recipe?: unknown;
+  create(request: TransportRequest): GuardedTransport;
+}

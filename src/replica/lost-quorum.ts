@@ -1,0 +1,242 @@
+// When most voters are gone for good, nobody can lead, and nobody can be removed either. Then a person may
+// decide that one member's data goes on alone, as a new cluster. Whatever the lost ones had acknowledged
+// beyond it is gone with them, so this says what it knows first, and asks.
+
+import { type Random, randomId } from '../base/clock.ts';
+import { KontikiError } from '../base/errors.ts';
+import { AddressBook, bookData, type Page, type Wish } from '../members/address-book.ts';
+import { isVoter, majority } from '../raft/quorum.ts';
+import type { Entry, HardState, LogId, NodeId, PersistentState } from '../raft/types.ts';
+import type { LogStore } from '../storage/log-store.ts';
+import type { Answer, GuardedTransport } from '../transport/transport.ts';
+import { startError } from './driver/errors.ts';
+import type { configsIn } from './members/membership.ts';
+import { isNewer } from './members/succession.ts';
+
+/** What is known before the decision. */
+export interface Loss {
+  /** The newest entry here. Acknowledged ones after it are lost. */
+  readonly last: LogId;
+  /** Known to be committed here; entries after it were perhaps never acknowledged, and will count. */
+  readonly commitIndex: number;
+  readonly voters: readonly NodeId[];
+  /** This member, or another one, was told that another cluster has taken the place of this one. */
+  readonly isFollowed: boolean;
+  /** The other voters: whether they answer, and have data that may be newer. */
+  readonly others: readonly {
+    readonly id: NodeId;
+    readonly hasData: boolean;
+    /** It was told that another cluster has followed this one, and elects nobody here. */
+    readonly standsAside: boolean;
+    /** Null when it answers. */
+    readonly problem: string | null;
+    /** Where somebody listens who may have data; null if nobody does, or he has shown that he has none. */
+    readonly runsAt: string | null;
+  }[];
+}
+
+/** Shown what may be lost; anything but true changes nothing. */
+export type Accept = (loss: Loss) => boolean | Promise<boolean>;
+
+export function newestPage(
+  { identity }: Pick<LogStore, 'identity'>,
+  [first, ...later]: ReturnType<typeof configsIn>,
+): Page {
+  const book = new AddressBook(identity.clusterId);
+  if (first !== undefined) book.restore(first);
+  for (const entry of later) book.append(entry);
+  return book.newest;
+}
+
+export interface AloneParts {
+  readonly store: LogStore;
+  /** Used to ask the others; it is not started. */
+  readonly transport: GuardedTransport;
+  /** The last one in the data of this member. */
+  readonly page: Page;
+  /**
+   * Where else members may be, for one that is overlooked may live. Where the data says something different,
+   * this is written down.
+   */
+  readonly settings?: ReadonlyMap<NodeId, string>;
+  readonly acceptSecondCluster: boolean;
+  readonly random: Random;
+  /** How errors call a node. */
+  readonly nameOf: (id: NodeId) => string;
+  /** How to say `acceptSecondCluster`. */
+  readonly force: string;
+}
+
+/** Closes the store and the transport in any case. */
+export async function goOnAlone(parts: AloneParts, accept: Accept): Promise<boolean> {
+  const { store, transport } = parts;
+  try {
+    const state = memberState(store);
+    const loss = await survey(parts, state);
+    // Members that stand aside for another cluster have their data, and are a quorum of nothing.
+    const isOver = standsAside(parts);
+    const alive = 1 + loss.others.filter(other => other.hasData && !other.standsAside).length;
+    // A member with another history is part of no quorum either.
+    const isDiverged = store.notes?.diverged !== undefined;
+    const isQuorum = !isOver && !isDiverged && alive >= majority(loss.voters.length);
+    if (isQuorum) throw quorumLives(alive, loss.voters.length);
+    if (!(await accept(loss))) return false;
+    if (!parts.acceptSecondCluster) checkNobodyRuns(loss, parts);
+    await write(parts, state);
+    if (isOver) await store.keepHeir(null);
+    if (isDiverged) await store.keepNote?.('diverged', null);
+    return true;
+  } finally {
+    await transport.close();
+    await store.close();
+  }
+}
+
+function memberState({ recovered, identity }: LogStore): PersistentState {
+  const { nodeId: id } = identity;
+  if (recovered !== null && isVoter(configOf(recovered), id)) return recovered;
+  const text = `node ${id} has no data of a cluster in which it votes, so nothing can go on from it.`;
+  throw new KontikiError('STORAGE_MISMATCH', 'not-applied', text);
+}
+
+function configOf({ snapshot, entries }: PersistentState) {
+  return entries.findLast(({ config }) => config !== null)?.config ?? snapshot.config;
+}
+
+function lastOf({ snapshot, entries }: PersistentState): LogId {
+  const entry = entries.at(-1);
+  return entry === undefined || entry.index < snapshot.last.index ? snapshot.last : entry;
+}
+
+async function survey(parts: AloneParts, state: PersistentState): Promise<Loss> {
+  const { store, transport, page } = parts;
+  const { voters, outgoing } = configOf(state);
+  const ask = (address: string) =>
+    new Promise<Answer>((resolve, reject) => {
+      transport.ask(address, answer => {
+        if (isWithout(store.identity, answer)) reject(wentOn(address));
+        else resolve(answer);
+      });
+    });
+  const lookFor = async (id: NodeId): Promise<Loss['others'][number]> => {
+    const places = placesOf(id, parts);
+    const found = await Promise.all(
+      places.map(async address => describe(id, address, await ask(address), page)),
+    );
+    const unknown = { ...NOTHING, id, problem: 'its address is not known', runsAt: null };
+    return found.find(({ hasData }) => hasData) ?? found.find(isThere) ?? found[0] ?? unknown;
+  };
+  const all = [...new Set([...voters, ...outgoing])];
+  const others = all.filter(id => id !== store.identity.nodeId);
+  const { term, index } = lastOf(state);
+  const found = await Promise.all(others.map(lookFor));
+  return {
+    last: { term, index },
+    commitIndex: state.hardState.commitIndex,
+    voters: all,
+    isFollowed: standsAside(parts) || found.some(other => other.standsAside),
+    others: found,
+  };
+}
+
+function standsAside({ store, page }: AloneParts): boolean {
+  return store.identity.heir?.of === page.cluster;
+}
+
+function isThere({ runsAt }: Loss['others'][number]): boolean {
+  return runsAt !== null;
+}
+
+/** The one to write down comes first. */
+function placesOf(id: NodeId, { page, settings }: AloneParts): string[] {
+  const places = [settings?.get(id) ?? '', page.members.get(id)?.address ?? ''];
+  return [...new Set(places)].filter(address => address !== '');
+}
+
+/** Whoever answers has data of a cluster in which this replica has no place any more. */
+function isWithout({ nodeId, birth }: LogStore['identity'], answer: Answer): boolean {
+  if (answer.problem !== null || answer.introduction.cluster === 0) return false;
+  return !answer.introduction.members.some(known => known.id === nodeId && known.birth === birth);
+}
+
+const NOTHING = { hasData: false, standsAside: false };
+
+function describe(id: NodeId, address: string, answer: Answer, page: Page): Loss['others'][number] {
+  if (answer.problem !== null) {
+    const { problem, isThere } = answer;
+    return { ...NOTHING, id, problem, runsAt: isThere === true ? address : null };
+  }
+  if (answer.node !== id) {
+    return { ...NOTHING, id, problem: `node ${answer.node} lives there`, runsAt: null };
+  }
+  const { cluster, origin } = answer.introduction;
+  const hasData = cluster !== 0;
+  const standsAside = origin !== null && isNewer(origin, page.origin);
+  return { id, hasData, standsAside, problem: null, runsAt: hasData ? address : null };
+}
+
+/** With other secrets or certificates than the members have, a living one looks like a lost one. */
+function checkNobodyRuns({ others }: Loss, { nameOf, force }: AloneParts): void {
+  const running = others.filter(isThere);
+  if (running.length === 0) return;
+  const names = running.map(({ id, runsAt, problem }) => {
+    return `${nameOf(id)} at ${runsAt} (${problem ?? 'it has data'})`;
+  });
+  const text =
+    `somebody listens where the cluster has ${names.join(', ')}. Members that live are not lost: they could go ` +
+    'on as the old cluster, beside the new one, and both would accept writes. Stop them first. If they gave no ' +
+    'clear answer, ask again with the secret or the certificates that they have. ' +
+    `${force} goes on in spite of that danger.`;
+  throw new KontikiError('MEMBERSHIP_INVALID', 'not-applied', text);
+}
+
+/** One entry by which this replica is all there is, in a term that nobody has led. */
+function write(parts: AloneParts, state: PersistentState): Promise<void> {
+  const { store, random } = parts;
+  const { nodeId: id, birth = 0 } = store.identity;
+  const { voters, outgoing, learners } = configOf(state);
+  const { formats } = parts.page;
+  const last = lastOf(state);
+  const term = Math.max(state.hardState.currentTerm, last.term) + 1;
+  // Whoever comes back with an empty directory gets its former place.
+  const wishes = new Map<NodeId, Wish>();
+  for (const other of new Set([...voters, ...outgoing, ...learners])) {
+    const votes = !learners.includes(other);
+    const [address = ''] = placesOf(other, parts);
+    if (other !== id) wishes.set(other, { address, birth: 0, votes });
+  }
+  const [own = ''] = placesOf(id, parts);
+  const members = new Map([[id, { address: own, birth }]]);
+  // Members that come with their old data learn by it that they are not to go on.
+  const origin = { birth, index: last.index + 1 };
+  const entry: Entry = {
+    ...{ term, index: last.index + 1, kind: 'config', session: 0, sequence: 0 },
+    data: bookData({ cluster: randomId(random), members, origin, formats }, undefined, wishes),
+    config: { voters: [id], outgoing: [], learners: [], learnersNext: [] },
+  };
+  const { commitIndex } = state.hardState;
+  const hardState: HardState = { currentTerm: term, votedFor: id, commitIndex };
+  return new Promise((resolve, reject) => {
+    store.append({ hardState, entries: [entry], snapshot: null }, error => {
+      if (error === null) resolve();
+      else reject(startError(error));
+    });
+    store.flush();
+  });
+}
+
+function wentOn(address: string): KontikiError {
+  const text =
+    `the member at ${address} runs in a cluster that goes on without this data. To take part there, ` +
+    'empty this directory and start the node. If this data shall go on instead, stop that member first.';
+  return new KontikiError('MEMBERSHIP_INVALID', 'not-applied', text);
+}
+
+function quorumLives(alive: number, voters: number): KontikiError {
+  const others =
+    alive === voters ? '' : ', and replace those that have lost their data, one by one';
+  const text =
+    `${alive} of ${voters} voters have their data, this one included: the quorum is not lost. ` +
+    `Start this node${others}.`;
+  return new KontikiError('MEMBERSHIP_INVALID', 'not-applied', text);
+}

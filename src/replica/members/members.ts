@@ -1,0 +1,161 @@
+// The members as an application changes them: each call says what shall be, and resolves once it is so.
+// What it takes on the way is the leader's work (tending.ts) and goes on when the caller, the leader or
+// the new node stops meanwhile.
+
+import type { Signal } from '../../base/abort.ts';
+import { checkId, checkNames, invalid } from '../../base/check-options.ts';
+import { type Clock, pause } from '../../base/clock.ts';
+import { type ErrorCode, KontikiError } from '../../base/errors.ts';
+import type { Page, Residence, Wish } from '../../members/address-book.ts';
+import { isMember } from '../../raft/quorum.ts';
+import type { Configuration, NodeId } from '../../raft/types.ts';
+
+export interface MemberInfo {
+  readonly id: NodeId;
+  readonly address: string;
+  /** A learner receives everything and counts for nothing. */
+  readonly votes: boolean;
+  /** On its way to the place that was asked for: it still catches up, or has not come yet. */
+  readonly isComing: boolean;
+}
+
+export interface AddOptions {
+  /** `host:port`; not needed for a node that runs already and waits to be added. */
+  readonly address?: string;
+  /** False: it stays a learner. Default true: it votes once it has caught up. */
+  readonly votes?: boolean;
+  /** Don't ask who lives at the address: the node comes later. Default false. */
+  readonly force?: boolean;
+  /** Ends the waiting, not the change. */
+  readonly signal?: Signal;
+}
+
+/** One step; what it leaves out stays as it is. */
+export interface MembersChange {
+  readonly remove?: NodeId;
+  /** A learner that shall vote from now on. */
+  readonly promote?: NodeId;
+  readonly members?: ReadonlyMap<NodeId, Residence>;
+  readonly wishes?: ReadonlyMap<NodeId, Wish>;
+  /** What the cluster uses from now on (formats.ts). */
+  readonly formats?: number;
+}
+
+/** What the calls need of a running node. */
+export interface MembersHost {
+  readonly clock: Clock;
+  /** The newest committed configuration. */
+  page(): Page;
+  /** Who answers at the address, or where the node itself has said that it is. */
+  visit(id: NodeId, address: string | undefined): Promise<Residence>;
+  write(change: MembersChange): Promise<Configuration>;
+  /** Resolves once `isSo` holds for the newest committed configuration. */
+  until(isSo: (page: Page) => boolean, signal?: Signal): Promise<void>;
+}
+
+/** The cluster is busy with another change, or has just got its leader. */
+const PASSING: readonly ErrorCode[] = [
+  'MEMBERSHIP_IN_PROGRESS',
+  'MEMBERSHIP_NOT_READY',
+  'MEMBERSHIP_CONFLICT',
+  'TRANSFER_IN_PROGRESS',
+];
+const RETRY_MS = 50;
+const TRIES_MAX = 100;
+
+/** The members as a node's user changes them. */
+export type MemberCalls = Pick<Members, 'list' | 'add' | 'replace' | 'remove' | 'move'>;
+
+export class Members {
+  readonly #host: MembersHost;
+
+  constructor(host: MembersHost) {
+    this.#host = host;
+  }
+
+  /** The members as this node knows them. */
+  list(): MemberInfo[] {
+    const { config, members, wishes } = this.#host.page();
+    const all = new Map([...wishes, ...members]);
+    return [...all]
+      .map(([id, { address }]) => {
+        return { id, address, votes: config.voters.includes(id), isComing: wishes.has(id) };
+      })
+      .sort((a, b) => a.id - b.id);
+  }
+
+  /** The node gets the log as a learner, and votes once it has caught up. */
+  async add(id: NodeId, options: AddOptions = {}): Promise<void> {
+    checkId('id', id);
+    checkNames(options, ['address', 'votes', 'force', 'signal']);
+    const { address, votes = true, force = false, signal } = options;
+    if (force && address === undefined) throw invalid('with `force`, add() needs the address.');
+    const residence = force ? { address: address!, birth: 0 } : await this.#host.visit(id, address);
+    await this.edit(() => {
+      if (isMember(this.#host.page().config, id)) {
+        throw invalid(`node ${id} is a member already. If it has lost its data: replace(${id}).`);
+      }
+      return { wishes: new Map([[id, { ...residence, votes }]]) };
+    });
+    await this.#fulfilled(id, signal);
+  }
+
+  /** For a member whose data is gone: it must run again, with an empty directory and its old id. */
+  async replace(id: NodeId, options: Pick<AddOptions, 'address' | 'signal'> = {}): Promise<void> {
+    checkId('id', id);
+    checkNames(options, ['address', 'signal']);
+    const known = this.#host.page().members.get(id);
+    const residence = await this.#host.visit(id, options.address ?? known?.address);
+    await this.edit(() => {
+      const { config, members } = this.#host.page();
+      if (members.get(id)?.birth === residence.birth) {
+        throw invalid(`node ${id} has its data and is a member: there is nothing to replace.`);
+      }
+      const votes = !config.learners.includes(id);
+      return { wishes: new Map([[id, { ...residence, votes }]]) };
+    });
+    await this.#fulfilled(id, options.signal);
+  }
+
+  /** Resolves once the removal is committed. The node is told, and ends. */
+  async remove(id: NodeId): Promise<void> {
+    checkId('id', id);
+    await this.edit(() => ({ remove: id }));
+  }
+
+  /** A member that moved says so by itself when it starts; this is for one that can't reach anybody. */
+  async move(id: NodeId, address: string): Promise<void> {
+    checkId('id', id);
+    const { birth } = await this.#host.visit(id, address);
+    await this.edit(() => {
+      if (this.#host.page().members.get(id)?.birth !== birth) {
+        throw invalid(`the node at ${address} is not the member ${id}, but a new one of that id.`);
+      }
+      return { members: new Map([[id, { address, birth }]]) };
+    });
+  }
+
+  /**
+   * Resolves once the change is committed. `change` looks at the members as they are and throws what
+   * speaks against it; it is asked again when another change was quicker.
+   */
+  async edit(change: () => MembersChange): Promise<void> {
+    for (let tries = 1; ; tries++) {
+      try {
+        await this.#host.write(change());
+        return;
+      } catch (error) {
+        const isPassing = error instanceof KontikiError && PASSING.includes(error.code);
+        if (!isPassing || tries === TRIES_MAX) throw error;
+        await pause(this.#host.clock, RETRY_MS);
+      }
+    }
+  }
+
+  async #fulfilled(id: NodeId, signal: Signal | undefined): Promise<void> {
+    await this.#host.until(page => !page.wishes.has(id), signal);
+    if (isMember(this.#host.page().config, id)) return;
+    const text = `node ${id} was removed while it was on its way into the cluster.`;
+    throw new KontikiError('MEMBERSHIP_CONFLICT', 'not-applied', text);
+  }
+}

@@ -1,0 +1,44 @@
+// The kinds of storage that a node can be given.
+
+import { wrong } from '../base/check-options.ts';
+import type { Disk } from '../storage/disk.ts';
+import type { Identity } from '../storage/log-store.ts';
+import { MemoryDisk } from '../storage/memory-disk.ts';
+import { NodeDisk } from '../storage/node-disk.ts';
+import { type FileLogStore, type LogStoreOptions, openLogStore } from '../storage/open.ts';
+import type { StorageKind, StorageRequest } from './kinds.ts';
+
+export { givenCluster } from '../wire/given-identity.ts';
+
+/** A directory of this node alone. Created when absent; locked while the node runs. */
+export function fileStorage(dir: string): StorageKind {
+  if (typeof dir !== 'string' || dir === '') throw wrong('dir', dir, "a directory's path");
+  const open: StorageKind['open'] = (identity, request) =>
+    openOn(new NodeDisk(dir), identity, request);
+  return { open, recipe: dir };
+}
+
+/**
+ * Gone with the process: a node that comes back without its memory has to be taken back, as after the
+ * loss of a disk. The same object keeps its content from one open to the next, as a disk would.
+ */
+export function memoryStorage(): StorageKind {
+  return storageOn(new MemoryDisk());
+}
+
+/** For tests, which hold the disk as well. */
+export function storageOn(disk: MemoryDisk): StorageKind {
+  const options = { segmentBytes: 1024 * 1024 };
+  return { open: (identity, request) => openOn(disk, identity, request, options) };
+}
+
+function openOn(
+  disk: Disk,
+  identity: Identity,
+  { trailingEntries, log, isAnyNode = false }: StorageRequest,
+  more: LogStoreOptions = {},
+): Promise<FileLogStore> {
+  const adopts = isAnyNode ? 'clusterAndNode' : 'cluster';
+  const options = { trailingEntries, ...more };
+  return openLogStore({ disk, identity, adopts, options, log: line => log('warn', line) });
+}

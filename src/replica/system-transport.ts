@@ -1,0 +1,152 @@
+// The kinds of peer links that a node can be given.
+
+import { checkNames, invalid } from '../base/check-options.ts';
+import { credentialsIn, type TlsFiles, type TlsLimits } from '../tls/credentials.ts';
+import { TlsFileError } from '../tls/reread.ts';
+import { secretsIn, sharedKeys } from '../tls/secrets.ts';
+import { hostOf, isLoopback } from '../transport/address.ts';
+import type { MemoryNetwork } from '../transport/memory.ts';
+import { type TcpOptions, TcpTransport } from '../transport/tcp.ts';
+import { certifiedSockets, secretSockets } from '../transport/tcp-secure.ts';
+import { plainSockets, type SocketLayer } from '../transport/tcp-sockets.ts';
+import type { LinkEvent } from '../transport/transport.ts';
+import type { TransportKind, TransportRequest } from './kinds.ts';
+
+export { isLoopback } from '../transport/address.ts';
+export { listenAt, portOf } from '../transport/tcp-listen.ts';
+export { keyedSockets } from '../transport/tcp-secure.ts';
+export type { KeyClaim, SocketLayer } from '../transport/tcp-sockets.ts';
+export type { Answer } from '../transport/transport.ts';
+
+/** Certificates of the members, in PEM. All files are read again when they change. */
+export interface MemberTls extends TlsFiles, TlsLimits {
+  /** Who vouches for the members, and for nobody else. */
+  readonly caFile: string;
+}
+
+/** How members know each other; the same on all of them. */
+export interface MemberProof {
+  /** By certificates, each of which names the host in its member's address. */
+  readonly tls?: MemberTls;
+  /**
+   * By a secret of 16 characters or more, as `openssl rand -hex 32` makes them. In a file there may be
+   * several, one a line: the first is used and all are accepted, so that they can be changed node by node.
+   */
+  readonly secret?: string | { readonly file: string };
+}
+
+export interface TcpTransportOptions extends MemberProof {
+  /** `host:port` to listen on, when it is not the address in `peers` (containers, NAT). */
+  readonly listen?: string;
+  /** Only the nodes can reach each other's ports: there is no warning of links without `tls` and `secret`. */
+  readonly allowInsecurePeers?: boolean;
+}
+
+/** What has to be there. Without `caFile`, Node.js would trust all authorities of the world. */
+const TLS_FILES = {
+  caFile: 'says who vouches for the members',
+  certFile: 'is the certificate by which the others know this node',
+  keyFile: 'holds the key of the certificate',
+};
+
+/**
+ * Links over TCP, encrypted with `tls` or `secret`. With neither, anybody who reaches the port can speak for
+ * a node: keep it on a private network. Throws a KontikiError when a file or the secret can't be used.
+ */
+export function tcpTransport(options: TcpTransportOptions = {}): TransportKind {
+  return tcpLinks(options, {});
+}
+
+/** The same with what only a server sets. */
+export function tcpLinks(options: TcpTransportOptions, more: Partial<TcpOptions>): TransportKind {
+  // Above all `secret`: misspelled, it would leave the links open to everybody.
+  checkNames(options, ['listen', 'allowInsecurePeers', 'tls', 'secret']);
+  checkProof(options);
+  let tell: (problem: string) => void = () => {};
+  const sockets = socketsFor(options, problem => tell(problem));
+  return {
+    recipe: options,
+    create({ clusterId, nodeId, address, log, nameOf = String }) {
+      tell = problem => log('warn', problem);
+      const listen = options.listen ?? address;
+      if (isOpen(options) && !isLoopback(hostOf(listen))) log('warn', openText(listen));
+      return new TcpTransport({
+        clusterId,
+        nodeId,
+        listen,
+        nameOf,
+        sockets,
+        log: linkLog(log),
+        ...more,
+      });
+    },
+  };
+}
+
+/** So would a variable of the environment that is not set. */
+function checkProof(options: TcpTransportOptions): void {
+  if ((options.secret ?? options.tls ?? null) !== null) return;
+  for (const name of ['secret', 'tls'] as const) {
+    if (!Object.hasOwn(options, name)) continue;
+    throw invalid(
+      `\`${name}\` is ${options[name]}: is a variable not set? Anybody could speak for a node. ` +
+        'Leave the option out if the links shall be open.',
+    );
+  }
+}
+
+function isOpen({ tls, secret, allowInsecurePeers = false }: TcpTransportOptions): boolean {
+  return tls === undefined && secret === undefined && !allowInsecurePeers;
+}
+
+function openText(address: string): string {
+  const text = `whoever reaches ${address} can read what the nodes say, and speak for one of them.`;
+  return `${text} Give all nodes the same secret, or certificates, or say that only they can: allowInsecurePeers.`;
+}
+
+function socketsFor({ tls, secret }: MemberProof, tell: (problem: string) => void): SocketLayer {
+  if (tls !== undefined && secret !== undefined) {
+    throw invalid('members know each other by `tls` or by `secret`, not by both.');
+  }
+  try {
+    if (tls !== undefined) return certifiedSockets(credentialsOf(tls, tell), tell);
+    if (secret === undefined) return plainSockets;
+    if (typeof secret !== 'string') {
+      if (!secret?.file) throw invalid('`secret` is neither a text nor { file }, which names one.');
+      const keys = secretsIn(secret.file, tell);
+      return secretSockets(() => keys.current, tell);
+    }
+    const keys = sharedKeys(secret, '`secret`');
+    return secretSockets(() => keys, tell);
+  } catch (error) {
+    if (!(error instanceof TlsFileError)) throw error;
+    throw invalid(`links between members: ${error.message}.`);
+  }
+}
+
+function credentialsOf(tls: MemberTls, tell: (problem: string) => void) {
+  // Misspelled, a list of revoked certificates would lock nobody out.
+  checkNames(tls, [...Object.keys(TLS_FILES), 'crlFile', 'ciphers', 'minVersion', 'maxVersion']);
+  const { certFile, keyFile, caFile, crlFile, ...limits } = tls;
+  for (const [name, purpose] of Object.entries(TLS_FILES)) {
+    if (!tls[name as keyof typeof TLS_FILES]) {
+      throw invalid(`\`tls.${name}\` is missing: it ${purpose}.`);
+    }
+  }
+  return credentialsIn({ certFile, keyFile, caFile, crlFile }, limits, tell);
+}
+
+/** Links within this process. All nodes of the cluster hang on the same network. */
+export function memoryTransport(network: MemoryNetwork): TransportKind {
+  return {
+    create: ({ clusterId, nodeId, address, log }) =>
+      network.transport({ clusterId, nodeId, address, log: linkLog(log) }),
+  };
+}
+
+function linkLog(log: TransportRequest['log']): (event: LinkEvent) => void {
+  return ({ code, message }) => {
+    const good = code === 'LISTENING' || code === 'PEER_CONNECTED';
+    log(good ? 'info' : 'warn', message);
+  };
+}

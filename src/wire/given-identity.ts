@@ -1,0 +1,25 @@
+// The first release founded clusters without an identity, and its replicas have no birth. Both are computed
+// here from what is on every member's disk, so that all come to the same ones without a word. A replica that
+// comes later has a birth of its own, made at random, and is told apart by it.
+
+import { crc32c } from './crc32c.ts';
+
+/** The identity of a cluster that was founded without one. */
+export function givenCluster(clusterId: number): number {
+  return numberOf(`cluster ${clusterId}`);
+}
+
+/** The birth of a replica whose data directory names none. */
+export function givenBirth(clusterId: number, nodeId: number): number {
+  return numberOf(`node ${nodeId} of cluster ${clusterId}`);
+}
+
+const HIGH_BITS = 21;
+
+/** 53 bits that depend on all of the text, and are not 0. */
+function numberOf(text: string): number {
+  const bytes = new TextEncoder().encode(text);
+  const low = crc32c(bytes);
+  const high = crc32c(bytes, 0, bytes.length, low) >>> (32 - HIGH_BITS);
+  return high * 2 ** 32 + low || 1;
+}

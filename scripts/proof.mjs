@@ -22,6 +22,7 @@ const PARTS = {
   yesterday: [node('sim.mjs', '--plan', 'yesterday', '--seeds', '1-5000', '--workers', '2')],
   client: [tsx('client.ts')],
   snapshots: [tsx('round-trip.ts', '--etcd', 'newest')],
+  audit: [tsx('audit.ts')],
   storms: [vitest(...STORMS)],
   chaos: Array.from({ length: CHAOS_ROUNDS }, () => vitest('test/chaos', '--maxWorkers', '1')),
   clients: ['etcd3', 'etcdctl'].map(client => tsx('clients.ts', client, '--seconds', '600')),

@@ -14,6 +14,8 @@ export type EncodeInto<T> = (value: T, into: Uint8Array, at: number) => number;
 
 /** The client's connection: whoever pays for what a call makes the server do and keep. */
 export interface CallerConnection {
+  /** Of the client's verified certificate; empty without one. */
+  readonly commonName: string;
   /** Its answers are not read as fast as they come: wait before you make it another large one. */
   readonly isHeldUp: boolean;
   /** Puts what is gathered for an answer on its account; a negative number takes it off again. */

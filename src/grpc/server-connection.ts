@@ -55,6 +55,7 @@ export interface ServerHost {
 
 export class ServerConnection extends Connection {
   readonly peer: string;
+  commonName = '';
   readonly #host: ServerHost;
   readonly #heads: HeadCache<RequestHead>;
   /** The client's SETTINGS have to come in time, like the first bytes before them. */

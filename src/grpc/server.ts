@@ -8,6 +8,7 @@
 
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
+import type { TLSSocket } from 'node:tls';
 import type { ServerStats } from './calls.ts';
 import { DeadlineTimer, type Timed } from './deadline-wheel.ts';
 import { FlushQueue } from './flush-queue.ts';
@@ -101,6 +102,7 @@ class SocketServer implements GrpcServer, ServerHost {
 
   #serve(socket: Duplex, first: Uint8Array, peer: string): void {
     const connection = new ServerConnection(socketLink(socket), this, peer);
+    connection.commonName = commonNameOf(socket);
     this.#connections.add(connection);
     this.#connectionsTotal += 1;
     attachSocket(socket, connection);
@@ -235,4 +237,10 @@ function peerName(socket: Duplex): string {
   if (remoteAddress === undefined) return '';
   const host = remoteAddress.includes(':') ? '[' + remoteAddress + ']' : remoteAddress;
   return host + ':' + remotePort;
+}
+
+/** Of several common names the last one counts, as in Go. */
+function commonNameOf(socket: Duplex): string {
+  const tls = socket as TLSSocket;
+  return (tls.authorized && [tls.getPeerCertificate().subject?.CN].flat().at(-1)) || '';
 }

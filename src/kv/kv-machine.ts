@@ -46,6 +46,12 @@ interface AwaitedResults {
   has(command: Command): boolean;
 }
 
+/** A server's look at each command before the store has it. Deterministic, like the store. */
+export interface CommandGate {
+  /** The command for the store, or the result of one that the store is not to get. */
+  admit(data: Uint8Array): Uint8Array | CommandResult;
+}
+
 const ALL: AwaitedResults = { has: () => true };
 
 /** Commands of which one takes more than one turn. */
@@ -60,6 +66,7 @@ interface Underway {
 
 export class KvMachine {
   readonly store: Store;
+  gate: CommandGate | null = null;
   readonly #backend: Backend;
   readonly #sweepPerBatch: number;
   readonly #longKeysATurn: number;
@@ -285,7 +292,9 @@ export class KvMachine {
     for (let i = results.length; i < commands.length; i++) {
       const command = commands[i]!;
       const room = awaited.has(command) ? new AnswerRoom(this.#answerBytesMax) : NO_ROOM;
-      const result = applyCommand(store, command.data, this.#longKeysATurn, room);
+      const data = this.gate === null ? command.data : this.gate.admit(command.data);
+      const result =
+        data instanceof Uint8Array ? applyCommand(store, data, this.#longKeysATurn, room) : data;
       if (result instanceof LongCommand) {
         const before = new FrozenStore(store);
         this.#underway = { commands, awaited, results, command: result, before };

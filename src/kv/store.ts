@@ -41,6 +41,8 @@ export function isRefusal(result: object): result is ErrorStatus {
 export class Store extends StoreReads {
   readonly backend: Backend;
   readonly leases: LeaseTable;
+  /** Hears of each change as it is made, however many a command makes. */
+  onChange: ((change: Change) => void) | null = null;
   #state: StoreState;
   /** Changes made by the command that is being applied; they get one revision together. */
   #changesMade = 0;
@@ -140,7 +142,7 @@ export class Store extends StoreReads {
     backend.put(Table.DEAD, record.key, encodeEntry(entry), true);
     this.#state.deadCount++;
     if (oldLease !== 0n) this.leases.move(key, oldLease, 0n);
-    if (this.#listener !== null) this.#gather(main, entry.sub, record.logValue);
+    this.#gather(main, entry.sub, record.logValue);
   }
 
   /** Hides all versions that are superseded at `revision`. What it hides is swept away later. */
@@ -215,7 +217,7 @@ export class Store extends StoreReads {
     backend.put(Table.LIVE, record.key, encodeEntry(entry), isNew);
     if (wasDead) this.#forgetDead(key);
     if (oldLease !== newLease) this.leases.move(record.key, oldLease, newLease);
-    if (this.#listener !== null) this.#gather(main, entry.sub, record.logValue);
+    this.#gather(main, entry.sub, record.logValue);
   }
 
   #loadLive(key: Uint8Array): boolean {
@@ -250,7 +252,8 @@ export class Store extends StoreReads {
   }
 
   #gather(main: number, sub: number, logValue: Uint8Array): void {
-    if (this.#changes === null) return;
+    this.onChange?.(new Change({ main, sub }, logValue));
+    if (this.#listener === null || this.#changes === null) return;
     if (this.#changes.length >= GATHERED_CHANGES_MAX) this.#changes = null;
     else this.#changes.push(new Change({ main, sub }, logValue));
   }

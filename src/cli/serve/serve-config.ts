@@ -19,6 +19,7 @@ import { dataDirOf, type GivenSettings, givenSettings } from './given-settings.t
 import { booleanOf, durationOf, type GivenValue, integerOf, listOf } from './go-flags.ts';
 import { type LogSettings, logSettings, logWarnings } from './log-settings.ts';
 import { IGNORED_FLAGS, REFUSED_FLAGS } from './other-flags.ts';
+import { auditConfig } from './serve-access.ts';
 import type { Given } from './serve-flags.ts';
 import { clientTls, memberProof, peerAutoTls, tlsWarnings } from './serve-tls.ts';
 import { systemdWarnings } from './systemd.ts';
@@ -109,6 +110,7 @@ function serverConfig(given: Given): ServerConfig {
       urls(given, flag, []),
     ),
     clientTls: clientTls(given),
+    audit: auditConfig(given),
     memberProof: memberProof(given),
     peerAutoTls: peerAutoTls(given),
     allowInsecurePeers: mapped(given.get('allow-insecure-peers'), booleanOf, false),

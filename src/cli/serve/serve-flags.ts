@@ -98,6 +98,13 @@ export const USED_FLAGS: readonly UsedFlag[] = [
     placeholder: '',
     brief: 'Only members can reach their URLs: no warning [false]',
   },
+  {
+    name: 'audit-log',
+    placeholder: 'FILE',
+    brief: 'Write a line for each change: who, from where, which key',
+  },
+  { name: 'audit-log-maxsize', placeholder: 'MIB', brief: 'Begin a new file at this size [100]' },
+  { name: 'audit-log-maxbackups', placeholder: 'N', brief: 'Older files that are kept [9]' },
   { name: 'heartbeat-interval', placeholder: 'MS', brief: 'Between heartbeats [100]' },
   { name: 'election-timeout', placeholder: 'MS', brief: 'Silence before an election [1000]' },
   { name: 'snapshot-count', placeholder: 'N', brief: 'Entries between snapshots [10000]' },

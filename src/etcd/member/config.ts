@@ -24,6 +24,12 @@ export type Retention =
   | { readonly kind: 'time'; readonly ms: number }
   | { readonly kind: 'revisions'; readonly count: number };
 
+export interface AuditConfig {
+  readonly path: string;
+  readonly fileBytesMax: number;
+  readonly olderFilesMax: number;
+}
+
 export interface ServerConfig {
   readonly name: string;
   readonly dataDir: string;
@@ -48,6 +54,7 @@ export interface ServerConfig {
   readonly peerAutoTls: TlsLimits | null;
   /** Only members can reach listenPeerUrls, so that nobody has to be told of missing protection. */
   readonly allowInsecurePeers: boolean;
+  readonly audit: AuditConfig | null;
   readonly heartbeatIntervalMs: number;
   readonly electionTimeoutMs: number;
   readonly snapshotCount: number;
@@ -85,6 +92,7 @@ export const CONFIG_DEFAULTS: ServerConfig = {
   memberProof: {},
   peerAutoTls: null,
   allowInsecurePeers: false,
+  audit: null,
   heartbeatIntervalMs: 100,
   electionTimeoutMs: 1000,
   snapshotCount: 10_000,
@@ -100,7 +108,7 @@ export const CONFIG_DEFAULTS: ServerConfig = {
 };
 
 /** The log refuses entries above 64 MiB, and a node whose log refuses one stops. */
-const REQUEST_BYTES_MAX = 64 * 1024 * 1024 - 1;
+export const REQUEST_BYTES_MAX = 64 * 1024 * 1024 - 1;
 
 export interface InitialMember {
   readonly id: number;

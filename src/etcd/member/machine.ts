@@ -4,6 +4,10 @@
 import type { KvMachine } from '../../kv/kv-machine.ts';
 import type { Entry, LogId } from '../../raft/types.ts';
 import type { AwaitedResults, Machine, NameChanges } from '../../replica/driver/machine.ts';
+
+import { Gate } from '../access/gate.ts';
+import type { AuditLog } from '../audit/audit-log.ts';
+
 import {
   decodeMember,
   encodeMember,
@@ -12,6 +16,7 @@ import {
   type MemberInfo,
   memberName,
 } from './members.ts';
+
 import { CHECK_TAG } from './store-check.ts';
 
 /** The answer to a member command: whether it was understood. */
@@ -21,12 +26,18 @@ export interface MemberResult {
 
 export class ServerMachine implements Machine {
   readonly kv: KvMachine;
+  readonly gate: Gate;
   readonly #memberChanged: (member: MemberInfo) => void;
   /** What the commands that are not committed yet say of members; null when they say nothing. */
   #told: readonly Told[] | null = null;
 
-  constructor(kv: KvMachine, memberChanged: (member: MemberInfo) => void) {
+  constructor(
+    kv: KvMachine,
+    memberChanged: (member: MemberInfo) => void,
+    audit: AuditLog | null = null,
+  ) {
     this.kv = kv;
+    this.gate = new Gate(kv, audit);
     this.#memberChanged = memberChanged;
     this.#announceMembers();
   }
@@ -81,8 +92,8 @@ export class ServerMachine implements Machine {
     this.#announceMembers();
   }
 
-  close() {
-    return this.kv.close();
+  async close(): Promise<void> {
+    await Promise.all([this.kv.close(), this.gate.audit?.queue.close()]);
   }
 
   /** The store's results, and between them those of the commands that it did not get. */

@@ -4,9 +4,15 @@ import { getHeapStatistics } from 'node:v8';
 import { HeldBytes } from '../../grpc/held-bytes.ts';
 import type { KvMachine } from '../../kv/kv-machine.ts';
 import { WatchHub } from '../../kv/watch-hub.ts';
+
 import type { Driver } from '../../replica/driver/driver.ts';
 import type { Membership } from '../../replica/members/membership.ts';
+import { Callers } from '../access/callers.ts';
+import type { Gate } from '../access/gate.ts';
+import { ACCESS_FORMATS } from '../access/stamp.ts';
+
 import type { ServerConfig } from './config.ts';
+
 import { LateWrites } from './late-writes.ts';
 import type { Logger } from './logger.ts';
 import type { MemberTable } from './members.ts';
@@ -47,6 +53,7 @@ export interface MemberParts {
   readonly replies: Replies;
   readonly logger: Logger;
   readonly storeCheck: StoreCheck;
+  readonly gate: Gate;
   /** Kept up to date by the node's events. */
   readonly counters: Readonly<{ leaderChanges: number }>;
 }
@@ -64,6 +71,7 @@ export class Member {
   readonly counters: Readonly<{ leaderChanges: number }>;
   readonly storeCheck: StoreCheck;
   readonly sweeper: Sweeper;
+  readonly callers: Callers;
   /** What is kept for callers, whoever they are and whatever it is. */
   readonly held = new HeldBytes(HELD_BYTES_MAX);
   /** What callers ask for, in turn. */
@@ -89,6 +97,9 @@ export class Member {
     this.logger = parts.logger;
     this.counters = parts.counters;
     this.storeCheck = parts.storeCheck;
+    this.callers = new Callers(
+      () => parts.gate.audit !== null && parts.membership.page().formats >= ACCESS_FORMATS,
+    );
     this.sweeper = new Sweeper(parts.kv, parts.logger);
     const hasRoom = () => parts.kv.backlogBytes <= BACKLOG_BYTES_MAX;
     this.lateWrites = new LateWrites(this.work, hasRoom);

@@ -14,14 +14,19 @@ import { Membership } from '../../replica/members/membership.ts';
 import { driverSettings } from '../../replica/settings.ts';
 import { fileStorage, givenCluster } from '../../replica/system-storage.ts';
 import { tcpTransport } from '../../replica/system-transport.ts';
+import { STAMP_BYTES_MAX } from '../access/stamp.ts';
+import { openAuditLog } from '../audit/audit-log.ts';
+
 import {
   ConfigError,
   type InitialCluster,
   initialCluster,
   isSecure,
   peerAddress,
+  REQUEST_BYTES_MAX,
   type ServerConfig,
 } from './config.ts';
+
 import { hasMember, memberDir } from './data-dir.ts';
 import { findFounders, findPlace } from './find-place.ts';
 import { hexId } from './identity.ts';
@@ -52,6 +57,7 @@ export async function openMember(config: ServerConfig, logger: Logger): Promise<
   const members = new MemberTable(initial?.members ?? [], isSecure(peerUrl) ? 'https' : 'http');
   // Files that can't be used are found before any data is opened.
   tcpTransport(config.memberProof);
+  const audit = await openAuditLog(config.audit, logger);
   const log = (level: LogLevel, message: string) => logger[level](message);
   const dir = memberDir(config.dataDir);
   const store = await openStore(dir, config, initial, log);
@@ -87,7 +93,7 @@ export async function openMember(config: ServerConfig, logger: Logger): Promise<
     words: wordsFor(nameOf),
     requestTimeoutMs: settings.limits!.requestTimeoutMs!,
   });
-  const machine = new ServerMachine(kv, member => members.set(member));
+  const machine = new ServerMachine(kv, member => members.set(member), audit);
   logStart(logger, config, members.shownId(id));
   const counters = { leaderChanges: 0 };
   const storeCheck = new StoreCheck({
@@ -120,7 +126,10 @@ export async function openMember(config: ServerConfig, logger: Logger): Promise<
     await store.close();
   };
   const parts = { id, config, kv, driver, membership, members, replies, logger, counters };
-  return { member: new Member({ ...parts, key: keys?.fingerprint, storeCheck }), abandon };
+  return {
+    member: new Member({ ...parts, key: keys?.fingerprint, storeCheck, gate: machine.gate }),
+    abandon,
+  };
 }
 
 /** A cluster of the first release keeps the id that its clients know. */
@@ -237,9 +246,9 @@ function timing(config: ServerConfig) {
   };
 }
 
-/** A request and the byte that says what it is. */
+/** A request, its stamp and the byte that says what it is. */
 function entryBytesMax({ maxRequestBytes }: ServerConfig): number {
-  return maxRequestBytes + 1;
+  return Math.min(maxRequestBytes + STAMP_BYTES_MAX, REQUEST_BYTES_MAX) + 1;
 }
 
 function logStart(logger: Logger, config: ServerConfig, id: bigint): void {

@@ -45,13 +45,16 @@ export class ElectionService {
       if (isSame) return wait(place, lease);
       // Whoever campaigns again says what it stands for now.
       const op = put(place.key, value, lease);
-      this.#guarded(place.key, place.revision, op, { done: () => wait(place, lease), failed });
+      this.#guarded(call, place.key, place.revision, op, {
+        done: () => wait(place, lease),
+        failed,
+      });
     };
-    withLease(this.#member, asked, {
+    withLease(this.#member, call, asked, {
       failed,
       done: lease => {
         const done = (place: Place) => placed(place, lease);
-        takePlace(this.#member, { prefix, lease, value }, { done, failed });
+        takePlace(this.#member, call, { prefix, lease, value }, { done, failed });
       },
     });
   }
@@ -59,7 +62,7 @@ export class ElectionService {
   proclaim(call: UnaryCall, message: Uint8Array): void {
     const { leader, value } = decodeProclaimRequest(message);
     if (leader === null) return refuse(call, LEADER_MISSING);
-    this.#guarded(leader.key, leader.rev, put(leader.key, value, leader.lease), {
+    this.#guarded(call, leader.key, leader.rev, put(leader.key, value, leader.lease), {
       failed: status => refuse(call, status),
       done: ({ revision, succeeded }) => {
         if (!succeeded) return refuse(call, NOT_LEADER);
@@ -72,7 +75,7 @@ export class ElectionService {
   resign(call: UnaryCall, message: Uint8Array): void {
     const { leader } = decodeResignRequest(message);
     if (leader === null) return refuse(call, LEADER_MISSING);
-    this.#guarded(leader.key, leader.rev, remove(leader.key), {
+    this.#guarded(call, leader.key, leader.rev, remove(leader.key), {
       failed: status => refuse(call, status),
       done: ({ revision }) => this.#member.replies.send(call, revision, encodeNothing, null),
     });
@@ -100,13 +103,14 @@ export class ElectionService {
   }
 
   #guarded(
+    call: UnaryCall,
     key: Uint8Array,
     revision: number,
     op: RequestOp,
-    answered: Parameters<typeof transact>[2],
+    answered: Parameters<typeof transact>[3],
   ): void {
     const request = { compare: [wasCreatedAt(key, revision)], success: [op], failure: [] };
-    transact(this.#member, request, answered);
+    transact(this.#member, call, request, answered);
   }
 
   #answerCampaign(call: UnaryCall, leader: LeaderKey): void {

@@ -33,6 +33,7 @@ function writeAll(hasRoom: boolean): { proposed: number; waiting: number } {
     lateWrites,
     config: { maxRequestBytes: 1024, quotaBackendBytes: 1e9 },
     driver: { leader: 1, propose: () => proposed++ },
+    callers: { command: () => key },
     usedBytes: () => 0,
   } as unknown as Member;
   const call = {

@@ -32,7 +32,7 @@ import {
   isReadOnlyTxn,
   txnMessagesMax,
 } from '../../kv/check.ts';
-import { CommandTag, encodeCommand } from '../../kv/command.ts';
+import { CommandTag } from '../../kv/command.ts';
 import { isRefusal } from '../../kv/store.ts';
 import type { ReadSink } from '../../replica/driver/driver-types.ts';
 import type { LateWrite } from '../member/late-writes.ts';
@@ -97,7 +97,7 @@ export class KvService {
     const error = checkDelete(decodeDeleteRangeRequest(message));
     if (error !== null) return refuse(call, error);
     if (this.#isRefused(call, message)) return;
-    const command = encodeCommand(CommandTag.DELETE_RANGE, message);
+    const command = this.#member.callers.command(call, CommandTag.DELETE_RANGE, message);
     this.#member.lateWrites.begin(
       new Deletion(this.#member, call, command, encodeDeleteRangeResult),
     );
@@ -116,7 +116,7 @@ export class KvService {
   compact(call: UnaryCall, message: Uint8Array): void {
     const request = decodeCompactionRequest(message);
     if (this.#isRefused(call, message)) return;
-    const command = encodeCommand(CommandTag.COMPACT, message);
+    const command = this.#member.callers.command(call, CommandTag.COMPACT, message);
     this.#member.lateWrites.begin(new Compaction(this.#member, call, command, request));
   }
 
@@ -147,7 +147,7 @@ export class KvService {
     encode: Encode<T>,
   ): void {
     if (this.#isRefused(call, message)) return;
-    const command = encodeCommand(tag, message);
+    const command = this.#member.callers.command(call, tag, message);
     this.#member.lateWrites.begin(new Write(this.#member, call, command, encode));
   }
 

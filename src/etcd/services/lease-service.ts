@@ -16,7 +16,7 @@ import { toBytes } from '../../api/proto-writer.ts';
 import type { StreamCall, UnaryCall } from '../../grpc/calls.ts';
 import type { AnswerRoom } from '../../kv/answer-room.ts';
 import { EMPTY } from '../../kv/bytes.ts';
-import { CommandTag, encodeCommand, type LeaseGrantResult } from '../../kv/command.ts';
+import { CommandTag, type LeaseGrantResult } from '../../kv/command.ts';
 import { clockOf, keysOfLease, leaseOf, leasesFrom, remainingMs } from '../../kv/lease-table.ts';
 import { leaseKey } from '../../kv/record.ts';
 import { isRefusal } from '../../kv/store.ts';
@@ -50,7 +50,8 @@ export class LeaseService {
     const seconds = Math.max(ttl, this.#ttlMin);
     // Chance has no place in the log: this member chooses the id.
     const request = { id: id === 0n ? freshId() : id, ttl: seconds };
-    const command = encodeCommand(
+    const command = this.#member.callers.command(
+      call,
       CommandTag.LEASE_GRANT,
       toBytes(encodeLeaseGrantRequest, request),
     );
@@ -63,10 +64,14 @@ export class LeaseService {
 
   revoke(call: UnaryCall, message: Uint8Array): void {
     decodeLeaseRevokeRequest(message);
-    this.#propose(call, encodeCommand(CommandTag.LEASE_REVOKE, message), result => {
-      const { revision } = result as { readonly revision: number };
-      this.#member.replies.send(call, revision, encodeNothing, null);
-    });
+    this.#propose(
+      call,
+      this.#member.callers.command(call, CommandTag.LEASE_REVOKE, message),
+      result => {
+        const { revision } = result as { readonly revision: number };
+        this.#member.replies.send(call, revision, encodeNothing, null);
+      },
+    );
   }
 
   keepAlive(call: StreamCall): void {
@@ -127,12 +132,18 @@ export class LeaseService {
 }
 
 /** The lease that a caller names, or one of a minute that the caller itself has to keep alive. */
-export function withLease(member: Member, asked: bigint, answered: Answered<bigint>): void {
+export function withLease(
+  member: Member,
+  call: UnaryCall,
+  asked: bigint,
+  answered: Answered<bigint>,
+): void {
   if (asked !== 0n) return answered.done(asked);
   const id = freshId();
   const request = toBytes(encodeLeaseGrantRequest, { id, ttl: GRANTED_SECONDS });
-  member.driver.propose(encodeCommand(CommandTag.LEASE_GRANT, request), {
-    applied: () => answered.done(id),
+  member.driver.propose(member.callers.command(call, CommandTag.LEASE_GRANT, request), {
+    applied: result =>
+      isRefusal(result as object) ? answered.failed(result as ErrorStatus) : answered.done(id),
     failed: error => answered.failed(statusOf(error)),
   });
 }

@@ -29,10 +29,10 @@ export class LockService {
       const first = () => this.#answer(call, place.key);
       new Waiting(this.#member, call, { prefix, place, first });
     };
-    withLease(this.#member, asked, {
+    withLease(this.#member, call, asked, {
       failed,
       done: lease => {
-        takePlace(this.#member, { prefix, lease, value: EMPTY }, { done: wait, failed });
+        takePlace(this.#member, call, { prefix, lease, value: EMPTY }, { done: wait, failed });
       },
     });
   }
@@ -42,7 +42,7 @@ export class LockService {
     const { key } = decodeUnlockRequest(message);
     if (key.length === 0) return refuse(call, etcdErrors.emptyKey);
     const request = { compare: [], success: [remove(key)], failure: [] };
-    transact(this.#member, request, {
+    transact(this.#member, call, request, {
       done: ({ revision }) => this.#member.replies.send(call, revision, encodeNothing, null),
       failed: status => refuse(call, status),
     });

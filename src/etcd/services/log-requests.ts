@@ -17,8 +17,9 @@ import { emptyDeleteRangeRequest, emptyPutRequest, emptyRangeRequest } from '../
 import { toBytes } from '../../api/proto-writer.ts';
 import type { TxnResult } from '../../api/results.ts';
 import { encodeTxnRequest } from '../../api/txn-codec.ts';
+import type { ServerCall } from '../../grpc/calls.ts';
 import { EMPTY, prefixEnd } from '../../kv/bytes.ts';
-import { CommandTag, encodeCommand } from '../../kv/command.ts';
+import { CommandTag } from '../../kv/command.ts';
 import { isRefusal } from '../../kv/store.ts';
 import type { Member } from '../member/member.ts';
 import { statusOf } from '../member/replies.ts';
@@ -29,8 +30,13 @@ export interface Answered<T> {
 }
 
 /** Applied once, or not at all: a failure may leave it open which, as for every write. */
-export function transact(member: Member, request: TxnRequest, answered: Answered<TxnResult>): void {
-  const command = encodeCommand(CommandTag.TXN, toBytes(encodeTxnRequest, request));
+export function transact(
+  member: Member,
+  call: ServerCall,
+  request: TxnRequest,
+  answered: Answered<TxnResult>,
+): void {
+  const command = member.callers.command(call, CommandTag.TXN, toBytes(encodeTxnRequest, request));
   member.driver.propose(command, {
     applied(result) {
       const answer = result as TxnResult | ErrorStatus;

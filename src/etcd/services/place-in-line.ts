@@ -42,6 +42,7 @@ export function linePrefix(name: Uint8Array): Uint8Array {
 /** Whoever has the lease has one place, however often it asks. */
 export function takePlace(
   member: Member,
+  call: UnaryCall,
   line: { readonly prefix: Uint8Array; readonly lease: bigint; readonly value: Uint8Array },
   answered: Answered<Place>,
 ): void {
@@ -51,7 +52,7 @@ export function takePlace(
     success: [put(key, line.value, line.lease)],
     failure: [get(key)],
   };
-  transact(member, request, {
+  transact(member, call, request, {
     failed: status => answered.failed(status),
     done({ revision, responses }) {
       const [there] = responses;
@@ -114,7 +115,7 @@ export class Waiting {
     this.#stopWatching();
     const { key, revision } = this.#place;
     const request = { compare: [wasCreatedAt(key, revision)], success: [remove(key)], failure: [] };
-    transact(this.#member, request, IGNORED);
+    transact(this.#member, this.#call, request, IGNORED);
   }
 
   #stopWatching(): void {

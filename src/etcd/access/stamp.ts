@@ -1,0 +1,66 @@
+// A stamp before a command of the log names the caller, so that every member checks and logs it alike.
+//
+//     STAMP_TAG  length(2)  protobuf: 1 user, 2 signedAt, 3 address, 4 isMember   the command
+
+import { ProtoReader } from '../../api/proto-reader.ts';
+import { type ProtoWriter, toBytes } from '../../api/proto-writer.ts';
+import { EMPTY } from '../../kv/bytes.ts';
+
+export const STAMP_TAG = 0x81;
+/** Members of older formats can't apply stamps, changes of users and roles, or alarms. */
+export const ACCESS_FORMATS = 4;
+export const NAME_BYTES_MAX = 1024;
+export const STAMP_BYTES_MAX = NAME_BYTES_MAX + 256;
+const HEAD_BYTES = 3;
+
+export interface Stamp {
+  /** Empty for a caller without a name. */
+  user: string;
+  /** The revision of users and roles at which the password was checked; 0 for a certificate. */
+  signedAt: number;
+  address: string;
+  /** The command is a member's own, and needs no permission. */
+  isMember: boolean;
+}
+
+export const UNSTAMPED: Readonly<Stamp> = { user: '', signedAt: 0, address: '', isMember: false };
+
+const reader = new ProtoReader(EMPTY);
+
+export function encodeStamp(stamp: Stamp): Uint8Array {
+  const body = toBytes(encodeFields, stamp);
+  return Uint8Array.of(STAMP_TAG, body.length >> 8, body.length & 0xff, ...body);
+}
+
+function encodeFields({ user, signedAt, address, isMember }: Stamp, w: ProtoWriter): void {
+  w.bool(4, isMember);
+  w.string(3, address);
+  w.int(2, signedAt);
+  w.string(1, user);
+}
+
+/** Where the command begins in stamped data. */
+export function stampLength(data: Uint8Array): number {
+  return HEAD_BYTES + ((data[1]! << 8) | data[2]!);
+}
+
+export function decodeStamp(data: Uint8Array): Stamp {
+  const stamp = { ...UNSTAMPED };
+  reader.reset(data.subarray(HEAD_BYTES, stampLength(data)));
+  for (let field = reader.next(); field !== 0; field = reader.next()) {
+    if (field === 1) stamp.user = reader.string();
+    else if (field === 2) stamp.signedAt = reader.int();
+    else if (field === 3) stamp.address = reader.string();
+    else if (field === 4) stamp.isMember = reader.bool();
+    else reader.skip();
+  }
+  return stamp;
+}
+
+export function stampedCommand(stamp: Uint8Array, tag: number, request: Uint8Array): Uint8Array {
+  const command = new Uint8Array(stamp.length + 1 + request.length);
+  command.set(stamp);
+  command[stamp.length] = tag;
+  command.set(request, stamp.length + 1);
+  return command;
+}

@@ -1,0 +1,84 @@
+// Who changed what: one JSON line for each change that this member applies, whichever member was called.
+// Values and passwords are never logged.
+
+import { isUtf8 } from 'node:buffer';
+import { EventType } from '../../api/common.ts';
+import type { Change } from '../../kv/changes.ts';
+import { CommandTag } from '../../kv/command-tag.ts';
+import { type Stamp, UNSTAMPED } from '../access/stamp.ts';
+import { type AuditConfig, ConfigError } from '../member/config.ts';
+import type { Fields, Logger } from '../member/logger.ts';
+import { AuditFile } from './audit-file.ts';
+import { AuditQueue } from './audit-queue.ts';
+
+const CAUSES: Readonly<Record<number, string>> = {
+  [CommandTag.TXN]: 'txn',
+  [CommandTag.APPEND]: 'append',
+  [CommandTag.LEASE_REVOKE]: 'leaseRevoke',
+  [CommandTag.LEASE_EXPIRE]: 'leaseExpiry',
+};
+
+export async function openAuditLog(
+  config: AuditConfig | null,
+  logger: Logger,
+): Promise<AuditLog | null> {
+  if (config === null) return null;
+  const file = new AuditFile(config);
+  const tail = await file.open().catch((error: Error) => {
+    throw new ConfigError(`--audit-log: ${error.message}`);
+  });
+  return new AuditLog(new AuditQueue(file, logger), tail);
+}
+
+export class AuditLog {
+  readonly queue: AuditQueue;
+  /** The last lines before this start, without their time: a restart applies their commands again. */
+  readonly #logged: Set<string>;
+  readonly #loggedRevision: number;
+  #revision: number;
+  #stamp: Stamp = UNSTAMPED;
+  #cause: string | undefined;
+
+  constructor(queue: AuditQueue, tail: readonly string[]) {
+    this.queue = queue;
+    this.#logged = new Set(tail.map(line => line.slice(line.indexOf(',') + 1)));
+    this.#loggedRevision = Number(/"revision":(\d+)/.exec(tail.at(-1) ?? '')?.[1] ?? 1);
+    this.#revision = this.#loggedRevision;
+  }
+
+  /** The changes that follow are of this caller and this kind of command. */
+  beginCommand(stamp: Stamp, tag: number): void {
+    this.#stamp = stamp;
+    this.#cause = CAUSES[tag];
+  }
+
+  changed({ type, key, revision: { main } }: Change): void {
+    const op = type === EventType.DELETE ? 'delete' : 'put';
+    this.reached(main - 1);
+    this.#revision = main;
+    this.note(this.#stamp, { op, revision: main, ...keyField('key', key), via: this.#cause });
+  }
+
+  /** The store is at this revision. A snapshot, a crash or a start without the log may have passed some. */
+  reached(revision: number): void {
+    if (revision <= this.#revision) return;
+    if (revision > this.#loggedRevision)
+      this.queue.addGap({ from: this.#revision + 1, to: revision });
+    this.#revision = revision;
+  }
+
+  note({ user, address }: Stamp, event: Fields & { op: string; revision: number }): void {
+    this.reached(event.revision);
+    const fields = JSON.stringify({ ...event, user, address }).slice(1);
+    if (event.revision > this.#loggedRevision && this.#logged.size > 0) this.#logged.clear();
+    if (!this.#logged.delete(fields)) this.queue.add(fields, event.revision);
+  }
+}
+
+/** A key as text where it is UTF-8, else as base64 under another name. */
+export function keyField(name: string, key: Uint8Array): Fields {
+  const bytes = Buffer.from(key.buffer, key.byteOffset, key.length);
+  return isUtf8(bytes)
+    ? { [name]: bytes.toString() }
+    : { [`${name}Base64`]: bytes.toString('base64') };
+}

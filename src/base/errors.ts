@@ -165,3 +165,14 @@ export function messageOf(error: unknown): string {
     return 'an error without a text';
   }
 }
+
+/** Worth another attempt under the same number. */
+export const PASSING: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
+  'TIMEOUT',
+  'LEADER_CHANGED',
+  'RESULT_LOST',
+  'NO_LEADER',
+  'NOT_LEADER',
+  'OVERLOADED',
+  'TRANSFER_IN_PROGRESS',
+]);

@@ -2,7 +2,7 @@
 
 import type { KeyValue } from '../api/common.ts';
 import { type RangeResponse, SortOrder, SortTarget } from '../api/kv.ts';
-import { either } from '../base/abort.ts';
+import { runElected } from '../duties/locks/election.ts';
 import type { Lock, Locks } from './lock.ts';
 import { type Bytes, type KeyRange, prefixRange, type RangeOptions } from './operations.ts';
 import type { Watch, WatchOptions } from './watch.ts';
@@ -16,7 +16,7 @@ export interface ElectOptions {
   readonly value?: Bytes;
 }
 
-/** Whoever does the work. */
+/** The elected process. */
 export interface Leader {
   /** What it says of itself. */
   readonly value: Uint8Array;
@@ -25,82 +25,15 @@ export interface Leader {
   readonly key: Uint8Array;
 }
 
-/**
- * Runs `run` whenever this process is elected. Resolves to its result, or to undefined when the signal or the
- * end of the client has ended it; rejects with what it throws while it is elected.
- */
 export async function elect<T>(
   locks: Locks,
   name: string,
   run: (leadership: Lock) => T | Promise<T>,
-  options: ElectOptions,
+  { value, ...wait }: ElectOptions,
 ): Promise<T | undefined> {
-  const { signal } = options;
-  while (signal?.aborted !== true) {
-    const lock = await stand(locks, name, options);
-    if (lock === null) break;
-    const ended = either(lock.signal, signal);
-    try {
-      const result = await run(new Leadership(lock, ended.signal));
-      if (!isOver(lock, signal)) return result;
-    } catch (error) {
-      // What fails because it was told to stop is no failure.
-      if (!isOver(lock, signal)) throw error;
-    } finally {
-      ended.forget();
-      await lock.release();
-    }
-  }
-  return undefined;
-}
-
-async function stand(locks: Locks, name: string, options: ElectOptions): Promise<Lock | null> {
-  const { value, ...wait } = options;
-  try {
-    return await locks.stand(name, { ...wait, waitMs: Number.POSITIVE_INFINITY }, value);
-  } catch (error) {
-    if (options.signal?.aborted === true || locks.isClosed) return null;
-    throw error;
-  }
-}
-
-/** A lock whose signal also tells when its holder shall stop for another reason. */
-class Leadership implements Lock {
-  readonly name: string;
-  readonly token: number;
-  readonly key: string;
-  readonly #lock: Lock;
-  readonly #signal: AbortSignal;
-
-  constructor(lock: Lock, signal: AbortSignal) {
-    this.name = lock.name;
-    this.token = lock.token;
-    this.key = lock.key;
-    this.#lock = lock;
-    this.#signal = signal;
-  }
-
-  get signal(): AbortSignal {
-    // Looks at the clock, and aborts what is over.
-    void this.#lock.signal;
-    return this.#signal;
-  }
-
-  check(): void {
-    this.#lock.check();
-  }
-
-  release(): Promise<void> {
-    return this.#lock.release();
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.release();
-  }
-}
-
-function isOver(lock: Lock, stopped: AbortSignal | undefined): boolean {
-  return lock.signal.aborted || stopped?.aborted === true;
+  const stand = () => locks.stand(name, { ...wait, waitMs: Number.POSITIVE_INFINITY }, value);
+  const isLost = (lock: Lock) => lock.signal.aborted;
+  return runElected({ signal: wait.signal, stand, isLost, isClosed: () => locks.isClosed }, run);
 }
 
 /** What it takes to look on. */

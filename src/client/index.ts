@@ -15,6 +15,8 @@ export type {
   TxnResponse,
 } from '../api/kv.ts';
 export type { SnapshotResponse, StatusResponse } from '../api/maintenance.ts';
+export type { MapEntry, SharedMap } from '../duties/maps/shared-map.ts';
+export type { ScheduleHandle } from '../duties/schedules/definition.ts';
 export type { Access, Auth, Grant, Roles, Users } from './access.ts';
 export type { Alarm } from './alarms.ts';
 export type { CallSettings, Repeat, RepeatSettings } from './caller.ts';
@@ -39,8 +41,8 @@ export {
   when,
 } from './operations.ts';
 export type { ClientOptions } from './options.ts';
-export type { ScheduledRun, ScheduleHandle, ScheduleOptions } from './schedules.ts';
-export type { MapEntry, MapOptions, SharedMap } from './shared-map.ts';
+export type { ScheduledRun, ScheduleOptions } from './schedules.ts';
+export type { MapOptions } from './shared-map.ts';
 export type { ClientAuth } from './sign-in.ts';
 export type { SnapshotOptions } from './snapshot.ts';
 export type { ClientTls } from './tls.ts';

@@ -26,7 +26,8 @@ function hold(answerMs = 10) {
     ended() {},
   };
   const lease = new HeldLease(host, { id: 1n, ttlMs: TTL_MS });
-  expect(lease.begin()).toBe(true);
+  lease.granted(lease.moment);
+  expect(lease.hold()).toBe(true);
   return { clock, cluster, lease };
 }
 

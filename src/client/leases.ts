@@ -5,11 +5,13 @@ import type { HeaderOnlyResponse } from '../api/common.ts';
 import { etcdErrors } from '../api/errors.ts';
 import type { LeaseGrantResponse, LeaseTimeToLiveResponse } from '../api/lease.ts';
 import type { Clock } from '../base/clock.ts';
+import { checkLockTimes, TTL_MS, WAIT_MS } from '../duties/locks/lock.ts';
+import { OpenClaims } from '../duties/locks/open-claims.ts';
 import type { Caller, CallSettings } from './caller.ts';
 import { calls } from './calls.ts';
 import { ClientError } from './client-error.ts';
 import { HeldLease, type Lease, type LeaseHost } from './lease.ts';
-import { invalid, type LockError, stopped } from './lock-error.ts';
+import { checked, invalid, type LockError, stopped } from './lock-error.ts';
 import type { Renewals } from './renewals.ts';
 import type { Sessions } from './sessions.ts';
 import { Wait } from './wait.ts';
@@ -23,11 +25,6 @@ export interface LeaseOptions {
   readonly signal?: AbortSignal;
 }
 
-export const TTL_MS = 10_000;
-export const WAIT_MS = 30_000;
-const TTL_MS_MIN = 1000;
-/** Whoever relies on a lease may stop in order when the client is closed. */
-const CLOSE_MS = 1000;
 const ID_BYTES = 8;
 
 interface LeasesParts {
@@ -42,10 +39,9 @@ export class Leases {
   readonly #sessions: Sessions;
   readonly #clock: Clock;
   readonly #renewals: Renewals;
-  readonly #held = new Set<HeldLease>();
+  readonly #held = new OpenClaims<bigint, HeldLease>();
   readonly #host: LeaseHost;
   isClosed = false;
-  #whenNone: () => void = () => {};
 
   constructor({ caller, sessions, renewals, clock }: LeasesParts) {
     this.#caller = caller;
@@ -56,7 +52,7 @@ export class Leases {
       clock,
       renew: (id, timeoutMs) => renewals.renew(id, timeoutMs),
       revoke: (id, withinMs) => this.#revokeWithin(id, withinMs),
-      ended: lease => this.#ended(lease),
+      ended: id => this.#held.ended(id),
     };
   }
 
@@ -106,7 +102,8 @@ export class Leases {
       const id = freshId();
       const seconds = Math.ceil(ttlMs / 1000);
       const lease = new HeldLease(this.#host, { id, ttlMs: seconds * 1000 }, lostError);
-      this.#held.add(lease);
+      const asked = lease.moment;
+      this.#held.set(id, lease);
       try {
         await wait.answerTo(settings => this.#grantOnce(id, seconds, settings));
       } catch (error) {
@@ -114,7 +111,8 @@ export class Leases {
         void lease.release();
         throw error;
       }
-      if (lease.begin()) return lease;
+      lease.granted(asked);
+      if (lease.hold()) return lease;
       void lease.release();
     }
   }
@@ -138,15 +136,8 @@ export class Leases {
    */
   close(): Promise<void> | null {
     this.isClosed = true;
-    if (this.#held.size === 0) return null;
-    for (const lease of this.#held) lease.fail(stopped());
-    return new Promise<void>(resolve => {
-      const timer = this.#clock.after(CLOSE_MS, resolve);
-      this.#whenNone = () => {
-        timer.cancel();
-        resolve();
-      };
-    });
+    this.#held.failAll(stopped());
+    return this.#held.whenReleased(this.#clock);
   }
 
   /** The id is this client's own choice: if there is such a lease, a former attempt has made it. */
@@ -170,11 +161,6 @@ export class Leases {
       wait.end();
     }
   }
-
-  #ended(lease: HeldLease): void {
-    this.#held.delete(lease);
-    if (this.#held.size === 0) this.#whenNone();
-  }
 }
 
 const RENEW_MS = 2000;
@@ -182,10 +168,7 @@ const RENEW_MS = 2000;
 export function checkTimes(ttlMs: number, waitMs: number): void {
   checkNumber('ttlMs', ttlMs);
   checkNumber('waitMs', waitMs);
-  if (!(ttlMs >= TTL_MS_MIN && ttlMs < 2 ** 31)) {
-    throw invalid(`ttlMs is ${ttlMs}, but must be at least ${TTL_MS_MIN}, and less than 2^31.`);
-  }
-  if (!(waitMs >= 0)) throw invalid(`waitMs is ${waitMs}, but must be 0 or more.`);
+  checked(() => checkLockTimes(ttlMs, waitMs));
 }
 
 /** A text, as environment variables are, would be written behind other numbers and not added to them. */

@@ -1,6 +1,7 @@
 // What goes wrong with locks, elections and leases, under the same codes as in the library (`kontiki`), so that
 // a service can move from one to the other.
 
+import { KontikiError } from '../base/errors.ts';
 import type { Outcome } from './client-error.ts';
 
 export type LockErrorCode =
@@ -39,6 +40,15 @@ export class LockError extends Error {
 
 export function invalid(text: string): LockError {
   return new LockError('INVALID_OPTION', text);
+}
+
+/** Runs a check that the library has too, and throws its complaint as the client's error. */
+export function checked<T>(check: () => T): T {
+  try {
+    return check();
+  } catch (error) {
+    throw error instanceof KontikiError ? invalid(error.text) : error;
+  }
 }
 
 export function stopped(): LockError {

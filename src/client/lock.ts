@@ -1,17 +1,18 @@
 // Locks by the recipe that all clients of etcd share: a key below the name, in the order of its creation, with
-// the lease of whoever waits. The first one holds the lock. Each waits for the one before it alone.
+// the lease of the waiting process. The first one holds the lock. Each waits for the one before it alone.
 
 import { hostname } from 'node:os';
 import type { KeyValue } from '../api/common.ts';
 import { etcdErrors } from '../api/errors.ts';
 import { SortOrder, SortTarget, type TxnRequest, type TxnResponse } from '../api/kv.ts';
 import type { Clock } from '../base/clock.ts';
+import { checkLockName, heldText, lostText, TTL_MS, WAIT_MS } from '../duties/locks/lock.ts';
 import type { Caller } from './caller.ts';
 import type { Call } from './calls.ts';
 import { etcd3Holder, warnOfEtcd3Holder } from './etcd3-lock.ts';
 import type { HeldLease } from './lease.ts';
-import { checkTimes, isRefusal, type Leases, TTL_MS, WAIT_MS } from './leases.ts';
-import { invalid, LockError } from './lock-error.ts';
+import { checkTimes, isRefusal, type Leases } from './leases.ts';
+import { checked, invalid, LockError } from './lock-error.ts';
 import { type Bytes, kvAt, op, prefixRange, when } from './operations.ts';
 import { Wait } from './wait.ts';
 import { isCompacted, type Watch, type WatchOptions } from './watch.ts';
@@ -80,8 +81,6 @@ interface Line {
   readonly holder: KeyValue | null;
 }
 
-const NAME_LENGTH_MAX = 512;
-
 export class Locks {
   readonly #host: LockHost;
   /** Names under which this client stood for election: a lock would be in the same line. */
@@ -100,7 +99,7 @@ export class Locks {
     return this.#take(name, options);
   }
 
-  /** `value` is what others see of whoever waits or leads. */
+  /** `value` is what other processes see of this one. */
   stand(name: string, options: LockOptions, value: Bytes | undefined): Promise<Lock> {
     this.#elections.add(name);
     return this.#take(name, { ...options, sharedWithEtcd3: false }, value);
@@ -108,9 +107,7 @@ export class Locks {
 
   async #take(name: string, options: LockOptions, value: Bytes = thisProcess()): Promise<Lock> {
     const { ttlMs = TTL_MS, waitMs = WAIT_MS, signal } = options;
-    if (typeof name !== 'string' || name === '' || name.length > NAME_LENGTH_MAX) {
-      throw invalid(`the name of a lock is a text of 1 to ${NAME_LENGTH_MAX} characters.`);
-    }
+    checked(() => checkLockName(name));
     checkTimes(ttlMs, waitMs);
     const wait = new Wait(this.#host.clock, waitMs, signal);
     return new Attempt(this.#host, name, wait, options.sharedWithEtcd3).take(ttlMs, value);
@@ -320,12 +317,9 @@ function thisProcess(): string {
 
 function heldError(name: string, holder: KeyValue | null): LockError {
   const value = new TextDecoder().decode(holder?.value);
-  const who = value === '' ? 'somebody else' : value;
-  const text = `the lock ${JSON.stringify(name)} is held by ${who}. Try again, or wait longer (waitMs).`;
-  return new LockError('LOCK_HELD', text);
+  return new LockError('LOCK_HELD', heldText(name, value || undefined));
 }
 
 function lostError(name: string, why: string): LockError {
-  const text = `the lock ${JSON.stringify(name)} ${why}: somebody else may have it.`;
-  return new LockError('LOCK_LOST', `${text} Stop what was done under it.`);
+  return new LockError('LOCK_LOST', lostText(name, why));
 }

@@ -11,6 +11,8 @@ import type {
 import type { AppendResponse } from '../api/store.ts';
 import { emptyTxnRequest } from '../api/txn-codec.ts';
 import { systemClock } from '../base/system-clock.ts';
+import { SharedMap } from '../duties/maps/shared-map.ts';
+import type { ScheduleHandle } from '../duties/schedules/definition.ts';
 import type { CallSettings, RepeatSettings } from './caller.ts';
 import { isAnswerTooLarge, isUnknownCall } from './client-error.ts';
 import { type ElectOptions, elect, type Leader, leaders } from './election.ts';
@@ -35,13 +37,8 @@ import {
 } from './operations.ts';
 import type { ClientParts } from './parts.ts';
 import { callsBelow, joined, type KeyCalls, prefixed } from './prefix.ts';
-import {
-  type ScheduledRun,
-  type ScheduleHandle,
-  type ScheduleOptions,
-  schedule,
-} from './schedules.ts';
-import { SharedMap } from './shared-map.ts';
+import { type ScheduledRun, type ScheduleOptions, schedule } from './schedules.ts';
+import { KeyMap } from './shared-map.ts';
 import { type Change, update } from './update.ts';
 import { Watch, type WatchOptions } from './watch.ts';
 
@@ -262,7 +259,7 @@ export class Namespace {
 
   /** The map of that name, shared by all processes: for settings and other small things. */
   map<T>(name: string): SharedMap<T> {
-    return new SharedMap<T>(this, name);
+    return new SharedMap<T>(new KeyMap(this, name), name);
   }
 
   /** Who is elected: now, and then whenever it changes. Null: nobody. Leaving the loop ends it. */

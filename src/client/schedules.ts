@@ -1,25 +1,27 @@
 // Work at set times, with the promises of node.schedule() in the library. The state of a schedule is a key of the
-// store. Only whoever is elected for it changes it: he says which times are due, and runs them one after the other.
+// store. Only the process that is elected for it changes it: it says which times are due, and runs them one after the other.
 
-import { KontikiError, messageOf } from '../base/errors.ts';
+import { messageOf } from '../base/errors.ts';
 import { systemClock } from '../base/system-clock.ts';
-import type { Calendar } from '../duties/calendar.ts';
-import { definitionOf, type ScheduleOptions as NodeOptions } from '../duties/definition.ts';
-import { dueOrder, isBehind } from '../duties/due-order.ts';
-import { failureOf } from '../duties/failure.ts';
+import type { Calendar } from '../duties/schedules/calendar.ts';
+import {
+  definitionOf,
+  type ScheduleOptions as NodeOptions,
+  type ScheduleHandle,
+} from '../duties/schedules/definition.ts';
+import { dueOrder, isBehind } from '../duties/schedules/due-order.ts';
+import { type RunParts, runNext } from '../duties/schedules/run.ts';
 import {
   type Definition,
   lockOf,
-  type Run,
-  type RunEnd,
   type Schedule,
   type ScheduleOrder,
   ScheduleTable,
-} from '../duties/schedule-table.ts';
+} from '../duties/schedules/schedule-table.ts';
 import { systemCalendar } from '../duties/system-calendar.ts';
 import type { EtcdClient } from './client.ts';
 import type { Lock } from './lock.ts';
-import { invalid } from './lock-error.ts';
+import { checked, invalid } from './lock-error.ts';
 import { op, when } from './operations.ts';
 import { warn } from './options.ts';
 import { pause } from './pause.ts';
@@ -46,13 +48,6 @@ export interface ScheduleOptions extends Omit<NodeOptions, 'onError'> {
   readonly onError?: (error: unknown, run: ScheduledRun) => void;
 }
 
-/** This process's part in a schedule. */
-export interface ScheduleHandle extends AsyncDisposable {
-  readonly name: string;
-  /** No more runs begin here; one that goes on is told by its signal. Resolves when it has ended. */
-  stop(): Promise<void>;
-}
-
 export type ScheduleHost = Pick<EtcdClient, 'get' | 'txn' | 'elect'>;
 
 type Work = (run: ScheduledRun) => unknown;
@@ -70,7 +65,10 @@ export function schedule(
   work: Work,
 ): ScheduleHandle {
   if (typeof work !== 'function') throw invalid('a schedule needs a function to run.');
-  const definition = checked(name, options);
+  const { onError: _, ...times } = options;
+  const definition = checked(() =>
+    definitionOf(name, times, { clock: systemClock, createCalendar: systemCalendar }),
+  );
   const ended = new AbortController();
   const turn = (lock: Lock) => new Turn(host, { name, definition, options, work }, lock).run();
   const { ttlMs } = options;
@@ -90,14 +88,6 @@ export function schedule(
   return { name, stop, [Symbol.asyncDispose]: stop };
 }
 
-function checked(name: string, { onError: _, ...options }: ScheduleOptions): Definition {
-  try {
-    return definitionOf(name, options, { clock: systemClock, createCalendar: systemCalendar });
-  } catch (error) {
-    throw error instanceof KontikiError ? invalid(error.text) : error;
-  }
-}
-
 interface Plan {
   readonly name: string;
   readonly definition: Definition;
@@ -113,6 +103,8 @@ class Turn {
   readonly #key: string;
   readonly #calendar: Calendar;
   readonly #table = new ScheduleTable();
+  /** A write found that another process may have the schedule. */
+  #isOusted = false;
 
   constructor(host: ScheduleHost, plan: Plan, lock: Lock) {
     const { cron, timeZone } = plan.definition;
@@ -128,10 +120,10 @@ class Turn {
     const kept = await this.#host.get(this.#key);
     if (kept !== null) this.#table.load(new Map([[IMAGE, kept.value]]));
     this.#order({ do: 'define', name, definition });
-    while (!this.#lock.signal.aborted) {
+    while (!this.#lock.signal.aborted && !this.#isOusted) {
       if (this.#lookAtClock() && !(await this.#save())) break;
       if (this.#schedule.runs.length === 0) await this.#untilNext();
-      else if (!(await this.#runFirst())) break;
+      else await runNext(this.#runParts(), this.#lock, Number.POSITIVE_INFINITY);
     }
     return 'over';
   }
@@ -155,39 +147,22 @@ class Turn {
     return this.#order(dueOrder(schedule, { name: this.#plan.name, term: 0, now }, this.#calendar));
   }
 
-  /** False when this process has nothing more to say. */
-  async #runFirst(): Promise<boolean> {
-    const { name } = this.#plan;
-    const { token } = this.#lock;
-    this.#order({ do: 'begin', name, token, node: 0 });
-    if (!(await this.#save())) return false;
-    const taken = this.#table.runUnder({ name, token });
-    if (taken === undefined) return true;
-    const { due } = taken;
-    const { end, error } = await this.#work(taken);
-    const ended = { do: 'end', name, token, due, end } as const;
-    this.#order(error === undefined ? ended : { ...ended, error });
-    return (await this.#save()) && end !== 'interrupted';
+  #runParts(): RunParts {
+    const { name, options, work } = this.#plan;
+    const { onError = warnOf } = options;
+    const lock = this.#lock;
+    return {
+      ...{ name, node: 0, clock: systemClock, table: this.#table, warn, log: () => {} },
+      work: run => work(Object.assign(run, { lock })),
+      failed: (error, run) => onError(error, Object.assign(run, { lock })),
+      order: order => this.#orderAndSave(order),
+    };
   }
 
-  async #work({ due, attempt }: Run): Promise<{ readonly end: RunEnd; readonly error?: string }> {
-    const { name, options, work } = this.#plan;
-    const lock = this.#lock;
-    const { token, signal } = lock;
-    const key = `${name}@${new Date(due).toISOString()}`;
-    const check = () => lock.check();
-    const run = { key, due: new Date(due), attempt, token, lock, signal, check };
-    try {
-      // It may have taken too long to say that the run begins.
-      if (signal.aborted) return { end: 'interrupted' };
-      await work(run);
-      return { end: 'done' };
-    } catch (error) {
-      // What fails because it was told to stop is no failure.
-      if (lock.signal.aborted) return { end: 'interrupted' };
-      const { onError = () => warn(`the run ${key} failed: ${messageOf(error)}`) } = options;
-      return failureOf(error, () => onError(error, run), warn);
-    }
+  async #orderAndSave(order: ScheduleOrder): Promise<boolean> {
+    const counted = this.#order(order);
+    this.#isOusted ||= !(await this.#save());
+    return counted && !this.#isOusted;
   }
 
   /** False once another process may have the schedule: then nothing was written. */
@@ -214,4 +189,8 @@ class Turn {
     const ms = Math.min(Math.max(this.#next - Date.now(), 0), LOOK_MS);
     await pause(ms, this.#lock.signal);
   }
+}
+
+function warnOf(error: unknown, { key }: ScheduledRun): void {
+  warn(`the run ${key} failed: ${messageOf(error)}`);
 }

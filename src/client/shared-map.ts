@@ -1,8 +1,9 @@
-// A map that all processes share, as keys of the store: with the calls of node.map() in the library, so that a
-// service can move from one to the other.
+// Keeps a shared map as keys of the store, below `maps/<name>/`.
 
 import type { KeyValue } from '../api/common.ts';
 import { jsonCodec } from '../base/json-codec.ts';
+import { systemClock } from '../base/system-clock.ts';
+import type { MapStore, Stored, StoredEntry } from '../duties/maps/shared-map.ts';
 import type { CallSettings } from './caller.ts';
 import type { EtcdClient } from './client.ts';
 import { invalid } from './lock-error.ts';
@@ -16,12 +17,6 @@ export interface MapOptions {
   readonly signal?: AbortSignal;
 }
 
-export interface MapEntry<T> {
-  readonly key: string;
-  /** Undefined once the key is deleted. */
-  readonly value: T | undefined;
-}
-
 export type MapHost = Pick<
   EtcdClient,
   'get' | 'range' | 'getAll' | 'put' | 'delete' | 'txn' | 'watch'
@@ -29,67 +24,60 @@ export type MapHost = Pick<
 
 const decoder = new TextDecoder();
 
-/** Values are plain data, Map, Set, Date, BigInt and bytes; plain data is plain JSON in the store. */
-export class SharedMap<T> {
+export class KeyMap implements MapStore {
+  readonly clock = systemClock;
+  readonly invalid = invalid;
+  readonly encode = jsonCodec.encode;
   readonly #host: MapHost;
   readonly #prefix: string;
 
   constructor(host: MapHost, name: string) {
-    if (typeof name !== 'string' || name === '') throw invalid('a map needs a name.');
     this.#host = host;
     this.#prefix = `maps/${encodeURIComponent(name)}/`;
   }
 
-  async get(key: string, options: MapOptions = {}): Promise<T | undefined> {
-    const kv = await this.#host.get(this.#at(key), settingsOf(options));
-    return kv === null ? undefined : readValue<T>(kv);
+  async get(key: string, options: MapOptions): Promise<Stored> {
+    return (await this.#host.get(this.#prefix + key, settingsOf(options)))?.value;
   }
 
-  /** All of it at one point in time. */
-  async entries(options: MapOptions = {}): Promise<[key: string, value: T][]> {
+  async entries(options: MapOptions): Promise<StoredEntry[]> {
     const all = await this.#host.getAll(this.#prefix, settingsOf(options));
-    return all.map(kv => [this.#keyOf(kv), readValue<T>(kv)]);
+    return all.map(kv => [this.#keyOf(kv), kv.value]);
   }
 
-  async set(key: string, value: T, options: MapOptions = {}): Promise<void> {
-    if (value === undefined) return this.delete(key, options);
-    await this.#host.put(this.#at(key), jsonCodec.encode(value), settingsOf(options));
+  write(key: string, value: Stored, options: MapOptions): Promise<unknown> {
+    const [at, settings] = [this.#prefix + key, settingsOf(options)];
+    return value === undefined
+      ? this.#host.delete(at, settings)
+      : this.#host.put(at, value, settings);
   }
 
-  async delete(key: string, options: MapOptions = {}): Promise<void> {
-    await this.#host.delete(this.#at(key), settingsOf(options));
-  }
-
-  /**
-   * Sets the value only if the present one is still `expected`, as get() gave it; undefined: if there is
-   * none. Resolves to whether it was.
-   */
-  async compareAndSet(
+  async writeIf(
     key: string,
-    expected: T | undefined,
-    value: T | undefined,
-    options: MapOptions = {},
+    expected: Stored,
+    value: Stored,
+    options: MapOptions,
   ): Promise<boolean> {
-    const at = this.#at(key);
+    const at = this.#prefix + key;
     const isSo =
-      expected === undefined
-        ? when.createRevision(at, '=', 0)
-        : when.value(at, '=', jsonCodec.encode(expected));
-    const change = value === undefined ? op.delete(at) : op.put(at, jsonCodec.encode(value));
+      expected === undefined ? when.createRevision(at, '=', 0) : when.value(at, '=', expected);
+    const change = value === undefined ? op.delete(at) : op.put(at, value);
     const request = { compare: [isSo], success: [change] };
     // A second attempt would find the value of the first one, and answer false.
     return (await this.#host.txn(request, { ...settingsOf(options), repeat: 'safe' })).succeeded;
   }
 
-  /** Gives what is there, then each change. Ends with the signal, and with the client. */
-  async *watch(options: { readonly signal?: AbortSignal } = {}): AsyncGenerator<MapEntry<T>, void> {
+  async *watch(signal: AbortSignal | undefined): AsyncGenerator<StoredEntry, void> {
     /** What the reader knows, by the revision that made it so. */
     const told = new Map<string, number>();
-    while (options.signal?.aborted !== true) {
+    while (signal?.aborted !== true) {
       const { header } = await this.#host.range(prefixRange(this.#prefix), { countOnly: true });
       yield* this.#present(told);
       try {
-        return yield* this.#changes(told, { ...options, startRevision: header!.revision + 1 });
+        return yield* this.#changes(told, {
+          ...(signal && { signal }),
+          startRevision: header!.revision + 1,
+        });
       } catch (error) {
         // The reader was away for so long that the store has forgotten what it missed.
         if (!isCompacted(error)) throw error;
@@ -97,54 +85,41 @@ export class SharedMap<T> {
     }
   }
 
-  async *#present(told: Map<string, number>): AsyncGenerator<MapEntry<T>, void> {
+  async *#present(told: Map<string, number>): AsyncGenerator<StoredEntry, void> {
     const there = await this.#host.getAll(this.#prefix);
     const gone = new Set(told.keys());
     for (const kv of there) gone.delete(this.#keyOf(kv));
     for (const key of gone) {
       told.delete(key);
-      yield { key, value: undefined };
+      yield [key, undefined];
     }
-    for (const kv of there) yield* this.#news(told, kv, readValue<T>(kv));
+    for (const kv of there) yield* this.#news(told, kv, kv.value);
   }
 
   async *#changes(
     told: Map<string, number>,
     options: { readonly startRevision: number; readonly signal?: AbortSignal },
-  ): AsyncGenerator<MapEntry<T>, void> {
+  ): AsyncGenerator<StoredEntry, void> {
     for await (const { events } of this.#host.watch(prefixRange(this.#prefix), options)) {
       for (const { type, kv } of events) {
         const isGone = type === 'delete';
         if (isGone && !told.has(this.#keyOf(kv))) continue;
-        yield* this.#news(told, kv, isGone ? undefined : readValue<T>(kv));
+        yield* this.#news(told, kv, isGone ? undefined : kv.value);
       }
     }
   }
 
   /** The list of what is there may be newer than the first changes. */
-  *#news(
-    told: Map<string, number>,
-    kv: KeyValue,
-    value: T | undefined,
-  ): Generator<MapEntry<T>, void> {
+  *#news(told: Map<string, number>, kv: KeyValue, value: Stored): Generator<StoredEntry, void> {
     const key = this.#keyOf(kv);
     if (kv.modRevision <= (told.get(key) ?? 0)) return;
     told.set(key, kv.modRevision);
-    yield { key, value };
-  }
-
-  #at(key: string): string {
-    if (typeof key !== 'string') throw invalid('the key of a map is a text.');
-    return this.#prefix + key;
+    yield [key, value];
   }
 
   #keyOf({ key }: KeyValue): string {
     return decoder.decode(key).slice(this.#prefix.length);
   }
-}
-
-function readValue<T>({ value }: KeyValue): T {
-  return jsonCodec.decode(value) as T;
 }
 
 function settingsOf({ timeoutMs, signal }: MapOptions): CallSettings {

@@ -3,10 +3,23 @@
 // twice.
 
 import { Cron } from 'croner';
-import type { Calendar } from './calendar.ts';
-import { inZone, type Times } from './set-times.ts';
+import type { Calendar } from './schedules/calendar.ts';
+import { remembering } from './schedules/calendar.ts';
+import { inZone, type Times } from './schedules/set-times.ts';
+
+/** Schedules with the same times share a calendar. Beyond this many expressions the sharing begins anew. */
+const SHARED_MAX = 2000;
+const shared = new Map<string, Calendar>();
 
 export function systemCalendar(cron: string, timeZone: string): Calendar {
+  const key = JSON.stringify([cron, timeZone]);
+  const calendar = shared.get(key) ?? remembering(calendarOf(cron, timeZone));
+  if (shared.size > SHARED_MAX) shared.clear();
+  shared.set(key, calendar);
+  return calendar;
+}
+
+function calendarOf(cron: string, timeZone: string): Calendar {
   const isSet = timeZone !== 'UTC' && hasSetTimes(cron);
   const dates = isSet ? inZone(timesOf(cron, 'UTC'), timeZone) : timesOf(cron, timeZone);
   return {

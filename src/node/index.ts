@@ -8,8 +8,16 @@ export type { CallOptions } from '../base/call.ts';
 export { type ErrorCode, KontikiError, type Outcome } from '../base/errors.ts';
 export type { Codec } from '../base/json-codec.ts';
 export type { Logger } from '../base/log.ts';
-export type { ScheduledRun, ScheduleOptions } from '../duties/definition.ts';
-export type { Fence } from '../duties/lock-table.ts';
+export type { ElectOptions } from '../duties/locks/election.ts';
+export type { Lock, LockOptions } from '../duties/locks/lock.ts';
+export type { Fence } from '../duties/locks/lock-table.ts';
+export type { MapEntry, SharedMap } from '../duties/maps/shared-map.ts';
+export type {
+  ScheduledRun,
+  ScheduleHandle,
+  ScheduleOptions,
+} from '../duties/schedules/definition.ts';
+export type { ScheduleControl, ScheduleInfo } from '../duties/schedules/log-schedules.ts';
 export type { LogIndex, NodeId, Term } from '../raft/types.ts';
 export type { DriverReport } from '../replica/driver/driver-types.ts';
 export type { StorageKind, TransportKind } from '../replica/kinds.ts';
@@ -28,10 +36,7 @@ export {
 } from '../replica/system-transport.ts';
 export { MemoryNetwork } from '../transport/memory.ts';
 export type { Change } from './calls/changes.ts';
-export type { ElectOptions } from './calls/election.ts';
-export type { Lock, LockOptions } from './calls/locks.ts';
 export type { SessionClient, SessionOptions } from './calls/session-client.ts';
-export type { MapEntry, SharedMap } from './calls/shared-map.ts';
 export { createNode, type NodeOptions } from './create-node.ts';
 export { DevCluster, type DevClusterOptions, devCluster } from './dev-cluster.ts';
 export type { TraceContext } from './machine/notes.ts';
@@ -52,8 +57,3 @@ export type { Health } from './observed/health.ts';
 export type { LeaderEvent, ProposeEvent } from './observed/meter.ts';
 export { type Metrics, OPEN_METRICS_TYPE, openMetrics } from './observed/metrics.ts';
 export { type RecoverOptions, recoverCluster } from './recover-cluster.ts';
-export type {
-  ScheduleControl,
-  ScheduleHandle,
-  ScheduleInfo,
-} from './schedules/schedules.ts';

@@ -6,9 +6,19 @@ import { checkId, checkNames } from '../base/check-options.ts';
 import type { Clock, Random } from '../base/clock.ts';
 import { KontikiError, messageOf } from '../base/errors.ts';
 import type { Codec } from '../base/json-codec.ts';
-import type { CreateCalendar } from '../duties/calendar.ts';
-import type { ScheduledRun, ScheduleOptions } from '../duties/definition.ts';
-import type { Fence } from '../duties/lock-table.ts';
+import type { ElectOptions } from '../duties/locks/election.ts';
+import type { Lock, LockOptions } from '../duties/locks/lock.ts';
+import type { Fence } from '../duties/locks/lock-table.ts';
+import { Locks, userLockName } from '../duties/locks/log-locks.ts';
+import { logMap } from '../duties/maps/log-map.ts';
+import { SharedMap } from '../duties/maps/shared-map.ts';
+import type { CreateCalendar } from '../duties/schedules/calendar.ts';
+import type {
+  ScheduledRun,
+  ScheduleHandle,
+  ScheduleOptions,
+} from '../duties/schedules/definition.ts';
+import { type ScheduleControl, Schedules } from '../duties/schedules/log-schedules.ts';
 import type { Configuration, Entry, LogIndex, NodeId } from '../raft/types.ts';
 import type { DriverEvents } from '../replica/driver/driver-types.ts';
 import type { Machine } from '../replica/driver/machine.ts';
@@ -16,11 +26,8 @@ import type { MemberCalls } from '../replica/members/members.ts';
 import { explained, type MemberChange } from '../replica/members/membership.ts';
 import type { NodeDriver, NodeReplica, NodeReport, ReplicaEvents } from '../replica/replica.ts';
 import { type Change, ChangeStream } from './calls/changes.ts';
-import { type ElectOptions, elect } from './calls/election.ts';
-import { type Lock, type LockOptions, Locks, userLockName } from './calls/locks.ts';
 import { SessionClient, type SessionOptions } from './calls/session-client.ts';
-import { SharedMap } from './calls/shared-map.ts';
-import { encodeCommand, TypedDriver } from './calls/typed-driver.ts';
+import { encodeCommand, giveTo, TypedDriver, timeTeller } from './calls/typed-driver.ts';
 import { Herald } from './machine/herald.ts';
 import {
   commandData,
@@ -43,7 +50,6 @@ import { TypedMachine } from './machine/typed-machine.ts';
 import { type Health, healthOf } from './observed/health.ts';
 import type { Meter } from './observed/meter.ts';
 import { type Metrics, metricsOf } from './observed/metrics.ts';
-import { type ScheduleControl, type ScheduleHandle, Schedules } from './schedules/schedules.ts';
 
 export interface LeaderChange {
   /** 0 while none is known. */
@@ -83,7 +89,7 @@ type Changes<M extends AnyStateMachine> = ChangeStream<Change<CommandOf<M>, Resu
 const CHANGES_BUFFER_MAX = 1024;
 const PROPOSE_OPTIONS = ['lock', 'trace', 'timeoutMs', 'signal'];
 /** For whoever tells the time while he leads. */
-const FOLLOWER = { isLeader: false, term: 0, propose() {} };
+const FOLLOWER = { isLeader: false, term: 0, tell() {} };
 
 export class KontikiNode<M extends AnyStateMachine> {
   readonly id: NodeId;
@@ -122,15 +128,24 @@ export class KontikiNode<M extends AnyStateMachine> {
     const version = machine.commandVersion ?? 1;
     this.#herald = new Herald({ ...parts, version });
     const { audit } = this.#herald;
-    const settings = { now, log, skipCommands, proof, audit };
+    const settings = {
+      now,
+      endOfTurn: (run: () => void) => clock.endOfTurn(run),
+      log,
+      skipCommands,
+      proof,
+      audit,
+    };
     this.#machine = new TypedMachine(machine, codecs, settings);
     this.#replica = parts.createReplica(this.#machine, this.#replicaEvents(log));
     this.driver = this.#replica.driver;
     this.commands = new TypedDriver(this.driver, this.#result);
-    this.#locks = new Locks({ ...parts, table: this.#machine.locks });
+    const give = giveTo(this.commands);
+    const isUpgraded = () => this.#replica.place.compares;
+    this.#locks = new Locks({ ...parts, give, isUpgraded, table: this.#machine.locks });
     const table = this.#machine.schedules;
     const read = <R>(query: () => R) => this.read(query);
-    this.#schedules = new Schedules({ ...parts, table, locks: this.#locks, read });
+    this.#schedules = new Schedules({ ...parts, give, table, locks: this.#locks, read });
     this.closed = this.driver.closed.then(error => {
       if (error !== null) throw error;
     });
@@ -151,9 +166,9 @@ export class KontikiNode<M extends AnyStateMachine> {
   /** Not on a node that has failed while it started: nothing would stop them, and its process would not end. */
   #beginTimers(): void {
     this.#herald.begin(this.driver, this.#machine, this.#replica);
-    const leader = this.#tellsTime ? this.driver : FOLLOWER;
-    this.#locks.begin(leader, this.commands);
-    this.#schedules.begin(leader, this.commands);
+    const leader = this.#tellsTime ? timeTeller(this.driver) : FOLLOWER;
+    this.#locks.begin(leader);
+    this.#schedules.begin(leader);
   }
 
   /**
@@ -211,7 +226,7 @@ export class KontikiNode<M extends AnyStateMachine> {
     run: (leadership: Lock) => T | Promise<T>,
     options: ElectOptions = {},
   ): Promise<T | undefined> {
-    return elect(this.#locks, name, run, options);
+    return this.#locks.elect(name, run, options);
   }
 
   /**
@@ -233,10 +248,10 @@ export class KontikiNode<M extends AnyStateMachine> {
 
   /** The map of that name, shared by all nodes: for settings and other small things. */
   map<T>(name: string): SharedMap<T> {
-    const { commands } = this;
-    const table = this.#machine.maps;
+    const host = { table: this.#machine.maps, give: giveTo(this.commands), clock: this.#clock };
+    const encode = (value: unknown) => encodeCommand(value, jsonCodec);
     const read = <R>(query: () => R, options: CallOptions) => this.read(query, options);
-    return new SharedMap<T>({ table, commands, read }, name);
+    return new SharedMap<T>(logMap({ ...host, encode, read }, name), name);
   }
 
   /**

@@ -5,7 +5,7 @@ import { wrong } from '../base/check-options.ts';
 import { type Clock, type Random, randomId } from '../base/clock.ts';
 import type { LogLevel } from '../base/log.ts';
 import { logTo } from '../base/log.ts';
-import type { CreateCalendar } from '../duties/calendar.ts';
+import type { CreateCalendar } from '../duties/schedules/calendar.ts';
 import type { LogIndex, NodeId } from '../raft/types.ts';
 import type { CreateCore } from '../replica/driver/driver-types.ts';
 import { startError } from '../replica/driver/errors.ts';

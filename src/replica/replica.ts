@@ -59,6 +59,8 @@ export interface Place {
   readonly ready: Promise<void>;
   readonly cluster: number;
   readonly members: MemberCalls;
+  /** Whether the cluster uses formats 4 or later. */
+  readonly compares: boolean;
   readonly waitsFor: string | null;
   change(changes: readonly MemberChange[]): Promise<Configuration>;
 }

@@ -102,12 +102,12 @@ export const DIRECTED_MUTANTS: readonly DirectedMutant[] = [
     trap: 'a holder counts its time from the answer, not from its question: others may have the lock before it is told',
     edits: [
       {
-        file: 'src/node/calls/lock-claim.ts',
+        file: 'src/duties/locks/claim.ts',
         find: '    this.#time.begin(asked, this.#ttlMs);',
         replace: '    void asked;\n    this.#time.begin(this.#time.moment, this.#ttlMs);',
       },
     ],
-    scene: ['src/node/calls/lock-claim.test.ts', 'from the question'],
+    scene: ['src/duties/locks/lock-claim.test.ts', 'from the question'],
   },
   {
     name: 'slow-commands-at-once',

@@ -57,9 +57,9 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     stack: 'node',
     edits: [
       {
-        file: 'src/node/calls/lock-claim.ts',
-        find: 'if (this.#error === null && this.#time.isOver) this.fail(this.#over());',
-        replace: '',
+        file: 'src/duties/locks/claim.ts',
+        find: '  check(): void {\n    this.look();',
+        replace: '  check(): void {',
       },
     ],
   },
@@ -81,7 +81,7 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     stack: 'node',
     edits: [
       {
-        file: 'src/duties/schedule-table.ts',
+        file: 'src/duties/schedules/schedule-table.ts',
         find: 'if (schedule.isPaused || schedule.until !== from) return false;',
         replace: 'if (schedule.isPaused) return false;',
       },
@@ -93,7 +93,7 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     stack: 'node',
     edits: [
       {
-        file: 'src/duties/due-order.ts',
+        file: 'src/duties/schedules/due-order.ts',
         find: "definition.missed === 'run-all' ? WAITING_MAX : 1;",
         replace: "definition.missed === 'run-all' ? 1 : 1;",
       },
@@ -105,7 +105,7 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     stack: 'node',
     edits: [
       {
-        file: 'src/duties/schedule-table.ts',
+        file: 'src/duties/schedules/schedule-table.ts',
         find: 'if (!isHeld({ name: lockOf(order.name), token: order.token })) return false;',
         replace: 'if (order.token === 0 && isHeld({ name: order.name, token: 0 })) return false;',
       },
@@ -117,7 +117,7 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     stack: 'node',
     edits: [
       {
-        file: 'src/duties/map-table.ts',
+        file: 'src/duties/maps/map-table.ts',
         find: 'if (expected !== undefined && (before ?? null) !== expected) return false;',
         replace: '',
       },

@@ -6,7 +6,7 @@
 
 import { checkNames, checkPositive } from '../../base/check-options.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
-import { type ErrorCode, KontikiError } from '../../base/errors.ts';
+import { KontikiError, PASSING } from '../../base/errors.ts';
 import { ownError } from '../../base/own-error.ts';
 import { SessionNumbers } from '../../base/session-numbers.ts';
 import type { SessionId } from '../../raft/types.ts';
@@ -43,17 +43,6 @@ const SESSION_CALL_OPTIONS = ['trace'];
 const TIMEOUT_MS = 30_000;
 const RETRY_MS = 50;
 const WAITING_MAX = 10_000;
-/** Worth another attempt under the same number. */
-export const PASSING: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
-  'TIMEOUT',
-  'LEADER_CHANGED',
-  'RESULT_LOST',
-  'NO_LEADER',
-  'NOT_LEADER',
-  'OVERLOADED',
-  'TRANSFER_IN_PROGRESS',
-]);
-
 export class SessionClient<Command, Result> {
   readonly #target: SessionTarget;
   readonly #clock: Clock;

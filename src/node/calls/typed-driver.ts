@@ -1,13 +1,15 @@
 // The driver as callers of a typed machine need it: its results are replies (reply.ts), read here for
 // whoever waits for one. A refusal by apply() becomes an error of the caller's.
 
-import { type CallOptions, call } from '../../base/call.ts';
-import { KontikiError, messageOf, stoppedError } from '../../base/errors.ts';
+import { call } from '../../base/call.ts';
+import { KontikiError, messageOf } from '../../base/errors.ts';
 import type { Codec } from '../../base/json-codec.ts';
+import type { Give, TimeTeller } from '../../duties/host.ts';
 import type { LogIndex, SessionId, Term } from '../../raft/types.ts';
 import type { Driver } from '../../replica/driver/driver.ts';
 import type { ProposalSink } from '../../replica/driver/driver-types.ts';
-import { noteData, type Order } from '../machine/notes.ts';
+import { NOBODY } from '../../replica/driver/driver-types.ts';
+import { noteData } from '../machine/notes.ts';
 import { readReply } from '../machine/reply.ts';
 import { jsonCodec } from '../machine/state-machine.ts';
 import type { SessionTarget } from './session-client.ts';
@@ -40,17 +42,25 @@ export class TypedDriver implements SessionTarget {
   }
 }
 
-/** Puts an order into the log, and resolves to what it came to. Without a driver the node does not run. */
-export function give<T>(
-  driver: TypedDriver | null,
-  order: Order,
-  options: CallOptions,
-): Promise<T> {
-  const data = noteData(order);
-  return call(options, 'unknown', sink => {
-    if (driver === null) sink.failed(stoppedError('not-applied'));
-    else driver.propose(data, sink, options.timeoutMs);
-  });
+export function giveTo(driver: TypedDriver): Give {
+  return (order, options) => {
+    const data = noteData(order);
+    return call(options, 'unknown', sink => driver.propose(data, sink, options.timeoutMs));
+  };
+}
+
+export type Leading = Pick<Driver, 'isLeader' | 'term' | 'propose'>;
+
+export function timeTeller(driver: Leading): TimeTeller {
+  return {
+    get isLeader() {
+      return driver.isLeader;
+    },
+    get term() {
+      return driver.term;
+    },
+    tell: order => driver.propose(noteData(order), NOBODY),
+  };
 }
 
 class ReplySink implements ProposalSink {

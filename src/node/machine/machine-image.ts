@@ -47,8 +47,10 @@ export async function* writeImage(frames: Iterable<Frame>): AsyncGenerator<Uint8
   for (const { kind, bytes } of frames) {
     count += 1;
     pieces.write(frameHeader(kind, bytes.length));
-    pieces.write(bytes);
-    while (pieces.isReady) yield pieces.take();
+    for (let at = 0; at <= bytes.length; at += PIECE_BYTES) {
+      pieces.write(bytes.subarray(at, at + PIECE_BYTES));
+      while (pieces.isReady) yield pieces.take();
+    }
   }
   pieces.write(frameHeader(FrameKind.END, count));
   while (pieces.isReady) yield pieces.take();

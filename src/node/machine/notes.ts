@@ -10,9 +10,8 @@
 import { KontikiError } from '../../base/errors.ts';
 import { jsonCodec } from '../../base/json-codec.ts';
 import { newerData } from '../../base/newer-data.ts';
-import type { Fence, LockOrder } from '../../duties/lock-table.ts';
-import type { MapOrder } from '../../duties/map-table.ts';
-import type { ScheduleOrder } from '../../duties/schedule-table.ts';
+import type { Order } from '../../duties/host.ts';
+import type { Fence } from '../../duties/locks/lock-table.ts';
 import type { LogIndex, NodeId } from '../../raft/types.ts';
 import { ByteReader, ByteWriter } from '../../wire/bytes.ts';
 
@@ -28,12 +27,6 @@ const TRACEPARENT = /^[0-9a-f]{2}-[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f]{2}$/;
 const TRACESTATE_LENGTH_MAX = 512;
 
 export type Note = Statement | Order;
-
-/** For the tables beside the user's machine. */
-export type Order =
-  | { readonly kind: 'lock'; readonly order: LockOrder }
-  | { readonly kind: 'map'; readonly order: MapOrder }
-  | { readonly kind: 'schedule'; readonly order: ScheduleOrder };
 
 /** What a node says of itself. */
 export type Statement =

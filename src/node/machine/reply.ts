@@ -9,7 +9,7 @@
 import { KontikiError, messageOf, type Outcome } from '../../base/errors.ts';
 import type { Codec } from '../../base/json-codec.ts';
 import { jsonCodec } from '../../base/json-codec.ts';
-import type { Fence } from '../../duties/lock-table.ts';
+import type { Fence } from '../../duties/locks/lock-table.ts';
 import type { LogIndex } from '../../raft/types.ts';
 
 const RESULT = 0;
@@ -91,7 +91,7 @@ export function lockLostReply({ name }: Fence): Uint8Array {
 }
 
 /** The reply to an order for a lock or a map. */
-export function orderReply(answer: number | boolean): Uint8Array {
+export function orderReply(answer: number | boolean | number[]): Uint8Array {
   return tagged(ORDER_DONE, jsonCodec.encode(answer));
 }
 

@@ -4,9 +4,11 @@
 
 import { KontikiError, messageOf } from '../../base/errors.ts';
 import type { Codec } from '../../base/json-codec.ts';
-import { type Fence, LockTable } from '../../duties/lock-table.ts';
-import { MapTable } from '../../duties/map-table.ts';
-import { ScheduleTable } from '../../duties/schedule-table.ts';
+import { Pace } from '../../base/pace.ts';
+import { type Fence, LockTable } from '../../duties/locks/lock-table.ts';
+import { decodeMaps, encodeLines } from '../../duties/maps/map-image.ts';
+import { MapTable } from '../../duties/maps/map-table.ts';
+import { ScheduleTable } from '../../duties/schedules/schedule-table.ts';
 import type { Entry, LogId, LogIndex, NodeId } from '../../raft/types.ts';
 import { ORIGIN } from '../../raft/types.ts';
 import type { DriverEvents } from '../../replica/driver/driver-types.ts';
@@ -60,6 +62,8 @@ const decoder = new TextDecoder();
 export interface MachineSettings {
   /** How it finds out that it holds everybody up. */
   now(): number;
+  /** Lets the event loop turn during long work. */
+  readonly endOfTurn?: (run: () => void) => void;
   readonly log: NonNullable<DriverEvents['log']>;
   /** Commands that broke apply(), see Settings. */
   readonly skipCommands?: readonly LogIndex[];
@@ -72,6 +76,8 @@ export interface MachineSettings {
 const TRIALS_MAX = 1024;
 /** Followed by a node's id: the version of its state machine. */
 const VERSION_PREFIX = 'versions/';
+const MAPS = 'maps';
+const LINES_A_TURN = 32;
 const QUIET: MachineSettings = { now: () => 0, log: () => {} };
 
 export class TypedMachine<M extends AnyStateMachine> implements Machine {
@@ -171,24 +177,36 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
   snapshot(): { readonly last: LogId; content(): AsyncIterable<Uint8Array> } {
     const { user } = this;
     this.locks.save(this.#names);
-    this.maps.save(this.#names);
+    const maps = this.maps.lines();
     this.schedules.save(this.#names);
     const names = nameFrames([...this.bookkeeping('')]);
     const state = leavesInParts(user)
       ? this.#partFrames(keepable('snapshotParts()', () => user.snapshotParts()[Symbol.iterator]()))
       : [this.#stateFrame(user)];
-    return { last: this.#applied, content: () => writeImage(chain(names, state)) };
+    return { last: this.#applied, content: () => this.#image(maps, chain(names, state)) };
+  }
+
+  async *#image(maps: Iterable<string> | null, rest: Iterable<Frame>): AsyncIterable<Uint8Array> {
+    const first = nameFrames(maps === null ? [] : [[MAPS, await encodeLines(maps, this.#pace())]]);
+    yield* writeImage(chain(first, rest));
+  }
+
+  #pace(): Pace {
+    const { now, endOfTurn = run => run() } = this.#settings;
+    return new Pace({ now, endOfTurn }, LINES_A_TURN);
   }
 
   async restore(last: LogId, content: AsyncIterable<Uint8Array>): Promise<void> {
     const frames = readImage(content);
     const { names, frame } = await takeNames(frames);
+    const maps = await decodeMaps(names.get(MAPS), this.#pace());
+    names.delete(MAPS);
     if (frame.kind === FrameKind.STATE) await this.#restoreWhole(frame, frames);
     else await this.#restoreParts(frame, frames);
     this.#names.clear();
     for (const [name, value] of names) this.#names.set(name, value);
     this.locks.load(names);
-    this.maps.load(names);
+    this.maps.load(maps);
     this.schedules.load(names);
     this.#applied = last;
     this.#answered = TRIALS_MAX;

@@ -235,6 +235,10 @@ export class DistantReplica implements NodeReplica, NodeDriver, Place, News {
     return this.#isOver ? 0 : (this.#thread.question('cluster') ?? 0);
   }
 
+  get compares(): boolean {
+    return this.#thread.glance.compares;
+  }
+
   get waitsFor(): string | null {
     return this.#thread.glance.hasPlace ? null : this.report().waitsFor;
   }

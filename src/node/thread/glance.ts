@@ -15,6 +15,7 @@ export interface Sight {
   readonly leader: NodeId;
   readonly term: Term;
   readonly hasPlace: boolean;
+  readonly compares?: boolean;
   /** Nobody else can lead before that; 0 for a node that does not lead. */
   readonly leadsForMs: number;
 }
@@ -26,7 +27,8 @@ const LEADS_UNTIL = 3;
 const LEADS_UNTIL_WALL = 4;
 const ANSWERS = 5;
 const SHOWN = 6;
-const FIELDS = 7;
+const COMPARES = 7;
+const FIELDS = 8;
 
 export class Glance {
   readonly memory: SharedArrayBuffer;
@@ -55,13 +57,18 @@ export class Glance {
     return this.#get(HAS_PLACE) === 1;
   }
 
+  get compares(): boolean {
+    return this.#get(COMPARES) === 1;
+  }
+
   /** False as well when the other thread has not been heard of for too long to be sure. */
   get isLeader(): boolean {
     const { now, wall } = this.#clocks;
     return now() < this.#get(LEADS_UNTIL) && wall() < this.#get(LEADS_UNTIL_WALL);
   }
 
-  show({ leader, term, hasPlace, leadsForMs }: Sight): void {
+  show({ leader, term, hasPlace, compares, leadsForMs }: Sight): void {
+    this.#set(COMPARES, compares ? 1 : 0);
     this.#set(LEADER, leader);
     this.#set(TERM, term);
     this.#set(HAS_PLACE, hasPlace ? 1 : 0);

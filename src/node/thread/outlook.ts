@@ -1,31 +1,32 @@
 // Locks and schedules by what is committed. The state machine may be behind, for as long as the event loop of
 // its service is blocked; a leader tells the others all the same how time passes, and what is due.
 
-import { LockTable } from '../../duties/lock-table.ts';
-import { ScheduleTable } from '../../duties/schedule-table.ts';
+import { LockClock } from '../../duties/locks/lock-clock.ts';
+import { LockTable } from '../../duties/locks/lock-table.ts';
+import { type DueParts, DueTimes } from '../../duties/schedules/due-times.ts';
+import { ScheduleTable } from '../../duties/schedules/schedule-table.ts';
 import type { Entry, LogId, LogIndex } from '../../raft/types.ts';
-import type { TimeTeller } from '../calls/locks.ts';
-import { Locks } from '../calls/locks.ts';
+import { type Leading, timeTeller } from '../calls/typed-driver.ts';
 import { noteOf } from '../machine/notes.ts';
-import { type DueParts, DueTimes } from '../schedules/due-times.ts';
 import type { Names } from './calls.ts';
 
 export class Outlook {
   readonly #locks = new LockTable();
   readonly #schedules = new ScheduleTable();
-  readonly #time: Locks;
+  readonly #time: LockClock;
   readonly #dueTimes: DueTimes;
   #committed: LogIndex = 0;
 
   constructor(parts: Omit<DueParts, 'table'>) {
-    this.#time = new Locks({ ...parts, id: 0, random: () => 0, table: this.#locks });
+    this.#time = new LockClock(parts.clock, this.#locks);
+    this.#locks.moved = () => this.#time.wake();
     this.#dueTimes = new DueTimes({ ...parts, table: this.#schedules });
-    this.#schedules.moved = () => this.#dueTimes.look();
+    this.#schedules.moved = () => this.#dueTimes.lookSoon();
   }
 
-  begin(driver: TimeTeller): void {
-    this.#time.begin(driver, null);
-    this.#dueTimes.begin(driver);
+  begin(driver: Leading): void {
+    this.#time.begin(timeTeller(driver));
+    this.#dueTimes.begin(timeTeller(driver));
   }
 
   committed(entries: readonly Entry[]): void {
@@ -45,7 +46,7 @@ export class Outlook {
   }
 
   stop(): void {
-    this.#time.stop(null);
+    this.#time.stop();
     this.#dueTimes.stop();
   }
 

@@ -1,12 +1,12 @@
 // A replica in a thread of its own: what the node in the other thread asks of it, and hears.
 
-import type { CreateCalendar } from '../../duties/calendar.ts';
+import type { CreateCalendar } from '../../duties/schedules/calendar.ts';
 import type { ConfigChange, Configuration, LogIndex, NodeId, SessionId } from '../../raft/types.ts';
 import type { ProposalSink, ReadSink } from '../../replica/driver/driver-types.ts';
 import type { AddOptions } from '../../replica/members/members.ts';
 import type { MemberChange } from '../../replica/members/membership.ts';
 import { type NodeReport, Replica, type ReplicaParts } from '../../replica/replica.ts';
-import type { TimeTeller } from '../calls/locks.ts';
+import type { Leading } from '../calls/typed-driver.ts';
 import type { NodeCalls, Questions, ReplicaCalls, Reply } from './calls.ts';
 import { DistantMachine } from './distant-machine.ts';
 import type { Glance } from './glance.ts';
@@ -75,7 +75,7 @@ export class ServedReplica extends LentContent implements ReplicaCalls {
   async start(): Promise<NodeReport> {
     await this.#replica.start();
     const { driver } = this.#replica;
-    const teller: TimeTeller = {
+    const teller: Leading = {
       get isLeader() {
         return driver.isLeader;
       },
@@ -198,7 +198,13 @@ export class ServedReplica extends LentContent implements ReplicaCalls {
     const aheadMs = raft.electionTicks * tickMs * SHOWN_PART;
     const { leader, term } = driver;
     const leadsForMs = driver.leadsFor(aheadMs) ? aheadMs : 0;
-    this.#glance.show({ leader, term, hasPlace: place.waitsFor === null, leadsForMs });
+    this.#glance.show({
+      leader,
+      term,
+      hasPlace: place.waitsFor === null,
+      compares: place.compares,
+      leadsForMs,
+    });
   }
 }
 

@@ -3,6 +3,7 @@
 
 import type { Clock } from '../../base/clock.ts';
 import { KontikiError, messageOf } from '../../base/errors.ts';
+import { paced } from '../../base/pace.ts';
 import { Marks } from '../../raft/marks.ts';
 import type { Entry, LogId, LogIndex, PersistentState, SnapshotMeta } from '../../raft/types.ts';
 import type { LogStore } from '../../storage/log-store.ts';
@@ -12,7 +13,6 @@ import { ConfigHistory } from './config-history.ts';
 import type { DriverEvents, DriverLimits, ReplyCodec } from './driver-types.ts';
 import { diskProblemOf, HalfAppliedError, storageError } from './errors.ts';
 import type { AwaitedResults, Machine } from './machine.ts';
-import { paced } from './pace.ts';
 import type { ProposalTracker } from './proposals.ts';
 import { applyAgain } from './rebuild.ts';
 import { SESSION_PREFIX, SessionTable } from './sessions.ts';

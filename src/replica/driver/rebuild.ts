@@ -3,10 +3,10 @@
 // answered and nothing is announced a second time.
 
 import type { Clock } from '../../base/clock.ts';
+import { Pace } from '../../base/pace.ts';
 import type { Entry, LogId, LogIndex } from '../../raft/types.ts';
 import type { ReplyCodec } from './driver-types.ts';
 import type { Machine } from './machine.ts';
-import { Pace } from './pace.ts';
 import { SESSION_PREFIX, SessionTable } from './sessions.ts';
 import { Slice } from './slice.ts';
 

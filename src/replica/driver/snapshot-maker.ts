@@ -8,6 +8,7 @@
 
 import type { Clock } from '../../base/clock.ts';
 import { KontikiError } from '../../base/errors.ts';
+import { Pace } from '../../base/pace.ts';
 import type { Input } from '../../raft/io.ts';
 import { isSameMark } from '../../raft/marks.ts';
 import type { LogIndex, SnapshotMeta } from '../../raft/types.ts';
@@ -16,7 +17,6 @@ import type { Applier } from './applier.ts';
 import type { DriverEvents, DriverLimits } from './driver-types.ts';
 import { storageError } from './errors.ts';
 import type { Machine } from './machine.ts';
-import { Pace } from './pace.ts';
 import { SnapshotPause } from './snapshot-pause.ts';
 
 /** This many entries are applied again in a few milliseconds. */

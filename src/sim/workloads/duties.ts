@@ -2,8 +2,8 @@
 // times and count in a shared map. What they see is judged by duty-truth.ts.
 
 import { KontikiError } from '../../base/errors.ts';
-import type { ScheduledRun } from '../../duties/definition.ts';
-import type { Fence } from '../../duties/lock-table.ts';
+import type { Fence } from '../../duties/locks/lock-table.ts';
+import type { ScheduledRun } from '../../duties/schedules/definition.ts';
 import type { KontikiNode } from '../../node/node.ts';
 import type { Incarnation } from '../cluster/member.ts';
 import type { Judge } from '../oracles/judge.ts';

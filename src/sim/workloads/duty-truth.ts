@@ -1,8 +1,8 @@
 // What must be true of locks, elections, schedules and shared maps, told by those who use them. A lock is held by
 // whoever looks at the clock and goes on: from then on nobody may do so with a smaller token.
 
-import type { ScheduledRun } from '../../duties/definition.ts';
-import type { Fence } from '../../duties/lock-table.ts';
+import type { Fence } from '../../duties/locks/lock-table.ts';
+import type { ScheduledRun } from '../../duties/schedules/definition.ts';
 import type { LogIndex, NodeId } from '../../raft/types.ts';
 import type { Judge } from '../oracles/judge.ts';
 

@@ -1,35 +1,29 @@
-// Work at set times: what the nodes of a service do for it, and what its people may ask of it.
+// Work at set times: the schedules of one node, kept in its cluster's log.
 
-import { either } from '../../base/abort.ts';
 import { invalid } from '../../base/check-options.ts';
 import { pause, wallOf } from '../../base/clock.ts';
 import { KontikiError, messageOf, stoppedError } from '../../base/errors.ts';
-import type { Calendar } from '../../duties/calendar.ts';
+import { mapPaced, Pace } from '../../base/pace.ts';
+import type { NodeId } from '../../raft/types.ts';
+import type { Give, TimeTeller } from '../host.ts';
+import { holding } from '../locks/election.ts';
+import { TTL_MS } from '../locks/lock.ts';
+import type { Locks } from '../locks/log-locks.ts';
 import {
   definitionOf,
   type ScheduledRun,
+  type ScheduleHandle,
   type ScheduleOptions,
-  TTL_MS,
-} from '../../duties/definition.ts';
+} from './definition.ts';
+import { CALENDARS_A_TURN, type DueParts, DueTimes } from './due-times.ts';
+import { type RunParts, runNext } from './run.ts';
 import {
   type Definition,
   lockOf,
   type RunEnd,
   type Schedule,
   type ScheduleOrder,
-} from '../../duties/schedule-table.ts';
-import type { NodeId } from '../../raft/types.ts';
-import type { Locks, TimeTeller } from '../calls/locks.ts';
-import { give, type TypedDriver } from '../calls/typed-driver.ts';
-import { type DueParts, DueTimes } from './due-times.ts';
-import { type RunParts, runNext } from './run.ts';
-
-/** This node's part in a schedule. */
-export interface ScheduleHandle extends AsyncDisposable {
-  readonly name: string;
-  /** No more runs begin here; one that goes on is told by its signal. Resolves when it has ended. */
-  stop(): Promise<void>;
-}
+} from './schedule-table.ts';
 
 export interface ScheduleInfo extends Definition {
   readonly name: string;
@@ -61,7 +55,8 @@ export interface ScheduleControl {
 interface SchedulesParts extends DueParts {
   readonly id: NodeId;
   readonly locks: Locks;
-  /** Where errors of the functions go that nobody hears of otherwise. */
+  readonly give: Give;
+  /** Gets the errors of functions whose schedule has no `onError`. */
   readonly failed: (text: string) => void;
   read<R>(query: () => R): Promise<R>;
 }
@@ -91,20 +86,18 @@ export class Schedules {
   readonly #parts: SchedulesParts;
   readonly #dueTimes: DueTimes;
   readonly #work = new Map<string, Work>();
-  #commands: TypedDriver | null = null;
   #isOver = false;
   #comparedAt = Number.NEGATIVE_INFINITY;
 
   constructor(parts: SchedulesParts) {
     this.#parts = parts;
     this.#dueTimes = new DueTimes(parts);
-    parts.table.moved = () => this.#moved();
+    parts.table.moved = name => this.#moved(name);
     parts.table.told = wall => this.#compareClocks(wall);
   }
 
-  begin(driver: TimeTeller, commands: TypedDriver): void {
-    this.#commands = commands;
-    this.#dueTimes.begin(driver);
+  begin(teller: TimeTeller): void {
+    this.#dueTimes.begin(teller);
   }
 
   stop(): void {
@@ -135,11 +128,12 @@ export class Schedules {
     return { name, stop, [Symbol.asyncDispose]: stop };
   }
 
-  #list(): Promise<ScheduleInfo[]> {
-    const { table } = this.#parts;
-    return this.#parts.read(() =>
-      [...table.all()].map(([name, schedule]) => this.#info(name, schedule)),
+  async #list(): Promise<ScheduleInfo[]> {
+    const { table, clock, read } = this.#parts;
+    const all = await read(() =>
+      [...table.all()].map(([name, schedule]) => infoOf(name, schedule)),
     );
+    return mapPaced(all, new Pace(clock, CALENDARS_A_TURN), info => this.#withNext(info));
   }
 
   async #change(what: 'pause' | 'resume' | 'remove', name: string): Promise<void> {
@@ -169,7 +163,7 @@ export class Schedules {
     if (this.#work.get(work.name) === work) this.#work.delete(work.name);
   }
 
-  /** What was told long ago, and is applied again after a start, is never ahead. */
+  /** Only a leader that is ahead is noticed: old entries that are applied after a start are always behind. */
   #compareClocks(wall: number): void {
     const { clock, log } = this.#parts;
     const aheadMs = wall - wallOf(clock);
@@ -182,9 +176,10 @@ export class Schedules {
     );
   }
 
-  #moved(): void {
-    for (const work of this.#work.values()) this.#serve(work);
-    this.#dueTimes.look();
+  #moved(name: string | null): void {
+    if (name === null) for (const work of this.#work.values()) this.#serve(work);
+    else if (this.#work.has(name)) this.#serve(this.#work.get(name)!);
+    this.#dueTimes.lookSoon();
   }
 
   #serve(work: Work): void {
@@ -201,20 +196,15 @@ export class Schedules {
     return (this.#parts.table.get(name)?.runs.length ?? 0) > 0;
   }
 
-  /** All nodes do that have the function: so the next one is there when the first dies. */
+  /** Every node that has the function stands in line, so that the next one is there when the first dies. */
   async #standInLine(work: Work): Promise<void> {
     const { name, ttlMs, stop, run } = work;
     const options = { ttlMs, waitMs: Number.POSITIVE_INFINITY, signal: stop.signal };
     try {
       const lock = await this.#parts.locks.lock(lockOf(name), options);
-      const ended = either(lock.signal, stop.signal);
-      const held = { ...lock, signal: ended.signal };
-      try {
+      await holding(lock, stop.signal, async held => {
         while (this.#hasWork(work) && (await runNext(run, held, ttlMs)));
-      } finally {
-        ended.forget();
-        await lock.release();
-      }
+      });
     } catch {
       // The node is closed or failed, or the function was taken back.
     }
@@ -223,31 +213,34 @@ export class Schedules {
   }
 
   #order(order: ScheduleOrder, timeoutMs: number): Promise<boolean> {
-    return give(this.#commands, { kind: 'schedule', order }, { timeoutMs });
+    return this.#parts.give({ kind: 'schedule', order }, { timeoutMs });
   }
 
   #failed(what: string, error: unknown): void {
     this.#parts.failed(`the run ${what} failed: ${messageOf(error)}`);
   }
 
-  #info(name: string, { definition, isPaused, runs, last }: Readonly<Schedule>): ScheduleInfo {
-    const { clock } = this.#parts;
-    const [first] = runs;
-    const isRunning = first !== undefined && first.token !== 0;
-    const { due, node, attempt } = first ?? { due: 0, node: 0, attempt: 0 };
-    const next = isPaused ? null : this.#calendar(definition).next(wallOf(clock));
-    return {
-      name,
-      ...definition,
-      isPaused,
-      next: next === null ? null : new Date(next),
-      running: isRunning ? { due: new Date(due), node, attempt } : null,
-      waiting: runs.length - (isRunning ? 1 : 0),
-      last: last === null ? null : { ...last, due: new Date(last.due) },
-    };
+  #withNext(info: ScheduleInfo): ScheduleInfo {
+    const { clock, createCalendar } = this.#parts;
+    const next = info.isPaused
+      ? null
+      : createCalendar(info.cron, info.timeZone).next(wallOf(clock));
+    return next === null ? info : { ...info, next: new Date(next) };
   }
+}
 
-  #calendar({ cron, timeZone }: Definition): Calendar {
-    return this.#parts.createCalendar(cron, timeZone);
-  }
+function infoOf(
+  name: string,
+  { definition, isPaused, runs, last }: Readonly<Schedule>,
+): ScheduleInfo {
+  const { due = 0, node = 0, attempt = 0, token = 0 } = runs[0] ?? {};
+  return {
+    name,
+    ...definition,
+    isPaused,
+    next: null,
+    running: token === 0 ? null : { due: new Date(due), node, attempt },
+    waiting: runs.length - (token === 0 ? 0 : 1),
+    last: last === null ? null : { ...last, due: new Date(last.due) },
+  };
 }

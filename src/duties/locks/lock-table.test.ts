@@ -11,7 +11,7 @@ class Log {
 
   order(order: LockOrder): number {
     this.index += 1;
-    return this.table.apply({ index: this.index, term: this.term }, order);
+    return this.table.apply({ index: this.index, term: this.term }, order) as number;
   }
 
   claim(id: string, name = 'a'): number {

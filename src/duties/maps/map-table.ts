@@ -1,12 +1,7 @@
 // The maps of a service: replicated state beside the user's machine, changed by log entries alone. Values
 // are kept as the text they have in the log, so no reader can change what is in here.
 
-import { jsonCodec } from '../base/json-codec.ts';
-
-const NAME = 'maps';
-
-/** The texts by the name of the map, then by key. */
-type Maps = Map<string, Map<string, string>>;
+import { linesOf, type Maps } from './map-image.ts';
 
 /** A key without a text has no value. */
 export interface MapOrder {
@@ -34,8 +29,13 @@ export class MapTable {
     return this.#maps.get(map)?.get(key);
   }
 
-  entries(map: string): [key: string, text: string][] {
-    return [...(this.#maps.get(map) ?? [])];
+  keys(map: string): string[] {
+    return [...(this.#maps.get(map)?.keys() ?? [])];
+  }
+
+  /** In the order of keys(). */
+  texts(map: string): string[] {
+    return [...(this.#maps.get(map)?.values() ?? [])];
   }
 
   listen(listener: MapListener): () => void {
@@ -60,15 +60,13 @@ export class MapTable {
     return true;
   }
 
-  /** Writes the maps into the bookkeeping that goes into a snapshot. */
-  save(names: Map<string, Uint8Array>): void {
-    if (this.#maps.size === 0) names.delete(NAME);
-    else names.set(NAME, jsonCodec.encode(this.#maps));
+  /** For a snapshot; null when there is no map. */
+  lines(): Iterable<string> | null {
+    return this.#maps.size === 0 ? null : linesOf(this.#maps);
   }
 
-  load(names: ReadonlyMap<string, Uint8Array>): void {
-    const saved = names.get(NAME);
-    this.#maps = saved === undefined ? new Map() : (jsonCodec.decode(saved) as Maps);
+  load(maps: Maps): void {
+    this.#maps = maps;
     this.#tell(null, '');
   }
 

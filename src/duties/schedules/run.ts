@@ -1,19 +1,13 @@
-// One run of a schedule on this node, from the lock to the entry that says how it ended.
+// One run of a schedule in this process, from the lock to the entry that says how it ended.
 
 import { type Clock, pause } from '../../base/clock.ts';
 import { KontikiError } from '../../base/errors.ts';
-import type { ScheduledRun } from '../../duties/definition.ts';
-import { failureOf } from '../../duties/failure.ts';
-import type { Fence } from '../../duties/lock-table.ts';
-import type {
-  LastRun,
-  Run,
-  RunEnd,
-  ScheduleOrder,
-  ScheduleTable,
-} from '../../duties/schedule-table.ts';
-import type { DriverEvents } from '../../replica/driver/driver-types.ts';
-import { isHeld } from '../calls/election.ts';
+import type { Log } from '../host.ts';
+import { isHeld } from '../locks/lock.ts';
+import type { Fence } from '../locks/lock-table.ts';
+import type { ScheduledRun } from './definition.ts';
+import { failureOf } from './failure.ts';
+import type { LastRun, Run, RunEnd, ScheduleOrder, ScheduleTable } from './schedule-table.ts';
 
 export interface RunParts {
   readonly name: string;
@@ -21,7 +15,7 @@ export interface RunParts {
   readonly clock: Clock;
   readonly table: ScheduleTable;
   readonly work: (run: ScheduledRun) => unknown;
-  readonly log: NonNullable<DriverEvents['log']>;
+  readonly log: Log;
   /** Hears what the function throws. */
   readonly failed: (error: unknown, run: ScheduledRun) => void;
   /** Hears what `failed` throws. */
@@ -79,7 +73,7 @@ async function take(parts: RunParts, lock: Held, ttlMs: number): Promise<Readonl
   return null;
 }
 
-/** Whoever takes the next run is the first to know, and nobody else would say so. */
+/** Only the node that takes the next run learns that the one before was given up. */
 function tellOfLost({ name, table, log }: RunParts, before: LastRun | null | undefined): void {
   const last = table.get(name)?.last;
   if (last === before || last?.end !== 'crashed') return;
@@ -101,7 +95,7 @@ async function work(parts: RunParts, run: ScheduledRun): Promise<End> {
     await parts.work(run);
     return { end: 'done' };
   } catch (error) {
-    // What fails because it was told to stop is no failure.
+    // A function that rejects after it was told to stop has not failed.
     if (!isHeld(run) || run.signal.aborted) return { end: 'interrupted' };
     return failureOf(error, () => parts.failed(error, run), parts.warn);
   }

@@ -2,11 +2,11 @@
 // entries alone. For each name there is a line; its first claim holds the lock, and the index of the entry
 // that put a claim there is its fencing token, so tokens only grow.
 //
-// Time here is a clock of the log's own. Whoever leads tells the time that passes while it does, so every
+// Time here is a clock of the log's own. A leader tells the time that passes while it leads, so every
 // node has the same time at the same index, and a new leader neither renews nor shortens a claim.
 
-import { jsonCodec } from '../base/json-codec.ts';
-import type { LogIndex, Term } from '../raft/types.ts';
+import { jsonCodec } from '../../base/json-codec.ts';
+import type { LogIndex, Term } from '../../raft/types.ts';
 
 /** No leader moves the clock on by more than this at a time. */
 export const PASSED_MS_MAX = 300;
@@ -22,6 +22,8 @@ export type LockOrder =
   | { readonly do: 'claim'; readonly name: string; readonly id: string; readonly ttlMs: number }
   /** The whole time again. Gives the token, 0 when the claim has ended. */
   | { readonly do: 'renew'; readonly name: string; readonly id: string }
+  /** The same for several claims, from formats 4 on. Gives the tokens of those that have ended. */
+  | { readonly do: 'renewMany'; readonly tokens: readonly number[] }
   | { readonly do: 'release'; readonly name: string; readonly id: string }
   /** Time that has passed, told by a leader; it counts only as long as that one appends. */
   | { readonly do: 'pass'; readonly term: Term; readonly ms: number };
@@ -47,10 +49,13 @@ interface Image {
 }
 
 export class LockTable {
-  /** Called when a claim may have become the first in its line, and after a new state. */
-  moved: () => void = () => {};
+  /** Called with the id of a claim that may have become the first in its line; with null after a new state. */
+  moved: (id: string | null) => void = () => {};
   #clock = 0;
   #lines = new Map<string, Claim[]>();
+  #byToken = new Map<LogIndex, Claim>();
+  /** No claim ends before this time. */
+  #soonestEnd = 0;
 
   get isEmpty(): boolean {
     return this.#lines.size === 0;
@@ -65,11 +70,11 @@ export class LockTable {
     return this.holder(name)?.token === token;
   }
 
-  /** Gives the token of the claim, or 0. */
   apply(
     { index, term }: { readonly index: LogIndex; readonly term: Term },
     order: LockOrder,
-  ): number {
+  ): number | number[] {
+    if (order.do === 'renewMany') return order.tokens.filter(token => !this.#renew(token));
     if (order.do === 'pass') {
       // A leader that was replaced hands its entry to the next one, whose own steps cover that time.
       if (order.term === term) this.#pass(order.ms);
@@ -96,7 +101,9 @@ export class LockTable {
     const image = saved === undefined ? null : (jsonCodec.decode(saved) as Image);
     this.#clock = image?.clock ?? 0;
     this.#lines = image?.lines ?? new Map();
-    this.moved();
+    this.#byToken = new Map([...this.#lines.values()].flat().map(claim => [claim.token, claim]));
+    this.#soonestEnd = 0;
+    this.moved(null);
   }
 
   #find({ name, id }: { readonly name: string; readonly id: string }): Claim | undefined {
@@ -109,8 +116,16 @@ export class LockTable {
     const line = this.#lines.get(name);
     if (line === undefined) this.#lines.set(name, [claim]);
     else line.push(claim);
-    this.moved();
+    this.#byToken.set(token, claim);
+    this.#soonestEnd = Math.min(this.#soonestEnd, claim.endsAt);
+    this.moved(id);
     return token;
+  }
+
+  #renew(token: LogIndex): boolean {
+    const claim = this.#byToken.get(token);
+    if (claim !== undefined) this.#extend(claim);
+    return claim !== undefined;
   }
 
   #extend(claim: Claim): Claim {
@@ -120,17 +135,27 @@ export class LockTable {
 
   #pass(ms: number): void {
     this.#clock += Math.min(ms, PASSED_MS_MAX);
+    if (this.#clock >= this.#soonestEnd) this.#dropEnded();
+  }
+
+  #dropEnded(): void {
     for (const [name, line] of this.#lines) {
       if (line.some(({ endsAt }) => endsAt <= this.#clock)) {
         this.#keep(name, ({ endsAt }) => endsAt > this.#clock);
       }
     }
+    this.#soonestEnd = Number.POSITIVE_INFINITY;
+    for (const { endsAt } of this.#byToken.values()) {
+      this.#soonestEnd = Math.min(this.#soonestEnd, endsAt);
+    }
   }
 
   #keep(name: string, stays: (claim: Claim) => boolean): void {
-    const line = this.#lines.get(name)!.filter(stays);
-    if (line.length === 0) this.#lines.delete(name);
-    else this.#lines.set(name, line);
-    this.moved();
+    const before = this.#lines.get(name)!;
+    for (const claim of before) if (!stays(claim)) this.#byToken.delete(claim.token);
+    const line = before.filter(stays);
+    if (line.length === 0) return void this.#lines.delete(name);
+    this.#lines.set(name, line);
+    this.moved(line[0]!.id);
   }
 }

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { VirtualClock } from '../../../test/support/virtual-clock.ts';
-import { type LockOrder, LockTable } from '../../duties/lock-table.ts';
 import { LockClaim } from './lock-claim.ts';
+import { type LockOrder, LockTable } from './lock-table.ts';
 
 const TTL_MS = 9000;
 const ANSWER_MS = 2500;
@@ -15,10 +15,15 @@ function claimWithLateAnswer(clock: VirtualClock): LockClaim {
     const token = table.apply({ index: orders, term: 1 }, what);
     const isAnswered = orders === 1;
     return new Promise<number>(resolve => {
-      if (isAnswered) clock.after(ANSWER_MS, () => resolve(token));
+      if (isAnswered) clock.after(ANSWER_MS, () => resolve(token as number));
     });
   };
-  return new LockClaim({ clock, table, order, ended() {} }, 'till', 'me', TTL_MS);
+  return new LockClaim(
+    { clock, table, order, renew: () => new Promise(() => {}), ended() {} },
+    'till',
+    'me',
+    TTL_MS,
+  );
 }
 
 test('the time of a lock counts from the question, for the log counts from before the answer', async () => {
@@ -27,8 +32,8 @@ test('the time of a lock counts from the question, for the log counts from befor
   const taking = claim.take(() => true);
   await clock.advance(ANSWER_MS);
   expect(await taking).toBe(true);
-  claim.check();
-  await clock.until(() => claim.signal.aborted, 2 * TTL_MS);
+  claim.kept.check();
+  await clock.until(() => claim.kept.signal.aborted, 2 * TTL_MS);
   expect(clock.now()).toBeLessThan(TTL_MS);
-  expect(() => claim.check()).toThrow('LOCK_LOST');
+  expect(() => claim.kept.check()).toThrow('LOCK_LOST');
 });

@@ -1,17 +1,21 @@
 // Keeps long work in small pieces: after a few milliseconds, or a number of pieces where time stands
 // still (in the simulator), it waits for the next turn of the event loop.
 
-import type { Clock } from '../../base/clock.ts';
+import type { Clock } from './clock.ts';
 
 const SLICE_MS = 2;
 const PIECES_A_TURN = 8;
 
+type Turns = Pick<Clock, 'now' | 'endOfTurn'>;
+
 export class Pace {
-  readonly #clock: Clock;
+  readonly #clock: Turns;
+  readonly #piecesATurn: number;
   #pieces = 0;
   #startedAt: number;
 
-  constructor(clock: Clock) {
+  constructor(clock: Turns, piecesATurn = PIECES_A_TURN) {
+    this.#piecesATurn = piecesATurn;
     this.#clock = clock;
     this.#startedAt = clock.now();
   }
@@ -19,7 +23,7 @@ export class Pace {
   /** To be called after each piece: whether to await turn() before the next one. */
   get isDue(): boolean {
     this.#pieces += 1;
-    return this.#pieces >= PIECES_A_TURN || this.#clock.now() - this.#startedAt >= SLICE_MS;
+    return this.#pieces >= this.#piecesATurn || this.#clock.now() - this.#startedAt >= SLICE_MS;
   }
 
   async turn(): Promise<void> {
@@ -39,4 +43,17 @@ export async function* paced(
     yield piece;
     if (pace.isDue) await pace.turn();
   }
+}
+
+export async function mapPaced<T, R>(
+  items: Iterable<T>,
+  pace: Pace,
+  map: (item: T) => R,
+): Promise<R[]> {
+  const results: R[] = [];
+  for (const item of items) {
+    if (pace.isDue) await pace.turn();
+    results.push(map(item));
+  }
+  return results;
 }

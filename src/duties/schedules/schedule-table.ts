@@ -1,10 +1,10 @@
 // What runs at set times, and how far that has come: replicated state beside the user's machine, changed by
-// log entries alone. Whoever leads tells which due times have passed; which of them are run, and by whom, is
+// log entries alone. The leader tells which due times have passed; which of them are run, and by whom, is
 // decided here, the same on every node.
 
-import { jsonCodec } from '../base/json-codec.ts';
-import type { LogIndex, NodeId, Term } from '../raft/types.ts';
-import type { Fence } from './lock-table.ts';
+import { jsonCodec } from '../../base/json-codec.ts';
+import type { LogIndex, NodeId, Term } from '../../raft/types.ts';
+import type { Fence } from '../locks/lock-table.ts';
 
 export interface Definition {
   readonly cron: string;
@@ -39,7 +39,7 @@ interface DueOrder {
   readonly do: 'due';
   readonly name: string;
   readonly term: Term;
-  /** Up to where the leader knew the due times to be seen to; else somebody was faster. */
+  /** Up to where the leader knew the due times to be seen to; the order counts only if that still holds. */
   readonly from: number | null;
   readonly until: number;
   /** The newest of those between, oldest first. */
@@ -92,7 +92,7 @@ export interface LastRun {
 export const WAITING_MAX = 100;
 /** A due time of a `skip` schedule is run this late at the most: as after a restart of the nodes. */
 const LATE_MS = 60_000;
-/** A run that has taken so many nodes with it does not get the next one. */
+/** A run during which so many nodes have died is given up: it may be what kills them. */
 const LOST_MAX = 3;
 const NAME = 'schedules';
 
@@ -102,9 +102,9 @@ export function lockOf(name: string): string {
 }
 
 export class ScheduleTable {
-  /** Called when there may be something to run, and after a new state. */
-  moved: () => void = () => {};
-  /** Called with the time by the clock of whoever leads, when it tells what is due. */
+  /** Called when a schedule may have something to run; with null after a new state. */
+  moved: (name: string | null) => void = () => {};
+  /** Called with the time by the leader's clock, when it tells what is due. */
   told: (wall: number) => void = () => {};
   #schedules = new Map<string, Schedule>();
 
@@ -160,7 +160,7 @@ export class ScheduleTable {
     const saved = names.get(NAME);
     this.#schedules =
       saved === undefined ? new Map() : (jsonCodec.decode(saved) as Map<string, Schedule>);
-    this.moved();
+    this.moved(null);
   }
 
   #define(name: string, known: Schedule | undefined, definition: Definition): boolean {
@@ -173,42 +173,42 @@ export class ScheduleTable {
       if (cron !== definition.cron || timeZone !== definition.timeZone) known.until = null;
       known.definition = definition;
     }
-    this.moved();
+    this.moved(name);
     return true;
   }
 
-  #due(schedule: Schedule, { from, until, times }: DueOrder): boolean {
+  #due(schedule: Schedule, { name, from, until, times }: DueOrder): boolean {
     if (schedule.isPaused || schedule.until !== from) return false;
     schedule.until = until;
     this.told(until);
     schedule.runs = chosen(schedule, times, until);
-    if (schedule.runs.length > 0) this.moved();
+    if (schedule.runs.length > 0) this.moved(name);
     return true;
   }
 
-  #end(schedule: Schedule, { token, due, end, error }: EndOrder): boolean {
+  #end(schedule: Schedule, { name, token, due, end, error }: EndOrder): boolean {
     const [run] = schedule.runs;
     if (run?.token !== token || run.due !== due) return schedule.last?.due === due;
-    // It was told to stop, which is nobody's fault: the next node goes on with it.
+    // The run was told to stop: the next node goes on with it.
     if (end === 'interrupted' && schedule.definition.crashed === 'run-again') run.token = 0;
     else finish(schedule, end, error);
-    this.moved();
+    this.moved(name);
     return true;
   }
 
-  /** Whoever had it lives, so the run is not what may have stopped it. */
-  #giveBack({ runs: [run] }: Schedule, { token }: Held): boolean {
+  /** The node that took the run lives, so it does not count as lost with it. */
+  #giveBack({ runs: [run] }: Schedule, { name, token }: Held): boolean {
     if (run === undefined) return false;
     run.lost = run.lost.filter(other => other !== token);
     if (run.token !== token) return true;
     run.token = 0;
     run.attempt -= 1;
-    this.moved();
+    this.moved(name);
     return true;
   }
 }
 
-/** A run that has begun once is on its way, whoever has it now. */
+/** A run that has begun once stays, on whichever node it goes on. */
 function chosen({ definition, runs }: Schedule, times: readonly number[], now: number): Run[] {
   const begun = runs.filter(({ attempt }) => attempt > 0);
   const waiting = runs.filter(({ attempt }) => attempt === 0).concat(times.map(waitingRun));
@@ -218,7 +218,7 @@ function chosen({ definition, runs }: Schedule, times: readonly number[], now: n
   return begun.length > 0 ? begun : newest.filter(({ due }) => now - due <= LATE_MS);
 }
 
-/** A leader has to say so, for nothing becomes due by it. */
+/** Whether a run has waited too long. No due time need come for that, so the leader has to look. */
 export function hasLateRun({ definition, runs }: Readonly<Schedule>, now: number): boolean {
   if (definition.missed !== 'skip') return false;
   return runs.some(({ attempt, due }) => attempt === 0 && now - due > LATE_MS);
@@ -250,7 +250,7 @@ function finish(schedule: Schedule, end: RunEnd, error?: string): void {
   schedule.last = { due, end, node, ...(error === undefined ? {} : { error }) };
 }
 
-/** Due times that pass meanwhile are nobody's. */
+/** Due times that pass during a pause are left out. */
 function pause(schedule: Schedule, isPaused: boolean): boolean {
   if (schedule.isPaused === isPaused) return true;
   schedule.isPaused = isPaused;

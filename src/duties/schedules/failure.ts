@@ -1,6 +1,6 @@
 // What a run's function threw, on its way to its author and into the log.
 
-import { messageOf } from '../base/errors.ts';
+import { messageOf } from '../../base/errors.ts';
 import type { LastRun } from './schedule-table.ts';
 
 /** Every node keeps the text; that of a failed query may have all that it was to write. */

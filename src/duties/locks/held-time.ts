@@ -4,7 +4,7 @@
 // The time begins before the call that the cluster has confirmed last. The cluster counts it from when it has heard of
 // that call, which is later, and by a clock that goes no faster.
 
-import { type Clock, type Timer, wallOf } from '../base/clock.ts';
+import { type Clock, type Timer, wallOf } from '../../base/clock.ts';
 
 /** Clocks of two machines differ by far less; the rest is the holder's, to stop what it does. */
 const USABLE_PART = 0.9;

@@ -1,10 +1,11 @@
-// What a program says of a schedule, checked before anybody hears of it.
+// What a program says of a schedule, checked before it is stored.
 
-import { checkNames, checkTtl, invalid } from '../base/check-options.ts';
-import { type Clock, wallOf } from '../base/clock.ts';
-import { messageOf } from '../base/errors.ts';
+import { checkNames, checkTtl, invalid } from '../../base/check-options.ts';
+import { type Clock, wallOf } from '../../base/clock.ts';
+import { messageOf } from '../../base/errors.ts';
+import { TTL_MS } from '../locks/lock.ts';
+import type { Fence } from '../locks/lock-table.ts';
 import type { CreateCalendar } from './calendar.ts';
-import type { Fence } from './lock-table.ts';
 import type { Definition } from './schedule-table.ts';
 
 export interface ScheduleOptions extends Partial<Definition> {
@@ -29,7 +30,13 @@ export interface ScheduleOptions extends Partial<Definition> {
   readonly onError?: (error: unknown, run: ScheduledRun) => void;
 }
 
-export const TTL_MS = 10_000;
+/** This process's part in a schedule. */
+export interface ScheduleHandle extends AsyncDisposable {
+  readonly name: string;
+  /** No more runs begin here; one that goes on is told by its signal. Resolves when it has ended. */
+  stop(): Promise<void>;
+}
+
 const NAME_LENGTH_MAX = 400;
 const OPTIONS = ['cron', 'timeZone', 'missed', 'crashed', 'ttlMs', 'onError'];
 const MISSED = ['run-once', 'skip', 'run-all'];

@@ -1,0 +1,198 @@
+// The locks and elections of one node, kept in its cluster's log.
+
+import { onAbort, type Signal } from '../../base/abort.ts';
+import { checkSignal } from '../../base/call.ts';
+import { checkNames, invalid } from '../../base/check-options.ts';
+import type { Clock, Random } from '../../base/clock.ts';
+import { endedError, KontikiError, stoppedError } from '../../base/errors.ts';
+import type { TimeTeller } from '../host.ts';
+import { type ElectOptions, runElected } from './election.ts';
+import {
+  checkLockName,
+  checkLockTimes,
+  heldText,
+  isHeld,
+  type Lock,
+  type LockOptions,
+  TTL_MS,
+  WAIT_MS,
+} from './lock.ts';
+import { type ClaimHost, LockClaim } from './lock-claim.ts';
+import { LockClock } from './lock-clock.ts';
+import type { LockTable } from './lock-table.ts';
+import { OpenClaims } from './open-claims.ts';
+import { type RenewalParts, Renewals } from './renewals.ts';
+
+interface LocksParts extends RenewalParts {
+  readonly id: number;
+  readonly random: Random;
+  readonly table: LockTable;
+}
+
+const OPTIONS = ['ttlMs', 'waitMs', 'signal'];
+/** Elections, runs and the node itself have their locks under names that begin so. */
+const TAKEN = /^(?:elections|schedules|locks)\//;
+
+/** A lock that a user calls like that of an election is another one. */
+export function userLockName(name: string): string {
+  return typeof name === 'string' && TAKEN.test(name) ? `locks/${name}` : name;
+}
+
+export class Locks {
+  readonly #parts: LocksParts;
+  readonly #claims = new OpenClaims<string, LockClaim>();
+  readonly #renewals: Renewals;
+  readonly #time: LockClock;
+  readonly #host: ClaimHost;
+  /** Why this node takes no more locks. */
+  #end: KontikiError | null = null;
+
+  constructor(parts: LocksParts) {
+    this.#parts = parts;
+    this.#renewals = new Renewals(parts);
+    this.#host = this.#claimHost();
+    this.#time = new LockClock(parts.clock, parts.table);
+    this.#time.ticked = () => {
+      for (const { kept } of this.#claims.values()) kept.look();
+    };
+    parts.table.moved = id => this.#moved(id);
+  }
+
+  /** Called when the node runs. */
+  begin(teller: TimeTeller): void {
+    this.#time.begin(teller);
+  }
+
+  async lock(name: string, options: LockOptions = {}): Promise<Lock> {
+    checkNames(options, OPTIONS);
+    const { ttlMs = TTL_MS, waitMs = WAIT_MS, signal } = options;
+    checkLockName(name);
+    checkLockTimes(ttlMs, waitMs);
+    checkSignal(signal);
+    if (isAborted(signal)) throw aborted(signal);
+    const claim = this.#newClaim(name, ttlMs);
+    if (await this.#isTaken(claim, waitMs, signal)) return handleOf(claim);
+    if (isAborted(signal)) throw aborted(signal);
+    throw claim.obstacle ?? held(name, this.#parts.table.holder(name)?.id);
+  }
+
+  async elect<T>(
+    name: string,
+    run: (leadership: Lock) => T | Promise<T>,
+    options: ElectOptions,
+  ): Promise<T | undefined> {
+    checkNames(options, ['ttlMs', 'signal']);
+    if (typeof name !== 'string' || name === '') throw invalid('an election needs a name.');
+    if (typeof run !== 'function') throw invalid('an election needs a function to run.');
+    const wait = { ...options, waitMs: Number.POSITIVE_INFINITY };
+    const stand = () => this.lock(`elections/${name}`, wait);
+    const isClosed = () => this.isClosed;
+    return runElected(
+      { signal: options.signal, stand, isClosed, isLost: lock => !isHeld(lock) },
+      run,
+    );
+  }
+
+  /** Tells all holders to stop, and gives them a moment to release what they have. */
+  async close(): Promise<void> {
+    this.#endWith(stoppedError('not-applied'));
+    const released = this.#claims.whenReleased(this.#parts.clock);
+    if (released !== null) await released;
+  }
+
+  /** Called when the node has ended; null: because it was told to. */
+  stop(error: KontikiError | null): void {
+    this.#time.stop();
+    this.#endWith(endedError(error, 'not-applied'));
+  }
+
+  /** Whether the node was told to end, as opposed to running or having failed. */
+  get isClosed(): boolean {
+    return this.#end !== null && this.#end.cause === undefined;
+  }
+
+  #endWith(error: KontikiError): void {
+    this.#end ??= error;
+    this.#renewals.stop();
+    this.#claims.failAll(error);
+  }
+
+  #claimHost(): ClaimHost {
+    const { clock, table, give } = this.#parts;
+    return {
+      clock,
+      table,
+      order: (order, timeoutMs) => give({ kind: 'lock', order }, { timeoutMs }),
+      renew: claim => this.#renewals.renew(claim),
+      ended: id => this.#claims.ended(id),
+    };
+  }
+
+  #newClaim(name: string, ttlMs: number): LockClaim {
+    if (this.#end !== null) throw this.#end;
+    const id = `${this.#parts.id}/${this.#parts.random().toString(36).slice(2)}`;
+    const claim = new LockClaim(this.#host, name, id, ttlMs);
+    this.#claims.set(id, claim);
+    return claim;
+  }
+
+  /** A claim that does not get the lock in time leaves the line, without its caller. */
+  async #isTaken(claim: LockClaim, waitMs: number, signal: Signal | undefined): Promise<boolean> {
+    const { clock } = this.#parts;
+    const until = clock.now() + waitMs;
+    const mayWait = () => clock.now() < until && !isAborted(signal);
+    const taking = claim.take(mayWait);
+    let isTaken = false;
+    const stopWaiting = patience(clock, waitMs, signal);
+    try {
+      isTaken = await Promise.race([taking, stopWaiting.over]);
+    } finally {
+      stopWaiting.cancel();
+      claim.nudge();
+      if (!isTaken) void taking.catch(() => {}).then(() => claim.kept.release());
+    }
+    return isTaken;
+  }
+
+  #moved(id: string | null): void {
+    if (id !== null) this.#claims.get(id)?.nudge();
+    else for (const claim of this.#claims.values()) claim.nudge();
+    this.#time.wake();
+  }
+}
+
+function handleOf({ name, token, kept }: LockClaim): Lock {
+  const release = () => kept.release();
+  const check = () => kept.check();
+  return { name, token, signal: kept.signal, check, release, [Symbol.asyncDispose]: release };
+}
+
+function held(name: string, claim: string | undefined): KontikiError {
+  const holder = claim === undefined ? undefined : `node ${claim.split('/')[0]}`;
+  return new KontikiError('LOCK_HELD', 'not-applied', heldText(name, holder));
+}
+
+/** `over` resolves to false after the time, or when the signal says so. */
+function patience(clock: Clock, waitMs: number, signal: Signal | undefined) {
+  let end: () => void = () => {};
+  const over = new Promise<false>(resolve => {
+    end = () => resolve(false);
+  });
+  const timer =
+    waitMs === 0 || waitMs === Number.POSITIVE_INFINITY ? null : clock.after(waitMs, end);
+  const forget = onAbort(signal, end);
+  const cancel = () => {
+    timer?.cancel();
+    forget();
+  };
+  return { over, cancel };
+}
+
+function isAborted(signal: Signal | undefined): signal is Signal {
+  return signal?.aborted === true;
+}
+
+function aborted({ reason }: Signal): KontikiError {
+  const text = 'the wait for a lock was aborted.';
+  return new KontikiError('ABORTED', 'not-applied', text, { cause: reason });
+}

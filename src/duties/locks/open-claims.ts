@@ -1,0 +1,32 @@
+// The claims of a node or a client that are not released yet, so that close() can wait for their holders.
+
+import type { Clock } from '../../base/clock.ts';
+import type { Claim } from './claim.ts';
+
+/** Holders get this long to stop in order. */
+const CLOSE_MS = 1000;
+
+export class OpenClaims<Id, C extends Pick<Claim, 'fail'>> extends Map<Id, C> {
+  #whenNone: () => void = () => {};
+
+  ended(id: Id): void {
+    this.delete(id);
+    if (this.size === 0) this.#whenNone();
+  }
+
+  failAll(error: Error): void {
+    for (const claim of this.values()) claim.fail(error);
+  }
+
+  /** Resolves when all are released, or after a moment; null when there are none. */
+  whenReleased(clock: Clock): Promise<void> | null {
+    if (this.size === 0) return null;
+    return new Promise(resolve => {
+      const timer = clock.after(CLOSE_MS, resolve);
+      this.#whenNone = () => {
+        timer.cancel();
+        resolve();
+      };
+    });
+  }
+}

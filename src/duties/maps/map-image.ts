@@ -1,0 +1,87 @@
+// The maps in a snapshot: the JSON that jsonCodec makes of them, broken into lines, so that a node can write and
+// read it a line at a time. JSON has no line break within a text, and releases that read it whole pass over them.
+//
+//     {"$map":[
+//     ["settings",{"$map":[             a map begins, behind a comma unless it is the first
+//     ["key","text"],["key","text"]     some entries, behind a comma unless they are the first
+//     ]}]                               the map ends
+//     ]}
+
+import { jsonCodec } from '../../base/json-codec.ts';
+import { mapPaced, type Pace } from '../../base/pace.ts';
+
+/** The texts by the name of the map, then by key. */
+export type Maps = Map<string, Map<string, string>>;
+
+type Copy = readonly [name: string, keys: readonly string[], texts: readonly string[]];
+
+const OPENING = '{"$map":[';
+const LINE_LENGTH = 64 * 1024;
+const LINE_BREAK = 0x0a;
+const encoder = new TextEncoder();
+const decoder = new TextDecoder();
+
+/** The maps as they are now, whenever the lines are taken. */
+export function linesOf(maps: Maps): Iterable<string> {
+  return lines([...maps].map(([name, map]) => [name, [...map.keys()], [...map.values()]]));
+}
+
+export async function encodeLines(all: Iterable<string>, pace: Pace): Promise<Uint8Array> {
+  const pieces = await mapPaced(all, pace, line => encoder.encode(`${line}\n`));
+  const image = new Uint8Array(pieces.reduce((sum, { length }) => sum + length, 0));
+  let at = 0;
+  await mapPaced(pieces, pace, piece => {
+    image.set(piece, at);
+    at += piece.length;
+  });
+  return image;
+}
+
+export async function decodeMaps(image: Uint8Array | undefined, pace: Pace): Promise<Maps> {
+  const maps: Maps = new Map();
+  if (image === undefined) return maps;
+  // Release 9cc92a9 wrote one line.
+  if (image[OPENING.length] !== LINE_BREAK) return jsonCodec.decode(image) as Maps;
+  await mapPaced(linesIn(image.subarray(OPENING.length + 1)), pace, readerInto(maps));
+  return maps;
+}
+
+function* lines(copies: readonly Copy[]): Iterable<string> {
+  yield OPENING;
+  for (const [i, [name, keys, texts]] of copies.entries()) {
+    yield `${i === 0 ? '' : ','}[${JSON.stringify(name)},${OPENING}`;
+    yield* entryLines(keys, texts);
+    yield ']}]';
+  }
+  yield ']}';
+}
+
+function* entryLines(keys: readonly string[], texts: readonly string[]): Iterable<string> {
+  for (let i = 0; i < keys.length; ) {
+    let line = '';
+    for (; i < keys.length && line.length < LINE_LENGTH; i++) {
+      line += `${i === 0 ? '' : ','}${JSON.stringify([keys[i], texts[i]])}`;
+    }
+    yield line;
+  }
+}
+
+/** Without their leading commas, and without the lines that only close brackets. */
+function* linesIn(bytes: Uint8Array): Iterable<string> {
+  let at = 0;
+  for (let end = bytes.indexOf(LINE_BREAK); end >= 0; end = bytes.indexOf(LINE_BREAK, at)) {
+    const line = decoder.decode(bytes.subarray(at, end));
+    if (line[0] !== ']') yield line[0] === ',' ? line.slice(1) : line;
+    at = end + 1;
+  }
+}
+
+function readerInto(maps: Maps): (line: string) => void {
+  let map = new Map<string, string>();
+  return line => {
+    if (line.endsWith(OPENING)) {
+      map = new Map();
+      maps.set(JSON.parse(`${line}]}]`)[0], map);
+    } else for (const [key, text] of JSON.parse(`[${line}]`)) map.set(key, text);
+  };
+}

@@ -1,0 +1,66 @@
+// The keys of a map that a reader has not seen since they changed.
+
+import type { MapTable } from './map-table.ts';
+
+export class MapNews {
+  readonly close: () => void;
+  readonly #table: MapTable;
+  readonly #map: string;
+  /** Keys that the reader has a value of: a new state may lack them. */
+  readonly #known = new Set<string>();
+  /** Keys that have changed since the round began. */
+  readonly #changed = new Set<string>();
+  /** The keys that are handed out now, the last one first. */
+  #round: string[];
+  #end: { readonly error: unknown } | null = null;
+  #wake: () => void = () => {};
+
+  constructor(table: MapTable, map: string) {
+    this.#table = table;
+    this.#map = map;
+    this.#round = table.keys(map).reverse();
+    this.close = table.listen(this);
+  }
+
+  changed(map: string | null, key: string): void {
+    if (map === this.#map) this.#changed.add(key);
+    else if (map === null) this.#beginAnew();
+    else return;
+    this.#wake();
+  }
+
+  ended(error: unknown): void {
+    this.#end = { error };
+    this.#wake();
+  }
+
+  /** Null at the end. */
+  async next(): Promise<string | null> {
+    while (this.#end === null) {
+      if (this.#round.length === 0) this.#round = [...this.#changed].reverse();
+      if (this.#round.length > 0) return this.#take();
+      await new Promise<void>(resolve => {
+        this.#wake = resolve;
+      });
+    }
+    if (this.#end.error !== null) throw this.#end.error;
+    return null;
+  }
+
+  #take(): string {
+    const key = this.#round.pop()!;
+    this.#changed.delete(key);
+    if (this.#has(key)) this.#known.add(key);
+    else this.#known.delete(key);
+    return key;
+  }
+
+  #beginAnew(): void {
+    const gone = [...this.#known].filter(key => !this.#has(key));
+    this.#round = gone.concat(this.#table.keys(this.#map)).reverse();
+  }
+
+  #has(key: string): boolean {
+    return this.#table.get(this.#map, key) !== undefined;
+  }
+}

@@ -1,0 +1,107 @@
+// A map that all processes of a service share, for settings and other small things: in the log of embedded nodes
+// (log-map.ts), or as keys of a server.
+
+import type { Signal } from '../../base/abort.ts';
+import type { CallOptions } from '../../base/call.ts';
+import type { Clock } from '../../base/clock.ts';
+import { jsonCodec } from '../../base/json-codec.ts';
+import { mapPaced, Pace } from '../../base/pace.ts';
+
+export interface MapEntry<T> {
+  readonly key: string;
+  /** Undefined once the key is deleted. */
+  readonly value: T | undefined;
+}
+
+/** An encoded value; undefined: the key has none. */
+export type Stored = Uint8Array | undefined;
+export type StoredEntry = readonly [key: string, value: Stored];
+
+/** Where the entries of one map are kept. */
+export interface MapStore {
+  readonly clock: Clock;
+  /** The error for a wrong argument. */
+  invalid(text: string): Error;
+  /** Throws for a value that can't be kept. */
+  encode(value: unknown): Uint8Array;
+  get(key: string, options: CallOptions): Promise<Stored>;
+  entries(options: CallOptions): Promise<Iterable<StoredEntry>>;
+  write(key: string, value: Stored, options: CallOptions): Promise<unknown>;
+  writeIf(key: string, expected: Stored, value: Stored, options: CallOptions): Promise<boolean>;
+  watch(signal: Signal | undefined): AsyncIterable<StoredEntry>;
+}
+
+const ENTRIES_A_TURN = 1000;
+
+/** Values are plain data, Map, Set, Date, BigInt and bytes; each reader gets a copy of its own. */
+export class SharedMap<T> {
+  readonly #store: MapStore;
+
+  constructor(store: MapStore, name: string) {
+    if (typeof name !== 'string' || name === '') throw store.invalid('a map needs a name.');
+    this.#store = store;
+  }
+
+  /** Linearizable: sees every change whose promise has resolved, in any process, before this call. */
+  async get(key: string, options: CallOptions = {}): Promise<T | undefined> {
+    return decoded<T>(await this.#store.get(this.#checked(key), options));
+  }
+
+  /** All entries at one point in time; linearizable as well. */
+  async entries(options: CallOptions = {}): Promise<[key: string, value: T][]> {
+    const entries = await this.#store.entries(options);
+    return mapPaced(entries, this.#pace(), ([key, value]) => [key, decoded(value) as T]);
+  }
+
+  async set(key: string, value: T, options: CallOptions = {}): Promise<void> {
+    await this.#store.write(this.#checked(key), this.#encoded(value), options);
+  }
+
+  async delete(key: string, options: CallOptions = {}): Promise<void> {
+    await this.#store.write(this.#checked(key), undefined, options);
+  }
+
+  /**
+   * Sets the value only if the present one is still `expected`, as get() gave it; undefined: if there is
+   * none. Resolves to whether it was.
+   */
+  async compareAndSet(
+    key: string,
+    expected: T | undefined,
+    value: T | undefined,
+    options: CallOptions = {},
+  ): Promise<boolean> {
+    const [from, to] = [this.#encoded(expected), this.#encoded(value)];
+    return this.#store.writeIf(this.#checked(key), from, to, options);
+  }
+
+  /**
+   * Gives what is there, then each change. A reader that is slower than the changes may get only the newest value
+   * of a key. Ends with the signal, and with the node or client.
+   */
+  async *watch(options: { readonly signal?: Signal } = {}): AsyncGenerator<MapEntry<T>, void> {
+    const pace = this.#pace();
+    for await (const [key, value] of this.#store.watch(options.signal)) {
+      yield { key, value: decoded<T>(value) };
+      // Promises that are resolved already never let the event loop turn.
+      if (pace.isDue) await pace.turn();
+    }
+  }
+
+  #pace(): Pace {
+    return new Pace(this.#store.clock, ENTRIES_A_TURN);
+  }
+
+  #checked(key: string): string {
+    if (typeof key !== 'string') throw this.#store.invalid('the key of a map is a text.');
+    return key;
+  }
+
+  #encoded(value: unknown): Stored {
+    return value === undefined ? undefined : this.#store.encode(value);
+  }
+}
+
+function decoded<T>(value: Stored): T | undefined {
+  return value === undefined ? undefined : (jsonCodec.decode(value) as T);
+}

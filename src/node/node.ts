@@ -22,6 +22,7 @@ import { type ScheduleControl, Schedules } from '../duties/schedules/log-schedul
 import type { Configuration, Entry, LogIndex, NodeId } from '../raft/types.ts';
 import type { DriverEvents } from '../replica/driver/driver-types.ts';
 import type { Machine } from '../replica/driver/machine.ts';
+import { handOver } from '../replica/hand-over.ts';
 import type { MemberCalls } from '../replica/members/members.ts';
 import { explained, type MemberChange } from '../replica/members/membership.ts';
 import type { NodeDriver, NodeReplica, NodeReport, ReplicaEvents } from '../replica/replica.ts';
@@ -39,6 +40,7 @@ import {
 } from './machine/notes.ts';
 import type { ProofParts } from './machine/proof.ts';
 import { resultOf, tookEffect } from './machine/reply.ts';
+import { SnapshotTurn, type TurnHost } from './machine/snapshot-turn.ts';
 import {
   type AnyStateMachine,
   type Codecs,
@@ -76,6 +78,7 @@ export interface NodeParts<M extends AnyStateMachine> {
   readonly skipCommands: readonly LogIndex[];
   /** How often the nodes compare their answers. */
   readonly compareMs: number;
+  readonly electionMs: number;
   readonly proof?: ProofParts | undefined;
   readonly log: NonNullable<DriverEvents['log']>;
   readonly createCalendar: CreateCalendar;
@@ -106,6 +109,7 @@ export class KontikiNode<M extends AnyStateMachine> {
   readonly #herald: Herald;
   readonly #locks: Locks;
   readonly #schedules: Schedules;
+  readonly #snapshotTurn: SnapshotTurn;
   readonly #meter: Meter;
   readonly #command: Codec<unknown>;
   readonly #result: Codec<unknown>;
@@ -146,6 +150,8 @@ export class KontikiNode<M extends AnyStateMachine> {
     const table = this.#machine.schedules;
     const read = <R>(query: () => R) => this.read(query);
     this.#schedules = new Schedules({ ...parts, give, table, locks: this.#locks, read });
+    this.#snapshotTurn = new SnapshotTurn(this.#turnHost(parts.electionMs));
+    this.#machine.isReadyForSnapshot = () => this.#snapshotTurn.isNow();
     this.closed = this.driver.closed.then(error => {
       if (error !== null) throw error;
     });
@@ -383,6 +389,20 @@ export class KontikiNode<M extends AnyStateMachine> {
     return commandData(encodeCommand(command, this.#command), version);
   }
 
+  #turnHost(electionMs: number): TurnHost {
+    return {
+      clock: this.#clock,
+      electionMs,
+      expectedMs: knownFromMs => this.#machine.state.expectedMs(knownFromMs),
+      canTakeTurns: () =>
+        this.#replica.place.compares && this.report().raft.config.voters.length > 2,
+      isLeader: () => this.isLeader,
+      handOver: () => handOver(this.driver),
+      catchUp: () => this.read(() => null),
+      lock: (name, options) => this.#locks.lock(name, options),
+    };
+  }
+
   #replicaEvents(log: NonNullable<DriverEvents['log']>): ReplicaEvents {
     return {
       joined: index => this.#herald.audit.joined(index),
@@ -402,6 +422,7 @@ export class KontikiNode<M extends AnyStateMachine> {
         this.#publish(commands, results);
       },
       restored: meta => {
+        this.#snapshotTurn.passOn();
         for (const stream of [...this.#streams]) stream.fail(skipped(meta.last.index));
       },
       stopped: error => this.#stopped(error),

@@ -14,6 +14,7 @@ import { Replica, type ReplicaParts } from '../replica/replica.ts';
 import {
   COMPARE_MS,
   driverSettings,
+  ELECTION_MS,
   peerList,
   REQUEST_TIMEOUT_MS,
   type Settings,
@@ -164,7 +165,14 @@ export function createNodeOn<M extends AnyStateMachine>(
   const isHeard = options.logger?.error !== undefined || warn === undefined;
   const failed = isHeard ? (text: string) => log('error', text) : warn;
   const meter = new Meter({ id, clock, channel: channel ?? (() => NO_CHANNEL) });
-  const user = { machine, codecs, skipCommands, proof, compareMs };
+  const user = {
+    machine,
+    codecs,
+    skipCommands,
+    proof,
+    compareMs,
+    electionMs: options.electionMs ?? ELECTION_MS,
+  };
   const system = { clock, random, log, createCalendar, failed, meter };
   return new KontikiNode({ id, ...user, ...system, createReplica, tellsTime });
 }

@@ -14,7 +14,9 @@ export interface HandOver {
 }
 
 /** Resolves once another node leads, or none will; takes two election timeouts at the most. */
-export function handOver(driver: Driver): Promise<HandOver> {
+export function handOver(
+  driver: Pick<Driver, 'isLeader' | 'report' | 'transferLeadership'>,
+): Promise<HandOver> {
   if (!driver.isLeader) return Promise.resolve({ to: NO_NODE, error: null });
   const { raft, links } = driver.report();
   const connected = new Set(links.filter(link => link.state === 'connected').map(({ id }) => id));

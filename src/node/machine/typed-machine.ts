@@ -2,7 +2,7 @@
 // beside the state, images of both. It lives in memory, so the log and its snapshots are all that
 // survives a restart.
 
-import { KontikiError, messageOf } from '../../base/errors.ts';
+import type { KontikiError } from '../../base/errors.ts';
 import type { Codec } from '../../base/json-codec.ts';
 import { Pace } from '../../base/pace.ts';
 import { type Fence, LockTable } from '../../duties/locks/lock-table.ts';
@@ -18,10 +18,7 @@ import type { Audit } from './audit.ts';
 import {
   chain,
   type Frame,
-  FrameKind,
-  foreignImage,
   nameFrames,
-  nextFrame,
   readImage,
   takeNames,
   writeImage,
@@ -45,16 +42,9 @@ import {
   tooNewError,
   undecodableError,
 } from './reply.ts';
-import {
-  type AnyStateMachine,
-  type Codecs,
-  jsonCodec,
-  leavesInParts,
-  type StateMachine,
-} from './state-machine.ts';
+import { type AnyStateMachine, type Codecs, jsonCodec } from './state-machine.ts';
+import { UserState } from './user-state.ts';
 
-/** Work on a state, or on a part of it, that takes longer in one go is told to its author, once. */
-const HELD_MS = 10;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
@@ -72,8 +62,6 @@ export interface MachineSettings {
   readonly audit?: Pick<Audit, 'answered' | 'heard' | 'restored' | 'beginAfter'>;
 }
 
-/** A new machine's state is encoded after its 1st, 2nd, 4th, ... command, up to this one. */
-const TRIALS_MAX = 1024;
 /** Followed by a node's id: the version of its state machine. */
 const VERSION_PREFIX = 'versions/';
 const MAPS = 'maps';
@@ -82,13 +70,13 @@ const QUIET: MachineSettings = { now: () => 0, log: () => {} };
 
 export class TypedMachine<M extends AnyStateMachine> implements Machine {
   readonly user: M;
+  readonly state: UserState;
+  isReadyForSnapshot: () => boolean = () => true;
   /** Part of the state, and of its snapshots, that the user's machine knows nothing of. */
   readonly locks = new LockTable();
   readonly maps = new MapTable();
   readonly schedules = new ScheduleTable();
   readonly #command: Codec<unknown>;
-  readonly #state: Codec<unknown>;
-  readonly #part: Codec<unknown>;
   readonly #result: Codec<unknown>;
   readonly #settings: MachineSettings;
   readonly #skipped: ReadonlySet<LogIndex>;
@@ -99,21 +87,19 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
   /** What commands are refused with on which apply() broke. */
   readonly #broken = new Map<LogIndex, Uint8Array>();
   #applied: LogId = ORIGIN;
-  #hasWarned = false;
-  /** Commands since the state was empty; too many to matter once it was restored. */
-  #answered = 0;
 
   constructor(user: M, codecs: Codecs<M> = {}, settings: MachineSettings = QUIET) {
     this.user = user;
     this.#settings = settings;
     this.#skipped = new Set(settings.skipCommands);
     this.#result = (codecs.result as Codec<unknown> | undefined) ?? jsonCodec;
-    this.#part = (codecs.part as Codec<unknown> | undefined) ?? jsonCodec;
+    const part = (codecs.part as Codec<unknown> | undefined) ?? jsonCodec;
     this.#command = (codecs.command as Codec<unknown> | undefined) ?? jsonCodec;
-    this.#state = (codecs.state as Codec<unknown> | undefined) ?? jsonCodec;
+    const state = (codecs.state as Codec<unknown> | undefined) ?? jsonCodec;
     const { proof } = settings;
-    this.#proof = proof === undefined ? null : new Proof(proof, this.#state);
-    this.#initial = this.#tryInitial();
+    this.#proof = proof === undefined ? null : new Proof(proof, state);
+    this.state = new UserState(user, { state, part }, settings);
+    this.#initial = this.state.tryInitial();
   }
 
   get applied(): LogId {
@@ -175,14 +161,11 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
   }
 
   snapshot(): { readonly last: LogId; content(): AsyncIterable<Uint8Array> } {
-    const { user } = this;
     this.locks.save(this.#names);
     const maps = this.maps.lines();
     this.schedules.save(this.#names);
     const names = nameFrames([...this.bookkeeping('')]);
-    const state = leavesInParts(user)
-      ? this.#partFrames(keepable('snapshotParts()', () => user.snapshotParts()[Symbol.iterator]()))
-      : [this.#stateFrame(user)];
+    const state = this.state.frames();
     return { last: this.#applied, content: () => this.#image(maps, chain(names, state)) };
   }
 
@@ -201,15 +184,13 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     const { names, frame } = await takeNames(frames);
     const maps = await decodeMaps(names.get(MAPS), this.#pace());
     names.delete(MAPS);
-    if (frame.kind === FrameKind.STATE) await this.#restoreWhole(frame, frames);
-    else await this.#restoreParts(frame, frames);
+    await this.state.restore(frame, frames);
     this.#names.clear();
     for (const [name, value] of names) this.#names.set(name, value);
     this.locks.load(names);
     this.maps.load(maps);
     this.schedules.load(names);
     this.#applied = last;
-    this.#answered = TRIALS_MAX;
     this.#proof?.forget();
     this.#settings.audit?.restored(last.index);
   }
@@ -247,25 +228,12 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     const known = isSkipped ? LEFT_OUT_REPLY : this.#broken.get(index);
     const reply = known ?? this.#applyOne(entry, written);
     this.#settings.audit?.answered(index, reply);
-    if (this.#proof === null) this.#tryState();
+    if (this.#proof === null) this.state.tryAfterCommand();
     else {
       const describe = () => `the command at index ${index}, ${this.describe(written.command)},`;
       this.#proof.afterCommand(this.user, { index, wasRefused: !tookEffect(reply), describe });
     }
     return reply;
-  }
-
-  /** Now rather than after the first 100,000 commands, when a snapshot is needed. */
-  #tryState(): void {
-    this.#answered += 1;
-    const isDoubled = (this.#answered & (this.#answered - 1)) === 0;
-    if (this.#answered > TRIALS_MAX || !isDoubled || !('snapshot' in this.user)) return;
-    try {
-      this.#stateFrame(this.user);
-    } catch (error) {
-      this.#answered = TRIALS_MAX;
-      this.#settings.log('error', `${messageOf(error)} The first snapshot will fail.`);
-    }
   }
 
   #applyOne({ index, term }: Entry, { command: data, trace }: Written): Uint8Array {
@@ -296,106 +264,12 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     return new HalfAppliedError('MACHINE_FAILED', 'not-applied', text, { cause: error });
   }
 
-  #tryInitial(): readonly Frame[] | null {
-    const { user } = this;
-    try {
-      if (!leavesInParts(user)) return [this.#stateFrame(user)];
-      return [...this.#partFrames(user.snapshotParts()[Symbol.iterator]())];
-    } catch {
-      // Told of at the first command.
-      return null;
-    }
-  }
-
   #decode(data: Uint8Array, index: LogIndex): unknown {
     try {
       return this.#command.decode(alone(data));
     } catch (error) {
       throw undecodableError(error, index);
     }
-  }
-
-  #stateFrame(user: StateMachine<never, unknown, unknown>): Frame {
-    const encode = () => keepable('snapshot()', () => this.#state.encode(user.snapshot()));
-    return { kind: FrameKind.STATE, bytes: this.#timed('snapshot()', encode) };
-  }
-
-  /** The first part is made now: whatever the iterator fixes before it is of the state as it is. */
-  #partFrames(parts: Iterator<unknown>): Iterable<Frame> {
-    const following = (): Frame | null => {
-      const take = () => {
-        const { done, value } = parts.next();
-        return done === true ? null : this.#part.encode(value);
-      };
-      const step = this.#timed('a part of snapshotParts()', () =>
-        keepable('snapshotParts()', take),
-      );
-      return step === null ? null : { kind: FrameKind.PART, bytes: step };
-    };
-    return framesOf(following(), following, () => parts.return?.());
-  }
-
-  async #restoreWhole({ bytes }: Frame, frames: AsyncGenerator<Frame>): Promise<void> {
-    await nextFrame(frames, FrameKind.END);
-    const { user } = this;
-    if (!('restore' in user)) throw otherMachine('as a whole', 'restore()');
-    this.#timed('restore()', () => user.restore(this.#state.decode(bytes) as never));
-  }
-
-  async #restoreParts(first: Frame, frames: AsyncGenerator<Frame>): Promise<void> {
-    const { user } = this;
-    if (!leavesInParts(user)) throw otherMachine('in parts', 'restoreParts()');
-    const progress = { isComplete: false };
-    await user.restoreParts(this.#decodeParts(first, frames, progress));
-    if (progress.isComplete) return;
-    const text = 'restoreParts() resolved before it had taken all parts of the state.';
-    throw new KontikiError('MACHINE_FAILED', 'unknown', text);
-  }
-
-  async *#decodeParts(
-    first: Frame,
-    frames: AsyncGenerator<Frame>,
-    progress: { isComplete: boolean },
-  ): AsyncGenerator<unknown, void> {
-    let frame = first;
-    while (frame.kind === FrameKind.PART) {
-      const { bytes } = frame;
-      yield this.#timed('a part of restoreParts()', () => this.#part.decode(bytes));
-      frame = await nextFrame(frames);
-    }
-    if (frame.kind !== FrameKind.END) throw foreignImage();
-    progress.isComplete = true;
-  }
-
-  #timed<T>(what: string, run: () => T): T {
-    if (this.#hasWarned) return run();
-    const from = this.#settings.now();
-    const result = run();
-    const tookMs = this.#settings.now() - from;
-    if (tookMs > HELD_MS) this.#warn(what, tookMs);
-    return result;
-  }
-
-  #warn(what: string, tookMs: number): void {
-    this.#hasWarned = true;
-    const text = `${what} and its codec held the event loop for ${Math.round(tookMs)} ms`;
-    const next = leavesInParts(this.user)
-      ? 'Make the parts smaller.'
-      : 'Give the state machine snapshotParts() and restoreParts().';
-    this.#settings.log(
-      'warn',
-      `${text}: no other work of this process was done meanwhile. ${next}`,
-    );
-  }
-}
-
-/** What the user's method or its codec throws is no fault of the disk: the node can go on. */
-function keepable<T>(method: string, encode: () => T): T {
-  try {
-    return encode();
-  } catch (error) {
-    const text = `${method} gives a state that can't be encoded: ${messageOf(error)}.`;
-    throw new KontikiError('INVALID_STATE', 'not-applied', text, { cause: error });
   }
 }
 
@@ -414,22 +288,4 @@ function isPromise(result: unknown): result is PromiseLike<unknown> {
     // Whatever does not say what it is will not be kept either.
     return false;
   }
-}
-
-function* framesOf(
-  first: Frame | null,
-  following: () => Frame | null,
-  giveUp: () => void,
-): Iterable<Frame> {
-  let frame = first;
-  try {
-    for (; frame !== null; frame = following()) yield frame;
-  } finally {
-    if (frame !== null) giveUp();
-  }
-}
-
-function otherMachine(how: string, method: string): KontikiError {
-  const text = `the snapshot holds the state ${how}, and the state machine has no ${method}.`;
-  return new KontikiError('STORAGE_CORRUPT', 'unknown', text);
 }

@@ -67,6 +67,8 @@ export interface Machine {
    * or by content(), says that there can be none now; the node goes on.
    */
   snapshot(): { readonly last: LogId; content(): AsyncIterable<Uint8Array> };
+  /** False puts off a snapshot that is due; asked again after the next batch. A follower's need does not ask. */
+  isReadyForSnapshot?(): boolean;
   /** Replaces the whole state by an image; atomic, also across a crash. */
   restore(last: LogId, content: AsyncIterable<Uint8Array>): Promise<void>;
   close(): Promise<void>;

@@ -79,6 +79,7 @@ export class SnapshotMaker {
   appliedTo(index: LogIndex): void {
     if (this.#taking || !this.#isDue(index)) return;
     if (this.#stopped || this.#applier.restoring) return;
+    if (!this.#pause.lasts && this.#machine.isReadyForSnapshot?.() === false) return;
     this.#taking = true;
     this.#take().catch(error => this.#failed(error));
   }

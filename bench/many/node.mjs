@@ -1,0 +1,70 @@
+// One node of bench/many.ts in a process of its own. It does the tasks that its parent names.
+
+import { monitorEventLoopDelay } from 'node:perf_hooks';
+import { setTimeout as pause } from 'node:timers/promises';
+import { createNode, fileStorage, tcpTransport } from '../../dist/node/index.js';
+
+const { directory, ...options } = JSON.parse(process.argv[2]);
+const machine = {
+  rows: [],
+  apply(kilobytes) {
+    for (let i = 0; i < kilobytes; i++) this.rows.push(String(i).padEnd(1000, 'row'));
+  },
+  snapshot: () => machine.rows,
+  restore: rows => void (machine.rows = rows),
+};
+const node = await createNode({
+  ...options,
+  machine,
+  storage: fileStorage(directory),
+  transport: tcpTransport(),
+});
+const delay = monitorEventLoopDelay({ resolution: 2 });
+const runs = [];
+
+async function inParallel(count, work) {
+  let next = 0;
+  const worker = async () => {
+    while (next < count) await work(next++);
+  };
+  await Promise.all(Array.from({ length: 128 }, worker));
+}
+
+const tasks = {
+  metrics: () => ({ ...node.metrics(), isLeader: node.isLeader, term: node.driver.term }),
+  async watchLoop() {
+    delay.enable();
+    await pause(20);
+  },
+  longestTurn: () => pause(20).then(() => Math.round(delay.max / 1e6)),
+  schedule(count, cron) {
+    const note = ({ due }) => runs.push([due.getTime(), Date.now() - due]);
+    for (let i = 0; i < count; i++) node.schedule(`job ${i}`, { cron, missed: 'run-all' }, note);
+  },
+  delays: (from, to) => runs.filter(([due]) => due >= from && due < to).map(([, ms]) => ms),
+  fillMap: count =>
+    inParallel(count, i => node.map('map').set(`key ${i}`, { i, text: 'x'.repeat(60) })),
+  async watchMap(count) {
+    const from = performance.now();
+    let seen = 0;
+    for await (const _ of node.map('map').watch()) if (++seen === count) break;
+    return Math.round(performance.now() - from);
+  },
+  lock: count => inParallel(count, i => node.lock(`lock ${i}`)),
+  async grow(megabytes) {
+    for (let i = 0; i < megabytes; i++) await node.propose(1000);
+  },
+  hasSnapshot: () => node.report().newestSnapshot !== null,
+  write: () =>
+    node.propose(0).then(
+      () => true,
+      () => false,
+    ),
+};
+
+await node.ready;
+process.on('message', async ({ id, task, args }) =>
+  process.send({ id, value: await tasks[task](...args) }),
+);
+process.on('disconnect', () => process.exit(0));
+process.send({ id: 0 });

@@ -1,0 +1,39 @@
+// Guesses from a sample how long a state takes to encode, without walking all of it.
+
+const CHARACTERS_A_MS = 100_000;
+const VALUES_A_MS = 2000;
+/** Elements that stand for all of a collection, and values that are looked at in all. */
+const SAMPLE = 32;
+const LOOKS_MAX = 4096;
+
+export function encodingMs(state: unknown): number {
+  return weigh(state, LOOKS_MAX, new Set());
+}
+
+function weigh(value: unknown, looks: number, seen: Set<object>): number {
+  const own = 1 / VALUES_A_MS;
+  if (typeof value === 'string') return own + value.length / CHARACTERS_A_MS;
+  if (ArrayBuffer.isView(value)) return own + value.byteLength / CHARACTERS_A_MS;
+  if (typeof value !== 'object' || value === null || seen.has(value)) return own;
+  seen.add(value);
+  const [size, elements] = contentOf(value);
+  const sample = firstOf(elements, Math.min(SAMPLE, Math.floor(looks)));
+  if (sample.length === 0) return own * (1 + size);
+  const weights = sample.map(one => weigh(one, looks / Math.max(2, sample.length), seen));
+  return own + (size * weights.reduce((sum, ms) => sum + ms)) / sample.length;
+}
+
+function contentOf(value: object): [size: number, elements: Iterable<unknown>] {
+  if (value instanceof Map || value instanceof Set) return [value.size, value];
+  const elements = Array.isArray(value) ? value : Object.values(value);
+  return [elements.length, elements];
+}
+
+function firstOf(elements: Iterable<unknown>, count: number): unknown[] {
+  const first: unknown[] = [];
+  for (const element of elements) {
+    if (first.length === count) break;
+    first.push(element);
+  }
+  return first;
+}

@@ -1,0 +1,192 @@
+// The state of a user's machine on its way into a snapshot and out of one, whole or in parts.
+
+import { KontikiError, messageOf } from '../../base/errors.ts';
+import type { Codec } from '../../base/json-codec.ts';
+import type { Log } from '../../duties/host.ts';
+import { type Frame, FrameKind, foreignImage, nextFrame } from './machine-image.ts';
+import { type AnyStateMachine, leavesInParts, type StateMachine } from './state-machine.ts';
+import { encodingMs } from './state-weight.ts';
+
+/** Work on a state, or on a part of it, that takes longer in one go is told to its author, once. */
+const HELD_MS = 10;
+/** A new machine's state is encoded after its 1st, 2nd, 4th, ... command, up to this one. */
+const TRIALS_MAX = 1024;
+
+interface Settings {
+  now(): number;
+  readonly log: Log;
+}
+
+export class UserState {
+  readonly user: AnyStateMachine;
+  readonly #state: Codec<unknown>;
+  readonly #part: Codec<unknown>;
+  readonly #settings: Settings;
+  #hasWarned = false;
+  /** How long the last snapshot() or restore() took with its codec. */
+  #tookMs = 0;
+  /** Commands since the state was empty; too many to matter once it was restored. */
+  #answered = 0;
+
+  constructor(
+    user: AnyStateMachine,
+    codecs: Record<'state' | 'part', Codec<unknown>>,
+    settings: Settings,
+  ) {
+    this.user = user;
+    this.#state = codecs.state;
+    this.#part = codecs.part;
+    this.#settings = settings;
+  }
+
+  /** The state as it is now. */
+  frames(): Iterable<Frame> {
+    const { user } = this;
+    if (!leavesInParts(user)) return [this.#stateFrame(user)];
+    return this.#partFrames(
+      keepable('snapshotParts()', () => user.snapshotParts()[Symbol.iterator]()),
+    );
+  }
+
+  restore(first: Frame, rest: AsyncGenerator<Frame>): Promise<void> {
+    this.#answered = TRIALS_MAX;
+    return first.kind === FrameKind.STATE
+      ? this.#restoreWhole(first, rest)
+      : this.#restoreParts(first, rest);
+  }
+
+  /** How long frames() will hold the event loop. snapshot() is not asked once it has taken `knownFromMs`. */
+  expectedMs(knownFromMs: number): number {
+    const { user } = this;
+    if (leavesInParts(user)) return 0;
+    try {
+      return this.#tookMs >= knownFromMs ? this.#tookMs : encodingMs(user.snapshot());
+    } catch {
+      // frames() meets the same error, and reports it.
+      return 0;
+    }
+  }
+
+  /** Finds a state that can't be encoded after the first commands, long before a snapshot is needed. */
+  tryAfterCommand(): void {
+    this.#answered += 1;
+    const isDoubled = (this.#answered & (this.#answered - 1)) === 0;
+    if (this.#answered > TRIALS_MAX || !isDoubled || !('snapshot' in this.user)) return;
+    try {
+      if (this.expectedMs(HELD_MS) > HELD_MS) this.#answered = TRIALS_MAX;
+      else this.#stateFrame(this.user);
+    } catch (error) {
+      this.#answered = TRIALS_MAX;
+      this.#settings.log('error', `${messageOf(error)} The first snapshot will fail.`);
+    }
+  }
+
+  /** Null when it can't be encoded, which tryAfterCommand() reports. */
+  tryInitial(): readonly Frame[] | null {
+    try {
+      return [...this.frames()];
+    } catch {
+      return null;
+    }
+  }
+
+  #stateFrame(user: StateMachine<never, unknown, unknown>): Frame {
+    const encode = () => keepable('snapshot()', () => this.#state.encode(user.snapshot()));
+    return { kind: FrameKind.STATE, bytes: this.#timed('snapshot()', encode) };
+  }
+
+  /** The first part is made now: whatever the iterator fixes before it is of the state as it is. */
+  #partFrames(parts: Iterator<unknown>): Iterable<Frame> {
+    const following = (): Frame | null => {
+      const take = () => {
+        const { done, value } = parts.next();
+        return done === true ? null : this.#part.encode(value);
+      };
+      const step = this.#timed('a part of snapshotParts()', () =>
+        keepable('snapshotParts()', take),
+      );
+      return step === null ? null : { kind: FrameKind.PART, bytes: step };
+    };
+    return framesOf(following(), following, () => parts.return?.());
+  }
+
+  async #restoreWhole({ bytes }: Frame, frames: AsyncGenerator<Frame>): Promise<void> {
+    await nextFrame(frames, FrameKind.END);
+    const { user } = this;
+    if (!('restore' in user)) throw otherMachine('as a whole', 'restore()');
+    this.#timed('restore()', () => user.restore(this.#state.decode(bytes) as never));
+  }
+
+  async #restoreParts(first: Frame, frames: AsyncGenerator<Frame>): Promise<void> {
+    const { user } = this;
+    if (!leavesInParts(user)) throw otherMachine('in parts', 'restoreParts()');
+    const progress = { isComplete: false };
+    await user.restoreParts(this.#decodeParts(first, frames, progress));
+    if (progress.isComplete) return;
+    const text = 'restoreParts() resolved before it had taken all parts of the state.';
+    throw new KontikiError('MACHINE_FAILED', 'unknown', text);
+  }
+
+  async *#decodeParts(
+    first: Frame,
+    frames: AsyncGenerator<Frame>,
+    progress: { isComplete: boolean },
+  ): AsyncGenerator<unknown, void> {
+    let frame = first;
+    while (frame.kind === FrameKind.PART) {
+      const { bytes } = frame;
+      yield this.#timed('a part of restoreParts()', () => this.#part.decode(bytes));
+      frame = await nextFrame(frames);
+    }
+    if (frame.kind !== FrameKind.END) throw foreignImage();
+    progress.isComplete = true;
+  }
+
+  #timed<T>(what: string, run: () => T): T {
+    const from = this.#settings.now();
+    const result = run();
+    this.#tookMs = this.#settings.now() - from;
+    if (this.#tookMs > HELD_MS && !this.#hasWarned) this.#warn(what, this.#tookMs);
+    return result;
+  }
+
+  #warn(what: string, tookMs: number): void {
+    this.#hasWarned = true;
+    const text = `${what} and its codec held the event loop for ${Math.round(tookMs)} ms`;
+    const next = leavesInParts(this.user)
+      ? 'Make the parts smaller.'
+      : 'Give the state machine snapshotParts() and restoreParts().';
+    this.#settings.log(
+      'warn',
+      `${text}: no other work of this process was done meanwhile. ${next}`,
+    );
+  }
+}
+
+/** What the user's method or its codec throws is no fault of the disk: the node can go on. */
+function keepable<T>(method: string, encode: () => T): T {
+  try {
+    return encode();
+  } catch (error) {
+    const text = `${method} gives a state that can't be encoded: ${messageOf(error)}.`;
+    throw new KontikiError('INVALID_STATE', 'not-applied', text, { cause: error });
+  }
+}
+
+function* framesOf(
+  first: Frame | null,
+  following: () => Frame | null,
+  giveUp: () => void,
+): Iterable<Frame> {
+  let frame = first;
+  try {
+    for (; frame !== null; frame = following()) yield frame;
+  } finally {
+    if (frame !== null) giveUp();
+  }
+}
+
+function otherMachine(how: string, method: string): KontikiError {
+  const text = `the snapshot holds the state ${how}, and the state machine has no ${method}.`;
+  return new KontikiError('STORAGE_CORRUPT', 'unknown', text);
+}

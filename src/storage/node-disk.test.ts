@@ -84,6 +84,19 @@ describe('the lock of a data directory', () => {
     await (await open()).close();
   });
 
+  test('keeps a copy of a directory from the log that both link to', async () => {
+    const open = (name: string) =>
+      openLogStore({ disk: new NodeDisk(join(root, name)), identity: IDENTITY });
+    for (const name of ['first', 'elsewhere']) fs.mkdirSync(join(root, name));
+    fs.symlinkSync(join(root, 'elsewhere'), join(root, 'first/log'));
+    await (await open('first')).close();
+    fs.cpSync(join(root, 'first'), join(root, 'copy'), { recursive: true });
+    const first = await open('first');
+    await expect(open('copy')).rejects.toThrow('elsewhere is held by');
+    await first.close();
+    await (await open('copy')).close();
+  });
+
   test('goes to exactly one of many that want it at the same time', async () => {
     const disk = new NodeDisk(root);
     for (let round = 0; round < 5; round++) {

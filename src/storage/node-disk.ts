@@ -8,7 +8,8 @@ import { getSystemErrorName, promisify } from 'node:util';
 import { canSyncDirectories, hasDurableWrites } from '../base/platform.ts';
 import type { Disk, DiskFile, DiskLock, Done, Path } from './disk.ts';
 import { StorageError } from './log-store.ts';
-import { lockFile } from './node-lock.ts';
+import { lockFiles } from './node-lock.ts';
+import { LOG_DIR } from './segment.ts';
 
 const open = promisify(fs.open);
 const close = promisify(fs.close);
@@ -89,8 +90,14 @@ export class NodeDisk implements Disk {
     const full = this.#full(name);
     return guard(full, async () => {
       await fs.promises.mkdir(path.dirname(full), { recursive: true, mode: DIR_MODE });
-      return lockFile(full);
+      return lockFiles([full, ...this.#linkedLog().map(log => path.join(log, name))]);
     });
+  }
+
+  /** A copy of this directory has its own lock but the same link, so a log elsewhere needs a lock too. */
+  #linkedLog(): string[] {
+    const log = this.#full(LOG_DIR);
+    return fs.existsSync(log) && fs.lstatSync(log).isSymbolicLink() ? [fs.realpathSync(log)] : [];
   }
 
   async spareBytes(): Promise<number> {

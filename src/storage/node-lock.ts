@@ -11,13 +11,13 @@ import { StorageError } from './log-store.ts';
 import { lockByLmdb } from './node-lmdb-lock.ts';
 import { type Attempt, lockByFlock, lockBySocket, openLockFile } from './node-system-lock.ts';
 
-export async function lockFile(name: string): Promise<DiskLock> {
+export async function lockFiles(names: readonly string[]): Promise<DiskLock> {
   const taken: DiskLock[] = [];
   const release = async (): Promise<void> => {
     while (taken.length > 0) await taken.pop()!.release();
   };
   try {
-    await takeAll(name, taken);
+    for (const name of names) await takeAll(name, taken);
     return { release };
   } catch (error) {
     await release();

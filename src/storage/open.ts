@@ -153,7 +153,7 @@ async function claimDirectory({
   await disk.syncDir('');
   if (stored !== null) return stored;
   // Only a directory without any log is new. A log without an identity was tampered with.
-  if ((await disk.list(LOG_DIR)).length > 0) {
+  if ((await disk.list(LOG_DIR)).some(name => !name.startsWith(LOCK))) {
     throw new StorageError(
       'CORRUPT',
       `${disk.describe('')} has a log, but its identity file is missing. Restore the file, or ` +

@@ -54,6 +54,8 @@ export interface LinkHost {
   readonly log: EventLimiter;
   /** For people: `b 127.0.0.1:7002`. */
   describe(peer: NodeId): string;
+  /** This address, and then the others of the same node. */
+  routesTo(address: string): readonly string[];
   /** The verdict on somebody who dialed this node; null lets him in. */
   refusalOf(theirs: Hello): HelloRefusal | null;
   /** What speaks against the claim to be that node; null when nothing does. */

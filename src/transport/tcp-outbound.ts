@@ -40,7 +40,9 @@ export class OutboundLink {
   readonly #host: LinkHost;
   readonly #events: OutboundEvents;
   /** Null when the configured address is not one; then nothing is ever dialed. */
-  readonly #target: HostPort | null;
+  #target: HostPort | null;
+  /** The address of the peer that is dialed now. */
+  #route: string;
   readonly #backoff: Backoff;
   readonly #buffer: SendBuffer;
   #phase: 'idle' | 'waiting' | 'dialing' | 'open' | 'closed' = 'idle';
@@ -82,6 +84,7 @@ export class OutboundLink {
       },
       unencodable: error => this.#report('WIRE_ERROR', `a message was left out: ${error.message}`),
     });
+    this.#route = to.address;
     this.#target = this.#parseTarget();
   }
 
@@ -90,6 +93,10 @@ export class OutboundLink {
   }
   get problem(): string | null {
     return this.#problem === null ? null : formatProblem(this.#problem);
+  }
+  get description(): string {
+    const detour = this.#route === this.address ? '' : ` (dialed at ${this.#route})`;
+    return this.#host.describe(this.peer) + detour;
   }
   get since(): number {
     return this.#since;
@@ -178,7 +185,7 @@ export class OutboundLink {
 
   #parseTarget(): HostPort | null {
     try {
-      return parseAddress(this.address);
+      return parseAddress(this.#route);
     } catch (error) {
       this.#problem = { code: null, text: (error as Error).message };
       this.#report('PEER_UNREACHABLE', this.#problem);
@@ -296,7 +303,14 @@ export class OutboundLink {
     if (wasOpen) this.#report('PEER_LOST', problem);
     else if (isNews)
       this.#report(state === 'refused' ? 'PEER_REFUSED' : 'PEER_UNREACHABLE', problem);
+    if (!wasOpen && isNews) this.#takeNextRoute();
     if (wasOpen || lost > 0) this.#events.down(this);
+  }
+
+  #takeNextRoute(): void {
+    const routes = this.#host.routesTo(this.address);
+    this.#route = routes[(routes.indexOf(this.#route) + 1) % routes.length]!;
+    this.#target = this.#parseTarget() ?? this.#target;
   }
 
   #dialAfter(delayMs: number): void {
@@ -320,7 +334,7 @@ export class OutboundLink {
     why: Problem | string,
   ): void {
     const problem = typeof why === 'string' ? { code: null, text: why } : why;
-    const line = formatProblemOf(this.#host.describe(this.peer), problem);
+    const line = formatProblemOf(this.description, problem);
     this.#host.log.emit(code, this.peer, line);
   }
 }

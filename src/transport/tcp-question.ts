@@ -13,6 +13,20 @@ import type { Answer } from './transport.ts';
 
 /** Answers exactly once, never before it returns. */
 export function askWho(host: LinkHost, address: string, answered: (answer: Answer) => void): void {
+  const routes = host.routesTo(address);
+  const answers: Answer[] = [];
+  let isAnswered = false;
+  const hear = (answer: Answer) => {
+    answers.push(answer);
+    if (isAnswered || (answer.problem !== null && answers.length < routes.length)) return;
+    isAnswered = true;
+    answered(answers.findLast(one => one.problem === null || one.isThere) ?? answer);
+  };
+  // All at once: a network that drops packets would hold up the question for a whole timeout.
+  for (const route of routes) askAt(host, route, hear);
+}
+
+function askAt(host: LinkHost, address: string, answered: (answer: Answer) => void): void {
   let target: ReturnType<typeof parseAddress>;
   try {
     target = parseAddress(address);

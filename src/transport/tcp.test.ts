@@ -88,6 +88,23 @@ async function dialedBy(node: Started): Promise<{ server: RawServer; end: RawEnd
   return { server, end };
 }
 
+test('a peer whose first address fails is asked and dialed at its second', async () => {
+  const [first, second] = [await rawServer(), await rawServer()];
+  const { address } = first;
+  await first.close();
+  const node = await start({ addressesBeside: () => [address, second.address] });
+  const answer = new Promise(resolve => (node.transport as TcpTransport).ask(address, resolve));
+  (await second.connection(1)).send(helloBytes({}));
+  assert.deepEqual(await answer, { problem: 'it does not say who it is', isThere: true });
+  node.transport.setPeers([{ id: 2, address }]);
+  await node.until(() => node.transport.links()[0]!.problem !== null);
+  node.clock.advance(TCP_LIMITS.backoff.maxMs);
+  const end = await second.connection(2);
+  await end.hello();
+  end.send(helloBytes({}));
+  await node.until(() => node.said('connected 2') === 1);
+});
+
 describe('listening', () => {
   test('a taken port is told in words, and start() may be tried again', async () => {
     const first = await start();

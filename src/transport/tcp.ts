@@ -39,6 +39,8 @@ export interface TcpOptions {
   readonly alsoListen?: readonly string[];
   /** Where an operator has said that a peer is, or will be after its next start. */
   readonly announcedAddresses?: (peer: NodeId) => readonly string[];
+  /** All addresses of the node at this one. They are dialed in turn when it fails. */
+  readonly addressesBeside?: (address: string) => readonly string[];
   readonly log?: (event: LinkEvent) => void;
   /** How log lines call a peer; its id when left out. */
   readonly nameOf?: (peer: NodeId) => string;
@@ -114,6 +116,7 @@ export class TcpTransport implements GuardedTransport {
       sockets: options.sockets ?? plainSockets,
       log: this.#log,
       describe: id => `${nameOf(id)} ${this.#peers.get(id)?.address ?? ''}`.trimEnd(),
+      routesTo: address => [...new Set([address, ...(options.addressesBeside?.(address) ?? [])])],
       refusalOf: theirs => this.#refusalOf(theirs),
       doubt: (socket, theirs) =>
         this.#doubt(socket, theirs, options.announcedAddresses?.(theirs.nodeId) ?? []),
@@ -365,7 +368,7 @@ export class TcpTransport implements GuardedTransport {
 
   #linkUp(link: OutboundLink): void {
     if (link.purpose === 'snapshot') return;
-    this.#log.emit('PEER_CONNECTED', link.peer, this.#host.describe(link.peer));
+    this.#log.emit('PEER_CONNECTED', link.peer, link.description);
     this.#notices.add('connected', link.peer);
   }
 

@@ -20,8 +20,8 @@ export interface LinkParts {
 export function peerLinks(config: ServerConfig, parts: LinkParts): TransportKind {
   const { members, keys, logger } = parts;
   const [listen, ...alsoListen] = config.listenPeerUrls.map(peerAddress) as [string, ...string[]];
-  const announcedAddresses = (id: number): string[] =>
-    members.get(id)?.peerUrls.map(url => url.replace(/^\w+:\/\/|\/$/g, '')) ?? [];
+  const announcedAddresses = (id: number) => addressesIn(members.get(id)?.peerUrls ?? []);
+  const addressesBeside = (address: string) => addressesOfMemberAt(address, parts);
   const cluster = {
     nameOf: (id: number) => members.nameOf(id),
     keyOf: (id: number) => members.get(id)?.key,
@@ -30,7 +30,21 @@ export function peerLinks(config: ServerConfig, parts: LinkParts): TransportKind
   const sockets = keys?.sockets(config.peerAutoTls ?? {}, cluster, problem => logger.warn(problem));
   // openPeersWarnings() tells of open links.
   const options = { listen, allowInsecurePeers: true, ...config.memberProof };
-  return tcpLinks(options, { alsoListen, announcedAddresses, ...(sockets && { sockets }) });
+  return tcpLinks(options, {
+    alsoListen,
+    announcedAddresses,
+    addressesBeside,
+    ...(sockets && { sockets }),
+  });
+}
+
+function addressesOfMemberAt(address: string, { members, membership }: LinkParts): string[] {
+  const all = members.list(membership().page()).map(({ peerUrls }) => addressesIn(peerUrls));
+  return all.find(addresses => addresses.includes(address)) ?? [];
+}
+
+function addressesIn(urls: readonly string[]): string[] {
+  return urls.map(url => url.replace(/^\w+:\/\/|\/$/g, ''));
 }
 
 /** The settings count only until there is a cluster: they may name ids that no member ever had. */

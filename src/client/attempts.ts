@@ -78,6 +78,8 @@ export class Attempts {
     else this.#reason = failure;
     this.#learners = failure.isOfLearner ? this.#learners + 1 : 0;
     if (failure.message === etcdErrors.noLeader.text) return this.#waitsForLeader;
+    // The operator has to bring a member back first; repeating would turn the refusal into a timeout.
+    if (failure.message === etcdErrors.unhealthy.text) return false;
     if (++this.#failures >= FAILURES_MAX) return false;
     if (failure.isOfLearner) return this.#learners < this.#plan.servers;
     if (failure.isLate) return this.#repeatsOpenWrite;

@@ -63,6 +63,7 @@ export const OLD_TOKEN = 'auth: revision in header is old';
 const REFUSAL_TEXTS: ReadonlySet<string> = new Set([
   etcdErrors.noLeader.text,
   etcdErrors.notSupportedForLearner.text,
+  etcdErrors.unhealthy.text,
   DROPPED,
   OLD_TOKEN,
 ]);

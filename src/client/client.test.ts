@@ -213,6 +213,15 @@ describe('failures', () => {
     expect(error).toMatchObject({ code, text, outcome: 'not-applied' });
   });
 
+  test('a change of members that an unhealthy cluster refuses was not applied, and is not repeated', async () => {
+    const { code, text } = etcdErrors.unhealthy;
+    const address = await serve({
+      [methods.cluster.memberRemove.path]: call => call.fail(code, text),
+    });
+    const error = await errorOf(clientOf(address).members.remove(1n));
+    expect(error).toMatchObject({ code, text, outcome: 'not-applied' });
+  });
+
   test('a code that did not come from etcd itself leaves the outcome unknown', async () => {
     const address = await serve({
       [methods.kv.put.path]: call => call.fail(8, 'grpc: received message larger than max'),

@@ -7,6 +7,7 @@ import type { StreamConnector } from './caller.ts';
 import { ClientError } from './client-error.ts';
 import { isPassing } from './failure.ts';
 import { isTokenRefusal } from './sign-in.ts';
+import { TrialStreams } from './trial-streams.ts';
 import type { WatchHost } from './watch.ts';
 import { type Subscriber, WatchStream } from './watch-stream.ts';
 
@@ -28,6 +29,7 @@ export class Watches implements WatchHost {
   readonly #places = new Map<Subscriber, WatchStream | null>();
   readonly #waiting = new Set<Subscriber>();
   readonly #signIns = new WeakMap<Subscriber, number>();
+  readonly #trials = new TrialStreams(subscriber => this.add(subscriber));
   /** Takes new watches. A stream whose token has ended takes none, but keeps those that it has. */
   #current: WatchStream | null = null;
   #sharesStreams = true;
@@ -98,6 +100,7 @@ export class Watches implements WatchHost {
       created: subscriber => {
         this.#retryMs = RETRY_MS_MIN;
         this.#signIns.delete(subscriber);
+        this.#trials.answered(stream, subscriber);
       },
       canceled: (subscriber, response) => this.#canceled(stream, subscriber, response),
       ignoresIds: () => this.#stopSharing(stream),
@@ -124,11 +127,14 @@ export class Watches implements WatchHost {
 
   /** A message that is too large ends its stream and names no watch. Halving finds that watch with few streams. */
   #split(subscribers: readonly Subscriber[]): void {
+    const shared = this.#current;
     const middle = subscribers.length >> 1;
     for (const half of [subscribers.slice(0, middle), subscribers.slice(middle)]) {
       this.#current = null;
       for (const subscriber of half) this.add(subscriber);
+      if (this.#current !== null) this.#trials.add(this.#current);
     }
+    this.#current = shared;
   }
 
   #failed(subscribers: readonly Subscriber[], error: ClientError): void {

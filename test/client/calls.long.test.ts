@@ -224,6 +224,21 @@ describe.each(SERVERS)('%s', name => {
     for (const watch of others) expect(await nextKeys(watch, 1)).toEqual(['small']);
   });
 
+  test('the search for a watch with too large a change leaves streams for the others', async () => {
+    const channel = { messageBytesMax: 10_000 };
+    await using client = new EtcdClient({
+      endpoints: [proxy.endpoint],
+      channel,
+      deadlineMs: 60_000,
+    });
+    const [large, ...others] = numbers(32).map(i => client.watch(i === 0 ? 'wide' : 'slim'));
+    await Promise.all([large!, ...others].map(watch => watch.ready));
+    await client.put('wide', new Uint8Array(20_000));
+    await expect(large!.next()).rejects.toThrow('larger than max');
+    await client.put('slim', '');
+    for (const watch of others) expect(await nextKeys(watch, 1)).toEqual(['slim']);
+  });
+
   test('a holder hears that its key is deleted after a compaction has overtaken its watch', async () => {
     await using holder = new EtcdClient({ endpoints: [proxy.endpoint] });
     await using other = new EtcdClient({ endpoints: server.endpoints });

@@ -10,6 +10,7 @@ import { endWithThisProcess } from '../support/process-children.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
 import { until } from '../support/process-wait.ts';
 import type { ProcessCluster } from '../support/processes.ts';
+import { RoughProxy } from './proxy.ts';
 import { ETCD, startServer } from './servers.ts';
 
 function jwtFlag(directory: string): string {
@@ -20,12 +21,19 @@ function jwtFlag(directory: string): string {
   return `--auth-token=jwt,pub-key=${pub},priv-key=${priv},sign-method=ES256,ttl=2s`;
 }
 
-describe.skipIf(ETCD === null).each(['simple', 'JWT'])('%s tokens', kind => {
+const WAYS = ['simple', 'JWT'].flatMap(kind => [
+  [kind, 'directly'],
+  [kind, 'through the proxy'],
+]);
+
+describe.skipIf(ETCD === null).each(WAYS)('%s tokens, %s', (kind, way) => {
+  let proxy: RoughProxy;
+  let endpoints: readonly string[];
   let server: ProcessCluster;
   let root: EtcdClient;
   const signedIn = (username: string, password: string) =>
     new EtcdClient({
-      endpoints: server.endpoints,
+      endpoints,
       auth: { username, password },
       deadlineMs: 15_000,
     });
@@ -35,6 +43,8 @@ describe.skipIf(ETCD === null).each(['simple', 'JWT'])('%s tokens', kind => {
     const directory = temporaryDirectory();
     server = await startServer('etcd', kind === 'JWT' ? [jwtFlag(directory)] : []);
     removeDirectory(directory);
+    proxy = await RoughProxy.to(server.endpoints[0]!);
+    endpoints = way === 'directly' ? server.endpoints : [proxy.endpoint];
     // This client is there before authentication is on, and signs in when it is.
     root = signedIn('root', 'secret');
     for (const name of ['root', 'app']) {
@@ -48,6 +58,7 @@ describe.skipIf(ETCD === null).each(['simple', 'JWT'])('%s tokens', kind => {
 
   afterAll(async () => {
     await root?.close();
+    proxy?.close();
     await server?.stop();
   });
 
@@ -81,7 +92,7 @@ describe.skipIf(ETCD === null).each(['simple', 'JWT'])('%s tokens', kind => {
         return 'secret';
       },
     };
-    await using app = new EtcdClient({ endpoints: server.endpoints, auth });
+    await using app = new EtcdClient({ endpoints, auth });
     await app.get('app/none');
     const before = signIns;
     const errors: unknown[] = [];

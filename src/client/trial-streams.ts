@@ -1,0 +1,37 @@
+// Streams that are opened to find the watch whose message is too large. One that lasts has no such watch, and gives
+// its watches back: servers and proxies limit streams, and all other calls would wait for one.
+
+import type { Subscriber, WatchStream } from './watch-stream.ts';
+
+const TRIAL_MS_MIN = 500;
+const TRIAL_MS_MAX = 30_000;
+
+export class TrialStreams {
+  readonly #unanswered = new WeakSet<WatchStream>();
+  /** Doubles with each trial, because a slow server may send the large message only after a trial has ended. */
+  readonly #trialMs = new WeakMap<Subscriber, number>();
+  readonly #giveBack: (subscriber: Subscriber) => void;
+
+  constructor(giveBack: (subscriber: Subscriber) => void) {
+    this.#giveBack = giveBack;
+  }
+
+  add(stream: WatchStream): void {
+    this.#unanswered.add(stream);
+  }
+
+  /** A trial begins with the server's first answer: until then the stream may wait for its turn. */
+  answered(stream: WatchStream, first: Subscriber): void {
+    if (!this.#unanswered.delete(stream)) return;
+    const ms = this.#trialMs.get(first) ?? TRIAL_MS_MIN;
+    setTimeout(() => this.#end(stream, ms), ms).unref();
+  }
+
+  #end(stream: WatchStream, ms: number): void {
+    if (stream.isOver) return;
+    for (const subscriber of stream.subscribers) {
+      this.#trialMs.set(subscriber, Math.min(2 * ms, TRIAL_MS_MAX));
+      this.#giveBack(subscriber);
+    }
+  }
+}

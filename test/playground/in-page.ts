@@ -15,9 +15,7 @@ export const CUT_OFF = `() => {
 /** Runs in the page: the parts of a question, and of the picture that it is about, that are beyond the window. */
 const OUT_OF_SIGHT = `() => {
   const floor = document.querySelector('.controls').getBoundingClientRect().top;
-  // Seven logs and a question fill a phone, and those questions are about the logs.
-  const isFull = innerWidth < 600 && document.querySelectorAll('.server').length > 5;
-  return ['.answers', '.logs table', ...(isFull ? [] : ['.server .body'])].filter(name => {
+  return ['.answers', '.logs table', '.server .body'].filter(name => {
     const { top, bottom } = document.querySelector(name).getBoundingClientRect();
     return top < 0 || bottom > floor + 1;
   });

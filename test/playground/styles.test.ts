@@ -8,6 +8,7 @@ import {
 } from '../../ui/engine/lines/corrections.ts';
 import { partsOf } from '../../ui/engine/lines/fields.ts';
 import { readText } from '../../ui/engine/log-file.ts';
+import { TextReader } from '../../ui/engine/text-lines.ts';
 import { isSound } from '../../ui/engine/verdict.ts';
 import { DOUBTFUL, FAULTY, SOUND } from './students.ts';
 import { election, type Line, printed, STYLES, write } from './styles.ts';
@@ -78,6 +79,13 @@ test.each([
   ['S2 became leader commit=1 term=2', { role: 'leader', commit: '1', term: '2' }],
   ['S2 appended to log term=2', { term: '2' }],
   ['S2 role=leader -> role=follower term=1 -> term=2', { role: 'follower', term: '2' }],
+  ['T1 term=2 role=leader', { server: 'T1', term: '2', role: 'leader' }],
+  ['NODE1 term=2', { server: 'NODE1', term: '2' }],
+  ['S2 vote=T3 term=2', { vote: 'T3', term: '2' }],
+  ['S2 log=1,1,2', { log: '1,1,2' }],
+  ['S2 log=[1:server=a 1:role=leader 1:T4]', { log: '[1:server=a 1:role=leader 1:T4]' }],
+  ['S2 received entry=1:1:commit=4 term=2', { entry: '1:1:commit=4', term: '2' }],
+  ['S2 got votes role=leader commit=0 term=2', { role: 'leader', commit: '0', term: '2' }],
   ['S2 requests vote for 2', {}],
   ['S2 lastLogTerm 4, last log term 4, leaderCommit 9, leader commit=9', {}],
 ])('"%s" tells of its server only what is its own', (line, fields) => {
@@ -100,6 +108,13 @@ test.each(Object.entries(DOUBTFUL))('a faulty run is not green: %s', (_, log) =>
 test.each(['1 x', 'Term:1 Command:x'])('a very long command is read: {%s…}', start => {
   const command = `${'x'.repeat(400_000)}${' '.repeat(400_000)}x`;
   expect(read(`S0 term=1 log=[{${start}${command}}]`)).toMatchObject({ steps: 1, unread: null });
+});
+
+test('role=leader without a term is shown, and accuses no server', () => {
+  expect(new TextReader().read('S1 role=leader', 1)?.role).toBe('leader');
+  const finding = read('S1 role=leader', 'S1 role=down', 'S2 role=leader');
+  expect([isSound(finding), finding.broken]).toEqual([false, null]);
+  expect(read('S1 term=1', 'S2 term=1', 'S1 role=leader', 'S2 role=leader').broken?.line).toBe(4);
 });
 
 const LEADS = 'S0 term 1 state Leader log [{1 7}] commitIndex 1';

@@ -294,7 +294,8 @@ function judge(
     properties.restarts(server);
     properties.restores(server, Number.POSITIVE_INFINITY);
   }
-  if (leads) properties.leads(server, now.term);
+  // A leader of an unknown term is shown, but would be accused of a term that it may not lead.
+  if (leads && seen.isTermUnsure !== true) properties.leads(server, now.term);
   properties.commits(server, now.commit);
 }
 

@@ -21,6 +21,7 @@ const ROLES: readonly (readonly [RegExp, RoleName | 'down'])[] = [
 const NEXT_CLUSTER = /^(Test \(|Test: |=== RUN)/;
 const TESTER_FAILED = /^(\s*--- FAIL|FAIL\b|panic: |Fatal: )|\bapply error: /;
 const TESTER_SAYS = /^\s*(config|test|\w+_test)\.go:\d+: /;
+const ROLE_PAIR = /\b(?:role|state)=/i;
 const DAY_MS = 86_400_000;
 const JUDGED = ['term', 'role', 'log', 'commit'] as const;
 const STATE = [...JUDGED, 'vote', 'applied', 'entry'];
@@ -106,9 +107,11 @@ export class TextReader implements LineReader {
       ...{ isState: (role ?? vote) !== null, beginsElection: isEvent && role === 'candidate' },
     });
     const isTermSure = this.#terms.isSure(server);
+    const isUnjudged = role === 'leader' && !isTermSure;
+    if (isUnjudged) this.#leaveOut(about.line, about.text);
     return {
       ...{ ...about, server, term, vote, ...this.#logOf(server, take, about.line) },
-      role: role === 'leader' && !isTermSure ? this.#leaveOut(about.line, about.text) : role,
+      role: isUnjudged && isEvent && !ROLE_PAIR.test(about.text) ? null : role,
       at: take('time', text => ({ ms: this.#timeOf(text) }))?.ms ?? null,
       applied: take('applied', numberOf),
       ...{ isAnew: this.#isAnew, hasRestarted: false, message: null },

@@ -16,10 +16,13 @@ function named(names: string, value: string): RegExp {
 }
 
 const TERM = named(
-  String.raw`(?:(?:cur(?:r|rent)?|my|new)[ _]?)?term|T(?=:? ?\d+(?![.:]?\d))|任期`,
+  String.raw`(?:(?:cur(?:r|rent)?|my|new)[ _]?)?term|(?<!(?:vote|for)=)T(?=:? ?\d+(?![.:]?\d))|任期`,
   NUMBER,
 );
-const LOG = named('(?:my ?)?logs?', `(${LIST})`);
+const LOG = named('(?:my ?)?logs?', String.raw`(${LIST}|(?<==)\d[^\s,]*(?:,\d[^\s,]*)+)`);
+const ENTRY = /\b(entry)=("[^"]*"|\S+)/dgi;
+/** Commands are a user's text: `log=[1:role=leader]` makes no leader. */
+const COMMANDS = new RegExp(String.raw`(?<=\b(?:log|entry)=)(?:${LIST}|"[^"]*"|\d+:\S+)`, 'gi');
 const OTHERS: readonly (readonly [Field, RegExp])[] = [
   ['role', named('state|role', String.raw`(?:\w+ ?-> ?(?:state|role)=)?(${ROLE}|\d)\b`)],
   ['vote', named('voted?_?for|vote(?==)', String.raw`(S?-?\d+)\b`)],
@@ -28,7 +31,6 @@ const OTHERS: readonly (readonly [Field, RegExp])[] = [
     named('commit(?:s|ted)?[ _]?(?:index|idx)|commit(?:s|ted)?(?= up to|"?[=:])|CI', NUMBER),
   ],
   ['applied', named('last_?applied|applied(?==)', NUMBER)],
-  ['entry', /\b(entry)=("[^"]*"|\S+)/dgi],
   ['time', /\b(time)=("?[\d.]+"?)(?![\d:-])/dgi],
 ];
 /** A role among the labels at the start of a line: `[1][T3][Leader]`. */
@@ -56,19 +58,24 @@ interface Line {
 
 /** At most one part for each field. */
 export function partsOf(whole: string): Part[] {
-  const head = headOf(whole);
-  const line = lineOf(whole, head);
+  const bare = whole.replace(COMMANDS, hidden);
+  const head = headOf(bare);
+  const line = lineOf(bare, head);
   const events = eventsIn(line.text);
   const others = OTHERS.flatMap(([field, form]) => own(line.text, form).map(m => partOf(field, m)));
   const role = others.find(({ field }) => field === 'role');
   const terms = termsIn(line, role, events.length > 0);
   const all = [...events, ...others, ...head, ...terms, ...logIn(whole, line, role)];
+  all.push(...entriesIn(whole, line));
   if (terms[0]?.field === 'term') all.push(...labelledRole(line, head));
   return all.filter((part, i) => all.findIndex(({ field }) => field === part.field) === i);
 }
 
+function hidden(text: string): string {
+  return '~'.repeat(text.length);
+}
+
 function lineOf(whole: string, head: readonly Part[]): Line {
-  const hidden = (text: string): string => '~'.repeat(text.length);
   const bare = head
     .reduce((text, { from, to }) => text.slice(0, from).padEnd(to) + text.slice(to), whole)
     .replace(ENTRIES, hidden);
@@ -112,12 +119,21 @@ function isCalledOwn(match: RegExpExecArray): boolean {
 
 /** `log=` and `entry=` are always the server's own, and so is a `term=` in the same row of pairs. */
 function isBesideLog({ input, index }: RegExpExecArray): boolean {
+  if (input.startsWith('~ term=', index - 2) && /\b(?:log|entry)=~+ $/.test(input.slice(0, index)))
+    return true;
   return /^term=\d+,? (?:(?:commit|vote|applied)=\S+ )*(?:log|entry)=/.test(input.slice(index));
 }
 
 /** Messages carry no role, so a term right beside one is part of the server's state. */
 function standTogether({ text }: Line, a: Part, b: Part): boolean {
-  return /^[ ",]{1,3}\w+\W+$/.test(text.slice(Math.min(a.to, b.to), Math.max(a.from, b.from)));
+  return /^[ ",]{1,3}(?:(?:commit|vote|applied|log|entry)=\S+ )*\w+\W+$/.test(
+    text.slice(Math.min(a.to, b.to), Math.max(a.from, b.from)),
+  );
+}
+
+function entriesIn(whole: string, { text }: Line): Part[] {
+  const matches = own(whole, ENTRY).filter(({ index }) => text[index] !== '~');
+  return matches.map(match => partOf('entry', match));
 }
 
 function logIn(whole: string, { text, messageAt }: Line, role: Part | undefined): Part[] {

@@ -20,15 +20,16 @@ const SERVERS = [
 ];
 const NAMED = /(?<![\w.])server=("[^"]*"|[^\s,]+)/di;
 const FIELD = /(?<![\w.])(?:me|node|id|server)"?[=:] ?"?S?(\d+)\b/di;
-/** Where nothing else names a server, a first word in brackets does. */
-const BRACKETED = /^ *(?:[A-Z]{3,}\d? +)?\[(?!info|debug|warn|error|trace)(\w+)\](?=.*\w=)/di;
+/** Where nothing else names the server of a line with pairs, its first word does, even one like `T1` or `NODE1`. */
+const FIRST_WORD =
+  /^ *(?:(?:[A-Z]{3,}\d? +)?\[(?!info|debug|warn|error|trace)(\w+)\]|([A-Z]+\d+)[\s:])(?=.*\w=)/di;
 
 export function headOf(line: string): Part[] {
   const time = CLOCK.exec(line) ?? COUNTER.exec(line);
   const rest = blanked(line, time?.[0].length ?? 0);
   const prefix = time?.length === 3 ? serverAtStart(time[1]!) : null;
   const server =
-    NAMED.exec(rest) ?? prefix ?? serverAtStart(rest) ?? FIELD.exec(rest) ?? BRACKETED.exec(rest);
+    NAMED.exec(rest) ?? prefix ?? serverAtStart(rest) ?? FIELD.exec(rest) ?? FIRST_WORD.exec(rest);
   return [time && partOf('time', time), server && partOf('server', server)].filter(
     part => part !== null,
   );

@@ -32,8 +32,8 @@ export interface OpenOptions<M extends AnyStateMachine> extends Settings {
   readonly id: NodeId;
   /**
    * Where the nodes find each other: `{ 1: 'host:port', ... }`, this node included. The founders of a
-   * cluster all have the same list, and it begins once all of them are there. Later the cluster itself
-   * knows its members: then only this node's own address counts, and where else one may be found.
+   * cluster all have the same list. Later the cluster itself knows its members: then only
+   * this node's own address counts, and where else one may be found.
    */
   readonly peers: Readonly<Record<number, string>>;
   /** The state machine. Locks, elections, schedules and maps need none. */

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { ownCommand } from '../terminal/own-command.ts';
 import { NO_STYLE } from '../terminal/style.ts';
 import { portsFrom, usualPorts } from './demo-ports.ts';
 import { type BannerFacts, banner, eventLine } from './demo-text.ts';
@@ -12,6 +13,7 @@ function facts(overrides: Partial<BannerFacts> = {}): BannerFacts {
   }));
   return {
     version: '0.4.1',
+    command: ownCommand({}),
     dir: '/tmp/kontiki-demo-x',
     nodes,
     electedMs: 214,
@@ -41,6 +43,11 @@ describe('the banner', () => {
   Learn  http://127.0.0.1:4000/
   Keys   k kill leader · r restart · o playground · h help · q quit
 `);
+  });
+
+  test('suggests npx when npm has started the demo', () => {
+    const command = ownCommand({ npm_execpath: 'npm-cli.js' });
+    expect(banner(facts({ command }), NO_STYLE)).toMatch(/npx kontiki put .* npx kontiki status/);
   });
 
   test('says why the ports are others, and how to stop without a terminal', () => {

@@ -13,6 +13,8 @@ export interface BannerNode {
 
 export interface BannerFacts {
   readonly version: string;
+  /** How a person runs this program. */
+  readonly command: string;
   readonly dir: string;
   readonly nodes: readonly BannerNode[];
   readonly electedMs: number;
@@ -46,7 +48,7 @@ export function banner(facts: BannerFacts, style: Style): string {
     '',
     ...moved,
     `  Leader elected in ${facts.electedMs} ms (term ${facts.term}). Can lose ${facts.canLose} of ${nodes.length}.`,
-    ...tries(nodes).map((line, i) => `  ${(i === 0 ? 'Try' : '').padEnd(7)}${line}`),
+    ...tries(facts).map((line, i) => `  ${(i === 0 ? 'Try' : '').padEnd(7)}${line}`),
     ...(facts.playground === null ? [] : [`  Learn  ${facts.playground}`]),
     `  ${facts.hasKeys ? `Keys   ${KEYS}` : 'Stop   with SIGTERM or SIGINT (Ctrl-C)'}`,
     '',
@@ -60,12 +62,12 @@ function indented(text: string): string[] {
     .map(line => `  ${line}`);
 }
 
-function tries(nodes: readonly BannerNode[]): string[] {
+function tries({ nodes, command }: BannerFacts): string[] {
   const addresses = nodes.map(({ clientUrl }) => clientUrl.replace('http://', ''));
   const [first] = addresses;
   const isUsual = first === `127.0.0.1:${BASE_PORT}`;
   const etcdctl = isUsual ? '' : `--endpoints=${first} `;
-  const commands = `kontiki put greeting hello      kontiki status      etcdctl ${etcdctl}get greeting`;
+  const commands = `${command} put greeting hello      ${command} status      etcdctl ${etcdctl}get greeting`;
   if (nodes.length === 1 && isUsual) return [commands];
   return [`export KONTIKI_ENDPOINTS=${addresses.join(',')}`, commands];
 }

@@ -7,6 +7,7 @@ import { nodeFailureReport } from '../serve/node-advice.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { readKeys } from '../terminal/keys.ts';
+import { ownCommand } from '../terminal/own-command.ts';
 import { CliError, reporting } from '../terminal/report.ts';
 import { StopSignals } from '../terminal/signals.ts';
 import { styleFor } from '../terminal/style.ts';
@@ -126,6 +127,7 @@ class Demo {
     const playground = this.#playground;
     const facts = {
       version: kontikiVersion(),
+      command: ownCommand(env),
       dir,
       nodes,
       electedMs,

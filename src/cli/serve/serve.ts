@@ -6,6 +6,7 @@ import type { Logger } from '../../etcd/member/logger.ts';
 import { EtcdServer } from '../../etcd/server.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
+import { ownCommand } from '../terminal/own-command.ts';
 import { CliError, reporting } from '../terminal/report.ts';
 import { StopSignals } from '../terminal/signals.ts';
 import { styleFor } from '../terminal/style.ts';
@@ -86,8 +87,8 @@ function hint({ process }: CliContext, { config }: ServeSettings, server: EtcdSe
   const [url = ''] = server.clientUrls;
   stderr.write(
     `\n${bold(`${config.name} is ready: ${url}`)}\n` +
-      dim(`  kontiki put greeting hello --endpoints ${url}\n`) +
-      dim(`  kontiki status --endpoints ${url}\n`) +
+      dim(`  ${ownCommand(env)} put greeting hello --endpoints ${url}\n`) +
+      dim(`  ${ownCommand(env)} status --endpoints ${url}\n`) +
       dim('  Ctrl-C stops\n\n'),
   );
 }

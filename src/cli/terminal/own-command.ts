@@ -1,0 +1,6 @@
+// What a person types in another terminal to run this program.
+
+/** A package manager puts `kontiki` on the PATH only of the process that it starts. */
+export function ownCommand(env: Readonly<Partial<Record<string, string>>>): string {
+  return env['npm_execpath'] === undefined ? 'kontiki' : 'npx kontiki';
+}

@@ -3,10 +3,10 @@ import type { Configuration, NodeId } from '../raft/types.ts';
 import { givenBirth, givenCluster } from '../wire/given-identity.ts';
 import { AddressBook, bookData, isForeign, lists, type Residence } from './address-book.ts';
 
-import { nextStep, type Sight } from './tending.ts';
+import { type LeaderView, nextChange } from './next-change.ts';
 
 const NO_DATA = new Uint8Array(0);
-const NOBODY_SEEN: Omit<Sight, 'residenceOf'> = {
+const NOBODY_SEEN: Omit<LeaderView, 'residenceOf'> = {
   newcomers: new Map(),
   isConnected: () => true,
   isGone: () => false,
@@ -136,11 +136,11 @@ describe('a cluster of the first release, whose entries know addresses and no re
   test('has them in its log from the next configuration on', () => {
     const book = new AddressBook(5);
     book.restore({ index: 7, config: voters(1, 2), data: former({ 1: 'a:1', 2: 'b:1' }) });
-    const sight = { ...NOBODY_SEEN, residenceOf: (_: NodeId, known: Residence) => known };
-    const step = nextStep(book.newest, sight);
+    const view = { ...NOBODY_SEEN, residenceOf: (_: NodeId, known: Residence) => known };
+    const step = nextChange(book.newest, view);
     expect(step).toMatchObject({ changes: [] });
     book.append({ index: 8, config: voters(1, 2), data: bookData(book.newest, step!.members) });
     expect(book.newest).toMatchObject({ cluster: givenCluster(5), isGiven: false });
-    expect(nextStep(book.newest, sight)).toBe(null);
+    expect(nextChange(book.newest, view)).toBe(null);
   });
 });

@@ -8,6 +8,8 @@ import { givenBirth, givenCluster } from '../wire/given-identity.ts';
 import type { KnownMember, Origin } from '../wire/introduction.ts';
 import { FORMATS_UNSAID } from '../wire/message.ts';
 
+export type ConfigEntry = Pick<Entry, 'index' | 'config' | 'data'>;
+
 export interface Residence {
   readonly address: string;
   /** The birth of the replica that is meant; 0 while nobody has seen it. */
@@ -70,7 +72,7 @@ export class AddressBook {
   }
 
   /** A configuration entry entered the log, perhaps in the place of others that were never committed. */
-  append({ index, config, data }: Pick<Entry, 'index' | 'config' | 'data'>): void {
+  append({ index, config, data }: ConfigEntry): void {
     if (config === null || index <= this.#pages[0]!.index) return;
     while (this.#pages.length > 1 && this.newest.index >= index) this.#pages.pop();
     this.#pages.push(nextPage(this.newest, { index, config, data }, this.#clusterId));
@@ -90,7 +92,7 @@ export class AddressBook {
    * A snapshot, or what was found on disk, takes the place of all pages up to there. Entries after a
    * snapshot may have come while the state was still being read.
    */
-  restore(page: Pick<Entry, 'index' | 'config' | 'data'>): void {
+  restore(page: ConfigEntry): void {
     const later = this.#pages.filter(({ index }) => index > page.index);
     this.#pages = [nextPage(BLANK, page, this.#clusterId), ...later];
     this.#committedIndex = page.index;
@@ -136,11 +138,7 @@ export function knownMembers({ members, wishes }: Page): KnownMember[] {
   return [...known, ...awaited.map(([id, { address }]) => ({ id, address, birth: 0 }))];
 }
 
-function nextPage(
-  before: Page,
-  entry: Pick<Entry, 'index' | 'config' | 'data'>,
-  clusterId: number,
-): Page {
+function nextPage(before: Page, entry: ConfigEntry, clusterId: number): Page {
   const { index, data } = entry;
   const config = entry.config ?? NOBODY;
   const read = data.length === 0 ? null : parse(data);
@@ -194,7 +192,7 @@ function parseAddresses(data: Uint8Array): Map<NodeId, string> {
  * the book of the state, `later` are the configurations of the log, up to and after what is applied.
  */
 export function isForeign(
-  [own, ...later]: readonly Pick<Entry, 'index' | 'config' | 'data'>[],
+  [own, ...later]: readonly ConfigEntry[],
   appliedIndex: LogIndex,
 ): boolean {
   const book = own === undefined ? null : parse(own.data);

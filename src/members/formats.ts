@@ -5,6 +5,8 @@ import type { NodeId } from '../raft/types.ts';
 import type { Introduction } from '../wire/introduction.ts';
 import { FORMATS_UNSAID, WIRE_VERSION, WIRE_VERSION_MIN } from '../wire/message.ts';
 import type { Page } from './address-book.ts';
+import { type Context, isConnected } from './context.ts';
+import type { Link } from './io.ts';
 
 /** How far an upgrade is. */
 export interface UpgradeState {
@@ -16,29 +18,17 @@ export interface UpgradeState {
   readonly behind: readonly NodeId[];
 }
 
-export class Formats {
-  readonly #self: NodeId;
-  readonly #isLinked: (member: NodeId) => boolean;
-  readonly #reads = new Map<NodeId, number>();
-
-  constructor(self: NodeId, isLinked: (member: NodeId) => boolean) {
-    this.#self = self;
-    this.#isLinked = isLinked;
-  }
-
-  /** Each new connection says it anew: a member may come back with another release. */
-  heard(member: NodeId, { reads }: Introduction): void {
-    this.#reads.set(member, reads);
-  }
-
-  state({ formats, members }: Page): UpgradeState {
-    const behind = [...members.keys()].filter(id => id !== this.#self && !this.#isUpdated(id));
-    return { formats, newest: WIRE_VERSION, behind };
-  }
-
-  #isUpdated(member: NodeId): boolean {
-    return this.#isLinked(member) && (this.#reads.get(member) ?? 0) >= WIRE_VERSION;
-  }
+/** A member that is not connected counts as behind: it may come back with another release. */
+export function upgradeState(
+  { book, settings }: Context,
+  links: readonly Link[],
+  formatsRead: ReadonlyMap<NodeId, number>,
+): UpgradeState {
+  const { formats, members } = book.newest;
+  const isUpdated = (id: NodeId): boolean =>
+    isConnected(links, id) && (formatsRead.get(id) ?? 0) >= WIRE_VERSION;
+  const behind = [...members.keys()].filter(id => id !== settings.id && !isUpdated(id));
+  return { formats, newest: WIRE_VERSION, behind };
 }
 
 /** What a new cluster uses: the least of what its founders read. */

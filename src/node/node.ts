@@ -23,8 +23,9 @@ import type { Configuration, Entry, LogIndex, NodeId } from '../raft/types.ts';
 import type { DriverEvents } from '../replica/driver/driver-types.ts';
 import type { Machine } from '../replica/driver/machine.ts';
 import { handOver } from '../replica/hand-over.ts';
+import type { MemberChange } from '../replica/members/changes.ts';
 import type { MemberCalls } from '../replica/members/members.ts';
-import { explained, type MemberChange } from '../replica/members/membership.ts';
+import { explained } from '../replica/members/membership.ts';
 import type { NodeDriver, NodeReplica, NodeReport, ReplicaEvents } from '../replica/replica.ts';
 import { type Change, ChangeStream } from './calls/changes.ts';
 import { SessionClient, type SessionOptions } from './calls/session-client.ts';
@@ -145,7 +146,7 @@ export class KontikiNode<M extends AnyStateMachine> {
     this.driver = this.#replica.driver;
     this.commands = new TypedDriver(this.driver, this.#result);
     const give = giveTo(this.commands);
-    const isUpgraded = () => this.#replica.place.compares;
+    const isUpgraded = () => this.#replica.membership.compares;
     this.#locks = new Locks({ ...parts, give, isUpgraded, table: this.#machine.locks });
     const table = this.#machine.schedules;
     const read = <R>(query: () => R) => this.read(query);
@@ -183,7 +184,7 @@ export class KontikiNode<M extends AnyStateMachine> {
    * now and then, in the log.
    */
   get ready(): Promise<void> {
-    return this.#replica.place.ready;
+    return this.#replica.membership.ready;
   }
 
   /** 0 while none is known. */
@@ -211,7 +212,7 @@ export class KontikiNode<M extends AnyStateMachine> {
       const watched = this.#meter.watched(sink, trace);
       this.commands.propose(tracedData(bound, trace), watched, timeoutMs);
     });
-    return explained(this.#replica.place, answer);
+    return explained(this.#replica.membership, answer);
   }
 
   /**
@@ -275,7 +276,7 @@ export class KontikiNode<M extends AnyStateMachine> {
       };
       this.driver.read({ ready, failed: error => sink.failed(error) }, options.timeoutMs);
     });
-    return explained(this.#replica.place, answer);
+    return explained(this.#replica.membership, answer);
   }
 
   /** What this node has applied so far: at once, without the others, perhaps out of date. */
@@ -329,12 +330,12 @@ export class KontikiNode<M extends AnyStateMachine> {
 
   /** The random identity that the cluster got when it was founded; 0 while this node has no place in one. */
   get cluster(): number {
-    return this.#replica.place.cluster;
+    return this.#replica.membership.cluster;
   }
 
   /** Adds, replaces, moves and removes members; every call resolves once it is done. */
   get members(): MemberCalls {
-    return this.#replica.place.members;
+    return this.#replica.membership.members;
   }
 
   /**
@@ -344,7 +345,7 @@ export class KontikiNode<M extends AnyStateMachine> {
    * if another change comes first, it rejects with MEMBERSHIP_CONFLICT. A new member must run already.
    */
   changeMembership(changes: readonly MemberChange[]): Promise<Configuration> {
-    return this.#replica.place.change(changes);
+    return this.#replica.membership.change(changes);
   }
 
   /**
@@ -395,7 +396,7 @@ export class KontikiNode<M extends AnyStateMachine> {
       electionMs,
       expectedMs: knownFromMs => this.#machine.state.expectedMs(knownFromMs),
       canTakeTurns: () =>
-        this.#replica.place.compares && this.report().raft.config.voters.length > 2,
+        this.#replica.membership.compares && this.report().raft.config.voters.length > 2,
       isLeader: () => this.isLeader,
       handOver: () => handOver(this.driver),
       catchUp: () => this.read(() => null),

@@ -7,9 +7,10 @@ import type { LogLevel } from '../base/log.ts';
 import { logTo } from '../base/log.ts';
 import type { CreateCalendar } from '../duties/schedules/calendar.ts';
 import type { LogIndex, NodeId } from '../raft/types.ts';
-import type { CreateCore } from '../replica/driver/driver-types.ts';
+import type { CreateCore, ReplyCodec } from '../replica/driver/driver-types.ts';
 import { startError } from '../replica/driver/errors.ts';
 import type { StorageKind, TransportKind } from '../replica/kinds.ts';
+import { API_WORDS } from '../replica/members/texts.ts';
 import { Replica, type ReplicaParts } from '../replica/replica.ts';
 import {
   COMPARE_MS,
@@ -102,6 +103,9 @@ export type ReplicaOptions = Omit<
   'machine' | 'codecs' | 'skipCommands' | 'compareMs' | 'logger'
 >;
 
+/** The machine's replies are bytes already. */
+const REPLIES: ReplyCodec = { encode: reply => reply as Uint8Array, decode: bytes => bytes };
+
 export type Log = (level: LogLevel, message: string) => void;
 
 /** Rejects with a KontikiError that says which option, file or address is the matter. */
@@ -140,14 +144,14 @@ export async function openReplica(
   const isCluster = Number.isSafeInteger(clusterId) && clusterId > 0;
   if (!isCluster) throw wrong('clusterId', clusterId, 'a whole number from 1');
   const settings = driverSettings(options, { id, voters: [], random });
-  const driver = createCore === undefined ? settings : { ...settings, createCore };
+  const driver = { ...settings, replies: REPLIES, ...(createCore && { createCore }) };
   const address = peers.find(peer => peer.id === id)!.address;
   const { trailingEntries } = driver.raft;
   const identity = { clusterId, nodeId: id, birth: randomId(random) };
   const store = await options.storage.open(identity, { trailingEntries, log });
   return closingOnError(store, () => {
     const transport = options.transport.create({ ...store.identity, address, log });
-    const place = { peers, address, join, returns };
+    const place = { peers, address, join, returns, words: API_WORDS, finishesUpgrades: true };
     const system = { clock, random, store, transport, log };
     return fittedToTransport({ ...place, ...system, driver, requestTimeoutMs });
   });

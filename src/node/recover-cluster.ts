@@ -3,10 +3,10 @@
 import { randomId } from '../base/clock.ts';
 import { logTo } from '../base/log.ts';
 import type { Page } from '../members/address-book.ts';
-import { API_WORDS } from '../members/admission.ts';
 import { startError } from '../replica/driver/errors.ts';
 import { type Accept, goOnAlone, newestPage } from '../replica/lost-quorum.ts';
-import { configsIn } from '../replica/members/membership.ts';
+import { configsIn } from '../replica/members/stored-configs.ts';
+import { API_WORDS } from '../replica/members/texts.ts';
 import { peerList } from '../replica/settings.ts';
 import type { LogStore } from '../storage/log-store.ts';
 import { readImage, takeNames } from './machine/machine-image.ts';

@@ -5,13 +5,13 @@
 import { type Random, randomId } from '../base/clock.ts';
 import { KontikiError } from '../base/errors.ts';
 import { AddressBook, bookData, type Page, type Wish } from '../members/address-book.ts';
+import { isNewer } from '../members/recovered-cluster.ts';
 import { isVoter, majority } from '../raft/quorum.ts';
 import type { Entry, HardState, LogId, NodeId, PersistentState } from '../raft/types.ts';
 import type { LogStore } from '../storage/log-store.ts';
 import type { Answer, GuardedTransport } from '../transport/transport.ts';
 import { startError } from './driver/errors.ts';
-import type { configsIn } from './members/membership.ts';
-import { isNewer } from './members/succession.ts';
+import type { configsIn } from './members/stored-configs.ts';
 
 /** What is known before the decision. */
 export interface Loss {

@@ -1,22 +1,17 @@
-// What runs below the state machine of a node that users embed: its driver, and its place among the
-// members. In the thread of its user, or in one of its own (thread/).
+// One replica: the driver, which runs the Raft core, and the membership, which runs the members' core. Library,
+// server and simulator all run this class, each with its own state machine.
 
 import type { KontikiError } from '../base/errors.ts';
-import { API_WORDS } from '../members/admission.ts';
 import type { Configuration, Entry, LogIndex, NodeId, SnapshotMeta, Term } from '../raft/types.ts';
-import type { LogStore } from '../storage/log-store.ts';
 import { CatchUp } from './catch-up.ts';
 import { Driver } from './driver/driver.ts';
-import type {
-  DriverEvents,
-  DriverOptions,
-  DriverReport,
-  ReplyCodec,
-} from './driver/driver-types.ts';
+import type { DriverEvents, DriverOptions, DriverReport } from './driver/driver-types.ts';
 import type { Machine } from './driver/machine.ts';
 import { handOver } from './hand-over.ts';
+import type { MemberChange } from './members/changes.ts';
+import type { MembershipParts } from './members/core-host.ts';
 import type { MemberCalls } from './members/members.ts';
-import { type MemberChange, Membership, type MembershipParts } from './members/membership.ts';
+import { Membership } from './members/membership.ts';
 
 export interface NodeReport extends DriverReport {
   /** For whom or what a node without a place in a cluster waits; null while it has one. */
@@ -54,7 +49,7 @@ export type NodeDriver = Pick<
 >;
 
 /** A node's place among the members, as its user sees it. */
-export interface Place {
+export interface NodeMembership {
   /** See KontikiNode. */
   readonly ready: Promise<void>;
   readonly cluster: number;
@@ -68,7 +63,7 @@ export interface Place {
 /** A replica, wherever it runs. */
 export interface NodeReplica extends AnswersFile {
   readonly driver: NodeDriver;
-  readonly place: Place;
+  readonly membership: NodeMembership;
   /** Recovers and takes part. */
   start(): Promise<void>;
   report(): NodeReport;
@@ -91,48 +86,41 @@ export interface ReplicaEvents {
 }
 
 export interface ReplicaParts
-  extends Omit<MembershipParts, 'id' | 'birth' | 'clusterId' | 'words' | 'finishesUpgrades'> {
-  readonly store: LogStore;
-  readonly driver: Pick<
-    DriverOptions,
-    'raft' | 'tickMs' | 'limits' | 'initialConfig' | 'createCore'
-  >;
-  /** Entries that are committed, before the state machine has them. */
-  readonly committed?: DriverEvents['committed'];
+  extends Omit<MembershipParts, 'id' | 'birth' | 'clusterId' | 'driver'> {
+  readonly driver: Omit<DriverOptions, 'clock' | 'store' | 'transport' | 'machine' | 'events'>;
 }
 
-/** The machine's replies are bytes already. */
-const REPLIES: ReplyCodec = { encode: reply => reply as Uint8Array, decode: bytes => bytes };
+/** The owner of a replica hears the driver's events after the membership has. */
+type Events = Omit<DriverEvents, 'log'>;
 
 export class Replica implements NodeReplica {
   readonly driver: Driver;
-  readonly place: Membership;
+  readonly membership: Membership;
   readonly #parts: ReplicaParts;
-  readonly #machine: Machine;
-  readonly #events: ReplicaEvents;
+  readonly #events: Events;
   readonly #catchUp: CatchUp;
   #hasEnded = false;
 
-  constructor(parts: ReplicaParts, machine: Machine, events: ReplicaEvents) {
+  constructor(parts: ReplicaParts, machine: Machine, events: Events) {
     this.#parts = parts;
-    this.#machine = machine;
     this.#events = events;
-    const { store, transport, clock, driver } = parts;
+    const { store, transport, clock } = parts;
+    const inner = { store, transport, clock, machine, events: this.#driverEvents() };
+    const driver = new Driver({ ...parts.driver, ...inner });
     const { birth = 0, clusterId } = store.identity;
-    const self = { id: driver.raft.id, birth: parts.birthOf?.(driver.raft.id) ?? birth, clusterId };
-    this.place = new Membership({ ...parts, ...self, words: API_WORDS, finishesUpgrades: true });
-    const inner = { store, transport, clock, machine, replies: REPLIES };
-    this.driver = new Driver({ ...driver, ...inner, events: this.#driverEvents() });
-    this.#catchUp = new CatchUp(clock, this.driver);
+    const self = { id: driver.id, birth: parts.birthOf?.(driver.id) ?? birth, clusterId };
+    this.driver = driver;
+    this.membership = new Membership({ ...parts, ...self, driver }, machine);
+    this.#catchUp = new CatchUp(clock, driver);
   }
 
   async start(): Promise<void> {
     await this.driver.start();
-    this.place.begin(this.driver, this.#parts.store, this.#machine);
+    this.membership.started();
   }
 
   report(): NodeReport {
-    const { waitsFor, isComing } = this.place;
+    const { waitsFor, isComing } = this.membership;
     const { isBehind } = this.#catchUp;
     return { ...this.driver.report(), waitsFor, isComing, isBehind, isSilent: false };
   }
@@ -144,7 +132,7 @@ export class Replica implements NodeReplica {
   /** The file promises nothing to anybody, so the node goes on without it, as it does while the disk is full. */
   keepAnswers(text: string): void {
     const { store, log } = this.#parts;
-    if (!this.place.compares || this.#hasEnded) return;
+    if (!this.membership.compares || this.#hasEnded) return;
     const failed = (error: Error) => log('warn', `could not keep the answers: ${error.message}`);
     store.keepNote?.('answers', text).catch(failed);
   }
@@ -162,32 +150,36 @@ export class Replica implements NodeReplica {
   }
 
   #driverEvents(): DriverEvents {
-    const { log, committed } = this.#parts;
+    const events = this.#events;
     return {
-      log,
-      leaderChanged: (leader, term) => {
-        this.place.leaderChanged(leader);
+      ...events,
+      log: this.#parts.log,
+      leaderChanged: (leader, term, role) => {
+        this.membership.leaderChanged(leader);
         this.#catchUp.leaderChanged(leader);
-        this.#events.leaderChanged(leader, term);
+        events.leaderChanged?.(leader, term, role);
       },
-      joined: index => this.#events.joined(index),
-      configAppended: entry => this.place.configAppended(entry),
-      configApplied: entry => this.place.configApplied(entry),
-      applied: (commands, results) => this.#events.applied(commands, results),
+      configAppended: entry => {
+        this.membership.configAppended(entry);
+        events.configAppended?.(entry);
+      },
+      configApplied: entry => {
+        this.membership.configApplied(entry);
+        events.configApplied?.(entry);
+      },
       restored: meta => {
-        this.place.restored(meta, this.#machine);
-        this.#events.restored(meta);
+        this.membership.restored(meta);
+        events.restored?.(meta);
       },
       stopped: error => this.#stopped(error),
-      ...(committed === undefined ? {} : { committed }),
     };
   }
 
   #stopped(error: KontikiError | null): void {
     this.#catchUp.end();
-    this.#events.stopped(error);
+    this.#events.stopped?.(error);
     this.#hasEnded = true;
-    this.place.stopped(error);
+    this.membership.stopped(error);
   }
 }
 

@@ -90,8 +90,8 @@ export const DIRECTED_MUTANTS: readonly DirectedMutant[] = [
     trap: 'a member that was told of another cluster keeps that to itself, and the others go on as the old one',
     edits: [
       {
-        file: 'src/replica/members/standing.ts',
-        find: 'this.#succession.heir ?? newest.origin',
+        file: 'src/members/member.ts',
+        find: 'this.recovered.replacedBy ?? newest.origin',
         replace: 'newest.origin',
       },
     ],

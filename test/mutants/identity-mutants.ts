@@ -15,7 +15,7 @@ export const IDENTITY_MUTANTS: readonly IdentityMutant[] = [
     trap: 'a member that lost its disk goes on under its old id, and votes again',
     edits: [
       {
-        file: 'src/members/admission.ts',
+        file: 'src/members/context.ts',
         find: 'member => member.id === id && member.birth === birth',
         replace: 'member => member.id === id',
       },
@@ -31,7 +31,7 @@ export const IDENTITY_MUTANTS: readonly IdentityMutant[] = [
     trap: 'a member that was away refuses those that came meanwhile',
     edits: [
       {
-        file: 'src/replica/members/standing.ts',
+        file: 'src/members/member.ts',
         find: '    if (theirs.index > newest.index) return null;\n',
         replace: '',
       },
@@ -42,7 +42,7 @@ export const IDENTITY_MUTANTS: readonly IdentityMutant[] = [
     trap: 'a member that moved is dialed where it was',
     edits: [
       {
-        file: 'src/members/whereabouts.ts',
+        file: 'src/members/last-addresses.ts',
         find: 'places.set(member, { birth, address });',
         replace: 'return;',
       },

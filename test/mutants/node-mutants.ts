@@ -129,7 +129,7 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     stack: 'node',
     edits: [
       {
-        file: 'src/members/whereabouts.ts',
+        file: 'src/members/last-addresses.ts',
         find: 'places.set(member, { birth, address });',
         replace: 'return;',
       },

@@ -6,11 +6,11 @@ import { randomId } from '../../base/clock.ts';
 import type { LogLevel } from '../../base/log.ts';
 import { systemClock } from '../../base/system-clock.ts';
 import { keptAnswers, SESSIONS_MAX } from '../../kv/kept-answers.ts';
-import type { Words } from '../../members/admission.ts';
-import { Driver } from '../../replica/driver/driver.ts';
 import type { DriverEvents } from '../../replica/driver/driver-types.ts';
 import { startError } from '../../replica/driver/errors.ts';
-import { Membership } from '../../replica/members/membership.ts';
+import type { Membership } from '../../replica/members/membership.ts';
+import type { Words } from '../../replica/members/texts.ts';
+import { Replica, type ReplicaParts } from '../../replica/replica.ts';
 import { driverSettings } from '../../replica/settings.ts';
 import { fileStorage, givenCluster } from '../../replica/system-storage.ts';
 import { tcpTransport } from '../../replica/system-transport.ts';
@@ -61,7 +61,7 @@ export async function openMember(config: ServerConfig, logger: Logger): Promise<
   const log = (level: LogLevel, message: string) => logger[level](message);
   const dir = memberDir(config.dataDir);
   const store = await openStore(dir, config, initial, log);
-  const { clusterId, nodeId: id, birth = 0 } = store.identity;
+  const { clusterId, nodeId: id } = store.identity;
   const keys = await openKeys(dir, config, store);
   const kv = await openKv(join(dir, 'db'), store, logger).catch(async error => {
     await store.close();
@@ -71,27 +71,8 @@ export async function openMember(config: ServerConfig, logger: Logger): Promise<
   const nameOf = (peer: number) => members.nameOf(peer);
   const links = peerLinks(config, { members, keys, logger, membership: () => membership });
   const transport = links.create({ clusterId, nodeId: id, address, nameOf, log });
-  const settings = driverSettings(timing(config), { id, voters: [], random: Math.random });
   const peers = (initial?.members ?? []).map(peer => {
     return { id: peer.id, address: peerAddress(peer.peerUrls[0]!) };
-  });
-  const membership: Membership = new Membership({
-    ...{
-      id,
-      birth,
-      clusterId,
-      address,
-      peers,
-      transport,
-      log,
-      clock: systemClock,
-      random: Math.random,
-    },
-    join: config.initialClusterState === 'existing',
-    returns: true,
-    finishesUpgrades: false,
-    words: wordsFor(nameOf),
-    requestTimeoutMs: settings.limits!.requestTimeoutMs!,
   });
   const machine = new ServerMachine(kv, member => members.set(member), audit);
   logStart(logger, config, members.shownId(id));
@@ -101,16 +82,13 @@ export async function openMember(config: ServerConfig, logger: Logger): Promise<
     isInUse: () => membership.compares,
     raised: text => logger.error(text),
   });
-  const driver = new Driver({
-    ...settings,
-    raft: { ...settings.raft, preVote: config.preVote, entryBytesMax: entryBytesMax(config) },
-    ...{ clock: systemClock, store, transport, machine, replies: keptAnswers },
-    limits: { ...settings.limits, sessionsMax: SESSIONS_MAX },
-    events: driverEvents({ membership, machine, members, counters, logger, storeCheck }),
-    words: { ...wordsFor(nameOf), rejoining: 'start the server again' },
-  });
-  await driver.start();
-  membership.begin(driver, store, machine);
+  const replica: Replica = new Replica(
+    { ...replicaSettings(config, id, wordsFor(nameOf)), address, peers, store, transport, log },
+    machine,
+    driverEvents({ members, counters, logger, storeCheck }),
+  );
+  const { driver, membership } = replica;
+  await replica.start();
   storeCheck.begin(driver);
   const replies = new Replies(
     {
@@ -129,6 +107,30 @@ export async function openMember(config: ServerConfig, logger: Logger): Promise<
   return {
     member: new Member({ ...parts, key: keys?.fingerprint, storeCheck, gate: machine.gate }),
     abandon,
+  };
+}
+
+function replicaSettings(
+  config: ServerConfig,
+  id: number,
+  words: Words,
+): Omit<ReplicaParts, 'address' | 'peers' | 'store' | 'transport' | 'log'> {
+  const settings = driverSettings(timing(config), { id, voters: [], random: Math.random });
+  return {
+    driver: {
+      ...settings,
+      raft: { ...settings.raft, preVote: config.preVote, entryBytesMax: entryBytesMax(config) },
+      limits: { ...settings.limits, sessionsMax: SESSIONS_MAX },
+      replies: keptAnswers,
+      words: { ...words, rejoining: 'start the server again' },
+    },
+    clock: systemClock,
+    random: Math.random,
+    join: config.initialClusterState === 'existing',
+    returns: true,
+    finishesUpgrades: false,
+    requestTimeoutMs: timing(config).requestTimeoutMs,
+    words,
   };
 }
 
@@ -203,36 +205,22 @@ function ownAddress({ initialAdvertisePeerUrls: [url] }: ServerConfig): string {
 }
 
 function driverEvents(parts: {
-  readonly membership: Membership;
-  readonly machine: ServerMachine;
   readonly members: MemberTable;
   readonly counters: { leaderChanges: number };
   readonly logger: Logger;
   readonly storeCheck: StoreCheck;
 }): DriverEvents {
-  const { membership, machine, members, counters, logger, storeCheck } = parts;
+  const { members, counters, logger, storeCheck } = parts;
   return {
     leaderChanged(leader, newTerm, role) {
       counters.leaderChanges += 1;
-      membership.leaderChanged(leader);
       const name = leader === 0 ? 'none' : members.nameOf(leader);
       logger.info('leader changed', { leader: name, term: newTerm, role });
     },
-    configAppended: entry => membership.configAppended(entry),
-    configApplied(entry) {
-      membership.configApplied(entry);
-      storeCheck.changed(entry.config!);
-    },
+    configApplied: entry => storeCheck.changed(entry.config!),
     applied: commands => storeCheck.applied(commands),
-    restored(meta) {
-      membership.restored(meta, machine);
-      storeCheck.changed(meta.config);
-    },
-    stopped(error) {
-      membership.stopped(error);
-      storeCheck.stop();
-    },
-    log: (level, message) => logger[level](message),
+    restored: meta => storeCheck.changed(meta.config),
+    stopped: () => storeCheck.stop(),
   };
 }
 

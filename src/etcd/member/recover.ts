@@ -5,7 +5,7 @@ import { KvMachine } from '../../kv/kv-machine.ts';
 import { openDatabase } from '../../kv/lmdb/open.ts';
 import { startError } from '../../replica/driver/errors.ts';
 import { goOnAlone, type Loss, newestPage } from '../../replica/lost-quorum.ts';
-import { configsIn } from '../../replica/members/membership.ts';
+import { configsIn } from '../../replica/members/stored-configs.ts';
 import { fileStorage } from '../../replica/system-storage.ts';
 import { type MemberProof, tcpLinks } from '../../replica/system-transport.ts';
 import { ConfigError } from './config.ts';

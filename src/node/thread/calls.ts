@@ -15,8 +15,8 @@ import type {
   Term,
 } from '../../raft/types.ts';
 import type { NameChanges } from '../../replica/driver/machine.ts';
+import type { MemberChange } from '../../replica/members/changes.ts';
 import type { AddOptions, MemberInfo } from '../../replica/members/members.ts';
-import type { MemberChange } from '../../replica/members/membership.ts';
 import type { NodeReport } from '../../replica/replica.ts';
 import type { ContentCalls } from './lent-content.ts';
 

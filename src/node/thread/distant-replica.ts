@@ -14,13 +14,13 @@ import type {
   Term,
 } from '../../raft/types.ts';
 import type { ProposalSink, ReadSink } from '../../replica/driver/driver-types.ts';
+import type { MemberChange } from '../../replica/members/changes.ts';
 import type { AddOptions, MemberCalls, MemberInfo } from '../../replica/members/members.ts';
-import type { MemberChange } from '../../replica/members/membership.ts';
 import type {
   NodeDriver,
+  NodeMembership,
   NodeReplica,
   NodeReport,
-  Place,
   ReplicaEvents,
 } from '../../replica/replica.ts';
 import type { Log } from '../open-node.ts';
@@ -52,9 +52,9 @@ interface DistantOptions {
 /** What the other thread tells of itself; the rest is the machine's. */
 type News = Omit<NodeCalls, keyof MachineCalls | 'log'>;
 
-export class DistantReplica implements NodeReplica, NodeDriver, Place, News {
+export class DistantReplica implements NodeReplica, NodeDriver, NodeMembership, News {
   readonly driver = this;
-  readonly place = this;
+  readonly membership = this;
   readonly ready: Promise<void>;
   readonly closed: Promise<KontikiError | null>;
   readonly members: MemberCalls;

@@ -3,8 +3,8 @@
 import type { CreateCalendar } from '../../duties/schedules/calendar.ts';
 import type { ConfigChange, Configuration, LogIndex, NodeId, SessionId } from '../../raft/types.ts';
 import type { ProposalSink, ReadSink } from '../../replica/driver/driver-types.ts';
+import type { MemberChange } from '../../replica/members/changes.ts';
 import type { AddOptions } from '../../replica/members/members.ts';
-import type { MemberChange } from '../../replica/members/membership.ts';
 import { type NodeReport, Replica, type ReplicaParts } from '../../replica/replica.ts';
 import type { Leading } from '../calls/typed-driver.ts';
 import type { NodeCalls, Questions, ReplicaCalls, Reply } from './calls.ts';
@@ -41,17 +41,15 @@ export class ServedReplica extends LentContent implements ReplicaCalls {
     const machine = new DistantMachine(line, this, (last, names) => {
       this.#outlook.restored(last, names, index => this.#replica.driver.entryAt(index));
     });
-    const committed: ReplicaParts['committed'] = entries => this.#outlook.committed(entries);
     const limits = { ...parts.driver.limits, applyEntriesMax: APPLY_ENTRIES_MAX };
     const driver = { ...parts.driver, limits };
-    this.#replica = new Replica({ ...parts, driver, committed }, machine, {
+    this.#replica = new Replica({ ...parts, driver }, machine, {
+      committed: entries => this.#outlook.committed(entries),
       leaderChanged: (leader, term) => {
         this.#show();
         line.tell('leaderChanged', leader, term);
       },
       joined: index => line.tell('joined', index),
-      // The other thread knows: it has applied them.
-      applied() {},
       restored: meta => line.tell('restored', meta),
       stopped: error => {
         this.#outlook.stop();
@@ -63,11 +61,11 @@ export class ServedReplica extends LentContent implements ReplicaCalls {
       await this.#killing;
       line.tell('ended', error);
     });
-    const { place } = this.#replica;
+    const { membership } = this.#replica;
     this.questions = {
       report: () => ({ ...this.#replica.report(), error: null }),
-      cluster: () => place.cluster,
-      members: () => place.members.list(),
+      cluster: () => membership.cluster,
+      members: () => membership.members.list(),
       entryAt: index => this.#replica.driver.entryAt(index),
     };
   }
@@ -98,7 +96,7 @@ export class ServedReplica extends LentContent implements ReplicaCalls {
   }
 
   ready(): Promise<void> {
-    return this.#replica.place.ready;
+    return this.#replica.membership.ready;
   }
 
   propose(data: Uint8Array, timeoutMs: number | undefined): Promise<Reply> {
@@ -144,23 +142,23 @@ export class ServedReplica extends LentContent implements ReplicaCalls {
   }
 
   changeMembers(changes: readonly MemberChange[]): Promise<Configuration> {
-    return this.#replica.place.change(changes);
+    return this.#replica.membership.change(changes);
   }
 
   addMember(id: NodeId, options: AddOptions): Promise<void> {
-    return this.#replica.place.members.add(id, options);
+    return this.#replica.membership.members.add(id, options);
   }
 
   replaceMember(id: NodeId, options: AddOptions): Promise<void> {
-    return this.#replica.place.members.replace(id, options);
+    return this.#replica.membership.members.replace(id, options);
   }
 
   removeMember(id: NodeId): Promise<void> {
-    return this.#replica.place.members.remove(id);
+    return this.#replica.membership.members.remove(id);
   }
 
   moveMember(id: NodeId, address: string): Promise<void> {
-    return this.#replica.place.members.move(id, address);
+    return this.#replica.membership.members.move(id, address);
   }
 
   close(): Promise<void> {
@@ -194,15 +192,15 @@ export class ServedReplica extends LentContent implements ReplicaCalls {
 
   #show(): void {
     const { raft, tickMs } = this.#parts.driver;
-    const { driver, place } = this.#replica;
+    const { driver, membership } = this.#replica;
     const aheadMs = raft.electionTicks * tickMs * SHOWN_PART;
     const { leader, term } = driver;
     const leadsForMs = driver.leadsFor(aheadMs) ? aheadMs : 0;
     this.#glance.show({
       leader,
       term,
-      hasPlace: place.waitsFor === null,
-      compares: place.compares,
+      hasPlace: membership.waitsFor === null,
+      compares: membership.compares,
       leadsForMs,
     });
   }

@@ -1,5 +1,5 @@
 // The members as an application changes them: each call says what shall be, and resolves once it is so.
-// What it takes on the way is the leader's work (tending.ts) and goes on when the caller, the leader or
+// What it takes on the way is the leader's work (next-change.ts) and goes on when the caller, the leader or
 // the new node stops meanwhile.
 
 import type { Signal } from '../../base/abort.ts';

@@ -12,7 +12,7 @@ import type { ConfigChange, NodeId } from '../raft/types.ts';
 import type { Introduction } from '../wire/introduction.ts';
 import type { Page, Residence, Wish } from './address-book.ts';
 
-export interface Step {
+export interface Change {
   readonly changes: readonly ConfigChange[];
   readonly members: ReadonlyMap<NodeId, Residence | null>;
   readonly wishes: ReadonlyMap<NodeId, Wish | null>;
@@ -21,7 +21,7 @@ export interface Step {
 }
 
 /** What the leader sees of the others. */
-export interface Sight {
+export interface LeaderView {
   /** Where a member says that it is now. */
   residenceOf(id: NodeId, known: Residence): Residence;
   /** Nodes without data that have asked lately. */
@@ -34,20 +34,20 @@ export interface Sight {
 }
 
 /** The next step for the members; null when there is nothing to do. */
-export function nextStep(page: Page, sight: Sight): Step | null {
+export function nextChange(page: Page, view: LeaderView): Change | null {
   return (
-    tendAddresses(page, sight) ??
-    tendReturns(page, sight) ??
-    tendEarlyComers(page, sight) ??
-    tendWishes(page, sight) ??
-    tendFormats(page, sight)
+    recordAddresses(page, view) ??
+    takeBackReturning(page, view) ??
+    matchWishByAddress(page, view) ??
+    fulfilWishes(page, view) ??
+    finishUpgrade(page, view)
   );
 }
 
-function tendAddresses({ members, isGiven }: Page, sight: Sight): Step | null {
+function recordAddresses({ members, isGiven }: Page, view: LeaderView): Change | null {
   const moved = new Map<NodeId, Residence>();
   for (const [id, known] of members) {
-    const residence = sight.residenceOf(id, known);
+    const residence = view.residenceOf(id, known);
     if (residence.address !== known.address) moved.set(id, residence);
   }
   return moved.size === 0 && !isGiven ? null : { changes: [], members: moved, wishes: new Map() };
@@ -57,15 +57,15 @@ function tendAddresses({ members, isGiven }: Page, sight: Sight): Step | null {
  * A member that has lost its data asks for its place, or one comes that was wished for. While somebody
  * with the data is there, whoever asks was started with another's id by mistake.
  */
-function tendReturns(page: Page, sight: Sight): Step | null {
-  for (const [id, newcomer] of sight.newcomers) {
+function takeBackReturning(page: Page, view: LeaderView): Change | null {
+  for (const [id, newcomer] of view.newcomers) {
     const { birth, address } = newcomer;
     const wish = page.wishes.get(id);
     const place = wish === undefined ? placeOf(page, id, newcomer) : id;
     const known = page.members.get(place);
     const expected = wish ?? (newcomer.returns ? known : undefined);
     if (expected === undefined || expected.birth === birth) continue;
-    if (known !== undefined && !sight.isGone(place)) continue;
+    if (known !== undefined && !view.isGone(place)) continue;
     const votes = wish?.votes ?? page.config.voters.includes(place);
     const wishes = new Map([[id, { address, birth, votes }]]);
     return known === undefined
@@ -89,8 +89,8 @@ function placeOf(page: Page, id: NodeId, { address, members }: Introduction): No
  * A server that was started before it was added has made its own id, and the wish names another one. The
  * wish is for its address, so it goes over to the id that the server has.
  */
-function tendEarlyComers({ members, wishes }: Page, sight: Sight): Step | null {
-  for (const [id, { address, birth, returns }] of sight.newcomers) {
+function matchWishByAddress({ members, wishes }: Page, view: LeaderView): Change | null {
+  for (const [id, { address, birth, returns }] of view.newcomers) {
     if (!returns || address === '' || members.has(id) || wishes.has(id)) continue;
     for (const [wished, wish] of wishes) {
       if (wish.birth !== 0 || wish.address !== address) continue;
@@ -104,13 +104,13 @@ function tendEarlyComers({ members, wishes }: Page, sight: Sight): Step | null {
   return null;
 }
 
-function tendWishes(page: Page, sight: Sight): Step | null {
+function fulfilWishes(page: Page, view: LeaderView): Change | null {
   const { config, members } = page;
   for (const [id, { address, birth, votes }] of page.wishes) {
     // Nobody has come yet.
     if (birth === 0) continue;
     if (!isMember(config, id)) {
-      return step({ kind: 'addLearner', node: id }, new Map([[id, { address, birth }]]));
+      return single({ kind: 'addLearner', node: id }, new Map([[id, { address, birth }]]));
     }
     if (members.get(id)?.birth !== birth) return remove(id);
     const fulfilled = new Map([[id, null]]);
@@ -118,25 +118,25 @@ function tendWishes(page: Page, sight: Sight): Step | null {
       return { changes: [], members: new Map(), wishes: fulfilled };
     }
     // The core refuses it while too many entries are missing.
-    if (sight.isConnected(id)) return step({ kind: 'addVoter', node: id }, new Map(), fulfilled);
+    if (view.isConnected(id)) return single({ kind: 'addVoter', node: id }, new Map(), fulfilled);
   }
   return null;
 }
 
 /** The last step of an upgrade. */
-function tendFormats({ formats }: Page, sight: Sight): Step | null {
-  if (sight.formats <= formats) return null;
-  return { changes: [], members: new Map(), wishes: new Map(), formats: sight.formats };
+function finishUpgrade({ formats }: Page, view: LeaderView): Change | null {
+  if (view.formats <= formats) return null;
+  return { changes: [], members: new Map(), wishes: new Map(), formats: view.formats };
 }
 
-function remove(id: NodeId, wishes: Step['wishes'] = new Map()): Step {
-  return step({ kind: 'remove', node: id }, new Map([[id, null]]), wishes);
+function remove(id: NodeId, wishes: Change['wishes'] = new Map()): Change {
+  return single({ kind: 'remove', node: id }, new Map([[id, null]]), wishes);
 }
 
-function step(
+function single(
   change: ConfigChange,
-  members: Step['members'],
-  wishes: Step['wishes'] = new Map(),
-): Step {
+  members: Change['members'],
+  wishes: Change['wishes'] = new Map(),
+): Change {
   return { changes: [change], members, wishes };
 }

@@ -1,0 +1,88 @@
+// What a node has in every state: its settings, its address book, the facts of this step, and the effects so far.
+
+import { NO_NODE, type NodeId } from '../raft/types.ts';
+import type { Introduction, PeerAddress } from '../wire/introduction.ts';
+import { AddressBook, lists, type Page } from './address-book.ts';
+import type { Effect, Facts, Link, MembersSettings } from './io.ts';
+import type { Notice } from './notices.ts';
+
+export class Context {
+  readonly settings: MembersSettings;
+  readonly book: AddressBook;
+  readonly effects: Effect[] = [];
+  facts: Facts = { now: 0, leader: NO_NODE, isLeader: false, links: [] };
+  /** Addresses with a question under way. */
+  readonly #asked = new Set<string>();
+
+  constructor(settings: MembersSettings) {
+    this.settings = settings;
+    this.book = new AddressBook(settings.clusterId);
+  }
+
+  get ownAddress(): string {
+    const { id, address } = this.settings;
+    return address || (this.book.newest.members.get(id)?.address ?? '');
+  }
+
+  /** Leaves out what peers have reported: a peer could claim another node's address for itself. */
+  addressesOf(peer: NodeId): string[] {
+    const { members, wishes } = this.book.newest;
+    const setting = this.settings.peers.find(({ id }) => id === peer);
+    const places = [members.get(peer), wishes.get(peer), setting];
+    return places.map(place => place?.address ?? '').filter(address => address !== '');
+  }
+
+  isListedIn(page: Page): boolean {
+    return lists(page, this.settings.id, this.settings.birth);
+  }
+
+  isListedBy({ members }: Introduction): boolean {
+    const { id, birth } = this.settings;
+    return members.some(member => member.id === id && member.birth === birth);
+  }
+
+  isConnected(peer: NodeId): boolean {
+    return isConnected(this.facts.links, peer);
+  }
+
+  emit(effect: Effect): void {
+    this.effects.push(effect);
+  }
+
+  tell(notice: Notice): void {
+    this.emit({ kind: 'tell', notice });
+  }
+
+  /** The rest of the step sees the new links, or a leader would take a member that it has just dialed for gone. */
+  dial(peers: readonly PeerAddress[]): void {
+    const { links, now } = this.facts;
+    const linkTo = ({ id, address }: PeerAddress): Link =>
+      links.find(link => link.id === id && link.address === address) ?? {
+        id,
+        address,
+        state: 'connecting',
+        since: now,
+      };
+    this.facts = { ...this.facts, links: peers.map(linkTo) };
+    this.emit({ kind: 'dial', peers });
+  }
+
+  /** One question at a time to each address: a question to a dead machine takes seconds to fail. */
+  ask({ id, address }: PeerAddress): void {
+    if (id === this.settings.id || this.#asked.has(address)) return;
+    this.#asked.add(address);
+    this.emit({ kind: 'ask', peer: { id, address } });
+  }
+
+  answered({ address }: PeerAddress): void {
+    this.#asked.delete(address);
+  }
+}
+
+export function isConnected(links: readonly Link[], peer: NodeId): boolean {
+  return links.some(({ id, state }) => id === peer && state === 'connected');
+}
+
+export function idsOf(nodes: readonly { readonly id: NodeId }[]): NodeId[] {
+  return nodes.map(({ id }) => id);
+}

@@ -1,0 +1,251 @@
+// Who belongs to the cluster, as one node sees it: a function of its inputs (io.ts).
+//
+//   starting --no address book--> asking --founds, or is listed by a member--> member <--a copy runs--> aside
+//       '------------------------ has an address book --------------------------^
+//
+// Every state can become `stopped`.
+
+import { randomId } from '../base/clock.ts';
+import { unreachable } from '../raft/assert.ts';
+import { NO_NODE, type NodeId } from '../raft/types.ts';
+import type { HelloRefusal } from '../wire/handshake.ts';
+import type { Introduction, PeerAddress } from '../wire/introduction.ts';
+import { WIRE_VERSION } from '../wire/message.ts';
+import { type AddressBook, isForeign } from './address-book.ts';
+import { Admission } from './admission.ts';
+import { Context } from './context.ts';
+import { askedFormats, type UpgradeState, upgradeState } from './formats.ts';
+import { enter, found } from './founding.ts';
+import type { Answer, Effect, Facts, Input, Link, MembersSettings, Stored } from './io.ts';
+import { Member } from './member.ts';
+import type { Wait } from './notices.ts';
+import { Reminder } from './reminder.ts';
+
+type State =
+  /** The transport may listen already, but the disk is not read: the node must not pass for an empty founder. */
+  | { readonly kind: 'starting' }
+  | { readonly kind: 'asking'; readonly admission: Admission }
+  | { readonly kind: 'member'; readonly member: Member }
+  /** Another process with the same data is connected to the cluster. */
+  | { readonly kind: 'aside'; readonly member: Member; readonly until: number }
+  /** Takes no more inputs. Questions are answered from the last state. */
+  | { readonly kind: 'stopped'; readonly last: State };
+
+/** A process stays aside for this long, to twice as long, so that two copies do not return together. */
+const ASIDE_MS = 2500;
+
+export class MembersCore {
+  /** Random for each start: it tells two processes with the same data apart. */
+  readonly run: number;
+  readonly #node: Context;
+  readonly #reminder = new Reminder();
+  #state: State = { kind: 'starting' };
+
+  constructor(settings: MembersSettings) {
+    this.#node = new Context(settings);
+    this.run = randomId(settings.random);
+  }
+
+  step(input: Input, facts: Facts): void {
+    if (this.#state.kind === 'stopped') return;
+    const { book } = this.#node;
+    this.#node.facts = facts;
+    switch (input.kind) {
+      case 'started':
+        return this.#start(input.stored);
+      case 'timer':
+        return input.timer === 'tick' ? this.#tick() : this.#member?.decideRemoval();
+      case 'met':
+        return this.#met(input.peer, input.theirs, input.refusal);
+      case 'answered':
+        return this.#answered(input.asked, input.answer);
+      case 'appended':
+        book.append(input.entry);
+        return this.#bookChanged();
+      case 'applied':
+        book.commitTo(input.index);
+        this.#committed();
+        // The leader's next change need not wait for the next tick.
+        if (facts.isLeader) this.#tickAfter(0);
+        return;
+      case 'restored':
+        book.restore(input.entry);
+        return this.#committed();
+      case 'truncated':
+        return book.truncateAfter(input.after);
+      case 'stopped':
+        this.#state = { kind: 'stopped', last: this.#state };
+        return;
+      default:
+        return unreachable(input);
+    }
+  }
+
+  /** The effects since the last call. */
+  ready(): Effect[] {
+    return this.#node.effects.splice(0);
+  }
+
+  // -------------------------------------------------------------------------- questions, which change nothing
+
+  get state(): State['kind'] {
+    return this.#state.kind;
+  }
+
+  get book(): Pick<AddressBook, 'newest' | 'committed'> {
+    return this.#node.book;
+  }
+
+  /** The identity of the cluster; 0 while this node has no place in one. */
+  get cluster(): number {
+    return this.#member?.cluster ?? 0;
+  }
+
+  /** What this node says of itself in a handshake. */
+  introduction(leader: NodeId): Introduction {
+    const { settings, book, ownAddress: address } = this.#node;
+    const { birth, returns } = settings;
+    const founders = this.#admission?.founders ?? [];
+    return {
+      ...{ birth, run: this.run, address, returns, isLed: leader !== NO_NODE },
+      ...{ formats: askedFormats(book.newest), reads: WIRE_VERSION },
+      ...(this.#member?.introduction ?? { cluster: 0, index: 0, members: founders, origin: null }),
+    };
+  }
+
+  /** Null when messages may pass between this node and the peer. */
+  refusal(peer: NodeId, theirs: Introduction): HelloRefusal | null {
+    const member = this.#member;
+    if (member === null || theirs.cluster === 0) return 'undecided';
+    return this.#lastState.kind === 'aside' ? 'aside' : member.refusal(peer, theirs);
+  }
+
+  addressesOf(peer: NodeId): readonly string[] {
+    return this.#node.addressesOf(peer);
+  }
+
+  /** Null while nothing about the members keeps this node from working. */
+  waitsFor(leader: NodeId, now: number): Wait | null {
+    return this.#admission?.wait ?? this.#member?.waitsFor(leader, now) ?? null;
+  }
+
+  upgrade(links: readonly Link[]): UpgradeState {
+    return upgradeState(this.#node, links, this.#member?.formatsRead ?? new Map());
+  }
+
+  /** Nodes without data that have asked this one; null while it has no place itself. */
+  get newcomers(): Pick<Member['newcomers'], 'get' | 'present'> | null {
+    return this.#member?.newcomers ?? null;
+  }
+
+  get #lastState(): State {
+    return this.#state.kind === 'stopped' ? this.#state.last : this.#state;
+  }
+
+  get #member(): Member | null {
+    const state = this.#lastState;
+    return state.kind === 'member' || state.kind === 'aside' ? state.member : null;
+  }
+
+  get #admission(): Admission | null {
+    const state = this.#lastState;
+    return state.kind === 'asking' ? state.admission : null;
+  }
+
+  // -------------------------------------------------------------------------- the disk and the log
+
+  #start(stored: Stored): void {
+    const node = this.#node;
+    if (isForeign(stored.configs, stored.appliedIndex)) return node.emit({ kind: 'foreignState' });
+    this.#readBook(stored);
+    this.#state = { kind: 'asking', admission: new Admission(node, stored.lacksState) };
+    this.#bookChanged();
+    this.#decide();
+    if (stored.recovery?.of === this.cluster) this.#member?.recovered.recall(stored.recovery);
+    this.#tick();
+  }
+
+  #readBook({ configs: [ofState, ...inLog], lacksState, appliedIndex, commitIndex }: Stored): void {
+    const { book } = this.#node;
+    if (ofState !== undefined && !lacksState) book.restore(ofState);
+    for (const entry of inLog) book.append(entry);
+    book.commitTo(lacksState ? commitIndex : appliedIndex);
+  }
+
+  #bookChanged(): void {
+    const { cluster } = this.#node.book.newest;
+    if (this.#state.kind === 'asking') {
+      if (cluster === 0) return this.#node.dial([]);
+      this.#state = { kind: 'member', member: new Member(this.#node, cluster) };
+    }
+    this.#member?.bookChanged();
+    if (this.#state.kind === 'member') this.#state.member.dial();
+  }
+
+  #committed(): void {
+    this.#bookChanged();
+    this.#member?.removal.checkLog();
+  }
+
+  // -------------------------------------------------------------------------- peers
+
+  #met(peer: NodeId, theirs: Introduction, refusal: HelloRefusal | null): void {
+    const state = this.#state;
+    // A peer that stands aside may be a copy, whose address must not be taken for the member's.
+    if (refusal === 'aside') return;
+    if (state.kind === 'asking') {
+      state.admission.heard(peer, theirs);
+      this.#decide();
+    } else if (state.kind === 'member') {
+      if (refusal === 'twin' && theirs.cluster === this.cluster) this.#stepAside(state.member);
+      else state.member.met(peer, theirs, refusal);
+    }
+  }
+
+  #answered(asked: PeerAddress, answer: Answer): void {
+    this.#node.answered(asked);
+    if (answer.problem !== null) return this.#admission?.silent(asked.id, answer.problem);
+    // A node at the address that the settings give for it needs no other proof of its id.
+    const isExpected = answer.node === asked.id;
+    if (isExpected || !answer.doubt) this.#met(answer.node, answer.introduction, null);
+    if (!isExpected) this.#admission?.silent(asked.id, answer.node);
+  }
+
+  #decide(): void {
+    const admission = this.#admission;
+    if (admission === null) return;
+    const member = enter(this.#node, admission) ?? found(this.#node, admission);
+    if (member !== null) this.#state = { kind: 'member', member };
+  }
+
+  /**
+   * If two processes with the same data were each connected to some members, both would vote. So a process that one
+   * member refuses as a copy closes all its links, and tries again later.
+   */
+  #stepAside(member: Member): void {
+    const node = this.#node;
+    const until = node.facts.now + ASIDE_MS * (1 + node.settings.random());
+    this.#state = { kind: 'aside', member, until };
+    node.tell({ code: 'runsTwice' });
+    node.dial([]);
+  }
+
+  // -------------------------------------------------------------------------- time
+
+  #tick(): void {
+    const { now, leader } = this.#node.facts;
+    if (this.#state.kind === 'aside' && now >= this.#state.until) {
+      this.#state = { kind: 'member', member: this.#state.member };
+      this.#state.member.dial();
+    }
+    const part = this.#admission ?? this.#member;
+    if (part === null) return;
+    if (this.#state.kind !== 'aside') part.tick();
+    this.#reminder.consider(this.#node, this.waitsFor(leader, now));
+    this.#tickAfter(part.tickMs);
+  }
+
+  #tickAfter(ms: number): void {
+    this.#node.emit({ kind: 'setTimer', timer: 'tick', ms });
+  }
+}

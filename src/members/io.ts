@@ -1,0 +1,125 @@
+// The contract between the members' core and its host: inputs go in through step(), effects come out of ready().
+//
+//   core.step(input, facts); for (const effect of core.ready()) perform(effect);
+//
+// Effects are performed in order. An `ask` comes back as `answered`, a `setTimer` as `timer`, and a `propose` that
+// succeeds as `appended` and `applied`. The core never calls its host.
+
+import type { Random } from '../base/clock.ts';
+import type { ConfigChange, Configuration, LogIndex, NodeId } from '../raft/types.ts';
+import type { HelloRefusal } from '../wire/handshake.ts';
+import type { Introduction, Origin, PeerAddress } from '../wire/introduction.ts';
+import type { ConfigEntry } from './address-book.ts';
+import type { Notice } from './notices.ts';
+
+export interface MembersSettings {
+  readonly id: NodeId;
+  readonly birth: number;
+  /** Chosen by the operator, to keep new clusters apart. */
+  readonly clusterId: number;
+  /** Where the others reach this node; empty: where the address book says. */
+  readonly address: string;
+  /** The founders of a new cluster; later, addresses at which a missing member is looked for. */
+  readonly peers: readonly PeerAddress[];
+  /** The node never founds: it waits until a running cluster adds it. */
+  readonly join: boolean;
+  /** The node asks for its former place when its data is gone. */
+  readonly returns: boolean;
+  /** A cluster that has no leader for this long counts as not working. */
+  readonly requestTimeoutMs: number;
+  /** The leader finishes an upgrade once all members run the new release; else the operator does. */
+  readonly finishesUpgrades: boolean;
+  readonly random: Random;
+}
+
+/** What the host sees at the moment of a step. */
+export interface Facts {
+  /** Monotonic milliseconds. */
+  readonly now: number;
+  /** NO_NODE while none is known. */
+  readonly leader: NodeId;
+  readonly isLeader: boolean;
+  readonly links: readonly Link[];
+}
+
+export interface Link extends PeerAddress {
+  readonly state: 'connecting' | 'connected' | 'refused';
+  /** When that state began. */
+  readonly since: number;
+}
+
+/** What the disk holds at the start. */
+export interface Stored {
+  /** The configuration of the state machine, then those of the log. Empty in a new directory. */
+  readonly configs: readonly ConfigEntry[];
+  readonly appliedIndex: LogIndex;
+  readonly commitIndex: LogIndex;
+  /** The state is lost, and with it the address book of the first configuration (docs/adr/0020). */
+  readonly lacksState: boolean;
+  readonly recovery: RecoveryNote | null;
+}
+
+/** A recovered cluster has replaced the cluster `of`. */
+export interface RecoveryNote extends Origin {
+  readonly of: number;
+}
+
+/** The node that answered at an address, or why none did. */
+export type Answer =
+  | { readonly problem: string }
+  | {
+      readonly problem: null;
+      readonly node: NodeId;
+      readonly introduction: Introduction;
+      /** Set when the node has not proved its id. */
+      readonly doubt?: string | null;
+    };
+
+export type TimerName = 'tick' | 'removal';
+
+export type Input =
+  | { readonly kind: 'started'; readonly stored: Stored }
+  | { readonly kind: 'timer'; readonly timer: TimerName }
+  /** A handshake took place; `refusal` is why the peer turns this node away. */
+  | {
+      readonly kind: 'met';
+      readonly peer: NodeId;
+      readonly theirs: Introduction;
+      readonly refusal: HelloRefusal | null;
+    }
+  | { readonly kind: 'answered'; readonly asked: PeerAddress; readonly answer: Answer }
+  /** A configuration entered the log, or came with a snapshot. */
+  | { readonly kind: 'appended' | 'restored'; readonly entry: ConfigEntry }
+  | { readonly kind: 'applied'; readonly index: LogIndex }
+  /** The log has no configuration after this index: a new leader may have overwritten some. */
+  | { readonly kind: 'truncated'; readonly after: LogIndex }
+  | { readonly kind: 'stopped' };
+
+export type Effect =
+  /** Replaces the timer of that name. */
+  | { readonly kind: 'setTimer'; readonly timer: TimerName; readonly ms: number }
+  /** Keep links to these peers and to no others. */
+  | { readonly kind: 'dial'; readonly peers: readonly PeerAddress[] }
+  /** Ask which node listens at the peer's address. */
+  | { readonly kind: 'ask'; readonly peer: PeerAddress }
+  /** Write the first entry of the log. */
+  | { readonly kind: 'found'; readonly config: Configuration; readonly data: Uint8Array }
+  | { readonly kind: 'campaign' }
+  /** While it abstains, the node neither votes nor is voted for. */
+  | { readonly kind: 'abstain'; readonly abstains: boolean }
+  | Proposal
+  /** Write the note to disk for the next start; null removes it. */
+  | { readonly kind: 'keep'; readonly recovery: RecoveryNote | null }
+  | { readonly kind: 'tell'; readonly notice: Notice }
+  /** End the node: its own log, or a peer, says that it is no member any more. */
+  | { readonly kind: 'removed'; readonly by: 'log' | 'peer' }
+  /** End the node: its state machine is of another cluster than its log. */
+  | { readonly kind: 'foreignState' };
+
+/** A refusal needs no answer: the next tick leads to the same proposal. */
+export interface Proposal {
+  readonly kind: 'propose';
+  readonly changes: readonly ConfigChange[];
+  readonly data: Uint8Array;
+  readonly expectedConfigIndex: LogIndex;
+}

@@ -1,0 +1,75 @@
+// The last known address of each member. A member that has moved reports its new address in each handshake, and is
+// dialed there before the leader has written it into the address book.
+
+import type { NodeId } from '../raft/types.ts';
+import type { Introduction } from '../wire/introduction.ts';
+import type { Residence } from './address-book.ts';
+import { type Context, idsOf } from './context.ts';
+
+const SEEK_MS = 1000;
+
+export class LastAddresses {
+  readonly #node: Context;
+  readonly #moved = new Map<NodeId, Residence>();
+  /** New addresses of members that are still connected at their old ones. */
+  readonly #claims = new Map<NodeId, Residence>();
+  #soughtAt = Number.NEGATIVE_INFINITY;
+
+  constructor(node: Context) {
+    this.#node = node;
+  }
+
+  heard(member: NodeId, { birth, address }: Introduction): void {
+    const known = this.#node.book.newest.members.get(member);
+    if (known?.address === address) this.#moved.delete(member);
+    else if (known?.birth === birth) {
+      // While the old link is up, the new address may be that of a copy.
+      const places = this.#node.isConnected(member) ? this.#claims : this.#moved;
+      places.set(member, { birth, address });
+    }
+  }
+
+  /** Accepts the new addresses of members whose old links have gone down; true if there were any. */
+  acceptClaims(): boolean {
+    const due = [...this.#claims].filter(([member]) => !this.#node.isConnected(member));
+    for (const [member, claim] of due) {
+      this.#claims.delete(member);
+      this.#moved.set(member, claim);
+    }
+    return due.length > 0;
+  }
+
+  /** Where a member is that the address book has at `known`. */
+  of(member: NodeId, known: Residence): Residence {
+    if (member === this.#node.settings.id) return { ...known, address: this.#node.ownAddress };
+    const moved = this.#moved.get(member);
+    // A new replica with this id does not inherit the old replica's address.
+    return moved?.birth === known.birth ? moved : known;
+  }
+
+  /** Empty when unknown. A cluster of the first release has its addresses in the settings only. */
+  toDial(member: NodeId, known: Residence): string {
+    return this.of(member, known).address || (this.#node.addressesOf(member)[0] ?? '');
+  }
+
+  /** A member that is out of reach may be at any address of the settings. */
+  seekMissing(): void {
+    const node = this.#node;
+    const { now, links } = node.facts;
+    if (now - this.#soughtAt < SEEK_MS || !this.#isAnyMissing()) return;
+    this.#soughtAt = now;
+    const dialed = links.map(({ address }) => address);
+    const known = new Set([node.ownAddress, ...dialed]);
+    for (const peer of node.settings.peers) if (!known.has(peer.address)) node.ask(peer);
+    // Two members whose disks were swapped each dial their own address. A third member has the new addresses.
+    if (!dialed.includes(node.ownAddress)) return;
+    for (const link of links) if (link.state === 'connected') node.ask(link);
+  }
+
+  #isAnyMissing(): boolean {
+    const { book, facts, settings } = this.#node;
+    // A member whose address is unknown has no link.
+    const all = [...book.newest.members.keys(), ...idsOf(facts.links)];
+    return all.some(id => id !== settings.id && !this.#node.isConnected(id));
+  }
+}

@@ -1,0 +1,190 @@
+// A node that has its place in a cluster. It finds the other members by its address book, by their introductions and,
+// as a last resort, by its settings. Links are bound to births, so a message to or from a replica that has lost its
+// disk never counts for the replica that replaces it.
+
+import { majority } from '../raft/quorum.ts';
+import { NO_NODE, type NodeId } from '../raft/types.ts';
+import type { HelloRefusal } from '../wire/handshake.ts';
+import type { Introduction } from '../wire/introduction.ts';
+import { bookData, knownMembers, lists, type Residence } from './address-book.ts';
+import { type Context, idsOf } from './context.ts';
+import { upgradeState } from './formats.ts';
+import { LastAddresses } from './last-addresses.ts';
+import { Newcomers } from './newcomers.ts';
+import { type LeaderView, nextChange } from './next-change.ts';
+import type { Wait } from './notices.ts';
+import { formerMembers, RecoveredCluster } from './recovered-cluster.ts';
+import { Removal } from './removal.ts';
+
+const TICK_MS = 250;
+/** After so long without a link, a member may be replaced by an empty node that asks for its place. */
+const GONE_MS = 2000;
+
+export class Member {
+  /** The identity of the cluster. */
+  cluster: number;
+  readonly newcomers = new Newcomers();
+  /** The newest formats that each peer reads, by its last handshake. */
+  readonly formatsRead = new Map<NodeId, number>();
+  readonly recovered: RecoveredCluster;
+  readonly removal: Removal;
+  readonly #node: Context;
+  readonly #addresses: LastAddresses;
+  /** The introduction of a peer whose configuration is newer than any in this node's log. */
+  #reported: Introduction | null = null;
+  /** The founder ticks at this pace until it has called the first election. Null afterwards, and on other nodes. */
+  #founderTickMs: number | null;
+
+  constructor(node: Context, cluster: number, founderTickMs: number | null = null) {
+    this.#node = node;
+    this.cluster = cluster;
+    this.#founderTickMs = founderTickMs;
+    this.#addresses = new LastAddresses(node);
+    this.recovered = new RecoveredCluster(node);
+    this.removal = new Removal(node);
+  }
+
+  get tickMs(): number {
+    return this.#founderTickMs ?? TICK_MS;
+  }
+
+  get introduction(): Pick<Introduction, 'cluster' | 'index' | 'members' | 'origin'> {
+    const { newest } = this.#node.book;
+    // The news of a recovery is passed on: members that have not heard it could elect a leader of the old cluster.
+    const origin = this.recovered.replacedBy ?? newest.origin;
+    return { cluster: this.cluster, index: newest.index, members: knownMembers(newest), origin };
+  }
+
+  refusal(peer: NodeId, theirs: Introduction): HelloRefusal | null {
+    const { newest, committed } = this.#node.book;
+    if (lists(newest, peer, theirs.birth) || lists(committed, peer, theirs.birth)) return null;
+    // The peer may have been added while this node was away.
+    if (theirs.index > newest.index) return null;
+    const wasMember = theirs.members.some(({ id, birth }) => id === peer && birth === theirs.birth);
+    return wasMember && committed.index > theirs.index ? 'removed' : 'unknownPeer';
+  }
+
+  waitsFor(leader: NodeId, now: number): Wait | null {
+    const { wait } = this.recovered;
+    if (wait !== null || leader !== NO_NODE) return wait;
+    return this.newcomers.wipedQuorum(this.#node.book.newest, now);
+  }
+
+  /** Goes by a member's introduction until the own log has caught up with it. */
+  enter(by: Introduction): void {
+    this.cluster = by.cluster;
+    this.#reported = by;
+    this.#node.tell({ code: 'entered', members: idsOf(by.members) });
+  }
+
+  bookChanged(): void {
+    const { newest } = this.#node.book;
+    if (this.#reported !== null && this.#reported.index <= newest.index) this.#reported = null;
+    // The log of a recovered cluster begins with books of the old one. A newcomer that took on the old identity
+    // would be turned away before it has the rest.
+    if (newest.cluster !== 0 && this.#reported === null) this.cluster = newest.cluster;
+    this.removal.bookChanged();
+  }
+
+  decideRemoval(): void {
+    this.removal.decide(this.#reported);
+  }
+
+  met(peer: NodeId, theirs: Introduction, refusal: HelloRefusal | null): void {
+    const { book, facts } = this.#node;
+    if (theirs.cluster === 0) this.newcomers.heard(peer, theirs, facts.now);
+    else if (theirs.cluster !== this.cluster) this.#metOtherCluster(peer, theirs);
+    else if (refusal === 'removed' && theirs.index > book.committed.index)
+      this.removal.heard(theirs.index);
+    else this.#metMember(peer, theirs);
+  }
+
+  #metMember(peer: NodeId, theirs: Introduction): void {
+    this.formatsRead.set(peer, theirs.reads);
+    this.recovered.metMember(peer, theirs);
+    this.recovered.decide(this.cluster);
+    this.#addresses.heard(peer, theirs);
+    if (theirs.index > (this.#reported ?? this.#node.book.newest).index) this.#reported = theirs;
+    this.dial();
+  }
+
+  #metOtherCluster(peer: NodeId, theirs: Introduction): void {
+    if (this.#wasCatchingUpWith(theirs)) {
+      this.enter(theirs);
+      return this.dial();
+    }
+    this.recovered.metOtherCluster(peer, theirs);
+    this.recovered.decide(this.cluster);
+  }
+
+  /** A new member of a recovered cluster was restarted while its log had only the books of the old one. */
+  #wasCatchingUpWith(theirs: Introduction): boolean {
+    if (this.removal.wasListed || this.#reported !== null) return false;
+    if (theirs.origin === null || theirs.origin.index <= this.#node.book.newest.index) return false;
+    return this.#node.isListedBy(theirs);
+  }
+
+  /** Dials every node that may be a member: a link to a former member does no harm. */
+  dial(): void {
+    const { book, settings } = this.#node;
+    const all = new Map<NodeId, Residence>([...book.committed.members, ...book.newest.members]);
+    const arrived = this.#reported?.members.filter(({ birth }) => birth !== 0) ?? [];
+    for (const member of arrived) all.set(member.id, member);
+    all.delete(settings.id);
+    const peers = [...all].map(([id, known]) => ({
+      id,
+      address: this.#addresses.toDial(id, known),
+    }));
+    this.#node.dial(peers.filter(({ address }) => address !== ''));
+  }
+
+  tick(): void {
+    const node = this.#node;
+    if (this.#founderTickMs !== null) this.#callFirstElection();
+    this.recovered.decide(this.cluster);
+    if (this.#addresses.acceptClaims()) this.dial();
+    this.#addresses.seekMissing();
+    for (const peer of formerMembers(node.book.newest)) node.ask(peer);
+    if (node.facts.isLeader) this.#proposeNextChange();
+  }
+
+  /** A new cluster has no leader to disturb, so its founder waits for a majority and not for an election timeout. */
+  #callFirstElection(): void {
+    const node = this.#node;
+    const { voters } = node.book.newest.config;
+    const reached = voters.filter(id => id === node.settings.id || node.isConnected(id));
+    if (reached.length < majority(voters.length)) return;
+    this.#founderTickMs = null;
+    if (node.facts.leader === NO_NODE) node.emit({ kind: 'campaign' });
+  }
+
+  /** One change at a time: each begins from the committed result of the one before. */
+  #proposeNextChange(): void {
+    const { newest, committed } = this.#node.book;
+    if (newest !== committed || newest.config.outgoing.length > 0) return;
+    const next = nextChange(newest, this.#leaderView());
+    if (next === null) return;
+    const { changes, members, wishes, formats = newest.formats } = next;
+    const data = bookData({ ...newest, formats }, members, wishes);
+    this.#node.emit({ kind: 'propose', changes, data, expectedConfigIndex: newest.index });
+  }
+
+  #leaderView(): LeaderView {
+    const node = this.#node;
+    const { formats, newest, behind } = upgradeState(node, node.facts.links, this.formatsRead);
+    return {
+      residenceOf: (id, known) => this.#addresses.of(id, known),
+      newcomers: this.newcomers.present(node.facts.now),
+      isConnected: id => node.isConnected(id),
+      isGone: id => this.#isGone(id),
+      formats: node.settings.finishesUpgrades && behind.length === 0 ? newest : formats,
+    };
+  }
+
+  #isGone(member: NodeId): boolean {
+    const { settings, facts } = this.#node;
+    if (member === settings.id) return false;
+    const link = facts.links.find(({ id }) => id === member);
+    return link === undefined || (link.state !== 'connected' && facts.now - link.since >= GONE_MS);
+  }
+}

@@ -1,0 +1,45 @@
+// Nodes without data that have asked this one for their place.
+
+import { majority } from '../raft/quorum.ts';
+import type { NodeId } from '../raft/types.ts';
+import type { Introduction } from '../wire/introduction.ts';
+import type { Page } from './address-book.ts';
+import type { Wait } from './notices.ts';
+
+const NEWCOMERS_MAX = 64;
+/** A node without data asks at least every second: one that is silent for this long has gone. */
+const LEFT_MS = 5000;
+
+export class Newcomers {
+  /** The one that asked last comes last. */
+  readonly #asked = new Map<NodeId, { readonly theirs: Introduction; readonly at: number }>();
+
+  get(id: NodeId): Introduction | undefined {
+    return this.#asked.get(id)?.theirs;
+  }
+
+  heard(id: NodeId, theirs: Introduction, now: number): void {
+    this.#asked.delete(id);
+    this.#asked.set(id, { theirs, at: now });
+    if (this.#asked.size <= NEWCOMERS_MAX) return;
+    const [oldest] = this.#asked.keys();
+    this.#asked.delete(oldest!);
+  }
+
+  /** Those that still ask. */
+  present(now: number): Map<NodeId, Introduction> {
+    const recent = [...this.#asked].filter(([, { at }]) => now - at < LEFT_MS);
+    return new Map(recent.map(([id, { theirs }]) => [id, theirs]));
+  }
+
+  /** Set when so many voters came back empty that the others are no majority. */
+  wipedQuorum({ config: { voters }, members }: Page, now: number): Wait | null {
+    const present = this.present(now);
+    const wiped = voters.filter(
+      id => present.has(id) && present.get(id)?.birth !== members.get(id)?.birth,
+    );
+    // A node that has just entered knows no voters yet.
+    if (wiped.length === 0 || voters.length - wiped.length >= majority(voters.length)) return null;
+    return { code: 'quorumWiped', wiped };
+  }
+}

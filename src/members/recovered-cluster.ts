@@ -1,0 +1,139 @@
+// After a lost quorum an operator may recover a new cluster from one member's data (replica/lost-quorum.ts). Members
+// that come back with their old data could form a quorum of the old cluster, and both clusters would accept writes.
+// So an old member that hears of the recovered cluster abstains from elections, and notes that on its disk.
+//
+// An old cluster that has a leader goes on, because the recovered one may be a copy made for a test. Then both sides
+// warn every minute, and the operator decides (docs/adr/0013).
+
+import { NO_NODE, type NodeId } from '../raft/types.ts';
+import type { Introduction, Origin, PeerAddress } from '../wire/introduction.ts';
+import type { Page } from './address-book.ts';
+import type { Context } from './context.ts';
+import type { SplitNotice, Wait } from './notices.ts';
+
+/** What this node has heard of a recovered cluster. */
+interface News {
+  readonly origin: Origin;
+  /** The member from whose data it was recovered. */
+  readonly source: NodeId;
+  readonly toldBy: NodeId;
+}
+
+const WARN_EVERY_MS = 60_000;
+const NEVER = Number.NEGATIVE_INFINITY;
+
+export class RecoveredCluster {
+  readonly #node: Context;
+  #news: News | null = null;
+  #abstains = false;
+  #isOnDisk = false;
+  #leaderSeenAt = NEVER;
+  /** When this node last met a member of another cluster with the same past. */
+  #otherSeenAt = NEVER;
+  #warnedAt = NEVER;
+
+  constructor(node: Context) {
+    this.#node = node;
+  }
+
+  /** Null while this node's own cluster goes on. */
+  get replacedBy(): Origin | null {
+    return this.#abstains ? (this.#news?.origin ?? null) : null;
+  }
+
+  get wait(): Wait | null {
+    if (this.#news === null || !this.#abstains) return null;
+    const { source, toldBy } = this.#news;
+    return { code: 'replaced', source, toldBy, isOnDisk: this.#isOnDisk };
+  }
+
+  /** Takes the note from the disk: the recovered cluster may be out of reach at this start. */
+  recall(origin: Origin): void {
+    this.#learn(origin, null);
+    this.#isOnDisk = true;
+  }
+
+  metOtherCluster(peer: NodeId, { origin, isLed, members }: Introduction): void {
+    const page = this.#node.book.newest;
+    const replacesThis = origin !== null && this.#learn(origin, peer);
+    const source = members.find(({ birth }) => birth === page.origin?.birth);
+    const isOld = isLed && source !== undefined;
+    // This recovered cluster expects the peer to come back empty, but the peer works in another recovered cluster.
+    const isSecond = !replacesThis && isLed && origin !== null && isFormerMember(peer, page);
+    if (replacesThis || isOld || isSecond) this.#otherSeenAt = this.#node.facts.now;
+    if (isOld) this.#warn({ code: 'oldClusterRuns', source: source.id, peer });
+    else if (isSecond) this.#warn({ code: 'recoveredTwice', peer });
+  }
+
+  /** A member of the own cluster passes the news on. A node that has seen a leader knows that the cluster works. */
+  metMember(peer: NodeId, { origin }: Introduction): void {
+    const isNews = this.#news === null && this.#leaderSeenAt === NEVER;
+    if (origin !== null && isNews) this.#learn(origin, peer);
+  }
+
+  /** Decides whether this node abstains, and what its disk shall say. */
+  decide(cluster: number): void {
+    if (this.#node.facts.leader !== NO_NODE) this.#sawLeader();
+    const abstains = this.#isReplaced();
+    if (abstains !== this.#abstains) this.#node.emit({ kind: 'abstain', abstains });
+    this.#abstains = abstains;
+    // A process that has seen a leader keeps no note, because the recovered cluster may be a copy.
+    const isCertain = abstains && this.#leaderSeenAt === NEVER;
+    if (isCertain === this.#isOnDisk) return;
+    this.#isOnDisk = isCertain;
+    const recovery = isCertain ? { ...this.#news!.origin, of: cluster } : null;
+    this.#node.emit({ kind: 'keep', recovery });
+  }
+
+  #sawLeader(): void {
+    this.#leaderSeenAt = this.#node.facts.now;
+    // News at second hand is dropped once the own cluster works.
+    if (this.#otherSeenAt === NEVER) this.#news = null;
+    if (this.#news !== null)
+      this.#warn({ code: 'recoveredClusterRuns', source: this.#news.source });
+  }
+
+  /** While the source is connected as a member of the own cluster, only a copy of its data was recovered. */
+  #isReplaced(): boolean {
+    const { facts, settings } = this.#node;
+    if (this.#news === null || this.#node.isConnected(this.#news.source)) return false;
+    return facts.now - this.#leaderSeenAt >= settings.requestTimeoutMs;
+  }
+
+  /** Believes the news only if its source is another replica in the own address book. */
+  #learn(origin: Origin, toldBy: NodeId | null): boolean {
+    const page = this.#node.book.newest;
+    if (!isNewer(origin, page.origin)) return false;
+    const source = [...page.members].find(([, { birth }]) => birth === origin.birth)?.[0];
+    if (source === undefined || source === this.#node.settings.id) return false;
+    this.#news = { origin, source, toldBy: toldBy ?? source };
+    return true;
+  }
+
+  /** The warnings end when the other cluster is no longer met. */
+  #warn(notice: SplitNotice): void {
+    const { now } = this.#node.facts;
+    if (this.#otherSeenAt <= this.#warnedAt || now - this.#warnedAt < WARN_EVERY_MS) return;
+    this.#warnedAt = now;
+    this.#node.tell(notice);
+  }
+}
+
+function isFormerMember(id: NodeId, { origin, wishes }: Page): boolean {
+  return origin !== null && wishes.get(id)?.birth === 0;
+}
+
+/** The same replica may be recovered more than once; the recovery at the higher index is the later one. */
+export function isNewer(theirs: Origin, own: Origin | null): boolean {
+  return own === null || own.birth !== theirs.birth || own.index < theirs.index;
+}
+
+/**
+ * The members of the old cluster that have not come back. A recovered cluster keeps asking them: it may have moved,
+ * and they could elect a leader before they find it.
+ */
+export function formerMembers({ origin, wishes }: Page): PeerAddress[] {
+  if (origin === null) return [];
+  const awaited = [...wishes].filter(([, { address, birth }]) => birth === 0 && address !== '');
+  return awaited.map(([id, { address }]) => ({ id, address }));
+}

@@ -1,0 +1,227 @@
+// Changes of the members that a caller asks for. A new member has to answer at its address first, and a call
+// resolves once its change is complete.
+
+import { onAbort, type Signal } from '../../base/abort.ts';
+import { checkId, invalid } from '../../base/check-options.ts';
+import type { Clock } from '../../base/clock.ts';
+import { endedError, KontikiError, stoppedError } from '../../base/errors.ts';
+import { bookData, type Page, type Residence } from '../../members/address-book.ts';
+import { isJoint, isMember } from '../../raft/quorum.ts';
+import type { ConfigChange, Configuration, NodeId } from '../../raft/types.ts';
+import type { Answer } from '../../transport/transport.ts';
+import { refusalError } from '../driver/errors.ts';
+import type { CoreHost, MembershipParts } from './core-host.ts';
+import type { MembersChange, MembersHost } from './members.ts';
+
+/** A wish of a membership change. New nodes come with the address by which the others find them. */
+export type MemberChange =
+  | { readonly kind: 'addVoter' | 'addLearner'; readonly node: NodeId; readonly address?: string }
+  | { readonly kind: 'remove'; readonly node: NodeId };
+
+/** A change of the address book, and of the members if `wishes` name any. */
+interface Write {
+  readonly page: Page;
+  readonly wishes: readonly ConfigChange[];
+  readonly data: Uint8Array;
+}
+
+interface Waiter<T> {
+  readonly resolve: (value: T) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+/** Waits for a committed configuration. */
+interface Watcher extends Waiter<void> {
+  readonly isSo: (page: Page) => boolean;
+}
+
+export class Changes implements MembersHost {
+  readonly clock: Clock;
+  readonly #parts: MembershipParts;
+  readonly #host: CoreHost;
+  readonly #watchers = new Set<Watcher>();
+  /** Calls by which this node asked for its own removal. */
+  readonly #leaving = new Set<Waiter<Configuration>>();
+  /** Calls that wait for the answer of a new member. */
+  readonly #visitors = new Set<(error: KontikiError) => void>();
+  /** The error for calls after the node has ended. */
+  #end: KontikiError | null = null;
+
+  constructor(parts: MembershipParts, host: CoreHost) {
+    this.#parts = parts;
+    this.#host = host;
+    this.clock = parts.clock;
+  }
+
+  /** Resolves to the new configuration once it is in force as a whole. */
+  async change(changes: readonly MemberChange[]): Promise<Configuration> {
+    for (const { node } of changes) checkId('node', node);
+    const page = this.#newestPage();
+    const residences = await this.#residences(page, changes);
+    const wishes = changes
+      .filter(change => !isMove(page, change))
+      .map(({ kind, node }): ConfigChange => ({ kind, node }));
+    return this.#write({ page, wishes, data: bookData(page, residences, goneIn(changes)) });
+  }
+
+  page(): Page {
+    return this.#host.core.book.committed;
+  }
+
+  async write(asked: MembersChange): Promise<Configuration> {
+    const { remove, promote, members, wishes, formats } = asked;
+    const page = this.#newestPage();
+    // The caller has decided by what is committed.
+    if (page !== this.page()) throw refusalError('changeInProgress');
+    if (promote !== undefined) {
+      const change = { kind: 'addVoter', node: promote } as const;
+      return this.#write({ page, wishes: [change], data: bookData(page) });
+    }
+    if (remove === undefined) {
+      const next = formats === undefined ? page : { ...page, formats };
+      return this.#write({ page, wishes: [], data: bookData(next, members, wishes) });
+    }
+    // Somebody on his way is no member yet: only the wish goes.
+    const isIn = isMember(page.config, remove);
+    const change = { kind: 'remove', node: remove } as const;
+    const gone = new Map([[remove, null]]);
+    return this.#write({ page, wishes: isIn ? [change] : [], data: bookData(page, gone, gone) });
+  }
+
+  until(isSo: (page: Page) => boolean, signal?: Signal): Promise<void> {
+    const { done, giveUp } = this.#watch(isSo);
+    return done.finally(onAbort(signal, () => giveUp(signal?.reason)));
+  }
+
+  #watch(isSo: (page: Page) => boolean): { done: Promise<void>; giveUp: (why: unknown) => void } {
+    let giveUp = (_: unknown): void => {};
+    const done = new Promise<void>((resolve, reject) => {
+      if (isSo(this.page())) return resolve();
+      if (this.#end !== null) return reject(this.#end.withOutcome('unknown'));
+      const watcher = { isSo, resolve, reject };
+      this.#watchers.add(watcher);
+      giveUp = why => void (this.#watchers.delete(watcher) && reject(why));
+    });
+    return { done, giveUp: why => giveUp(why) };
+  }
+
+  /** A configuration was committed. */
+  committed(): void {
+    for (const watcher of [...this.#watchers]) {
+      if (!watcher.isSo(this.page())) continue;
+      this.#watchers.delete(watcher);
+      watcher.resolve();
+    }
+  }
+
+  /** A follower may never be sent the commit of its own removal, so the news of it answers the call. */
+  removed(): void {
+    const { config } = this.#host.core.book.newest;
+    const voters = config.voters.filter(voter => voter !== this.#parts.id);
+    for (const waiter of this.#leaving) waiter.resolve({ ...config, voters });
+    this.#leaving.clear();
+  }
+
+  stopped(error: KontikiError | null): void {
+    const reason = error ?? stoppedError('unknown');
+    for (const waiter of [...this.#watchers, ...this.#leaving]) waiter.reject(reason);
+    this.#end = endedError(error, 'not-applied');
+    for (const reject of this.#visitors) reject(this.#end);
+  }
+
+  /** The configuration that a change replaces. */
+  #newestPage(): Page {
+    if (this.#end !== null) throw this.#end;
+    this.#host.followTruncation();
+    return this.#host.core.book.newest;
+  }
+
+  async #write({ page, wishes, data }: Write): Promise<Configuration> {
+    const config = await new Promise<Configuration>((resolve, reject) => {
+      const applied = (result: unknown) => resolve(result as Configuration);
+      const isOwnRemoval = ({ kind, node }: ConfigChange) =>
+        kind === 'remove' && node === this.#parts.id;
+      if (wishes.some(isOwnRemoval)) this.#leaving.add({ resolve, reject });
+      this.#parts.driver.changeMembership(wishes, data, page.index, { applied, failed: reject });
+    });
+    return isJoint(config) ? this.#leaveJoint() : config;
+  }
+
+  /** Where each new member lives, and which replica it is; null for those that go. */
+  async #residences(
+    page: Page,
+    changes: readonly MemberChange[],
+  ): Promise<Map<NodeId, Residence | null>> {
+    const residences = new Map<NodeId, Residence | null>();
+    for (const change of changes) {
+      const { node } = change;
+      const known = page.members.get(node);
+      if (change.kind === 'remove') residences.set(node, null);
+      else if (known === undefined || !isMember(page.config, node)) {
+        residences.set(node, await this.visit(node, change.address));
+      } else if (change.address !== undefined) {
+        residences.set(node, { ...known, address: change.address });
+      }
+    }
+    return residences;
+  }
+
+  /** A voter that nobody reaches could stop the cluster for good, so he is asked for first. */
+  async visit(node: NodeId, given: string | undefined): Promise<Residence> {
+    if (this.#end !== null) throw this.#end;
+    const address = given ?? this.#host.core.newcomers?.get(node)?.address;
+    if (address === undefined) {
+      throw invalid(
+        `where is node ${node}? Start it first, or say where: { address: 'host:port' }.`,
+      );
+    }
+    if (node === this.#parts.id) return { address, birth: this.#parts.birth };
+    if (this.#parts.birthOf !== undefined) return { address, birth: this.#parts.birthOf(node) };
+    const answer = await this.#ask(address);
+    if (answer.problem !== null) throw notFound(node, address, answer.problem);
+    if (answer.node !== node) throw notFound(node, address, `node ${answer.node} lives there`);
+    return { address, birth: answer.introduction.birth };
+  }
+
+  /** A transport that is closed gives no answer. */
+  #ask(address: string): Promise<Answer> {
+    return new Promise((resolve, reject) => {
+      this.#visitors.add(reject);
+      this.#parts.transport.ask(address, answer => {
+        this.#visitors.delete(reject);
+        resolve(answer);
+      });
+    });
+  }
+
+  /** Both halves may have been applied in one go. */
+  async #leaveJoint(): Promise<Configuration> {
+    const { clock, requestTimeoutMs } = this.#parts;
+    const { done, giveUp } = this.#watch(({ config }) => !isJoint(config));
+    const timer = clock.after(requestTimeoutMs, () => {
+      const text = 'the change is committed, but its second half was not in time. It goes on';
+      giveUp(new KontikiError('TIMEOUT', 'unknown', `${text} by itself: see report().`));
+    });
+    await done.finally(() => timer.cancel());
+    return this.page().config;
+  }
+}
+
+/** Whoever is removed is not waited for any more either. */
+function goneIn(changes: readonly MemberChange[]): Map<NodeId, null> {
+  return new Map(changes.filter(({ kind }) => kind === 'remove').map(({ node }) => [node, null]));
+}
+
+/** A member stays what it is, and lives elsewhere. */
+function isMove({ config }: Page, change: MemberChange): boolean {
+  if (change.kind === 'remove' || change.address === undefined) return false;
+  const list = change.kind === 'addVoter' ? config.voters : config.learners;
+  return list.includes(change.node);
+}
+
+function notFound(node: NodeId, address: string, why: string): KontikiError {
+  const text =
+    `node ${node} can't be added: nobody is known to be it at ${address} (${why}). Start it there, with ` +
+    'an empty data directory and `join: true`, or correct the address.';
+  return new KontikiError('MEMBER_NOT_FOUND', 'not-applied', text);
+}

@@ -1,0 +1,154 @@
+// Runs the members' core (members/io.ts): gives it the facts, and performs its effects on clock, transport, driver and
+// disk. Nothing is decided here.
+
+import type { Clock, Timer } from '../../base/clock.ts';
+import { KontikiError } from '../../base/errors.ts';
+import type { LogLevel } from '../../base/log.ts';
+import { MembersCore } from '../../members/core.ts';
+import type {
+  Effect,
+  Input,
+  MembersSettings,
+  Proposal,
+  RecoveryNote,
+  TimerName,
+} from '../../members/io.ts';
+import { unreachable } from '../../raft/assert.ts';
+import type { NodeId } from '../../raft/types.ts';
+import type { LogStore } from '../../storage/log-store.ts';
+import type { Doorkeeper, GuardedTransport } from '../../transport/transport.ts';
+import type { HelloRefusal } from '../../wire/handshake.ts';
+import type { Introduction, PeerAddress } from '../../wire/introduction.ts';
+import type { Driver } from '../driver/driver.ts';
+import { noticeText, type Words } from './texts.ts';
+
+export interface MembershipParts extends MembersSettings {
+  readonly driver: Driver;
+  readonly store: LogStore;
+  readonly transport: GuardedTransport;
+  readonly clock: Clock;
+  readonly words: Words;
+  readonly log: (level: LogLevel, message: string) => void;
+  /** Where the transport can't ask a node for its birth, the birth follows from the id. */
+  readonly birthOf?: (node: NodeId) => number;
+}
+
+/** A leader that has applied its own removal runs this much longer, to tell its followers of the commit. */
+const FAREWELL_MS = 300;
+const FOREIGN_STATE =
+  'the state beside this log is of another cluster. Put back its own, or remove it where other members run: ' +
+  'they send theirs.';
+
+export class CoreHost implements Doorkeeper {
+  readonly core: MembersCore;
+  readonly #parts: MembershipParts;
+  readonly #onRemoved: () => void;
+  readonly #timers = new Map<TimerName, Timer>();
+
+  constructor(parts: MembershipParts, onRemoved: () => void) {
+    this.#parts = parts;
+    this.#onRemoved = onRemoved;
+    this.core = new MembersCore(parts);
+    parts.transport.guard(this);
+  }
+
+  step(input: Input): void {
+    const { clock, driver, transport } = this.#parts;
+    const { leader, isLeader } = driver;
+    this.core.step(input, { now: clock.now(), leader, isLeader, links: transport.links() });
+    for (const effect of this.core.ready()) {
+      // An effect may end the node; a timer set after that would keep its process alive.
+      if (this.core.state !== 'stopped') this.#perform(effect);
+    }
+  }
+
+  /** Drops configurations that a new leader has overwritten. The driver has no event for that. */
+  followTruncation(): void {
+    this.step({ kind: 'truncated', after: this.#parts.driver.report().raft.configIndex });
+  }
+
+  stop(): void {
+    this.step({ kind: 'stopped' });
+    for (const timer of this.#timers.values()) timer.cancel();
+  }
+
+  get introduction(): Introduction {
+    return this.core.introduction(this.#parts.driver.leader);
+  }
+
+  addressesOf(peer: NodeId): readonly string[] {
+    return this.core.addressesOf(peer);
+  }
+
+  refusal(peer: NodeId, theirs: Introduction): HelloRefusal | null {
+    return this.core.refusal(peer, theirs);
+  }
+
+  met(peer: NodeId, theirs: Introduction, refusal: HelloRefusal | null): void {
+    this.step({ kind: 'met', peer, theirs, refusal });
+  }
+
+  #perform(effect: Effect): void {
+    const { id, driver, transport, log, words } = this.#parts;
+    switch (effect.kind) {
+      case 'setTimer':
+        return this.#setTimer(effect.timer, effect.ms);
+      case 'dial':
+        return transport.setPeers(effect.peers);
+      case 'ask':
+        return this.#ask(effect.peer);
+      case 'found':
+        return driver.found(effect.config, effect.data);
+      case 'campaign':
+        return driver.campaign();
+      case 'abstain':
+        driver.abstains = effect.abstains;
+        return;
+      case 'propose':
+        return this.#propose(effect);
+      case 'keep':
+        return this.#keep(effect.recovery);
+      case 'tell':
+        return log(...noticeText(effect.notice, id, words));
+      case 'removed':
+        return this.#endAsRemoved(effect.by === 'log' ? FAREWELL_MS : 0);
+      case 'foreignState':
+        return driver.fail(new KontikiError('STORAGE_MISMATCH', 'not-applied', FOREIGN_STATE));
+      default:
+        return unreachable(effect);
+    }
+  }
+
+  #setTimer(timer: TimerName, ms: number): void {
+    this.#timers.get(timer)?.cancel();
+    const fire = (): void => this.step({ kind: 'timer', timer });
+    this.#timers.set(timer, this.#parts.clock.after(ms, fire));
+  }
+
+  #ask(asked: PeerAddress): void {
+    const { transport } = this.#parts;
+    transport.ask(asked.address, answer => this.step({ kind: 'answered', asked, answer }));
+  }
+
+  #propose({ changes, data, expectedConfigIndex }: Proposal): void {
+    const { driver, log } = this.#parts;
+    const what = changes.map(({ kind, node }) => `${kind} ${node}`).join(', ');
+    const applied = (): void => {
+      if (what !== '') log('info', `members: ${what}, as was wished for`);
+    };
+    driver.changeMembership(changes, data, expectedConfigIndex, { applied, failed() {} });
+  }
+
+  #keep(recovery: RecoveryNote | null): void {
+    const { store, log } = this.#parts;
+    const text = 'could not write down that another cluster has followed this one';
+    store.keepHeir(recovery).catch((error: Error) => log('error', `${text}: ${error.message}`));
+  }
+
+  #endAsRemoved(afterMs: number): void {
+    const { id, clock, driver, words } = this.#parts;
+    const text = `${words.nameOf(id)} was removed from its cluster, and has ended. ${words.afterRemoval}`;
+    this.#onRemoved();
+    clock.after(afterMs, () => driver.fail(new KontikiError('REMOVED', 'unknown', text)));
+  }
+}

@@ -1,0 +1,22 @@
+import type { ConfigEntry } from '../../members/address-book.ts';
+import { NO_DATA } from '../../raft/types.ts';
+import type { LogStore } from '../../storage/log-store.ts';
+import type { Machine } from '../driver/machine.ts';
+import { CONFIG_DATA } from '../driver/slice.ts';
+
+/** Oldest first: what the state machine knows, and what the log has beyond it. */
+export function configsIn(store: LogStore, machine: Pick<Machine, 'bookkeeping'>): ConfigEntry[] {
+  const { recovered } = store;
+  if (recovered === null) return [];
+  const { config, configIndex, last } = recovered.snapshot;
+  const first = { index: configIndex, config, data: storedBook(machine) };
+  const later = recovered.entries.filter(
+    ({ kind, index }) => kind === 'config' && index > last.index,
+  );
+  return [first, ...later];
+}
+
+export function storedBook(machine: Pick<Machine, 'bookkeeping'>): Uint8Array {
+  const [stored] = machine.bookkeeping(CONFIG_DATA);
+  return stored?.[1] ?? NO_DATA;
+}

@@ -1,0 +1,184 @@
+// The sentences for what the members' core tells an operator. `Words` fits them to options or to flags.
+
+import type { LogLevel } from '../../base/log.ts';
+import type { Goal, Notice, SilentPeer, SplitNotice, Wait } from '../../members/notices.ts';
+import { unreachable } from '../../raft/assert.ts';
+import type { NodeId } from '../../raft/types.ts';
+
+/** What differs between the messages of the library and of the server. */
+export interface Words {
+  nameOf(id: NodeId): string;
+  /** The setting that lists the founders. */
+  readonly list: string;
+  /** What to do for a node that no cluster knows. */
+  add(id: NodeId): string;
+  /** What to do for a node that has lost its data and does not ask to be taken back. */
+  replace(id: NodeId): string;
+  /** How a removed node comes back. */
+  readonly afterRemoval: string;
+  /** The call or command that makes one member's data a new cluster. */
+  readonly recovery: string;
+}
+
+/** Words for applications that embed a node. */
+export const API_WORDS: Words = {
+  nameOf: id => `node ${id}`,
+  list: '`peers`',
+  add: id => `Add it with members.add(${id}) on one of them`,
+  replace: id => `Call members.replace(${id}) on another node: it then takes part as a new replica`,
+  afterRemoval:
+    'To bring it back, empty its data directory, start it with `join: true`, and add it.',
+  recovery: 'recoverCluster()',
+};
+
+export function noticeText(notice: Notice, self: NodeId, words: Words): [LogLevel, string] {
+  switch (notice.code) {
+    case 'founds':
+      return ['info', `founds a cluster: ${names(notice.members, words)}`];
+    case 'entered':
+      return ['info', `this node has its place in a cluster: ${names(notice.members, words)}`];
+    case 'waits':
+      return ['warn', `waits for its place in a cluster: ${waitText(notice.wait, self, words)}.`];
+    case 'runsTwice':
+      return [
+        'error',
+        `two processes claim to be ${words.nameOf(self)}. This one steps aside: stop one of them.`,
+      ];
+    case 'clusterLost':
+      return ['error', clusterLost(notice.members, words)];
+    case 'recoveredClusterRuns':
+    case 'oldClusterRuns':
+    case 'recoveredTwice':
+      return ['error', twoClusters(notice, words)];
+    default:
+      return unreachable(notice);
+  }
+}
+
+/** What the node waits for and what the operator can do, without a full stop. */
+export function waitText(wait: Wait, self: NodeId, words: Words): string {
+  const name = words.nameOf(self);
+  switch (wait.code) {
+    case 'expected':
+      return `${name} is expected by its cluster (${names(wait.members, words)}), which lets it in once a majority runs`;
+    case 'notAdded':
+      return `there is a cluster of ${names(wait.members, words)}, and ${name} is not in it. ${words.add(self)}`;
+    case 'notReplaced':
+      return `${dataGone(name, wait.members, words)}. ${words.replace(self)}`;
+    case 'dataGone':
+      return `${dataGone(name, wait.members, words)}. ${wayBack(wait.returns, words)}`;
+    case 'noAnswer':
+      return `no answer from ${wait.peers.map(peer => silent(peer, words)).join(', ')}. ${advice(wait.goal, words)}`;
+    case 'allStatesLost':
+      return ALL_LACK_STATE;
+    case 'noCluster':
+      return 'there is no cluster yet that this node could join. Start its founders first';
+    case 'otherFounders':
+      return otherFounders(wait, words);
+    case 'founding':
+      return `${words.nameOf(wait.founder)} is about to found the cluster`;
+    case 'quorumWiped':
+      return quorumWiped(wait.wiped, words);
+    case 'replaced':
+      return replaced(wait, name, words);
+    default:
+      return unreachable(wait);
+  }
+}
+
+const ALL_LACK_STATE =
+  'all members have lost their states: there is nobody who could send one. What is left of the data is where ' +
+  'it was. Begin a new cluster from a backup, or put back the newest whole copy of what one of them has lost';
+
+function names(ids: readonly NodeId[], words: Words): string {
+  return ids.map(id => words.nameOf(id)).join(', ');
+}
+
+function dataGone(name: string, members: readonly NodeId[], words: Words): string {
+  const cluster = names(members, words);
+  return `${name} is a member of its cluster (${cluster}), but its data is gone, and with it what it has promised`;
+}
+
+function wayBack(returns: boolean, { recovery }: Words): string {
+  const back = returns ? 'The others take it back as a new replica' : 'It can be replaced';
+  return (
+    `${back} once a majority runs with its data. If that is lost for good, go on from one ` +
+    `member that has it: ${recovery}`
+  );
+}
+
+function silent({ id, address, problem }: SilentPeer, { nameOf }: Words): string {
+  const why = typeof problem === 'number' ? `node ${problem} lives there` : problem;
+  return `${nameOf(id)} at ${address} (${why ?? 'not asked yet'})`;
+}
+
+function advice(goal: Goal, { list }: Words): string {
+  if (goal === 'regainState') return 'The state of this node is lost: start a member that has it';
+  if (goal === 'join') return 'This node joins a cluster: start one of its members';
+  return (
+    "It may hold this cluster's data, so nothing is founded without it: start it, or mend what is said here. " +
+    `If this is a new cluster that shall begin without it, leave it out of ${list} on all nodes`
+  );
+}
+
+function otherFounders(
+  { peer, theirs, own }: Wait & { code: 'otherFounders' },
+  words: Words,
+): string {
+  const how = theirs.length === 0 ? 'to join a cluster' : `with ${names(theirs, words)}`;
+  return (
+    `${words.nameOf(peer)} was started ${how}, this one with ${names(own, words)}. ` +
+    `Start all founders with the same ${words.list}`
+  );
+}
+
+function quorumWiped(wiped: readonly NodeId[], words: Words): string {
+  return (
+    `${names(wiped, words)} came back without data, and nobody can lead without them. Look for their ` +
+    `disks. If those are lost for good, go on from one member that has the data: ${words.recovery}`
+  );
+}
+
+function replaced(
+  wait: Wait & { code: 'replaced' },
+  name: string,
+  { nameOf, recovery }: Words,
+): string {
+  const by = wait.toldBy === wait.source ? '' : ` (${nameOf(wait.toldBy)} says so)`;
+  const back = wait.isOnDisk
+    ? `stop all members of both, and use ${recovery} on the old member with the newest data`
+    : 'stop all members of the new one first, then start the old ones again';
+  return (
+    `the data of ${nameOf(wait.source)} went on as a new cluster, made by ${recovery}${by}, and ` +
+    `${name} still has the data of the old one, which elects no leader any more. To take part in the ` +
+    'new one, stop this node, empty its data directory, and start it again. If the old one shall go on ' +
+    `instead, ${back}`
+  );
+}
+
+function clusterLost(members: readonly NodeId[], words: Words): string {
+  return (
+    `the data of the cluster of ${names(members, words)} is lost: one member after the other came back with an ` +
+    'empty disk, the next one before the last one had caught up. This is a new cluster, and it is empty. Restart a ' +
+    'member only when the one before is ready.'
+  );
+}
+
+function twoClusters(notice: SplitNotice, words: Words): string {
+  return (
+    `there are two clusters with the same past, and both accept writes: ${howSplit(notice, words)}. Decide for ` +
+    'one of them, stop all members of the other, and let them come back with empty data directories.'
+  );
+}
+
+function howSplit(notice: SplitNotice, { nameOf, recovery }: Words): string {
+  if (notice.code === 'recoveredTwice') {
+    return `${recovery} made both, and ${nameOf(notice.peer)} is in the other one`;
+  }
+  const which =
+    notice.code === 'oldClusterRuns' ? `${nameOf(notice.peer)} is a member of` : 'this one is';
+  return (
+    `the data of ${nameOf(notice.source)} went on as a new one, made by ${recovery}, while the old one has a ` +
+    `leader (${which} the old one)`
+  );
+}

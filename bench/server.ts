@@ -1,11 +1,10 @@
 // Writes and reads a second of a three-node cluster of real processes on this machine, with latencies
 // and the CPU of each node; on request beside a real etcd under the very same load.
 //
-//   npm run bench -- [--peer etcd] [--clients 1,64,512] [--seconds 5] [--conns 8] [--kinds put,read]
+//   npm run bench -- server [--peer etcd] [--clients 1,64,512] [--seconds 5] [--conns 8] [--kinds put,read]
 //                    [--value BYTES] [--targets leader|all] [--profile DIRECTORY]
 
 import { type ChildProcess, fork, spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
 import { cpus, loadavg, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -13,12 +12,11 @@ import { build } from 'esbuild';
 import { removeDirectory, temporaryDirectory } from '../test/support/process-ports.ts';
 import { ProcessCluster } from '../test/support/processes.ts';
 import type { LoadKind, LoadRequest, LoadResult } from './load.ts';
+import { cpuSeconds } from './versus/process-usage.ts';
 
 const KEY_BYTES = 16;
 const KEYS = 100_000;
 const WARM_UP_SECONDS = 1;
-/** Clock ticks a second in /proc; fixed by the kernel's interface. */
-const TICKS_A_SECOND = 100;
 
 const { values: flags } = parseArgs({
   options: {
@@ -82,14 +80,6 @@ class Generator {
     this.#child.kill();
     removeDirectory(this.#directory);
   }
-}
-
-/** User and system time of a process since its start. */
-function cpuSeconds(pid: number): number {
-  const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
-  // The second field is the name in parentheses and may hold blanks.
-  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-  return (Number(fields[11]) + Number(fields[12])) / TICKS_A_SECOND;
 }
 
 async function measure(

@@ -1,5 +1,6 @@
 // `npm run bench`: builds what is missing, then runs bench/server.ts; `npm run bench -- million` and
-// the name of any other file in bench/ run that one. Further arguments go to it.
+// the name of any other file in bench/ run that one. Further arguments go to it. `--peer` without
+// a load of one's own runs the table of bench/versus.ts.
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -7,8 +8,11 @@ import { bin, ensureBuilt, ensureInstalled, root, run } from './lib.mjs';
 
 const [first, ...rest] = process.argv.slice(2);
 const named = first !== undefined && existsSync(join(root, 'bench', `${first}.ts`));
-const file = named ? first : 'server';
 const args = named || first === undefined ? rest : [first, ...rest];
+const has = flags => args.some(arg => flags.includes(arg.split('=')[0]));
+const OWN_LOAD = ['--kinds', '--clients', '--conns', '--targets', '--value', '--profile'];
+const usual = has(['--peer']) && !has(OWN_LOAD) ? 'versus' : 'server';
+const file = named ? first : usual;
 
 ensureInstalled();
 ensureBuilt();

@@ -3,14 +3,13 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from './lib.mjs';
 
 const MODULES = { etcd: 'go.etcd.io/etcd/server/v3', etcdutl: 'go.etcd.io/etcd/etcdutl/v3' };
 const AGE_MS_MAX = 24 * 60 * 60 * 1000;
 
 /** The path of the program. Throws when Go is missing or can't build it. */
 export function newestEtcd(name: keyof typeof MODULES = 'etcd'): string {
-  const directory = join(root, 'node_modules', '.cache', name);
+  const directory = join(import.meta.dirname, '..', 'node_modules', '.cache', name);
   const program = join(directory, name);
   if (existsSync(program) && Date.now() - statSync(program).mtimeMs < AGE_MS_MAX) return program;
   mkdirSync(directory, { recursive: true });

@@ -1,0 +1,76 @@
+// A cluster under the loads of load.go.
+
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+import { EtcdClient } from '../../src/client/index.ts';
+import type { ProcessCluster } from '../../test/support/processes.ts';
+import { cpuSeconds, residentMegabytes } from './process-usage.ts';
+
+export interface Load {
+  readonly kind: 'fill' | 'put' | 'get' | 'range' | 'list' | 'txn';
+  readonly clients: number;
+  readonly keys?: number;
+  readonly seconds?: number;
+  readonly valueBytes?: number;
+  readonly prefix?: string;
+}
+
+export interface Result {
+  readonly rate: number;
+  readonly p50Ms: number;
+  readonly p99Ms: number;
+  /** Processor time of all members for one call. */
+  readonly cpuUs: number;
+  /** The client's part of all processor time. */
+  readonly clientShare: number;
+}
+
+const LOAD_MS_MAX = 900_000;
+const FAILOVER_MS_MAX = 30_000;
+
+export class Contender {
+  readonly #cluster: ProcessCluster;
+  readonly #program: string;
+  readonly #usual: Partial<Load>;
+
+  constructor(cluster: ProcessCluster, program: string, usual: Partial<Load>) {
+    this.#cluster = cluster;
+    this.#program = program;
+    this.#usual = { prefix: 'small', valueBytes: 256, ...usual };
+  }
+
+  async run(load: Load): Promise<Result> {
+    const { endpoint } = this.#cluster.member(await this.#cluster.leader());
+    const before = this.#cpuSeconds();
+    const args = [JSON.stringify({ ...this.#usual, ...load, endpoint })];
+    const { stdout } = await promisify(execFile)(this.#program, args, { timeout: LOAD_MS_MAX });
+    const client = JSON.parse(stdout);
+    const members = this.#cpuSeconds() - before;
+    const clientShare = client.cpuSeconds / (client.cpuSeconds + members);
+    return { ...client, cpuUs: (1e6 * members) / client.calls, clientShare };
+  }
+
+  async leaderMegabytes(): Promise<number> {
+    return residentMegabytes(this.#cluster.member(await this.#cluster.leader()).pid);
+  }
+
+  /** Kills the leader. Resolves to the milliseconds until a follower has taken a write. */
+  async failOver(): Promise<number> {
+    const cluster = this.#cluster;
+    await cluster.converged();
+    const endpoints = [cluster.member(await cluster.follower()).endpoint];
+    await using client = new EtcdClient({ endpoints });
+    await client.put('failover', '');
+    await cluster.kill(await cluster.leader());
+    for (const from = performance.now(); performance.now() - from < FAILOVER_MS_MAX; ) {
+      const put = client.put('failover', '', { deadlineMs: 50 });
+      if (await put.catch(() => false)) return performance.now() - from;
+    }
+    throw new Error('no write succeeds after the death of the leader');
+  }
+
+  #cpuSeconds(): number {
+    const running = this.#cluster.members.filter(member => member.isRunning);
+    return running.reduce((sum, { pid }) => sum + cpuSeconds(pid), 0);
+  }
+}

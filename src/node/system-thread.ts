@@ -65,8 +65,9 @@ export async function openNodeInThread<M extends AnyStateMachine>(
     await Promise.race([node.start(), thread.isAnother]);
     return node;
   } catch (error) {
-    await thread.end();
-    throw startError(error);
+    const failure = startError(error);
+    await thread.abandon(failure);
+    throw failure;
   }
 }
 
@@ -77,6 +78,7 @@ class ReplicaWorker implements ReplicaThread {
   readonly isAnother: Promise<never>;
   readonly #worker: Worker;
   readonly #questions = new MessageChannel();
+  #replica: DistantReplica | null = null;
   #asked = 0;
 
   constructor(file: URL, options: ThreadOptions) {
@@ -95,6 +97,7 @@ class ReplicaWorker implements ReplicaThread {
   }
 
   begin(replica: DistantReplica, machine: ServedMachine, log: Log): void {
+    this.#replica = replica;
     this.line.serve(machine, { log }, replica);
     this.#worker.on('error', error => replica.lost(messageOf(error)));
     this.#worker.on('exit', code => replica.lost(`it ended with ${code}`));
@@ -118,6 +121,12 @@ class ReplicaWorker implements ReplicaThread {
     }
     return undefined;
   };
+
+  /** Ends the thread of a node that could not start. The replica is told first, or it would report a crashed thread. */
+  async abandon(error: KontikiError): Promise<void> {
+    await this.#replica?.ended(error);
+    await this.end();
+  }
 
   async end(): Promise<void> {
     this.#questions.port1.close();

@@ -29,7 +29,6 @@ async function open(): Promise<void> {
   const kinds = { storage: fileStorage(directory), transport: tcpTransport(links) };
   const parts = await openReplica({ ...settings, ...kinds }, systemSurroundings, log);
   const replica = new ServedReplica(line, glance, parts, systemSurroundings.createCalendar);
-  line.serve(replica);
   questions.on('message', ([number, name, args]: [number, keyof Questions, never[]]) => {
     const ask = replica.questions[name] as (...args: never[]) => unknown;
     questions.postMessage([number, ask(...args)]);

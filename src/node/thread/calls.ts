@@ -1,28 +1,16 @@
 // What the two sides of a node with a thread of its own say to each other. The replica (log, agreement,
-// links) runs in the thread; the user's state machine, and all that he calls, stay with his event loop.
+// links) runs in the thread; the state machine and the node's API stay on the service's event loop.
 
 import type { KontikiError } from '../../base/errors.ts';
 import type { LogLevel } from '../../base/log.ts';
-import type {
-  ConfigChange,
-  Configuration,
-  Entry,
-  LogId,
-  LogIndex,
-  NodeId,
-  SessionId,
-  SnapshotMeta,
-  Term,
-} from '../../raft/types.ts';
+import type { Entry, LogId, LogIndex, NodeId, SnapshotMeta, Term } from '../../raft/types.ts';
 import type { NameChanges } from '../../replica/driver/machine.ts';
-import type { MemberChange } from '../../replica/members/changes.ts';
-import type { AddOptions, MemberInfo } from '../../replica/members/members.ts';
+import type { MemberInfo } from '../../replica/members/members.ts';
 import type { NodeReport } from '../../replica/replica.ts';
+import type { ForwardedCalls } from './forwarded.ts';
 import type { ContentCalls } from './lent-content.ts';
 
 export type Names = ReadonlyMap<string, Uint8Array>;
-export type Reply = readonly [result: unknown, index: LogIndex, term: Term];
-
 /** What the machine's side answers. */
 export interface MachineCalls extends ContentCalls {
   /** Gives the replies. */
@@ -46,36 +34,13 @@ export interface NodeCalls extends MachineCalls {
   ended(error: KontikiError | null): void;
 }
 
-type MemberOptions = Omit<AddOptions, 'signal'>;
-
 /** What the replica's side answers. */
-export interface ReplicaCalls extends ContentCalls {
+export type ReplicaCalls = LifeCalls & ForwardedCalls;
+
+/** The calls at which the replica's thread has work of its own. */
+export interface LifeCalls extends ContentCalls {
   /** Gives the first report: the thread may be too busy for questions. */
   start(): Promise<NodeReport>;
-  keptAnswers(): string;
-  keepAnswers(text: string): void;
-  /** Resolves once the node has its place. */
-  ready(): Promise<void>;
-  propose(data: Uint8Array, timeoutMs: number | undefined): Promise<Reply>;
-  proposeInSession(session: SessionId, sequence: number, data: Uint8Array): Promise<Reply>;
-  openSession(): Promise<Reply>;
-  closeSession(session: SessionId): Promise<Reply>;
-  read(timeoutMs: number | undefined): Promise<void>;
-  whenApplied(index: LogIndex): Promise<void>;
-  changeMembership(
-    changes: readonly ConfigChange[],
-    data: Uint8Array,
-    expectedConfigIndex: LogIndex,
-  ): Promise<Reply>;
-  transferLeadership(to: NodeId): Promise<void>;
-  campaign(): Promise<void>;
-  changeMembers(changes: readonly MemberChange[]): Promise<Configuration>;
-  addMember(id: NodeId, options: MemberOptions): Promise<void>;
-  replaceMember(id: NodeId, options: MemberOptions): Promise<void>;
-  removeMember(id: NodeId): Promise<void>;
-  moveMember(id: NodeId, address: string): Promise<void>;
-  close(): Promise<void>;
-  stop(): Promise<void>;
   kill(): Promise<void>;
 }
 

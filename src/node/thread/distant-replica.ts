@@ -4,16 +4,7 @@ import type { Signal } from '../../base/abort.ts';
 import { onAbort } from '../../base/abort.ts';
 import type { Clock } from '../../base/clock.ts';
 import { endedError, KontikiError, type Outcome } from '../../base/errors.ts';
-import type {
-  ConfigChange,
-  Configuration,
-  Entry,
-  LogIndex,
-  NodeId,
-  SessionId,
-  Term,
-} from '../../raft/types.ts';
-import type { ProposalSink, ReadSink } from '../../replica/driver/driver-types.ts';
+import type { Configuration, Entry, LogIndex, NodeId, Term } from '../../raft/types.ts';
 import type { MemberChange } from '../../replica/members/changes.ts';
 import type { AddOptions, MemberCalls, MemberInfo } from '../../replica/members/members.ts';
 import type {
@@ -24,9 +15,10 @@ import type {
   ReplicaEvents,
 } from '../../replica/replica.ts';
 import type { Log } from '../open-node.ts';
-import type { MachineCalls, NodeCalls, Questions, ReplicaCalls, Reply } from './calls.ts';
+import type { MachineCalls, NodeCalls, Questions, ReplicaCalls } from './calls.ts';
+import { forwardedBy, type Sender } from './forwarded.ts';
 import type { Glance } from './glance.ts';
-import type { Limit, Line } from './line.ts';
+import type { Line } from './line.ts';
 import { Watch } from './watch.ts';
 
 /** The thread that a replica runs in. */
@@ -52,8 +44,8 @@ interface DistantOptions {
 /** What the other thread tells of itself; the rest is the machine's. */
 type News = Omit<NodeCalls, keyof MachineCalls | 'log'>;
 
-export class DistantReplica implements NodeReplica, NodeDriver, NodeMembership, News {
-  readonly driver = this;
+export class DistantReplica implements NodeReplica, NodeMembership, News {
+  readonly driver: NodeDriver;
   readonly membership = this;
   readonly ready: Promise<void>;
   readonly closed: Promise<KontikiError | null>;
@@ -76,6 +68,7 @@ export class DistantReplica implements NodeReplica, NodeDriver, NodeMembership, 
     this.#line = thread.line;
     this.#events = events;
     this.#options = options;
+    this.driver = Object.assign(this, forwardedBy(this.#sender()));
     this.#watch = new Watch(options.clock, thread.glance, options.electionMs, {
       silent: now => this.#line.giveUp(now, silentError),
       lost: why => this.lost(why),
@@ -157,76 +150,19 @@ export class DistantReplica implements NodeReplica, NodeDriver, NodeMembership, 
     return this.#isOver ? undefined : this.#thread.question('entryAt', index);
   }
 
-  propose(data: Uint8Array, sink: ProposalSink, timeoutMs?: number): void {
-    this.#answer(sink, () =>
-      this.#line.askWithin(this.#limit('unknown', timeoutMs), 'propose', data, timeoutMs),
-    );
-  }
-
-  proposeInSession(
-    session: SessionId,
-    sequence: number,
-    data: Uint8Array,
-    sink: ProposalSink,
-  ): void {
-    this.#answer(sink, () =>
-      this.#line.askWithin(this.#limit('unknown'), 'proposeInSession', session, sequence, data),
-    );
-  }
-
-  openSession(sink: ProposalSink): void {
-    this.#answer(sink, () => this.#line.askWithin(this.#limit('unknown'), 'openSession'));
-  }
-
-  closeSession(session: SessionId, sink: ProposalSink): void {
-    this.#answer(sink, () => this.#line.askWithin(this.#limit('unknown'), 'closeSession', session));
-  }
-
-  read(sink: ReadSink, timeoutMs?: number): void {
-    this.#done(sink, () =>
-      this.#line.askWithin(this.#limit('not-applied', timeoutMs), 'read', timeoutMs),
-    );
-  }
-
-  whenApplied(index: LogIndex, sink: ReadSink): void {
-    this.#done(sink, () => this.#line.ask('whenApplied', index));
-  }
-
-  changeMembership(
-    changes: readonly ConfigChange[],
-    data: Uint8Array,
-    expectedConfigIndex: LogIndex,
-    sink: ProposalSink,
-  ): void {
-    this.#answer(sink, () =>
-      this.#line.ask('changeMembership', changes, data, expectedConfigIndex),
-    );
-  }
-
   campaign(): void {
     if (!this.#isOver) this.#line.ask('campaign').catch(() => {});
   }
 
-  transferLeadership(to: NodeId, sink: ReadSink): void {
-    this.#done(sink, () => this.#line.ask('transferLeadership', to));
-  }
-
-  #limit(outcome: Outcome, timeoutMs = this.#options.requestTimeoutMs): Limit {
-    return { until: this.#options.clock.now() + timeoutMs, outcome };
-  }
-
-  #answer(sink: ProposalSink, ask: () => Promise<Reply>): void {
-    if (this.#isOver) return sink.failed(endedError(this.#error, 'not-applied'));
-    const answered = ([result, index, term]: Reply) => sink.applied(result, index, term);
-    void ask().then(answered, error => sink.failed(error));
-  }
-
-  #done(sink: ReadSink, ask: () => Promise<void>): void {
-    if (this.#isOver) return sink.failed(endedError(this.#error, 'not-applied'));
-    void ask().then(
-      () => sink.ready(),
-      error => sink.failed(error),
-    );
+  #sender(): Sender {
+    const { clock, requestTimeoutMs } = this.#options;
+    return {
+      refusal: () => (this.#isOver ? endedError(this.#error, 'not-applied') : null),
+      send: (name, args, outcome, timeoutMs = requestTimeoutMs) =>
+        outcome === undefined
+          ? this.#line.ask(name, ...args)
+          : this.#line.askWithin({ until: clock.now() + timeoutMs, outcome }, name, ...args),
+    };
   }
 
   // -------------------------------------------------------------------------- the place
@@ -244,7 +180,7 @@ export class DistantReplica implements NodeReplica, NodeDriver, NodeMembership, 
   }
 
   change(changes: readonly MemberChange[]): Promise<Configuration> {
-    return this.#line.ask('changeMembers', changes);
+    return this.#line.ask('change', changes);
   }
 
   // -------------------------------------------------------------------------- what it is told
@@ -308,19 +244,19 @@ class DistantMembers implements MemberCalls {
   }
 
   add(id: NodeId, { signal, ...options }: AddOptions = {}): Promise<void> {
-    return unless(signal, this.#thread.line.ask('addMember', id, options));
+    return unless(signal, this.#thread.line.ask('add', id, options));
   }
 
   replace(id: NodeId, { signal, ...options }: AddOptions = {}): Promise<void> {
-    return unless(signal, this.#thread.line.ask('replaceMember', id, options));
+    return unless(signal, this.#thread.line.ask('replace', id, options));
   }
 
   remove(id: NodeId): Promise<void> {
-    return this.#thread.line.ask('removeMember', id);
+    return this.#thread.line.ask('remove', id);
   }
 
   move(id: NodeId, address: string): Promise<void> {
-    return this.#thread.line.ask('moveMember', id, address);
+    return this.#thread.line.ask('move', id, address);
   }
 }
 

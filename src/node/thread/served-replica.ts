@@ -1,14 +1,11 @@
 // A replica in a thread of its own: what the node in the other thread asks of it, and hears.
 
 import type { CreateCalendar } from '../../duties/schedules/calendar.ts';
-import type { ConfigChange, Configuration, LogIndex, NodeId, SessionId } from '../../raft/types.ts';
-import type { ProposalSink, ReadSink } from '../../replica/driver/driver-types.ts';
-import type { MemberChange } from '../../replica/members/changes.ts';
-import type { AddOptions } from '../../replica/members/members.ts';
 import { type NodeReport, Replica, type ReplicaParts } from '../../replica/replica.ts';
 import type { Leading } from '../calls/typed-driver.ts';
-import type { NodeCalls, Questions, ReplicaCalls, Reply } from './calls.ts';
+import type { LifeCalls, NodeCalls, Questions } from './calls.ts';
 import { DistantMachine } from './distant-machine.ts';
+import { forwardedTo } from './forwarded.ts';
 import type { Glance } from './glance.ts';
 import { LentContent } from './lent-content.ts';
 import type { Line } from './line.ts';
@@ -19,7 +16,7 @@ const SHOWN_PART = 0.25;
 /** In one message; the other thread does them in pieces. */
 const APPLY_ENTRIES_MAX = 2048;
 
-export class ServedReplica extends LentContent implements ReplicaCalls {
+export class ServedReplica extends LentContent implements LifeCalls {
   readonly questions: Questions;
   readonly #glance: Glance;
   readonly #parts: ReplicaParts;
@@ -61,6 +58,7 @@ export class ServedReplica extends LentContent implements ReplicaCalls {
       await this.#killing;
       line.tell('ended', error);
     });
+    line.serve(this, forwardedTo(this.#replica));
     const { membership } = this.#replica;
     this.questions = {
       report: () => ({ ...this.#replica.report(), error: null }),
@@ -85,88 +83,6 @@ export class ServedReplica extends LentContent implements ReplicaCalls {
     this.#outlook.begin(teller);
     this.#goOnShowing();
     return this.questions.report();
-  }
-
-  keptAnswers(): string {
-    return this.#replica.keptAnswers;
-  }
-
-  keepAnswers(text: string): void {
-    this.#replica.keepAnswers(text);
-  }
-
-  ready(): Promise<void> {
-    return this.#replica.membership.ready;
-  }
-
-  propose(data: Uint8Array, timeoutMs: number | undefined): Promise<Reply> {
-    return answer(sink => this.#replica.driver.propose(data, sink, timeoutMs));
-  }
-
-  proposeInSession(session: SessionId, sequence: number, data: Uint8Array): Promise<Reply> {
-    const { driver } = this.#replica;
-    return answer(sink => driver.proposeInSession(session, sequence, data, sink));
-  }
-
-  openSession(): Promise<Reply> {
-    return answer(sink => this.#replica.driver.openSession(sink));
-  }
-
-  closeSession(session: SessionId): Promise<Reply> {
-    return answer(sink => this.#replica.driver.closeSession(session, sink));
-  }
-
-  read(timeoutMs: number | undefined): Promise<void> {
-    return done(sink => this.#replica.driver.read(sink, timeoutMs));
-  }
-
-  whenApplied(index: LogIndex): Promise<void> {
-    return done(sink => this.#replica.driver.whenApplied(index, sink));
-  }
-
-  changeMembership(
-    changes: readonly ConfigChange[],
-    data: Uint8Array,
-    expectedConfigIndex: LogIndex,
-  ): Promise<Reply> {
-    const { driver } = this.#replica;
-    return answer(sink => driver.changeMembership(changes, data, expectedConfigIndex, sink));
-  }
-
-  async campaign(): Promise<void> {
-    this.#replica.driver.campaign();
-  }
-
-  transferLeadership(to: NodeId): Promise<void> {
-    return done(sink => this.#replica.driver.transferLeadership(to, sink));
-  }
-
-  changeMembers(changes: readonly MemberChange[]): Promise<Configuration> {
-    return this.#replica.membership.change(changes);
-  }
-
-  addMember(id: NodeId, options: AddOptions): Promise<void> {
-    return this.#replica.membership.members.add(id, options);
-  }
-
-  replaceMember(id: NodeId, options: AddOptions): Promise<void> {
-    return this.#replica.membership.members.replace(id, options);
-  }
-
-  removeMember(id: NodeId): Promise<void> {
-    return this.#replica.membership.members.remove(id);
-  }
-
-  moveMember(id: NodeId, address: string): Promise<void> {
-    return this.#replica.membership.members.move(id, address);
-  }
-
-  close(): Promise<void> {
-    return this.#replica.close();
-  }
-
-  stop(): Promise<void> {
-    return this.#replica.driver.stop();
   }
 
   kill(): Promise<void> {
@@ -204,14 +120,4 @@ export class ServedReplica extends LentContent implements ReplicaCalls {
       leadsForMs,
     });
   }
-}
-
-function answer(ask: (sink: ProposalSink) => void): Promise<Reply> {
-  return new Promise((resolve, failed) => {
-    ask({ applied: (result, index, term) => resolve([result, index, term]), failed });
-  });
-}
-
-function done(ask: (sink: ReadSink) => void): Promise<void> {
-  return new Promise((ready, failed) => ask({ ready, failed }));
 }

@@ -65,7 +65,6 @@ class Threads extends NodeCluster {
     const { show } = glance;
     glance.show = sight => (this.areStuck ? undefined : show.call(glance, sight));
     const served = new ServedReplica(there, glance, parts, createCalendar);
-    there.serve(served);
     const question: ReplicaThread['question'] = (name, ...args) =>
       this.areBusy ? undefined : (served.questions[name] as (...args: unknown[]) => never)(...args);
     const thread = { line: here, glance, question, end: async () => {} };

@@ -1,4 +1,4 @@
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import type { TransportKind, TransportRequest } from '../replica/kinds.ts';
 import type { Transport } from '../transport/transport.ts';
 import { createNode, MemoryNetwork, memoryStorage, memoryTransport } from './index.ts';
@@ -33,9 +33,7 @@ test('nodes with a transport written for the first release found, restart and gr
   const [first, , third] = await Promise.all([start(1), start(2), start(3)]);
   await first.map('m').set('key', 'kept');
   const fourth = await start(4, { join: true, peers: { ...peers, 4: 'd:1' } });
-  // A new leader writes the address book, and refuses another change meanwhile.
-  const add = () => first.changeMembership([{ kind: 'addLearner', node: 4, address: 'd:1' }]);
-  await vi.waitFor(add, 10_000);
+  await first.changeMembership([{ kind: 'addLearner', node: 4, address: 'd:1' }]);
   expect(await fourth.map('m').get('key')).toBe('kept');
   await third.close();
   expect(await (await start(3)).map('m').get('key')).toBe('kept');

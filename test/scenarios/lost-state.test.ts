@@ -44,6 +44,17 @@ test('it gets its state from the leader, and answers from then on', async () => 
   expect(cluster.log.join()).toMatch(/asks the leader for it/);
 });
 
+test('it is not ready before its state is back, though its log names the members', async () => {
+  const { members } = await cluster.leader();
+  await cluster.run(members.move(2, members.list()[1]!.address));
+  await add(1);
+  await cluster.clock.advance(100);
+  await loseState(3);
+  await cluster.start(3, all);
+  expect(cluster.node(3).members.list()).toHaveLength(3);
+  expect(await cluster.run(cluster.node(3).ready.then(() => lacksState(3)))).toBe(false);
+});
+
 test('it stores and votes before that, where the others are no majority without it', async () => {
   await loseState(3);
   await cluster.stop(2);

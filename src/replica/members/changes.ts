@@ -3,7 +3,7 @@
 
 import { onAbort, type Signal } from '../../base/abort.ts';
 import { checkId, invalid } from '../../base/check-options.ts';
-import type { Clock } from '../../base/clock.ts';
+import { type Clock, pause } from '../../base/clock.ts';
 import { endedError, KontikiError, stoppedError } from '../../base/errors.ts';
 import { bookData, type Page, type Residence } from '../../members/address-book.ts';
 import { isJoint, isMember } from '../../raft/quorum.ts';
@@ -12,8 +12,9 @@ import type { Answer } from '../../transport/transport.ts';
 import { refusalError } from '../driver/errors.ts';
 import type { CoreHost, MembershipParts } from './core-host.ts';
 import type { MembersChange, MembersHost } from './members.ts';
+import { RETRY_MS } from './members.ts';
 
-/** A wish of a membership change. New nodes come with the address by which the others find them. */
+/** One part of a change of the members. A new node comes with its address. */
 export type MemberChange =
   | { readonly kind: 'addVoter' | 'addLearner'; readonly node: NodeId; readonly address?: string }
   | { readonly kind: 'remove'; readonly node: NodeId };
@@ -53,9 +54,34 @@ export class Changes implements MembersHost {
     this.clock = parts.clock;
   }
 
-  /** Resolves to the new configuration once it is in force as a whole. */
+  /**
+   * Resolves to the new configuration once it is in force as a whole. A leader also writes the address book by itself.
+   * Such an entry changes no member, so the call waits for it instead of failing.
+   */
   async change(changes: readonly MemberChange[]): Promise<Configuration> {
     for (const { node } of changes) checkId('node', node);
+    const { config } = this.#newestPage();
+    const until = this.clock.now() + this.#parts.requestTimeoutMs;
+    for (;;) {
+      try {
+        return await this.#tryChange(changes);
+      } catch (error) {
+        if (!isOvertaken(error) || !this.#hasMembersOf(config)) throw error;
+        await pause(this.clock, RETRY_MS);
+        if (!this.#hasMembersOf(config) || this.clock.now() >= until) throw error;
+      }
+    }
+  }
+
+  /** Whether the members are those of `config`, and no change of them is under way. */
+  #hasMembersOf(config: Configuration): boolean {
+    const isSame = ({ config: other }: Page): boolean =>
+      !isJoint(other) &&
+      `${other.voters}/${other.learners}` === `${config.voters}/${config.learners}`;
+    return isSame(this.page()) && isSame(this.#newestPage());
+  }
+
+  async #tryChange(changes: readonly MemberChange[]): Promise<Configuration> {
     const page = this.#newestPage();
     const residences = await this.#residences(page, changes);
     const wishes = changes
@@ -81,7 +107,7 @@ export class Changes implements MembersHost {
       const next = formats === undefined ? page : { ...page, formats };
       return this.#write({ page, wishes: [], data: bookData(next, members, wishes) });
     }
-    // Somebody on his way is no member yet: only the wish goes.
+    // A node that has not arrived is no member yet: only its wish is removed.
     const isIn = isMember(page.config, remove);
     const change = { kind: 'remove', node: remove } as const;
     const gone = new Map([[remove, null]]);
@@ -166,7 +192,7 @@ export class Changes implements MembersHost {
     return residences;
   }
 
-  /** A voter that nobody reaches could stop the cluster for good, so he is asked for first. */
+  /** Asks a new member for its birth before it is added: an unreachable voter could stop the cluster for good. */
   async visit(node: NodeId, given: string | undefined): Promise<Residence> {
     if (this.#end !== null) throw this.#end;
     const address = given ?? this.#host.core.newcomers?.get(node)?.address;
@@ -207,12 +233,18 @@ export class Changes implements MembersHost {
   }
 }
 
-/** Whoever is removed is not waited for any more either. */
+/** The leader refused the change because another configuration entry came first. */
+function isOvertaken(error: unknown): boolean {
+  const code = error instanceof KontikiError ? error.code : null;
+  return code === 'MEMBERSHIP_IN_PROGRESS' || code === 'MEMBERSHIP_CONFLICT';
+}
+
+/** Removing a node also removes its wish. */
 function goneIn(changes: readonly MemberChange[]): Map<NodeId, null> {
   return new Map(changes.filter(({ kind }) => kind === 'remove').map(({ node }) => [node, null]));
 }
 
-/** A member stays what it is, and lives elsewhere. */
+/** Whether the change only gives a member another address. */
 function isMove({ config }: Page, change: MemberChange): boolean {
   if (change.kind === 'remove' || change.address === undefined) return false;
   const list = change.kind === 'addVoter' ? config.voters : config.learners;

@@ -1,6 +1,5 @@
-// The members as an application changes them: each call says what shall be, and resolves once it is so.
-// What it takes on the way is the leader's work (next-change.ts) and goes on when the caller, the leader or
-// the new node stops meanwhile.
+// The calls by which an application changes the members. Each records the goal and resolves once it is reached. The
+// leader takes the steps (members/next-change.ts), which go on if the caller, the leader or the new node restarts.
 
 import type { Signal } from '../../base/abort.ts';
 import { checkId, checkNames, invalid } from '../../base/check-options.ts';
@@ -13,9 +12,9 @@ import type { Configuration, NodeId } from '../../raft/types.ts';
 export interface MemberInfo {
   readonly id: NodeId;
   readonly address: string;
-  /** A learner receives everything and counts for nothing. */
+  /** False for a learner, which gets the log and counts for no quorum. */
   readonly votes: boolean;
-  /** On its way to the place that was asked for: it still catches up, or has not come yet. */
+  /** The node is being added: it still catches up, or has not arrived yet. */
   readonly isComing: boolean;
 }
 
@@ -46,7 +45,7 @@ export interface MembersHost {
   readonly clock: Clock;
   /** The newest committed configuration. */
   page(): Page;
-  /** Who answers at the address, or where the node itself has said that it is. */
+  /** Asks the node for its birth, at the given address or at the one that it has reported. */
   visit(id: NodeId, address: string | undefined): Promise<Residence>;
   write(change: MembersChange): Promise<Configuration>;
   /** Resolves once `isSo` holds for the newest committed configuration. */
@@ -60,7 +59,7 @@ const PASSING: readonly ErrorCode[] = [
   'MEMBERSHIP_CONFLICT',
   'TRANSFER_IN_PROGRESS',
 ];
-const RETRY_MS = 50;
+export const RETRY_MS = 50;
 const TRIES_MAX = 100;
 
 /** The members as a node's user changes them. */
@@ -123,7 +122,7 @@ export class Members {
     await this.edit(() => ({ remove: id }));
   }
 
-  /** A member that moved says so by itself when it starts; this is for one that can't reach anybody. */
+  /** A member that has moved reports its address when it starts; this is for one that can't reach any other member. */
   async move(id: NodeId, address: string): Promise<void> {
     checkId('id', id);
     const { birth } = await this.#host.visit(id, address);
@@ -136,8 +135,8 @@ export class Members {
   }
 
   /**
-   * Resolves once the change is committed. `change` looks at the members as they are and throws what
-   * speaks against it; it is asked again when another change was quicker.
+   * Resolves once the change is committed. `change` checks the current members and may throw; it is called again when
+   * another change came first.
    */
   async edit(change: () => MembersChange): Promise<void> {
     for (let tries = 1; ; tries++) {

@@ -1,3 +1,5 @@
+// A replica's membership, as library and server use it. It passes the driver's events on to the members' core.
+
 import { type ErrorCode, KontikiError, stoppedError } from '../../base/errors.ts';
 import type { Page } from '../../members/address-book.ts';
 import type { UpgradeState } from '../../members/formats.ts';
@@ -137,8 +139,8 @@ export class Membership {
   }
 
   leaderChanged(leader: NodeId): void {
-    const { id } = this.#parts;
-    if (leader === NO_NODE) return;
+    const { id, driver } = this.#parts;
+    if (leader === NO_NODE || driver.lacksState) return;
     if (isMember(this.page().config, id)) this.#settleReady.resolve();
   }
 
@@ -178,10 +180,10 @@ export class Membership {
   }
 }
 
-/** What a call fails with that waits for a cluster. */
+/** The errors of calls on a node that has no cluster yet. */
 const FOR_WANT_OF_A_PLACE: ReadonlySet<ErrorCode> = new Set(['NO_LEADER', 'NOT_LEADER', 'TIMEOUT']);
 
-/** A call that fails because its node has no place in a cluster says for whom that waits. */
+/** Adds to such an error what the node waits for. */
 export function explained<T>(place: Pick<Membership, 'waitsFor'>, answer: Promise<T>): Promise<T> {
   return place.waitsFor === null ? answer : answer.catch(error => explain(place, error));
 }

@@ -1,6 +1,6 @@
-// Whoever waits for a signal. A service mostly has one, for its end, and gives it to all its calls. Node takes more
-// than ten listeners of one signal for a leak, and warns. It keeps a signal that is made of others (AbortSignal.any())
-// in memory for as long as that has a listener: so the last who waits takes it away.
+// Listens to abort signals with one listener for each signal. A service often passes one signal to all its calls, and
+// Node warns of a leak above ten listeners. The listener is removed with the last waiter, because Node keeps a signal
+// from AbortSignal.any() in memory while it has one.
 
 interface Waiters {
   readonly told: Set<() => void>;
@@ -21,7 +21,7 @@ export function onAbort(signal: Signal | undefined, told: () => void): () => voi
   return () => forget(signal, told);
 }
 
-/** Aborted with the first of the two. */
+/** A signal that is aborted as soon as one of the two is. */
 export function either(
   lost: AbortSignal,
   stopped: Signal | undefined,

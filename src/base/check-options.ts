@@ -6,7 +6,7 @@ export function invalid(text: string): KontikiError {
   return new KontikiError('INVALID_OPTION', 'not-applied', text);
 }
 
-/** A text, as arguments of a program are, would be no member's id. */
+/** An id from `process.argv` is a string, and would silently match no member. */
 export function checkId(name: string, id: number): void {
   if (!Number.isSafeInteger(id) || id < 1) {
     const shown = typeof id === 'number' ? id : JSON.stringify(id);
@@ -18,7 +18,7 @@ export function checkPositive(name: string, value: number): void {
   checkNumber(name, value, value > 0, 'positive');
 }
 
-/** A text, as environment variables are, would be written behind other numbers and not added to them. */
+/** A number from an environment variable is a string, which `+` would concatenate. */
 export function checkNumber(
   name: string,
   value: unknown,
@@ -39,7 +39,7 @@ function inspected(value: unknown): string {
   return typeof value === 'object' && value !== null ? 'an object' : JSON.stringify(value);
 }
 
-/** A misspelled option would be left at its default without a word, and so would all in the place of an object. */
+/** Rejects unknown names and options that are no object; both would silently leave the defaults in force. */
 export function checkNames(options: unknown, known: readonly string[]): void {
   if (typeof options !== 'object' || options === null) {
     throw invalid(`options are an object with any of ${known.join(', ')}, not ${options}.`);

@@ -1,4 +1,4 @@
-// The driver's only time. Production uses the monotonic clock; the simulator its virtual one.
+// Time and chance, as arguments. Production passes the monotonic clock, the simulator its virtual one.
 
 export interface Timer {
   cancel(): void;
@@ -18,7 +18,7 @@ export interface Clock {
   endOfTurn(run: () => void): void;
 }
 
-/** The time on the wall, where there is one to look at. */
+/** Wall-clock time, or monotonic time on a clock that has none. */
 export function wallOf(clock: Pick<Clock, 'now' | 'wall'>): number {
   return clock.wall?.() ?? clock.now();
 }

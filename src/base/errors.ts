@@ -138,7 +138,7 @@ export class KontikiError extends Error {
   }
 }
 
-/** Outside of the class: bundlers give another name to one that speaks of itself, and stacks would show it. */
+/** Outside of the class: bundlers rename a class that refers to itself, and stacks would show that name. */
 function copyWith(outcome: Outcome, error: KontikiError): KontikiError {
   return new KontikiError(error.code, outcome, error.text, { cause: error });
 }
@@ -157,7 +157,7 @@ export function endedError(error: KontikiError | null, outcome: Outcome): Kontik
   });
 }
 
-/** Whatever was thrown: people throw texts, null, and objects that have no text. */
+/** The message of any thrown value: a string, null, or an object without toString(). */
 export function messageOf(error: unknown): string {
   try {
     return String(error instanceof Error ? error.message : error);

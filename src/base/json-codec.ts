@@ -7,7 +7,7 @@
 // What can't be kept (a function, an instance of a class, a promise) is refused, by its place. The
 // same value gives the same bytes on every release of Node.
 
-/** Deep enough for data, and far from where a recursion ends, on whichever node reads it. */
+/** Deep enough for data, and far below the stack limit of any node that decodes it. */
 const DEPTH_MAX = 500;
 /** A multiple of 3, so that the parts can be joined. */
 const BASE64_BYTES_AT_ONCE = 6144;
@@ -33,7 +33,7 @@ export const jsonCodec: Codec<unknown> = {
     if (bytes.length === 0) return undefined;
     const text = decoder.decode(bytes);
     const value: unknown = JSON.parse(text);
-    // Within a text the quote would stand behind a backslash.
+    // No string can contain this sequence: its quote would be escaped.
     if (!text.includes('{"$')) return value;
     try {
       return revive(value);
@@ -44,7 +44,7 @@ export const jsonCodec: Codec<unknown> = {
   },
 };
 
-/** The value itself where JSON keeps it, else a copy that it keeps. `within`: what holds the value. */
+/** The value itself if JSON preserves it, else a marked copy. `within` lists the objects that contain the value. */
 function toJson(value: unknown, within: object[]): unknown {
   switch (typeof value) {
     case 'string':
@@ -105,7 +105,7 @@ function fieldsToJson(fields: Fields, within: object[]): Fields {
     setField(copy, key, json);
   }
   const json = copy ?? fields;
-  // Data that looks like one of ours: `{ $set: ... }` is common in commands.
+  // A user's object that looks like a mark is wrapped: `{ $set: ... }` is common in commands.
   return isMarked(keys) ? { $plain: json } : json;
 }
 
@@ -209,7 +209,7 @@ function reviveMap(pairs: readonly [unknown, unknown][]): Map<unknown, unknown> 
   return map;
 }
 
-/** In place: what JSON.parse() made belongs to nobody else. */
+/** Changes the list in place: it is fresh from JSON.parse(). */
 function reviveList(list: unknown[]): unknown[] {
   for (let i = 0; i < list.length; i++) list[i] = revive(list[i]);
   return list;
@@ -233,13 +233,13 @@ function isMarked(keys: readonly string[]): boolean {
   return keys.length === 1 && keys[0]!.startsWith('$');
 }
 
-/** Also one of another realm, as test runners make them. */
+/** Also accepts plain objects of another realm, such as those of Jest's sandbox. */
 function isPlain(value: object): boolean {
   const prototype: unknown = Object.getPrototypeOf(value);
   return prototype !== null && Object.getPrototypeOf(prototype) === null;
 }
 
-/** The class, where the value is what that name says: a class of the user's may be called Map too. */
+/** The name of the built-in class, checked against the value: a user's class may also be called Map. */
 function kindOf(value: object): string {
   const prototype = Object.getPrototypeOf(value) as object | null;
   if (prototype === null) return 'null';

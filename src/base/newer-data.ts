@@ -1,14 +1,14 @@
-// What whoever meets data of a later release is told, by all formats in the same words.
+// The message for data that a later release has written, the same for all formats.
 //
-// A format begins with its version. One that is raised is followed by the first release that reads it, in
-// RELEASE_BYTES of ASCII with spaces behind, `0.4.0       `, so that releases before it can name the one to start.
+// A format begins with its version. A raised version is followed by the first release that reads it, in RELEASE_BYTES
+// of ASCII padded with spaces, so that older releases can name the release to start.
 
 export const RELEASE_BYTES = 12;
 const RELEASE = /^\d{1,3}\.\d{1,3}\.\d{1,3} *$/;
 
 export interface Versions {
   readonly found: number;
-  /** The latest that this release reads. */
+  /** The newest version that this release reads. */
   readonly known: number;
 }
 
@@ -23,7 +23,7 @@ export function newerFormat(
   return newerData(what, `it has format ${found}, and this release reads up to ${known}`, release);
 }
 
-/** `why` says by what that is known; `release` is the first that reads it. */
+/** `why` is the evidence that the data is newer; `release` is the first release that reads it. */
 export function newerData(what: string, why: string, release: string | null = null): string {
   const next =
     release === null ? 'the version that wrote it, or a later one' : `version ${release} or later`;

@@ -1,25 +1,22 @@
-// One error ends all calls that were under way together. Whoever catches it may write to it, to its message above all:
-// so each call has its own.
+// One failure ends many calls at once. A caller may change the error that it catches, its message above all, so each
+// call gets an error object of its own.
 
 import { KontikiError } from './errors.ts';
 
 const told = new WeakSet<KontikiError>();
 
-/** The error itself for the first who is told, and a copy for each one after him. */
+/** The error itself for the first call, and a copy for each later one. */
 export function ownError<E>(error: E): E | KontikiError {
-  // Other errors are those of the caller.
+  // Other errors come from the caller's own code, and keep their identity.
   if (!(error instanceof KontikiError) || error.constructor !== KontikiError) return error;
   if (told.has(error)) return copyOf(error);
   told.add(error);
   return error;
 }
 
-/** Looking for its own stack would take longer than a call: a hundred thousand may be refused at once. */
+/** The copy has the stack of the original, which shows where the failure arose. */
 function copyOf({ code, outcome, text, cause, stack }: KontikiError): KontikiError {
-  const limit = Reflect.get(Error, 'stackTraceLimit');
-  Reflect.set(Error, 'stackTraceLimit', 0);
   const copy = new KontikiError(code, outcome, text, cause === undefined ? {} : { cause });
-  Reflect.set(Error, 'stackTraceLimit', limit);
   if (stack !== undefined) copy.stack = stack;
   return copy;
 }

@@ -33,7 +33,7 @@ export class Pace {
   }
 }
 
-/** The same content, handed on no faster than others get their turns. */
+/** Yields the same content, and lets the event loop turn between pieces. */
 export async function* paced(
   content: AsyncIterable<Uint8Array>,
   clock: Clock,

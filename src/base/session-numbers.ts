@@ -1,9 +1,9 @@
-/** The numbers of a session's commands, as long as the cluster remembers it. */
+/** Numbers the commands of a session within the window that the cluster remembers. */
 export class SessionNumbers {
   readonly id: number;
   readonly #max: number;
   #last = 0;
-  /** Those of commands without an answer, in order: the session has room for `max` from the first on. */
+  /** The numbers of unanswered commands, in order. The window is `max` wide and begins at the first. */
   readonly #open = new Set<number>();
 
   constructor(id: number, max: number) {

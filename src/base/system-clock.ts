@@ -2,7 +2,7 @@
 
 import type { Clock, Timer } from './clock.ts';
 
-/** setTimeout() takes a longer time for none at all. */
+/** setTimeout() fires at once for a longer delay. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
 export const systemClock: Clock = {

@@ -1,6 +1,5 @@
-// Who is where. The book travels in the data of configuration entries, always as a whole, and the
-// machine's bookkeeping keeps the newest one: so every member knows the others' addresses and births,
-// whatever its own settings say, and finds them again when it starts.
+// The address and birth of each member. Every configuration entry carries the whole book, and the state machine keeps
+// the newest one, so a member knows the others after a restart, whatever its settings say.
 
 import { isMember, membersOf } from '../raft/quorum.ts';
 import type { Configuration, Entry, LogIndex, NodeId } from '../raft/types.ts';
@@ -12,11 +11,11 @@ export type ConfigEntry = Pick<Entry, 'index' | 'config' | 'data'>;
 
 export interface Residence {
   readonly address: string;
-  /** The birth of the replica that is meant; 0 while nobody has seen it. */
+  /** The birth of the member's replica; 0 until it has arrived. */
   readonly birth: number;
 }
 
-/** Somebody shall take part: the leader sees to it. A birth of 0 waits for whoever comes. */
+/** A node that the leader is to make a member. With a birth of 0, the first empty node with this id is taken. */
 export interface Wish extends Residence {
   /** Whether the node votes as soon as it has caught up. */
   readonly votes: boolean;
@@ -30,11 +29,11 @@ export interface Page {
   readonly cluster: number;
   readonly members: ReadonlyMap<NodeId, Residence>;
   readonly wishes: ReadonlyMap<NodeId, Wish>;
-  /** Null for a cluster that was founded. */
+  /** The replica from which this cluster was recovered; null for a cluster that was founded. */
   readonly origin: Origin | null;
-  /** What members write into the log and into their files; more than that some could not read. */
+  /** The newest formats that members may write; all of them read these. */
   readonly formats: number;
-  /** The log does not have this book: it is from a cluster of the first release. */
+  /** The book is computed and not in the log yet: the cluster is from the first release. */
   readonly isGiven: boolean;
 }
 
@@ -54,7 +53,7 @@ export class AddressBook {
   #pages: Page[] = [BLANK];
   #committedIndex: LogIndex = 0;
 
-  /** @param clusterId what people have chosen, or 0; a cluster without an identity gets one by it. */
+  /** @param clusterId from the settings, or 0. A cluster of the first release derives its identity from it. */
   constructor(clusterId = 0) {
     this.#clusterId = clusterId;
   }
@@ -64,7 +63,7 @@ export class AddressBook {
     return this.#pages.at(-1)!;
   }
 
-  /** Nothing can take it back. */
+  /** The newest page that no leader can overwrite. */
   get committed(): Page {
     let committed = this.#pages[0]!;
     for (const page of this.#pages) if (page.index <= this.#committedIndex) committed = page;
@@ -100,9 +99,8 @@ export class AddressBook {
 }
 
 /**
- * What a change of the members writes into the log: all of `page` but for these changes. Who is to leave
- * stays in it: a node that restores a joint configuration has to know its members of both sides, or it would
- * send home those whose votes still count. The configuration says when they are gone.
+ * The data of a configuration entry: `page` with these changes. Leaving members stay in it. A node that restores a
+ * joint configuration has to know both halves, or it would tell voters that still count that they were removed.
  */
 export function bookData(
   page: Pick<Page, 'cluster' | 'members'> & Partial<Page>,
@@ -128,10 +126,7 @@ function merged<T>(before: ReadonlyMap<NodeId, T>, changes: Changes<T>): [NodeId
   return left.sort(([a], [b]) => a - b);
 }
 
-/**
- * All members that are known, and those that shall come, with a birth of 0: a new member finds out
- * who it is by its address.
- */
+/** The members, and with a birth of 0 the nodes that are expected: a new server finds its id there by its address. */
 export function knownMembers({ members, wishes }: Page): KnownMember[] {
   const known = [...members].map(([id, { address, birth }]) => ({ id, address, birth }));
   const awaited = [...wishes].filter(([id, { address }]) => !members.has(id) && address !== '');
@@ -188,8 +183,8 @@ function parseAddresses(data: Uint8Array): Map<NodeId, string> {
 }
 
 /**
- * Whether a state can not have come from the log beside it: somebody has put another cluster's there. `own` has
- * the book of the state, `later` are the configurations of the log, up to and after what is applied.
+ * Whether the state is of another cluster than the log beside it. `own` has the book of the state, `later` are the
+ * configurations of the log, applied or not.
  */
 export function isForeign(
   [own, ...later]: readonly ConfigEntry[],
@@ -204,7 +199,7 @@ export function isForeign(
   return voters.length > 0 && !voters.some(id => book.members.has(id));
 }
 
-/** Null for data of another make: it is none of ours. */
+/** Null for data that is no address book. */
 function parse(data: Uint8Array): Written | null {
   try {
     const book = JSON.parse(new TextDecoder().decode(data));

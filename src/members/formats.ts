@@ -14,7 +14,7 @@ export interface UpgradeState {
   readonly formats: number;
   /** What the release of this member could use. */
   readonly newest: number;
-  /** Members of an older release, and those that are out of reach, so that nobody knows theirs. */
+  /** Members that run an older release, or are out of reach. */
   readonly behind: readonly NodeId[];
 }
 
@@ -37,7 +37,7 @@ export function foundingFormats(others: readonly Introduction[]): number {
   return Math.max(FORMATS_UNSAID, Math.min(WIRE_VERSION, ...reads));
 }
 
-/** What a member asks of those that want to talk to it. */
+/** The formats that a peer has to read to be let in. */
 export function askedFormats({ formats }: Page): number {
   return formats === FORMATS_UNSAID ? WIRE_VERSION_MIN : formats;
 }

@@ -26,7 +26,7 @@ export class Newcomers {
     this.#asked.delete(oldest!);
   }
 
-  /** Those that still ask. */
+  /** The nodes that have asked within LEFT_MS. */
   present(now: number): Map<NodeId, Introduction> {
     const recent = [...this.#asked].filter(([, { at }]) => now - at < LEFT_MS);
     return new Map(recent.map(([id, { theirs }]) => [id, theirs]));

@@ -1,11 +1,10 @@
-// What a leader does by itself for the members: it brings into the address book what they say of
-// themselves, and leads everybody who shall take part, one step after the other, to his place. What is
-// wished for stands in the book, and each step follows from the configuration in force; so the next
-// leader goes on where this one stops.
+// The next change that a leader proposes by itself: it records new addresses, and makes members of the nodes that are
+// wished for. Wishes are in the address book and each step follows from the configuration in force, so a new leader
+// goes on where the last one stopped.
 //
-//   other replica of this id is a member -> remove it
-//   no member                            -> add as a learner
-//   learner that has caught up           -> vote; the wish is fulfilled
+//   another replica of this id is a member -> remove it
+//   the node is no member                  -> add it as a learner
+//   it is a learner that has caught up     -> make it a voter, and drop the wish
 
 import { isMember } from '../raft/quorum.ts';
 import type { ConfigChange, NodeId } from '../raft/types.ts';
@@ -54,8 +53,8 @@ function recordAddresses({ members, isGiven }: Page, view: LeaderView): Change |
 }
 
 /**
- * A member that has lost its data asks for its place, or one comes that was wished for. While somebody
- * with the data is there, whoever asks was started with another's id by mistake.
+ * An empty node asks for its former place, or for one that was wished for it. While the member with that id is still
+ * connected, the empty node has its id by mistake and is ignored.
  */
 function takeBackReturning(page: Page, view: LeaderView): Change | null {
   for (const [id, newcomer] of view.newcomers) {
@@ -107,7 +106,7 @@ function matchWishByAddress({ members, wishes }: Page, view: LeaderView): Change
 function fulfilWishes(page: Page, view: LeaderView): Change | null {
   const { config, members } = page;
   for (const [id, { address, birth, votes }] of page.wishes) {
-    // Nobody has come yet.
+    // The node has not arrived yet.
     if (birth === 0) continue;
     if (!isMember(config, id)) {
       return single({ kind: 'addLearner', node: id }, new Map([[id, { address, birth }]]));
@@ -117,7 +116,7 @@ function fulfilWishes(page: Page, view: LeaderView): Change | null {
     if (!votes || config.voters.includes(id)) {
       return { changes: [], members: new Map(), wishes: fulfilled };
     }
-    // The core refuses it while too many entries are missing.
+    // Raft refuses the promotion while the learner lacks too many entries.
     if (view.isConnected(id)) return single({ kind: 'addVoter', node: id }, new Map(), fulfilled);
   }
   return null;

@@ -2,7 +2,7 @@
 
 import { checkNames, invalid, wrong } from '../base/check-options.ts';
 
-/** What has to be there, and what to write. */
+/** The required options, each with the hint for its error. */
 const REQUIRED = {
   id: 'a whole number from 1, another one for each node',
   peers: "where the nodes find each other: { 1: 'host:port', ... }",
@@ -11,11 +11,11 @@ const REQUIRED = {
   transport: 'tcpTransport(), or memoryTransport(network) within one process',
 };
 
-/** A text, as environment variables are, would count as true, whatever it says. */
+/** The string 'false' from an environment variable would count as true. */
 const SWITCHES = ['join', 'rejoin', 'leaseReads'];
 const METHODS = { storage: 'open', transport: 'create' } as const;
 
-/** Throws INVALID_OPTION for an option that is missing, of another kind, or that nobody would read. */
+/** Throws INVALID_OPTION for an option that is missing, unknown or of the wrong type. */
 export function checkNodeOptions(options: object, known: readonly string[]): void {
   checkNames(options, known);
   const values = options as Record<string, unknown>;

@@ -16,15 +16,15 @@ import type { OpenOptions } from './open-node.ts';
 /** As for createNode(); the node must not run. */
 export interface RecoverOptions
   extends Pick<OpenOptions<AnyStateMachine>, 'id' | 'peers' | 'storage' | 'transport' | 'logger'> {
-  /** Goes on though somebody runs at the address of another member: both clusters may accept writes. */
+  /** Goes on although a process runs at another member's address: both clusters may accept writes. */
   readonly acceptSecondCluster?: boolean;
 }
 
 /**
- * Makes the data of one member a new cluster of one, if `accept` agrees; resolves to whether it did.
- * Refuses while a majority answers with data, and while somebody runs at the address of another member who
- * has not shown that he has none. Start the node as usual afterwards. The former members get their places
- * back by themselves when they come with empty directories, and are turned away with their old ones.
+ * Makes the data of one member a new cluster of one, if `accept` agrees; resolves to whether it did. Refuses while a
+ * majority answers with data, and while a process that may hold data runs at another member's address. Start the node
+ * as usual afterwards. The former members get their places back when they come with empty directories, and are turned
+ * away with their old ones.
  */
 export async function recoverCluster(options: RecoverOptions, accept: Accept): Promise<boolean> {
   const { id, peers, storage, transport, logger, acceptSecondCluster = false } = options;
@@ -32,7 +32,7 @@ export async function recoverCluster(options: RecoverOptions, accept: Accept): P
   const log = logTo(logger);
   const request = { trailingEntries: Number.MAX_SAFE_INTEGER, log };
   const store = await storage
-    // An empty directory is refused below, and whoever is started there afterwards needs a birth.
+    // An empty directory is refused below, but opening it writes an identity, which needs a birth.
     .open({ clusterId: 0, nodeId: id, birth: randomId(Math.random) }, request)
     .catch(error => Promise.reject(startError(error)));
   const page = await storedPage(store).catch(async error => {
@@ -46,7 +46,7 @@ export async function recoverCluster(options: RecoverOptions, accept: Accept): P
   return goOnAlone({ store, transport: links, page, settings, ...choices, ...words }, accept);
 }
 
-/** What the member's data says of the others: settings may be of another day, or name this node alone. */
+/** The address book in the member's data. The settings may be out of date, or name this node alone. */
 async function storedPage(store: LogStore): Promise<Page> {
   const { newestSnapshot: meta } = store;
   const reader = meta === null ? null : await store.openSnapshot(meta);

@@ -1,5 +1,5 @@
-// Whether a node has what was committed while it was without a leader: started again, or cut off. Until then the
-// next one must not be restarted, for this one may lack what only that one and a third have.
+// Whether a node has applied what was committed while it was down or cut off. A rolling restart has to wait for that
+// before it stops the next node, or the newest entries could be left on one running node.
 
 import type { Clock, Timer } from '../base/clock.ts';
 import { NO_NODE, type NodeId } from '../raft/types.ts';
@@ -39,7 +39,7 @@ export class CatchUp {
     }
   }
 
-  /** A linearizable read waits for exactly that: its answer is of no interest. */
+  /** A linearizable read completes once the node has applied the leader's commit index. */
   #ask(visit: number): void {
     if (this.#isOver || !this.#isBehind || visit !== this.#visit) return;
     this.#driver.read({

@@ -7,7 +7,7 @@ import { NO_NODE } from '../raft/types.ts';
 import type { Driver } from './driver/driver.ts';
 
 export interface HandOver {
-  /** NO_NODE when this node did not lead, or nobody is there to take over. */
+  /** NO_NODE when this node did not lead, or no other voter is connected. */
   readonly to: NodeId;
   /** Null when it worked. */
   readonly error: KontikiError | null;

@@ -9,7 +9,7 @@ import type { GuardedTransport } from '../transport/transport.ts';
 export interface StorageRequest {
   readonly trailingEntries: number;
   readonly log: (level: LogLevel, message: string) => void;
-  /** Data of another node than was asked for is taken as it is: it says who this is. */
+  /** Existing data decides the node's id, even if another id was asked for. */
   readonly isAnyNode?: boolean;
 }
 
@@ -26,7 +26,7 @@ export interface StorageKind {
 export interface TransportRequest {
   readonly clusterId: number;
   readonly nodeId: NodeId;
-  /** Under which the others find this node. */
+  /** Where the other nodes reach this one. */
   readonly address: string;
   /** How log lines call a node; its id when left out. */
   readonly nameOf?: (node: NodeId) => string;

@@ -1,6 +1,6 @@
-// When most voters are gone for good, nobody can lead, and nobody can be removed either. Then a person may
-// decide that one member's data goes on alone, as a new cluster. Whatever the lost ones had acknowledged
-// beyond it is gone with them, so this says what it knows first, and asks.
+// When a majority of the voters is gone for good, no leader can be elected and no member removed. The operator may
+// then make one member's data a new cluster. Writes that only the lost members held are gone, so the operator is shown
+// the possible loss and has to accept it.
 
 import { type Random, randomId } from '../base/clock.ts';
 import { KontikiError } from '../base/errors.ts';
@@ -26,16 +26,16 @@ export interface Loss {
   readonly others: readonly {
     readonly id: NodeId;
     readonly hasData: boolean;
-    /** It was told that another cluster has followed this one, and elects nobody here. */
+    /** The voter has heard of a recovered cluster, and abstains from elections. */
     readonly standsAside: boolean;
     /** Null when it answers. */
     readonly problem: string | null;
-    /** Where somebody listens who may have data; null if nobody does, or he has shown that he has none. */
+    /** The address of a running process that may hold this voter's data; null if there is none. */
     readonly runsAt: string | null;
   }[];
 }
 
-/** Shown what may be lost; anything but true changes nothing. */
+/** Gets the possible loss. The recovery goes ahead only if it returns true. */
 export type Accept = (loss: Loss) => boolean | Promise<boolean>;
 
 export function newestPage(
@@ -52,18 +52,15 @@ export interface AloneParts {
   readonly store: LogStore;
   /** Used to ask the others; it is not started. */
   readonly transport: GuardedTransport;
-  /** The last one in the data of this member. */
+  /** The newest address book in this member's data. */
   readonly page: Page;
-  /**
-   * Where else members may be, for one that is overlooked may live. Where the data says something different,
-   * this is written down.
-   */
+  /** More addresses at which to look for running members. In the new cluster they replace those of the address book. */
   readonly settings?: ReadonlyMap<NodeId, string>;
   readonly acceptSecondCluster: boolean;
   readonly random: Random;
   /** How errors call a node. */
   readonly nameOf: (id: NodeId) => string;
-  /** How to say `acceptSecondCluster`. */
+  /** The option or flag for `acceptSecondCluster`, as errors name it. */
   readonly force: string;
 }
 
@@ -73,7 +70,7 @@ export async function goOnAlone(parts: AloneParts, accept: Accept): Promise<bool
   try {
     const state = memberState(store);
     const loss = await survey(parts, state);
-    // Members that stand aside for another cluster have their data, and are a quorum of nothing.
+    // Members that abstain because of a recovered cluster count for no quorum, although they have data.
     const isOver = standsAside(parts);
     const alive = 1 + loss.others.filter(other => other.hasData && !other.standsAside).length;
     // A member with another history is part of no quorum either.
@@ -147,13 +144,13 @@ function isThere({ runsAt }: Loss['others'][number]): boolean {
   return runsAt !== null;
 }
 
-/** The one to write down comes first. */
+/** The addresses of a member. The first goes into the new address book. */
 function placesOf(id: NodeId, { page, settings }: AloneParts): string[] {
   const places = [settings?.get(id) ?? '', page.members.get(id)?.address ?? ''];
   return [...new Set(places)].filter(address => address !== '');
 }
 
-/** Whoever answers has data of a cluster in which this replica has no place any more. */
+/** Whether the answering node belongs to a cluster that does not list this replica. */
 function isWithout({ nodeId, birth }: LogStore['identity'], answer: Answer): boolean {
   if (answer.problem !== null || answer.introduction.cluster === 0) return false;
   return !answer.introduction.members.some(known => known.id === nodeId && known.birth === birth);
@@ -175,7 +172,7 @@ function describe(id: NodeId, address: string, answer: Answer, page: Page): Loss
   return { id, hasData, standsAside, problem: null, runsAt: hasData ? address : null };
 }
 
-/** With other secrets or certificates than the members have, a living one looks like a lost one. */
+/** A running member looks lost to a command with the wrong secret or certificates, so any listener counts. */
 function checkNobodyRuns({ others }: Loss, { nameOf, force }: AloneParts): void {
   const running = others.filter(isThere);
   if (running.length === 0) return;
@@ -190,7 +187,7 @@ function checkNobodyRuns({ others }: Loss, { nameOf, force }: AloneParts): void 
   throw new KontikiError('MEMBERSHIP_INVALID', 'not-applied', text);
 }
 
-/** One entry by which this replica is all there is, in a term that nobody has led. */
+/** Appends a configuration with this replica as its only voter, in a new term. */
 function write(parts: AloneParts, state: PersistentState): Promise<void> {
   const { store, random } = parts;
   const { nodeId: id, birth = 0 } = store.identity;
@@ -198,7 +195,7 @@ function write(parts: AloneParts, state: PersistentState): Promise<void> {
   const { formats } = parts.page;
   const last = lastOf(state);
   const term = Math.max(state.hardState.currentTerm, last.term) + 1;
-  // Whoever comes back with an empty directory gets its former place.
+  // A member that comes back with an empty directory gets its former place.
   const wishes = new Map<NodeId, Wish>();
   for (const other of new Set([...voters, ...outgoing, ...learners])) {
     const votes = !learners.includes(other);
@@ -207,7 +204,7 @@ function write(parts: AloneParts, state: PersistentState): Promise<void> {
   }
   const [own = ''] = placesOf(id, parts);
   const members = new Map([[id, { address: own, birth }]]);
-  // Members that come with their old data learn by it that they are not to go on.
+  // The origin tells members that come back with old data to abstain.
   const origin = { birth, index: last.index + 1 };
   const entry: Entry = {
     ...{ term, index: last.index + 1, kind: 'config', session: 0, sequence: 0 },

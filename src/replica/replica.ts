@@ -16,11 +16,11 @@ import { Membership } from './members/membership.ts';
 export interface NodeReport extends DriverReport {
   /** For whom or what a node without a place in a cluster waits; null while it has one. */
   readonly waitsFor: string | null;
-  /** It has got its place, or got it back, and catches up: it counts for nothing until then. */
+  /** The node was added or taken back and is catching up; it does not vote yet. */
   readonly isComing: boolean;
-  /** It lacks some of what was committed while it had no leader. */
+  /** The node lacks entries that were committed while it had no leader. */
   readonly isBehind: boolean;
-  /** Its thread, if it has one of its own, stands still: the rest is how it was before. */
+  /** The replica's own thread does not answer; the other fields are from its last report. */
   readonly isSilent: boolean;
 }
 
@@ -73,7 +73,7 @@ export interface NodeReplica extends AnswersFile {
   kill(): Promise<void>;
 }
 
-/** What it tells the node above; all of it synchronously. */
+/** The events that a node needs of its replica; all are called synchronously. */
 export interface ReplicaEvents {
   leaderChanged(leader: NodeId, term: Term): void;
   joined(index: LogIndex): void;
@@ -81,7 +81,7 @@ export interface ReplicaEvents {
   applied(commands: readonly Entry[], replies: readonly unknown[]): void;
   /** The state was replaced by a snapshot. */
   restored(meta: SnapshotMeta): void;
-  /** Once, at the end; null when it was told to. */
+  /** Called once, at the end; null after close(). */
   stopped(error: KontikiError | null): void;
 }
 
@@ -129,7 +129,7 @@ export class Replica implements NodeReplica {
     return this.#parts.store.notes?.answers ?? '';
   }
 
-  /** The file promises nothing to anybody, so the node goes on without it, as it does while the disk is full. */
+  /** No acknowledgement depends on this file, so a failed write is only logged. */
   keepAnswers(text: string): void {
     const { store, log } = this.#parts;
     if (!this.membership.compares || this.#hasEnded) return;

@@ -20,7 +20,7 @@ export type { Answer } from '../transport/transport.ts';
 
 /** Certificates of the members, in PEM. All files are read again when they change. */
 export interface MemberTls extends TlsFiles, TlsLimits {
-  /** Who vouches for the members, and for nobody else. */
+  /** The authority that signs the members' certificates, and no others. */
   readonly caFile: string;
 }
 
@@ -42,7 +42,7 @@ export interface TcpTransportOptions extends MemberProof {
   readonly allowInsecurePeers?: boolean;
 }
 
-/** What has to be there. Without `caFile`, Node.js would trust all authorities of the world. */
+/** The required files. Without `caFile`, Node.js would trust every public authority. */
 const TLS_FILES = {
   caFile: 'says who vouches for the members',
   certFile: 'is the certificate by which the others know this node',
@@ -59,7 +59,7 @@ export function tcpTransport(options: TcpTransportOptions = {}): TransportKind {
 
 /** The same with what only a server sets. */
 export function tcpLinks(options: TcpTransportOptions, more: Partial<TcpOptions>): TransportKind {
-  // Above all `secret`: misspelled, it would leave the links open to everybody.
+  // A misspelled `secret` would leave the links unprotected.
   checkNames(options, ['listen', 'allowInsecurePeers', 'tls', 'secret']);
   checkProof(options);
   let tell: (problem: string) => void = () => {};
@@ -83,7 +83,7 @@ export function tcpLinks(options: TcpTransportOptions, more: Partial<TcpOptions>
   };
 }
 
-/** So would a variable of the environment that is not set. */
+/** A `secret` from an unset environment variable would leave the links unprotected. */
 function checkProof(options: TcpTransportOptions): void {
   if ((options.secret ?? options.tls ?? null) !== null) return;
   for (const name of ['secret', 'tls'] as const) {
@@ -125,7 +125,7 @@ function socketsFor({ tls, secret }: MemberProof, tell: (problem: string) => voi
 }
 
 function credentialsOf(tls: MemberTls, tell: (problem: string) => void) {
-  // Misspelled, a list of revoked certificates would lock nobody out.
+  // A misspelled `crlFile` would let revoked certificates in.
   checkNames(tls, [...Object.keys(TLS_FILES), 'crlFile', 'ciphers', 'minVersion', 'maxVersion']);
   const { certFile, keyFile, caFile, crlFile, ...limits } = tls;
   for (const [name, purpose] of Object.entries(TLS_FILES)) {

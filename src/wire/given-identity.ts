@@ -1,6 +1,5 @@
-// The first release founded clusters without an identity, and its replicas have no birth. Both are computed
-// here from what is on every member's disk, so that all come to the same ones without a word. A replica that
-// comes later has a birth of its own, made at random, and is told apart by it.
+// The first release founded clusters without an identity, and its replicas have no birth. Both are computed from ids
+// that every member has on disk, so all members agree without a message. Later replicas get random births.
 
 import { crc32c } from './crc32c.ts';
 

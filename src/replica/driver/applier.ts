@@ -1,9 +1,8 @@
-// Committed entries on their way into the state machine: batches as large as a time slice allows,
-// snapshots in their place between them, sessions' repeats left out, answers given.
+// Applies committed entries to the state machine, in batches that fit a time slice. Installs snapshots in their place
+// between them, skips commands that a session repeats, and answers the proposers.
 
 import type { Clock } from '../../base/clock.ts';
-import { KontikiError, messageOf } from '../../base/errors.ts';
-import { paced } from '../../base/pace.ts';
+import { KontikiError } from '../../base/errors.ts';
 import { Marks } from '../../raft/marks.ts';
 import type { Entry, LogId, LogIndex, PersistentState, SnapshotMeta } from '../../raft/types.ts';
 import type { LogStore } from '../../storage/log-store.ts';
@@ -11,10 +10,10 @@ import { ApplyQueue } from './apply-queue.ts';
 import { BatchSize } from './batch-size.ts';
 import { ConfigHistory } from './config-history.ts';
 import type { DriverEvents, DriverLimits, ReplyCodec } from './driver-types.ts';
-import { diskProblemOf, HalfAppliedError, storageError } from './errors.ts';
+import { HalfAppliedError, machineError, storageError } from './errors.ts';
 import type { AwaitedResults, Machine } from './machine.ts';
 import type { ProposalTracker } from './proposals.ts';
-import { applyAgain } from './rebuild.ts';
+import { applyAgain, restoreMachine } from './rebuild.ts';
 import { SESSION_PREFIX, SessionTable } from './sessions.ts';
 import { resultOf, Slice, sessionError } from './slice.ts';
 
@@ -31,8 +30,8 @@ export interface ApplierHost {
   /** run() has work again, outside of a turn. */
   wake(): void;
   /**
-   * The state was built anew, and run() has work again. Make a snapshot soon: what led to this
-   * state had better not be applied another time.
+   * The state was built anew, and run() has work again. A snapshot should follow soon, so that no restart meets the
+   * command that broke the machine.
    */
   rebuilt(): void;
   fail(error: KontikiError): void;
@@ -44,7 +43,24 @@ interface Underway {
   readonly slice: Slice;
 }
 
-/** What a command that takes many turns may have waiting for the machine's disk. */
+/** What the applier is busy with. Each phase begins and ends at `idle`; `resting` interrupts `midway`. */
+type Phase =
+  /** It takes the next batch from the queue. */
+  | { readonly kind: 'idle' }
+  /** The machine needs more turns for a batch. */
+  | { readonly kind: 'midway'; readonly batch: Underway }
+  /** That batch waits for the machine's disk, or for its thread. */
+  | { readonly kind: 'resting'; readonly batch: Underway }
+  /** Between two batches, the machine's disk catches up. */
+  | { readonly kind: 'flushing' }
+  /** The state is being replaced, by a snapshot or by applying the log again. */
+  | { readonly kind: 'restoring' };
+
+/** What the machine holds. Only a completed `restoring` makes it `whole` again. */
+type Content = 'whole' | 'lost' | 'halfApplied';
+
+const IDLE: Phase = { kind: 'idle' };
+/** A command that takes many turns pauses while more than this waits for the machine's disk. */
 const COMMAND_BACKLOG_BYTES_MAX = 64 * 1024 * 1024;
 const REST_MS = 5;
 
@@ -63,14 +79,8 @@ export class Applier {
   /** One command at a time is timed on its way through the queue. */
   #probe: { readonly index: LogIndex; readonly from: number } | null = null;
   #lagMs = 0;
-  #restoring = false;
-  #lacksState: boolean;
-  #rebuilding = false;
-  /** The applier waits for the machine's disk. */
-  #flushing = false;
-  #underway: Underway | null = null;
-  /** The command under way waits for the machine's disk, or for its thread. */
-  #resting = false;
+  #phase: Phase = IDLE;
+  #content: Content;
   #whenSettled: ((isSettled: boolean) => void)[] = [];
   #stopped = false;
   readonly #awaited: AwaitedResults = {
@@ -107,7 +117,8 @@ export class Applier {
     this.#configs = new ConfigHistory(parts.state, parts.machine.applied.index);
     this.#marks = new Marks(parts.state);
     this.#marks.truncate(parts.machine.applied.index + 1);
-    this.#lacksState = parts.machine.applied.index < parts.state.snapshot.last.index;
+    this.#content =
+      parts.machine.applied.index < parts.state.snapshot.last.index ? 'lost' : 'whole';
   }
 
   get backlog(): number {
@@ -121,7 +132,7 @@ export class Applier {
 
   /** How long a command waits from its commit until it is applied. */
   lagMs(now: number): number {
-    if (this.#queue.backlog === 0 && this.#underway === null) return 0;
+    if (this.#queue.backlog === 0 && !this.isMidway) return 0;
     return Math.max(this.#lagMs, this.#probe === null ? 0 : now - this.#probe.from);
   }
 
@@ -130,28 +141,31 @@ export class Applier {
   }
 
   get restoring(): boolean {
-    return this.#restoring;
+    return this.#phase.kind === 'restoring';
   }
 
   /** What the machine holds is older than the log, until a leader's snapshot is here (docs/adr/0020). */
   get lacksState(): boolean {
-    return this.#lacksState;
+    return this.#content === 'lost';
   }
 
   /** Whether the state is being built anew, and behind what it was before: nobody may read it. */
   get isRebuilding(): boolean {
-    return this.#rebuilding;
+    return this.#content === 'halfApplied';
   }
 
   /** Whether the machine is in the middle of a batch. */
   get isMidway(): boolean {
-    return this.#underway !== null;
+    return this.#phase.kind === 'midway' || this.#phase.kind === 'resting';
   }
 
-  /** Resolves to true after the end of the batch under way: the next may have begun. False: never. */
+  /**
+   * Resolves to true when the batch under way has ended, though the next may have begun; to false if the applier stops
+   * first.
+   */
   settled(): Promise<boolean> {
     return new Promise(resolve => {
-      if (this.#underway === null || this.#stopped) resolve(this.#underway === null);
+      if (!this.isMidway || this.#stopped) resolve(!this.isMidway);
       else this.#whenSettled.push(resolve);
     });
   }
@@ -183,13 +197,15 @@ export class Applier {
    * again in the next turn. A restore waits until the log has recorded it (`persistedReady`).
    */
   run(persistedReady: number): boolean {
-    if (this.#underway !== null && !this.#stopped) {
-      if (this.#isResting()) return false;
-      if (!this.#resume(this.#underway)) return true;
+    const phase = this.#phase;
+    if (this.#stopped || phase.kind === 'resting') return false;
+    if (phase.kind === 'midway') {
+      if (this.#beginsRest(phase.batch)) return false;
+      if (!this.#resume(phase.batch)) return true;
     }
     if (this.#queue.isEmpty || this.#waitsForDisk()) return false;
     const until = this.#clock.now() + this.#limits.applySliceMs;
-    while (!this.#restoring && !this.#stopped) {
+    while (!this.restoring && !this.#stopped) {
       if (this.#queue.isEmpty) return false;
       const { snapshot } = this.#queue;
       if (snapshot !== null) {
@@ -206,17 +222,17 @@ export class Applier {
   }
 
   /**
-   * A machine whose disk is slower than the log would fill the memory with what it has applied. What
-   * waits here instead is in the log, whose entries are in memory once and on the log's disk.
+   * Pauses while the machine's disk is behind, for applied changes would fill the memory. Entries that wait in the
+   * queue cost nothing more: the log holds them anyway.
    */
   #waitsForDisk(): boolean {
-    if (this.#flushing) return true;
+    if (this.#phase.kind === 'flushing') return true;
     const { backlogBytes = 0 } = this.#machine;
-    if (backlogBytes <= this.#limits.machineBacklogBytesMax || this.#restoring) return false;
-    this.#flushing = true;
+    if (backlogBytes <= this.#limits.machineBacklogBytesMax || this.restoring) return false;
+    this.#phase = { kind: 'flushing' };
     this.#machine.flush().then(
       () => {
-        this.#flushing = false;
+        this.#phase = IDLE;
         if (!this.#stopped) this.#host.wake();
       },
       error => {
@@ -227,17 +243,16 @@ export class Applier {
   }
 
   /**
-   * Whether a single command that changes very much has to wait: the machine writes what it has
-   * done so far, and says nothing when that is on the disk.
+   * Pauses a batch until the machine's thread has answered or its disk has caught up. The disk's progress has no
+   * event, so it is polled.
    */
-  #isResting(): boolean {
+  #beginsRest(batch: Underway): boolean {
     const { backlogBytes = 0, working = null } = this.#machine;
-    if (this.#resting) return true;
     const isLong = backlogBytes > COMMAND_BACKLOG_BYTES_MAX;
     if (working === null && !isLong) return false;
-    this.#resting = true;
+    this.#phase = { kind: 'resting', batch };
     const goOn = () => {
-      this.#resting = false;
+      this.#phase = { kind: 'midway', batch };
       if (!this.#stopped) this.#host.wake();
     };
     if (working === null) this.#clock.after(REST_MS, goOn);
@@ -265,28 +280,29 @@ export class Applier {
       this.#rebuildAfter(error, entries);
       return true;
     }
-    if (results === null) this.#underway = { entries, slice };
+    if (results === null) this.#phase = { kind: 'midway', batch: { entries, slice } };
     else this.#finishBatch(entries, slice, results);
     return results !== null;
   }
 
-  /** Builds the state anew without the half of a command, and gives the machine the batch again. */
+  /** Builds the state anew without the half-applied command, and gives the machine the batch again. */
   #rebuildAfter(error: unknown, entries: readonly Entry[]): void {
     if (!(error instanceof HalfAppliedError)) throw error;
     this.#queue.putBack(entries);
-    this.#rebuilding = true;
+    this.#phase = IDLE;
+    this.#content = 'halfApplied';
     if (this.#skipToSnapshot()) return;
-    this.#restoring = true;
+    this.#phase = { kind: 'restoring' };
     this.#buildAnew(this.#machine.applied).then(
       () => {
-        this.#restoring = false;
-        this.#rebuilding = false;
+        this.#phase = IDLE;
+        this.#content = 'whole';
         if (this.#stopped) return;
         this.#sessions.load(this.#machine.bookkeeping(SESSION_PREFIX));
         this.#host.rebuilt();
       },
       error => {
-        this.#restoring = false;
+        this.#phase = IDLE;
         if (!this.#stopped && !this.#skipToSnapshot()) this.#host.fail(storageError(error));
       },
     );
@@ -324,11 +340,10 @@ export class Applier {
     try {
       results = this.#callMachine(null);
       if (results === null) return false;
-      this.#underway = null;
+      this.#phase = IDLE;
       this.#finishBatch(entries, slice, results);
     } catch (error) {
       this.#rebuildAfter(error, entries);
-      this.#underway = null;
     }
     this.#settle();
     return true;
@@ -376,7 +391,7 @@ export class Applier {
   #settle(): void {
     const waiting = this.#whenSettled;
     this.#whenSettled = [];
-    for (const resolve of waiting) resolve(this.#underway === null);
+    for (const resolve of waiting) resolve(!this.isMidway);
   }
 
   #noteConfigsAndMarks(entries: readonly Entry[]): void {
@@ -411,16 +426,15 @@ export class Applier {
   }
 
   #restore(meta: SnapshotMeta): void {
-    this.#restoring = true;
+    this.#phase = { kind: 'restoring' };
     const loadSessions = () => {
       if (!this.#stopped) this.#sessions.load(this.#machine.bookkeeping(SESSION_PREFIX));
     };
     const restored = restoreMachine(this.#machine, this.#store, meta, this.#clock);
     restored.then(loadSessions).then(
       () => {
-        this.#restoring = false;
-        this.#rebuilding = false;
-        this.#lacksState = false;
+        this.#phase = IDLE;
+        this.#content = 'whole';
         if (this.#stopped) return;
         const { last, config, configIndex } = meta;
         this.#probe = null;
@@ -430,37 +444,9 @@ export class Applier {
         this.#host.restored(meta);
       },
       error => {
-        this.#restoring = false;
+        this.#phase = IDLE;
         if (!this.#stopped) this.#host.fail(storageError(error));
       },
     );
   }
-}
-
-/** Replaces the machine's state by the complete snapshot file of this name. */
-export async function restoreMachine(
-  machine: Machine,
-  store: LogStore,
-  meta: SnapshotMeta,
-  clock: Clock,
-): Promise<void> {
-  const reader = await store.openSnapshot(meta);
-  if (reader === null) {
-    const text =
-      `the snapshot at index ${meta.last.index} is missing, and the state machine stands at ` +
-      `${machine.applied.index}: what lies between is lost here.`;
-    throw new KontikiError('STORAGE_CORRUPT', 'unknown', text);
-  }
-  try {
-    await machine.restore(meta.last, paced(reader.content(), clock));
-  } finally {
-    await reader.close();
-  }
-}
-
-function machineError(error: unknown): KontikiError {
-  if (error instanceof KontikiError) return error;
-  if (diskProblemOf(error) !== null) return storageError(error);
-  const text = `the state machine threw while applying: ${messageOf(error)}. The node has stopped.`;
-  return new KontikiError('MACHINE_FAILED', 'unknown', text, { cause: error });
 }

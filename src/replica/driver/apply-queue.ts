@@ -9,7 +9,7 @@ export interface Restore {
   readonly ready: number;
 }
 
-/** Batches end by bytes as well: a transaction has as much work in it as it is long, about. */
+/** Batches are also bounded in bytes: the work of a transaction grows with its length. */
 const APPLY_BYTES_MAX = 32 * 1024;
 
 export class ApplyQueue {
@@ -90,7 +90,7 @@ export class ApplyQueue {
     return taken;
   }
 
-  /** Entries that were taken last come again first. */
+  /** Returns entries to the front of the queue. */
   putBack(entries: readonly Entry[]): void {
     const [first] = this.#waiting;
     if (this.#offset > 0) this.#waiting[0] = (first as readonly Entry[]).slice(this.#offset);

@@ -1,6 +1,5 @@
-// How many commands go into the state machine in one go. Nobody can interrupt a batch, so one of slow
-// commands would hold the event loop, and with it heartbeats and all requests, for as long as all of them
-// take together: what the last batch took decides how large the next may be.
+// How many commands the state machine gets at once. A batch can't be interrupted, so a batch of slow commands would
+// hold up heartbeats and requests. The duration of the last batch sets the size of the next.
 
 import type { DriverEvents, DriverLimits } from './driver-types.ts';
 

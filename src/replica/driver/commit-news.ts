@@ -5,7 +5,7 @@ import type { Clock, Timer } from '../../base/clock.ts';
 import type { LogIndex } from '../../raft/types.ts';
 import type { RaftCore } from './driver-types.ts';
 
-/** A follower's state is behind the leader's by this much and a message's way, at most twice this. */
+/** A follower learns of a commit after this long to twice as long, plus the delay of the network. */
 const NEWS_MS = 2;
 
 export class CommitNews {

@@ -5,7 +5,7 @@ import type { Configuration, LogIndex, PersistentState, SnapshotMeta } from '../
 type Placed = Pick<SnapshotMeta, 'config' | 'configIndex'>;
 
 export class ConfigHistory {
-  /** Each is in force from its index on; the oldest first, never empty. */
+  /** Each configuration is in force from its index on; the oldest first, never empty. */
   #configs: Placed[];
 
   /** The configurations up to the machine's own state, from what was recovered. */

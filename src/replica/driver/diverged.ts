@@ -9,7 +9,10 @@ import { isMember } from '../../raft/quorum.ts';
 import { type Configuration, type LogIndex, type NodeId, ORIGIN } from '../../raft/types.ts';
 import type { DriverOptions, DriverWords } from './driver-types.ts';
 
-/** A node notices right after its start, when its own links may still be connecting. */
+/**
+ * The farewell is repeated: a node notices the divergence right after its start, while its links may still be
+ * connecting.
+ */
 const FAREWELLS = 10;
 const FAREWELL_PAUSE_MS = 100;
 
@@ -60,7 +63,7 @@ export async function sayFarewell(
   { transport, clock, raft }: DriverOptions,
   divergedAt: LogIndex,
 ): Promise<void> {
-  // Term 0: the cores of all releases pass over the message as an old one.
+  // With term 0, the core of every release ignores the message as stale.
   const rejection = { from: raft.id, term: 0, rejected: 0, hint: ORIGIN, round: 0, divergedAt };
   const to = (id: NodeId): AppendRejected => ({ kind: 'appendRejected', to: id, ...rejection });
   for (let i = 0; i < FAREWELLS; i++) {

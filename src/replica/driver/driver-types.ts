@@ -1,5 +1,4 @@
-// What a driver is made of, and how others talk to it: the etcd layer, the simulator and the embedding API can
-// be read without the loop itself.
+// The options, events and reports of a driver.
 
 import type { Clock } from '../../base/clock.ts';
 import type { KontikiError } from '../../base/errors.ts';
@@ -51,7 +50,10 @@ export interface RaftCore {
   readonly isLeader: boolean;
   /** How far the log is committed, while a follower has not heard of it; else 0. */
   readonly untoldCommit: LogIndex;
-  /** It leads, and a quorum said so within an election timeout, these ticks that have passed included. */
+  /**
+   * Whether this node leads and a quorum has confirmed it within an election timeout, counting `ticksPassed` more
+   * ticks.
+   */
   leadsNow(ticksPassed: number): boolean;
   readonly currentTerm: Term;
 }
@@ -71,7 +73,7 @@ export interface ReplyCodec {
 export interface DriverLimits {
   /** A proposal or read that waits longer fails. */
   readonly requestTimeoutMs: number;
-  /** Proposals and reads without an answer, each; more fail as OVERLOADED. */
+  /** The most unanswered proposals, and the most unanswered reads; more fail as OVERLOADED. */
   readonly pendingMax: number;
   readonly pendingBytesMax: number;
   /** Applied entries since the last snapshot that make a new one due. */
@@ -110,7 +112,7 @@ export interface DriverEvents {
   leaderChanged?(leader: NodeId, term: Term, role: RoleName): void;
   /** The first append since the start has come: its sender's log reached at least this far. */
   joined?(index: LogIndex): void;
-  /** A configuration entry entered this node's log; it counts from now on, but may yet go. */
+  /** A configuration entry entered this node's log. It is in force, but a new leader may overwrite it. */
   configAppended?(entry: Entry): void;
   configApplied?(entry: Entry): void;
   /** Entries that are committed, in order, before the state machine has them. */
@@ -124,10 +126,10 @@ export interface DriverEvents {
   log?(level: LogLevel, message: string): void;
 }
 
-/** How messages speak to the operator. */
+/** What differs between the messages of the library and of the server. */
 export interface DriverWords {
   nameOf(id: NodeId): string;
-  /** What makes one member's data a new cluster. */
+  /** The call or command that makes one member's data a new cluster. */
   readonly recovery: string;
   /** How a member with an empty directory gets its place back. */
   readonly rejoining: string;

@@ -52,7 +52,7 @@ export class Driver {
   readonly id: NodeId;
   /** Resolves once everything is let go of: null after stop(), else why the node failed. */
   readonly closed: Promise<KontikiError | null>;
-  /** While it is true, this node neither votes nor is voted for, but follows a leader that there is. */
+  /** While true, this node neither votes nor is voted for. It still follows a leader. */
   abstains = false;
   readonly #options: DriverOptions;
   readonly #events: DriverEvents;
@@ -81,7 +81,7 @@ export class Driver {
     try {
       const state = await recover(store, machine, initialConfig, clock, this.#events);
       await transport.start(this.#transportEvents());
-      // Stopped meanwhile, the node has no use for a loop.
+      // stop() may have been called during the recovery.
       if (!this.#hasEnded()) this.#loop = this.#createLoop(state);
     } catch (error) {
       const failure = startError(error);
@@ -109,12 +109,12 @@ export class Driver {
     return this.#running?.isLeading ?? false;
   }
 
-  /** As `isLeader`, and nobody else can lead before so much time has passed. */
+  /** As `isLeader`, and no other node can lead within `ms`. */
   leadsFor(ms: number): boolean {
     return this.#running?.leadsFor(ms) ?? false;
   }
 
-  /** The state machine's content is lost, and nobody may read what it has until the leader has sent it. */
+  /** The state machine's content is lost; it must not be read until the leader has sent a snapshot. */
   get lacksState(): boolean {
     return this.#running?.lacksState ?? false;
   }
@@ -140,8 +140,8 @@ export class Driver {
   }
 
   /**
-   * As propose(), of a leader to the others, and nobody waits for an answer: so it is never refused because
-   * answers would come late.
+   * Proposes a command of the leader itself. It has no caller to answer, so a backlog of the state machine does not
+   * refuse it.
    */
   tell(data: Uint8Array): void {
     const proposal: Proposal = { kind: 'command', data, session: 0, sequence: 0 };
@@ -205,7 +205,7 @@ export class Driver {
     this.#running?.step({ kind: 'useMark', value });
   }
 
-  /** Ends the node, also for a reason that it could not find by itself. */
+  /** Ends the node with an error, which may come from outside the driver. */
   fail(error: KontikiError): void {
     if (this.#hasEnded()) return;
     this.#events.log?.('error', error.message);
@@ -269,7 +269,7 @@ export class Driver {
     this.#servingFor(sink)?.propose(proposal, sink, timeoutMs);
   }
 
-  /** What a peer says before the node takes part is dropped: it is said again. */
+  /** Messages that arrive before the node runs are dropped; Raft repeats them. */
   #transportEvents(): TransportEvents {
     return {
       receive: messages =>
@@ -303,7 +303,7 @@ export class Driver {
     if (this.#error instanceof DivergedError) await this.#standAside(this.#error);
     await this.#quietly('transport', transport.close());
     await this.#loop?.close();
-    // A batch under way is given up: nobody would finish it any more.
+    // A machine in the middle of a batch is not flushed: the batch will never be finished.
     const isWhole = this.#loop?.isMidway !== true;
     if (flush && isWhole) await this.#quietly('state machine', machine.flush());
     if (flush) await this.#quietly('storage', this.#keepCommitIndex());

@@ -5,7 +5,7 @@ import type { RefusalReason } from '../../raft/messages.ts';
 import { StorageError } from '../../storage/log-store.ts';
 import { TransportError } from '../../transport/transport.ts';
 
-/** A command broke the state machine half way; the machine can be reset(), and then does without it. */
+/** A command broke the state machine half way. After reset() the machine skips that command. */
 export class HalfAppliedError extends KontikiError {}
 
 const REFUSALS: Record<RefusalReason, readonly [ErrorCode, string]> = {
@@ -71,7 +71,7 @@ export function startError(error: unknown): KontikiError {
   return new KontikiError(code, 'not-applied', messageOf(error), { cause: error });
 }
 
-/** Null unless it is the system's answer about a file, which is no bug of the node. */
+/** The code for a failed system call on a file; null for any other error. */
 function fileCode(error: unknown): ErrorCode | null {
   const { code, syscall, path } = (error ?? {}) as Record<string, unknown>;
   if (syscall === undefined || path === undefined) return null;
@@ -83,7 +83,7 @@ function fileCode(error: unknown): ErrorCode | null {
 /** An exception that nobody expected: a broken assumption, or a caller's callback that threw. */
 export function internalError(error: unknown): KontikiError {
   if (error instanceof KontikiError) return error;
-  // A caller reads the state machine in a turn of the node.
+  // A read's callback runs within the driver's turn, and may meet a failure of the machine's disk.
   if (diskProblemOf(error) !== null) return storageError(error);
   const text = `${messageOf(error)}. The node has stopped: please report this with the stack.`;
   return new KontikiError('INTERNAL', 'unknown', text, { cause: error });
@@ -112,4 +112,12 @@ const DISK_CODES = {
 
 function machineDiskCode(error: unknown): ErrorCode {
   return DISK_CODES[diskProblemOf(error) ?? 'failed'];
+}
+
+/** What the state machine threw while it applied a batch. */
+export function machineError(error: unknown): KontikiError {
+  if (error instanceof KontikiError) return error;
+  if (diskProblemOf(error) !== null) return storageError(error);
+  const text = `the state machine threw while applying: ${messageOf(error)}. The node has stopped.`;
+  return new KontikiError('MACHINE_FAILED', 'unknown', text, { cause: error });
 }

@@ -100,7 +100,7 @@ export class Intake {
     const { leader } = this.#core;
     // One by one: should the core fail, failAll() still finds those that were not handed in.
     for (let batch = this.#handIns.shift(); batch !== undefined; batch = this.#handIns.shift()) {
-      // Handed to a leader out of reach it would be lost, and its outcome unknown.
+      // A batch sent to a leader that is out of reach would be lost, with an unknown outcome.
       if (this.#isOutOfReach(leader)) {
         this.#tracker.park(batch);
         continue;
@@ -186,7 +186,7 @@ export class Intake {
   }
 }
 
-/** Where numbers begin that a node must not have used before it was started again. */
+/** A random first number, so that a restarted node does not repeat the numbers of its last run. */
 export function randomStart(random: () => number): number {
   return 1 + Math.floor(random() * 2 ** 40) * 2 ** 12;
 }

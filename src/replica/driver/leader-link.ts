@@ -18,7 +18,7 @@ export function leaderProblem(
   return `the leader, node ${leader}, can't be reached from here: ${why}`;
 }
 
-/** One of them may lead: this node would not hear of it, for want of the right secret, say. */
+/** Names the peers without a link. One of them may lead unheard, for example because the secrets differ. */
 function outOfReach(links: readonly PeerLink[]): string {
   const down = links.filter(({ state, problem }) => state !== 'connected' && problem !== null);
   if (down.length === 0) return '';

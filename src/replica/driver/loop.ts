@@ -167,7 +167,7 @@ export class Loop implements TransportEvents {
     this.#schedule();
   }
 
-  /** From here on nothing is sent or written, and nobody is left waiting. */
+  /** Nothing is sent or written afterwards, and all waiting calls fail. */
   halt(reason: (outcome: Outcome) => KontikiError): void {
     this.#halted = true;
     this.#tickTimer?.cancel();
@@ -357,7 +357,7 @@ export class Loop implements TransportEvents {
     }
   }
 
-  /** What comes in before the tick's timer may be an answer to a lease, or a follower's read. */
+  /** Steps overdue ticks first: a message that renews a lease or asks for a read must be judged by the present time. */
   #catchUpFor(messages: readonly Message[]): void {
     if (messages.some(({ kind }) => kind === 'readIndex')) this.#ticks.catchUpForRead();
     else this.#ticks.catchUp(this.#options.clock.now());
@@ -422,7 +422,7 @@ export class Loop implements TransportEvents {
     return true;
   }
 
-  /** Looks how the state machine keeps up. */
+  /** Measures how far the state machine lags behind the commits. */
   #measure(now: number): void {
     const { limits, raft } = this.#options;
     // Entries that came while the backlog was growing wait longer still, and should be answered in
@@ -498,7 +498,7 @@ export class Loop implements TransportEvents {
 
   // --------------------------------------------------------------------------
 
-  /** The only voter has nobody to wait for. */
+  /** A sole voter need not wait for an election timeout. */
   #isAlone(): boolean {
     const { voters, outgoing } = this.core.report().config;
     return outgoing.length === 0 && voters.length === 1 && voters[0] === this.#options.raft.id;

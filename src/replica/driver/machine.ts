@@ -10,8 +10,8 @@ import type { Entry, LogId } from '../../raft/types.ts';
 export type NameChanges = ReadonlyMap<string, Uint8Array | null>;
 
 /**
- * Which results count on this node: those that somebody waits for here, and those of sessions. Asked
- * in log order, while the commands are applied.
+ * The commands whose results this node needs: those with a waiting caller here, and those of sessions. Asked in log
+ * order, while the commands are applied.
  */
 export interface AwaitedResults {
   has(command: Entry): boolean;
@@ -47,8 +47,8 @@ export interface Machine {
   /** Only a machine whose apply() may return null needs it. */
   resume?(): unknown[] | null;
   /**
-   * Of a machine in another thread: resolves when resume() can give the results, null when nothing is under
-   * way. It may stand still with its thread for a while, for which no command is refused.
+   * For a machine in another thread: resolves when resume() can give the results; null when no batch is under way. No
+   * command is refused because that thread is blocked for a while.
    */
   readonly working?: Promise<void> | null;
   /**
@@ -57,7 +57,7 @@ export interface Machine {
    * together or not at all.
    */
   commit(last: LogId, names: NameChanges): void;
-  /** Makes the state durable up to some index at or after the one given; resolves to it. */
+  /** Makes all that is applied durable; resolves to the last durable entry. */
   flush(): Promise<LogId>;
   /** The bookkeeping names that start with `prefix`, in order. */
   bookkeeping(prefix: string): Iterable<[name: string, value: Uint8Array]>;

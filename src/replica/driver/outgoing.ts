@@ -30,7 +30,7 @@ export class Outgoing {
     else for (let i = 0; i < messages.length; i++) this.#messages.push(messages[i]!);
   }
 
-  /** Says the latest receipts again to a peer whose link is up again: it may have lost them. */
+  /** Repeats the latest receipts to a peer whose link has come back: it may have lost them. */
   repeatReceipts(peer: NodeId): void {
     this.#messages.push(...this.#receipts.to(peer));
   }

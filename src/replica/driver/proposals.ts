@@ -27,14 +27,14 @@ export interface ProposalBatch {
   number: number;
   /** The batch fails when it has no answer by then. */
   readonly expiresAt: number;
-  /** Who waits for each proposal; null once it is answered. */
+  /** The sink of each proposal; null once it is answered. */
   readonly sinks: (ProposalSink | null)[];
   /** What the core gets, at the first attempt and at those after a refusal. */
   readonly payload: Payload;
   readonly bytes: number;
-  /** Who led when the batch was handed in. */
+  /** The leader at the time the batch was handed in. */
   leader: NodeId;
-  /** Why it was not taken, if it is parked for that. */
+  /** Why the core refused the batch, if it is parked. */
   refusal: RefusalReason;
   first: LogIndex;
   term: Term;
@@ -46,7 +46,7 @@ export interface TrackerLimits {
   readonly pendingBytesMax: number;
 }
 
-/** Reasons that are gone as soon as somebody leads and has settled in. */
+/** Refusals that end once a leader is established. */
 const PASSING: ReadonlySet<RefusalReason> = new Set<RefusalReason>([
   'noLeader',
   'notLeader',
@@ -63,7 +63,7 @@ export class ProposalTracker {
   /** False once a new leader gave an index a second time: then one index may have two batches. */
   #ascending = true;
   #parked: ProposalBatch[] = [];
-  /** Whether their answers are wanted has been said for all entries up to here. */
+  /** Up to this index the machine has been told which results are awaited. */
   #begunIndex: LogIndex;
   /** Where awaits() found the last batch, at or after `#head`. */
   #askedAt = 0;
@@ -119,7 +119,7 @@ export class ProposalTracker {
     return at < this.#placed.length && isIn(this.#placed[at]!, index, term);
   }
 
-  /** Entries up to here are being applied: who asks for their results from now on is too late. */
+  /** Entries up to here are being applied: a receipt that arrives from now on is too late for their results. */
   beginTo(index: LogIndex): void {
     this.#begunIndex = index;
   }
@@ -136,7 +136,7 @@ export class ProposalTracker {
     if (sink !== null) sink.failed(error);
   }
 
-  /** All entries up to here are applied; what was said about them is final. */
+  /** All entries up to here are applied, and their outcomes are final. */
   appliedTo(index: LogIndex): void {
     this.#begunIndex = index;
     this.#dropDone();

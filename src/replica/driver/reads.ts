@@ -10,12 +10,12 @@ import type { ReadState } from '../../raft/io.ts';
 import type { LogIndex } from '../../raft/types.ts';
 import type { ReadSink } from './driver-types.ts';
 
-/** Reads that were asked for within one tick or so; they expire together. */
+/** Reads that arrived within about one tick; they expire together. */
 interface Group {
   readonly createdAt: number;
   readonly timeoutMs: number;
   readonly sinks: ReadSink[];
-  /** The first question that was asked after these reads came; 0 while they wait for one. */
+  /** The number of the first ReadIndex request (a "question") after these reads arrived; 0 until it is made. */
   number: number;
   /** The index to wait for; -1 until it is known. */
   index: LogIndex;
@@ -42,7 +42,7 @@ export class ReadRounds {
   readonly #open = new Set<number>();
   #nextNumber: number;
   #askedAt = 0;
-  /** The leader could not tell: not asked again before this time. */
+  /** After the leader has refused a question, the next one waits until this time. */
   #notBefore = 0;
   #untilApplied: Group[] = [];
   #count = 0;
@@ -68,7 +68,7 @@ export class ReadRounds {
     return true;
   }
 
-  /** For an index that is committed: no question is asked, and it takes the time that it takes. */
+  /** Waits for an index that is known to be committed, without a question or a time limit. */
   awaitApplied(sink: ReadSink, index: LogIndex): void {
     this.#count += 1;
     const never = Number.POSITIVE_INFINITY;
@@ -139,7 +139,7 @@ export class ReadRounds {
     for (const group of groups) this.#fail(group, error);
   }
 
-  /** Without reads that wait for them the answers are of no use. */
+  /** Forgets the open questions once no read waits for them. */
   #forgetOpen(): void {
     if (this.#asked.length > 0) return;
     this.#number = 0;

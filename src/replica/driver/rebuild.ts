@@ -1,10 +1,11 @@
-// A command on which a state machine broke half way is taken out of it again: the state is built anew,
-// from the last snapshot and the log, without that command. All of it was applied before, so nobody is
-// answered and nothing is announced a second time.
+// Replaces the state of a machine: by a snapshot, or anew after a command broke it half way. A rebuild applies the log
+// after the last snapshot again, without that command. It answers no caller and emits no event a second time.
 
 import type { Clock } from '../../base/clock.ts';
-import { Pace } from '../../base/pace.ts';
-import type { Entry, LogId, LogIndex } from '../../raft/types.ts';
+import { KontikiError } from '../../base/errors.ts';
+import { Pace, paced } from '../../base/pace.ts';
+import type { Entry, LogId, LogIndex, SnapshotMeta } from '../../raft/types.ts';
+import type { LogStore } from '../../storage/log-store.ts';
 import type { ReplyCodec } from './driver-types.ts';
 import type { Machine } from './machine.ts';
 import { SESSION_PREFIX, SessionTable } from './sessions.ts';
@@ -22,8 +23,8 @@ export interface RebuildParts {
 }
 
 /**
- * Applies up to `last` what follows the state that the machine holds now. False: a snapshot that was
- * under way is there now, and the log begins behind it. Then that is the state to begin with.
+ * Applies the entries after the machine's state, up to `last`. False when the log was compacted meanwhile: the rebuild
+ * has to begin again from the new snapshot.
  */
 export async function applyAgain(parts: RebuildParts, last: LogId): Promise<boolean> {
   const { machine, clock, replies } = parts;
@@ -57,4 +58,25 @@ function entriesAfter({ entryAt }: RebuildParts, after: LogIndex, to: LogIndex):
     entries.push(entry);
   }
   return entries;
+}
+
+/** Replaces the machine's state by the complete snapshot file of this name. */
+export async function restoreMachine(
+  machine: Machine,
+  store: LogStore,
+  meta: SnapshotMeta,
+  clock: Clock,
+): Promise<void> {
+  const reader = await store.openSnapshot(meta);
+  if (reader === null) {
+    const text =
+      `the snapshot at index ${meta.last.index} is missing, and the state machine stands at ` +
+      `${machine.applied.index}: what lies between is lost here.`;
+    throw new KontikiError('STORAGE_CORRUPT', 'unknown', text);
+  }
+  try {
+    await machine.restore(meta.last, paced(reader.content(), clock));
+  } finally {
+    await reader.close();
+  }
 }

@@ -13,10 +13,10 @@ import type {
 } from '../../raft/types.ts';
 import { NO_NODE, ORIGIN } from '../../raft/types.ts';
 import { type LogStore, StorageError } from '../../storage/log-store.ts';
-import { restoreMachine } from './applier.ts';
 import type { DriverEvents } from './driver-types.ts';
 import { storageError } from './errors.ts';
 import type { Machine } from './machine.ts';
+import { restoreMachine } from './rebuild.ts';
 import { isOfOtherHistory } from './state-mark.ts';
 
 const LOST =
@@ -45,7 +45,7 @@ export async function recover(
   return recovered;
 }
 
-/** A crash while a leader's snapshot is installed leaves the same picture, so the node starts. */
+/** Only warns: a crash during the installation of a leader's snapshot leaves the same files. */
 function tellOfLaterSnapshot(store: LogStore, state: PersistentState, { log }: DriverEvents): void {
   const inFile = store.newestSnapshot?.last.index ?? 0;
   const inLog = lastIndexOf(state);
@@ -59,8 +59,8 @@ function lastIndexOf({ snapshot, entries }: PersistentState): LogIndex {
 }
 
 /**
- * Somebody else may have the state. What this node has acknowledged is in its log, so it goes on voting and
- * storing, and the leader sends it a snapshot (docs/adr/0020).
+ * Whether another member could send a lost state. This node's log holds all that it acknowledged, so it may vote and
+ * store until the leader's snapshot arrives (docs/adr/0020).
  */
 export function hasOthers(own: NodeId, { snapshot, entries }: PersistentState): boolean {
   const changed = entries.findLast(({ config }) => config !== null);
@@ -121,8 +121,8 @@ async function bootstrap(
 }
 
 /**
- * A file that spares an empty machine a part of the log; null when there is none. A machine with a
- * state of its own goes on from there: another one would need the room of both on its disk.
+ * A snapshot file that saves an empty machine from replaying part of the log; null when there is none. A durable
+ * machine keeps its own state: restoring would need disk space for both.
  */
 function snapshotAhead(
   store: LogStore,
@@ -132,8 +132,7 @@ function snapshotAhead(
   const newest = store.newestSnapshot;
   if (newest === null || newest.last.index <= snapshot.last.index) return null;
   if (machine.applied.index > 0 && machine.applied.index >= snapshot.last.index) return null;
-  // It is good only where the log agrees with it: a received one whose record was not yet written is
-  // not part of this log.
+  // The snapshot must match the log: a received one that the log has not recorded yet may not.
   const entry = entries.find(({ index }) => index === newest.last.index);
   return entry?.term === newest.last.term ? newest : null;
 }

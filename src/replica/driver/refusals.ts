@@ -1,5 +1,5 @@
-// Calls for which a node has no room. They come by the ten thousand, and when it has most to do: so one error tells all
-// of a turn, for making one takes longer than answering a call.
+// Fails the calls for which a node has no room. They come by the ten thousand when the node is busiest, so they fail a
+// bounded number at a time, with heartbeats in between.
 
 import type { Clock } from '../../base/clock.ts';
 import type { KontikiError } from '../../base/errors.ts';
@@ -8,24 +8,26 @@ interface Sink {
   failed(error: KontikiError): void;
 }
 
+/** Each call gets an error of its own, which takes some microseconds to make. */
+const CALLS_A_TURN_MAX = 4096;
+
 export class Refusals {
   readonly #clock: Clock;
-  #refused: Sink[] = [];
+  readonly #refused: Sink[] = [];
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /**
-   * A caller that is told in this turn and tries again at once would never let the turn end, nor the load. So it is
-   * told after the turn.
-   */
+  /** The call fails after this turn: a caller that retries at once would otherwise keep the turn from ending. */
   add(sink: Sink, errorOf: () => KontikiError): void {
-    if (this.#refused.push(sink) > 1) return;
-    const error = errorOf();
+    if (this.#refused.push(sink) === 1) this.#failAfterTurn(errorOf());
+  }
+
+  #failAfterTurn(error: KontikiError): void {
     this.#clock.endOfTurn(() => {
-      const refused = this.#refused;
-      this.#refused = [];
+      const refused = this.#refused.splice(0, CALLS_A_TURN_MAX);
+      if (this.#refused.length > 0) this.#failAfterTurn(error);
       for (const one of refused) one.failed(error);
     });
   }

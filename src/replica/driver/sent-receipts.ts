@@ -1,12 +1,11 @@
-// What this node has told others of the proposals that they had handed on to it. A link that breaks may take
-// a receipt with it; without one the command is applied, and its caller waits in vain for the result. So once
-// the link is up again, the latest ones are said again, before the entries that they speak of. Who has heard
-// them already ignores them.
+// The receipts that this node has sent for proposals which followers forwarded. If a broken link loses a receipt, the
+// command is applied but its caller never gets the result. So the latest receipts are repeated when the link is back,
+// ahead of their entries. A follower ignores a receipt that it already has.
 
 import type { ForwardReceipt, Message } from '../../raft/messages.ts';
 import type { NodeId } from '../../raft/types.ts';
 
-/** One a turn and follower that hands on commands: far more than a link holds that breaks. */
+/** A follower gets at most one receipt a turn, so this is far more than a broken link loses. */
 const KEPT_MAX = 256;
 
 export class SentReceipts {

@@ -131,7 +131,9 @@ function sessionName(id: SessionId): string {
   return SESSION_PREFIX + String(id).padStart(16, '0');
 }
 
-/** Numbers are told by their distance from the newest: most records stay below V8's size for bytes in its heap. */
+/**
+ * Numbers are stored as distances from the newest, which keeps most records small enough for V8's on-heap byte arrays.
+ */
 function encodeSession(session: Session): Uint8Array {
   const { lastUse, highest, slots } = session;
   writer.reset();

@@ -107,7 +107,7 @@ function isPlain(entries: readonly Entry[]): boolean {
   return true;
 }
 
-/** What the proposer of an entry gets that no state machine answers. */
+/** The result for an entry that is no command of the state machine. */
 export function resultOf(entry: Entry): unknown {
   if (entry.kind === 'openSession') return entry.index;
   return entry.kind === 'config' ? entry.config : null;

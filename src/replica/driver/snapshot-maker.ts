@@ -47,7 +47,7 @@ export class SnapshotMaker {
   #imageBytes = 0;
   #taking = false;
   #isWanted = false;
-  /** The file that is being written, for all who want one. */
+  /** The file that is being written; all requests for a snapshot share it. */
   #writing: Promise<SnapshotMeta | null> | null = null;
   /** A follower found the file of this index damaged: by this node's disk, or on its way. */
   #damagedIndex: LogIndex = 0;
@@ -112,14 +112,14 @@ export class SnapshotMaker {
     return this.#damagedIndex;
   }
 
-  /** A follower can go on from it: the log here continues where the snapshot ends. */
+  /** Whether a follower can go on from this snapshot: the log here continues where it ends. */
   isUseful(meta: SnapshotMeta): boolean {
     const { last } = meta;
     if (this.#applier.lacksState || this.#isOfOtherHistory(meta)) return false;
     return last.index >= this.#host.compactedIndex() && last.index !== this.#damagedIndex;
   }
 
-  /** A file that was left, or put here, when a copy of the data was put back. Its index may fit by chance. */
+  /** Detects a snapshot of another history, left over when a backup was put back. Its index may fit by chance. */
   #isOfOtherHistory({ last, marks }: SnapshotMeta): boolean {
     const inFile = marks?.at(-1);
     if (inFile === undefined) return false;
@@ -129,9 +129,9 @@ export class SnapshotMaker {
 
   /** Makes a file for a follower that no present one can help; null when none can be made now. */
   async makeForFollower(): Promise<SnapshotMeta | null> {
-    // Without a state there is nothing to make a file of, and what is left of the last one stays.
+    // A node that has lost its state can make no snapshot, and keeps the remains of its last one.
     if (this.#applier.lacksState) return null;
-    // Files that are of no use take the room of the next one.
+    // Useless files go first, to make room for the new one.
     await this.#removeOld();
     const meta = await this.#writeFile();
     if (meta === null || this.#stopped) return null;
@@ -187,7 +187,7 @@ export class SnapshotMaker {
     await this.#store.removeSnapshotsExcept(stays ? newest.last : null);
   }
 
-  /** Writes a file of the present state; null when none can be made now: whoever needs it asks again. */
+  /** Writes a file of the present state; null when none can be made now, and the request has to be repeated. */
   #writeFile(): Promise<SnapshotMeta | null> {
     this.#writing ??= this.#writeNewFile().finally(() => {
       this.#writing = null;
@@ -228,7 +228,7 @@ export class SnapshotMaker {
     try {
       for await (const piece of content) {
         bytes += piece.length;
-        // Within the loop, because its end lets go of the image, however it comes.
+        // The file is created inside the loop, because leaving the loop releases the image, also on an error.
         writer ??= await this.#store.createSnapshot(meta);
         if (this.#stopped) break;
         await writer.write(piece);
@@ -240,8 +240,7 @@ export class SnapshotMaker {
       this.#imageBytes = bytes;
     } catch (error) {
       const tidied = writer?.abort();
-      // Unless the node goes on without it, it stops at once (rule 5): nothing is acknowledged while the
-      // file is tidied up.
+      // A failure that stops the node must do so at once (rule 5), without waiting for the file's removal.
       if (isFull(error) || isUnkept(error)) await tidied;
       else tidied?.catch(() => {});
       throw error;

@@ -40,7 +40,7 @@ export class SnapshotPause {
     this.#since = null;
   }
 
-  /** Waits as long again as there has been no snapshot. */
+  /** The pause is as long as snapshots have been failing, so it doubles. */
   #begin(level: LogLevel, text: string): void {
     const now = this.#clock.now();
     this.#since ??= now;

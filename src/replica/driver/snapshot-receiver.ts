@@ -81,7 +81,7 @@ export class SnapshotReceiver {
   async #drain(left: SnapshotWriter | null): Promise<void> {
     await left?.abort();
     for (let write = this.#queue.shift(); write !== undefined; write = this.#queue.shift()) {
-      // A chunk that is not answered comes again.
+      // The leader repeats a chunk that gets no answer.
       if (this.#pause.lasts) continue;
       const written = await this.#writeChunk(write).catch(error => this.#giveUp(write, error));
       if (this.#stopped) return;
@@ -94,7 +94,7 @@ export class SnapshotReceiver {
   async #writeChunk(write: SnapshotWrite): Promise<Written> {
     const { offset, data, done } = write;
     const writer = await this.#writerFor(write);
-    // What came before is gone, after a long break for instance. The chunk itself may be intact.
+    // The file does not end where this chunk begins, after a long break for instance. The leader resumes at its end.
     if (writer.offset !== offset) return { next: writer.offset, done: false, ok: true };
     await writer.write(data);
     if (done) {
@@ -105,7 +105,7 @@ export class SnapshotReceiver {
     return { next: offset + data.length, done, ok: true };
   }
 
-  /** Damage that came with the bytes is the sender's, and a full disk can wait; else ours has failed. */
+  /** Damaged bytes are reported to the sender, and a full disk starts a pause. Any other error stops the node. */
   async #giveUp({ meta }: SnapshotWrite, error: unknown): Promise<Written> {
     const isDamaged = error instanceof StorageError && error.code === 'CORRUPT';
     if (!isDamaged && !isFull(error)) throw error;

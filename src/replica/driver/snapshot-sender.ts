@@ -80,10 +80,9 @@ export class SnapshotSender {
   async #serveAll(): Promise<void> {
     for (const [to, request] of this.#requests) {
       this.#requests.delete(to);
-      // A request that is not answered comes again.
+      // The core repeats a request that gets no answer.
       if (!this.#stopped && !this.#applier.restoring) await this.#serve(request);
-      // A request that came meanwhile is the clock's repeat: answered too, it would begin the
-      // transfer anew.
+      // A request that came meanwhile is a repeat after a timeout. Answering it would restart the transfer.
       this.#requests.delete(to);
     }
     this.#serving = false;

@@ -1,5 +1,5 @@
-// A state notes the mark of the last leadership that it has applied (raft/marks.ts). A state that was put
-// beside the log of another history shows by it, even where index and term agree.
+// A state records the mark of the last leadership that it has applied (raft/marks.ts). The mark reveals a state beside
+// the log of another history, even where index and term agree.
 
 import { Marks } from '../../raft/marks.ts';
 import type { Mark, PersistentState } from '../../raft/types.ts';

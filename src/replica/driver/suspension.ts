@@ -1,12 +1,11 @@
-// A machine that is suspended (a closed laptop, a virtual machine that is paused, copied or moved) stands
-// still with its monotonic clock: to its processes no time has passed. The clock on the wall knows better,
-// once the machine goes on. What counts on others for a while, a lease, must ask both.
+// Detects that the machine was suspended: a closed laptop, a paused or moved virtual machine. The monotonic clock
+// stops meanwhile and the wall clock does not, so a lease has to check both.
 
 import type { Clock } from '../../base/clock.ts';
 
 export class Suspension {
   readonly #clock: Clock;
-  /** The clocks may go apart by this much in `windowMs`: clocks on walls are set, a little at a time. */
+  /** The two clocks may drift apart by this much in `windowMs`, because NTP adjusts the wall clock. */
   readonly #toleranceMs: number;
   readonly #windowMs: number;
   #apartMs = 0;
@@ -19,7 +18,7 @@ export class Suspension {
     this.noticed();
   }
 
-  /** The clocks have gone apart; never so when there is only one. */
+  /** Whether the clocks have drifted apart; always false without a wall clock. */
   get isLikely(): boolean {
     return Math.abs(this.#readApart() - this.#apartMs) > this.#toleranceMs;
   }

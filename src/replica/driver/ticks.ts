@@ -1,5 +1,5 @@
-// The core's time: one tick for each interval that has passed, however late the event loop was, and word of
-// it when the machine stood still together with its clock.
+// Gives the core one tick for each interval that has passed, however late the event loop is, and tells it when the
+// machine was suspended.
 
 import type { Clock } from '../../base/clock.ts';
 import type { Input } from '../../raft/io.ts';
@@ -71,8 +71,8 @@ export class Ticks {
   }
 
   /**
-   * Before a read is answered, perhaps under a lease: that must not outlive a pause of the process, and
-   * where nobody can tell whether the machine stood still there is none.
+   * Called before a read, so that no lease outlives a pause of the process. Without a wall clock a suspension can't be
+   * detected, and no lease holds.
    */
   catchUpForRead(): void {
     this.catchUp(this.#clock.now());

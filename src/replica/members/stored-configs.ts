@@ -1,3 +1,5 @@
+// Reads the configurations, with their address books, from a node's log and state machine.
+
 import type { ConfigEntry } from '../../members/address-book.ts';
 import { NO_DATA } from '../../raft/types.ts';
 import type { LogStore } from '../../storage/log-store.ts';

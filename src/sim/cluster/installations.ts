@@ -1,7 +1,8 @@
 // What stands in the settings of each node: written by a person when the node was installed, from what
 // that person knew then, and seldom looked at again.
 
-import type { NodeId } from '../../raft/types.ts';
+import type { ConfigChange, NodeId } from '../../raft/types.ts';
+import type { MemberChange } from '../../replica/members/changes.ts';
 import type { Settings } from '../../replica/settings.ts';
 import { Prng } from '../time/prng.ts';
 import type { Plan } from '../types.ts';
@@ -37,6 +38,13 @@ export class Installations {
 
   addressOf(id: NodeId): string {
     return `node-${id}:${FIRST_PORT + (this.#moves.get(id) ?? 0)}`;
+  }
+
+  /** The changes as an operator asks for them: each new member with its address. */
+  withAddresses(changes: readonly ConfigChange[]): MemberChange[] {
+    return changes.map(({ kind, node }) =>
+      kind === 'remove' ? { kind, node } : { kind, node, address: this.addressOf(node) },
+    );
   }
 
   /** Changes the address of a node in everybody's settings, which are read at the next start. */

@@ -1,5 +1,5 @@
-// How a node begins to run on its simulated machine. Most stacks have a driver with a state machine in
-// it; a workload may bring another assembly of production code (`Workload.launch`).
+// How a node begins to run on its simulated machine. The stack `core` has a bare driver with a state
+// machine; other workloads bring a Replica or a whole node (`Workload.launch`).
 
 import type { KontikiError } from '../../base/errors.ts';
 import type { LogLevel } from '../../base/log.ts';
@@ -7,6 +7,7 @@ import type { RaftConfig } from '../../raft/config.ts';
 import type { Configuration } from '../../raft/types.ts';
 import { Driver } from '../../replica/driver/driver.ts';
 import type { CreateCore } from '../../replica/driver/driver-types.ts';
+import type { ReplicaParts } from '../../replica/replica.ts';
 import type { Identity, LogStore } from '../../storage/log-store.ts';
 import type { SimNetwork } from '../environment/sim-network.ts';
 import type { Plan } from '../types.ts';
@@ -42,32 +43,29 @@ const STARTS_MAX = 1_000_000;
 
 /** Resolves once the node runs; then `incarnation.driver` is set. */
 export async function launchDriver(launch: Launch): Promise<void> {
-  const { member, incarnation, plan, network, workload, openStore } = launch;
+  const { member, incarnation, plan, network, workload, events, openStore } = launch;
   const { process, clock } = incarnation;
   const transport = network.transport(process);
   incarnation.transport = transport;
   const store = await openStore({ clusterId: CLUSTER_ID, nodeId: member.id });
   const machine = workload.createMachine(process, member.id, member.cell);
   const driver = new Driver({
-    raft: launch.raft,
-    tickMs: plan.tickMs,
+    ...driverOptionsOf(launch),
     clock,
     store,
     transport,
     machine,
-    initialConfig: launch.initialConfig,
-    limits: {
-      requestTimeoutMs: plan.requestTimeoutMs,
-      snapshotCount: plan.snapshotCount,
-      snapshotChunkBytes: plan.snapshotChunkBytes,
-      sessionsMax: plan.sessionsMax,
-    },
-    replies: workload.replies,
-    events: launch.events,
-    createCore: launch.createCore,
+    events,
   });
   incarnation.machine = machine;
   incarnation.driver = driver;
   await driver.start();
   if (plan.marksLeaderships === true) driver.useMark(member.id * STARTS_MAX + member.starts);
+}
+
+export function driverOptionsOf(launch: Launch): ReplicaParts['driver'] {
+  const { raft, plan, initialConfig, createCore, workload } = launch;
+  const { tickMs, requestTimeoutMs, snapshotCount, snapshotChunkBytes, sessionsMax } = plan;
+  const limits = { requestTimeoutMs, snapshotCount, snapshotChunkBytes, sessionsMax };
+  return { raft, tickMs, initialConfig, limits, replies: workload.replies, createCore };
 }

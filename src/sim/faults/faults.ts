@@ -367,6 +367,7 @@ export class Faults {
     const { cluster, judge, seed, plan } = this.#parts;
     const isReplaced = Prng.stream(seed, 'empty disk', member.id).chance(plan.emptyDiskShare);
     if (isReplaced && this.#amnesia.replaceDisk(member, this.#parts.hasBirths)) {
+      member.wasWiped = true;
       judge.mark('startedEmpty');
       return `node ${member.id}, which gets an empty one`;
     }

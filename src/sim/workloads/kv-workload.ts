@@ -14,6 +14,8 @@ import { jsonCodec } from '../../node/machine/state-machine.ts';
 import type { NodeId } from '../../raft/types.ts';
 import type { ReplyCodec } from '../../replica/driver/driver-types.ts';
 import type { Machine } from '../../replica/driver/machine.ts';
+import type { Launch } from '../cluster/launch.ts';
+import { hasPlace, Replicas } from '../cluster/replicas.ts';
 import { Prng } from '../time/prng.ts';
 import type { Process } from '../time/process.ts';
 import { HeardKvMachine } from './heard-kv-machine.ts';
@@ -55,6 +57,9 @@ interface Call {
 export class KvWorkload implements Workload {
   /** The whole results: a checker reads them. */
   readonly replies = jsonCodec as ReplyCodec;
+  readonly hands = new Replicas();
+  readonly hasBirths = true;
+  readonly hasPlace = hasPlace;
   readonly #parts: WorkloadParts;
   readonly #history = new HistoryRecorder<KvRequest, KvOutput>();
   readonly #calls: Call[] = [];
@@ -105,7 +110,12 @@ export class KvWorkload implements Workload {
     );
   }
 
+  launch(launch: Launch): Promise<void> {
+    return this.hands.launch(launch);
+  }
+
   begin(surroundings: Surroundings): void {
+    this.hands.begin(surroundings);
     const { judge, leaseShare } = this.#parts;
     const { world, plan } = surroundings;
     this.#watches = new WatchClients({ ...surroundings, judge, truth: this.#truth });

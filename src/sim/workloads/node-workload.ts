@@ -12,6 +12,7 @@ import { isCalm } from '../calm.ts';
 import { Installations } from '../cluster/installations.ts';
 import type { Launch } from '../cluster/launch.ts';
 import type { Incarnation, Member } from '../cluster/member.ts';
+import { hasPlace } from '../cluster/replicas.ts';
 import { AddressWires } from '../environment/address-wires.ts';
 import { Prng } from '../time/prng.ts';
 import type { ClientParts, Crowd } from './clients.ts';
@@ -37,6 +38,7 @@ export type JournalNode = KontikiNode<Journal | JournalInParts>;
 export class NodeWorkload implements Workload {
   readonly replies = jsonCodec as ReplyCodec;
   readonly hasBirths = true;
+  readonly hasPlace = hasPlace;
   readonly truth: JournalTruth;
   readonly hands: OperatorHands = {
     changeMembership: (member, changes, sink) => this.#changeMembership(member, changes, sink),
@@ -165,11 +167,6 @@ export class NodeWorkload implements Workload {
     return this.#installations.move(id);
   }
 
-  /** Who lost its data, or was never there when the cluster was founded, has to wait for others. */
-  hasPlace({ isFounder, shadow }: Member): boolean {
-    return !isFounder || shadow.durable.lastIndex > 0;
-  }
-
   /** The limit of a call without one of its own. */
   timeoutOf(id: NodeId): number {
     return this.#installations.known(id).requestTimeoutMs!;
@@ -180,13 +177,9 @@ export class NodeWorkload implements Workload {
     return this.#clients;
   }
 
-  /** As a person does: with the address of everybody who is new. */
   #changeMembership(member: Member, changes: readonly ConfigChange[], sink: ProposalSink): void {
-    const wishes = changes.map(({ kind, node }) => {
-      return kind === 'remove' ? { kind, node } : { kind, node, address: this.#address(node) };
-    });
     this.nodeOf(member)
-      ?.changeMembership(wishes)
+      ?.changeMembership(this.#installations.withAddresses(changes))
       .then(
         config => sink.applied(config, 0, 0),
         error => this.#failed(member, error, sink),

@@ -1,0 +1,80 @@
+// Nodes as the server runs them: a Replica around the workload's state machine. They found their cluster, keep an
+// address book, reach each other by address and birth, and take back a member that has lost its disk.
+
+import { randomId } from '../../base/clock.ts';
+import { NOBODY } from '../../members/address-book.ts';
+import type { ConfigChange, NodeId } from '../../raft/types.ts';
+import type { ProposalSink, ReadSink } from '../../replica/driver/driver-types.ts';
+import { API_WORDS } from '../../replica/members/texts.ts';
+import { Replica, type ReplicaParts } from '../../replica/replica.ts';
+import { peerList } from '../../replica/settings.ts';
+import { AddressWires } from '../environment/address-wires.ts';
+import type { OperatorHands, Surroundings } from '../workloads/workload.ts';
+import { Installations } from './installations.ts';
+import { CLUSTER_ID, driverOptionsOf, type Launch } from './launch.ts';
+import type { Incarnation, Member } from './member.ts';
+
+export class Replicas implements OperatorHands {
+  #wires!: AddressWires;
+  #installations!: Installations;
+  readonly #replicas = new WeakMap<Incarnation, Replica>();
+
+  begin(surroundings: Surroundings): void {
+    this.#wires = new AddressWires(surroundings.world, surroundings.network);
+    this.#installations = new Installations(surroundings);
+  }
+
+  async launch(launch: Launch): Promise<void> {
+    const { member, incarnation, workload, events } = launch;
+    const parts = await this.#open(launch);
+    const machine = workload.createMachine(incarnation.process, member.id, member.cell);
+    const replica = new Replica(parts, machine, events);
+    this.#replicas.set(incarnation, replica);
+    incarnation.transport = parts.transport;
+    incarnation.machine = machine;
+    incarnation.driver = replica.driver;
+    await replica.start();
+  }
+
+  async #open(launch: Launch): Promise<ReplicaParts> {
+    const { member, incarnation, plan, raft, events } = launch;
+    const { peers, join } = this.#installations.of(member);
+    const address = this.#installations.addressOf(member.id);
+    const identity = { clusterId: CLUSTER_ID, nodeId: member.id };
+    return {
+      store: await launch.openStore({ ...identity, birth: randomId(raft.random) }),
+      transport: this.#wires.endOf(incarnation.process, { ...identity, address }),
+      driver: { ...driverOptionsOf(launch), initialConfig: NOBODY },
+      ...{
+        peers: peerList(peers, member.id),
+        address,
+        join,
+        returns: true,
+        finishesUpgrades: false,
+      },
+      ...{ clock: incarnation.clock, random: raft.random, log: events.log, words: API_WORDS },
+      requestTimeoutMs: plan.requestTimeoutMs,
+    };
+  }
+
+  changeMembership(
+    { incarnation }: Member,
+    changes: readonly ConfigChange[],
+    sink: ProposalSink,
+  ): void {
+    const { membership } = this.#replicas.get(incarnation!)!;
+    membership.change(this.#installations.withAddresses(changes)).then(
+      config => sink.applied(config, 0, 0),
+      error => sink.failed(error),
+    );
+  }
+
+  transferLeadership({ driver }: Member, to: NodeId, sink: ReadSink): void {
+    driver!.transferLeadership(to, sink);
+  }
+}
+
+/** A node that has lost its data, or a founder that missed the founding, can't take part before the others let it in. */
+export function hasPlace({ isFounder, wasWiped, shadow }: Member): boolean {
+  return !(isFounder || wasWiped) || shadow.durable.lastIndex > 0;
+}

@@ -23,7 +23,7 @@ import { Reminder } from './reminder.ts';
 
 type State =
   /** The transport may listen already, but the disk is not read: the node must not pass for an empty founder. */
-  | { readonly kind: 'starting' }
+  | { readonly kind: 'starting'; readonly met: Map<NodeId, Introduction> }
   | { readonly kind: 'asking'; readonly admission: Admission }
   | { readonly kind: 'member'; readonly member: Member }
   /** Another process with the same data is connected to the cluster. */
@@ -33,13 +33,15 @@ type State =
 
 /** A process stays aside for this long, to twice as long, so that two copies do not return together. */
 const ASIDE_MS = 2500;
+/** Handshakes that are kept until the disk is read. Further peers are heard when they dial again. */
+const MET_EARLY_MAX = 64;
 
 export class MembersCore {
   /** Random for each start: it tells two processes with the same data apart. */
   readonly run: number;
   readonly #node: Context;
   readonly #reminder = new Reminder();
-  #state: State = { kind: 'starting' };
+  #state: State = { kind: 'starting', met: new Map() };
 
   constructor(settings: MembersSettings) {
     this.#node = new Context(settings);
@@ -157,11 +159,13 @@ export class MembersCore {
   #start(stored: Stored): void {
     const node = this.#node;
     if (isForeign(stored.configs, stored.appliedIndex)) return node.emit({ kind: 'foreignState' });
+    const metEarly = this.#state.kind === 'starting' ? this.#state.met : [];
     this.#readBook(stored);
     this.#state = { kind: 'asking', admission: new Admission(node, stored.lacksState) };
     this.#bookChanged();
     this.#decide();
     if (stored.recovery?.of === this.cluster) this.#member?.recovered.recall(stored.recovery);
+    for (const [peer, theirs] of metEarly) this.#met(peer, theirs, null);
     this.#tick();
   }
 
@@ -193,7 +197,9 @@ export class MembersCore {
     const state = this.#state;
     // A peer that stands aside may be a copy, whose address must not be taken for the member's.
     if (refusal === 'aside') return;
-    if (state.kind === 'asking') {
+    if (state.kind === 'starting') {
+      if (state.met.size < MET_EARLY_MAX) state.met.set(peer, theirs);
+    } else if (state.kind === 'asking') {
       state.admission.heard(peer, theirs);
       this.#decide();
     } else if (state.kind === 'member') {

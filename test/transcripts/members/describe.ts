@@ -1,0 +1,54 @@
+// The lines of a transcript.
+
+import type { Page } from '../../../src/members/address-book.ts';
+import type { Effect } from '../../../src/members/io.ts';
+import type { Notice, Wait } from '../../../src/members/notices.ts';
+import type { PeerAddress } from '../../../src/wire/introduction.ts';
+
+export function homeOf(id: number): string {
+  return `home-${id}`;
+}
+
+/** Null for what a transcript leaves out, or shows by its result. */
+export function describeEffect(effect: Effect): string | null {
+  switch (effect.kind) {
+    case 'dial':
+      return `dials ${effect.peers.map(describePeer).join(' ') || 'no peer'}`;
+    case 'found':
+      return 'writes the first entry';
+    case 'abstain':
+      return effect.abstains ? 'abstains from elections' : 'votes again';
+    case 'keep':
+      return effect.recovery === null ? 'removes its note' : 'notes the recovery on its disk';
+    case 'tell':
+      return effect.notice.code === 'waits' ? null : `logs: ${describeFacts(effect.notice)}`;
+    case 'removed':
+      return `ends: removed, says its ${effect.by}`;
+    case 'foreignState':
+      return 'ends: its state is of another cluster';
+    default:
+      return null;
+  }
+}
+
+export function describeFacts({ code, ...facts }: Notice | Wait): string {
+  const shown = (value: unknown) =>
+    Array.isArray(value) ? value.map(item => item.id ?? item).join(' ') || 'none' : value;
+  return [code, ...Object.entries(facts).map(([name, value]) => `${name} ${shown(value)}`)].join(
+    ', ',
+  );
+}
+
+export function describePage({ index, config, members, wishes }: Page): string {
+  const peer = (id: number) => describePeer({ id, ...(members.get(id) ?? wishes.get(id))! });
+  const lists: [string, readonly number[]][] = Object.entries({
+    ...config,
+    wished: [...wishes.keys()],
+  });
+  const filled = lists.filter(([, ids]) => ids.length > 0);
+  return `entry ${index}: ${filled.map(([name, ids]) => `${name} ${ids.map(peer).join(' ')}`).join(', ')}`;
+}
+
+function describePeer({ id, address }: PeerAddress): string {
+  return address === homeOf(id) ? `${id}` : `${id}@${address}`;
+}

@@ -1,0 +1,12 @@
+// `npx vitest run test/transcripts --update` writes down what the nodes do now: read the difference.
+
+import { readdirSync, readFileSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { play } from './play.ts';
+
+for (const file of readdirSync(import.meta.dirname).filter(name => name.endsWith('.txt'))) {
+  test(`the members do what ${file} says`, async () => {
+    const played = await play(readFileSync(new URL(file, import.meta.url), 'utf8'));
+    await expect(played).toMatchFileSnapshot(file);
+  });
+}

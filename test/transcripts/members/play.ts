@@ -1,0 +1,111 @@
+// Plays a transcript of the members' core. Lines that begin with `>` are commands, several separated by `;`. Three
+// seconds pass after each line, and below it stands what each node did. `>>` sets the scene without showing that.
+
+import { bookData } from '../../../src/members/address-book.ts';
+import type { Actor } from './actor.ts';
+import { describePage, homeOf } from './describe.ts';
+import { recover } from './recover.ts';
+import { Stage } from './stage.ts';
+
+type Options = ReadonlyMap<string, string>;
+type Command = (stage: Stage, names: string[], options: Options) => unknown;
+
+const LINE_MS = 3000;
+
+const COMMANDS: Readonly<Record<string, Command>> = {
+  // Machines. `start` and `listen` take the options join, rejoin, at=ADDRESS and peers=1,2.
+  founders: (stage, names) => {
+    stage.founders = names.map(Number);
+  },
+  start: each((stage, name, options) => stage.boot(name, options).readDisk()),
+  listen: each((stage, name, options) => stage.boot(name, options)),
+  'read-disk': each((stage, name) => stage.actor(name).readDisk()),
+  'start-with-other-secret': each(startUnreadable),
+  stop: each((stage, name) => stage.stop(name)),
+  pause: each((stage, name) => (stage.actor(name).backlog = [])),
+  resume: each((stage, name) => resume(stage.actor(name))),
+  wait: (stage, [seconds]) => stage.pass(1000 * Number(seconds)),
+  show: each((stage, name) => show(stage.actor(name))),
+  // Disks.
+  wipe: each((stage, name) => stage.disks.delete(name)),
+  'copy-disk': (stage, [from, to]) => stage.disks.set(to!, structuredClone(stage.disk(from!))),
+  'copy-state': (stage, [from, to]) => (stage.disk(to!).state = stage.disk(from!).log.at(-1)!),
+  'lose-state': each((stage, name) => (stage.disk(name).state = 'lost')),
+  recover: (stage, [name]) => recover(stage, name!),
+  // Raft. The first name of `add` and `remove` is the leader.
+  elect: each((stage, name) => stage.elect(stage.actor(name))),
+  limit: each((stage, name, options) => stage.limits.set(name, Number(options.get('entry')))),
+  unlimit: each((stage, name) => stage.limits.delete(name)),
+  'restore-snapshot': each((stage, name, options) => {
+    const entry = stage.disk(name).log[Number(options.get('entry')) - 1]!;
+    stage.actor(name).step({ kind: 'restored', entry });
+  }),
+  add: (stage, [leader, name]) => {
+    const wish = {
+      address: homeOf(Number(name)),
+      birth: stage.disks.get(name!)?.birth ?? 0,
+      votes: true,
+    };
+    const actor = stage.actor(leader!);
+    const data = bookData(actor.core.book.newest, undefined, new Map([[Number(name), wish]]));
+    actor.propose({ changes: [], data });
+  },
+  remove: (stage, [leader, ...names]) => {
+    const actor = stage.actor(leader!);
+    const changes = names.map(name => ({ kind: 'remove', node: Number(name) }) as const);
+    const gone = new Map(changes.map(({ node }) => [node, null]));
+    actor.propose({ changes, data: bookData(actor.core.book.newest, gone, gone) });
+  },
+};
+
+/** The text with what the nodes do now; equal to what was given if they do what it says. */
+export async function play(text: string): Promise<string> {
+  const stage = new Stage();
+  const lines: string[] = [];
+  for (const line of text.split('\n').filter(line => !line.startsWith(' '))) {
+    if (line.startsWith('>')) await playLine(stage, line.replace(/^>+/, ''));
+    const said = stage.lines.splice(0);
+    lines.push(line, ...(line.startsWith('>>') ? [] : said));
+  }
+  return lines.join('\n');
+}
+
+async function playLine(stage: Stage, line: string): Promise<void> {
+  for (const part of line.split(';')) {
+    const [verb = '', ...words] = part.trim().split(' ');
+    const command = COMMANDS[verb];
+    if (command === undefined) throw new Error(`there is no command ${verb}`);
+    const options = new Map(words.map(word => word.split('=') as [string, string]));
+    await command(
+      stage,
+      words.filter(word => /^\d/.test(word)),
+      options,
+    );
+    stage.deliver();
+  }
+  stage.pass(LINE_MS);
+  for (const actor of stage.actors.values()) actor.sayWait();
+}
+
+function each(run: (stage: Stage, name: string, options: Options) => unknown): Command {
+  return (stage, names, options) => names.map(name => run(stage, name, options));
+}
+
+/** A process that listens at the member's address, and whose introduction the others can't read. */
+function startUnreadable({ network }: Stage, name: string): void {
+  const nodeId = Number(name);
+  const transport = network.transport({ clusterId: 1, nodeId, address: homeOf(nodeId) });
+  void transport.start({ receive() {}, unreachable() {} });
+}
+
+function resume(actor: Actor): void {
+  const backlog = actor.backlog ?? [];
+  actor.backlog = null;
+  for (const input of backlog) actor.step(input);
+}
+
+function show(actor: Actor): void {
+  const linked = actor.transport.links().filter(({ state }) => state === 'connected');
+  const links = linked.map(({ id }) => id).join(' ') || 'no peer';
+  actor.say(`has ${describePage(actor.core.book.newest)}; linked with ${links}`);
+}

@@ -22,8 +22,10 @@ export interface TurnHost {
 const LOCK = 'locks/snapshot';
 const HARMLESS_PART = 1 / 4;
 /** The log grows while a node waits, so after this long it makes its snapshot out of turn. */
-const WAIT_MS = 120_000;
-const TTL_MS_MIN = 10_000;
+const WAIT_MS = 600_000;
+/** A node can't renew the lock during its pause, which on a busy machine is many times as long as expected. */
+const TTL_MS_MIN = 30_000;
+const PAUSE_FACTOR = 20;
 
 type State =
   | { readonly is: 'idle' | 'waiting' }
@@ -59,7 +61,7 @@ export class SnapshotTurn {
     const harmlessMs = host.electionMs * HARMLESS_PART;
     const ms = host.canTakeTurns() ? host.expectedMs(harmlessMs) : 0;
     if (ms < harmlessMs) return true;
-    void this.#standInLine(Math.min(TTL_MS_MIN + Math.ceil(4 * ms), WAIT_MS));
+    void this.#standInLine(Math.min(TTL_MS_MIN + Math.ceil(PAUSE_FACTOR * ms), WAIT_MS));
     return false;
   }
 

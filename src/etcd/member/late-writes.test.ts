@@ -86,3 +86,24 @@ test('so many bytes are under way at a time, and the others follow as these are 
   }
   expect(store.refused).toEqual([]);
 });
+
+test('a small write passes large ones that wait, and then they go one at a time', () => {
+  const { late, store, write, pass } = setup();
+  const underWay: LateWrite[] = [];
+  for (let i = 0; i < 20; i++) {
+    const large: LateWrite = {
+      ...write(i),
+      bytes: 1024 * 1024,
+      propose: () => void underWay.push(large),
+    };
+    late.begin(large);
+  }
+  store.room = 1;
+  late.begin(write(99));
+  expect(store.done).toEqual([99]);
+  for (const large of underWay.splice(0)) late.done(large);
+  pass(10);
+  expect(underWay).toHaveLength(1);
+  for (let i = 0; i < 10; i++) pass(10);
+  expect(underWay).toHaveLength(8);
+});

@@ -3,7 +3,8 @@
 // down, not refused. Refused is who has waited for too long, or would wait in too long a line.
 //
 // So many bytes as can be written in a moment are under way at a time: hundreds of large writes at once would be one
-// write of the log that takes longer than their callers, or the other members, are ready to wait.
+// write of the log that takes longer than their callers, or the other members, are ready to wait. While there are
+// small writes the bound is lower, and they pass large ones that wait only for it.
 
 import { getHeapStatistics } from 'node:v8';
 import type { ServerCall } from '../../grpc/calls.ts';
@@ -12,6 +13,10 @@ import type { TurnWork } from './turn-work.ts';
 const LOOK_MS = 10;
 const WAIT_MS_MAX = 30_000;
 const UNDER_WAY_BYTES_MAX = 8 * 1024 * 1024;
+const BESIDE_SMALL_BYTES_MAX = 512 * 1024;
+const SMALL_BYTES_MAX = 16 * 1024;
+/** The next small write is expected for this long after the last one. */
+const SMALL_MS = 50;
 const LINE_BYTES_MAX = Math.min(512 * 1024 * 1024, getHeapStatistics().heap_size_limit / 4);
 /** Tried at a time: half as many when some of them come back, else twice as many. */
 const TRIED_MAX = 256;
@@ -48,6 +53,9 @@ export class LateWrites {
   readonly #line: LateWrite[] = [];
   #bytes = 0;
   #underWayBytes = 0;
+  #largeBytes = 0;
+  #smallWaiting = 0;
+  #smallUntil = 0;
   #nextNumber = 0;
   #tries = 1;
   /** Since the last tries. */
@@ -59,6 +67,7 @@ export class LateWrites {
     this.#work = work;
     this.#hasRoom = hasRoom;
     this.#clock = clock;
+    work.isWriting = () => this.#expectsSmall;
   }
 
   get waiting(): number {
@@ -67,23 +76,44 @@ export class LateWrites {
 
   /** Proposes a write, unless it has to wait. */
   begin(write: LateWrite): void {
-    if (this.#line.length > 0 || !this.#isOpen) return this.#wait(write);
-    this.#underWayBytes += write.bytes;
+    if (isSmall(write)) this.#smallUntil = this.#clock.now() + SMALL_MS;
+    if (!this.#isNext(write) || !this.#isOpenFor(write)) return this.#wait(write);
+    this.#count(write, 1);
     write.propose();
   }
 
   done(write: LateWrite): void {
-    this.#underWayBytes -= write.bytes;
+    this.#count(write, -1);
+    if (!isSmall(write)) this.#tryNext(1);
   }
 
   cameBack(write: LateWrite): void {
-    this.done(write);
+    this.#count(write, -1);
     this.#cameBack += 1;
     this.#wait(write);
   }
 
-  get #isOpen(): boolean {
-    return this.#underWayBytes < UNDER_WAY_BYTES_MAX && this.#hasRoom();
+  get #expectsSmall(): boolean {
+    return this.#clock.now() < this.#smallUntil;
+  }
+
+  /** Small writes pass only while a large one is under way, so that they can't keep large ones out for ever. */
+  #isNext(write: LateWrite): boolean {
+    return (
+      this.#line.length === 0 ||
+      (isSmall(write) && this.#smallWaiting === 0 && this.#largeBytes > 0)
+    );
+  }
+
+  #isOpenFor(write: LateWrite): boolean {
+    const ahead = this.#underWayBytes - (isSmall(write) ? this.#largeBytes : 0);
+    if (ahead >= UNDER_WAY_BYTES_MAX || !this.#hasRoom()) return false;
+    return isSmall(write) || this.#largeBytes < BESIDE_SMALL_BYTES_MAX || !this.#expectsSmall;
+  }
+
+  #count(write: LateWrite, sign: 1 | -1): void {
+    this.#underWayBytes += sign * write.bytes;
+    if (!isSmall(write)) this.#largeBytes += sign * write.bytes;
   }
 
   #wait(write: LateWrite): void {
@@ -114,12 +144,18 @@ export class LateWrites {
     this.#tries = this.#cameBack === 0 ? 2 * this.#tries : Math.max(1, this.#tries >> 1);
     this.#tries = Math.min(this.#tries, TRIED_MAX);
     this.#cameBack = 0;
-    for (let i = 0; i < this.#tries && this.#isOpen; i++) this.#take(1).forEach(this.#tryAgain);
+    this.#tryNext(this.#tries);
+  }
+
+  #tryNext(count: number): void {
+    for (let i = 0; i < count && this.#line.length > 0 && this.#isOpenFor(this.#line[0]!); i++) {
+      this.#take(1).forEach(this.#tryAgain);
+    }
   }
 
   readonly #tryAgain = (write: LateWrite): void => {
     if (write.call.ended) return;
-    this.#underWayBytes += write.bytes;
+    this.#count(write, 1);
     this.#work.begin(write.call.connection, () => write.propose());
   };
 
@@ -130,7 +166,12 @@ export class LateWrites {
   }
 
   #hold({ call, bytes }: LateWrite, sign: 1 | -1): void {
+    if (isSmall({ bytes })) this.#smallWaiting += sign;
     this.#bytes += sign * bytes;
     call.connection.holdWaiting(sign * bytes);
   }
+}
+
+function isSmall({ bytes }: Pick<LateWrite, 'bytes'>): boolean {
+  return bytes <= SMALL_BYTES_MAX;
 }

@@ -85,6 +85,16 @@ describe('the work of a turn', () => {
     expect(work.hasTimeFor(caller())).toBe(true);
   });
 
+  test('is short for long jobs beside writes, but as long as all else took', () => {
+    const { work, turn, spend } = setup();
+    work.goOn(caller(), job('list', 100, [], spend));
+    expect(turn()).toBe(8);
+    work.isWriting = () => true;
+    expect(turn()).toBe(0.5);
+    spend(3);
+    expect(turn()).toBe(3);
+  });
+
   test('goes around the callers, and of one caller one job after another', () => {
     const { work, turn, spend } = setup();
     const log: string[] = [];

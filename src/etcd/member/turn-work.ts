@@ -8,6 +8,8 @@
 
 /** Each turn: a fraction of the time between two heartbeats. */
 const TURN_MS = 8;
+/** A write takes four turns, so beside one, long work has only this much of each, or as much as the rest took. */
+const BESIDE_WRITES_MS = 0.25;
 /** When all that waits is held up by slow readers, they are looked at again after this time. */
 const HELD_UP_MS = 10;
 
@@ -40,6 +42,9 @@ const SYSTEM: TurnWorkClock = {
 };
 
 export class TurnWork {
+  /** Whether a caller waits for a write, or did a moment ago. */
+  isWriting: () => boolean = () => false;
+  #jobsEndedAt = 0;
   readonly #clock: TurnWorkClock;
   /** What has not begun, and what goes on, by caller; the callers in the order of their turns. */
   readonly #requests = new Map<object, (() => void)[]>();
@@ -117,10 +122,17 @@ export class TurnWork {
     // Whoever asks after this, but before the next turn, has what is left.
     this.#endsAt = startedAt + TURN_MS;
     this.#runRequests(startedAt + (this.#jobs.size > 0 ? TURN_MS / 2 : TURN_MS));
-    const hasWorked = this.#runJobs(startedAt + TURN_MS);
+    const hasWorked = this.#runJobs(Math.min(startedAt + TURN_MS, this.#fairEnd()));
+    this.#jobsEndedAt = this.#clock.now();
     if (this.#requests.size > 0 || hasWorked || this.#jobs.size === 0) return this.#schedule();
     this.#endsAt = 0;
     this.#clock.later(() => this.#schedule(), HELD_UP_MS);
+  }
+
+  #fairEnd(): number {
+    if (!this.isWriting()) return Number.POSITIVE_INFINITY;
+    const now = this.#clock.now();
+    return now + Math.max(BESIDE_WRITES_MS, now - this.#jobsEndedAt);
   }
 
   #runRequests(until: number): void {

@@ -5,6 +5,8 @@ import { Status, StatusError } from './status.ts';
 
 export const MESSAGE_PREFIX_BYTES = 5;
 const FIRST_ALLOCATION_BYTES = 16 * 1024;
+/** Memory for each byte that has come. The first frame of a message of 100 kB makes room for all of it. */
+const GROWTH = 8;
 
 /** Throws the error a peer sees when it sends a message over the limit; the text is gRPC's own. */
 export function checkMessageBytes(length: number, bytesMax: number): void {
@@ -72,7 +74,7 @@ export class MessageReader {
   #makeRoom(size: number): void {
     const need = this.#have + size;
     if (need <= this.#buffer.length) return;
-    const wanted = Math.max(need, this.#buffer.length * 2, FIRST_ALLOCATION_BYTES);
+    const wanted = Math.max(need * GROWTH, FIRST_ALLOCATION_BYTES);
     const buffer = new Uint8Array(Math.min(this.#length, wanted));
     buffer.set(this.#buffer.subarray(0, this.#have));
     this.#buffer = buffer;

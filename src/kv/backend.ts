@@ -7,6 +7,7 @@
 // in the background, because the Raft log already holds every command; flush() waits for it.
 
 import type { Cursor } from './cursor.ts';
+import type { RecentKvs } from './recent-kvs.ts';
 
 export const Table = {
   /** Revision -> change. The only place where values are. */
@@ -42,6 +43,8 @@ export interface Count {
 }
 
 export interface View {
+  /** Of the database that is viewed; none where a read costs no more than a look into a cache. */
+  readonly recent?: RecentKvs | undefined;
   /** The caller may keep the bytes; they never change. Undefined when there is no such key. */
   get(table: Table, key: Uint8Array): Uint8Array | undefined;
   /** As get(), but the bytes are good only until the next call of this view. */

@@ -71,6 +71,24 @@ export function prefixEnd(prefix: Uint8Array): Uint8Array | null {
   return end;
 }
 
+/** Room that a backend may use behind a large record, for its checksum. */
+export const SPARE_BYTES = 4;
+const spared = new WeakSet<Uint8Array>();
+
+/** Declares that the SPARE_BYTES behind a record from a RecordWriter were reserved with it and are unused. */
+export function spare(record: Uint8Array): void {
+  if (record.length > SLAB_RECORD_BYTES_MAX) spared.add(record);
+}
+
+/** The bytes and SPARE_BYTES more, in the same memory if spare() has allowed it; that is granted once. */
+export function withSpareBytes(bytes: Uint8Array): Uint8Array {
+  const length = bytes.length + SPARE_BYTES;
+  if (spared.delete(bytes)) return new Uint8Array(bytes.buffer, bytes.byteOffset, length);
+  const copy = new Uint8Array(length);
+  copy.set(bytes);
+  return copy;
+}
+
 /** Writes records one after another; each is a slice of a buffer shared with its neighbours. */
 export class RecordWriter {
   #slab = new Uint8Array(SLAB_BYTES);

@@ -20,7 +20,7 @@ import {
   EveryKeyCursor,
   kvAt,
   kvOfEntryAt,
-  newestKv,
+  listedKv,
   rangeBound,
 } from './version-reader.ts';
 
@@ -144,7 +144,7 @@ export class RangeJob {
   #take(cursor: Cursor): number {
     const { isNewest, revision } = this.#plan;
     const kv = isNewest
-      ? newestKv(this.#view, cursor.value)
+      ? listedKv(this.#view, cursor.value)
       : kvOfEntryAt(this.#view, cursor.value, revision);
     if (kv === undefined) return 1;
     const cost = 1 + Math.floor(kv.length / BYTES_PER_READ);

@@ -11,7 +11,7 @@
 // Compaction removes records from old ends of chains only, and no walk for a readable revision
 // steps onto a removed one: it ends at the first record at or below that revision.
 
-import { EMPTY, RecordReader, RecordWriter } from './bytes.ts';
+import { EMPTY, RecordReader, RecordWriter, SPARE_BYTES, spare } from './bytes.ts';
 
 export const REVISION_BYTES = 10;
 const MAIN_BYTES = 6;
@@ -173,7 +173,12 @@ export function writeRecord(
 ): WrittenRecord {
   const anchorBytes = 1 + entry.anchors.length * VARINT_BYTES_MAX;
   writer.begin(
-    REVISION_BYTES + 1 + POINTER_BYTES_MAX + anchorBytes + kvBytesMax(key.length, value.length),
+    REVISION_BYTES +
+      1 +
+      POINTER_BYTES_MAX +
+      anchorBytes +
+      kvBytesMax(key.length, value.length) +
+      SPARE_BYTES,
   );
   writer.ordered(entry.main, MAIN_BYTES);
   writer.ordered(entry.sub, SUB_BYTES);
@@ -185,6 +190,7 @@ export function writeRecord(
   }
   const keyStart = writeKeyValue(key, value, entry);
   const logValue = writer.end(REVISION_BYTES);
+  spare(logValue);
   return {
     logKey: writer.slice(0, REVISION_BYTES),
     logValue,

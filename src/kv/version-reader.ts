@@ -47,6 +47,17 @@ export function newestKv(view: View, entryBytes: Uint8Array): Uint8Array {
   throw new BackendError(text, { diskProblem: 'damaged' });
 }
 
+/** As newestKv(), for ranges: the same ones are mostly read again and again. */
+export function listedKv(view: View, entryBytes: Uint8Array): Uint8Array {
+  decodeEntry(entryBytes, entry);
+  const { recent } = view;
+  const known = recent?.get(entry.main, entry.sub);
+  if (known !== undefined) return known;
+  const kv = newestKv(view, entryBytes);
+  recent?.offer(entry.main, entry.sub, kv);
+  return kv;
+}
+
 /** Walks the chain of an index entry back to what was in force at `revision`. */
 export function kvOfEntryAt(
   view: View,

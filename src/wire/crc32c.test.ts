@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { crc32c, crc32cZeros, ZEROS_MAX } from './crc32c.ts';
+import { folded } from './fold.ts';
 
 /** One bit at a time, straight from the definition. */
 function slowly(bytes: Uint8Array): number {
@@ -40,6 +41,18 @@ test('zeros of any number are skipped to the checksum that reading them would gi
   for (const before of [0, 1, 0x8a91_36aa, 0xffff_ffff]) {
     for (let count = 0; count <= ZEROS_MAX; count++) {
       expect(crc32cZeros(count, before)).toBe(crc32c(zeros, 0, count, before));
+    }
+  }
+});
+
+test('large arrays are folded, and agree with the definition around every border', () => {
+  const bytes = Uint8Array.from({ length: 60_000 }, (_, i) => Math.imul(i, i + 0x9e37_79b1) >>> 13);
+  expect(folded(bytes, 0)).toHaveLength(3344);
+  for (const border of [5120, 2 * 3344, 24_576 + 3344, 2 * 24_576 + 3344]) {
+    for (let length = border - 17; length <= border + 17; length++) {
+      const from = length % 7;
+      const whole = slowly(bytes.subarray(0, from + length));
+      expect(crc32c(bytes, from, from + length, crc32c(bytes, 0, from))).toBe(whole);
     }
   }
 });

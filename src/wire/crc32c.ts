@@ -1,8 +1,13 @@
 // CRC-32C (Castagnoli), the checksum of frames, log batches and snapshot blocks. It runs over every
-// byte that is logged or sent, so it takes sixteen bytes a step from sixteen tables (64 KiB).
+// byte that is logged or sent, so it takes sixteen bytes a step from sixteen tables (16 KiB), and
+// large arrays are folded first.
+
+import { folded, WORD_BYTES } from './fold.ts';
 
 const POLYNOMIAL = 0x82f63b78;
 const SLICES = 16;
+/** Below this, folding saves less than it costs. */
+const FOLDED_BYTES_MIN = 5 * 1024;
 
 /** Table k at offset 256*k: the effect of a byte that is followed by k zero bytes. */
 const TABLE = buildTable();
@@ -26,6 +31,14 @@ function buildTable(): Int32Array {
  * the bytes of both had been one array.
  */
 export function crc32c(bytes: Uint8Array, from = 0, to = bytes.length, previous = 0): number {
+  if (to - from < FOLDED_BYTES_MIN) return byTables(bytes, from, to, previous);
+  const end = to - ((to - from) % WORD_BYTES);
+  const short = folded(bytes.subarray(from, end), ~previous);
+  if (short === null) return byTables(bytes, from, to, previous);
+  return byTables(bytes, end, to, byTables(short, 0, short.length, ~0));
+}
+
+function byTables(bytes: Uint8Array, from: number, to: number, previous: number): number {
   const t = TABLE;
   let crc = ~previous;
   let i = from;

@@ -50,7 +50,7 @@ export class FrameSplitter {
     let at = this.#held > 0 ? this.#complete(chunk, onFrame) : 0;
     while (chunk.length - at >= FRAME_HEADER_BYTES) {
       const end = at + FRAME_HEADER_BYTES + this.#bodyLength(chunk, at);
-      if (end > chunk.length) break;
+      if (end > chunk.length) return this.#hold(chunk, at, chunk.length, end - at);
       onFrame(checkedBody(chunk, at, end));
       at = end;
     }

@@ -10,6 +10,7 @@ import { ownCommand } from '../terminal/own-command.ts';
 import { CliError, reporting } from '../terminal/report.ts';
 import { StopSignals } from '../terminal/signals.ts';
 import { styleFor } from '../terminal/style.ts';
+import { collectSeldom } from './garbage.ts';
 import { nodeFailureReport } from './node-advice.ts';
 import { openLog } from './open-log.ts';
 import { type ServeSettings, serveSettings } from './serve-config.ts';
@@ -35,6 +36,7 @@ async function run(context: CliContext, settings: ServeSettings): Promise<void> 
   for (const warning of settings.warnings) logger.warn(warning);
   const signals = new StopSignals(logger);
   logUncaught(logger);
+  collectSeldom();
   try {
     const server = await start(settings, logger);
     logger.info('serving clients', { urls: server.clientUrls });

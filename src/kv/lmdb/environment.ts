@@ -25,6 +25,7 @@ import type { RootDatabase } from 'lmdb';
 import { canSyncDirectories } from '../../base/platform.ts';
 import { BackendError, type BackendSize, NOWHERE, type Position, TABLE_COUNT } from '../backend.ts';
 import type { Overlay } from '../overlay.ts';
+import { RecentKvs } from '../recent-kvs.ts';
 import { type Changes, ChangeWalk, type PhysicalChange, readBlob } from './blobs.ts';
 import { newerDatabase, openFailure, openRoot } from './file.ts';
 import { LayerWriter, POSITION_KEY, positionIn, VOID_KEY } from './layer-writer.ts';
@@ -94,6 +95,7 @@ export class LmdbEnvironment {
   readonly #writer: LayerWriter;
   #users = 1;
   #views = 0;
+  readonly #recent = new RecentKvs();
   #closed: Promise<void> | null = null;
 
   /** With `isDurable` false nothing is on the disk before sync(): for a state that nobody relies on before. */
@@ -131,6 +133,7 @@ export class LmdbEnvironment {
 
   view(): LmdbView {
     const view = new LmdbView(this.#root, this.#tables, {
+      recent: this.#recent,
       released: () => this.#views--,
       damaged: error => {
         if (this.damage === null) markDamaged(this.path, error);

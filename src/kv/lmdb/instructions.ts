@@ -13,6 +13,7 @@
 
 import type { RootDatabase } from 'lmdb';
 import * as lmdb from 'lmdb';
+import { withSpareBytes } from '../bytes.ts';
 import { SEAL_BYTES, sealOf, writeSeal } from './seal.ts';
 
 const PUT = 15;
@@ -83,8 +84,7 @@ export class InstructionList {
       writeSeal(seal, bytes, this.#valuesFrom);
       addresses[at >>> 3] = this.#copy(value);
     } else {
-      const record = new Uint8Array(size);
-      record.set(value);
+      const record = withSpareBytes(value);
       writeSeal(seal, record, value.length);
       addresses[at >>> 3] = this.#keep(record);
     }

@@ -8,11 +8,28 @@ import { endianness } from 'node:os';
 import { BackendError } from '../backend.ts';
 
 export const SEAL_BYTES = 4;
-const MULTIPLIER = 0x9e37_79b1;
+/** Signed, so that V8 keeps it as an integer and converts nothing in the loops. */
+const MULTIPLIER = 0x9e37_79b1 | 0;
+/** From here on a view that reads whole words pays for its making. */
+const VIEWED_BYTES_MIN = 1024;
 const IS_LITTLE_ENDIAN = endianness() === 'LE';
 
 export function sealOf(key: Uint8Array, value: Uint8Array): number {
-  return mixed(value, 0, value.length, seedOf(key, value.length));
+  const seed = seedOf(key, value.length);
+  return value.length < VIEWED_BYTES_MIN
+    ? mixed(value, 0, value.length, seed)
+    : mixedLarge(value, seed);
+}
+
+function mixedLarge(value: Uint8Array, seed: number): number {
+  const view = new DataView(value.buffer, value.byteOffset, value.length);
+  const whole = value.length & ~3;
+  let seal = seed | 0;
+  for (let i = 0; i < whole; i += 4) {
+    seal = Math.imul(seal ^ view.getInt32(i, true), MULTIPLIER);
+    seal = (seal << 13) | (seal >>> 19);
+  }
+  return mixed(value, whole, value.length, seal);
 }
 
 /**

@@ -66,7 +66,7 @@ interface EntryIterator {
   return?(): unknown;
 }
 
-export interface ViewOwner {
+export interface ViewOwner extends Pick<View, 'recent'> {
   /** Called after the last use of a view. */
   released(): void;
   /** Called when something that was read is not what was written. The reader hears of it as well. */
@@ -102,6 +102,10 @@ export class LmdbView implements View {
     if (this.#uses > 0) return;
     this.#transaction.done();
     this.#owner.released();
+  }
+
+  get recent(): View['recent'] {
+    return this.#owner.recent;
   }
 
   get(table: Table, key: Uint8Array): Uint8Array | undefined {

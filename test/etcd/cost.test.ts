@@ -1,0 +1,94 @@
+// What a put and a range cost three members, counted: memory that is asked for, writes and reads. No clock decides.
+
+import fs from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { serveSettings } from '../../src/cli/serve/serve-config.ts';
+import { EtcdClient } from '../../src/client/index.ts';
+import { EtcdServer } from '../../src/etcd/server.ts';
+import { LmdbView } from '../../src/kv/lmdb/view.ts';
+import { SendBuffer } from '../../src/transport/tcp-send-buffer.ts';
+import { freePorts, removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
+import { until } from '../support/process-wait.ts';
+
+const QUIET = { debug() {}, info() {}, warn() {}, error() {} };
+const PUTS = 40;
+const directory = temporaryDirectory();
+let servers: EtcdServer[];
+let client: EtcdClient;
+
+beforeAll(async () => {
+  const urls = (await freePorts(6)).map(port => `http://127.0.0.1:${port}`);
+  const flags = (i: number) => [
+    ...[`--name=n${i}`, `--data-dir=${join(directory, `${i}`)}`, '--election-timeout=3000'],
+    ...[`--listen-peer-urls=${urls[i]}`, `--initial-advertise-peer-urls=${urls[i]}`],
+    ...[`--listen-client-urls=${urls[3 + i]}`, `--advertise-client-urls=${urls[3 + i]}`],
+    `--initial-cluster=${[0, 1, 2].map(n => `n${n}=${urls[n]}`)}`,
+  ];
+  servers = await Promise.all(
+    [0, 1, 2].map(i => EtcdServer.start(serveSettings(flags(i), {}).config, QUIET)),
+  );
+  await Promise.all(servers.map(server => server.ready));
+  const leader = await until(
+    'a leader',
+    () => servers.find(({ member }) => member.driver.isLeader) ?? null,
+    20_000,
+  );
+  client = new EtcdClient({ endpoints: leader.clientUrls });
+});
+
+afterAll(async () => {
+  await client.close();
+  await Promise.all(servers.map(server => server.kill()));
+  removeDirectory(directory);
+});
+
+/** Resolves when every member has them in its database. */
+async function puts(value: Uint8Array): Promise<void> {
+  for (let i = 0; i < PUTS; i++) await client.put(`keys/${i}`, value);
+  const revisions = () => new Set(servers.map(({ member }) => member.kv.store.readRevision));
+  await until('all have applied', () => revisions().size === 1, 20_000);
+  await Promise.all(servers.map(({ member }) => member.kv.flush()));
+}
+
+async function bytesAllocatedBy(work: () => Promise<unknown>): Promise<number> {
+  let bytes = 0;
+  const construct = (Real: new (...args: unknown[]) => Uint8Array, args: unknown[]) => {
+    const made = new Real(...args);
+    if (made.buffer !== args[0]) bytes += made.length;
+    return made;
+  };
+  vi.stubGlobal('Uint8Array', new Proxy(Uint8Array, { construct } as object));
+  await work().finally(vi.unstubAllGlobals);
+  return bytes;
+}
+
+test('a put is one write of the log on each member, and travels once to each follower', async () => {
+  const [write, add] = [vi.spyOn(fs, 'write'), vi.spyOn(SendBuffer.prototype, 'add')];
+  await puts(new Uint8Array(256));
+  const sent = add.mock.calls.flatMap(([message]) =>
+    'entries' in message ? message.entries.map(entry => entry.data) : [],
+  );
+  expect(Math.round(sent.length / PUTS)).toBe(2);
+  expect(write.mock.calls.length / PUTS).toSatisfy(writes => writes >= 2 && writes < 3.5);
+});
+
+test('a large value takes memory twice on a follower, three times on the leader, and in the client', async () => {
+  const value = new Uint8Array(100_000);
+  await puts(value);
+  const copies = (await bytesAllocatedBy(() => puts(value))) / PUTS / value.length;
+  expect(copies).toBeGreaterThan(3);
+  expect(copies).toBeLessThan(8.9);
+});
+
+test('a range that was read before looks up no record, and sees what has changed since', async () => {
+  await puts(new Uint8Array(256));
+  await client.getAll('keys/');
+  await client.put('keys/0', 'new');
+  const get = vi.spyOn(LmdbView.prototype, 'get');
+  expect((await client.getAll('keys/')).map(({ value }) => value.length)).toEqual([
+    3,
+    ...Array(PUTS - 1).fill(256),
+  ]);
+  expect(get.mock.calls.length).toBeLessThan(PUTS / 4);
+});

@@ -87,7 +87,7 @@ export type FaultClass =
   | (typeof NODE_FAULT_CLASSES)[number];
 
 /**
- * `core`: a small register machine over the driver. `kv`: the multi-version store. `node`: KontikiNode as
+ * `core`: a small register machine over the driver. `kv`: the store on a Replica. `node`: KontikiNode as
  * users embed it, through its own API.
  */
 export type Stack = 'core' | 'kv' | 'node' | 'own';

@@ -44,7 +44,7 @@ export class Member {
   incarnation: Incarnation | null = null;
   starts = 0;
   /** Its disk was replaced by an empty one at some time. */
-  wasWiped = false;
+  wasWiped?: boolean;
   /** When the last start began, in microseconds. */
   startedAt = 0;
   /** How long it was waited before the last start of a node that had stopped by itself. */

@@ -2,6 +2,7 @@
 // them, so bodies and status codes are those of etcd.
 
 import { emptyRangeRequest } from '../api/kv-codec.ts';
+import { AlarmType } from '../api/maintenance.ts';
 import type { HttpHandler, HttpRequest, HttpResponse } from '../grpc/http-call.ts';
 import type { Member } from './member/member.ts';
 import { API_VERSION, CLUSTER_VERSION, STORAGE_VERSION } from './member/version.ts';
@@ -104,6 +105,9 @@ async function health(member: Member, url: URL, response: HttpResponse): Promise
   if (member.driver.leader === 0) return sendHealth(response, 'RAFT NO LEADER');
   const isExcluded = url.searchParams.getAll('exclude').includes('CORRUPT');
   if (!isExcluded && corruptionOf(member) !== null) return sendHealth(response, 'ALARM CORRUPT');
+  const isFull = member.alarms.raised().some(({ alarm }) => alarm === AlarmType.NOSPACE);
+  if (isFull && !url.searchParams.getAll('exclude').includes('NOSPACE'))
+    return sendHealth(response, 'ALARM NOSPACE');
   const serializable = url.searchParams.get('serializable') === 'true';
   const check = serializable ? CHECKS.serializable_read! : linearizableRead;
   const problem = await check(member);
@@ -133,8 +137,10 @@ async function checks(
   sendText(response, failed ? 503 : 200, (detailed ? lines.join('') : '') + (failed ? '' : 'ok\n'));
 }
 
-/** Only where a majority has decided: otherwise probes would take every member out of service. */
-function corruptionOf({ storeCheck, id }: Member): string | null {
+/** Only where an operator or a majority has decided: otherwise probes would take every member out of service. */
+function corruptionOf({ storeCheck, alarms, id }: Member): string | null {
+  if (alarms.raised().some(({ alarm }) => alarm === AlarmType.CORRUPT))
+    return 'alarm activated: CORRUPT';
   const alarm = storeCheck.alarms.get(id);
   return alarm?.isOutvoted ? alarm.text : null;
 }

@@ -63,6 +63,10 @@ function serviceOf(kv: KvMachine): KvService {
   return new KvService({
     kv,
     driver,
+    callers: {
+      admitAgain: () => null,
+      command: (_: unknown, tag: number, request: Uint8Array) => Uint8Array.of(tag, ...request),
+    },
     replies,
     config,
     usedBytes: () => 0,

@@ -137,6 +137,7 @@ interface ServerParts {
 async function serve(member: Member, secure: SecureSockets | null): Promise<ServerParts> {
   const { config, logger, held } = member;
   const services = createServices(member);
+  member.gate.accounts.onChange = () => queueMicrotask(() => services.watch.checkRights());
   const places = new SocketPlaces(clientSocketsMax());
   const clientMetrics = () =>
     grpcMetricsText(grpc.stats()) +

@@ -44,7 +44,7 @@ export type CommandResult =
   | RevisionResult
   | ErrorStatus;
 
-const MALFORMED: ErrorStatus = Object.freeze({
+export const MALFORMED: ErrorStatus = Object.freeze({
   code: Code.INTERNAL,
   text: 'etcdserver: malformed command',
 });

@@ -50,6 +50,8 @@ interface AwaitedResults {
 export interface CommandGate {
   /** The command for the store, or the result of one that the store is not to get. */
   admit(data: Uint8Array): Uint8Array | CommandResult;
+  /** The content of the store is another one from now on. */
+  restored(): void;
 }
 
 const ALL: AwaitedResults = { has: () => true };
@@ -167,6 +169,7 @@ export class KvMachine {
     // the old counters to the new content.
     await readImage(this.#backend, last, content, () => {
       this.store.reload();
+      this.gate?.restored();
       this.#applied = last;
       this.#restored?.();
     });

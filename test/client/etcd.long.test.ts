@@ -1,4 +1,4 @@
-// What only etcd has, or does in its own way: users and tokens, its quota, its gRPC proxy.
+// Users and tokens at both servers, and what etcd does in its own way: its quota, its gRPC proxy.
 
 import { spawn } from 'node:child_process';
 import { createHash, generateKeyPairSync } from 'node:crypto';
@@ -11,7 +11,7 @@ import { freePorts, removeDirectory, temporaryDirectory } from '../support/proce
 import { until } from '../support/process-wait.ts';
 import type { ProcessCluster } from '../support/processes.ts';
 import { RoughProxy } from './proxy.ts';
-import { ETCD, startServer } from './servers.ts';
+import { ETCD, SERVERS, startServer } from './servers.ts';
 
 function jwtFlag(directory: string): string {
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
@@ -26,7 +26,9 @@ const WAYS = ['simple', 'JWT'].flatMap(kind => [
   [kind, 'through the proxy'],
 ]);
 
-describe.skipIf(ETCD === null).each(WAYS)('%s tokens, %s', (kind, way) => {
+const CASES = SERVERS.flatMap(name => WAYS.map(([kind, way]) => [name, kind, way] as const));
+
+describe.each(CASES)('%s with %s tokens, %s', (name, kind, way) => {
   let proxy: RoughProxy;
   let endpoints: readonly string[];
   let server: ProcessCluster;
@@ -41,7 +43,7 @@ describe.skipIf(ETCD === null).each(WAYS)('%s tokens, %s', (kind, way) => {
 
   beforeAll(async () => {
     const directory = temporaryDirectory();
-    server = await startServer('etcd', kind === 'JWT' ? [jwtFlag(directory)] : []);
+    server = await startServer(name, kind === 'JWT' ? [jwtFlag(directory)] : []);
     removeDirectory(directory);
     proxy = await RoughProxy.to(server.endpoints[0]!);
     endpoints = way === 'directly' ? server.endpoints : [proxy.endpoint];

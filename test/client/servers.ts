@@ -9,7 +9,8 @@ export const SERVERS = ETCD === null ? ['kontiki'] : ['kontiki', 'etcd'];
 
 /** One member, which needs no long wait for its election. */
 export function startServer(name: string, flags: readonly string[] = []): Promise<ProcessCluster> {
-  if (name === 'kontiki') return ProcessCluster.start({ size: 1, flags });
+  if (name === 'kontiki')
+    return ProcessCluster.start({ size: 1, flags: ['--bcrypt-cost=4', ...flags] });
   const quick = ['--heartbeat-interval=20', '--election-timeout=200', '--bcrypt-cost=4'];
   return ProcessCluster.start({ size: 1, command: [ETCD!], flags: [...quick, ...flags] });
 }

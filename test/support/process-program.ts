@@ -3,7 +3,7 @@
 // KONTIKI_TEST_SERVER names another program, a real etcd, to find out whether what a test expects is
 // what etcd does.
 
-import { copyFileSync, existsSync, mkdtempSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdtempSync, symlinkSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -34,6 +34,7 @@ async function bundle(): Promise<string> {
   // Laid out like the project: the command line reads its version two folders up.
   const outfile = join(directory, 'dist', 'cli', 'main.mjs');
   copyFileSync(join(root, 'package.json'), join(directory, 'package.json'));
+  symlinkSync(join(root, 'node_modules'), join(directory, 'node_modules'), 'junction');
   await build({
     entryPoints: [join(root, 'src', 'cli', 'main.ts')],
     bundle: true,

@@ -35,7 +35,6 @@ export const OLD_NAMES: Readonly<Record<string, string>> = {
 const NEEDLESS_FLAGS = {
   ...because('the log is trimmed behind each snapshot', 'max-wals'),
   ...because('the newest snapshots are kept', 'max-snapshots'),
-  ...because('there are no users yet', 'auth-token', 'auth-token-ttl', 'bcrypt-cost'),
   ...because('this server is no client of itself', 'client-cert-file', 'client-key-file'),
   ...because('log lines are always structured', 'logger'),
   ...because('all metrics are always served', 'metrics'),

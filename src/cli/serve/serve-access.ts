@@ -2,7 +2,7 @@
 
 import type { AuditConfig } from '../../etcd/member/config.ts';
 import { usageError } from '../terminal/report.ts';
-import { integerOf } from './go-flags.ts';
+import { type GivenValue, integerOf } from './go-flags.ts';
 import type { Given } from './serve-flags.ts';
 
 const AUDIT_COUNT_MAX = 10_000;
@@ -19,8 +19,15 @@ export function auditConfig(given: Given): AuditConfig | null {
 
 function auditCount(given: Given, name: string, otherwise: number): number {
   const value = given.get(name);
-  if (value === undefined) return otherwise;
+  return value === undefined ? otherwise : within(value, { min: 1, max: AUDIT_COUNT_MAX });
+}
+
+export function bcryptCost(value: GivenValue): number {
+  return within(value, { min: 4, max: 31 });
+}
+
+function within(value: GivenValue, { min, max }: { min: number; max: number }): number {
   const count = integerOf(value);
-  if (count >= 1 && count <= AUDIT_COUNT_MAX) return count;
-  throw usageError(`${value.source}: ${count} is not between 1 and ${AUDIT_COUNT_MAX}.`);
+  if (count >= min && count <= max) return count;
+  throw usageError(`${value.source}: ${count} is not between ${min} and ${max}.`);
 }

@@ -16,12 +16,13 @@ import { hasMember, isFile, isOfEtcd, unfinishedRestore } from '../../etcd/membe
 import { openPeersWarnings } from '../../etcd/member/open-peers.ts';
 import { CliError, usageError } from '../terminal/report.ts';
 import { dataDirOf, type GivenSettings, givenSettings } from './given-settings.ts';
-import { booleanOf, durationOf, type GivenValue, integerOf, listOf } from './go-flags.ts';
+import { booleanOf, durationOf, type GivenValue, integerOf, isOn, listOf } from './go-flags.ts';
 import { type LogSettings, logSettings, logWarnings } from './log-settings.ts';
 import { IGNORED_FLAGS, REFUSED_FLAGS } from './other-flags.ts';
-import { auditConfig } from './serve-access.ts';
+import { auditConfig, bcryptCost } from './serve-access.ts';
 import type { Given } from './serve-flags.ts';
 import { clientTls, memberProof, peerAutoTls, tlsWarnings } from './serve-tls.ts';
+import { jwtConfig, tokenConfig } from './serve-tokens.ts';
 import { systemdWarnings } from './systemd.ts';
 
 const ZERO = /^(0+[a-z]*)?$/;
@@ -59,12 +60,19 @@ export function serveSettings(
   };
 }
 
+const ONCE_IGNORED: Readonly<Record<string, (value: GivenValue) => unknown>> = {
+  'max-learners': integerOf,
+  'auth-token': jwtConfig,
+  'auth-token-ttl': integerOf,
+  'bcrypt-cost': bcryptCost,
+};
+
 /** Earlier releases start with any value of these flags, so a bad one is only a warning. */
 function withoutUnusable(settings: GivenSettings): GivenSettings {
   const [given, warnings] = [new Map(settings.given), [...settings.warnings]];
   for (const [name, value] of settings.given) {
     try {
-      if (name === 'max-learners') integerOf(value);
+      ONCE_IGNORED[name]?.(value);
       if (/experimental.watch.progress/i.test(value.source) && name.startsWith('watch-'))
         progressInterval(value);
     } catch (error) {
@@ -111,6 +119,9 @@ function serverConfig(given: Given): ServerConfig {
     ),
     clientTls: clientTls(given),
     audit: auditConfig(given),
+    clientCertAuth: isOn(given, 'client-cert-auth'),
+    tokens: tokenConfig(given),
+    bcryptCost: mapped(given.get('bcrypt-cost'), bcryptCost, defaults.bcryptCost),
     memberProof: memberProof(given),
     peerAutoTls: peerAutoTls(given),
     allowInsecurePeers: mapped(given.get('allow-insecure-peers'), booleanOf, false),

@@ -71,7 +71,7 @@ export const USED_FLAGS: readonly UsedFlag[] = [
     placeholder: 'FILE',
     brief: 'Serve only clients with a certificate of this authority',
   },
-  { name: 'client-cert-auth', placeholder: '', brief: 'Insist on that [false]' },
+  { name: 'client-cert-auth', placeholder: '', brief: 'Its common name is the user [false]' },
   { name: 'client-crl-file', placeholder: 'FILE', brief: 'Certificates that are revoked' },
   { name: 'auto-tls', placeholder: '', brief: 'Make a certificate for https URLs [false]' },
   { name: 'self-signed-cert-validity', placeholder: 'YEARS', brief: 'How long it is valid [1]' },
@@ -98,6 +98,17 @@ export const USED_FLAGS: readonly UsedFlag[] = [
     placeholder: '',
     brief: 'Only members can reach their URLs: no warning [false]',
   },
+  {
+    name: 'auth-token',
+    placeholder: 'KIND',
+    brief: 'simple, or jwt,sign-method=RS256,priv-key=FILE,ttl=5m [simple]',
+  },
+  {
+    name: 'auth-token-ttl',
+    placeholder: 'SECONDS',
+    brief: 'How long an unused simple token lasts [300]',
+  },
+  { name: 'bcrypt-cost', placeholder: 'N', brief: 'Of hashing a password, 4 to 31 [10]' },
   {
     name: 'audit-log',
     placeholder: 'FILE',

@@ -53,9 +53,7 @@ const restore = buildCommand<RestoreFlags, [string], CliContext>({
       ),
       bumpRevision: option(parseCount, 'N', 'Move the revision ahead by this much'),
       markCompacted: flag('With --bump-revision: compact all history, so that watchers read anew'),
-      dropPermissions: flag(
-        'Restore a snapshot that has users and roles switched on, without them',
-      ),
+      dropPermissions: flag('Leave out users and roles, so that every client is served'),
       ...checkFlags,
     },
     aliases: clientAliases,

@@ -69,11 +69,11 @@ export async function viewCluster(session: Session): Promise<ClusterView | Nobod
 }
 
 async function askMembers(
-  { tls }: Session,
+  session: Session,
   endpoint: string,
   waitMs: number,
 ): Promise<Told | NotTold> {
-  await using client = connect([endpoint], waitMs, tls);
+  await using client = connect([endpoint], waitMs, session);
   try {
     // Not linearizable: the member list must be had from a minority, too.
     const { header, members } = await client.members.list({ linearizable: false });
@@ -87,7 +87,7 @@ async function askMembers(
 
 /** `known`: the endpoint at which this member has just answered, which beats what it advertises. */
 async function askStatus(
-  { tls }: Session,
+  session: Session,
   member: Member,
   known: string | undefined,
   waitMs: number,
@@ -97,7 +97,7 @@ async function askStatus(
   const address = known ?? usableAddress(member.clientUrls);
   const view = { id, name, isLearner, address, status: null, roundTripMs: 0 };
   if (address === null) return { ...view, problem: silentWords(member) };
-  await using client = connect([address], waitMs, tls);
+  await using client = connect([address], waitMs, session);
   const startedAt = performance.now();
   try {
     const status = await client.status();

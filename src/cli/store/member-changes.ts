@@ -113,7 +113,7 @@ async function transferLeader(this: CliContext, flags: ClientFlags, who: string)
     const leader = await findLeader(session);
     if (leader.id === member.id) return done(session, member, 'leads already');
     // Only the leader can hand over, and it need not be one of the endpoints.
-    await using client = connect([leader.address], session.timeoutMs, session.tls);
+    await using client = connect([leader.address], session.timeoutMs, session);
     await request(session, write(session), settings =>
       client.members.transferLeadership(member.id, settings),
     );

@@ -2,19 +2,31 @@
 
 import { EtcdClient } from '../../client/client.ts';
 import { ClientError } from '../../client/client-error.ts';
+import type { ClientAuth } from '../../client/sign-in.ts';
 import type { ClientTls } from '../../client/tls.ts';
 import { usageError } from './report.ts';
+
+export interface Credentials {
+  readonly tls?: ClientTls | undefined;
+  readonly auth?: ClientAuth | undefined;
+}
 
 /** Opens no connection yet. Throws a CliError if an endpoint is malformed. */
 export function connect(
   endpoints: readonly string[],
   deadlineMs: number,
-  tls: ClientTls | undefined,
+  { tls, auth }: Credentials,
 ): EtcdClient {
   try {
     // The servers then say at once that there is no leader, and that nothing was applied.
     const metadata = { hasleader: 'true' };
-    return new EtcdClient({ endpoints, deadlineMs, metadata, ...(tls && { tls }) });
+    return new EtcdClient({
+      endpoints,
+      deadlineMs,
+      metadata,
+      ...(tls && { tls }),
+      ...(auth && { auth }),
+    });
   } catch (error) {
     if (!(error instanceof ClientError)) throw error;
     throw usageError(`${error.text}.`, [

@@ -3,8 +3,7 @@
 
 import { Code, etcdErrors, kontikiErrors } from '../../api/errors.ts';
 import { ClientError } from '../../client/client-error.ts';
-import type { ClientTls } from '../../client/tls.ts';
-import { connect } from './connect.ts';
+import { type Credentials, connect } from './connect.ts';
 import { ExitCode } from './exit-codes.ts';
 import type { Detail, Report } from './report.ts';
 import { formatDuration } from './values.ts';
@@ -16,9 +15,8 @@ export type Action =
   | { readonly kind: 'write'; readonly check: string };
 
 /** The part of a session that explanations need. */
-export interface Asked {
+export interface Asked extends Credentials {
   readonly client: { readonly endpoints: readonly string[] };
-  readonly tls?: ClientTls | undefined;
   readonly timeoutMs: number;
   /** --endpoints and what else it takes to reach them, for commands that are suggested. */
   readonly endpointsFlag: string;
@@ -51,17 +49,17 @@ export async function explainFailure(
 ): Promise<Report> {
   const unreachable = error.code === Code.UNAVAILABLE || error.code === Code.DEADLINE_EXCEEDED;
   if (!unreachable) return refusalReport(error, action);
-  const probes = known ?? (await askAll(asked.client.endpoints, asked.tls));
+  const probes = known ?? (await askAll(asked.client.endpoints, asked));
   return unreachableReport(error, action, probes, asked);
 }
 
 /** Asks every server at the same time, each by a connection of its own. */
-export function askAll(endpoints: readonly string[], tls?: ClientTls): Promise<Probe[]> {
-  return Promise.all(endpoints.map(endpoint => ask(endpoint, tls)));
+export function askAll(endpoints: readonly string[], credentials: Credentials): Promise<Probe[]> {
+  return Promise.all(endpoints.map(endpoint => ask(endpoint, credentials)));
 }
 
-async function ask(endpoint: string, tls: ClientTls | undefined): Promise<Probe> {
-  await using client = connect([endpoint], PROBE_MS, tls);
+async function ask(endpoint: string, credentials: Credentials): Promise<Probe> {
+  await using client = connect([endpoint], PROBE_MS, credentials);
   try {
     const { leader, raftTerm } = await client.status();
     if (leader === 0n) return { endpoint, state: 'no leader', words: 'answers, knows no leader' };
@@ -157,6 +155,9 @@ const TLS_STEPS = [
 
 /** What to do about the refusals that people meet; the others say it themselves. */
 const ADVICE: Readonly<Record<string, readonly string[]>> = {
+  [etcdErrors.userEmpty.text]: [
+    '--user NAME:PASSWORD     this cluster serves only users that it knows',
+  ],
   [etcdErrors.noSpace.text]: [
     'delete what is not needed and compact the history: writes go on by themselves soon after',
     'or raise --quota-backend-bytes on every server',

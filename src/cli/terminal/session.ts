@@ -2,6 +2,7 @@
 
 import type { EtcdClient } from '../../client/client.ts';
 import { ClientError } from '../../client/client-error.ts';
+import type { ClientAuth } from '../../client/sign-in.ts';
 import type { ClientTls } from '../../client/tls.ts';
 import { connect } from './connect.ts';
 import type { CliContext } from './context.ts';
@@ -10,12 +11,13 @@ import { option } from './flags.ts';
 import { CliError, reporting, usageError } from './report.ts';
 import { type Style, styleFor } from './style.ts';
 import { type TlsFlags, tlsFlags, tlsOf, tlsWords } from './tls-flags.ts';
+import { authOf, type UserFlags, userFlags } from './user-flags.ts';
 import { parseDuration } from './values.ts';
 
 export const OUTPUTS = ['table', 'plain', 'json'] as const;
 export type OutputFormat = (typeof OUTPUTS)[number];
 
-export interface ClientFlags extends TlsFlags {
+export interface ClientFlags extends TlsFlags, UserFlags {
   readonly endpoints?: readonly string[];
   readonly output?: OutputFormat;
   readonly timeout?: number;
@@ -39,6 +41,7 @@ export const clientFlags = {
   },
   timeout: option(parseDuration, '2s', 'Give up after this time [5s]'),
   ...tlsFlags,
+  ...userFlags,
 } as const;
 
 export const clientAliases = { o: 'output' } as const;
@@ -57,6 +60,7 @@ export class Session {
   readonly timeoutGiven: boolean;
   readonly style: Style;
   readonly tls: ClientTls | undefined;
+  readonly auth: ClientAuth | undefined;
   /** For commands that are suggested: the flags that this one was given, with a space before. */
   readonly endpointsFlag: string;
   readonly endpointsGiven: boolean;
@@ -75,7 +79,8 @@ export class Session {
     const endpointsFlag = flags.endpoints && ` --endpoints ${flags.endpoints.join(',')}`;
     this.endpointsFlag = (endpointsFlag ?? '') + tlsWords(flags);
     this.tls = tlsOf(flags, env);
-    this.client = connect(endpoints, this.timeoutMs, this.tls);
+    this.auth = authOf(flags, env);
+    this.client = connect(endpoints, this.timeoutMs, this);
   }
 
   print(text: string | Uint8Array): void {
@@ -168,8 +173,8 @@ class Patience {
   }
 
   async #ask(): Promise<void> {
-    const { client, tls } = this.#session;
-    const probes = await askAll(client.endpoints, tls);
+    const { client } = this.#session;
+    const probes = await askAll(client.endpoints, this.#session);
     if (this.#ended || probes.some(({ state }) => state !== 'unreachable')) return;
     this.probes = probes;
     client.close();

@@ -1,19 +1,156 @@
-// Who makes a call, and the commands of the log that say so.
+// Who makes a call, by its token or its certificate, and whether this member's state allows it.
 
+import { type ErrorStatus, etcdErrors, kontikiErrors } from '../../api/errors.ts';
 import type { ServerCall } from '../../grpc/calls.ts';
 import { type CommandTag, encodeCommand } from '../../kv/command.ts';
-import { encodeStamp, stampedCommand, UNSTAMPED } from './stamp.ts';
+import type { KvMachine } from '../../kv/kv-machine.ts';
+import type { ServerConfig } from '../member/config.ts';
+import type { Fields } from '../member/logger.ts';
+import type { AccountSettings, Accounts } from './accounts.ts';
+import type { Gate } from './gate.ts';
+import { type Need, refusalOf } from './needs.ts';
+import type { Rights } from './rights.ts';
+import { SessionNames } from './session-names.ts';
+import { encodeStamp, NAME_BYTES_MAX, type Stamp, stampedCommand, UNSTAMPED } from './stamp.ts';
+import { type Pass, Tokens } from './tokens.ts';
+
+const MEMBER_STAMP = encodeStamp({ ...UNSTAMPED, isMember: true });
+
+/** Made once for the calls of a connection that have one token. */
+interface Identity extends Stamp {
+  readonly token: string | undefined;
+  readonly pass: Pass | undefined;
+  readonly stamp: Uint8Array;
+  sessions: SessionNames | null;
+}
+
+/** The `state` of a call that was let in while permissions were on. */
+interface Admission {
+  readonly identity: Identity;
+  readonly need: Need;
+  readonly request: Uint8Array;
+  readonly settings: AccountSettings;
+}
+
+export interface CallersParts {
+  readonly config: ServerConfig;
+  readonly kv: KvMachine;
+  readonly gate: Gate;
+  /** Whether all members read stamps. */
+  isUpgraded(): boolean;
+}
+
+export function tokenOf({ metadata }: ServerCall): string | undefined {
+  return metadata.get('token') ?? metadata.get('authorization');
+}
 
 export class Callers {
-  readonly #stamps: () => boolean;
+  readonly accounts: Accounts;
+  readonly tokens: Tokens;
+  readonly #parts: CallersParts;
+  readonly #identities = new WeakMap<object, Identity>();
 
-  constructor(stamps: () => boolean) {
-    this.#stamps = stamps;
+  constructor(parts: CallersParts) {
+    this.#parts = parts;
+    this.accounts = parts.gate.accounts;
+    this.tokens = new Tokens(parts.config.tokens, this.accounts);
   }
 
-  command(call: ServerCall, tag: CommandTag, request: Uint8Array): Uint8Array {
-    if (!this.#stamps()) return encodeCommand(tag, request);
-    const stamp = { ...UNSTAMPED, user: call.connection.commonName, address: call.peer };
-    return stampedCommand(encodeStamp(stamp), tag, request);
+  get areChecked(): boolean {
+    return this.accounts.settings.isOn;
+  }
+
+  /** Null when the call may go on. A token that `tokens.check()` has not seen is refused. */
+  admit(call: ServerCall, need: Need, request: Uint8Array): ErrorStatus | null {
+    const { settings } = this.accounts;
+    if (!settings.isOn) return null;
+    const identity = this.#identify(call);
+    const admission = { identity, need, request, settings };
+    const refusal = this.#tokenRefusal(identity) ?? this.#refusalOf(admission);
+    if (refusal === null) call.state = admission;
+    return refusal;
+  }
+
+  /** For a read that has waited: rights may have been taken away before the state that it will see. */
+  admitAgain(call: ServerCall): ErrorStatus | null {
+    const { settings } = this.accounts;
+    if (!settings.isOn) return null;
+    const admission = call.state as Admission | null;
+    if (admission === null) return kontikiErrors.permissionsBegan;
+    return admission.settings === settings ? null : this.#refusalOf(admission);
+  }
+
+  /** Of a call that was let in; null while permissions are off. */
+  rightsOf(call: ServerCall): Rights | null {
+    return this.areChecked ? this.accounts.rightsOf(this.#identityOf(call).user) : null;
+  }
+
+  /** Null while permissions are off. */
+  sessionsOf(call: ServerCall): SessionNames | null {
+    const { isOn, secret } = this.accounts.settings;
+    if (!isOn) return null;
+    const identity = this.#identityOf(call);
+    if (identity.sessions?.secret !== secret)
+      identity.sessions = new SessionNames({ secret, user: identity.user });
+    return identity.sessions;
+  }
+
+  /** The command of the log for a caller's request. */
+  command(call: ServerCall, tag: number, request: Uint8Array): Uint8Array {
+    const isStamped =
+      this.areChecked || (this.#parts.gate.audit !== null && this.#parts.isUpgraded());
+    if (!isStamped) return encodeCommand(tag as CommandTag, request);
+    return stampedCommand(this.#identityOf(call).stamp, tag, request);
+  }
+
+  /** The same for what this member asks by itself. */
+  ownCommand(tag: number, request: Uint8Array): Uint8Array {
+    if (!this.#parts.isUpgraded()) return encodeCommand(tag as CommandTag, request);
+    return stampedCommand(MEMBER_STAMP, tag, request);
+  }
+
+  /** A line of the audit log for what only the member that was called knows the caller of. */
+  audit(call: ServerCall, op: string, fields: Fields = {}): void {
+    const { gate, kv } = this.#parts;
+    gate.audit?.noteCall(this.#identityOf(call), { op, revision: kv.store.revision, ...fields });
+  }
+
+  #tokenRefusal({ token, pass }: Identity): ErrorStatus | null {
+    if (token === undefined) return null;
+    return pass === undefined ? etcdErrors.invalidAuthToken : this.tokens.refusalOf(pass);
+  }
+
+  #refusalOf({ identity, need, request }: Admission): ErrorStatus | null {
+    return refusalOf(
+      this.accounts.rightsOf(identity.user),
+      identity.signedAt,
+      need,
+      request,
+      this.#parts.kv.view,
+    );
+  }
+
+  #identityOf(call: ServerCall): Identity {
+    return (call.state as Admission | null)?.identity ?? this.#identify(call);
+  }
+
+  #identify(call: ServerCall): Identity {
+    const token = tokenOf(call);
+    const last = this.#identities.get(call.connection);
+    if (last !== undefined && last.token === token) return last;
+    const identity = this.#newIdentity(call, token);
+    if (token === undefined || identity.pass !== undefined)
+      this.#identities.set(call.connection, identity);
+    return identity;
+  }
+
+  /** A call with a token never has the name of its certificate, which may be that of a proxy. */
+  #newIdentity(call: ServerCall, token: string | undefined): Identity {
+    const pass = token === undefined ? undefined : this.tokens.passOf(token);
+    const isCertified = token === undefined && this.#parts.config.clientCertAuth;
+    const name = isCertified ? call.connection.commonName : (pass?.user ?? '');
+    const user = Buffer.byteLength(name) > NAME_BYTES_MAX ? '' : name;
+    const stamp = { user, signedAt: pass?.signedAt ?? 0, address: call.peer, isMember: false };
+    return { ...stamp, token, pass, stamp: encodeStamp(stamp), sessions: null };
   }
 }

@@ -1,22 +1,134 @@
-// What every member does with a command of the log before the store gets it.
+// What every member does with a command of the log before the store gets it. The caller's rights are checked
+// at the command's own place in the log: the member that was called may have been behind.
 
+import type { ErrorStatus } from '../../api/errors.ts';
+import { AlarmAction } from '../../api/maintenance.ts';
+import { decodeAlarmRequest } from '../../api/maintenance-codec.ts';
+import { ProtoError } from '../../api/proto-error.ts';
+import { type CommandResult, CommandTag, MALFORMED } from '../../kv/command.ts';
 import type { CommandGate, KvMachine } from '../../kv/kv-machine.ts';
+import type { Store } from '../../kv/store.ts';
 import type { AuditLog } from '../audit/audit-log.ts';
-import { decodeStamp, STAMP_TAG, stampLength, UNSTAMPED } from './stamp.ts';
+import { hexId } from '../member/identity.ts';
+import { CHECK_TAG } from '../member/store-check.ts';
+import { ACCOUNT_CHANGES } from './account-changes.ts';
+import { Accounts } from './accounts.ts';
+import { ALARM_TAG, AlarmTable, alarmName } from './alarm-table.ts';
+import { type Need, needs, refusalOf, txnNeed } from './needs.ts';
+import { decodeStamp, STAMP_TAG, type Stamp, stampLength, UNSTAMPED } from './stamp.ts';
+
+/** Null for the commands about the time of leases, which members make. */
+const STORE_NEEDS: Readonly<Record<CommandTag, Need | null>> = {
+  [CommandTag.PUT]: needs.put,
+  [CommandTag.DELETE_RANGE]: needs.deleteRange,
+  [CommandTag.TXN]: txnNeed(),
+  [CommandTag.COMPACT]: needs.root,
+  [CommandTag.LEASE_GRANT]: needs.user,
+  [CommandTag.LEASE_REVOKE]: needs.lease,
+  [CommandTag.LEASE_RENEW]: null,
+  [CommandTag.LEASE_CLOCK]: null,
+  [CommandTag.LEASE_EXPIRE]: null,
+  [CommandTag.APPEND]: needs.append,
+};
+const CHANGES = new Map(
+  Object.entries(ACCOUNT_CHANGES).map(([op, change]) => [change.tag, { op, ...change }]),
+);
 
 export class Gate implements CommandGate {
+  readonly accounts: Accounts;
+  readonly alarms: AlarmTable;
   readonly audit: AuditLog | null;
+  /** Called when the store has applied all before a command of store-check.ts, and nothing after it. */
+  onCheck: ((command: Uint8Array) => void) | null = null;
+  readonly #store: Store;
 
   constructor(kv: KvMachine, audit: AuditLog | null) {
+    this.#store = kv.store;
+    this.accounts = new Accounts(kv.store.backend);
+    this.alarms = new AlarmTable(kv.store.backend);
     this.audit = audit;
     kv.gate = this;
     if (audit !== null) kv.store.onChange = change => audit.changed(change);
   }
 
-  admit(data: Uint8Array): Uint8Array {
-    const isStamped = data[0] === STAMP_TAG;
-    const command = isStamped ? data.subarray(stampLength(data)) : data;
-    this.audit?.beginCommand(isStamped ? decodeStamp(data) : UNSTAMPED, command[0]!);
-    return command;
+  admit(data: Uint8Array): Uint8Array | CommandResult {
+    const isOpen =
+      !this.accounts.settings.isOn && this.audit === null && this.alarms.all.length === 0;
+    if (isOpen && data[0]! < STAMP_TAG) return data;
+    try {
+      if (data[0] !== STAMP_TAG) return this.#admit(UNSTAMPED, data);
+      return this.#admit(decodeStamp(data), data.subarray(stampLength(data)));
+    } catch (error) {
+      if (error instanceof ProtoError) return MALFORMED;
+      throw error;
+    }
+  }
+
+  restored(): void {
+    this.accounts.reload();
+    this.alarms.reload();
+    this.audit?.reached(this.#store.revision);
+  }
+
+  #admit(stamp: Stamp, command: Uint8Array): Uint8Array | CommandResult {
+    const tag = command[0] as CommandTag;
+    const need = STORE_NEEDS[tag];
+    if (need === undefined)
+      return this.#applyOwn(stamp, command) ?? { revision: this.#store.revision };
+    this.audit?.beginCommand(stamp, tag);
+    if (need === null) return command;
+    return this.#refusalOf(stamp, need, command) ?? this.alarms.refusalOf(command) ?? command;
+  }
+
+  #refusalOf(
+    { user, signedAt, isMember }: Stamp,
+    need: Need,
+    command: Uint8Array,
+  ): ErrorStatus | null {
+    if (!this.accounts.settings.isOn || isMember) return null;
+    return refusalOf(
+      this.accounts.rightsOf(user),
+      signedAt,
+      need,
+      command.subarray(1),
+      this.#store.view,
+    );
+  }
+
+  /** Gives back a command of an unknown kind, at which the store stops. */
+  #applyOwn(stamp: Stamp, command: Uint8Array): Uint8Array | ErrorStatus | null {
+    const tag = command[0]!;
+    if (tag === ALARM_TAG)
+      return this.#refusalOf(stamp, needs.root, command) ?? this.#changeAlarm(stamp, command);
+    if (CHANGES.has(tag))
+      return this.#refusalOf(stamp, needs.root, command) ?? this.#changeAccounts(stamp, command);
+    if (tag !== CHECK_TAG) return command;
+    this.onCheck?.(command);
+    return null;
+  }
+
+  #changeAccounts(stamp: Stamp, command: Uint8Array): ErrorStatus | null {
+    const { op, apply, describe } = CHANGES.get(command[0]!)!;
+    const [request, before] = [command.subarray(1), this.accounts.settings];
+    const refusal = apply(this.accounts, request);
+    const { settings } = this.accounts;
+    if (settings === before) return refusal;
+    this.audit?.note(stamp, {
+      op,
+      revision: this.#store.revision,
+      authRevision: settings.revision,
+      ...describe(request),
+    });
+    return null;
+  }
+
+  #changeAlarm(stamp: Stamp, command: Uint8Array): ErrorStatus | null {
+    const request = decodeAlarmRequest(command.subarray(1));
+    const refusal = this.alarms.apply(request, stamp.isMember);
+    const op = request.action === AlarmAction.ACTIVATE ? 'alarmOn' : 'alarmOff';
+    const fields = { alarm: alarmName(request.alarm), member: hexId(request.memberId) };
+    if (refusal === null)
+      this.audit?.note(stamp, { op, revision: this.#store.revision, ...fields });
+    return refusal;
   }
 }

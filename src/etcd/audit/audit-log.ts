@@ -67,12 +67,24 @@ export class AuditLog {
     this.#revision = revision;
   }
 
-  note({ user, address }: Stamp, event: Fields & { op: string; revision: number }): void {
+  note(stamp: Stamp, event: AuditEvent): void {
     this.reached(event.revision);
-    const fields = JSON.stringify({ ...event, user, address }).slice(1);
+    const fields = fieldsOf(stamp, event);
     if (event.revision > this.#loggedRevision && this.#logged.size > 0) this.#logged.clear();
     if (!this.#logged.delete(fields)) this.queue.add(fields, event.revision);
   }
+
+  /** For what is no command, and is not applied again. */
+  noteCall(stamp: Stamp, event: AuditEvent): void {
+    this.reached(event.revision);
+    this.queue.add(fieldsOf(stamp, event), event.revision);
+  }
+}
+
+type AuditEvent = Fields & { readonly op: string; readonly revision: number };
+
+function fieldsOf({ user, address }: Stamp, event: AuditEvent): string {
+  return JSON.stringify({ ...event, user, address }).slice(1);
 }
 
 /** A key as text where it is UTF-8, else as base64 under another name. */

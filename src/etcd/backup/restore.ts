@@ -19,7 +19,6 @@ import { memberDir, restoringDir, unfinishedRestore } from '../member/data-dir.t
 import { makeDirectory, renameDurably } from '../member/durable-files.ts';
 import { tokenId } from '../member/identity.ts';
 import { claimLog, placeLog, walDirOf } from '../member/wal-dir.ts';
-import { SnapshotError } from './bolt-format.ts';
 import type { Pause, SnapshotFile, SnapshotSummary } from './snapshot-file.ts';
 
 /** The log begins after the place of a founding entry, so a member that comes later is sent the state. */
@@ -43,6 +42,7 @@ interface Restoration {
   readonly summary: SnapshotSummary;
   readonly cluster: InitialCluster;
   readonly pause: Pause;
+  readonly dropPermissions: boolean;
 }
 
 /** Resolves to the summary with the revisions of the new cluster. */
@@ -51,7 +51,7 @@ export async function restoreSnapshot(
   settings: RestoreSettings,
   pause: Pause,
 ): Promise<SnapshotSummary> {
-  const { dataDir, cluster } = settings;
+  const { dataDir, cluster, dropPermissions } = settings;
   checkUnused(dataDir);
   const summary = restoredSummary(await file.check(settings, pause), settings);
   const building = restoringDir(dataDir);
@@ -59,7 +59,7 @@ export async function restoreSnapshot(
   await mkdir(building, { mode: 0o700 });
   try {
     placeLog(building, walDirOf(settings));
-    await writeMember(building, { file, summary, cluster, pause });
+    await writeMember(building, { file, summary, cluster, pause, dropPermissions });
     renameDurably(building, memberDir(dataDir));
     claimLog(memberDir(dataDir));
   } finally {
@@ -77,12 +77,8 @@ function checkUnused(dataDir: string): void {
   );
 }
 
-function restoredSummary(summary: SnapshotSummary, settings: RestoreSettings): SnapshotSummary {
-  if (summary.hasPermissions && !settings.dropPermissions) {
-    throw new SnapshotError(
-      'is of a cluster that checks users and roles. Kontiki has none, and would serve every client: --drop-permissions accepts that',
-    );
-  }
+function restoredSummary(found: SnapshotSummary, settings: RestoreSettings): SnapshotSummary {
+  const summary = { ...found, hasPermissions: found.hasPermissions && !settings.dropPermissions };
   if (settings.bumpRevision === 0) return summary;
   const revision = summary.revision + settings.bumpRevision;
   if (revision <= REVISION_MAX / 2) return { ...summary, revision, compactRevision: revision };
@@ -111,12 +107,20 @@ async function writeMember(directory: string, restoration: Restoration): Promise
 }
 
 /** Members agree on the identity of the cluster only if they restore the same content with the same settings. */
-function foundingOf({ summary, cluster }: Restoration): { book: Uint8Array; birth: number } {
+function foundingOf({ summary, cluster, dropPermissions }: Restoration): {
+  book: Uint8Array;
+  birth: number;
+} {
   const places = cluster.members.map(({ id, peerUrls }) => ({
     id,
     address: peerAddress(peerUrls[0]!),
   }));
-  const shared = [summary.checksum, summary.revision, places.sort((a, b) => a.id - b.id)];
+  const shared = [
+    summary.checksum,
+    summary.revision,
+    dropPermissions,
+    places.sort((a, b) => a.id - b.id),
+  ];
   const seed = places.length === 1 ? randomUUID() : JSON.stringify(shared);
   const members = new Map(
     places.map(({ id, address }) => [id, { address, birth: tokenId(seed + id) }]),
@@ -131,6 +135,7 @@ async function fill(backend: Backend, book: Uint8Array, restoration: Restoration
     if (backend.pendingBytes > PENDING_BYTES_MAX) await backend.flush();
     await restoration.pause(progress);
   };
+  if (!restoration.dropPermissions) restoration.file.copyAccountsTo(backend);
   await copyRecords(new StoreImport(backend), { ...restoration, pause: written });
   const kv = new KvMachine(backend);
   kv.commit(START, new Map([[CONFIG_DATA, book]]));

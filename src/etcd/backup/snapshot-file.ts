@@ -3,9 +3,11 @@
 import { createHash } from 'node:crypto';
 import { closeSync, openSync, statSync } from 'node:fs';
 import { ProtoError } from '../../api/proto-error.ts';
+import type { Backend } from '../../kv/backend.ts';
 import type { ImportedChange } from '../../kv/store-import.ts';
 import { CHECKSUM_BYTES, damaged, SnapshotError } from './bolt-format.ts';
 import { BoltReader } from './bolt-reader.ts';
+import { copyAccounts, hasPermissions } from './etcd-accounts.ts';
 import {
   COMPACTION_BEGUN,
   COMPACTION_DONE,
@@ -72,7 +74,6 @@ export class SnapshotFile {
     let leases = 0;
     for (const _ of this.leases()) leases += 1;
     const revision = Math.max(last, compactRevision);
-    const hasPermissions = this.#bolt.get('auth', 'authEnabled')?.[0] === 1;
     return {
       checksum,
       bytes: this.#bolt.fileBytes,
@@ -80,7 +81,7 @@ export class SnapshotFile {
       compactRevision,
       changes,
       leases,
-      hasPermissions,
+      hasPermissions: hasPermissions(this.#bolt),
     };
   }
 
@@ -100,6 +101,10 @@ export class SnapshotFile {
 
   *leases(): Generator<GrantedLease> {
     for (const { value } of this.#bolt.entries('lease')) yield decodeLease(value);
+  }
+
+  copyAccountsTo(backend: Backend): void {
+    copyAccounts(this.#bolt, backend);
   }
 
   async #countChanges(pause: Pause): Promise<{ changes: number; last: number }> {

@@ -9,6 +9,7 @@ import { decodeRecord, readLeaseKey, readRevisionKey, revisionKey } from '../../
 import type { StoreReads } from '../../kv/store-reads.ts';
 import { type BoltEntry, CHECKSUM_BYTES } from './bolt-format.ts';
 import { type Part, writeBolt } from './bolt-writer.ts';
+import { accountBuckets } from './etcd-accounts.ts';
 import {
   COMPACTION_BEGUN,
   COMPACTION_DONE,
@@ -27,6 +28,7 @@ const PART_BYTES_MAX = 256 * 1024;
 export function* writeSnapshot(store: StoreReads, isSwept: boolean): Generator<Part | null, void> {
   const hash = createHash('sha256');
   const database = writeBolt({
+    ...accountBuckets(store.view),
     key: () => changesOf(store),
     lease: () => batchesOf(store.view, Table.LEASE, leaseEntry),
     meta: () => [compactionOf(store, isSwept)],

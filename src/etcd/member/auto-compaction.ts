@@ -3,7 +3,8 @@
 
 import { encodeCompactionRequest } from '../../api/kv-codec.ts';
 import { toBytes } from '../../api/proto-writer.ts';
-import { CommandTag, encodeCommand } from '../../kv/command.ts';
+import { CommandTag } from '../../kv/command.ts';
+import { isRefusal } from '../../kv/store.ts';
 import type { Retention } from './config.ts';
 import type { Member } from './member.ts';
 
@@ -75,10 +76,11 @@ export function limitHistory(member: Member): void {
   void member.driver.closed.then(() => clearInterval(timer));
 }
 
-function compact({ driver, logger }: Member, revision: number): void {
+function compact({ driver, logger, callers }: Member, revision: number): void {
   const request = toBytes(encodeCompactionRequest, { revision, physical: false });
-  driver.propose(encodeCommand(CommandTag.COMPACT, request), {
-    applied: () => logger.info('history compacted', { revision }),
+  driver.propose(callers.ownCommand(CommandTag.COMPACT, request), {
+    applied: result =>
+      isRefusal(result as object) || logger.info('history compacted', { revision }),
     // The next one takes this one's part as well.
     failed: error => logger.warn('history was not compacted', { revision, why: error.message }),
   });

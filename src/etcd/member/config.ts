@@ -1,6 +1,7 @@
 // The settings of a server and the checks that need no other member: URLs, the initial cluster, and
 // what contradicts what. Errors name the flags, because that is where people mend them.
 
+import type { KeyObject } from 'node:crypto';
 import type { MemberProof } from '../../replica/system-transport.ts';
 import type { TlsFiles, TlsLimits } from '../../tls/credentials.ts';
 import { memberId, tokenId } from './identity.ts';
@@ -30,6 +31,19 @@ export interface AuditConfig {
   readonly olderFilesMax: number;
 }
 
+export interface JwtKeys {
+  readonly algorithm: string;
+  /** Null: this member checks tokens, and issues none. */
+  readonly signingKey: KeyObject | null;
+  readonly verifyingKey: KeyObject;
+}
+
+export interface TokenConfig {
+  /** Null: simple tokens. */
+  readonly jwt: JwtKeys | null;
+  readonly ttlMs: number;
+}
+
 export interface ServerConfig {
   readonly name: string;
   readonly dataDir: string;
@@ -54,6 +68,10 @@ export interface ServerConfig {
   readonly peerAutoTls: TlsLimits | null;
   /** Only members can reach listenPeerUrls, so that nobody has to be told of missing protection. */
   readonly allowInsecurePeers: boolean;
+  /** The common name of a client's certificate is the name of its user. */
+  readonly clientCertAuth: boolean;
+  readonly tokens: TokenConfig;
+  readonly bcryptCost: number;
   readonly audit: AuditConfig | null;
   readonly heartbeatIntervalMs: number;
   readonly electionTimeoutMs: number;
@@ -92,6 +110,9 @@ export const CONFIG_DEFAULTS: ServerConfig = {
   memberProof: {},
   peerAutoTls: null,
   allowInsecurePeers: false,
+  clientCertAuth: false,
+  tokens: { jwt: null, ttlMs: 300_000 },
+  bcryptCost: 10,
   audit: null,
   heartbeatIntervalMs: 100,
   electionTimeoutMs: 1000,

@@ -1,5 +1,5 @@
 // The replicated state of a server: the key-value store, and beside it what the cluster knows of its
-// members. Commands of the store pass through untouched.
+// members. Commands of the store go on to it, through the gate.
 
 import type { KvMachine } from '../../kv/kv-machine.ts';
 import type { Entry, LogId } from '../../raft/types.ts';
@@ -16,8 +16,6 @@ import {
   type MemberInfo,
   memberName,
 } from './members.ts';
-
-import { CHECK_TAG } from './store-check.ts';
 
 /** The answer to a member command: whether it was understood. */
 export interface MemberResult {
@@ -119,20 +117,18 @@ export class ServerMachine implements Machine {
   }
 }
 
-/** A member, null for one that was not understood or a check of the stores; undefined for a command of the store. */
+/** A member, null for one that was not understood; undefined for a command of the store. */
 type Told = MemberInfo | null | undefined;
 
 /** Rare: a member tells its URLs when it starts. Null when none does. */
 function membersIn(commands: readonly Entry[]): Told[] | null {
   for (let i = 0; i < commands.length; i++) {
-    const tag = commands[i]!.data[0];
-    if (tag === MEMBER_TAG || tag === CHECK_TAG) return commands.map(toldBy);
+    if (commands[i]!.data[0] === MEMBER_TAG) return commands.map(toldBy);
   }
   return null;
 }
 
 function toldBy({ data }: Entry): Told {
-  if (data[0] === CHECK_TAG) return null;
   return data[0] === MEMBER_TAG ? decodeMember(data.subarray(1)) : undefined;
 }
 

@@ -4,12 +4,12 @@ import { getHeapStatistics } from 'node:v8';
 import { HeldBytes } from '../../grpc/held-bytes.ts';
 import type { KvMachine } from '../../kv/kv-machine.ts';
 import { WatchHub } from '../../kv/watch-hub.ts';
-
 import type { Driver } from '../../replica/driver/driver.ts';
 import type { Membership } from '../../replica/members/membership.ts';
 import { Callers } from '../access/callers.ts';
 import type { Gate } from '../access/gate.ts';
 import { ACCESS_FORMATS } from '../access/stamp.ts';
+import { Alarms } from './alarms.ts';
 
 import type { ServerConfig } from './config.ts';
 
@@ -72,6 +72,8 @@ export class Member {
   readonly storeCheck: StoreCheck;
   readonly sweeper: Sweeper;
   readonly callers: Callers;
+  readonly gate: Gate;
+  readonly alarms: Alarms = new Alarms(this);
   /** What is kept for callers, whoever they are and whatever it is. */
   readonly held = new HeldBytes(HELD_BYTES_MAX);
   /** What callers ask for, in turn. */
@@ -97,9 +99,9 @@ export class Member {
     this.logger = parts.logger;
     this.counters = parts.counters;
     this.storeCheck = parts.storeCheck;
-    this.callers = new Callers(
-      () => parts.gate.audit !== null && parts.membership.page().formats >= ACCESS_FORMATS,
-    );
+    this.gate = parts.gate;
+    this.gate.onCheck = command => this.storeCheck.reached(command);
+    this.callers = new Callers({ ...parts, isUpgraded: () => this.isUpgraded });
     this.sweeper = new Sweeper(parts.kv, parts.logger);
     const hasRoom = () => parts.kv.backlogBytes <= BACKLOG_BYTES_MAX;
     this.lateWrites = new LateWrites(this.work, hasRoom);
@@ -114,6 +116,7 @@ export class Member {
     void parts.driver.closed.then(() => {
       this.sweeper.stop();
       this.storeCheck.stop();
+      this.alarms.stop();
       this.watches.close();
     });
   }
@@ -136,7 +139,8 @@ export class Member {
     return this.size().inUseBytes;
   }
 
-  get isFull(): boolean {
-    return this.usedBytes() >= this.config.quotaBackendBytes;
+  /** Whether stamps, users, roles and alarms may be written to the log. */
+  get isUpgraded(): boolean {
+    return this.membership.page().formats >= ACCESS_FORMATS;
   }
 }

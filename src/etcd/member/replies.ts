@@ -5,7 +5,7 @@ import { type ErrorStatus, EtcdError, etcdErrors, kontikiErrors } from '../../ap
 import { ProtoError } from '../../api/proto-error.ts';
 import { copyWritten, type Encode, ProtoWriter } from '../../api/proto-writer.ts';
 import { HeaderEncoder } from '../../api/results-codec.ts';
-import type { ErrorCode, KontikiError } from '../../base/errors.ts';
+import { type ErrorCode, KontikiError } from '../../base/errors.ts';
 import type { ServerCall, UnaryCall } from '../../grpc/calls.ts';
 import { Status, type StatusCode, StatusError } from '../../grpc/status.ts';
 import { wideId } from './identity.ts';
@@ -213,13 +213,18 @@ export function guarded<C extends ServerCall>(
     try {
       handle(call, message);
     } catch (error) {
-      if (error instanceof ProtoError) {
-        call.fail(Status.INTERNAL, `grpc: error unmarshalling request: ${error.message}`);
-      } else if (error instanceof EtcdError || error instanceof StatusError) {
-        call.fail(error.code as StatusCode, error.message);
-      } else {
-        throw error;
-      }
+      if (!failKnown(call, error)) throw error;
     }
   };
+}
+
+/** Ends the call with an error that is meant for callers; false for any other. */
+export function failKnown(call: ServerCall, error: unknown): boolean {
+  if (error instanceof ProtoError)
+    call.fail(Status.INTERNAL, `grpc: error unmarshalling request: ${error.message}`);
+  else if (error instanceof EtcdError || error instanceof StatusError)
+    call.fail(error.code as StatusCode, error.message);
+  else if (error instanceof KontikiError) failWith(call, error);
+  else return false;
+  return true;
 }

@@ -5,6 +5,7 @@ import { CommandTag } from '../../kv/command-tag.ts';
 import { KvMachine } from '../../kv/kv-machine.ts';
 import { MemoryBackend } from '../../kv/memory-backend.ts';
 import type { Driver } from '../../replica/driver/driver.ts';
+import { ACCOUNT_CHANGES } from '../access/account-changes.ts';
 import { ServerMachine } from './machine.ts';
 import { StoreCheck } from './store-check.ts';
 
@@ -35,7 +36,9 @@ class Members {
       };
       const check = new StoreCheck({ kv, clock, ...words, isInUse: () => this.isInUse });
       check.begin({ id, isLeader: id === 1, report, propose } as unknown as Driver);
-      return { machine: new ServerMachine(kv, () => {}), check };
+      const machine = new ServerMachine(kv, () => {});
+      machine.gate.onCheck = command => check.reached(command);
+      return { machine, check };
     });
   }
 
@@ -80,6 +83,17 @@ describe('members that compare their stores', () => {
     expect(await members.alarms()).toEqual([[odd], [odd], [odd]]);
     expect(members.logged).toHaveLength(3);
     expect(members.logged[0]).toMatch(`the store of m${odd} differs at revision`);
+  });
+
+  test.each([
+    ['a lease', Uint8Array.of(CommandTag.LEASE_GRANT, 8, 60, 16, 1)],
+    ['a user', Uint8Array.of(ACCOUNT_CHANGES.userAdd.tag, 10, 1, 107)],
+    ['a role', Uint8Array.of(ACCOUNT_CHANGES.roleAdd.tag, 10, 1, 107)],
+  ])('name the one that lacks %s', async (_, data) => {
+    const members = new Members(1, 2, 3);
+    await members.alarms();
+    members.write(id => (id === 3 ? null : data));
+    expect(await members.alarms()).toEqual([[3], [3], [3]]);
   });
 
   test('name a follower that has a write more, although nobody writes', async () => {

@@ -3,6 +3,8 @@
 // every member asks once after its start, for its files may have been changed while it was down.
 
 import type { Clock, Timer } from '../../base/clock.ts';
+import type { Snapshot } from '../../kv/backend.ts';
+import { CommandTag } from '../../kv/command-tag.ts';
 import { HashJob } from '../../kv/hash.ts';
 import type { KvMachine } from '../../kv/kv-machine.ts';
 import type { Configuration, Entry, LogIndex } from '../../raft/types.ts';
@@ -10,6 +12,7 @@ import type { Driver } from '../../replica/driver/driver.ts';
 import { NOBODY } from '../../replica/driver/driver-types.ts';
 import { internalError } from '../../replica/driver/errors.ts';
 import { COMPARE_MS } from '../../replica/settings.ts';
+import { StateHash } from './state-hash.ts';
 import { type StoreHash, StoreVerdicts, type VerdictParts } from './store-verdicts.ts';
 
 /** First byte of the commands below, which change nothing in the store; JSON follows. */
@@ -42,7 +45,11 @@ export class StoreCheck {
   /** The newest question since the start. */
   #round = { index: 0, revision: -1 };
   #own: number | null = null;
-  #job: HashJob | null = null;
+  #job: StateHash | null = null;
+  /** The state at the newest question of the batch that is being applied. */
+  #held: { readonly question: Uint8Array; readonly state: Snapshot } | null = null;
+  /** Leases, users and roles change without a new revision. */
+  #hasChanged = false;
   #spentMs = 0;
   #heardAt = 0;
   #timer: Timer | null = null;
@@ -69,15 +76,25 @@ export class StoreCheck {
   stop(): void {
     this.#driver = null;
     this.#timer?.cancel();
+    this.#letGo();
     this.#abandon();
+  }
+
+  /** Called in the middle of a batch, at the place of a command with CHECK_TAG. */
+  reached(command: Uint8Array): void {
+    if (this.#driver === null || noteOf(command).kind !== 'ask') return;
+    const { backend } = this.#parts.kv.store;
+    this.#letGo();
+    if (!backend.isCrowded) this.#held = { question: command, state: backend.snapshot() };
   }
 
   applied(commands: readonly Entry[]): void {
     for (let i = 0; i < commands.length; i++) {
       const { data, index } = commands[i]!;
-      if (data[0] !== CHECK_TAG || index <= this.#liveAfter) continue;
-      this.#hear(index, JSON.parse(new TextDecoder().decode(data.subarray(1))));
+      if (data[0] !== CHECK_TAG) this.#hasChanged ||= data[0] !== CommandTag.LEASE_CLOCK;
+      else if (index > this.#liveAfter) this.#hear(index, data);
     }
+    this.#letGo();
   }
 
   /** The members have changed, or a snapshot took the place of the store: what was compared is out of date. */
@@ -103,35 +120,39 @@ export class StoreCheck {
     const restMs = REST_FACTOR * this.#spentMs;
     // A follower leaves it to the leader, unless that one stays quiet: then only this store has changed.
     const waitMs = this.#driver?.isLeader ? restMs : restMs + COMPARE_MS;
-    const isDue = revision > this.#round.revision && quietMs >= waitMs;
+    const isDue = (this.#hasChanged || revision > this.#round.revision) && quietMs >= waitMs;
     if (this.#round.index === 0 || isDue) this.#say({ kind: 'ask', revision });
   }
 
-  #hear(index: LogIndex, note: Note): void {
+  #hear(index: LogIndex, command: Uint8Array): void {
+    const note = noteOf(command);
     this.#heardAt = this.#parts.clock.now();
-    if (note.kind === 'ask') return this.#beginRound(index, note.revision);
+    if (note.kind === 'ask') return this.#beginRound(index, note.revision, command);
     // A member that came back empty reads in the log what its former replica said.
     const isOfFormer = note.member === this.#driver?.id && note.hash !== this.#own;
     if (note.round === this.#round.index && !isOfFormer) this.#verdicts.hear(note);
   }
 
-  #beginRound(index: LogIndex, revision: number): void {
+  #beginRound(index: LogIndex, revision: number, question: Uint8Array): void {
     const { kv } = this.#parts;
     this.#abandon();
     this.#verdicts.beginRound();
     this.#round = { index, revision };
     this.#own = null;
+    this.#hasChanged = false;
     if (revision > kv.store.revision)
       return this.#sayHash(LACKS_REVISION, kv.store.compactRevision);
-    const job = kv.startHash(revision);
+    const history = this.#held?.question === question ? kv.startHash(revision) : null;
     // The revision is compacted, or too many reads are open: this member sits the round out.
-    if (!(job instanceof HashJob)) return;
+    if (!(history instanceof HashJob)) return;
+    const job = new StateHash(history, this.#held!.state);
+    this.#held = null;
     this.#job = job;
     this.#spentMs = 0;
     this.#hashLater(job);
   }
 
-  #hashLater(job: HashJob): void {
+  #hashLater(job: StateHash): void {
     this.#pause = this.#parts.clock.after(PAUSE_MS, () => {
       try {
         this.#hashSome(job);
@@ -141,7 +162,7 @@ export class StoreCheck {
     });
   }
 
-  #hashSome(job: HashJob): void {
+  #hashSome(job: StateHash): void {
     const { clock } = this.#parts;
     const from = clock.now();
     let result = job.step(RECORDS_A_STEP);
@@ -150,6 +171,11 @@ export class StoreCheck {
     if (result === null) return this.#hashLater(job);
     this.#job = null;
     this.#sayHash(result.hash, result.compactRevision);
+  }
+
+  #letGo(): void {
+    this.#held?.state.release();
+    this.#held = null;
   }
 
   #abandon(): void {
@@ -168,4 +194,8 @@ export class StoreCheck {
     const json = new TextEncoder().encode(JSON.stringify(note));
     this.#driver?.propose(Uint8Array.of(CHECK_TAG, ...json), NOBODY);
   }
+}
+
+function noteOf(command: Uint8Array): Note {
+  return JSON.parse(new TextDecoder().decode(command.subarray(1)));
 }

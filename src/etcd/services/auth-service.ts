@@ -1,17 +1,154 @@
-// The Auth service of a server whose permissions are off.
+// The Auth service: signing in, and users and roles. Passwords are hashed here, so the log never has one.
 
-import { encodeAuthStatusResponse } from '../../api/auth-codec.ts';
-import { etcdErrors } from '../../api/errors.ts';
+import { randomBytes } from 'node:crypto';
+import type { AuthUserChangePasswordRequest } from '../../api/auth.ts';
+import * as userCodec from '../../api/auth-codec.ts';
+import * as roleCodec from '../../api/auth-roles-codec.ts';
+import { EtcdError, etcdErrors } from '../../api/errors.ts';
+import { type Encode, toBytes } from '../../api/proto-writer.ts';
 import type { UnaryCall } from '../../grpc/calls.ts';
+import { ACCOUNT_CHANGES, type AccountChange } from '../access/account-changes.ts';
+import type { Accounts } from '../access/accounts.ts';
+import { Passwords } from '../access/passwords.ts';
+import { EVERYTHING, ROOT } from '../access/rights.ts';
+import type { Claims } from '../access/tokens.ts';
 import type { Member } from '../member/member.ts';
-import { refuse } from '../member/replies.ts';
+import { encodeNothing, refuse } from '../member/replies.ts';
+import { caughtUp, readCurrent } from './current-reads.ts';
+import { commitNew } from './log-requests.ts';
 
-/** A client that is set up with a user knows this very error, and goes on without a token. */
-export function authenticate(call: UnaryCall): void {
-  refuse(call, etcdErrors.authNotEnabled);
+const SECRET_BYTES = 32;
+
+export class AuthService {
+  readonly #member: Member;
+  readonly #passwords: Passwords;
+
+  constructor(member: Member) {
+    this.#member = member;
+    this.#passwords = new Passwords(member.config.bcryptCost);
+  }
+
+  async status(call: UnaryCall): Promise<void> {
+    await caughtUp(this.#member);
+    const { isOn: enabled, revision: authRevision } = this.#accounts.settings;
+    this.#send(call, userCodec.encodeAuthStatusResponse, { header: null, enabled, authRevision });
+  }
+
+  /** Works without a leader, too: an operator needs a status and a snapshot most then. */
+  async authenticate(call: UnaryCall, message: Uint8Array): Promise<void> {
+    const claims = await this.#checkPassword(call, message);
+    if (this.#member.config.tokens.jwt === null) await ensureSecret(this.#member);
+    if (!this.#accounts.settings.isOn) throw new EtcdError(etcdErrors.authNotEnabled);
+    const token = await this.#member.callers.tokens.issue(claims);
+    this.#send(call, userCodec.encodeAuthenticateResponse, { header: null, token });
+  }
+
+  async change(
+    call: UnaryCall,
+    { tag, describe }: AccountChange,
+    request: Uint8Array,
+  ): Promise<void> {
+    describe(request);
+    await commitNew(this.#member, this.#member.callers.command(call, tag, request));
+    await ensureSecret(this.#member);
+    this.#send(call, encodeNothing, null);
+  }
+
+  async userAdd(call: UnaryCall, message: Uint8Array): Promise<void> {
+    const request = await this.#hashed(call, userCodec.decodeAuthUserAddRequest(message));
+    await this.change(
+      call,
+      ACCOUNT_CHANGES.userAdd,
+      toBytes(userCodec.encodeAuthUserAddRequest, request),
+    );
+  }
+
+  /** As in etcd, a change to an empty password leaves the user without one. */
+  async userChangePassword(call: UnaryCall, message: Uint8Array): Promise<void> {
+    const asked = userCodec.decodeAuthUserChangePasswordRequest(message);
+    const request = asked.password === '' ? asked : await this.#hashed(call, asked);
+    await this.change(
+      call,
+      ACCOUNT_CHANGES.userChangePassword,
+      toBytes(userCodec.encodeAuthUserChangePasswordRequest, request),
+    );
+  }
+
+  userGet(call: UnaryCall, message: Uint8Array): void {
+    const { name } = userCodec.decodeAuthUserGetRequest(message);
+    readCurrent(this.#member, call, () => {
+      const user = this.#accounts.user(name);
+      if (user === null) return refuse(call, etcdErrors.userNotFound);
+      this.#send(call, userCodec.encodeAuthUserGetResponse, { header: null, roles: user.roles });
+    });
+  }
+
+  roleGet(call: UnaryCall, message: Uint8Array): void {
+    const { role: name } = roleCodec.decodeAuthRoleGetRequest(message);
+    readCurrent(this.#member, call, () => {
+      const role = this.#accounts.role(name);
+      if (role === null) return refuse(call, etcdErrors.roleNotFound);
+      const perm = name === ROOT ? [EVERYTHING] : role.keyPermission;
+      this.#send(call, roleCodec.encodeAuthRoleGetResponse, { header: null, perm });
+    });
+  }
+
+  userList(call: UnaryCall): void {
+    readCurrent(this.#member, call, () => {
+      const users = this.#accounts.userNames();
+      this.#send(call, userCodec.encodeAuthUserListResponse, { header: null, users });
+    });
+  }
+
+  roleList(call: UnaryCall): void {
+    readCurrent(this.#member, call, () => {
+      const roles = this.#accounts.roleNames();
+      this.#send(call, roleCodec.encodeAuthRoleListResponse, { header: null, roles });
+    });
+  }
+
+  close(): void {
+    this.#passwords.close();
+  }
+
+  get #accounts(): Accounts {
+    if (this.#member.kv.isClosed) throw new EtcdError(etcdErrors.stopped);
+    return this.#member.callers.accounts;
+  }
+
+  /** The claims name the revision before the check, so a change of the password during it ends the token. */
+  async #checkPassword(call: UnaryCall, message: Uint8Array): Promise<Claims> {
+    const { name, password } = userCodec.decodeAuthenticateRequest(message);
+    await caughtUp(this.#member);
+    const { isOn, revision } = this.#accounts.settings;
+    // A client that is set up with a user knows this very error, and goes on without a token.
+    if (!isOn) throw new EtcdError(etcdErrors.authNotEnabled);
+    const user = this.#accounts.user(name);
+    const hash = user?.options?.noPassword ? undefined : user?.password;
+    if (await this.#passwords.matches(call, password, hash))
+      return { user: name, signedAt: revision };
+    // An unknown name may be a password in the wrong field.
+    this.#member.logger.warn('a sign-in was refused', { user: user && name, remote: call.peer });
+    throw new EtcdError(etcdErrors.authFailed);
+  }
+
+  async #hashed<T extends AuthUserChangePasswordRequest>(call: UnaryCall, request: T): Promise<T> {
+    if (request.password === '' && request.hashedPassword !== '') return request;
+    const hash = await this.#passwords.hash(call, request.password);
+    return { ...request, password: '', hashedPassword: hash.toString('base64') };
+  }
+
+  #send<T>(call: UnaryCall, encode: Encode<T>, body: T): void {
+    this.#member.replies.send(call, this.#member.kv.store.revision, encode, body);
+  }
 }
 
-export function authStatus({ replies, kv }: Member, call: UnaryCall): void {
-  const response = { header: null, enabled: false, authRevision: 1 };
-  replies.send(call, kv.store.revision, encodeAuthStatusResponse, response);
+/** Chance has no place in the log, and a backup holds no secret: a member draws one when it is missing. */
+export async function ensureSecret(member: Member): Promise<void> {
+  const { isOn, secret } = member.callers.accounts.settings;
+  if (!isOn || secret !== '') return;
+  await commitNew(
+    member,
+    member.callers.ownCommand(ACCOUNT_CHANGES.tokenSecret.tag, randomBytes(SECRET_BYTES)),
+  );
 }

@@ -10,14 +10,11 @@ import {
   encodeMemberAddResponse,
   encodeMembersResponse,
 } from '../../api/cluster-codec.ts';
-import { EtcdError } from '../../api/errors.ts';
-import { KontikiError } from '../../base/errors.ts';
 import type { UnaryCall } from '../../grpc/calls.ts';
-import { Status, type StatusCode } from '../../grpc/status.ts';
 import type { Member } from '../member/member.ts';
 import { MemberChanges } from '../member/member-changes.ts';
-import { failWith } from '../member/replies.ts';
 import { readCurrent } from './current-reads.ts';
+import { failing } from './in-turn.ts';
 
 /** Cluster answers carry no revision. */
 const NO_REVISION = 0;
@@ -67,12 +64,12 @@ export class ClusterService {
   }
 
   #when<T>(call: UnaryCall, change: Promise<T>, done: (result: T) => void): void {
-    change.then(done).catch(error => {
-      if (error instanceof KontikiError) return failWith(call, error);
-      if (error instanceof EtcdError) return call.fail(error.code as StatusCode, error.message);
-      this.#member.logger.error('a handler failed', { path: call.path, error: String(error) });
-      call.fail(Status.INTERNAL, 'internal error');
-    });
+    const logged = (result: T): void => {
+      const members = this.#changes.list().map(({ peerUrls }) => peerUrls.join());
+      this.#member.callers.audit(call, call.path.replace(/.*\/M/, 'm'), { members });
+      done(result);
+    };
+    change.then(logged).catch(failing(this.#member, call));
   }
 
   #answer(call: UnaryCall, members: ListedMember[]): void {

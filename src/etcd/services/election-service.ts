@@ -171,6 +171,8 @@ class Observer {
   #tell(): void {
     const watcher = this.#watcher;
     if (watcher === null || this.#isBlocked) return;
+    const refusal = this.#member.callers.admitAgain(this.#call);
+    if (refusal !== null) return this.#fail(refusal);
     // What changed is of no interest, for the newest state is read; only that something did.
     while (this.#member.watches.take(watcher, Infinity, Infinity) !== null);
     const kv = createdFirst(this.#member, this.#prefix);

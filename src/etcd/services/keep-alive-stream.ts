@@ -7,9 +7,10 @@ import {
 import type { KontikiError } from '../../base/errors.ts';
 import type { StreamCall } from '../../grpc/calls.ts';
 import type { StatusCode } from '../../grpc/status.ts';
+import { needs } from '../access/needs.ts';
 import type { Member } from '../member/member.ts';
-import { statusOf } from '../member/replies.ts';
-import { inTurn } from './in-turn.ts';
+import { refuse, statusOf } from '../member/replies.ts';
+import { permittedMessages } from './permitted.ts';
 import type { RenewalSink, Renewals } from './renewals.ts';
 
 /** A client that waits for so many answers is heard again when it has half of them. */
@@ -27,12 +28,13 @@ export class KeepAliveStream implements RenewalSink {
   constructor(member: Member, renewals: Renewals, call: StreamCall) {
     this.#member = member;
     this.#call = call;
-    const ask = inTurn(member, (_: StreamCall, message) =>
-      renewals.ask(decodeLeaseKeepAliveRequest(message).id, this),
-    );
+    const ask = permittedMessages(member, call, needs.lease, (message, refusal) => {
+      if (refusal === null) renewals.ask(decodeLeaseKeepAliveRequest(message).id, this);
+      else refuse(call, refusal);
+    });
     call.onMessage = message => {
       this.#unanswered += 1;
-      ask(call, message);
+      ask(message);
       this.#goOn();
     };
     call.onHalfClose = () => {

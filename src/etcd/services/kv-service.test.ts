@@ -34,7 +34,7 @@ function writeAll(hasRoom: boolean): { proposed: number; waiting: number } {
     config: { maxRequestBytes: 1024, quotaBackendBytes: 1e9 },
     driver: { leader: 1, propose: () => proposed++ },
     callers: { command: () => key },
-    usedBytes: () => 0,
+    alarms: { admits: () => true },
   } as unknown as Member;
   const call = {
     metadata: new Map(),

@@ -40,7 +40,7 @@ import type { Member } from '../member/member.ts';
 import { bytesOf, encodeNothing, failWith, isLongList, refuse } from '../member/replies.ts';
 import type { Step } from '../member/turn-work.ts';
 import { answerInSteps } from './answer-steps.ts';
-import { lacksLeader, readCurrent } from './current-reads.ts';
+import { lacksLeader, lostRights, readCurrent } from './current-reads.ts';
 import { checkRangeStream, RangeStream } from './range-stream.ts';
 import { proposeWrite, type WriteSink } from './session-writes.ts';
 
@@ -161,7 +161,7 @@ export class KvService {
   }
 
   #lacksSpace(call: UnaryCall, cost: number): boolean {
-    if (this.#member.usedBytes() + cost < this.#member.config.quotaBackendBytes) return false;
+    if (this.#member.alarms.admits(cost)) return false;
     refuse(call, etcdErrors.noSpace);
     return true;
   }
@@ -261,6 +261,7 @@ class Compaction extends Write<Answer> {
 
   protected override answer(result: unknown): void {
     const refused = isRefusal(result as object);
+    if (!refused) this.member.callers.audit(this.call, 'compact', { to: this.#request.revision });
     if (refused || !this.#request.physical) super.answer(result);
     else this.member.sweeper.whenSwept(() => super.answer(result));
   }
@@ -279,7 +280,7 @@ class RangeRead implements ReadSink {
   }
 
   ready(): void {
-    answerRange(this.#member, this.#call, this.#request);
+    if (!lostRights(this.#member, this.#call)) answerRange(this.#member, this.#call, this.#request);
   }
 
   failed(error: KontikiError): void {

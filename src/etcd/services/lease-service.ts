@@ -2,7 +2,7 @@
 // and a leader that changes neither renews nor shortens a lease; who moves the time is in lease-keeper.ts.
 
 import { randomBytes } from 'node:crypto';
-import type { ErrorStatus } from '../../api/errors.ts';
+import { type ErrorStatus, etcdErrors } from '../../api/errors.ts';
 import {
   decodeLeaseGrantRequest,
   decodeLeaseRevokeRequest,
@@ -20,6 +20,7 @@ import { CommandTag, type LeaseGrantResult } from '../../kv/command.ts';
 import { clockOf, keysOfLease, leaseOf, leasesFrom, remainingMs } from '../../kv/lease-table.ts';
 import { leaseKey } from '../../kv/record.ts';
 import { isRefusal } from '../../kv/store.ts';
+import type { Rights } from '../access/rights.ts';
 import type { Member } from '../member/member.ts';
 import { encodeNothing, failWith, refuse, statusOf } from '../member/replies.ts';
 import { answerInSteps, type SlicedJob } from './answer-steps.ts';
@@ -91,13 +92,18 @@ export class LeaseService {
 
   leases(call: UnaryCall): void {
     const { kv, replies, work } = this.#member;
-    const send = (ids: ReadonlySet<bigint>) => {
+    const send = (ids: ReadonlySet<bigint> | ErrorStatus) => {
+      if (isRefusal(ids)) {
+        refuse(call, ids);
+        return null;
+      }
       const leases = [...ids].map(id => ({ id }));
       const response = { header: null, leases };
       replies.send(call, kv.store.readRevision, encodeLeaseLeasesResponse, response);
       return null;
     };
-    const begin = (room: AnswerRoom) => new AllLeases(this.#member, room);
+    const begin = (room: AnswerRoom) =>
+      new AllLeases(this.#member, room, this.#member.callers.rightsOf(call));
     this.#read(call, () => answerInSteps(work, { call, begin, answer: send }));
   }
 
@@ -105,8 +111,11 @@ export class LeaseService {
     return Math.ceil((TTL_MIN_TIMEOUTS * this.#member.config.electionTimeoutMs) / 1000);
   }
 
-  #answerTimeToLive(call: UnaryCall, id: bigint, keys: Uint8Array[]): null {
-    const { kv, replies } = this.#member;
+  #answerTimeToLive(call: UnaryCall, id: bigint, found: Uint8Array[]): null {
+    const { kv, replies, callers } = this.#member;
+    const rights = callers.rightsOf(call);
+    // Keys of others may have come to the lease while it was read.
+    const keys = rights === null ? found : found.filter(key => rights.read.has(key));
     const lease = leaseOf(kv.view, id);
     const leftMs = lease === undefined ? -1000 : remainingMs(lease, clockOf(kv.view));
     const ttl = Math.floor(leftMs / 1000);
@@ -176,19 +185,24 @@ class KeysOfLease implements SlicedJob<Uint8Array[]> {
 }
 
 /** By the time at which they end. One that is renewed meanwhile is listed once, where it was. */
-class AllLeases implements SlicedJob<ReadonlySet<bigint>> {
+class AllLeases implements SlicedJob<ReadonlySet<bigint> | ErrorStatus> {
+  readonly #rights: Rights | null;
   readonly #member: Member;
   readonly #room: AnswerRoom;
   readonly #ids = new Set<bigint>();
   #next = EMPTY;
 
-  constructor(member: Member, room: AnswerRoom) {
+  constructor(member: Member, room: AnswerRoom, rights: Rights | null) {
+    this.#rights = rights;
     this.#member = member;
     this.#room = room;
   }
 
-  step(budget: number): ReadonlySet<bigint> | null {
+  step(budget: number): ReadonlySet<bigint> | ErrorStatus | null {
     const { ids, next } = leasesFrom(this.#member.kv.view, this.#next, budget);
+    const isForeign = (id: bigint): boolean =>
+      this.#rights?.read.hasKeysOf(id, this.#member.kv.view) === false;
+    if (ids.some(isForeign)) return etcdErrors.permissionDenied;
     for (const id of ids) if (this.#room.take(LISTED_BYTES)) this.#ids.add(id);
     if (next === null) return this.#ids;
     this.#next = next;

@@ -2,7 +2,7 @@
 
 import type { KeyValue } from '../../api/common.ts';
 import { decodeKeyValue } from '../../api/common-codec.ts';
-import type { ErrorStatus } from '../../api/errors.ts';
+import { type ErrorStatus, EtcdError, kontikiErrors } from '../../api/errors.ts';
 import {
   type Compare,
   CompareResult,
@@ -45,6 +45,18 @@ export function transact(
     },
     failed: error => answered.failed(statusOf(error)),
   });
+}
+
+/** Commits a command that members of older formats can't apply. Rejects with its refusal. */
+export async function commitNew(
+  { driver, isUpgraded }: Member,
+  command: Uint8Array,
+): Promise<void> {
+  if (!isUpgraded) throw new EtcdError(kontikiErrors.notUpgraded);
+  const result = await new Promise<unknown>((applied, failed) =>
+    driver.propose(command, { applied, failed }),
+  );
+  if (isRefusal(result as object)) throw new EtcdError(result as ErrorStatus);
 }
 
 export function wasCreatedAt(key: Uint8Array, revision: number): Compare {

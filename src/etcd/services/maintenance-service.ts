@@ -1,25 +1,22 @@
 // The Maintenance service: how this member is, and hashes by which members are compared.
 
 import { etcdErrors } from '../../api/errors.ts';
-import {
-  AlarmAction,
-  type AlarmResponse,
-  AlarmType,
-  type HashKVResponse,
-  type HashResponse,
-  type StatusResponse,
+import type {
+  AlarmMember,
+  HashKVResponse,
+  HashResponse,
+  StatusResponse,
 } from '../../api/maintenance.ts';
 import {
-  decodeAlarmRequest,
   decodeHashKVRequest,
   decodeMoveLeaderRequest,
-  encodeAlarmResponse,
   encodeHashKVResponse,
   encodeHashResponse,
   encodeStatusResponse,
 } from '../../api/maintenance-codec.ts';
 import type { UnaryCall } from '../../grpc/calls.ts';
 import type { HashResult } from '../../kv/hash.ts';
+import { alarmName } from '../access/alarm-table.ts';
 import type { Member } from '../member/member.ts';
 import { openPeersWarnings } from '../member/open-peers.ts';
 import { encodeNothing, failWith, refuse } from '../member/replies.ts';
@@ -52,26 +49,10 @@ export class MaintenanceService {
       isLearner: raft.config.learners.includes(id),
       storageVersion: STORAGE_VERSION,
       dbSizeQuota: config.quotaBackendBytes,
-      downgradeInfo: null,
+      downgradeInfo: { enabled: false, targetVersion: '' },
       notices: [...openPeersWarnings(config), ...upgradeNotes(membership.upgrade)],
     };
     replies.send(call, kv.store.revision, encodeStatusResponse, response);
-  }
-
-  /**
-   * This member's alarm is on as long as its database fills the quota, and goes off by itself. To switch
-   * it off is what etcd's manuals advise after making room, so it is answered and changes nothing.
-   */
-  alarm(call: UnaryCall, message: Uint8Array): void {
-    const { action, memberId, alarm } = decodeAlarmRequest(message);
-    const id = this.#member.members.shownId(this.#member.id);
-    const isAsked = alarm !== AlarmType.CORRUPT && (memberId === 0n || memberId === id);
-    const isOn = isAsked && action !== AlarmAction.ACTIVATE && this.#member.isFull;
-    const full = isOn ? [{ memberId: id, alarm: AlarmType.NOSPACE }] : [];
-    const listsCorrupt = action === AlarmAction.GET && alarm !== AlarmType.NOSPACE;
-    const alarms = listsCorrupt ? [...full, ...this.#corruptAlarms()] : full;
-    const response: AlarmResponse = { header: null, alarms };
-    this.#member.replies.send(call, this.#revision, encodeAlarmResponse, response);
   }
 
   /** Only the leader can hand over. */
@@ -115,20 +96,12 @@ export class MaintenanceService {
     const errors = lacksLeader ? [etcdErrors.noLeader.text] : [];
     if (lacksState)
       errors.push('kontiki: this member has lost its state, and gets it from the leader');
-    if (this.#member.isFull) errors.push(etcdErrors.noSpace.text);
+    if (this.#member.alarms.isFull) errors.push(etcdErrors.noSpace.text);
+    errors.push(...this.#member.alarms.raised().map(alarmText));
     const { driver, storeCheck, id } = this.#member;
     const corrupt = storeCheck.alarms.get(id);
     if (corrupt !== undefined) errors.push(corrupt.text);
     return [...errors, ...(driver.report().alarms ?? [])];
-  }
-
-  /** They go off when the stores agree again, and by nothing else. */
-  #corruptAlarms(): AlarmResponse['alarms'] {
-    const members = [...this.#member.storeCheck.alarms.keys()];
-    return members.map(id => ({
-      memberId: this.#member.members.shownId(id),
-      alarm: AlarmType.CORRUPT,
-    }));
   }
 
   get #revision(): number {
@@ -151,4 +124,9 @@ export class MaintenanceService {
       },
     });
   }
+}
+
+/** As etcd prints it: scripts look for `alarm:NOSPACE`. */
+function alarmText({ memberId, alarm }: AlarmMember): string {
+  return `${memberId === 0n ? '' : `memberID:${memberId} `}alarm:${alarmName(alarm)}`;
 }

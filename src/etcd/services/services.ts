@@ -1,22 +1,36 @@
-// Which method is answered by which service.
+// Which method is answered by which service, and which rights it needs while permissions are on.
 
-import { methods } from '../../api/methods.ts';
-import type { Handlers, StreamCall, UnaryCall } from '../../grpc/calls.ts';
+import { type Method, methods } from '../../api/methods.ts';
+import type {
+  Handlers,
+  MethodHandler,
+  ServerCall,
+  StreamCall,
+  UnaryCall,
+} from '../../grpc/calls.ts';
+import { txnMessagesMax } from '../../kv/check.ts';
+import { ACCOUNT_CHANGES, type AccountChange } from '../access/account-changes.ts';
+import { type Need, needs, txnNeed } from '../access/needs.ts';
 import type { Member } from '../member/member.ts';
-import { authenticate, authStatus } from './auth-service.ts';
+import { alarm } from './alarm-service.ts';
+import { AuthService } from './auth-service.ts';
 import { ClusterService } from './cluster-service.ts';
 import { ElectionService } from './election-service.ts';
 import { HealthService } from './health-service.ts';
-import { inTurn } from './in-turn.ts';
+import { awaited, type Handle, inTurn } from './in-turn.ts';
 import { KvService } from './kv-service.ts';
 import { LeaseKeeper } from './lease-keeper.ts';
 import { LeaseService } from './lease-service.ts';
 import { LockService } from './lock-service.ts';
 import { MaintenanceService } from './maintenance-service.ts';
+import { permitted } from './permitted.ts';
 import { sendSnapshot } from './snapshot-stream.ts';
 import { StoreService } from './store-service.ts';
-import { upgrade } from './upgrade-service.ts';
+import { downgrade, upgrade } from './upgrade-service.ts';
 import { WatchService } from './watch-service.ts';
+
+/** In the place of a need: the call is open to callers without a name. */
+const ANYBODY = null;
 
 export interface Services {
   readonly handlers: Handlers;
@@ -27,85 +41,135 @@ export interface Services {
 }
 
 export function createServices(member: Member): Services {
-  const kv = new KvService(member);
-  const cluster = new ClusterService(member);
-  const maintenance = new MaintenanceService(member);
-  const health = new HealthService(member);
+  const routes = new Routes(member);
   const watch = new WatchService(member);
-  const lease = new LeaseService(member);
-  const leaseKeeper = new LeaseKeeper(member);
-  const lock = new LockService(member);
   const election = new ElectionService(member);
-  const unary = (handle: (call: UnaryCall, message: Uint8Array) => void) =>
-    ({ kind: 'unary', handle: inTurn(member, handle) }) as const;
-  const serverStream = (handle: (call: StreamCall, message: Uint8Array) => void) =>
-    ({ kind: 'serverStream', handle: inTurn(member, handle) }) as const;
-  const store = new StoreService(member, kv);
+  const health = new HealthService(member);
+  const auth = new AuthService(member);
+  const closing = [new LeaseKeeper(member), election, watch, health, auth];
+  routeKeys(routes, member);
+  routeLeases(routes, new LeaseService(member));
+  routeLines(routes, new LockService(member), election);
+  routeMembers(routes, new ClusterService(member));
+  routeMaintenance(routes, member);
+  routeAuth(routes, auth);
+  routes.bidi(methods.watch.watch, call => watch.watch(call));
+  routes.unary(methods.health.check, ANYBODY, health.check.bind(health));
+  routes.stream(methods.health.watch, ANYBODY, health.watch.bind(health));
   return {
-    handlers: {
-      [methods.kv.range.path]: unary((call, message) => kv.range(call, message)),
-      [methods.kv.rangeStream.path]: serverStream((call, message) => kv.rangeStream(call, message)),
-      [methods.kv.put.path]: unary((call, message) => kv.put(call, message)),
-      [methods.kv.deleteRange.path]: unary((call, message) => kv.deleteRange(call, message)),
-      [methods.kv.txn.path]: unary((call, message) => kv.txn(call, message)),
-      [methods.kv.compact.path]: unary((call, message) => kv.compact(call, message)),
-      [methods.lease.grant.path]: unary((call, message) => lease.grant(call, message)),
-      [methods.lease.revoke.path]: unary((call, message) => lease.revoke(call, message)),
-      [methods.lease.timeToLive.path]: unary((call, message) => lease.timeToLive(call, message)),
-      [methods.lease.leases.path]: unary(call => lease.leases(call)),
-      [methods.lease.keepAlive.path]: { kind: 'bidi', handle: call => lease.keepAlive(call) },
-      [methods.store.append.path]: unary((call, message) => store.append(call, message)),
-      [methods.store.openSession.path]: unary(call => store.openSession(call)),
-      [methods.upgrades.upgrade.path]: unary((call, message) => upgrade(member, call, message)),
-      [methods.lock.lock.path]: unary((call, message) => lock.lock(call, message)),
-      [methods.lock.unlock.path]: unary((call, message) => lock.unlock(call, message)),
-      [methods.election.campaign.path]: unary((call, message) => election.campaign(call, message)),
-      [methods.election.proclaim.path]: unary((call, message) => election.proclaim(call, message)),
-      [methods.election.resign.path]: unary((call, message) => election.resign(call, message)),
-      [methods.election.leader.path]: unary((call, message) => election.leader(call, message)),
-      [methods.election.observe.path]: serverStream((call, message) =>
-        election.observe(call, message),
-      ),
-      [methods.cluster.memberList.path]: unary((call, message) =>
-        cluster.memberList(call, message),
-      ),
-      [methods.cluster.memberAdd.path]: unary((call, message) => cluster.memberAdd(call, message)),
-      [methods.cluster.memberRemove.path]: unary((call, message) =>
-        cluster.memberRemove(call, message),
-      ),
-      [methods.cluster.memberUpdate.path]: unary((call, message) =>
-        cluster.memberUpdate(call, message),
-      ),
-      [methods.cluster.memberPromote.path]: unary((call, message) =>
-        cluster.memberPromote(call, message),
-      ),
-      [methods.maintenance.moveLeader.path]: unary((call, message) =>
-        maintenance.moveLeader(call, message),
-      ),
-      [methods.maintenance.status.path]: unary(call => maintenance.status(call)),
-      [methods.maintenance.alarm.path]: unary((call, message) => maintenance.alarm(call, message)),
-      [methods.maintenance.defragment.path]: unary(call => maintenance.defragment(call)),
-      [methods.maintenance.hash.path]: unary(call => maintenance.hash(call)),
-      [methods.maintenance.hashKv.path]: unary((call, message) =>
-        maintenance.hashKv(call, message),
-      ),
-      [methods.maintenance.snapshot.path]: serverStream(call => sendSnapshot(member, call)),
-      [methods.auth.authenticate.path]: unary(authenticate),
-      [methods.auth.status.path]: unary(call => authStatus(member, call)),
-      [methods.health.check.path]: unary((call, message) => health.check(call, message)),
-      [methods.watch.watch.path]: { kind: 'bidi', handle: call => watch.watch(call) },
-      [methods.health.watch.path]: serverStream((call, message) => health.watch(call, message)),
-    },
+    handlers: routes.handlers,
     watch,
     leave() {
       watch.close();
       election.close();
     },
     close() {
-      leaseKeeper.close();
-      election.close();
-      watch.close();
-      health.close();
+      for (const service of closing) service.close();
     },
   };
+}
+
+class Routes {
+  readonly handlers: Record<string, MethodHandler> = {};
+  readonly #member: Member;
+
+  constructor(member: Member) {
+    this.#member = member;
+  }
+
+  unary({ path }: Method, need: Need | null, handle: Handle<UnaryCall>): void {
+    this.handlers[path] = { kind: 'unary', handle: this.#admitted(need, handle) };
+  }
+
+  /** For rare calls, which can afford promises. */
+  async(method: Method, need: Need | null, handle: Handle<UnaryCall, Promise<void>>): void {
+    this.unary(method, need, awaited(this.#member, handle));
+  }
+
+  stream({ path }: Method, need: Need | null, handle: Handle<StreamCall>): void {
+    this.handlers[path] = { kind: 'serverStream', handle: this.#admitted(need, handle) };
+  }
+
+  /** Such a stream checks each of its messages, by permittedMessages(). */
+  bidi({ path }: Method, handle: (call: StreamCall) => void): void {
+    this.handlers[path] = { kind: 'bidi', handle };
+  }
+
+  #admitted<C extends ServerCall>(need: Need | null, handle: Handle<C>): Handle<C> {
+    return inTurn(this.#member, need === ANYBODY ? handle : permitted(this.#member, need, handle));
+  }
+}
+
+function routeKeys(routes: Routes, member: Member): void {
+  const kv = new KvService(member);
+  const store = new StoreService(member, kv);
+  routes.unary(methods.kv.range, needs.range, kv.range.bind(kv));
+  routes.stream(methods.kv.rangeStream, needs.range, kv.rangeStream.bind(kv));
+  routes.unary(methods.kv.put, needs.put, kv.put.bind(kv));
+  routes.unary(methods.kv.deleteRange, needs.deleteRange, kv.deleteRange.bind(kv));
+  routes.unary(methods.kv.txn, txnNeed(txnMessagesMax(member.config.maxTxnOps)), kv.txn.bind(kv));
+  routes.unary(methods.kv.compact, needs.root, kv.compact.bind(kv));
+  routes.unary(methods.store.append, needs.append, store.append.bind(store));
+  routes.async(methods.store.openSession, needs.user, store.openSession.bind(store));
+}
+
+function routeLeases(routes: Routes, lease: LeaseService): void {
+  routes.unary(methods.lease.grant, needs.user, lease.grant.bind(lease));
+  routes.unary(methods.lease.revoke, needs.lease, lease.revoke.bind(lease));
+  routes.unary(methods.lease.timeToLive, needs.timeToLive, lease.timeToLive.bind(lease));
+  routes.unary(methods.lease.leases, needs.user, lease.leases.bind(lease));
+  routes.bidi(methods.lease.keepAlive, lease.keepAlive.bind(lease));
+}
+
+/** What these calls write is checked when it is applied, as a transaction of the caller. */
+function routeLines(routes: Routes, lock: LockService, election: ElectionService): void {
+  routes.unary(methods.lock.lock, needs.line, lock.lock.bind(lock));
+  routes.unary(methods.lock.unlock, needs.user, lock.unlock.bind(lock));
+  routes.unary(methods.election.campaign, needs.line, election.campaign.bind(election));
+  routes.unary(methods.election.proclaim, needs.user, election.proclaim.bind(election));
+  routes.unary(methods.election.resign, needs.user, election.resign.bind(election));
+  routes.unary(methods.election.leader, needs.line, election.leader.bind(election));
+  routes.stream(methods.election.observe, needs.line, election.observe.bind(election));
+}
+
+function routeMembers(routes: Routes, cluster: ClusterService): void {
+  routes.unary(methods.cluster.memberList, needs.user, cluster.memberList.bind(cluster));
+  for (const name of ['memberAdd', 'memberRemove', 'memberUpdate', 'memberPromote'] as const)
+    routes.unary(methods.cluster[name], needs.root, cluster[name].bind(cluster));
+}
+
+function routeMaintenance(routes: Routes, member: Member): void {
+  const service = new MaintenanceService(member);
+  for (const name of ['moveLeader', 'defragment', 'hash', 'hashKv'] as const)
+    routes.unary(methods.maintenance[name], needs.root, service[name].bind(service));
+  routes.unary(methods.maintenance.status, needs.user, service.status.bind(service));
+  routes.async(methods.maintenance.alarm, needs.alarm, alarm.bind(null, member));
+  routes.stream(methods.maintenance.snapshot, needs.root, sendSnapshot.bind(null, member));
+  routes.unary(methods.maintenance.downgrade, needs.root, downgrade.bind(null, member));
+  routes.unary(methods.upgrades.upgrade, needs.upgrade, upgrade.bind(null, member));
+}
+
+function routeAuth(routes: Routes, auth: AuthService): void {
+  const route = (method: Method, change: AccountChange): void =>
+    routes.async(method, needs.root, (call, message) => auth.change(call, change, message));
+  route(methods.auth.enable, ACCOUNT_CHANGES.authEnable);
+  route(methods.auth.disable, ACCOUNT_CHANGES.authDisable);
+  for (const name of [
+    'userDelete',
+    'userGrantRole',
+    'userRevokeRole',
+    'roleAdd',
+    'roleDelete',
+    'roleGrantPermission',
+    'roleRevokePermission',
+  ] as const)
+    route(methods.auth[name], ACCOUNT_CHANGES[name]);
+  routes.async(methods.auth.status, ANYBODY, auth.status.bind(auth));
+  routes.async(methods.auth.authenticate, ANYBODY, auth.authenticate.bind(auth));
+  routes.async(methods.auth.userAdd, needs.root, auth.userAdd.bind(auth));
+  routes.async(methods.auth.userChangePassword, needs.root, auth.userChangePassword.bind(auth));
+  routes.unary(methods.auth.userGet, needs.ownUser, auth.userGet.bind(auth));
+  routes.unary(methods.auth.roleGet, needs.ownRole, auth.roleGet.bind(auth));
+  routes.unary(methods.auth.userList, needs.root, auth.userList.bind(auth));
+  routes.unary(methods.auth.roleList, needs.root, auth.roleList.bind(auth));
 }

@@ -1,7 +1,7 @@
 // Writes that take effect once, however often they are sent: those whose metadata names a session. All others,
 // and all of etcd's clients, go into the log as they always did.
 
-import { EtcdError, kontikiErrors } from '../../api/errors.ts';
+import { type ErrorStatus, EtcdError, etcdErrors, kontikiErrors } from '../../api/errors.ts';
 import { SESSION_METADATA } from '../../api/store.ts';
 import type { UnaryCall } from '../../grpc/calls.ts';
 import { KeptAnswer } from '../../kv/kept-answers.ts';
@@ -15,23 +15,31 @@ export interface WriteSink extends ProposalSink {
 
 /** Throws an EtcdError for metadata that is none of a session. */
 export function proposeWrite(
-  { driver, replies }: Member,
+  { driver, replies, callers }: Member,
   call: UnaryCall,
   command: Uint8Array,
   sink: WriteSink,
 ): void {
   const named = call.metadata.get(SESSION_METADATA);
   if (named === undefined) return driver.propose(command, sink);
-  const { session, number } = parse(named);
+  const { session: name, number } = parse(named);
+  const session = callers.sessionsOf(call)?.sessionOf(name) ?? name;
+  if (session === 0) throw new EtcdError(kontikiErrors.sessionEnded);
   driver.proposeInSession(session, number, command, {
     applied(result, index, term) {
-      if (!(result instanceof KeptAnswer)) return sink.applied(result, index, term);
+      if (!(result instanceof KeptAnswer)) return sink.applied(forSession(result), index, term);
       const { revision, body } = result;
       replies.send(call, revision, (bytes, writer) => writer.raw(bytes), body);
       sink.repeated();
     },
     failed: error => sink.failed(error),
   });
+}
+
+/** The session keeps a refusal, so a new token would not help a client that repeats its number there. */
+function forSession(result: unknown): unknown {
+  const isOfToken = (result as Partial<ErrorStatus>).text === etcdErrors.invalidAuthToken.text;
+  return isOfToken ? kontikiErrors.sessionEnded : result;
 }
 
 function parse(text: string): { readonly session: number; readonly number: number } {

@@ -11,6 +11,7 @@ import type { Member } from '../member/member.ts';
 import { refuse } from '../member/replies.ts';
 import type { Step } from '../member/turn-work.ts';
 import { STORAGE_VERSION } from '../member/version.ts';
+import { lostRights } from './current-reads.ts';
 
 /** While a state is held the database can't use its free pages again, so a client may not stall for longer. */
 const STALL_MS_MAX = 120_000;
@@ -27,6 +28,7 @@ function beginStream(member: Member, call: StreamCall): void {
   const { kv, driver, membership } = member;
   if (call.ended) return;
   if (kv.isClosed) return refuse(call, etcdErrors.stopped);
+  if (lostRights(member, call)) return;
   // The file of such a member would pass every check, and lack the data.
   const lacksData = driver.lacksState || membership.isComing || kv.applied.index === 0;
   if (lacksData) return call.fail(Status.FAILED_PRECONDITION, NO_STATE);
@@ -52,6 +54,7 @@ class SnapshotStream {
     this.#stall = setTimeout(stalled, STALL_MS_MAX).unref();
     call.onCancel = () => this.#end(Status.CANCELLED, 'the call was cancelled');
     call.sendHeaders();
+    member.callers.audit(call, 'snapshot');
   }
 
   goOn(): void {

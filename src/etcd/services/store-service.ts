@@ -5,6 +5,7 @@ import { encodeOpenSessionResponse } from '../../api/store-codec.ts';
 import type { UnaryCall } from '../../grpc/calls.ts';
 import type { Member } from '../member/member.ts';
 import { failWith, refuse } from '../member/replies.ts';
+import { ensureSecret } from './auth-service.ts';
 import type { KvService } from './kv-service.ts';
 
 export class StoreService {
@@ -20,12 +21,14 @@ export class StoreService {
     if (!this.#isTooEarly(call)) this.#kv.append(call, message);
   }
 
-  openSession(call: UnaryCall): void {
+  async openSession(call: UnaryCall): Promise<void> {
     if (this.#isTooEarly(call)) return;
-    const { driver, replies, kv } = this.#member;
+    await ensureSecret(this.#member);
+    const { driver, replies, kv, callers } = this.#member;
     driver.openSession({
       applied: result => {
-        const response = { header: null, session: result as number };
+        const session = callers.sessionsOf(call)?.nameOf(result as number) ?? (result as number);
+        const response = { header: null, session };
         replies.send(call, kv.store.readRevision, encodeOpenSessionResponse, response);
       },
       failed: error => failWith(call, error),

@@ -1,5 +1,8 @@
 // The service kontiki.v1.Upgrades: a cluster uses what is new in a release once somebody says so.
 
+import { EtcdError, etcdErrors } from '../../api/errors.ts';
+import { DowngradeAction } from '../../api/maintenance.ts';
+import { decodeDowngradeRequest, encodeDowngradeResponse } from '../../api/maintenance-codec.ts';
 import type { UpgradeResponse } from '../../api/store.ts';
 import { decodeUpgradeRequest, encodeUpgradeResponse } from '../../api/store-codec.ts';
 import { KontikiError } from '../../base/errors.ts';
@@ -8,6 +11,7 @@ import { Status } from '../../grpc/status.ts';
 import type { UpgradeState } from '../../members/formats.ts';
 import type { Member } from '../member/member.ts';
 import { failWith } from '../member/replies.ts';
+import { CLUSTER_VERSION } from '../member/version.ts';
 import { readCurrent } from './current-reads.ts';
 
 /** These answers carry no revision. */
@@ -20,6 +24,19 @@ export function upgrade(member: Member, call: UnaryCall, message: Uint8Array): v
     () => answer(member, call),
     error => refuse(call, error),
   );
+}
+
+/** Kontiki has no older release of etcd to go back to, so no target is valid and there is nothing to cancel. */
+export function downgrade({ replies }: Member, call: UnaryCall, message: Uint8Array): void {
+  const { action, version } = decodeDowngradeRequest(message);
+  if (action !== DowngradeAction.CANCEL) {
+    const isVersion = /^\d+\.\d+(\.\d+)?$/.test(version);
+    throw new EtcdError(
+      isVersion ? etcdErrors.invalidDowngradeTarget : etcdErrors.wrongDowngradeVersionFormat,
+    );
+  }
+  const response = { header: null, version: CLUSTER_VERSION.replace(/\.0$/, '') };
+  replies.send(call, NO_REVISION, encodeDowngradeResponse, response);
 }
 
 /** For operators: what is left to do of an upgrade. */

@@ -48,6 +48,10 @@ export class WatchService {
     for (const stream of [...this.#streams]) stream.end(etcdErrors.stopped);
   }
 
+  checkRights(): void {
+    for (const stream of this.#streams) stream.checkRights();
+  }
+
   #notifyProgress(): void {
     for (const stream of this.#streams) stream.notifyProgress();
   }

@@ -21,7 +21,14 @@ function streamOf(options: WatchHubOptions = {}) {
   const steps: Step[] = [];
   const work = { hasTimeFor: () => true, goOn: (_: object, step: Step) => steps.push(step) };
   const replies = new Replies({ memberId: 1, cluster: () => 1 }, () => 1);
-  const member = { kv: machine, work, watches, replies, config: { maxRequestBytes: 0 } };
+  const member = {
+    kv: machine,
+    work,
+    callers: { admit: () => null },
+    watches,
+    replies,
+    config: { maxRequestBytes: 0 },
+  };
   const told: WatchResponse[] = [];
   let unsent = 0;
   const call = {

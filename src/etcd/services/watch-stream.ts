@@ -6,21 +6,21 @@
 // the history of the store.
 
 import { getHeapStatistics } from 'node:v8';
-import { type ErrorStatus, watchCancelReasons } from '../../api/errors.ts';
-import { ProtoError } from '../../api/proto-error.ts';
+import { type ErrorStatus, etcdErrors, watchCancelReasons } from '../../api/errors.ts';
 import type { WatchResult } from '../../api/results.ts';
 import { encodeWatchResult } from '../../api/results-codec.ts';
 import { type WatchCreateRequest, WatchFilter } from '../../api/watch.ts';
 import { decodeWatchRequest } from '../../api/watch-request-codec.ts';
 import type { StreamCall } from '../../grpc/calls.ts';
-import { Status, type StatusCode } from '../../grpc/status.ts';
+import { type StatusCode, statusName } from '../../grpc/status.ts';
 import type { WatchBatch } from '../../kv/watch-hub.ts';
 import type { Watcher } from '../../kv/watcher.ts';
+import { mayWatch, needs } from '../access/needs.ts';
 import { GRPC_OVERHEAD_BYTES } from '../member/config.ts';
 import type { Member } from '../member/member.ts';
 import type { Caller, Step } from '../member/turn-work.ts';
-import { inTurn } from './in-turn.ts';
 import { LongNews } from './long-news.ts';
+import { permittedMessages } from './permitted.ts';
 
 /** Whole revisions up to about this much are sent in one message to a watch that catches up. */
 const MESSAGE_EVENTS_MAX = 1000;
@@ -60,6 +60,8 @@ export class WatchStream implements Caller {
   /** Answers that wait for the last part of a revision: clients put together what comes in a row. */
   readonly #afterParts: Uint8Array[] = [];
   #nextId = 0;
+  /** The users and roles by which the watches were last checked. */
+  #checked: object | null = null;
   #isScheduled = false;
   /** The client reads more slowly than it is told. */
   #isBlocked = false;
@@ -74,8 +76,9 @@ export class WatchStream implements Caller {
     this.#call = call;
     this.asksForLeader = how.asksForLeader;
     this.#ended = how.ended;
-    const received = inTurn(member, (_: StreamCall, message) => this.#received(message));
-    call.onMessage = message => received(call, message);
+    call.onMessage = permittedMessages(member, call, needs.watch, (message, refusal) =>
+      this.#received(message, refusal),
+    );
     call.onDrain = () => this.#drained();
     call.onCancel = () => this.#release();
     call.sendHeaders();
@@ -88,6 +91,17 @@ export class WatchStream implements Caller {
   end({ code, text }: ErrorStatus): void {
     this.#release();
     this.#call.end(code as StatusCode, text);
+  }
+
+  /** Ends the watches whose keys the caller may not read any more. */
+  checkRights(): void {
+    const { callers, kv } = this.#member;
+    if (!callers.areChecked || this.#checked === callers.accounts.settings || kv.isClosed) return;
+    this.#checked = callers.accounts.settings;
+    const rights = callers.rightsOf(this.#call)!;
+    const denial = rights.user === '' ? etcdErrors.userEmpty : etcdErrors.permissionDenied;
+    for (const watch of this.#watches.values())
+      if (!mayWatch(rights, watch.request)) this.#giveUp(watch, reasonOf(denial));
   }
 
   /** To each watch that asks for it, lacks nothing and was told nothing since the last time. */
@@ -104,21 +118,15 @@ export class WatchStream implements Caller {
 
   // -------------------------------------------------------------------------- requests
 
-  #received(message: Uint8Array): void {
-    try {
-      const request = decodeWatchRequest(message);
-      if (request?.kind === 'create') this.#create(request.create);
-      else if (request?.kind === 'cancel') this.#cancel(request.cancel.watchId);
-      else if (request?.kind === 'progress') this.#askProgress();
-    } catch (error) {
-      if (!(error instanceof ProtoError)) throw error;
-      const text = `grpc: error unmarshalling request: ${error.message}`;
-      this.end({ code: Status.INTERNAL, text });
-    }
+  #received(message: Uint8Array, denial: ErrorStatus | null): void {
+    const request = decodeWatchRequest(message);
+    if (request?.kind === 'create') this.#create(request.create, denial);
+    else if (request?.kind === 'cancel') this.#cancel(request.cancel.watchId);
+    else if (request?.kind === 'progress') this.#askProgress();
   }
 
-  #create(request: WatchCreateRequest): void {
-    const refusal = this.#refusalOf(request);
+  #create(request: WatchCreateRequest, denial: ErrorStatus | null): void {
+    const refusal = denial === null ? this.#refusalOf(request) : reasonOf(denial);
     if (refusal !== null) return this.#refuse(refusal);
     const { filters } = request;
     const options = {
@@ -208,6 +216,7 @@ export class WatchStream implements Caller {
   }
 
   readonly #tellSome: Step = () => {
+    this.checkRights();
     for (let i = 0; i < STEP_MESSAGES && !this.#isBlocked; i++) {
       const [watch] = this.#waiting;
       if (watch === undefined) break;
@@ -265,7 +274,7 @@ export class WatchStream implements Caller {
       letGo: this.#member.watches.keep(batch),
       partBytesMax: request.fragment ? this.#fragmentBytes : REVISION_BYTES_MAX,
       send: (records, isLast) => {
-        if (!isLast && !request.fragment) return this.#giveUp(watch);
+        if (!isLast && !request.fragment) return this.#giveUp(watch, watchCancelReasons.tooLarge);
         const what = { ...NOTHING, watchId: id, fragment: !isLast };
         const send = (message: Uint8Array) => this.#sendMessage(message);
         return replies.fieldSteps(batch.revision, records, encodeWatchResult, what, send);
@@ -273,9 +282,8 @@ export class WatchStream implements Caller {
     });
   }
 
-  #giveUp(watch: Watch): null {
+  #giveUp(watch: Watch, cancelReason: string): null {
     this.#forget(watch);
-    const cancelReason = watchCancelReasons.tooLarge;
     this.#send(0, { watchId: watch.id, canceled: true, cancelReason });
     return null;
   }
@@ -321,6 +329,11 @@ export class WatchStream implements Caller {
     this.#waiting.clear();
     this.#ended(this);
   }
+}
+
+/** As Go prints an error of gRPC: its client signs in again when it reads such a text. */
+function reasonOf({ code, text }: ErrorStatus): string {
+  return `rpc error: code = ${statusName(code)} desc = ${text}`;
 }
 
 const NOTHING: WatchResult = {

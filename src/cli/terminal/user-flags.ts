@@ -1,0 +1,28 @@
+// As which user a client command signs in: etcdctl's flags and variables.
+
+import type { ClientAuth } from '../../client/sign-in.ts';
+import type { Environment } from './context.ts';
+import { option } from './flags.ts';
+import { usageError } from './report.ts';
+
+export interface UserFlags {
+  readonly user?: string;
+}
+
+export const userFlags = {
+  user: option(String, 'NAME[:PASSWORD]', 'Sign in [or KONTIKI_USER, with KONTIKI_PASSWORD]'),
+} as const;
+
+/** Undefined when no user is named. Throws a CliError. */
+export function authOf(flags: UserFlags, env: Environment): ClientAuth | undefined {
+  const user = flags.user || env['KONTIKI_USER'] || env['ETCDCTL_USER'];
+  if (!user) return undefined;
+  const [username = '', password = env['KONTIKI_PASSWORD'] ?? env['ETCDCTL_PASSWORD']] =
+    user.split(/:(.*)/s);
+  if (password !== undefined) return { username, password };
+  // A variable that is set for etcdctl, which asks for the password, must not stop a command here.
+  if (user === env['ETCDCTL_USER'] && !flags.user) return undefined;
+  throw usageError(`The user ${username} needs a password.`, [
+    'KONTIKI_PASSWORD=...     keeps it out of the list of processes',
+  ]);
+}

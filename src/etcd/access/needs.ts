@@ -1,0 +1,123 @@
+// Which rights a request needs. A write meets the same function twice: at its call, and when it is applied.
+
+import { decodeAuthUserGetRequest } from '../../api/auth-codec.ts';
+import { decodeAuthRoleGetRequest } from '../../api/auth-roles-codec.ts';
+import { decodeLeaderRequest } from '../../api/concurrency-codec.ts';
+import { type ErrorStatus, etcdErrors } from '../../api/errors.ts';
+import type { DeleteRangeRequest, PutRequest, RequestOp, TxnRequest } from '../../api/kv.ts';
+import {
+  decodeDeleteRangeRequest,
+  decodePutRequest,
+  decodeRangeRequest,
+} from '../../api/kv-codec.ts';
+import { decodeLeaseRevokeRequest, decodeLeaseTimeToLiveRequest } from '../../api/lease-codec.ts';
+import { AlarmAction } from '../../api/maintenance.ts';
+import { decodeAlarmRequest } from '../../api/maintenance-codec.ts';
+import { decodeAppendRequest, decodeUpgradeRequest } from '../../api/store-codec.ts';
+import { decodeTxnRequest } from '../../api/txn-codec.ts';
+import { decodeWatchRequest } from '../../api/watch-request-codec.ts';
+import type { View } from '../../kv/backend.ts';
+import { prefixEnd } from '../../kv/bytes.ts';
+import type { Rights } from './rights.ts';
+
+/** Asked only for callers without the role root. Throws a ProtoError for a malformed request. */
+export type Need = (rights: Rights, request: Uint8Array, view: View) => boolean;
+
+export const needs = {
+  user: () => true,
+  root: () => false,
+  range(rights, request) {
+    const { key, rangeEnd } = decodeRangeRequest(request);
+    return rights.read.has(key, rangeEnd);
+  },
+  put: (rights, request, view) => mayPut(rights, decodePutRequest(request), view),
+  deleteRange: (rights, request) => mayDelete(rights, decodeDeleteRangeRequest(request)),
+  /** The answer tells how long the value is. */
+  append(rights, request) {
+    const { key } = decodeAppendRequest(request);
+    return rights.write.has(key) && rights.read.has(key);
+  },
+  watch(rights, request) {
+    const asked = decodeWatchRequest(request);
+    return asked?.kind !== 'create' || mayWatch(rights, asked.create);
+  },
+  /** A renewal and a revocation both have the id in their first field. */
+  lease: (rights, request, view) =>
+    rights.write.hasKeysOf(decodeLeaseRevokeRequest(request).id, view),
+  timeToLive(rights, request, view) {
+    const { id, keys } = decodeLeaseTimeToLiveRequest(request);
+    return !keys || rights.read.hasKeysOf(id, view);
+  },
+  /** Of a lock or an election, whose name is the first field. Its writes are transactions of the caller. */
+  line(rights, request) {
+    const prefix = Buffer.concat([decodeLeaderRequest(request).name, Buffer.from('/')]);
+    return rights.read.has(prefix, prefixEnd(prefix)!);
+  },
+  alarm: (_, request) => decodeAlarmRequest(request).action === AlarmAction.GET,
+  upgrade: (_, request) => !decodeUpgradeRequest(request).finish,
+  ownUser: (rights, request) => decodeAuthUserGetRequest(request).name === rights.user,
+  ownRole: (rights, request) => rights.roles.includes(decodeAuthRoleGetRequest(request).role),
+} satisfies Record<string, Need>;
+
+/** `signedAt` as in a stamp. */
+export function refusalOf(
+  rights: Rights,
+  signedAt: number,
+  need: Need,
+  request: Uint8Array,
+  view: View,
+): ErrorStatus | null {
+  if (rights.user === '') return etcdErrors.userEmpty;
+  if (signedAt > 0 && signedAt < rights.since) return etcdErrors.invalidAuthToken;
+  return rights.isRoot || need(rights, request, view) ? null : etcdErrors.permissionDenied;
+}
+
+/** `messagesMax` bounds what a caller can make a member decode. */
+export function txnNeed(messagesMax?: number): Need {
+  return (rights, request, view) =>
+    mayTransact(rights, decodeTxnRequest(request, messagesMax), view);
+}
+
+/** A watch without a key begins at the first one. */
+export function mayWatch(
+  { read }: Rights,
+  { key, rangeEnd }: { key: Uint8Array; rangeEnd: Uint8Array },
+): boolean {
+  return read.has(key.length === 0 ? Uint8Array.of(0) : key, rangeEnd);
+}
+
+/** A key on the lease of others would keep them from renewing it. */
+function mayPut({ read, write }: Rights, { key, prevKv, lease }: PutRequest, view: View): boolean {
+  return write.has(key) && (!prevKv || read.has(key)) && write.hasKeysOf(lease, view);
+}
+
+function mayDelete(
+  { read, write }: Rights,
+  { key, rangeEnd, prevKv }: DeleteRangeRequest,
+): boolean {
+  return write.has(key, rangeEnd) && (!prevKv || read.has(key, rangeEnd));
+}
+
+function mayTransact(
+  rights: Rights,
+  { compare, success, failure }: TxnRequest,
+  view: View,
+): boolean {
+  const mayDo = (op: RequestOp): boolean => mayOperate(rights, op, view);
+  const mayCompare = compare.every(({ key, rangeEnd }) => rights.read.has(key, rangeEnd));
+  return mayCompare && success.every(mayDo) && failure.every(mayDo);
+}
+
+function mayOperate(rights: Rights, op: RequestOp, view: View): boolean {
+  if (op === null) return true;
+  switch (op.kind) {
+    case 'range':
+      return rights.read.has(op.range.key, op.range.rangeEnd);
+    case 'put':
+      return mayPut(rights, op.put, view);
+    case 'deleteRange':
+      return mayDelete(rights, op.deleteRange);
+    case 'txn':
+      return mayTransact(rights, op.txn, view);
+  }
+}

@@ -1,0 +1,45 @@
+// Users, roles and alarms as they are stored: named records in the table META, so they reach the disk and
+// other members together with the keys. Users and roles have the bytes that etcd's snapshots have.
+//
+//     a:settings  a:user:NAME  a:since:NAME  a:role:NAME  a:alarms
+
+import { type Backend, Table, type View } from '../../kv/backend.ts';
+import { copyOf, prefixEnd } from '../../kv/bytes.ts';
+
+export const USER = 'user:';
+export const ROLE = 'role:';
+
+export function recordKey(name: string): Uint8Array {
+  return new TextEncoder().encode(`a:${name}`);
+}
+
+export function readRecord(view: View, name: string): Uint8Array | undefined {
+  return view.get(Table.META, recordKey(name));
+}
+
+/** Null removes it. */
+export function writeRecord(backend: Backend, name: string, value: Uint8Array | null): void {
+  const key = recordKey(name);
+  const isThere = backend.peek(Table.META, key) !== undefined;
+  if (value !== null) backend.put(Table.META, key, copyOf(value), !isThere);
+  else if (isThere) backend.remove(Table.META, key);
+}
+
+export function readJson<T>(view: View, name: string, otherwise: T): T {
+  const bytes = readRecord(view, name);
+  return bytes === undefined ? otherwise : JSON.parse(Buffer.from(bytes).toString());
+}
+
+export function writeJson(backend: Backend, name: string, value: unknown): void {
+  writeRecord(backend, name, value === null ? null : Buffer.from(JSON.stringify(value)));
+}
+
+/** The names behind a prefix, in the order of their bytes. */
+export function recordNames(view: View, prefix: string): string[] {
+  const from = recordKey(prefix);
+  const names: string[] = [];
+  const cursor = view.scan(Table.META, from, prefixEnd(from));
+  while (cursor.next()) names.push(Buffer.from(cursor.key.subarray(from.length)).toString());
+  cursor.close();
+  return names;
+}

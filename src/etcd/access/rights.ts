@@ -1,0 +1,104 @@
+// What one user may read and write: the permissions of all its roles, merged into ranges.
+
+import { type Permission, PermissionType } from '../../api/auth-roles.ts';
+import { Table, type View } from '../../kv/backend.ts';
+import { compareBytes, EMPTY, prefixEnd } from '../../kv/bytes.ts';
+import { leaseKey, readLeaseKey } from '../../kv/record.ts';
+import { rangeBound } from '../../kv/version-reader.ts';
+
+/** The name of the user that permissions can't be without, and of the role that may do everything. */
+export const ROOT = 'root';
+export const EVERYTHING: Permission = {
+  permType: PermissionType.READWRITE,
+  key: EMPTY,
+  rangeEnd: Uint8Array.of(0),
+};
+
+interface Range {
+  readonly from: Uint8Array;
+  /** Null: without an end. */
+  to: Uint8Array | null;
+}
+
+class KeyRanges {
+  /** Sorted; none touches another. */
+  readonly #ranges: Range[] = [];
+
+  constructor(permissions: readonly Permission[]) {
+    for (const { key, rangeEnd } of permissions.toSorted((a, b) => compareBytes(a.key, b.key))) {
+      const [last, to] = [this.#ranges.at(-1), rangeBound(key, rangeEnd)];
+      if (last === undefined || !reaches(last, key)) this.#ranges.push({ from: key, to });
+      else if (!reaches(last, to)) last.to = to;
+    }
+  }
+
+  /** `rangeEnd` as in a request. */
+  has(key: Uint8Array, rangeEnd: Uint8Array = EMPTY): boolean {
+    const range = this.#around(key);
+    return range !== null && (rangeEnd.length === 0 || reaches(range, rangeBound(key, rangeEnd)));
+  }
+
+  /** Looks at one key of the lease for each range, however many keys it has. */
+  hasKeysOf(lease: bigint, view: View): boolean {
+    if (lease === 0n || this.#around(EMPTY)?.to === null) return true;
+    for (let from: Uint8Array | null = EMPTY; from !== null; ) {
+      const key = firstKeyOf(lease, from, view);
+      if (key === null) break;
+      const range = this.#around(key);
+      if (range === null) return false;
+      from = range.to;
+    }
+    return true;
+  }
+
+  #around(key: Uint8Array): Range | null {
+    let low = 0;
+    for (let high = this.#ranges.length; low < high; ) {
+      const middle = (low + high) >> 1;
+      if (compareBytes(this.#ranges[middle]!.from, key) <= 0) low = middle + 1;
+      else high = middle;
+    }
+    if (low === 0) return null;
+    const range = this.#ranges[low - 1]!;
+    return range.to === null || compareBytes(key, range.to) < 0 ? range : null;
+  }
+}
+
+function reaches({ to }: Range, end: Uint8Array | null): boolean {
+  return to === null || (end !== null && compareBytes(end, to) <= 0);
+}
+
+function firstKeyOf(lease: bigint, from: Uint8Array, view: View): Uint8Array | null {
+  const cursor = view.scan(Table.ATTACHED, leaseKey(lease, from), prefixEnd(leaseKey(lease)));
+  const key = cursor.next() ? readLeaseKey(Uint8Array.from(cursor.key)).key : null;
+  cursor.close();
+  return key;
+}
+
+interface Holder {
+  readonly user: string;
+  readonly roles: readonly string[];
+  /** Tokens of an earlier revision of users and roles are for another password. */
+  readonly since: number;
+}
+
+export interface Rights extends Holder {
+  readonly isRoot: boolean;
+  readonly read: KeyRanges;
+  readonly write: KeyRanges;
+}
+
+export function rightsFrom(holder: Holder, permissions: readonly Permission[]): Rights {
+  const isRoot = holder.roles.includes(ROOT);
+  const all = isRoot ? [EVERYTHING] : permissions;
+  const rangesFor = (type: PermissionType): KeyRanges =>
+    new KeyRanges(
+      all.filter(({ permType }) => permType === type || permType === PermissionType.READWRITE),
+    );
+  return {
+    ...holder,
+    isRoot,
+    read: rangesFor(PermissionType.READ),
+    write: rangesFor(PermissionType.WRITE),
+  };
+}

@@ -1,0 +1,60 @@
+// Users and roles in etcd's snapshots. The secret of tokens stays behind: a backup must not sign anybody in.
+//
+//     auth        authEnabled -> one byte; authRevision -> eight, big-endian
+//     authUsers   name -> User
+//     authRoles   name -> Role
+
+import { decodeUser } from '../../api/auth-codec.ts';
+import { decodeRole } from '../../api/auth-roles-codec.ts';
+import type { Backend, View } from '../../kv/backend.ts';
+import { Accounts, FIRST_SETTINGS, SETTINGS } from '../access/accounts.ts';
+import { ROLE, readJson, readRecord, recordNames, USER } from '../access/records.ts';
+import { ROOT } from '../access/rights.ts';
+import { type BoltEntry, damaged, SnapshotError } from './bolt-format.ts';
+import type { BoltReader } from './bolt-reader.ts';
+import type { Buckets } from './bolt-writer.ts';
+
+const REVISION_BYTES = 8;
+
+export function accountBuckets(view: View): Buckets {
+  const { isOn, revision } = readJson(view, SETTINGS, FIRST_SETTINGS);
+  if (!isOn && revision === FIRST_SETTINGS.revision) return {};
+  const value = Buffer.alloc(REVISION_BYTES);
+  value.writeBigUInt64BE(BigInt(revision));
+  const enabled = { key: Buffer.from('authEnabled'), value: Uint8Array.of(Number(isOn)) };
+  return {
+    auth: () => [[enabled, { key: Buffer.from('authRevision'), value }]],
+    authUsers: () => entriesOf(view, USER),
+    authRoles: () => entriesOf(view, ROLE),
+  };
+}
+
+function* entriesOf(view: View, prefix: string): Generator<BoltEntry[]> {
+  for (const name of recordNames(view, prefix))
+    yield [{ key: Buffer.from(name), value: readRecord(view, prefix + name)! }];
+}
+
+export function hasPermissions(bolt: BoltReader): boolean {
+  return bolt.get('auth', 'authEnabled')?.[0] === 1;
+}
+
+export function copyAccounts(bolt: BoltReader, backend: Backend): void {
+  const accounts = new Accounts(backend);
+  for (const { key, value } of bolt.entries('authUsers'))
+    accounts.putUser(key.toString(), decodeUser(value));
+  for (const { key, value } of bolt.entries('authRoles'))
+    accounts.putRole(key.toString(), decodeRole(value));
+  accounts.set({ isOn: hasPermissions(bolt), revision: revisionOf(bolt) });
+  if (!accounts.settings.isOn || accounts.rightsOf(ROOT).isRoot) return;
+  throw new SnapshotError(
+    'has permissions switched on and no user root: --drop-permissions restores it without them',
+  );
+}
+
+function revisionOf(bolt: BoltReader): number {
+  const bytes = bolt.get('auth', 'authRevision') ?? Buffer.alloc(REVISION_BYTES);
+  const revision = bytes.length === REVISION_BYTES ? Number(bytes.readBigUInt64BE()) : Number.NaN;
+  if (!Number.isSafeInteger(revision))
+    throw damaged('the revision of users and roles is malformed');
+  return Math.max(FIRST_SETTINGS.revision, revision);
+}

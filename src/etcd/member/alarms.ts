@@ -1,0 +1,109 @@
+// The alarms as this member knows them, and its own NOSPACE: that one is on from a write that the quota
+// refuses until such a write fits again, and the member tells the others through the log.
+
+import { AlarmAction, type AlarmMember, AlarmType } from '../../api/maintenance.ts';
+import { encodeAlarmRequest } from '../../api/maintenance-codec.ts';
+import { toBytes } from '../../api/proto-writer.ts';
+import { ALARM_TAG } from '../access/alarm-table.ts';
+import type { Member } from './member.ts';
+
+const LOOK_MS = 500;
+
+export class Alarms {
+  readonly #member: Member;
+  readonly #timer = setInterval(() => this.#look(), LOOK_MS).unref();
+  /** Of the last write that was refused. */
+  #wantedBytes = 0;
+  #wasTold = false;
+  #isTelling = false;
+
+  constructor(member: Member) {
+    this.#member = member;
+  }
+
+  /** Whether a write of this size stays below the quota. Raises the alarm if not. */
+  admits(bytes: number): boolean {
+    if (bytes === 0 || this.#fits(bytes)) return true;
+    this.#wantedBytes = bytes;
+    this.#look();
+    return false;
+  }
+
+  get isFull(): boolean {
+    return !this.#fits(this.#wantedBytes);
+  }
+
+  /** Those of operators and of full members. */
+  raised(): AlarmMember[] {
+    const { gate, members, membership, id } = this.#member;
+    const others = [...membership.page().members.keys()]
+      .filter(other => other !== id)
+      .map(other => String(members.shownId(other)));
+    const stored = gate.alarms.all
+      .filter(({ isOwn, member }) => !isOwn || others.includes(member))
+      .map(({ member, alarm }) => ({ memberId: BigInt(member), alarm }));
+    return distinct(this.isFull ? [this.#own, ...stored] : stored);
+  }
+
+  /** With those for stores that differ, which end when the stores agree again and by nothing else. */
+  all(): AlarmMember[] {
+    const { storeCheck, members } = this.#member;
+    const corrupt = [...storeCheck.alarms.keys()].map(id => ({
+      memberId: members.shownId(id),
+      alarm: AlarmType.CORRUPT,
+    }));
+    return distinct([...this.raised(), ...corrupt]);
+  }
+
+  disarmed(): void {
+    this.#wantedBytes = 0;
+  }
+
+  stop(): void {
+    clearInterval(this.#timer);
+  }
+
+  get #own(): AlarmMember {
+    return { memberId: this.#member.members.shownId(this.#member.id), alarm: AlarmType.NOSPACE };
+  }
+
+  #fits(bytes: number): boolean {
+    return this.#member.usedBytes() + bytes < this.#member.config.quotaBackendBytes;
+  }
+
+  #look(): void {
+    const { gate, kv, isUpgraded } = this.#member;
+    if (kv.isClosed || this.#isTelling) return;
+    const isTold = gate.alarms.all.some(
+      ({ isOwn, member }) => isOwn && BigInt(member) === this.#own.memberId,
+    );
+    // An alarm that has left the log was disarmed, perhaps at another member.
+    if (!this.isFull || (this.#wasTold && !isTold)) this.disarmed();
+    this.#wasTold = isTold;
+    if (isUpgraded && this.isFull !== isTold) this.#tell(this.isFull);
+  }
+
+  #tell(isFull: boolean): void {
+    const { driver, callers, logger } = this.#member;
+    const action = isFull ? AlarmAction.ACTIVATE : AlarmAction.DEACTIVATE;
+    this.#isTelling = true;
+    driver.propose(
+      callers.ownCommand(ALARM_TAG, toBytes(encodeAlarmRequest, { action, ...this.#own })),
+      {
+        applied: () => {
+          [this.#isTelling, this.#wasTold] = [false, isFull];
+          if (isFull)
+            logger.warn('alarm NOSPACE: the database fills its quota. Delete keys and compact');
+          else logger.info('the alarm NOSPACE has ended');
+        },
+        failed: () => {
+          this.#isTelling = false;
+        },
+      },
+    );
+  }
+}
+
+function distinct(alarms: readonly AlarmMember[]): AlarmMember[] {
+  return [...new Map(alarms.map(one => [`${one.memberId} ${one.alarm}`, one])).values()];
+}

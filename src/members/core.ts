@@ -107,11 +107,24 @@ export class MembersCore {
   introduction(leader: NodeId): Introduction {
     const { settings, book, ownAddress: address } = this.#node;
     const { birth, returns } = settings;
-    const founders = this.#admission?.founders ?? [];
+    const { cluster, index, members, origin } = this.#member?.introduction ?? {
+      cluster: 0,
+      index: 0,
+      members: this.#admission?.founders ?? [],
+      origin: null,
+    };
     return {
-      ...{ birth, run: this.run, address, returns, isLed: leader !== NO_NODE },
-      ...{ formats: askedFormats(book.newest), reads: WIRE_VERSION },
-      ...(this.#member?.introduction ?? { cluster: 0, index: 0, members: founders, origin: null }),
+      cluster,
+      index,
+      members,
+      origin,
+      birth,
+      address,
+      returns,
+      run: this.run,
+      isLed: leader !== NO_NODE,
+      formats: askedFormats(book.newest),
+      reads: WIRE_VERSION,
     };
   }
 

@@ -8,7 +8,7 @@ import { MapNews } from './map-news.ts';
 import type { MapOrder, MapTable } from './map-table.ts';
 import type { MapStore, Stored, StoredEntry } from './shared-map.ts';
 
-interface MapHost extends Pick<MapStore, 'clock' | 'encode'> {
+interface LogMapParts extends Pick<MapStore, 'clock' | 'encode'> {
   readonly table: MapTable;
   readonly give: Give;
   read<R>(query: () => R, options: CallOptions): Promise<R>;
@@ -17,7 +17,7 @@ interface MapHost extends Pick<MapStore, 'clock' | 'encode'> {
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-export function logMap({ table, give, read, clock, encode }: MapHost, map: string): MapStore {
+export function logMap({ table, give, read, clock, encode }: LogMapParts, map: string): MapStore {
   const write = (order: MapOrder, options: CallOptions) =>
     give<boolean>({ kind: 'map', order }, options);
   return {

@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import protobuf from 'protobufjs';
 import ts from 'typescript';
 import { loadProto, nameInCode } from '../test/support/proto.ts';
+import { gatewaySchema } from './gateway-schema.ts';
 
 const root = join(import.meta.dirname, '..');
 const FILES = [
@@ -69,7 +70,8 @@ export function codecs(): Map<string, string> {
     const path = `src/api/${file}-codec.ts`;
     files.set(path, formatted(path, fileOf(file, list, homes)));
   }
-  return files;
+  const schema = 'src/etcd/gateway/schema.ts';
+  return files.set(schema, formatted(schema, gatewaySchema()));
 }
 
 function messagesOf(file: string, proto: protobuf.Root): Message[] {

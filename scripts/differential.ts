@@ -1,8 +1,10 @@
 // Compares Kontiki with a real etcd, call by call, for many seeds:
 //   npx tsx scripts/differential.ts --seeds 1-100 --steps 400
 // --etcd names another program than the installed one; "newest" builds it by Go from its module.
+// --access compares users, roles, alarms and the routes of the gateway instead, with etcd 3.7 or later.
 
 import { parseArgs } from 'node:util';
+import { compareAccess, compareRoutes } from '../test/support/differential/access.ts';
 import { compareSeed } from '../test/support/differential/pair.ts';
 import { newestEtcd } from './newest-etcd.ts';
 
@@ -10,6 +12,7 @@ const { values } = parseArgs({
   options: {
     seeds: { type: 'string', default: '1-20' },
     steps: { type: 'string', default: '400' },
+    access: { type: 'boolean', default: false },
     etcd: { type: 'string', default: 'etcd' },
   },
 });
@@ -18,11 +21,16 @@ const [first = 1, last = first] = values.seeds.split('-').map(Number);
 let different = 0;
 for (let seed = first; seed <= last; seed++) {
   try {
-    await compareSeed({ seed, steps: Number(values.steps), etcd });
+    await (values.access ? compareAccess : compareSeed)({
+      seed,
+      steps: Number(values.steps),
+      etcd,
+    });
   } catch (error) {
     different += 1;
     console.log(String(error));
   }
 }
+if (values.access) await compareRoutes(etcd);
 console.log(`${last - first + 1} seeds of ${values.steps} steps: ${different} differ`);
 process.exit(different === 0 ? 0 : 1);

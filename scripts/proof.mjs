@@ -26,7 +26,10 @@ const PARTS = {
   storms: [vitest(...STORMS)],
   chaos: Array.from({ length: CHAOS_ROUNDS }, () => vitest('test/chaos', '--maxWorkers', '1')),
   clients: ['etcd3', 'etcdctl'].map(client => tsx('clients.ts', client, '--seconds', '600')),
-  differential: [tsx('differential.ts', '--seeds', '1-200')],
+  differential: [
+    tsx('differential.ts', '--seeds', '1-200'),
+    tsx('differential.ts', '--access', '--etcd', 'newest'),
+  ],
   installs: [vitest('test/install.long.test.ts')],
   releases: [node('releases.mjs')],
 };

@@ -34,7 +34,11 @@ export async function programOf(root: string): Promise<string[][]> {
   const { ExitCode } = await at('cli/terminal/exit-codes.ts', 'cli/exit-codes.ts');
   const { etcdErrors } = await at('api/errors.ts');
   const { EtcdServer } = await at('etcd/server.ts');
-  const http = readFileSync(join(root, 'src/etcd/http.ts'), 'utf8');
+  const http = ['probes', 'http']
+    .map(name => join(root, `src/etcd/${name}.ts`))
+    .filter(existsSync)
+    .map(path => readFileSync(path, 'utf8'))
+    .join('');
   const codes = Object.entries(ExitCode as Record<string, number>);
   const refusals = Object.values(etcdErrors as Record<string, Refusal>);
   return [

@@ -1,7 +1,7 @@
 // File descriptors for clients: the log, the database and the links to peers keep theirs, for a member
 // that can't open its next log file stops.
 
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 
 /** etcd keeps as many for itself. */
 const RESERVED = 150;
@@ -12,7 +12,16 @@ export function clientSocketsMax(limit = descriptorsMax()): number {
   return Math.max(limit - RESERVED, Math.floor(limit / 2));
 }
 
-function descriptorsMax(): number {
+/** NaN where the system does not tell. */
+export function openDescriptors(): number {
+  try {
+    return readdirSync('/proc/self/fd').length;
+  } catch {
+    return Number.NaN;
+  }
+}
+
+export function descriptorsMax(): number {
   try {
     return parseLimits(readFileSync('/proc/self/limits', 'utf8'));
   } catch {

@@ -69,9 +69,9 @@ test.each([
   ['a length that covers it', `Content-Length: ${HIDDEN.length}\r\n\r\n`],
 ])('no request hides in the body of another one with %s', async (_, rest) => {
   const urls: (string | undefined)[] = [];
-  const http = httpSockets((request, response) => {
-    urls.push(request.url);
-    request.resume().once('end', () => response.end());
+  const http = httpSockets(exchange => {
+    urls.push(exchange.path);
+    exchange.onEnd = () => exchange.end('');
   }, new HeldBytes(1e9));
   const socket = new Duplex({ read() {}, write: (_chunk, _encoding, done) => done() });
   closing.push(() => http.close());
@@ -94,4 +94,16 @@ test.skipIf(!hasIpv6)('clients reach a server at localhost in both families', as
     await once(socket, 'connect');
     socket.destroy();
   }
+});
+
+test('a client that waits for a lock or a watch keeps its connection', async () => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  closing.push(() => vi.useRealTimers());
+  const socket = new Duplex({ read() {}, write: (_chunk, _encoding, done) => done() });
+  socket.push('POST /v3/watch HTTP/1.1\r\nHost: x\r\nContent-Length: 2\r\n\r\n{}');
+  await new Promise<void>(onEnd =>
+    httpSockets(exchange => Object.assign(exchange, { onEnd }), new HeldBytes(1e9)).accept(socket),
+  );
+  vi.advanceTimersByTime(3_600_000);
+  expect(socket.destroyed).toBe(false);
 });

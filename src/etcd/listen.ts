@@ -1,10 +1,13 @@
 // Listeners for client and metrics URLs. One client port carries gRPC and HTTP/1.1.
 
-import http, { type RequestListener } from 'node:http';
+import http from 'node:http';
 import net from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { HeldBytes } from '../grpc/held-bytes.ts';
+import type { HttpClient, HttpHandler } from '../grpc/http-call.ts';
+import { clientOf } from '../grpc/server.ts';
 import { listenAt, portOf } from '../replica/system-transport.ts';
+import { Http1Exchange } from './http1-exchange.ts';
 import { ConfigError, parseUrl, socketFileOf } from './member/config.ts';
 import { listenOnFile } from './unix-socket.ts';
 
@@ -49,10 +52,11 @@ export async function listen(
  * An HTTP/1.1 server that listens nowhere: sockets are handed to it. Such a server neither tracks its
  * connections nor times them out, so both are done here. What waits for an answer is put on `held`.
  */
-export function httpSockets(handler: RequestListener, held: HeldBytes) {
+export function httpSockets(handler: HttpHandler, held: HeldBytes) {
   const sockets = new Map<Duplex, HttpSocket>();
   const server = http.createServer((request, response) => {
-    if (sockets.get(request.socket)?.begin(response) === true) handler(request, response);
+    const exchange = sockets.get(request.socket)?.begin(request, response);
+    if (exchange) handler(exchange);
   });
   return {
     accept(socket: Duplex): void {
@@ -69,39 +73,47 @@ export function httpSockets(handler: RequestListener, held: HeldBytes) {
 class HttpSocket {
   readonly #socket: Duplex;
   readonly #held: HeldBytes;
-  #unanswered = 0;
+  readonly #client: HttpClient;
+  readonly #unanswered = new Set<Http1Exchange>();
   #timer: NodeJS.Timeout;
 
   constructor(socket: Duplex, held: HeldBytes) {
     this.#socket = socket;
     this.#held = held;
+    this.#client = clientOf(socket);
     this.#timer = this.#closeAfter(HTTP_FIRST_MS);
     socket.once('close', () => {
       clearTimeout(this.#timer);
       // Answers that were never begun don't say that they have ended.
-      while (this.#unanswered > 0) this.#answered();
+      for (const exchange of this.#unanswered) this.#answered(exchange);
     });
   }
 
-  /** False when the client has lost its connection by asking on and on. */
-  begin(response: http.ServerResponse): boolean {
+  /** Null when the client has lost its connection by asking on and on. */
+  begin(request: http.IncomingMessage, response: http.ServerResponse): Http1Exchange | null {
+    const exchange = new Http1Exchange(this.#client, request, response);
     clearTimeout(this.#timer);
     this.#timer = this.#closeAfter(HTTP_IDLE_MS);
-    this.#unanswered += 1;
+    this.#unanswered.add(exchange);
     this.#held.add(HTTP_REQUEST_BYTES);
-    if (this.#unanswered > HTTP_PIPELINED_MAX) this.#socket.destroy();
-    response.once('close', () => this.#answered());
-    return !this.#socket.destroyed;
+    if (this.#unanswered.size > HTTP_PIPELINED_MAX) this.#socket.destroy();
+    response.once('close', () => this.#answered(exchange));
+    return this.#socket.destroyed ? null : exchange;
   }
 
-  #answered(): void {
-    if (this.#unanswered === 0) return;
-    this.#unanswered -= 1;
+  #answered(exchange: Http1Exchange): void {
+    if (!this.#unanswered.delete(exchange)) return;
+    exchange.closed();
     this.#held.add(-HTTP_REQUEST_BYTES);
   }
 
   #closeAfter(ms: number): NodeJS.Timeout {
-    return setTimeout(() => this.#socket.destroy(), ms).unref();
+    return setTimeout(() => this.#closeIfIdle(), ms).unref();
+  }
+
+  #closeIfIdle(): void {
+    if ([...this.#unanswered].some(exchange => exchange.isAwaited)) this.#timer.refresh();
+    else this.#socket.destroy();
   }
 }
 

@@ -6,7 +6,8 @@ import type { KontikiError } from '../base/errors.ts';
 import { createGrpcServer, type GrpcServer } from '../grpc/server.ts';
 import { handOver } from '../replica/hand-over.ts';
 import { clientSocketsMax, SocketPlaces } from './descriptors.ts';
-import { httpHandler } from './http.ts';
+import { Gateway } from './gateway/gateway.ts';
+import { clientHttpHandler, httpHandler } from './http.ts';
 import { httpSockets, type Listener, listen } from './listen.ts';
 import { limitHistory } from './member/auto-compaction.ts';
 import { checkConfig, GRPC_OVERHEAD_BYTES, isSecure, type ServerConfig } from './member/config.ts';
@@ -14,7 +15,7 @@ import type { Logger } from './member/logger.ts';
 import type { Member } from './member/member.ts';
 import { openMember } from './member/open-member.ts';
 import { Publisher } from './member/publisher.ts';
-import { grpcMetricsText, socketMetricsText, watchMetricsText } from './metrics.ts';
+import { grpcMetricsText, socketMetricsText, watchMetricsText } from './metrics/metrics.ts';
 import { SecureSockets } from './secure-sockets.ts';
 import { createServices, type Services } from './services/services.ts';
 
@@ -32,7 +33,7 @@ export class EtcdServer {
   readonly closed: Promise<KontikiError | null>;
   readonly #grpc: GrpcServer;
   readonly #services: Services;
-  readonly #http: ReturnType<typeof httpSockets>;
+  readonly #http: ReturnType<typeof httpSockets>[];
   readonly #secure: SecureSockets | null;
   readonly #listeners: readonly Listener[];
   readonly #publisher: Publisher;
@@ -119,7 +120,7 @@ export class EtcdServer {
   #release(): void {
     this.#services.close();
     this.#grpc.close();
-    this.#http.close();
+    for (const sockets of this.#http) sockets.close();
     this.#secure?.close();
   }
 }
@@ -128,7 +129,7 @@ interface ServerParts {
   readonly member: Member;
   readonly grpc: GrpcServer;
   readonly services: Services;
-  readonly http: ReturnType<typeof httpSockets>;
+  readonly http: ReturnType<typeof httpSockets>[];
   readonly secure: SecureSockets | null;
   readonly listeners: readonly Listener[];
   readonly publisher: Publisher;
@@ -143,8 +144,7 @@ async function serve(member: Member, secure: SecureSockets | null): Promise<Serv
     grpcMetricsText(grpc.stats()) +
     socketMetricsText(places) +
     watchMetricsText(member.watches, services.watch.streams);
-  const endpoints = httpHandler({ member, clientMetrics });
-  const http = httpSockets(endpoints, held);
+
   const grpc: GrpcServer = createGrpcServer({
     handlers: services.handlers,
     limits: {
@@ -152,11 +152,19 @@ async function serve(member: Member, secure: SecureSockets | null): Promise<Serv
       concurrentStreamsMax: config.maxConcurrentStreams,
     },
     held,
-    http1: http.accept,
-    http2: endpoints,
+    http1: socket => clients.accept(socket),
+    http2: exchange => endpoints(exchange),
+    times: {
+      ofAll: config.timesAllCalls,
+      answered: (call, ms) => member.measures.answered(call, ms),
+    },
     onHandlerError: (error, path) =>
       logger.error('a handler failed', { path, error: String(error) }),
   });
+  const gateway = config.http.hasGateway ? new Gateway(member, grpc) : null;
+  const endpoints = clientHttpHandler({ member, clientMetrics }, gateway);
+  const clients = httpSockets(endpoints, held);
+  const probes = httpSockets(httpHandler({ member, clientMetrics }), held);
   const listeners: Listener[] = [];
   try {
     for (const url of config.listenClientUrls) {
@@ -164,7 +172,8 @@ async function serve(member: Member, secure: SecureSockets | null): Promise<Serv
       listeners.push(await listen('listen-client-urls', url, door));
     }
     for (const url of config.listenMetricsUrls) {
-      const door = places.admit(metricsDoor(url, http.accept, secure));
+      const { accept } = config.http.gatewayUrls.includes(url) ? clients : probes;
+      const door = places.admit(metricsDoor(url, accept, secure));
       listeners.push(await listen('listen-metrics-urls', url, door));
     }
   } catch (error) {
@@ -173,7 +182,7 @@ async function serve(member: Member, secure: SecureSockets | null): Promise<Serv
   }
   limitHistory(member);
   const publisher = new Publisher(member);
-  return { member, grpc, services, http, secure, listeners, publisher };
+  return { member, grpc, services, http: [clients, probes], secure, listeners, publisher };
 }
 
 type Door = (socket: Socket) => void;

@@ -88,6 +88,13 @@ export type MethodHandler =
 /** By full path, `/package.Service/Method`. */
 export type Handlers = Readonly<Record<string, MethodHandler>>;
 
+/** Hears how long unary calls took. */
+export interface CallTimes {
+  /** False: of the calls that arrive together only the first is timed, so a busy server pays next to nothing. */
+  readonly ofAll: boolean;
+  answered(call: ServerCall, ms: number): void;
+}
+
 /** Cheap counters for metrics; they only grow. */
 export interface MethodStats {
   readonly path: string;

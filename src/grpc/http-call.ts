@@ -1,39 +1,64 @@
 // A plain HTTP request on a connection of HTTP/2, where gRPC calls may run beside it: a proxy sends both over
-// one connection. Bodies of requests are not read.
+// one connection.
 
+import { ErrorCode } from './frames.ts';
 import { HeaderBlock } from './hpack-encoder.ts';
+import type { Metadata } from './metadata.ts';
 import { MethodEntry } from './methods.ts';
 import type { RequestHead } from './request-head.ts';
 import { ServerStream } from './server-calls.ts';
 import type { ServerConnection } from './server-connection.ts';
 import { Status } from './status.ts';
 
-/** The part of Node's request that HTTP/1.1 and HTTP/2 have alike. */
-export interface HttpRequest {
-  readonly method?: string | undefined;
-  readonly url?: string | undefined;
-  /** The same object for all requests of a connection. */
-  readonly socket: { readonly destroyed: boolean };
+/** The same object for all requests of a connection. */
+export interface HttpClient {
+  readonly peer: string;
+  readonly commonName: string;
+  readonly isSecure: boolean;
 }
 
-/** The same of its response. */
-export interface HttpResponse {
-  readonly headersSent: boolean;
-  setHeader(name: string, value: string): unknown;
-  writeHead(status: number, headers: Record<string, string>): unknown;
-  end(body: string): unknown;
+/** A request and its answer, alike for HTTP/1.1 and HTTP/2. */
+export interface HttpExchange {
+  readonly connection: HttpClient;
+  readonly verb: string;
+  readonly path: string;
+  /** The headers of the request. */
+  readonly metadata: Metadata;
+  readonly ended: boolean;
+  /** The body is dropped unless the handler sets these before it returns. */
+  onData: ((chunk: Uint8Array) => void) | null;
+  onEnd: (() => void) | null;
+  /** The client has gone before end(). */
+  onCancel: ((call: never) => void) | null;
+  onDrain: (() => void) | null;
+  pause(): void;
+  resume(): void;
+  /** Counts until the first write() or end(). */
+  status: number;
+  setHeader(name: string, value: string): void;
+  /** False when the handler should wait for onDrain. */
+  write(text: string): boolean;
+  end(text: string): void;
+  /** Breaks off an answer, so that the client does not take it for a whole one. */
+  abort(): void;
 }
 
-export type HttpHandler = (request: HttpRequest, response: HttpResponse) => void;
+export type HttpHandler = (exchange: HttpExchange) => void;
 
 /** Keeps these requests out of the counters of gRPC. */
 const UNCOUNTED = new MethodEntry('', { kind: 'unary', handle() {} });
+const DROPPED_BYTES_MAX = 64 * 1024 * 1024;
 
-export class HttpCall extends ServerStream implements HttpResponse {
-  override headersSent = false;
-  readonly #request: HttpRequest;
-  readonly #headers = new Map([[':status', '200']]);
-  #handler: HttpHandler | null;
+export class HttpCall extends ServerStream implements HttpExchange {
+  readonly verb: string;
+  status = 200;
+  onData: ((chunk: Uint8Array) => void) | null = null;
+  onEnd: (() => void) | null = null;
+  readonly #headers = new Map<string, string>();
+  readonly #handler: HttpHandler;
+  /** A whole answer waits for the end of its request: curl and others fail when their upload is cut off. */
+  #answer: string | null = null;
+  #droppedBytes = 0;
 
   constructor(
     connection: ServerConnection,
@@ -43,52 +68,73 @@ export class HttpCall extends ServerStream implements HttpResponse {
     openBytes: number,
   ) {
     super(connection, id, head, UNCOUNTED, openBytes);
-    this.#request = { method: head.plainMethod ?? undefined, url: head.path, socket: connection };
+    this.verb = head.plainMethod!;
     this.#handler = handler;
+  }
+
+  override begin(): void {
+    this.guard(() => this.#handler(this));
   }
 
   setHeader(name: string, value: string): void {
     this.#headers.set(name.toLowerCase(), value);
   }
 
-  writeHead(status: number, headers: Record<string, string>): void {
-    this.setHeader(':status', String(status));
-    for (const [name, value] of Object.entries(headers)) this.setHeader(name, value);
+  write(text: string): boolean {
+    if (this.ended) return false;
+    if (!this.headersSent) this.#sendHead();
+    return text === '' || this.verb === 'HEAD' || this.sendBytes(Buffer.from(text));
   }
 
-  end(body: string): void {
-    if (this.ended) return;
-    this.markEnded(Status.OK);
-    const block = new HeaderBlock();
-    for (const [name, value] of this.#headers) block.literal(name, value);
-    this.headersSent = true;
-    this.connection.writeHeaders(this.id, block.finish(), false);
-    this.sendBody(Buffer.from(this.#request.method === 'HEAD' ? '' : body));
+  end(text: string): void {
+    if (this.ended || this.#answer !== null) return;
+    if (this.headersSent || this.remoteClosed) return this.#finish(text);
+    this.#answer = text;
+    this.resume();
+  }
+
+  abort(): void {
+    if (!this.ended) this.connection.resetStream(this, ErrorCode.INTERNAL_ERROR);
   }
 
   /** The status 200 of a failed gRPC call would tell a probe that all is well. */
   override fail(_code: number, message: string): void {
-    this.writeHead(503, { 'content-type': 'text/plain; charset=utf-8' });
-    this.end(`${message}\n`);
+    if (this.headersSent) return this.abort();
+    this.status = 503;
+    this.setHeader('content-type', 'text/plain; charset=utf-8');
+    this.#finish(`${message}\n`);
   }
 
-  override begin(): void {}
+  /** A timeout of gRPC in the headers is for the handler to keep. */
+  override expire(): void {}
 
-  /** A body that fills the window can't end, so it is answered at once. */
-  override receiveData(): void {
-    if (this.recvWindow === 0) this.remoteEnded();
+  protected override receiveBytes(bytes: Uint8Array, start: number, end: number): void {
+    this.deliver(Buffer.from(bytes.subarray(start, end)));
   }
 
-  override receiveEnd(): void {
-    this.remoteClosed = true;
-    this.remoteEnded();
+  protected override messageReceived(chunk: Uint8Array): void {
+    if (this.#answer === null) return this.guard(() => this.onData?.(chunk));
+    this.#droppedBytes += chunk.length;
+    if (this.#droppedBytes > DROPPED_BYTES_MAX) this.#finish(this.#answer);
   }
-
-  protected override messageReceived(): void {}
 
   protected override remoteEnded(): void {
-    const handler = this.#handler;
-    this.#handler = null;
-    this.guard(() => handler?.(this.#request, this));
+    if (this.#answer !== null) this.#finish(this.#answer);
+    else this.guard(() => this.onEnd?.());
+  }
+
+  #sendHead(): void {
+    const block = new HeaderBlock();
+    block.literal(':status', String(this.status));
+    for (const [name, value] of this.#headers) block.literal(name, value);
+    this.headersSent = true;
+    this.connection.writeHeaders(this.id, block.finish(), false);
+  }
+
+  #finish(text: string): void {
+    if (this.ended) return;
+    this.write(text);
+    this.markEnded(Status.OK);
+    this.finishSending(null);
   }
 }

@@ -2,6 +2,8 @@
 // once, and names ending in `-bin` carry base64 bytes. Decoding happens only when somebody asks.
 import type { HeaderField } from './hpack-table.ts';
 
+type Header = Pick<HeaderField, 'name' | 'value'>;
+
 /** Headers that belong to HTTP/2 or to gRPC itself, not to the application. */
 function isTransportHeader(name: string): boolean {
   if (name.startsWith(':') || name.startsWith('grpc-')) return true;
@@ -10,10 +12,10 @@ function isTransportHeader(name: string): boolean {
 
 export class Metadata {
   static readonly empty = new Metadata([]);
-  readonly #fields: readonly HeaderField[];
+  readonly #fields: readonly Header[];
 
   /** Keeps `fields`: the caller must not change the array afterwards. */
-  constructor(fields: readonly HeaderField[]) {
+  constructor(fields: readonly Header[]) {
     this.#fields = fields;
   }
 

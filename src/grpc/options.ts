@@ -1,7 +1,7 @@
 // The settings of a gRPC server and its client, with their defaults and the reason for each bound.
 
 import type { Duplex } from 'node:stream';
-import type { Handlers } from './calls.ts';
+import type { CallTimes, Handlers } from './calls.ts';
 import type { HeldBytes } from './held-bytes.ts';
 import type { HttpHandler } from './http-call.ts';
 
@@ -58,6 +58,7 @@ export interface GrpcServerOptions {
   readonly http1?: (socket: Duplex) => void;
   /** Takes requests over HTTP/2 that are not gRPC. Without it they are refused. */
   readonly http2?: HttpHandler;
+  readonly times?: CallTimes;
   /** A handler threw something that is not a StatusError; the client saw INTERNAL. */
   readonly onHandlerError?: (error: unknown, path: string) => void;
 }

@@ -1,6 +1,6 @@
 // The server's side of one call: what handlers hold in their hands (see calls.ts). A call is the
 // HTTP/2 stream itself, so a small call costs one object.
-import type { EncodeInto, ServerCall, StreamCall, UnaryCall } from './calls.ts';
+import type { CallTimes, EncodeInto, ServerCall, StreamCall, UnaryCall } from './calls.ts';
 import { ErrorCode } from './frames.ts';
 import type { Metadata } from './metadata.ts';
 import type { MethodEntry } from './methods.ts';
@@ -149,8 +149,19 @@ export abstract class ServerStream extends Stream implements ServerCall {
 
 export class UnaryServerCall extends ServerStream implements UnaryCall {
   #message: Uint8Array | null = null;
+  #timed: { readonly times: CallTimes; readonly sinceMs: number } | null = null;
 
-  override begin(): void {}
+  override begin(): void {
+    const { times } = this.connection;
+    if (times === undefined) return;
+    if (!times.ofAll) this.connection.times = undefined;
+    this.#timed = { times, sinceMs: performance.now() };
+  }
+
+  protected override markEnded(code: StatusCode): void {
+    super.markEnded(code);
+    this.#timed?.times.answered(this, performance.now() - this.#timed.sinceMs);
+  }
 
   respond(message: Uint8Array): void {
     if (this.ended) return;

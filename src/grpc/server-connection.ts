@@ -1,7 +1,7 @@
 // The server's side of one connection: admits requests, answers the small ones in one piece, and
 // says goodbye without losing anybody's call.
 
-import type { EncodeInto } from './calls.ts';
+import type { CallTimes, EncodeInto } from './calls.ts';
 import { Connection } from './connection.ts';
 import { Deadline, type DeadlineTimer } from './deadline-wheel.ts';
 import type { Flusher } from './frame-writer.ts';
@@ -46,6 +46,7 @@ export interface ServerHost {
   readonly limits: ServerLimits;
   readonly methods: MethodTable;
   readonly http2?: HttpHandler | undefined;
+  readonly times?: CallTimes | undefined;
   readonly flusher: Flusher;
   readonly timer: DeadlineTimer;
   handlerThrew(error: unknown, path: string): void;
@@ -56,6 +57,9 @@ export interface ServerHost {
 export class ServerConnection extends Connection {
   readonly peer: string;
   commonName = '';
+  isSecure = false;
+  /** Set while the next unary call is to be timed. */
+  times: CallTimes | undefined;
   readonly #host: ServerHost;
   readonly #heads: HeadCache<RequestHead>;
   /** The client's SETTINGS have to come in time, like the first bytes before them. */
@@ -95,11 +99,6 @@ export class ServerConnection extends Connection {
     return this.heldBytes + this.unsentBytes + this.untoldBytes + this.sharedBytes;
   }
 
-  /** As a socket says it, for handlers of plain HTTP. */
-  get destroyed(): boolean {
-    return this.closed;
-  }
-
   get isHeldUp(): boolean {
     return this.unsentBytes > this.limits.unsentBytesMax;
   }
@@ -127,6 +126,7 @@ export class ServerConnection extends Connection {
   }
 
   override receive(chunk: Uint8Array): void {
+    this.times = this.#host.times;
     if (this.#prefaceBytes === PREFACE.length) return super.receive(chunk);
     let at = 0;
     while (this.#prefaceBytes < PREFACE.length && at < chunk.length) {

@@ -9,11 +9,11 @@
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
-import type { ServerStats } from './calls.ts';
+import type { CallerConnection, CallTimes, ServerStats } from './calls.ts';
 import { DeadlineTimer, type Timed } from './deadline-wheel.ts';
 import { FlushQueue } from './flush-queue.ts';
 import { HeldBytes } from './held-bytes.ts';
-import type { HttpHandler } from './http-call.ts';
+import type { HttpClient, HttpHandler } from './http-call.ts';
 import { attachSocket, socketLink } from './link.ts';
 import { MethodTable } from './methods.ts';
 import { DEFAULT_LIMITS, type GrpcServerOptions, type ServerLimits } from './options.ts';
@@ -33,6 +33,8 @@ export interface AcceptOptions {
 export interface GrpcServer {
   /** Takes over an accepted socket. */
   accept(socket: Duplex, options?: AcceptOptions): void;
+  /** Takes over a socket on which this process makes calls in the name of a client. */
+  acceptFor(socket: Duplex, client: HttpClient): CallerConnection;
   /**
    * Asks all clients to leave and waits until their calls have ended, `boundMs` at most; then closes
    * what is left. The caller closes its listener first.
@@ -51,6 +53,7 @@ class SocketServer implements GrpcServer, ServerHost {
   readonly limits: ServerLimits;
   readonly methods: MethodTable;
   readonly http2: HttpHandler | undefined;
+  readonly times: CallTimes | undefined;
   readonly flusher = new FlushQueue();
   readonly timer = new DeadlineTimer();
   readonly #options: GrpcServerOptions;
@@ -70,6 +73,7 @@ class SocketServer implements GrpcServer, ServerHost {
   constructor(options: GrpcServerOptions) {
     this.#options = options;
     this.http2 = options.http2;
+    this.times = options.times;
     this.limits = { ...DEFAULT_LIMITS, ...options.limits };
     this.methods = new MethodTable(options.handlers);
     this.#held = options.held ?? new HeldBytes(HELD_BYTES_MAX);
@@ -91,7 +95,7 @@ class SocketServer implements GrpcServer, ServerHost {
   }
 
   #decided(socket: Duplex, protocol: Protocol, first: Uint8Array, peer: string): void {
-    if (protocol === 'h2') return this.#serve(socket, first, peer);
+    if (protocol === 'h2') return this.#serve(socket, { ...clientOf(socket), peer }).receive(first);
     const http1 = this.#options.http1;
     if (http1 === undefined) return void socket.destroy();
     socket.pause();
@@ -100,13 +104,18 @@ class SocketServer implements GrpcServer, ServerHost {
     socket.resume();
   }
 
-  #serve(socket: Duplex, first: Uint8Array, peer: string): void {
+  acceptFor(socket: Duplex, client: HttpClient): CallerConnection {
+    return this.#serve(socket, client);
+  }
+
+  #serve(socket: Duplex, { peer, commonName, isSecure }: HttpClient): ServerConnection {
     const connection = new ServerConnection(socketLink(socket), this, peer);
-    connection.commonName = commonNameOf(socket);
+    connection.commonName = commonName;
+    connection.isSecure = isSecure;
     this.#connections.add(connection);
     this.#connectionsTotal += 1;
     attachSocket(socket, connection);
-    if (first.length > 0) connection.receive(first);
+    return connection;
   }
 
   drain(boundMs: number): Promise<void> {
@@ -231,6 +240,14 @@ class Sniffer implements Timed {
 }
 
 const EMPTY = new Uint8Array(0);
+
+export function clientOf(socket: Duplex): HttpClient {
+  return {
+    peer: peerName(socket),
+    commonName: commonNameOf(socket),
+    isSecure: 'encrypted' in socket,
+  };
+}
 
 function peerName(socket: Duplex): string {
   const { remoteAddress, remotePort } = socket as Partial<Socket>;

@@ -81,7 +81,7 @@ export abstract class Stream implements Timed {
   /** DATA, `frameBytes` long with its padding; the connection has checked the windows. */
   receiveData(bytes: Uint8Array, start: number, end: number, frameBytes: number): void {
     try {
-      if (!this.#receiveWhole(bytes, start, end)) this.#receivePart(bytes, start, end);
+      this.receiveBytes(bytes, start, end);
     } catch (error) {
       if (!(error instanceof StatusError)) throw error;
       return this.receiveFailed(error);
@@ -136,6 +136,10 @@ export abstract class Stream implements Timed {
     this.#updateHeld();
   }
 
+  protected receiveBytes(bytes: Uint8Array, start: number, end: number): void {
+    if (!this.#receiveWhole(bytes, start, end)) this.#receivePart(bytes, start, end);
+  }
+
   /** The common case: exactly one message in the frame, uncompressed, nobody paused. */
   #receiveWhole(bytes: Uint8Array, start: number, end: number): boolean {
     const size = end - start - MESSAGE_PREFIX_BYTES;
@@ -147,7 +151,7 @@ export abstract class Stream implements Timed {
       return false;
     }
     checkMessageBytes(size, this.connection.limits.messageBytesMax);
-    this.#deliver(copyOf(bytes, start + MESSAGE_PREFIX_BYTES, end));
+    this.deliver(copyOf(bytes, start + MESSAGE_PREFIX_BYTES, end));
     return true;
   }
 
@@ -157,7 +161,7 @@ export abstract class Stream implements Timed {
     for (let at = start; at < end && !this.isOver(); ) {
       at = reader.feed(bytes, at, end);
       const message = reader.take();
-      if (message !== null) this.#deliver(this.#plain(message, reader.flag));
+      if (message !== null) this.deliver(this.#plain(message, reader.flag));
     }
     if (!this.isOver()) this.#updateHeld();
   }
@@ -175,7 +179,7 @@ export abstract class Stream implements Timed {
     return gunzip(message, this.connection.limits.messageBytesMax);
   }
 
-  #deliver(message: Uint8Array): void {
+  protected deliver(message: Uint8Array): void {
     if (!this.#paused && this.#inbox === null) return this.messageReceived(message);
     this.#inbox ??= [];
     this.#inbox.push(message);
@@ -241,19 +245,23 @@ export abstract class Stream implements Timed {
       return false;
     }
     this.#enqueue(message);
+    return this.#pumpAll();
+  }
+
+  #pumpAll(): boolean {
     this.pump(Number.POSITIVE_INFINITY);
-    const below = this.queuedBytes < connection.limits.sendQueueBytesMax;
+    const below = this.queuedBytes < this.connection.limits.sendQueueBytesMax;
     if (!below) this.#wantsDrain = true;
     return below;
   }
 
-  /** The whole body of a plain HTTP answer: bytes without the prefix of a message, then END_STREAM. */
-  protected sendBody(body: Uint8Array): void {
-    this.#queue = [body];
-    this.queuedBytes = body.length;
-    this.connection.holdUnsent(body.length);
-    this.finishSending(null);
-    this.pump(Number.POSITIVE_INFINITY);
+  /** The same for a part of a plain HTTP answer, which has no prefix. */
+  protected sendBytes(bytes: Uint8Array): boolean {
+    this.#queue ??= [];
+    this.#queue.push(bytes);
+    this.queuedBytes += bytes.length;
+    this.connection.holdUnsent(bytes.length);
+    return this.#pumpAll();
   }
 
   /** END_STREAM after everything queued: with this header block, or (null) with the last DATA frame. */

@@ -6,6 +6,7 @@
 // state of some commit() and names it in `durable`, never between two. Durability comes later and
 // in the background, because the Raft log already holds every command; flush() waits for it.
 
+import type { Stopwatch } from '../base/stopwatch.ts';
 import type { Cursor } from './cursor.ts';
 import type { RecentKvs } from './recent-kvs.ts';
 
@@ -95,6 +96,8 @@ export interface Backend extends View {
   /** Begins to build a new content beside the old one. */
   replace(): Promise<Replacement>;
   size(): BackendSize;
+  /** From now on each transaction on the disk is timed. */
+  timeCommits?(stopwatch: Stopwatch): void;
   /** Flushes, except in the middle of a group: that is given up, and commits right before it may be. */
   close(): Promise<void>;
 }

@@ -1,6 +1,7 @@
 // What the driver needs of durable storage: one ordered stream of log records, and snapshot files.
 // wal.ts implements it over a Disk; the driver and the simulator see only this.
 
+import type { Stopwatch } from '../base/stopwatch.ts';
 import type {
   Entry,
   HardState,
@@ -51,6 +52,8 @@ export interface LogStore {
    * it says afterwards would come from a disk that has failed.
    */
   onFailure: ((error: Error) => void) | null;
+  /** From now on each synced write is timed. */
+  timeSyncs?(stopwatch: Stopwatch): void;
   /** The newest complete snapshot file, kept up to date; null when there is none. */
   readonly newestSnapshot: SnapshotMeta | null;
 

@@ -9,6 +9,7 @@
 //   log/           segments of the write-ahead log (segment.ts, recovery.ts)
 //   snapshots/     snapshot files (snapshot-files.ts)
 
+import type { Stopwatch } from '../base/stopwatch.ts';
 import type { LogId, LogIndex, NodeId, PersistentState, SnapshotMeta } from '../raft/types.ts';
 import { givenBirth } from '../wire/given-identity.ts';
 import { SECTOR_BYTES } from './batch.ts';
@@ -222,6 +223,10 @@ export class FileLogStore implements LogStore {
 
   get identity(): Identity {
     return this.#identity;
+  }
+
+  timeSyncs(stopwatch: Stopwatch): void {
+    this.#wal.stopwatch = stopwatch;
   }
 
   get onFailure(): ((error: Error) => void) | null {

@@ -8,6 +8,7 @@
 // After the first failed write or sync nothing is ever acknowledged again: what reached the disk is
 // unknown, and a second sync that succeeds would prove nothing.
 
+import type { Stopwatch } from '../base/stopwatch.ts';
 import type { Entry, HardState, LogIndex, SnapshotMeta } from '../raft/types.ts';
 import { ByteWriter } from '../wire/bytes.ts';
 import { ENTRIES_PER_RUN_MAX, ENTRY_OVERHEAD_BYTES } from '../wire/entry.ts';
@@ -80,6 +81,7 @@ export class Wal {
   #rolling: Promise<void> = Promise.resolve();
   #failure: StorageError | null = null;
   onFailure: ((error: Error) => void) | null = null;
+  stopwatch: Stopwatch | null = null;
   #closing = false;
 
   constructor(disk: Disk, identity: Identity, options: WalOptions, recovered: RecoveredLog) {
@@ -317,10 +319,12 @@ export class Wal {
     this.#previousCrc = sealBatch(writer, link, this.#options.alignBytes);
     this.#sequence += 1;
     this.#writing = true;
+    this.stopwatch?.start();
     active.file.writeAndSync(active.usedBytes, writer.view(), this.#onWritten);
   }
 
   readonly #onWritten = (error: Error | null): void => {
+    this.stopwatch?.stop();
     this.#writing = false;
     this.#onIdle?.();
     if (error !== null) return this.#fail(asStorageError(error));

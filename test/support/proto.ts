@@ -5,9 +5,12 @@ import protobuf from 'protobufjs';
 
 const FILES = ['rpc', 'kv', 'auth', 'v3election', 'v3lock', 'health', 'kontiki'];
 
-export function loadProto(): protobuf.Root {
+export function loadProto(options: protobuf.IParseOptions = {}): protobuf.Root {
   const directory = join(import.meta.dirname, '../../proto');
-  const root = protobuf.loadSync(FILES.map(name => join(directory, `${name}.proto`)));
+  const root = new protobuf.Root().loadSync(
+    FILES.map(name => join(directory, `${name}.proto`)),
+    options,
+  );
   root.resolveAll();
   return root;
 }

@@ -1,6 +1,6 @@
 // The flags that say what is logged, and where.
 
-import { isLevel, type Level } from '../../etcd/member/logger.ts';
+import { isLevel, type Level, type LogFormat } from '../../etcd/member/logger.ts';
 import { usageError } from '../terminal/report.ts';
 import { type GivenValue, isOn, listOf } from './go-flags.ts';
 import type { Rotation } from './log-file.ts';
@@ -25,6 +25,7 @@ const ROTATION_DEFAULTS: Rotation = {
 
 export interface LogSettings {
   readonly level: Level;
+  readonly format: LogFormat;
   readonly streams: readonly ('stderr' | 'stdout')[];
   readonly files: readonly string[];
   readonly rotation: Rotation | null;
@@ -38,7 +39,13 @@ export function logSettings(given: Given): LogSettings {
   const files = [...new Set(outputs.filter(output => !STREAMS.has(output)))];
   const rotates = files.length > 0 && isOn(given, 'enable-log-rotation');
   const rotation = rotates ? rotationOf(given.get('log-rotation-config-json')) : null;
-  return { level: levelOf(given), streams, files, rotation };
+  return {
+    level: levelOf(given),
+    format: formatOf(given.get('log-format')),
+    streams,
+    files,
+    rotation,
+  };
 }
 
 export function logWarnings({ files }: LogSettings, given: Given): string[] {
@@ -47,6 +54,12 @@ export function logWarnings({ files }: LogSettings, given: Given): string[] {
     name => given.get(name) ?? [],
   );
   return idle.map(({ source }) => `${source} has no effect here: --log-outputs names no file`);
+}
+
+export function formatOf(value: GivenValue | undefined): LogFormat {
+  const text = value?.text || 'json';
+  if (text === 'json' || text === 'console') return text;
+  throw usageError(`${value!.source}: ${JSON.stringify(text)} is neither json nor console.`);
 }
 
 function levelOf(given: Given): Level {

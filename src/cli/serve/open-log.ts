@@ -22,9 +22,10 @@ export function openLog(process: CliProcess, settings: LogSettings): OpenLog {
   const outputs = [...settings.streams.map(name => process[name]), ...files].map(
     stream => new LogOutput(stream),
   );
-  const logger = jsonLogger(settings.level, line => {
+  const write = (line: string): void => {
     for (const output of outputs) output.write(line);
-  });
+  };
+  const logger = jsonLogger(settings.level, write, settings.format);
   return { logger, finish: () => Promise.all(files.map(file => file.tidied)) };
 }
 

@@ -37,7 +37,6 @@ const NEEDLESS_FLAGS = {
   ...because('the newest snapshots are kept', 'max-snapshots'),
   ...because('this server is no client of itself', 'client-cert-file', 'client-key-file'),
   ...because('log lines are always structured', 'logger'),
-  ...because('all metrics are always served', 'metrics'),
   ...because('writes are always synced', 'unsafe-no-fsync'),
   ...because(
     'checks of the data and checkpoints of leases are always on; other gates tune the inside of etcd',
@@ -131,16 +130,8 @@ const NEEDLESS_FLAGS = {
 
 /** These ask for something that Kontiki lacks. Released commands with them start, so they can't be refused. */
 export const MISSING_FLAGS: Readonly<Record<string, string>> = {
-  ...because('log lines are always JSON', 'log-format'),
   ...because('Node.js has its own profiler: node --cpu-prof', 'enable-pprof'),
-  ...because('the JSON gateway is not there yet', 'enable-grpc-gateway', 'cors'),
-  ...because('membership changes are always checked', 'strict-reconfig-check'),
   ...because('ports are never shared', 'socket-reuse-port'),
-  ...because(
-    'slow requests are not logged',
-    'warning-apply-duration',
-    'warning-unary-request-duration',
-  ),
   ...because(
     'traces are not exported',
     'enable-distributed-tracing',
@@ -196,7 +187,6 @@ export const REFUSED_FLAGS: Readonly<Record<string, RefusedFlag>> = Object.fromE
     NOTHING,
     'client-cert-allowed-hostname',
   ),
-  ...refuse('host names are not checked', new Set(['', '*']), 'host-whitelist'),
   ...refuse(
     'a new cluster is never forced from old data: kontiki recover does it, and says first what is lost',
     OFF,

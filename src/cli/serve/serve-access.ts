@@ -1,11 +1,24 @@
 // The flags that say who is served, and what is logged of them.
 
-import type { AuditConfig } from '../../etcd/member/config.ts';
+import type { AuditConfig, HttpConfig } from '../../etcd/member/config.ts';
 import { usageError } from '../terminal/report.ts';
-import { type GivenValue, integerOf } from './go-flags.ts';
+import { type GivenValue, integerOf, isOn, listOf } from './go-flags.ts';
 import type { Given } from './serve-flags.ts';
 
 const AUDIT_COUNT_MAX = 10_000;
+
+export function httpConfig(given: Given): HttpConfig {
+  const list = (name: string): readonly string[] =>
+    given.has(name) ? listOf(given.get(name)!) : [];
+  const isAskedFor = isOn(given, 'enable-grpc-gateway');
+  return {
+    hasGateway: isAskedFor || !given.has('enable-grpc-gateway'),
+    // Earlier releases serve only probes there, so such a port may be open to more than the clients.
+    gatewayUrls: isAskedFor ? list('listen-client-http-urls') : [],
+    origins: list('cors').map(origin => origin.toLowerCase().replace(/\/$/, '')),
+    hosts: list('host-whitelist').map(host => host.toLowerCase()),
+  };
+}
 
 export function auditConfig(given: Given): AuditConfig | null {
   const path = given.get('audit-log')?.text;

@@ -23,7 +23,7 @@ describe('defaults', () => {
     const { config, log, warnings } = settings([]);
     expect(config).toEqual({ ...CONFIG_DEFAULTS, dataDir: 'default.etcd' });
     expect({ log, warnings }).toEqual({
-      log: { level: 'info', streams: ['stderr'], files: [], rotation: null },
+      log: { level: 'info', format: 'json', streams: ['stderr'], files: [], rotation: null },
       warnings: [],
     });
   });
@@ -137,7 +137,6 @@ describe('what would make the server less safe than it looks is refused', () => 
     ['--peer-cert-allowed-cn=x', 'must name the host of its peer URL'],
     ['--peer-skip-client-san-verification', 'would speak for all'],
     ['--listen-peer-urls=https://127.0.0.1:1', 'or --peer-secret-file'],
-    ['--host-whitelist=a.example', 'host names are not checked'],
     ['--force-new-cluster', 'never forced'],
     ['--discovery-srv=example.com', 'discovery is not supported'],
     ['--config-file=x.yaml', "can't read x.yaml"],
@@ -151,8 +150,8 @@ describe('what would make the server less safe than it looks is refused', () => 
   });
 
   test('a refused setting is named by the variable that it came from', () => {
-    const { headline } = refusal([], { ETCD_HOST_WHITELIST: 'x' });
-    expect(headline).toContain('ETCD_HOST_WHITELIST: host names');
+    const { headline } = refusal([], { ETCD_CLIENT_CERT_ALLOWED_HOSTNAME: 'x' });
+    expect(headline).toContain('ETCD_CLIENT_CERT_ALLOWED_HOSTNAME: names');
   });
 
   test('turning such a thing off is no reason to refuse', () => {

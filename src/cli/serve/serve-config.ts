@@ -17,9 +17,9 @@ import { openPeersWarnings } from '../../etcd/member/open-peers.ts';
 import { CliError, usageError } from '../terminal/report.ts';
 import { dataDirOf, type GivenSettings, givenSettings } from './given-settings.ts';
 import { booleanOf, durationOf, type GivenValue, integerOf, isOn, listOf } from './go-flags.ts';
-import { type LogSettings, logSettings, logWarnings } from './log-settings.ts';
+import { formatOf, type LogSettings, logSettings, logWarnings } from './log-settings.ts';
 import { IGNORED_FLAGS, REFUSED_FLAGS } from './other-flags.ts';
-import { auditConfig, bcryptCost } from './serve-access.ts';
+import { auditConfig, bcryptCost, httpConfig } from './serve-access.ts';
 import type { Given } from './serve-flags.ts';
 import { clientTls, memberProof, peerAutoTls, tlsWarnings } from './serve-tls.ts';
 import { jwtConfig, tokenConfig } from './serve-tokens.ts';
@@ -65,6 +65,11 @@ const ONCE_IGNORED: Readonly<Record<string, (value: GivenValue) => unknown>> = {
   'auth-token': jwtConfig,
   'auth-token-ttl': integerOf,
   'bcrypt-cost': bcryptCost,
+  'enable-grpc-gateway': booleanOf,
+  'strict-reconfig-check': booleanOf,
+  'warning-unary-request-duration': durationOf,
+  'warning-apply-duration': durationOf,
+  'log-format': formatOf,
 };
 
 /** Earlier releases start with any value of these flags, so a bad one is only a warning. */
@@ -119,6 +124,15 @@ function serverConfig(given: Given): ServerConfig {
     ),
     clientTls: clientTls(given),
     audit: auditConfig(given),
+    http: httpConfig(given),
+    timesAllCalls: text('metrics', 'basic') === 'extensive',
+    slowCallMs: mapped(
+      given.get('warning-unary-request-duration'),
+      durationOf,
+      defaults.slowCallMs,
+    ),
+    slowApplyMs: mapped(given.get('warning-apply-duration'), durationOf, defaults.slowApplyMs),
+    strictReconfigCheck: mapped(given.get('strict-reconfig-check'), booleanOf, true),
     clientCertAuth: isOn(given, 'client-cert-auth'),
     tokens: tokenConfig(given),
     bcryptCost: mapped(given.get('bcrypt-cost'), bcryptCost, defaults.bcryptCost),

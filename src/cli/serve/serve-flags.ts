@@ -63,7 +63,23 @@ export const USED_FLAGS: readonly UsedFlag[] = [
     placeholder: 'URLS',
     brief: 'More listeners for /metrics and the health endpoints',
   },
-  { name: 'listen-client-http-urls', placeholder: 'URLS', brief: 'The same' },
+  {
+    name: 'listen-client-http-urls',
+    placeholder: 'URLS',
+    brief: 'The same, and the JSON gateway if --enable-grpc-gateway is given',
+  },
+  {
+    name: 'enable-grpc-gateway',
+    placeholder: '',
+    brief: 'Serve the API as JSON under /v3/ [true]',
+  },
+  { name: 'cors', placeholder: 'ORIGINS', brief: 'Sites whose pages may call it, or * [none]' },
+  { name: 'host-whitelist', placeholder: 'NAMES', brief: 'Host names that plain HTTP may use [*]' },
+  {
+    name: 'metrics',
+    placeholder: 'KIND',
+    brief: 'basic times a sample of calls, extensive all [basic]',
+  },
   { name: 'cert-file', placeholder: 'FILE', brief: 'Certificate for https URLs of clients, PEM' },
   { name: 'key-file', placeholder: 'FILE', brief: 'Its private key, PEM' },
   {
@@ -149,6 +165,22 @@ export const USED_FLAGS: readonly UsedFlag[] = [
     brief: 'How often idle watches hear of progress [10m]',
   },
   { name: 'pre-vote', placeholder: '', brief: 'Ask before an election [true]' },
+  {
+    name: 'strict-reconfig-check',
+    placeholder: '',
+    brief: 'Refuse changes of members that cost the majority [true]',
+  },
+  {
+    name: 'warning-unary-request-duration',
+    placeholder: 'TIME',
+    brief: 'Log calls that take longer [300ms]',
+  },
+  {
+    name: 'warning-apply-duration',
+    placeholder: 'TIME',
+    brief: 'Log batches that take longer to apply [100ms]',
+  },
+  { name: 'log-format', placeholder: 'FORMAT', brief: 'json or console [json]' },
   { name: 'log-level', placeholder: 'LEVEL', brief: 'debug, info, warn or error [info]' },
   {
     name: 'log-outputs',

@@ -44,6 +44,16 @@ export interface TokenConfig {
   readonly ttlMs: number;
 }
 
+export interface HttpConfig {
+  readonly hasGateway: boolean;
+  /** Those of listenMetricsUrls that serve the gateway too. */
+  readonly gatewayUrls: readonly string[];
+  /** Of the pages that may call the gateway; `*` is all. */
+  readonly origins: readonly string[];
+  /** Names by which plain HTTP may reach this server; empty or `*`: any. */
+  readonly hosts: readonly string[];
+}
+
 export interface ServerConfig {
   readonly name: string;
   readonly dataDir: string;
@@ -72,6 +82,13 @@ export interface ServerConfig {
   readonly clientCertAuth: boolean;
   readonly tokens: TokenConfig;
   readonly bcryptCost: number;
+  readonly http: HttpConfig;
+  readonly timesAllCalls: boolean;
+  /** What takes longer is logged. */
+  readonly slowCallMs: number;
+  readonly slowApplyMs: number;
+  /** False: a change of the members may leave too few running ones for a majority. */
+  readonly strictReconfigCheck: boolean;
   readonly audit: AuditConfig | null;
   readonly heartbeatIntervalMs: number;
   readonly electionTimeoutMs: number;
@@ -113,6 +130,11 @@ export const CONFIG_DEFAULTS: ServerConfig = {
   clientCertAuth: false,
   tokens: { jwt: null, ttlMs: 300_000 },
   bcryptCost: 10,
+  http: { hasGateway: true, gatewayUrls: [], origins: [], hosts: [] },
+  timesAllCalls: false,
+  slowCallMs: 300,
+  slowApplyMs: 100,
+  strictReconfigCheck: true,
   audit: null,
   heartbeatIntervalMs: 100,
   electionTimeoutMs: 1000,

@@ -18,16 +18,28 @@ export function isLevel(text: string): text is Level {
   return (LEVELS as readonly string[]).includes(text);
 }
 
+export type LogFormat = 'json' | 'console';
+
 /** `write` gets whole lines with their newline. */
-export function jsonLogger(level: Level, write: (line: string) => void): Logger {
+export function jsonLogger(
+  level: Level,
+  write: (line: string) => void,
+  format: LogFormat = 'json',
+): Logger {
   const line =
     (at: Level) =>
     (message: string, fields: Fields = {}) => {
       if (LEVELS.indexOf(at) < LEVELS.indexOf(level)) return;
       const record = { level: at, ts: new Date().toISOString(), msg: message, ...fields };
-      write(`${JSON.stringify(record)}\n`);
+      write(
+        `${format === 'json' ? JSON.stringify(record) : [record.ts, at, oneLine(message), JSON.stringify(fields)].join('\t')}\n`,
+      );
     };
   return { debug: line('debug'), info: line('info'), warn: line('warn'), error: line('error') };
+}
+
+function oneLine(text: string): string {
+  return text.replace(/\p{Cc}/gu, ' ');
 }
 
 export const silentLogger: Logger = {

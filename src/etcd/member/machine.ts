@@ -1,6 +1,7 @@
 // The replicated state of a server: the key-value store, and beside it what the cluster knows of its
 // members. Commands of the store go on to it, through the gate.
 
+import type { Stopwatch } from '../../base/stopwatch.ts';
 import type { KvMachine } from '../../kv/kv-machine.ts';
 import type { Entry, LogId } from '../../raft/types.ts';
 import type { AwaitedResults, Machine, NameChanges } from '../../replica/driver/machine.ts';
@@ -25,6 +26,8 @@ export interface MemberResult {
 export class ServerMachine implements Machine {
   readonly kv: KvMachine;
   readonly gate: Gate;
+  /** Times each batch. */
+  stopwatch: Stopwatch | null = null;
   readonly #memberChanged: (member: MemberInfo) => void;
   /** What the commands that are not committed yet say of members; null when they say nothing. */
   #told: readonly Told[] | null = null;
@@ -53,6 +56,7 @@ export class ServerMachine implements Machine {
   }
 
   apply(commands: readonly Entry[], awaited: AwaitedResults): unknown[] | null {
+    this.stopwatch?.start();
     this.#told = membersIn(commands);
     const told = this.#told;
     if (told === null) return this.kv.apply(commands, awaited);
@@ -65,6 +69,7 @@ export class ServerMachine implements Machine {
   }
 
   commit(last: LogId, names: NameChanges): void {
+    this.stopwatch?.stop();
     if (this.#told === null) return this.kv.commit(last, names);
     const members = this.#withFormOfIds(this.#told.filter(member => member != null));
     this.#told = null;

@@ -95,7 +95,11 @@ export class MemberChanges {
     const { links } = driver.report();
     const up = links.filter(({ state }) => state === 'connected').map(link => link.id);
     const connected = new Set([driver.id, ...up]);
-    return { members: this.list(), isConnected: id => connected.has(innerId(id)) };
+    return {
+      isStrict: this.#member.config.strictReconfigCheck,
+      members: this.list(),
+      isConnected: id => connected.has(innerId(id)),
+    };
   }
 
   #edit(change: () => MembersChange): Promise<void> {

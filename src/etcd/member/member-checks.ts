@@ -10,6 +10,8 @@ export interface Sight {
   readonly members: readonly Member[];
   /** True for the own id as well. */
   isConnected(id: bigint): boolean;
+  /** False with --strict-reconfig-check=false: the majority is then left to the operator. */
+  readonly isStrict: boolean;
 }
 
 /** All of these throw an EtcdError. */
@@ -21,11 +23,12 @@ export function checkAddition(sight: Sight, isLearner: boolean, learnersMax: num
   const { voters, started } = votersOf(sight);
   const quorum = majority(voters.length + 1);
   const isSecond = voters.length === 1 && started.length === 1;
-  if (!isLearner && !isSecond && started.length < quorum) {
+  if (sight.isStrict && !isLearner && !isSecond && started.length < quorum) {
     refuse(etcdErrors.memberNotEnoughStarted);
   }
   const connected = voters.filter(({ id }) => sight.isConnected(id));
-  if (voters.length > 1 && connected.length < quorum) refuse(etcdErrors.unhealthy);
+  if (sight.isStrict && voters.length > 1 && connected.length < quorum)
+    refuse(etcdErrors.unhealthy);
   const learners = sight.members.length - voters.length;
   if (isLearner && learners >= learnersMax) refuse(etcdErrors.tooManyLearners);
 }
@@ -35,11 +38,11 @@ export function checkRemoval(sight: Sight, id: bigint): void {
   if (memberAt(sight, id).isLearner) return;
   const { voters, started } = votersOf(sight);
   const left = started.filter(member => member.id !== id);
-  if (voters.length === 1 || left.length < majority(voters.length - 1)) {
+  if (voters.length === 1 || (sight.isStrict && left.length < majority(voters.length - 1))) {
     refuse(etcdErrors.memberNotEnoughStarted);
   }
   // Without one that is down the others are no fewer.
-  if (!sight.isConnected(id)) return;
+  if (!sight.isStrict || !sight.isConnected(id)) return;
   const connected = voters.filter(voter => voter.id !== id && sight.isConnected(voter.id));
   if (connected.length < majority(voters.length - 1)) refuse(etcdErrors.unhealthy);
 }
@@ -47,7 +50,8 @@ export function checkRemoval(sight: Sight, id: bigint): void {
 export function checkPromotion(sight: Sight, id: bigint): void {
   if (!memberAt(sight, id).isLearner) refuse(etcdErrors.memberNotLearner);
   const { voters, started } = votersOf(sight);
-  if (started.length + 1 < majority(voters.length + 1)) refuse(etcdErrors.memberNotEnoughStarted);
+  if (sight.isStrict && started.length + 1 < majority(voters.length + 1))
+    refuse(etcdErrors.memberNotEnoughStarted);
 }
 
 /** The address that the others will dial. */

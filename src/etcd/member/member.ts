@@ -9,6 +9,7 @@ import type { Membership } from '../../replica/members/membership.ts';
 import { Callers } from '../access/callers.ts';
 import type { Gate } from '../access/gate.ts';
 import { ACCESS_FORMATS } from '../access/stamp.ts';
+import type { Measures } from '../metrics/measures.ts';
 import { Alarms } from './alarms.ts';
 
 import type { ServerConfig } from './config.ts';
@@ -40,6 +41,7 @@ const HISTORY: Caller = { isHeldUp: false };
 
 /** Measuring the database costs system calls; so much may come in between. */
 const SIZE_MAX_AGE_MS = 200;
+const PING_MS = 1000;
 
 export interface MemberParts {
   readonly id: number;
@@ -55,7 +57,7 @@ export interface MemberParts {
   readonly storeCheck: StoreCheck;
   readonly gate: Gate;
   /** Kept up to date by the node's events. */
-  readonly counters: Readonly<{ leaderChanges: number }>;
+  readonly measures: Measures;
 }
 
 export class Member {
@@ -68,7 +70,7 @@ export class Member {
   readonly members: MemberTable;
   readonly replies: Replies;
   readonly logger: Logger;
-  readonly counters: Readonly<{ leaderChanges: number }>;
+  readonly measures: Measures;
   readonly storeCheck: StoreCheck;
   readonly sweeper: Sweeper;
   readonly callers: Callers;
@@ -97,7 +99,7 @@ export class Member {
     this.members = parts.members;
     this.replies = parts.replies;
     this.logger = parts.logger;
-    this.counters = parts.counters;
+    this.measures = parts.measures;
     this.storeCheck = parts.storeCheck;
     this.gate = parts.gate;
     this.gate.onCheck = command => this.storeCheck.reached(command);
@@ -113,7 +115,12 @@ export class Member {
       work,
       held: bytes => this.held.add(bytes),
     });
+    const pings = setInterval(
+      () => this.measures.notePings(this.driver.report().links),
+      PING_MS,
+    ).unref();
     void parts.driver.closed.then(() => {
+      clearInterval(pings);
       this.sweeper.stop();
       this.storeCheck.stop();
       this.alarms.stop();

@@ -16,6 +16,7 @@ import { fileStorage, givenCluster } from '../../replica/system-storage.ts';
 import { tcpTransport } from '../../replica/system-transport.ts';
 import { STAMP_BYTES_MAX } from '../access/stamp.ts';
 import { openAuditLog } from '../audit/audit-log.ts';
+import { Measures } from '../metrics/measures.ts';
 
 import {
   ConfigError,
@@ -76,7 +77,10 @@ export async function openMember(config: ServerConfig, logger: Logger): Promise<
   });
   const machine = new ServerMachine(kv, member => members.set(member), audit);
   logStart(logger, config, members.shownId(id));
-  const counters = { leaderChanges: 0 };
+  const measures = new Measures(config, logger);
+  store.timeSyncs?.(measures.logSyncs);
+  kv.store.backend.timeCommits?.(measures.commits);
+  machine.stopwatch = measures.applies;
   const storeCheck = new StoreCheck({
     ...{ kv, nameOf, clock: systemClock },
     isInUse: () => membership.compares,
@@ -85,7 +89,7 @@ export async function openMember(config: ServerConfig, logger: Logger): Promise<
   const replica: Replica = new Replica(
     { ...replicaSettings(config, id, wordsFor(nameOf)), address, peers, store, transport, log },
     machine,
-    driverEvents({ members, counters, logger, storeCheck }),
+    driverEvents({ members, measures, logger, storeCheck }),
   );
   const { driver, membership } = replica;
   await replica.start();
@@ -103,7 +107,7 @@ export async function openMember(config: ServerConfig, logger: Logger): Promise<
     await kv.close();
     await store.close();
   };
-  const parts = { id, config, kv, driver, membership, members, replies, logger, counters };
+  const parts = { id, config, kv, driver, membership, members, replies, logger, measures };
   return {
     member: new Member({ ...parts, key: keys?.fingerprint, storeCheck, gate: machine.gate }),
     abandon,
@@ -206,14 +210,14 @@ function ownAddress({ initialAdvertisePeerUrls: [url] }: ServerConfig): string {
 
 function driverEvents(parts: {
   readonly members: MemberTable;
-  readonly counters: { leaderChanges: number };
+  readonly measures: Measures;
   readonly logger: Logger;
   readonly storeCheck: StoreCheck;
 }): DriverEvents {
-  const { members, counters, logger, storeCheck } = parts;
+  const { members, measures, logger, storeCheck } = parts;
   return {
     leaderChanged(leader, newTerm, role) {
-      counters.leaderChanges += 1;
+      if (leader !== 0) measures.leaderChanges += 1;
       const name = leader === 0 ? 'none' : members.nameOf(leader);
       logger.info('leader changed', { leader: name, term: newTerm, role });
     },

@@ -206,6 +206,7 @@ class Write<T extends Answer> implements WriteSink, LateWrite {
   }
 
   refuse(): void {
+    this.member.measures.failedProposals += 1;
     refuse(this.call, etcdErrors.tooManyRequests);
   }
 
@@ -220,6 +221,7 @@ class Write<T extends Answer> implements WriteSink, LateWrite {
 
   failed(error: KontikiError): void {
     if (error.code === 'OVERLOADED') return this.member.lateWrites.cameBack(this);
+    this.member.measures.failedProposals += 1;
     this.member.lateWrites.done(this);
     failWith(this.call, error);
   }

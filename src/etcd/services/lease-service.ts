@@ -131,7 +131,10 @@ export class LeaseService {
         else answer(result);
       },
       repeated() {},
-      failed: error => failWith(call, error),
+      failed: error => {
+        this.#member.measures.failedProposals += 1;
+        failWith(call, error);
+      },
     });
   }
 

@@ -43,7 +43,10 @@ export function transact(
       if (isRefusal(answer)) answered.failed(answer);
       else answered.done(answer);
     },
-    failed: error => answered.failed(statusOf(error)),
+    failed(error) {
+      member.measures.failedProposals += 1;
+      answered.failed(statusOf(error));
+    },
   });
 }
 

@@ -7,7 +7,7 @@ import { tokenOf } from '../access/callers.ts';
 import { type Need, needs } from '../access/needs.ts';
 import type { Member } from '../member/member.ts';
 import { refuse } from '../member/replies.ts';
-import { caughtUp } from './current-reads.ts';
+import { caughtUp, readCurrent } from './current-reads.ts';
 import { failing, type Handle, inTurn } from './in-turn.ts';
 
 /** What a waiting message takes of the heap beside its bytes. */
@@ -30,6 +30,15 @@ export function permitted<C extends ServerCall>(
     if (need !== needs.root && callers.admit(call, need, message) === null)
       return handle(call, message);
     decideLater(member, call, message, decide);
+  };
+}
+
+/** For changes of members: a follower that still reads the old log would take permissions for switched off. */
+export function whenCurrent<C extends ServerCall>(member: Member, handle: Handle<C>): Handle<C> {
+  const later = inTurn(member, handle);
+  return (call, message) => {
+    if (member.driver.isLeader || member.driver.leader === 0) handle(call, message);
+    else readCurrent(member, call, () => later(call, message));
   };
 }
 

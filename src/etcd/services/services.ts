@@ -23,7 +23,7 @@ import { LeaseKeeper } from './lease-keeper.ts';
 import { LeaseService } from './lease-service.ts';
 import { LockService } from './lock-service.ts';
 import { MaintenanceService } from './maintenance-service.ts';
-import { permitted } from './permitted.ts';
+import { permitted, whenCurrent } from './permitted.ts';
 import { sendSnapshot } from './snapshot-stream.ts';
 import { StoreService } from './store-service.ts';
 import { downgrade, upgrade } from './upgrade-service.ts';
@@ -50,7 +50,7 @@ export function createServices(member: Member): Services {
   routeKeys(routes, member);
   routeLeases(routes, new LeaseService(member));
   routeLines(routes, new LockService(member), election);
-  routeMembers(routes, new ClusterService(member));
+  routeMembers(routes, member);
   routeMaintenance(routes, member);
   routeAuth(routes, auth);
   routes.bidi(methods.watch.watch, call => watch.watch(call));
@@ -132,10 +132,15 @@ function routeLines(routes: Routes, lock: LockService, election: ElectionService
   routes.stream(methods.election.observe, needs.line, election.observe.bind(election));
 }
 
-function routeMembers(routes: Routes, cluster: ClusterService): void {
+function routeMembers(routes: Routes, member: Member): void {
+  const cluster = new ClusterService(member);
   routes.unary(methods.cluster.memberList, needs.user, cluster.memberList.bind(cluster));
   for (const name of ['memberAdd', 'memberRemove', 'memberUpdate', 'memberPromote'] as const)
-    routes.unary(methods.cluster[name], needs.root, cluster[name].bind(cluster));
+    routes.unary(
+      methods.cluster[name],
+      needs.root,
+      whenCurrent(member, cluster[name].bind(cluster)),
+    );
 }
 
 function routeMaintenance(routes: Routes, member: Member): void {

@@ -27,7 +27,7 @@ export function upgrade(member: Member, call: UnaryCall, message: Uint8Array): v
 }
 
 /** Kontiki has no older release of etcd to go back to, so no target is valid and there is nothing to cancel. */
-export function downgrade({ replies }: Member, call: UnaryCall, message: Uint8Array): void {
+export function downgrade({ replies, kv }: Member, call: UnaryCall, message: Uint8Array): void {
   const { action, version } = decodeDowngradeRequest(message);
   if (action !== DowngradeAction.CANCEL) {
     const isVersion = /^\d+\.\d+(\.\d+)?$/.test(version);
@@ -36,7 +36,7 @@ export function downgrade({ replies }: Member, call: UnaryCall, message: Uint8Ar
     );
   }
   const response = { header: null, version: CLUSTER_VERSION.replace(/\.0$/, '') };
-  replies.send(call, NO_REVISION, encodeDowngradeResponse, response);
+  replies.send(call, kv.store.revision, encodeDowngradeResponse, response);
 }
 
 /** For operators: what is left to do of an upgrade. */

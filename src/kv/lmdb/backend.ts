@@ -4,6 +4,7 @@
 // log has what it lacks. Nothing here waits for a disk on the thread that applies commands.
 
 import { rm } from 'node:fs/promises';
+import type { Stopwatch } from '../../base/stopwatch.ts';
 import {
   type Backend,
   BackendError,
@@ -109,6 +110,7 @@ export class LmdbBackend implements Backend {
   #failure: BackendError | null = null;
   #isClosed = false;
   #isGivenUp = false;
+  #stopwatch: Stopwatch | null = null;
   /** Resolves when the environments that were replaced are closed and removed. */
   #retiring: Promise<unknown> = Promise.resolve();
 
@@ -209,6 +211,10 @@ export class LmdbBackend implements Backend {
     });
   }
 
+  timeCommits(stopwatch: Stopwatch): void {
+    this.#stopwatch = stopwatch;
+  }
+
   size(): BackendSize {
     return this.#environment.sizes();
   }
@@ -246,6 +252,7 @@ export class LmdbBackend implements Backend {
     const layer = this.#waiting.shift()!;
     const { changes, at } = layer;
     this.#writing = changes;
+    this.#stopwatch?.start();
     const environment = this.#environment;
     const finish = () => environment === this.#environment && this.#finishWriting(layer);
     const isPart = at === null;
@@ -262,6 +269,7 @@ export class LmdbBackend implements Backend {
 
   #finishWriting({ at, commits }: Layer): void {
     if (this.#isGivenUp) return;
+    this.#stopwatch?.stop();
     const old = this.#base;
     this.#base = this.#environment.view();
     old.release();

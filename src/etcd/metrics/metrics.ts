@@ -1,44 +1,15 @@
-// Metrics in Prometheus' text format, under the names that etcd's dashboards and alerts read. All are
-// counters and gauges that exist anyway, so a scrape is the only cost.
+// Metrics in Prometheus' text format, under the names that etcd's dashboards and alerts read.
 
-import type { MethodStats, ServerStats } from '../grpc/calls.ts';
-import { statusName } from '../grpc/status.ts';
-import type { WatchHub } from '../kv/watch-hub.ts';
-import type { DriverReport } from '../replica/driver/driver-types.ts';
-import type { SocketPlaces } from './descriptors.ts';
-import { hexId } from './member/identity.ts';
-import type { Member } from './member/member.ts';
-import { API_VERSION } from './member/version.ts';
-
-type Kind = 'counter' | 'gauge';
-type Labels = Readonly<Record<string, string>>;
-
-class Text {
-  #lines: string[] = [];
-
-  metric(name: string, kind: Kind, help: string, samples: readonly [Labels, number][]): void {
-    this.#lines.push(`# HELP ${name} ${help}`, `# TYPE ${name} ${kind}`);
-    for (const [labels, value] of samples) {
-      const pairs = Object.entries(labels).map(([key, text]) => `${key}=${JSON.stringify(text)}`);
-      this.#lines.push(
-        `${name}${pairs.length > 0 ? `{${pairs.join(',')}}` : ''} ${numberText(value)}`,
-      );
-    }
-  }
-
-  one(name: string, kind: Kind, help: string, value: number): void {
-    this.metric(name, kind, help, [[{}, value]]);
-  }
-
-  toString(): string {
-    return `${this.#lines.join('\n')}\n`;
-  }
-}
-
-/** As Prometheus writes it. */
-function numberText(value: number): string {
-  return value === Number.POSITIVE_INFINITY ? '+Inf' : String(value);
-}
+import type { MethodStats, ServerStats } from '../../grpc/calls.ts';
+import { statusName } from '../../grpc/status.ts';
+import type { WatchHub } from '../../kv/watch-hub.ts';
+import type { DriverReport } from '../../replica/driver/driver-types.ts';
+import { alarmName } from '../access/alarm-table.ts';
+import { descriptorsMax, openDescriptors, type SocketPlaces } from '../descriptors.ts';
+import { hexId } from '../member/identity.ts';
+import type { Member } from '../member/member.ts';
+import { API_VERSION } from '../member/version.ts';
+import { type Labels, Text } from './text.ts';
 
 export function metricsText(member: Member): string {
   const text = new Text();
@@ -47,6 +18,8 @@ export function metricsText(member: Member): string {
   storeMetrics(text, member);
   linkMetrics(text, member, report);
   workMetrics(text, member);
+  durationMetrics(text, member);
+  accessMetrics(text, member);
   processMetrics(text);
   return text.toString();
 }
@@ -61,7 +34,7 @@ function raftMetrics(text: Text, member: Member, report: DriverReport): void {
   gauge('etcd_server_proposals_committed_total', 'The commit index.', raft.commitIndex);
   gauge('etcd_server_proposals_applied_total', 'The applied index.', raft.appliedIndex);
   gauge('etcd_server_proposals_pending', 'Proposals without an answer.', report.pendingProposals);
-  const { leaderChanges } = member.counters;
+  const { leaderChanges } = member.measures;
   const help = 'Leader changes seen by this member.';
   text.one('etcd_server_leader_changes_seen_total', 'counter', help, leaderChanges);
   text.metric('etcd_server_id', 'gauge', 'The id of this member.', [
@@ -78,7 +51,9 @@ function storeMetrics(text: Text, member: Member): void {
   const { totalBytes, inUseBytes } = member.size();
   const { store } = member.kv;
   const gauge = (name: string, help: string, value: number) => text.one(name, 'gauge', help, value);
-  gauge('etcd_mvcc_db_total_size_in_bytes', 'Size of the database.', totalBytes);
+  // Alerts compare this with the quota. Free pages of the file don't count there, and need no defragmentation.
+  gauge('etcd_mvcc_db_total_size_in_bytes', 'What counts for the quota.', inUseBytes);
+  gauge('kontiki_db_file_bytes', 'Size of the file of the database.', totalBytes);
   gauge('etcd_mvcc_db_total_size_in_use_in_bytes', 'Bytes of it in use.', inUseBytes);
   gauge('etcd_server_quota_backend_bytes', 'The quota.', member.config.quotaBackendBytes);
   gauge('etcd_debugging_mvcc_current_revision', 'The current revision.', store.revision);
@@ -129,6 +104,54 @@ function workMetrics(text: Text, { work, lateWrites }: Member): void {
   text.one('kontiki_turn_deferred_total', 'counter', deferred, work.deferred);
 }
 
+function durationMetrics(text: Text, { measures, members }: Member): void {
+  const { logSyncs, commits, roundTrips, calls, failedProposals, slowApplies } = measures;
+  text.histograms('etcd_disk_wal_fsync_duration_seconds', 'Synced writes of the log.', [
+    [{}, logSyncs],
+  ]);
+  text.histograms('etcd_disk_backend_commit_duration_seconds', 'Commits of the database.', [
+    [{}, commits],
+  ]);
+  text.histograms(
+    'etcd_network_peer_round_trip_time_seconds',
+    'Pings of a peer.',
+    [...roundTrips].map(([id, pings]) => [{ To: hexId(members.shownId(id)) }, pings]),
+  );
+  text.histograms(
+    'grpc_server_handling_seconds',
+    'Unary calls: a sample under load, all with --metrics=extensive.',
+    [...calls].map(([path, times]) => [methodLabels({ path, kind: 'unary' }), times]),
+  );
+  text.one(
+    'etcd_server_proposals_failed_total',
+    'counter',
+    "Clients' writes that failed.",
+    failedProposals,
+  );
+  text.one('etcd_server_slow_apply_total', 'counter', 'Batches that were slow.', slowApplies);
+}
+
+function accessMetrics(text: Text, { gate, alarms }: Member): void {
+  const { revision } = gate.accounts.settings;
+  text.one('etcd_debugging_auth_revision', 'gauge', 'Changes of users and roles.', revision);
+  text.metric(
+    'etcd_debugging_server_alarms',
+    'gauge',
+    'Alarms that are on.',
+    alarms
+      .all()
+      .map(({ memberId, alarm }) => [
+        { alarm_type: alarmName(alarm), server_id: hexId(memberId) },
+        1,
+      ]),
+  );
+  if (gate.audit === null) return;
+  const { written, dropped, failures } = gate.audit.queue.counts;
+  text.one('kontiki_audit_lines_total', 'counter', 'Lines in the audit log.', written);
+  text.one('kontiki_audit_dropped_total', 'counter', 'Lines that found no room.', dropped);
+  text.one('kontiki_audit_failures_total', 'counter', 'Writes of it that failed.', failures);
+}
+
 function processMetrics(text: Text): void {
   const { rss } = process.memoryUsage();
   const { user, system } = process.cpuUsage();
@@ -136,6 +159,8 @@ function processMetrics(text: Text): void {
   text.one('process_resident_memory_bytes', 'gauge', 'Resident memory.', rss);
   text.one('process_cpu_seconds_total', 'counter', 'CPU time.', (user + system) / 1e6);
   text.one('process_start_time_seconds', 'gauge', 'Start time.', started);
+  text.one('process_open_fds', 'gauge', 'Open file descriptors.', openDescriptors());
+  text.one('process_max_fds', 'gauge', 'Their limit.', descriptorsMax());
 }
 
 export function grpcMetricsText(stats: ServerStats): string {
@@ -187,7 +212,7 @@ const GRPC_TYPES = {
   bidi: 'bidi_stream',
 } as const;
 
-function methodLabels({ path, kind }: MethodStats): Labels {
+function methodLabels({ path, kind }: Pick<MethodStats, 'path' | 'kind'>): Labels {
   const [, service = '', method = ''] = path.split('/');
   return { grpc_method: method, grpc_service: service, grpc_type: GRPC_TYPES[kind] };
 }

@@ -1,0 +1,118 @@
+// The JSON gateway. Each of its clients gets a gRPC connection in memory, with the client's own address and
+// certificate. So permissions, the audit log, limits, deadlines and metrics have no second way in to get wrong.
+
+import { etcdErrors } from '../../api/errors.ts';
+import { SESSION_METADATA } from '../../api/store.ts';
+import type { CallerConnection, CallOptions } from '../../grpc/calls.ts';
+import { GrpcChannel } from '../../grpc/channel.ts';
+import type { HttpClient, HttpExchange } from '../../grpc/http-call.ts';
+import { isMetadataValue } from '../../grpc/metadata.ts';
+import { socketPair } from '../../grpc/pipe.ts';
+import { parseTimeout } from '../../grpc/request-head.ts';
+import type { GrpcServer } from '../../grpc/server.ts';
+import { Status } from '../../grpc/status.ts';
+import { GRPC_OVERHEAD_BYTES } from '../member/config.ts';
+import type { Member } from '../member/member.ts';
+import type { Caller } from '../member/turn-work.ts';
+import { badRequest } from './from-json.ts';
+import { sendError } from './json-errors.ts';
+import { Relay } from './relay.ts';
+import { ROUTES, type Route } from './routes.ts';
+
+const IDLE_MS = 1000;
+/** A connection in memory is not lost, however long the process stands still. */
+const NEVER_MS = 2 ** 30;
+const PASSED_ON = ['token', 'authorization', 'hasleader', SESSION_METADATA];
+
+export class Gateway {
+  readonly #member: Member;
+  readonly #grpc: GrpcServer;
+  readonly #bridges = new WeakMap<HttpClient, Bridge>();
+
+  constructor(member: Member, grpc: GrpcServer) {
+    this.#member = member;
+    this.#grpc = grpc;
+  }
+
+  /** `name` is the path behind /v3/. */
+  handle(exchange: HttpExchange, name: string): void {
+    const [route, options] = [ROUTES.get(name), optionsOf(exchange)];
+    exchange.setHeader('Content-Type', 'application/json');
+    if (route === undefined)
+      return sendError(exchange, { code: Status.NOT_FOUND, message: 'Not Found' });
+    if (exchange.verb !== 'POST')
+      return sendError(exchange, { code: Status.UNIMPLEMENTED, message: 'Method Not Allowed' });
+    if (options === null)
+      return sendError(exchange, badRequest('a token or Grpc-Timeout in the headers is malformed'));
+    if (this.#member.stopping)
+      return sendError(exchange, { code: Status.UNAVAILABLE, message: etcdErrors.stopped.text });
+    this.#bridgeOf(exchange.connection).relay(exchange, route, options);
+  }
+
+  #bridgeOf(client: HttpClient): Bridge {
+    if (!this.#bridges.get(client)?.channel.usable)
+      this.#bridges.set(client, new Bridge(this.#member, this.#grpc, client));
+    return this.#bridges.get(client)!;
+  }
+}
+
+class Bridge implements Caller {
+  /** A relay waits for its own reader. */
+  readonly isHeldUp = false;
+  readonly channel: GrpcChannel;
+  readonly #member: Member;
+  readonly #connection: CallerConnection;
+  readonly #relays = new Set<Relay>();
+  readonly #idle = setTimeout(
+    () => this.#relays.size === 0 && this.channel.close(),
+    IDLE_MS,
+  ).unref();
+
+  constructor(member: Member, grpc: GrpcServer, client: HttpClient) {
+    const [near, far] = socketPair();
+    this.#member = member;
+    this.#connection = grpc.acceptFor(far, client);
+    this.channel = GrpcChannel.connect('gateway:1', {
+      connect: () => near,
+      connectMs: NEVER_MS,
+      keepAliveMs: NEVER_MS,
+    });
+    // The server ends the connection for which it keeps too much: answers that are half written go with it.
+    near.once('close', () => {
+      for (const relay of this.#relays) relay.abort();
+    });
+  }
+
+  relay(exchange: HttpExchange, route: Route, options: CallOptions): void {
+    const { work, config } = this.#member;
+    const call = this.channel.stream(route.path, options);
+    const bodyBytesMax = Math.ceil(((config.maxRequestBytes + GRPC_OVERHEAD_BYTES) * 4) / 3);
+    const ended = (): void => {
+      this.#relays.delete(relay);
+      this.#idle.refresh();
+    };
+    const relay = new Relay({
+      exchange,
+      route,
+      call,
+      work,
+      bodyBytesMax,
+      ended,
+      connection: this.#connection,
+      caller: this,
+    });
+    this.#relays.add(relay);
+  }
+}
+
+/** Null for headers that gRPC can't carry. */
+function optionsOf({ metadata: headers }: HttpExchange): CallOptions | null {
+  const metadata: Record<string, string> = {};
+  for (const name of PASSED_ON) {
+    const value = headers.get(name === 'authorization' ? name : `grpc-metadata-${name}`);
+    if (value) metadata[name] = value;
+  }
+  const deadlineMs = parseTimeout(headers.get('grpc-timeout'));
+  if (Number.isNaN(deadlineMs) || !Object.values(metadata).every(isMetadataValue)) return null;
+  return { metadata, deadlineMs: Math.max(1, deadlineMs) };
+}

@@ -1,0 +1,186 @@
+// One request of the gateway: JSON in, a gRPC call, JSON out. Each side is read only as fast as the other takes it.
+
+import type { CallerConnection, ClientStream } from '../../grpc/calls.ts';
+import type { HttpExchange } from '../../grpc/http-call.ts';
+import { Status, StatusError } from '../../grpc/status.ts';
+import type { Caller, Step, TurnWork } from '../member/turn-work.ts';
+import { badRequest, fromJson } from './from-json.ts';
+import { type Failure, sendError, sendErrorLine } from './json-errors.ts';
+import { JsonObjects } from './json-objects.ts';
+import type { Route } from './routes.ts';
+import { toJson } from './to-json.ts';
+
+/** A step of writing an answer ends after so many pieces, or so many characters of them. */
+const STEP_PIECES = 2000;
+const STEP_CHARS = 256 * 1024;
+
+export interface RelayParts {
+  readonly exchange: HttpExchange;
+  readonly route: Route;
+  readonly call: ClientStream;
+  /** What the relay keeps is on this account. */
+  readonly connection: CallerConnection;
+  readonly work: TurnWork;
+  /** Has the turns of all requests of the client. */
+  readonly caller: Caller;
+  readonly bodyBytesMax: number;
+  ended(): void;
+}
+
+export class Relay {
+  readonly #parts: RelayParts;
+  readonly #objects: JsonObjects;
+  #unreadBytes = 0;
+  #hasRequest = false;
+  #answer: { readonly pieces: Iterator<string, void>; readonly bytes: number } | null = null;
+  /** Set when the call has ended. */
+  #outcome: Failure | 'ok' | null = null;
+  #isOver = false;
+
+  constructor(parts: RelayParts) {
+    this.#parts = parts;
+    this.#objects = new JsonObjects(parts.bodyBytesMax);
+    const { exchange, call } = parts;
+    exchange.onData = chunk => this.#received(chunk);
+    exchange.onEnd = () => this.#inTurn(() => this.#endRequest());
+    exchange.onCancel = () => this.#release();
+    call.onDrain = () => exchange.resume();
+    call.onMessage = message => this.#beginAnswer(message);
+    call.onEnd = error => this.#end(error ?? 'ok');
+  }
+
+  abort(): void {
+    this.#release();
+    this.#parts.exchange.abort();
+  }
+
+  #received(chunk: Uint8Array): void {
+    if (this.#isOver) return;
+    this.#holdUnread(chunk.length);
+    this.#inTurn(() => {
+      const before = this.#objects.bytes;
+      this.#read(chunk);
+      this.#holdUnread(this.#objects.bytes - before - chunk.length);
+    });
+  }
+
+  /** Of a call with one request only the first object counts. */
+  #read(chunk: Uint8Array): void {
+    const { route, call, exchange } = this.#parts;
+    if (this.#hasRequest && route.kind !== 'bidi') return;
+    for (const text of this.#objects.take(chunk)) {
+      this.#hasRequest = true;
+      const hasRoom = call.send(fromJson(route.request, text));
+      if (route.kind !== 'bidi') return;
+      if (!hasRoom) exchange.pause();
+    }
+  }
+
+  #endRequest(): void {
+    const { route, call } = this.#parts;
+    if (this.#objects.bytes > 0) throw badRequest('the body ends inside of a JSON object');
+    if (!this.#hasRequest && route.kind !== 'bidi') call.send(new Uint8Array());
+    call.halfClose();
+  }
+
+  #inTurn(run: () => void): void {
+    const { work, caller } = this.#parts;
+    const guarded = (): void => {
+      try {
+        if (this.#outcome === null) run();
+      } catch (error) {
+        this.#end(
+          error instanceof StatusError ? error : { code: Status.INTERNAL, message: String(error) },
+        );
+      }
+    };
+    if (work.hasTimeFor(caller)) guarded();
+    else work.begin(caller, guarded);
+  }
+
+  #beginAnswer(message: Uint8Array): void {
+    if (this.#isOver) return;
+    const { call, route, connection } = this.#parts;
+    const json = toJson(route.response, message);
+    call.pause();
+    connection.holdUnsent(message.length);
+    this.#answer = {
+      pieces: route.kind === 'unary' ? json : resultLine(json),
+      bytes: message.length,
+    };
+    this.#goOn();
+  }
+
+  /** Not at once: this may be inside of the step that has written the answer before. */
+  #goOn(): void {
+    const { exchange, work, caller } = this.#parts;
+    exchange.onDrain = null;
+    queueMicrotask(() => work.goOn(caller, this.#writeSome));
+  }
+
+  readonly #writeSome: Step = () => {
+    if (this.#answer === null) return null;
+    const { exchange, route } = this.#parts;
+    const { text, isLast } = someOf(this.#answer.pieces);
+    if (isLast && route.kind === 'unary') this.#finish(text);
+    else if (text === '') this.#endAnswer();
+    else if (exchange.write(text)) return this.#writeSome;
+    else exchange.onDrain = () => this.#goOn();
+    return null;
+  };
+
+  #endAnswer(): void {
+    this.#dropAnswer();
+    if (this.#outcome === null) this.#parts.call.resume();
+    else this.#end(this.#outcome);
+  }
+
+  #end(outcome: Failure | 'ok'): void {
+    this.#outcome ??= outcome;
+    if (this.#answer !== null || this.#isOver) return;
+    if (outcome === 'ok') return this.#finish('');
+    this.#release();
+    (this.#parts.route.kind === 'unary' ? sendError : sendErrorLine)(this.#parts.exchange, outcome);
+  }
+
+  #finish(text: string): void {
+    this.#release();
+    this.#parts.exchange.end(text);
+  }
+
+  #release(): void {
+    if (this.#isOver) return;
+    this.#holdUnread(-this.#unreadBytes);
+    this.#isOver = true;
+    this.#dropAnswer();
+    this.#parts.call.cancel();
+    this.#parts.ended();
+  }
+
+  #dropAnswer(): void {
+    if (this.#answer !== null) this.#parts.connection.holdUnsent(-this.#answer.bytes);
+    this.#answer = null;
+  }
+
+  #holdUnread(bytes: number): void {
+    if (this.#isOver) return;
+    this.#unreadBytes += bytes;
+    this.#parts.connection.holdUntold(bytes);
+  }
+}
+
+function* resultLine(json: Iterable<string>): Generator<string, void> {
+  yield '{"result":';
+  yield* json;
+  yield '}\n';
+}
+
+function someOf(pieces: Iterator<string, void>): { text: string; isLast: boolean } {
+  let text = '';
+  for (let i = 0; i < STEP_PIECES && text.length < STEP_CHARS; i++) {
+    const { value, done } = pieces.next();
+    if (done) return { text, isLast: true };
+    text += value;
+  }
+  return { text, isLast: false };
+}

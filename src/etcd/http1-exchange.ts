@@ -1,0 +1,74 @@
+// A request of HTTP/1.1, which Node has parsed, in the form that handlers know from HTTP/2.
+
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { HttpClient, HttpExchange } from '../grpc/http-call.ts';
+import { Metadata } from '../grpc/metadata.ts';
+
+export class Http1Exchange implements HttpExchange {
+  readonly connection: HttpClient;
+  readonly verb: string;
+  readonly path: string;
+  readonly metadata: Metadata;
+  ended = false;
+  status = 200;
+  onData: ((chunk: Uint8Array) => void) | null = null;
+  onEnd: (() => void) | null = null;
+  onCancel: (() => void) | null = null;
+  onDrain: (() => void) | null = null;
+  readonly #request: IncomingMessage;
+  readonly #response: ServerResponse;
+
+  constructor(connection: HttpClient, request: IncomingMessage, response: ServerResponse) {
+    this.connection = connection;
+    this.verb = request.method!;
+    this.path = request.url!;
+    this.metadata = new Metadata(
+      Object.entries(request.headers).map(([name, value]) => ({ name, value: String(value) })),
+    );
+    this.#request = request;
+    this.#response = response;
+    request.on('data', chunk => this.ended || this.onData?.(chunk));
+    request.on('end', () => this.ended || this.onEnd?.());
+    response.on('drain', () => this.onDrain?.());
+  }
+
+  /** The client waits for the server, as for a lock or the news of a watch: that may take any time. */
+  get isAwaited(): boolean {
+    return !this.ended && (this.#request.complete || this.#response.headersSent);
+  }
+
+  pause(): void {
+    this.#request.pause();
+  }
+
+  resume(): void {
+    this.#request.resume();
+  }
+
+  setHeader(name: string, value: string): void {
+    if (!this.#response.headersSent) this.#response.setHeader(name, value);
+  }
+
+  write(text: string): boolean {
+    this.#response.statusCode = this.status;
+    return !this.ended && this.#response.write(text);
+  }
+
+  end(text: string): void {
+    if (this.ended) return;
+    this.ended = true;
+    this.#response.statusCode = this.status;
+    this.#response.end(text);
+    this.resume();
+  }
+
+  abort(): void {
+    this.#request.socket.destroy();
+  }
+
+  closed(): void {
+    if (this.ended) return;
+    this.ended = true;
+    this.onCancel?.();
+  }
+}

@@ -1,0 +1,27 @@
+import { expect, test } from 'vitest';
+import { checkAddition, checkRemoval, type Sight } from './member-checks.ts';
+
+function sightOf(names: readonly string[], isStrict: boolean): Sight {
+  const members = names.map((name, i) => ({
+    id: BigInt(i),
+    name,
+    peerUrls: [],
+    clientUrls: [],
+    isLearner: false,
+  }));
+  return { members, isStrict, isConnected: id => names[Number(id)] !== '' };
+}
+
+test('without the strict check a change may count on members that have not started', () => {
+  for (const check of [
+    (sight: Sight) => checkAddition(sight, false, 1),
+    (sight: Sight) => checkRemoval(sight, 0n),
+  ]) {
+    expect(() => check(sightOf(['a', 'b', ''], true))).toThrow('not enough started');
+    expect(() => check(sightOf(['a', 'b', ''], false))).not.toThrow();
+  }
+});
+
+test('the last voter stays even then', () => {
+  expect(() => checkRemoval(sightOf(['a'], false), 0n)).toThrow('not enough started');
+});

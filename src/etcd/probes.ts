@@ -1,0 +1,107 @@
+// /health, /livez and /readyz. Probes read them, so bodies and status codes are those of etcd.
+
+import { emptyRangeRequest } from '../api/kv-codec.ts';
+import { AlarmType } from '../api/maintenance.ts';
+import type { Member } from './member/member.ts';
+
+const CHECK_TIMEOUT_MS = 7000;
+
+/** Resolves to null when all is well, else to the reason. */
+type Check = (member: Member) => Promise<string | null>;
+
+const CHECKS: Readonly<Record<string, Check>> = {
+  serializable_read: async member => {
+    const key = Uint8Array.of(0);
+    const answer = member.kv.range({ ...emptyRangeRequest(), key, countOnly: true });
+    return 'text' in answer ? answer.text : null;
+  },
+  linearizable_read: member => linearizableRead(member),
+  data_corruption: async member => corruptionOf(member),
+  // One that comes back with an empty disk is not even a learner at first.
+  non_learner: async member => {
+    const votes = member.driver.report().raft.config.voters.includes(member.id);
+    return votes ? null : 'does not vote. Leave this out for a learner: ?exclude=non_learner';
+  },
+  stopping: async member => (member.stopping ? 'the server is stopping' : null),
+};
+export const LIVEZ = ['serializable_read'];
+export const READYZ = [
+  'data_corruption',
+  'serializable_read',
+  'linearizable_read',
+  'non_learner',
+  'stopping',
+];
+
+export interface Page {
+  readonly status: number;
+  /** Plain text when left out. */
+  readonly type?: string;
+  readonly body: string;
+}
+
+export const NOT_FOUND: Page = { status: 404, body: '404 page not found\n' };
+
+export async function health(member: Member, url: URL): Promise<Page> {
+  if (member.driver.leader === 0) return healthPage('RAFT NO LEADER');
+  const isExcluded = url.searchParams.getAll('exclude').includes('CORRUPT');
+  if (!isExcluded && corruptionOf(member) !== null) return healthPage('ALARM CORRUPT');
+  const isFull = member.alarms.raised().some(({ alarm }) => alarm === AlarmType.NOSPACE);
+  if (isFull && !url.searchParams.getAll('exclude').includes('NOSPACE'))
+    return healthPage('ALARM NOSPACE');
+  const serializable = url.searchParams.get('serializable') === 'true';
+  const check = serializable ? CHECKS.serializable_read! : linearizableRead;
+  const problem = await check(member);
+  return healthPage(problem === null ? '' : `RANGE ERROR:${problem}`);
+}
+
+export async function checks(
+  member: Member,
+  names: readonly string[],
+  only: string | undefined,
+  url: URL,
+): Promise<Page> {
+  if (only !== undefined && !names.includes(only)) return NOT_FOUND;
+  const excluded = new Set(url.searchParams.getAll('exclude').flatMap(e => e.split(',')));
+  const chosen = only === undefined ? names.filter(name => !excluded.has(name)) : [only];
+  const lines: string[] = [];
+  let failed = false;
+  for (const name of chosen) {
+    const problem = await CHECKS[name]!(member);
+    failed ||= problem !== null;
+    lines.push(problem === null ? `[+]${name} ok\n` : `[-]${name} failed: ${problem}\n`);
+  }
+  const detailed = failed || url.searchParams.has('verbose');
+  return {
+    status: failed ? 503 : 200,
+    body: (detailed ? lines.join('') : '') + (failed ? '' : 'ok\n'),
+  };
+}
+
+/** Only where an operator or a majority has decided: otherwise probes would take every member out of service. */
+function corruptionOf({ storeCheck, alarms, id }: Member): string | null {
+  if (alarms.raised().some(({ alarm }) => alarm === AlarmType.CORRUPT))
+    return 'alarm activated: CORRUPT';
+  const alarm = storeCheck.alarms.get(id);
+  return alarm?.isOutvoted ? alarm.text : null;
+}
+
+function linearizableRead(member: Member): Promise<string | null> {
+  return new Promise(resolve => {
+    const timer = setTimeout(() => resolve('timed out'), CHECK_TIMEOUT_MS);
+    const settle = (problem: string | null) => {
+      clearTimeout(timer);
+      resolve(problem);
+    };
+    member.driver.read({ ready: () => settle(null), failed: error => settle(error.message) });
+  });
+}
+
+function healthPage(reason: string): Page {
+  const healthy = reason === '';
+  return jsonPage(healthy ? 200 : 503, { health: healthy ? 'true' : 'false', reason });
+}
+
+export function jsonPage(status: number, body: object): Page {
+  return { status, type: 'application/json', body: JSON.stringify(body) };
+}

@@ -6,6 +6,9 @@ import { StorageError } from './log-store.ts';
 
 const FILE = 'condemned';
 const REASON_BYTES_MAX = 4096;
+/** A crash may come between creating the file and writing the reason. */
+const NO_REASON =
+  'this node was removed, or its data is unfit; the log of its last run says which.';
 
 /** Durable when it returns. */
 export async function condemn(disk: Disk, reason: string): Promise<void> {
@@ -22,5 +25,5 @@ export async function checkNotCondemned(disk: Disk, names: readonly string[]): P
   const file = await disk.open(FILE, 'never');
   const reason = new TextDecoder().decode(await file.read(0, REASON_BYTES_MAX));
   await file.close();
-  throw new StorageError('LOST', `${disk.describe(FILE)} says: ${reason}`);
+  throw new StorageError('LOST', `${disk.describe(FILE)} says: ${reason || NO_REASON}`);
 }

@@ -269,6 +269,13 @@ test('B23: an identity that a killed process left unsynced is durable before the
   expect(await problem(disk)).toBe(null);
 });
 
+test('a crash that leaves the mark of condemned data empty still keeps it closed, with advice', async () => {
+  const disk = await crashedLog();
+  await (await open(disk)).condemn('');
+  disk.crash({ unsynced: 'lost' });
+  expect((await problem(disk))?.message).toMatch(/condemned says: .*the log of its last run/);
+});
+
 test('D05: condemned data is never opened again, and says why', async () => {
   const disk = await crashedLog();
   await (await open(disk)).condemn('entries 4 to 9 are lost.');

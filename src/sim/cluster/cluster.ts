@@ -330,8 +330,8 @@ export class Cluster {
   #refused(member: Member, error: unknown): void {
     const { world, judge } = this.#parts;
     const failure = error instanceof KontikiError ? error : null;
-    member.error = failure;
     const reason = excuseOf(member, error);
+    member.error = failure;
     if (reason === null) {
       judge.fail('A-53', member.id, `node ${member.id} stopped without cause: ${textOf(error)}`);
       return;

@@ -1,8 +1,13 @@
-// Beside each running node what a server has there: whoever leads moves the time of leases on.
+// Beside each running node what a server has there: the leader moves the time of leases on.
 
+import { EMPTY } from '../../kv/bytes.ts';
+import { encodeRenewal } from '../../kv/lease-commands.ts';
+import { clockOf, leasesFrom } from '../../kv/lease-table.ts';
 import { LeaseTime } from '../../kv/lease-time.ts';
+import { NOBODY } from '../../replica/driver/driver-types.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { Incarnation } from '../cluster/member.ts';
+import { Prng } from '../time/prng.ts';
 import type { World } from '../time/world.ts';
 import type { HeardKvMachine } from './heard-kv-machine.ts';
 
@@ -11,18 +16,33 @@ const LOOK_US = 150_000;
 export class LeaseKeepers {
   readonly #world: World;
   readonly #cluster: Cluster;
+  readonly #chance: Prng;
+  /** False as in a cluster whose upgrade is not finished. */
+  readonly #endsPromptly: boolean;
   readonly #keepers = new WeakMap<Incarnation, LeaseTime>();
 
-  constructor(parts: { readonly world: World; readonly cluster: Cluster }) {
+  constructor(parts: { readonly world: World; readonly cluster: Cluster; readonly seed: number }) {
+    this.#chance = Prng.stream(parts.seed, 'late renewals');
+    this.#endsPromptly = this.#chance.chance(0.7);
     this.#world = parts.world;
     this.#cluster = parts.cluster;
   }
 
   look(): void {
     for (const { incarnation } of this.#cluster.running()) {
-      if (incarnation !== null) incarnation.process.enter(() => this.#of(incarnation).look());
+      if (incarnation !== null) incarnation.process.enter(() => this.#lookAt(incarnation));
     }
     this.#world.after(LOOK_US, 'client', null, () => this.look());
+  }
+
+  /** Some renewals come right behind a step of the clock, where a lease may be over and not yet ended. */
+  #lookAt(incarnation: Incarnation): void {
+    const { driver, machine } = incarnation;
+    this.#of(incarnation).look();
+    if (!driver!.isLeader || !this.#chance.chance(0.5)) return;
+    const { view } = machine as HeardKvMachine;
+    const { ids } = leasesFrom(view, EMPTY, 1, clockOf(view) + LOOK_US / 1000);
+    if (ids.length > 0) driver!.propose(encodeRenewal(ids), NOBODY);
   }
 
   #of(incarnation: Incarnation): LeaseTime {
@@ -33,7 +53,7 @@ export class LeaseKeepers {
       keeper = new LeaseTime({
         kv,
         driver: driver!,
-        endsPromptly: () => true,
+        endsPromptly: () => this.#endsPromptly,
         now: () => clock.now(),
       });
       this.#keepers.set(incarnation, keeper);

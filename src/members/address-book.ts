@@ -13,6 +13,8 @@ export interface Residence {
   readonly address: string;
   /** The birth of the member's replica; 0 until it has arrived. */
   readonly birth: number;
+  /** Set for interchangeable instances: their zone, and when they started. */
+  readonly instance?: { readonly zone: string; readonly since: number };
 }
 
 /** A node that the leader is to make a member. With a birth of 0, the first empty node with this id is taken. */
@@ -110,7 +112,7 @@ export function bookData(
   const stay = [...members].filter(([, residence]) => residence !== null);
   const book = {
     cluster: page.cluster,
-    members: merged(page.members, new Map(stay)).map(([id, m]) => [id, m.address, m.birth]),
+    members: merged(page.members, new Map(stay)).map(residenceData),
     wishes: merged(page.wishes ?? NONE, wishes).map(([id, w]) => [id, w.address, w.birth, w.votes]),
     // Founders of two releases have to write the same bytes.
     ...(page.origin ? { origin: [page.origin.birth, page.origin.index] } : {}),
@@ -205,7 +207,7 @@ function parse(data: Uint8Array): Written | null {
     const book = JSON.parse(new TextDecoder().decode(data));
     const { cluster, members, wishes, origin, formats = FORMATS_UNSAID } = book;
     if (!isId(cluster) || cluster === 0 || !isId(formats)) return null;
-    const residences = (members as unknown[]).map(parseResidence);
+    const residences = (members as unknown[]).map(parseMember);
     return {
       ...{ cluster, members: new Map(residences), wishes: new Map(wishes.map(parseWish)) },
       origin: origin === undefined ? null : parseOrigin(origin),
@@ -220,6 +222,17 @@ function parseResidence(value: unknown): [NodeId, Residence] {
   const [id, address, birth] = value as unknown[];
   if (!isId(id) || typeof address !== 'string' || !isId(birth)) throw new TypeError('no member');
   return [id, { address, birth }];
+}
+
+function residenceData([id, { address, birth, instance }]: [NodeId, Residence]): unknown[] {
+  return [id, address, birth, ...(instance ? [instance.zone, instance.since] : [])];
+}
+
+function parseMember(value: unknown): [NodeId, Residence] {
+  const [id, residence] = parseResidence(value);
+  const [zone, since] = (value as unknown[]).slice(3);
+  const isInstance = typeof zone === 'string' && isId(since);
+  return [id, isInstance ? { ...residence, instance: { zone, since } } : residence];
 }
 
 function parseOrigin(value: unknown): Origin {

@@ -2,11 +2,11 @@
 // as a last resort, by its settings. Links are bound to births, so a message to or from a replica that has lost its
 // disk never counts for the replica that replaces it.
 
-import { majority } from '../raft/quorum.ts';
+import { isVoter, majority } from '../raft/quorum.ts';
 import { NO_NODE, type NodeId } from '../raft/types.ts';
 import type { HelloRefusal } from '../wire/handshake.ts';
 import type { Introduction } from '../wire/introduction.ts';
-import { bookData, knownMembers, lists, type Residence } from './address-book.ts';
+import { type AddressBook, bookData, knownMembers, lists, type Residence } from './address-book.ts';
 import { type Context, idsOf } from './context.ts';
 import { upgradeState } from './formats.ts';
 import { LastAddresses } from './last-addresses.ts';
@@ -128,6 +128,7 @@ export class Member {
   dial(): void {
     const { book, settings } = this.#node;
     const all = new Map<NodeId, Residence>([...book.committed.members, ...book.newest.members]);
+    for (const id of idleInstances(book, settings.id)) all.delete(id);
     const arrived = this.#reported?.members.filter(({ birth }) => birth !== 0) ?? [];
     for (const member of arrived) all.set(member.id, member);
     all.delete(settings.id);
@@ -187,4 +188,11 @@ export class Member {
     const link = facts.links.find(({ id }) => id === member);
     return link === undefined || (link.state !== 'connected' && facts.now - link.since >= GONE_MS);
   }
+}
+
+/** Instances without a vote have nothing to say to each other, and there may be a hundred of them. */
+function idleInstances({ newest, committed }: AddressBook, self: NodeId): NodeId[] {
+  if (newest.members.get(self)?.instance === undefined) return [];
+  const isIdle = (id: NodeId) => !isVoter(newest.config, id) && !isVoter(committed.config, id);
+  return isIdle(self) ? newest.config.learners.filter(isIdle) : [];
 }

@@ -20,11 +20,13 @@ export function checkNodeOptions(options: object, known: readonly string[]): voi
   checkNames(options, known);
   const values = options as Record<string, unknown>;
   for (const [name, wanted] of Object.entries(REQUIRED)) {
+    if (!known.includes(name)) continue;
     const value = values[name];
     if (value === undefined || value === null) throw invalid(`${name} is missing: ${wanted}.`);
   }
   checkMachine(values.machine as object);
   for (const [name, method] of Object.entries(METHODS)) {
+    if (!known.includes(name)) continue;
     const isMade = typeof (values[name] as Record<string, unknown>)[method] === 'function';
     if (!isMade) throw wrong(name, values[name], REQUIRED[name as keyof typeof METHODS]);
   }

@@ -2,10 +2,12 @@
 
 import { checkSignal } from '../base/call.ts';
 import { checkNames, wrong } from '../base/check-options.ts';
+import type { InstanceOptions } from './instances/options.ts';
 import { type NoMachine, noMachine } from './machine/no-machine.ts';
 import type { AnyStateMachine } from './machine/state-machine.ts';
 import type { KontikiNode } from './node.ts';
 import { OPEN_OPTIONS, type OpenOptions, openNode } from './open-node.ts';
+import { openSystemInstance } from './system-instances.ts';
 import { systemSurroundings } from './system-surroundings.ts';
 import { warnOf } from './without-logger.ts';
 
@@ -20,6 +22,21 @@ export interface NodeOptions<M extends AnyStateMachine> extends OpenOptions<M> {
   readonly thread?: boolean | URL;
 }
 
+export interface InstanceNodeOptions<M extends AnyStateMachine>
+  extends InstanceOptions<M>,
+    Pick<NodeOptions<M>, 'signal'> {}
+
+type Named = Omit<NodeOptions<AnyStateMachine>, 'machine'>;
+type Nameless = Omit<InstanceNodeOptions<AnyStateMachine>, 'machine'>;
+
+/** One of several interchangeable instances: no id, no peers, no disk. */
+export function createNode<M extends AnyStateMachine>(
+  options: InstanceNodeOptions<M>,
+): Promise<KontikiNode<M>>;
+/** An instance without a state machine. */
+export function createNode(
+  options: Omit<InstanceNodeOptions<NoMachine>, 'machine'>,
+): Promise<KontikiNode<NoMachine>>;
 /** Rejects with a KontikiError that says which option, file or address is the matter. */
 export function createNode<M extends AnyStateMachine>(
   options: NodeOptions<M>,
@@ -28,17 +45,13 @@ export function createNode<M extends AnyStateMachine>(
 export function createNode(
   options: Omit<NodeOptions<NoMachine>, 'machine'>,
 ): Promise<KontikiNode<NoMachine>>;
-export async function createNode(
-  options: Omit<NodeOptions<AnyStateMachine>, 'machine'>,
-): Promise<KontikiNode<AnyStateMachine>> {
-  checkNames(options, [...OPEN_OPTIONS, 'signal', 'thread']);
-  const { signal, thread = false, ...rest } = options;
+export async function createNode(options: Named | Nameless): Promise<KontikiNode<AnyStateMachine>> {
+  const signal = options?.signal;
   checkSignal(signal);
-  if (typeof thread !== 'boolean' && !(thread instanceof URL)) {
-    throw wrong('thread', thread, 'true, false, or the URL of the bundled kontiki/thread');
-  }
   signal?.throwIfAborted();
-  const node = await open({ machine: noMachine(), ...rest }, thread);
+  const node = await (isNameless(options)
+    ? openSystemInstance({ machine: noMachine(), ...options })
+    : openNamed(options));
   if (signal?.aborted === true) await node.close();
   signal?.throwIfAborted();
   signal?.addEventListener('abort', () => void node.close(), { once: true });
@@ -46,10 +59,17 @@ export async function createNode(
   return node;
 }
 
-async function open(
-  options: OpenOptions<AnyStateMachine>,
-  thread: boolean | URL,
-): Promise<KontikiNode<AnyStateMachine>> {
+function isNameless(options: Named | Nameless): options is Nameless {
+  return Object.hasOwn(options ?? {}, 'instances');
+}
+
+async function openNamed(given: Named): Promise<KontikiNode<AnyStateMachine>> {
+  checkNames(given, [...OPEN_OPTIONS, 'signal', 'thread', 'instances']);
+  const { signal: _, thread = false, ...rest } = given;
+  if (typeof thread !== 'boolean' && !(thread instanceof URL)) {
+    throw wrong('thread', thread, 'true, false, or the URL of the bundled kontiki/thread');
+  }
+  const options: OpenOptions<AnyStateMachine> = { machine: noMachine(), ...rest };
   if (thread === false) return openNode(options, systemSurroundings);
   // Loaded here: most nodes do without.
   const { openNodeInThread } = await import('./system-thread.ts');

@@ -24,8 +24,9 @@ export type { StorageKind, TransportKind } from '../replica/kinds.ts';
 export type { Loss } from '../replica/lost-quorum.ts';
 export type { MemberChange } from '../replica/members/changes.ts';
 export type { AddOptions, MemberCalls, MemberInfo } from '../replica/members/members.ts';
-export type { NodeReport } from '../replica/replica.ts';
+export type { InstanceInfo, NodeReport } from '../replica/replica.ts';
 export type { Settings, Timing } from '../replica/settings.ts';
+export { type DnsOptions, dnsInstances } from '../replica/system-dns.ts';
 export { fileStorage, memoryStorage } from '../replica/system-storage.ts';
 export {
   type MemberProof,
@@ -37,8 +38,9 @@ export {
 export { MemoryNetwork } from '../transport/memory.ts';
 export type { Change } from './calls/changes.ts';
 export type { SessionClient, SessionOptions } from './calls/session-client.ts';
-export { createNode, type NodeOptions } from './create-node.ts';
+export { createNode, type InstanceNodeOptions, type NodeOptions } from './create-node.ts';
 export { DevCluster, type DevClusterOptions, devCluster } from './dev-cluster.ts';
+export type { InstanceSource } from './instances/options.ts';
 export type { TraceContext } from './machine/notes.ts';
 export { RefusedError } from './machine/reply.ts';
 export {
@@ -57,3 +59,4 @@ export type { Health } from './observed/health.ts';
 export type { LeaderEvent, ProposeEvent } from './observed/meter.ts';
 export { type Metrics, OPEN_METRICS_TYPE, openMetrics } from './observed/metrics.ts';
 export { type RecoverOptions, recoverCluster } from './recover-cluster.ts';
+export { localInstances } from './system-local-instances.ts';

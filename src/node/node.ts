@@ -21,12 +21,17 @@ import type {
 import { type ScheduleControl, Schedules } from '../duties/schedules/log-schedules.ts';
 import type { Configuration, Entry, LogIndex, NodeId } from '../raft/types.ts';
 import type { DriverEvents } from '../replica/driver/driver-types.ts';
-import type { Machine } from '../replica/driver/machine.ts';
 import { handOver } from '../replica/hand-over.ts';
 import type { MemberChange } from '../replica/members/changes.ts';
 import type { MemberCalls } from '../replica/members/members.ts';
 import { explained } from '../replica/members/membership.ts';
-import type { NodeDriver, NodeReplica, NodeReport, ReplicaEvents } from '../replica/replica.ts';
+import type {
+  InstanceInfo,
+  NodeDriver,
+  NodeReplica,
+  NodeReport,
+  ReplicaEvents,
+} from '../replica/replica.ts';
 import { type Change, ChangeStream } from './calls/changes.ts';
 import { SessionClient, type SessionOptions } from './calls/session-client.ts';
 import { encodeCommand, giveTo, TypedDriver, timeTeller } from './calls/typed-driver.ts';
@@ -73,7 +78,7 @@ export interface NodeParts<M extends AnyStateMachine> {
   readonly codecs: Codecs<M>;
   readonly clock: Clock;
   readonly random: Random;
-  readonly createReplica: (machine: Machine, events: ReplicaEvents) => NodeReplica;
+  readonly createReplica: (machine: TypedMachine<M>, events: ReplicaEvents) => NodeReplica;
   /** False when the replica itself tells the others how time passes while it leads. */
   readonly tellsTime: boolean;
   readonly skipCommands: readonly LogIndex[];
@@ -333,6 +338,11 @@ export class KontikiNode<M extends AnyStateMachine> {
     return this.#replica.membership.cluster;
   }
 
+  /** Who is there and who votes, the oldest first. Empty unless the node was made with `instances`. */
+  get instances(): readonly InstanceInfo[] {
+    return this.#replica.membership.instances ?? [];
+  }
+
   /** Adds, replaces, moves and removes members; every call resolves once it is done. */
   get members(): MemberCalls {
     return this.#replica.membership.members;
@@ -426,6 +436,7 @@ export class KontikiNode<M extends AnyStateMachine> {
         this.#snapshotTurn.passOn();
         for (const stream of [...this.#streams]) stream.fail(skipped(meta.last.index));
       },
+      displaced: why => this.#locks.forfeit(why),
       stopped: error => this.#stopped(error),
     };
   }

@@ -137,6 +137,7 @@ export async function openReplica(
   options: ReplicaOptions,
   { clock, random, createCore }: Pick<Surroundings, 'clock' | 'random' | 'createCore'>,
   log: Log,
+  birth?: number,
 ): Promise<ReplicaParts> {
   const { id, clusterId = 1, join = false, rejoin: returns = false } = options;
   const { requestTimeoutMs = REQUEST_TIMEOUT_MS } = options;
@@ -147,7 +148,7 @@ export async function openReplica(
   const driver = { ...settings, replies: REPLIES, ...(createCore && { createCore }) };
   const address = peers.find(peer => peer.id === id)!.address;
   const { trailingEntries } = driver.raft;
-  const identity = { clusterId, nodeId: id, birth: randomId(random) };
+  const identity = { clusterId, nodeId: id, birth: birth ?? randomId(random) };
   const store = await options.storage.open(identity, { trailingEntries, log });
   return closingOnError(store, () => {
     const transport = options.transport.create({ ...store.identity, address, log });
@@ -159,7 +160,7 @@ export async function openReplica(
 
 /** @param createReplica puts below the state machine what runs it. */
 export function createNodeOn<M extends AnyStateMachine>(
-  options: OpenOptions<M>,
+  options: Omit<OpenOptions<M>, 'peers' | 'storage'>,
   { clock, random, proof, createCalendar, warn, channel }: Surroundings,
   createReplica: NodeParts<M>['createReplica'],
   tellsTime = true,

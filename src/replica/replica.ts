@@ -48,6 +48,17 @@ export type NodeDriver = Pick<
   | 'kill'
 >;
 
+/** One of the interchangeable instances of a service. */
+export interface InstanceInfo {
+  readonly id: NodeId;
+  readonly address: string;
+  /** Empty when the instance names none. */
+  readonly zone: string;
+  /** When the instance started. */
+  readonly since: Date;
+  readonly votes: boolean;
+}
+
 /** A node's place among the members, as its user sees it. */
 export interface NodeMembership {
   /** See KontikiNode. */
@@ -57,6 +68,7 @@ export interface NodeMembership {
   /** Whether the cluster uses formats 4 or later. */
   readonly compares: boolean;
   readonly waitsFor: string | null;
+  readonly instances?: readonly InstanceInfo[];
   change(changes: readonly MemberChange[]): Promise<Configuration>;
 }
 
@@ -81,6 +93,8 @@ export interface ReplicaEvents {
   applied(commands: readonly Entry[], replies: readonly unknown[]): void;
   /** The state was replaced by a snapshot. */
   restored(meta: SnapshotMeta): void;
+  /** An instance has lost its place, and seeks a new one. */
+  displaced?(why: string): void;
   /** Called once, at the end; null after close(). */
   stopped(error: KontikiError | null): void;
 }

@@ -10,6 +10,7 @@ import { Faults } from './faults/faults.ts';
 import { DRIVER_HANDS, Operator } from './faults/operator.ts';
 import { drawSchedule } from './faults/schedule.ts';
 import { drawPlan } from './faults/swarm.ts';
+import { hasInstanceFaults, InstancesRun } from './instances/instances-run.ts';
 import { Liveness } from './liveness.ts';
 import { Judge } from './oracles/judge.ts';
 import { Shadow } from './oracles/shadow.ts';
@@ -30,12 +31,13 @@ export function simulate(options: SimulateOptions): Promise<SimResult> {
   return simulateWorkload(options, workloadFor(options.stack ?? 'core'));
 }
 
-/** As simulate(), with a workload, and so a state machine, of the caller's. Runs with PAST_FAULT_CLASSES bring their own. */
+/** As simulate(), with a workload, and so a state machine, of the caller's. Runs of the past and of instances bring their own. */
 export async function simulateWorkload(
   options: SimulateOptions,
   createWorkload: CreateWorkload,
 ): Promise<SimResult> {
   const plan = drawPlan(options);
+  if (hasInstanceFaults(plan)) return new InstancesRun(options, plan).run();
   if (pastFaultsOf(plan).length > 0) {
     return new PastRun(options, plan, new TraceRing(options.traceMax ?? TRACE_MAX)).run();
   }

@@ -81,7 +81,24 @@ export const PAST_FAULT_CLASSES = [
   'foreignBackup',
 ] as const;
 export type PastFaultClass = (typeof PAST_FAULT_CLASSES)[number];
+
+/**
+ * What happens to interchangeable instances. No seed draws these; a plan that names one makes a run of its own kind
+ * (instances/episodes.ts). `wrongList`: the source of addresses lags, fails and goes back in time.
+ */
+export const INSTANCE_FAULT_CLASSES = [
+  'roughStart',
+  'wrongList',
+  'scale',
+  'rollOut',
+  'vanish',
+  'cutOff',
+  'totalLoss',
+  'splitList',
+] as const;
+export type InstanceFaultClass = (typeof INSTANCE_FAULT_CLASSES)[number];
 export type FaultClass =
+  | InstanceFaultClass
   | PastFaultClass
   | (typeof FAULT_CLASSES)[number]
   | (typeof NODE_FAULT_CLASSES)[number];

@@ -60,7 +60,8 @@ export function portOf(server: Server): number {
 function listening(server: Server, place: ListenPlace): Promise<Server> {
   return new Promise((resolve, reject) => {
     server.once('error', reject);
-    server.listen(place, () => {
+    // Workers of node:cluster would share a port, and each get some of the others' connections.
+    server.listen({ ...place, exclusive: true }, () => {
       server.off('error', reject);
       resolve(server);
     });

@@ -28,6 +28,8 @@ export interface Introduction {
    */
   readonly formats: number;
   readonly reads: number;
+  /** Only interchangeable instances have one (members/instances/card.ts). */
+  readonly card?: string;
 }
 
 /** The replica whose data went on alone when the quorum of its cluster was lost, and from which index. */
@@ -67,9 +69,10 @@ export function encodeIntroduction(writer: ByteWriter, introduction: Introductio
     writer.varint(member.birth);
   }
   // Left out for the sake of releases that end here.
-  if (origin === null) return;
-  writer.varint(origin.birth);
-  writer.varint(origin.index);
+  if (origin === null && introduction.card === undefined) return;
+  writer.varint(origin?.birth ?? 0);
+  writer.varint(origin?.index ?? 0);
+  if (introduction.card !== undefined) writer.bytes(utf8.encode(introduction.card));
 }
 
 export function decodeIntroduction(reader: ByteReader): Omit<Introduction, 'formats' | 'reads'> {
@@ -87,7 +90,10 @@ export function decodeIntroduction(reader: ByteReader): Omit<Introduction, 'form
   }
   const hasOrigin = reader.remaining > 0;
   const origin = hasOrigin ? { birth: reader.varint(), index: reader.varint() } : null;
-  return { cluster, birth, run, address, returns, isLed, index, members, origin };
+  const plain = { cluster, birth, run, address, returns, isLed, index, members, origin };
+  // An empty origin announces a card: a cluster of instances is never recovered by hand.
+  if (origin?.index !== 0 || reader.remaining === 0) return plain;
+  return { ...plain, origin: null, card: text.decode(reader.bytes()) };
 }
 
 function decodeAddress(reader: ByteReader): string {

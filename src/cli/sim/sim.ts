@@ -3,6 +3,7 @@
 import {
   drawPlan,
   FAULT_CLASSES,
+  INSTANCE_FAULT_CLASSES,
   NAMED_PLANS,
   NODE_FAULT_CLASSES,
   PAST_FAULT_CLASSES,
@@ -93,7 +94,12 @@ function checkNumber(name: string, value: number): void {
 }
 
 function checkClasses(classes: readonly string[]): void {
-  const known: readonly string[] = [...FAULT_CLASSES, ...NODE_FAULT_CLASSES, ...PAST_FAULT_CLASSES];
+  const known: readonly string[] = [
+    ...FAULT_CLASSES,
+    ...NODE_FAULT_CLASSES,
+    ...PAST_FAULT_CLASSES,
+    ...INSTANCE_FAULT_CLASSES,
+  ];
   for (const name of classes) {
     if (known.includes(name)) continue;
     const names = closest(name, known);

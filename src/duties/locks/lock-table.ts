@@ -25,6 +25,8 @@ export type LockOrder =
   /** The same for several claims, from formats 4 on. Gives the tokens of those that have ended. */
   | { readonly do: 'renewMany'; readonly tokens: readonly number[] }
   | { readonly do: 'release'; readonly name: string; readonly id: string }
+  /** Among instances only: the present claims run out, and later tokens are above this one. */
+  | { readonly do: 'lift'; readonly above: number }
   /** Time that has passed, told by a leader; it counts only as long as that one appends. */
   | { readonly do: 'pass'; readonly term: Term; readonly ms: number };
 
@@ -46,7 +48,17 @@ interface Claim {
 interface Image {
   readonly clock: number;
   readonly lines: Map<string, Claim[]>;
+  readonly lift?: Lift;
 }
+
+interface Lift {
+  /** Claims with tokens up to here are not renewed. */
+  readonly floor: number;
+  /** What is added to an index to make a token. */
+  readonly offset: number;
+}
+
+const NO_LIFT: Lift = { floor: 0, offset: 0 };
 
 export class LockTable {
   /** Called with the id of a claim that may have become the first in its line; with null after a new state. */
@@ -56,6 +68,7 @@ export class LockTable {
   #byToken = new Map<LogIndex, Claim>();
   /** No claim ends before this time. */
   #soonestEnd = 0;
+  #lift = NO_LIFT;
 
   get isEmpty(): boolean {
     return this.#lines.size === 0;
@@ -70,6 +83,17 @@ export class LockTable {
     return this.holder(name)?.token === token;
   }
 
+  /** The token of a claim at this index. */
+  tokenAt(index: LogIndex): number {
+    return index + this.#lift.offset;
+  }
+
+  /** Those that wait lose their places. A holder may not hear of it, so its claim stays until it runs out. */
+  lift({ index, above }: { readonly index: LogIndex; readonly above: number }): void {
+    this.#lift = { floor: above, offset: above - index };
+    for (const [name, [first]] of this.#lines) this.#keep(name, claim => claim === first);
+  }
+
   apply(
     { index, term }: { readonly index: LogIndex; readonly term: Term },
     order: LockOrder,
@@ -80,19 +104,28 @@ export class LockTable {
       if (order.term === term) this.#pass(order.ms);
       return 0;
     }
+    if (order.do === 'lift') {
+      if (order.above > this.tokenAt(index)) this.lift({ index, above: order.above });
+      return 0;
+    }
     const claim = this.#find(order);
     if (order.do === 'release') {
-      if (claim !== undefined) this.#keep(order.name, other => other !== claim);
+      if (claim !== undefined) this.#keep(order.name, other => other.id !== claim.id);
       return claim?.token ?? 0;
     }
-    if (claim !== undefined) return this.#extend(claim).token;
-    return order.do === 'claim' ? this.#join(index, order) : 0;
+    if (claim !== undefined && this.#renew(claim.token)) return claim.token;
+    return order.do === 'claim' ? this.#join(this.tokenAt(index), order) : 0;
   }
 
   /** Writes the table into the bookkeeping that goes into a snapshot. */
   save(names: Map<string, Uint8Array>): void {
-    if (this.#clock === 0 && this.isEmpty) return void names.delete(NAME);
-    const image: Image = { clock: this.#clock, lines: this.#lines };
+    const isLifted = this.#lift !== NO_LIFT;
+    if (this.#clock === 0 && this.isEmpty && !isLifted) return void names.delete(NAME);
+    const image: Image = {
+      clock: this.#clock,
+      lines: this.#lines,
+      ...(isLifted && { lift: this.#lift }),
+    };
     names.set(NAME, jsonCodec.encode(image));
   }
 
@@ -100,6 +133,7 @@ export class LockTable {
     const saved = names.get(NAME);
     const image = saved === undefined ? null : (jsonCodec.decode(saved) as Image);
     this.#clock = image?.clock ?? 0;
+    this.#lift = image?.lift ?? NO_LIFT;
     this.#lines = image?.lines ?? new Map();
     this.#byToken = new Map([...this.#lines.values()].flat().map(claim => [claim.token, claim]));
     this.#soonestEnd = 0;
@@ -107,7 +141,7 @@ export class LockTable {
   }
 
   #find({ name, id }: { readonly name: string; readonly id: string }): Claim | undefined {
-    return this.#lines.get(name)?.find(claim => claim.id === id);
+    return this.#lines.get(name)?.findLast(claim => claim.id === id);
   }
 
   #join(token: LogIndex, order: LockOrder & { readonly do: 'claim' }): number {
@@ -123,7 +157,7 @@ export class LockTable {
   }
 
   #renew(token: LogIndex): boolean {
-    const claim = this.#byToken.get(token);
+    const claim = token > this.#lift.floor ? this.#byToken.get(token) : undefined;
     if (claim !== undefined) this.#extend(claim);
     return claim !== undefined;
   }

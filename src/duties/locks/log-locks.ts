@@ -14,6 +14,7 @@ import {
   isHeld,
   type Lock,
   type LockOptions,
+  lostText,
   TTL_MS,
   WAIT_MS,
 } from './lock.ts';
@@ -71,7 +72,14 @@ export class Locks {
     checkSignal(signal);
     if (isAborted(signal)) throw aborted(signal);
     const claim = this.#newClaim(name, ttlMs);
-    if (await this.#isTaken(claim, waitMs, signal)) return handleOf(claim);
+    const until = this.#parts.clock.now() + waitMs;
+    try {
+      if (await this.#isTaken(claim, waitMs, signal)) return handleOf(claim);
+    } catch (error) {
+      // A caller that only waited has lost nothing by forfeit(), and stands in line again.
+      if (!(error instanceof KontikiError) || error.code !== 'LOCK_LOST') throw error;
+      return this.lock(name, { ...options, waitMs: Math.max(0, until - this.#parts.clock.now()) });
+    }
     if (isAborted(signal)) throw aborted(signal);
     throw claim.obstacle ?? held(name, this.#parts.table.holder(name)?.id);
   }
@@ -91,6 +99,13 @@ export class Locks {
       { signal: options.signal, stand, isClosed, isLost: lock => !isHeld(lock) },
       run,
     );
+  }
+
+  /** The node has lost its place, and may go on in another cluster: its claims count no longer. */
+  forfeit(why: string): void {
+    for (const claim of [...this.#claims.values()]) {
+      claim.fail(new KontikiError('LOCK_LOST', 'not-applied', lostText(claim.name, why)));
+    }
   }
 
   /** Tells all holders to stop, and gives them a moment to release what they have. */

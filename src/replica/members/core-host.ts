@@ -31,6 +31,8 @@ export interface MembershipParts extends MembersSettings {
   readonly log: (level: LogLevel, message: string) => void;
   /** Where the transport can't ask a node for its birth, the birth follows from the id. */
   readonly birthOf?: (node: NodeId) => number;
+  /** An instance adds to the handshakes of its replica, ends it after a removal, and speaks to the operator itself. */
+  readonly owner?: { door(keeper: Doorkeeper): Doorkeeper; removed(): void };
 }
 
 /** A leader that has applied its own removal runs this much longer, to tell its followers of the commit. */
@@ -49,7 +51,7 @@ export class CoreHost implements Doorkeeper {
     this.#parts = parts;
     this.#onRemoved = onRemoved;
     this.core = new MembersCore(parts);
-    parts.transport.guard(this);
+    parts.transport.guard(parts.owner?.door(this) ?? this);
   }
 
   step(input: Input): void {
@@ -89,7 +91,7 @@ export class CoreHost implements Doorkeeper {
   }
 
   #perform(effect: Effect): void {
-    const { id, driver, transport, log, words } = this.#parts;
+    const { id, driver, transport, log, words, owner } = this.#parts;
     switch (effect.kind) {
       case 'setTimer':
         return this.#setTimer(effect.timer, effect.ms);
@@ -109,8 +111,10 @@ export class CoreHost implements Doorkeeper {
       case 'keep':
         return this.#keep(effect.recovery);
       case 'tell':
+        if (owner !== undefined) return;
         return log(...noticeText(effect.notice, id, words));
       case 'removed':
+        if (owner !== undefined) return owner.removed();
         return this.#endAsRemoved(effect.by === 'log' ? FAREWELL_MS : 0);
       case 'foreignState':
         return driver.fail(new KontikiError('STORAGE_MISMATCH', 'not-applied', FOREIGN_STATE));

@@ -12,6 +12,7 @@ import {
   type NodeId,
   type SnapshotMeta,
 } from '../../raft/types.ts';
+import type { Introduction } from '../../wire/introduction.ts';
 import { FORMATS_COMPARING, FORMATS_UNSAID } from '../../wire/message.ts';
 import { startError } from '../driver/errors.ts';
 import type { Machine } from '../driver/machine.ts';
@@ -50,6 +51,12 @@ export class Membership {
     return this.#host.core.book.committed;
   }
 
+  /** The newest configuration in the log, committed or not. */
+  newestPage(): Page {
+    this.#host.followTruncation();
+    return this.#host.core.book.newest;
+  }
+
   /** The identity of the cluster; 0 while this node has no place in one. */
   get cluster(): number {
     return this.#host.core.cluster;
@@ -76,6 +83,11 @@ export class Membership {
     const present = newcomers?.present(this.#parts.clock.now()) ?? [];
     const there = [...present].filter(([, theirs]) => theirs.address === address);
     return there.map(([id]) => id).findLast(id => !members.has(id) && !wishes.has(id));
+  }
+
+  /** A node has answered a question that the replica's owner asked. */
+  met(peer: NodeId, theirs: Introduction): void {
+    this.#host.met(peer, theirs, null);
   }
 
   change(changes: readonly MemberChange[]): Promise<Configuration> {

@@ -2,7 +2,7 @@
 // often, is drawn by each seed as ever.
 
 import { BATCH_BYTES_TARGET } from '../../storage/open.ts';
-import { PAST_FAULT_CLASSES, type Plan, type Stack } from '../types.ts';
+import { INSTANCE_FAULT_CLASSES, PAST_FAULT_CLASSES, type Plan, type Stack } from '../types.ts';
 
 /** Three nodes with etcd's timing; every kind of trouble has its effect in it. */
 const USUAL: Partial<Plan> = {
@@ -26,7 +26,20 @@ const YESTERDAY: Partial<Plan> = {
   classes: [...PAST_FAULT_CLASSES, 'snapshot'],
 };
 
+/** A service without names or disks: its start, and one to three things that a platform does to it. */
+const INSTANCES: Partial<Plan> = {
+  tickMs: 50,
+  heartbeatTicks: 5,
+  electionTicks: 20,
+  delayMs: 3,
+  queueMessagesMax: 4096,
+  snapshotCount: 150,
+  durationMs: 10_000,
+  classes: INSTANCE_FAULT_CLASSES,
+};
+
 export const NAMED_PLANS: Readonly<Record<string, (stack: Stack) => Partial<Plan>>> = {
   usual: stack => ({ ...USUAL, operationsPerSecond: stack === 'kv' ? 50 : 10 }),
   yesterday: () => YESTERDAY,
+  instances: () => INSTANCES,
 };

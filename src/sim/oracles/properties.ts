@@ -70,6 +70,10 @@ export const PROPERTIES = {
   holder: 'a lock, an election and a job have one holder at a time, with the largest token',
   due: 'each due time of a schedule is run as its options say',
   map: 'no change of a shared map is lost, and none is undone',
+  founding:
+    'instances are one cluster; two that a source has kept apart both say so, and the younger yields',
+  handOver: 'instances that are told to stop, or killed within what a majority bears, lose nothing',
+  settles: 'instances come to rest in one cluster, with three or five votes spread over the zones',
   own: "the user's state machine is deterministic",
 } as const;
 export type PropertyId = keyof typeof PROPERTIES;

@@ -1,0 +1,90 @@
+// What an instance says of itself in every handshake. Instances exchange states and no requests, so a card that is
+// lost, repeated or late does no harm.
+
+import type { LogIndex, NodeId } from '../../raft/types.ts';
+import type { KnownMember } from '../../wire/introduction.ts';
+
+/** A cluster that exists or may come to exist. It needs a majority of each half; a joint configuration has two. */
+export interface Bond {
+  readonly cluster: number;
+  readonly halves: readonly (readonly KnownMember[])[];
+}
+
+/** The state that an instance holds, and the highest fencing token that it knows. */
+export interface Copy {
+  readonly index: LogIndex;
+  readonly token: number;
+}
+
+export interface Card {
+  /** The name of the service. */
+  readonly name: string;
+  readonly id: NodeId;
+  /** Counts the replicas of this instance. An earlier one never votes again. */
+  readonly birth: number;
+  /** Grows with each change of the card. */
+  readonly serial: number;
+  readonly address: string;
+  readonly zone: string;
+  /** When the instance started, in milliseconds since 1970. */
+  readonly since: number;
+  readonly isLeaving: boolean;
+  /** The only cluster in which this birth may take part; 0 for none yet. */
+  readonly pledge: number;
+  readonly bonds: readonly Bond[];
+  /** The addresses with which the instance would found; empty unless it is free or proposes. */
+  readonly list: readonly string[];
+  /** The instance asks all on its list to promise the founding of `pledge`. */
+  readonly proposes: boolean;
+  /** Zeros on a member. */
+  readonly copy: Copy;
+  /** The first index of its cluster, which is the time of founding; 0 unless the instance hears a leader. */
+  readonly founded: LogIndex;
+  /** Other clusters that the instance heard of before a majority confirmed its leader. */
+  readonly outlives: readonly number[];
+}
+
+export const NO_COPY: Copy = { index: 0, token: 0 };
+
+export function pledgedBond({ bonds, pledge }: Card): Bond | undefined {
+  return bonds.find(({ cluster }) => cluster === pledge);
+}
+
+export function votersOf(bond: Bond | undefined): KnownMember[] {
+  return bond?.halves.flat() ?? [];
+}
+
+/** Null for text that is no card. Fields of later releases are passed over. */
+export function parseCard(text: string): Card | null {
+  try {
+    const card = JSON.parse(text) as Card;
+    return isCard(card) ? card : null;
+  } catch {
+    return null;
+  }
+}
+
+function isCard(card: Card): boolean {
+  const { id, birth, serial, since, pledge, founded, copy, outlives, list, bonds } = card;
+  const needsBond = card.proposes || founded !== 0;
+  return (
+    [id, birth, serial, since, pledge, founded, copy.index, copy.token].every(isWhole) &&
+    [card.name, card.address, card.zone].every(isText) &&
+    outlives.every(isWhole) &&
+    list.every(isText) &&
+    bonds.every(bond => isWhole(bond.cluster) && bond.halves.every(half => half.every(isVoter))) &&
+    (!needsBond || votersOf(pledgedBond(card)).length > 0)
+  );
+}
+
+function isVoter({ id, birth, address }: KnownMember): boolean {
+  return isWhole(id) && isWhole(birth) && isText(address);
+}
+
+function isWhole(value: number): boolean {
+  return Number.isSafeInteger(value) && value >= 0;
+}
+
+function isText(value: unknown): boolean {
+  return typeof value === 'string';
+}

@@ -1,0 +1,128 @@
+// What an instance knows of the others: the source's last list, and the last card from each address.
+
+import type { KnownMember } from '../../wire/introduction.ts';
+import type { Card } from './card.ts';
+import type { InstanceSettings } from './io.ts';
+
+const ASK_MS = 1000;
+/** An instance that is asked every second and has not answered for this long may be gone. */
+const FRESH_MS = 3000;
+
+class Contact {
+  card: Card | null = null;
+  problem: string | null = null;
+  silentMs = 0;
+  /** For how long the address has been both silent and off the list. */
+  missingMs = 0;
+  unaskedMs = Number.POSITIVE_INFINITY;
+  isAsked = false;
+  /** The serial of the own card that went with the last question. */
+  told = 0;
+}
+
+export class Others {
+  readonly #own: InstanceSettings;
+  readonly #contacts = new Map<string, Contact>();
+  #listed = new Set<string>();
+
+  constructor(own: InstanceSettings) {
+    this.#own = own;
+  }
+
+  /** Sorted, with instances of other services. */
+  get listed(): string[] {
+    return [...this.#listed];
+  }
+
+  /** The listed addresses, but for those at which another service answers. */
+  get list(): string[] {
+    const { name } = this.#own;
+    return this.listed.filter(address => (this.at(address)?.name ?? name) === name);
+  }
+
+  /** The fresh cards of this service. */
+  get cards(): Card[] {
+    const all = [...this.#contacts.keys()].flatMap(address => this.at(address) ?? []);
+    return all.filter(({ name }) => name === this.#own.name);
+  }
+
+  /** Null unless the card is fresh. */
+  at(address: string): Card | null {
+    const contact = this.#contacts.get(address);
+    return contact !== undefined && contact.silentMs < FRESH_MS ? contact.card : null;
+  }
+
+  lastAt(address: string): Card | null {
+    return this.#contacts.get(address)?.card ?? null;
+  }
+
+  problemAt(address: string): string | null {
+    return this.#contacts.get(address)?.problem ?? null;
+  }
+
+  /** A list without the asker is broken or old, and says nothing about others. */
+  isUnlisted(address: string): boolean {
+    return this.#listed.has(this.#own.address) && !this.#listed.has(address);
+  }
+
+  isMissing(address: string): boolean {
+    return this.#contact(address).missingMs >= this.#own.lostAfterMs;
+  }
+
+  /** The replica has ended: its instance has a later one, or another instance answers at its address. */
+  isSucceeded({ id, birth, address }: KnownMember): boolean {
+    const last = this.lastAt(address);
+    return last?.id === id ? last.birth > birth : this.at(address) !== null;
+  }
+
+  /** Returns whether the list is another one. */
+  setList(addresses: readonly string[]): boolean {
+    const before = this.listed.join();
+    this.#listed = new Set([...addresses].sort());
+    for (const address of addresses) this.#contact(address).missingMs = 0;
+    return this.listed.join() !== before;
+  }
+
+  /** Returns whether the card is news. */
+  heard(card: Card): boolean {
+    if (card.address === this.#own.address) return false;
+    const contact = this.#contact(card.address);
+    const known = contact.card?.id === card.id ? contact.card.serial : -1;
+    if (card.serial < known) return false;
+    Object.assign(contact, { card, silentMs: 0, missingMs: 0 });
+    return card.serial > known;
+  }
+
+  /** Whether to ask now: once a second, sooner with a new card, and one question at a time. */
+  beginQuestion(address: string, serial: number): boolean {
+    const contact = this.#contact(address);
+    if (contact.isAsked || (contact.told === serial && contact.unaskedMs < ASK_MS)) return false;
+    Object.assign(contact, { isAsked: true, unaskedMs: 0, told: serial });
+    return true;
+  }
+
+  answered(address: string, problem: string | null): void {
+    Object.assign(this.#contact(address), { isAsked: false, problem });
+  }
+
+  /** A transport that is closed answers no question. */
+  dropQuestions(): void {
+    for (const contact of this.#contacts.values()) contact.isAsked = false;
+  }
+
+  /** @param needed addresses that are remembered however long they are silent. */
+  pass(ms: number, needed: ReadonlySet<string>): void {
+    for (const [address, contact] of this.#contacts) {
+      contact.silentMs += ms;
+      contact.unaskedMs += ms;
+      if (this.isUnlisted(address)) contact.missingMs += ms;
+      const isKept = needed.has(address) || this.#listed.has(address);
+      if (!isKept && contact.silentMs > this.#own.lostAfterMs) this.#contacts.delete(address);
+    }
+  }
+
+  #contact(address: string): Contact {
+    if (!this.#contacts.has(address)) this.#contacts.set(address, new Contact());
+    return this.#contacts.get(address)!;
+  }
+}

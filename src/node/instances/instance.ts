@@ -1,0 +1,314 @@
+// Runs an instance's core (members/instances/io.ts) and one replica after the other. Nothing is decided here.
+
+import type { Clock, Timer } from '../../base/clock.ts';
+import { KontikiError, stoppedError } from '../../base/errors.ts';
+import { InstanceCore } from '../../members/instances/core.ts';
+import type {
+  Effect,
+  Founding,
+  Input,
+  InstanceSettings,
+  RestartReason,
+} from '../../members/instances/io.ts';
+import { unreachable } from '../../raft/assert.ts';
+import { NO_NODE } from '../../raft/types.ts';
+import { type DriverEvents, NOBODY } from '../../replica/driver/driver-types.ts';
+import { startError } from '../../replica/driver/errors.ts';
+import type {
+  NodeDriver,
+  NodeMembership,
+  NodeReplica,
+  NodeReport,
+  ReplicaEvents,
+} from '../../replica/replica.ts';
+import { noteData } from '../machine/notes.ts';
+import { lastingDriver } from './lasting-driver.ts';
+import { lastingMembership } from './lasting-membership.ts';
+import { Life, type LifeParts } from './life.ts';
+import type { Source } from './source.ts';
+import { alarmText, RESTARTS, rivalText, waitText } from './texts.ts';
+
+export interface InstanceParts extends LifeParts {
+  readonly settings: Omit<InstanceSettings, 'address'>;
+  readonly places: readonly string[];
+  readonly source: Source;
+  readonly handOverMs: number;
+  readonly events: ReplicaEvents;
+  /** Tells what a person has to hear, also without a logger. */
+  alarm(text: string): void;
+  yielded(): void;
+}
+
+const REMIND_MS = 10_000;
+const UNHEARD = { ready() {}, failed() {} };
+
+export class Instance implements NodeReplica {
+  readonly driver: NodeDriver;
+  readonly membership: NodeMembership;
+  readonly keptAnswers = '';
+  readonly #parts: InstanceParts;
+  readonly #clock: Clock;
+  #core!: InstanceCore;
+  #life!: Life;
+  /** Set while no replica runs. Never rejects. */
+  #switching: Promise<void> | null = Promise.resolve();
+  #next: { readonly at: number; readonly timer: Timer } | null = null;
+  #remindAt: number;
+  #end: { readonly error: KontikiError | null } | null = null;
+  #settleReady!: { resolve(): void; reject(error: KontikiError): void };
+  #closed!: (error: KontikiError | null) => void;
+
+  constructor(parts: InstanceParts) {
+    this.#parts = parts;
+    this.#clock = parts.surroundings.clock;
+    this.#remindAt = this.#clock.now() + REMIND_MS;
+    const ready = new Promise<void>((resolve, reject) => {
+      this.#settleReady = { resolve, reject };
+    });
+    this.membership = lastingMembership(
+      () => this.#life.replica.membership,
+      ready,
+      () => this.#waitsFor,
+    );
+    this.driver = this.#createDriver();
+  }
+
+  async start(): Promise<void> {
+    try {
+      await this.#listen(this.#parts.places);
+      await this.#parts.source.register?.enter(this.#core.card.address);
+    } catch (error) {
+      await this.#life?.replica.driver.stop();
+      throw error;
+    }
+    this.#switched();
+  }
+
+  report(): NodeReport {
+    const report = this.#life.replica.report();
+    const alarms = [...(report.alarms ?? []), ...this.#core.rivals.slice(0, 1).map(rivalText)];
+    const error = this.#end?.error ?? null;
+    const ended = error === null ? 'stopped' : 'failed';
+    const state = this.#end === null ? 'running' : ended;
+    return { ...report, state, error, alarms, waitsFor: this.#waitsFor };
+  }
+
+  /** An instance has no next start to keep them for. */
+  keepAnswers(): void {}
+
+  async close(): Promise<void> {
+    const { handOverMs, log } = this.#parts;
+    const deadline = this.#clock.after(handOverMs, () => {
+      log('warn', `no instance has taken this one's place within ${handOverMs} ms.`);
+      void this.#finish(null);
+    });
+    this.#step({ kind: 'leave' });
+    await this.driver.closed;
+    deadline.cancel();
+  }
+
+  /** A replica that stops says no farewell, and its log is in memory: to the others that is a crash. */
+  kill(): Promise<void> {
+    return this.#finish(null);
+  }
+
+  #createDriver(): NodeDriver {
+    return lastingDriver({
+      id: this.#parts.settings.id,
+      closed: new Promise(resolve => {
+        this.#closed = resolve;
+      }),
+      current: () => this.#life.replica.driver,
+      end: () => this.#end,
+      report: () => this.report(),
+      stop: () => this.kill(),
+      kill: () => void this.kill(),
+    });
+  }
+
+  get #waitsFor(): string | null {
+    const { wait, card } = this.#core;
+    const { source, settings } = this.#parts;
+    if (wait === null) return null;
+    return source.problem ?? waitText(wait, { ...settings, address: card.address });
+  }
+
+  // -------------------------------------------------------------------------- the core
+
+  #step(input: Input): void {
+    if (this.#end !== null) return;
+    this.#core.step(input);
+    for (const effect of this.#core.ready()) if (this.#end === null) this.#perform(effect);
+  }
+
+  #perform(effect: Effect): void {
+    if (effect.kind === 'tickWithin') return this.#tickWithin(effect.ms);
+    const { driver } = this.#life.replica;
+    switch (effect.kind) {
+      case 'look':
+        return void this.#parts.source
+          .list()
+          .then(addresses => this.#step({ kind: 'listed', addresses }));
+      case 'ask':
+        return this.#life.ask(effect.address, problem =>
+          this.#step({ ...effect, kind: 'answered', problem }),
+        );
+      case 'restart':
+        return this.#restart(effect.reason);
+      case 'found':
+        return this.#found(effect.founding);
+      case 'propose':
+        return driver.changeMembership(
+          effect.changes,
+          effect.data,
+          effect.expectedConfigIndex,
+          NOBODY,
+        );
+      case 'transfer':
+        return driver.transferLeadership(effect.to, UNHEARD);
+      case 'lift':
+        return driver.tell(noteData({ kind: 'lock', order: { do: 'lift', above: effect.above } }));
+      case 'confirm':
+        return driver.read({
+          ...UNHEARD,
+          ready: () => this.#step({ ...effect, kind: 'confirmed' }),
+        });
+      case 'alarm':
+        return this.#parts.alarm(alarmText(effect.rival, effect.isOlder));
+      case 'left':
+        return void this.#finish(null);
+      default:
+        return unreachable(effect);
+    }
+  }
+
+  #tickWithin(ms: number): void {
+    const at = this.#clock.now() + ms;
+    if (this.#end !== null || (this.#next !== null && this.#next.at <= at)) return;
+    this.#next?.timer.cancel();
+    this.#next = { at, timer: this.#clock.after(ms, () => this.#tick()) };
+  }
+
+  #tick(): void {
+    this.#next = null;
+    if (this.#switching !== null) return;
+    this.#life.callFirstElection();
+    this.#step({ kind: 'tick', facts: this.#life.facts });
+    const isListed = this.#life.replica.membership.page().members.has(this.driver.id);
+    if (this.#core.card.founded !== 0 && isListed) this.#settleReady.resolve();
+    this.#remind();
+  }
+
+  #remind(): void {
+    const waitsFor = this.#waitsFor;
+    if (waitsFor !== null && this.#clock.now() < this.#remindAt) return;
+    this.#remindAt = this.#clock.now() + REMIND_MS;
+    if (waitsFor !== null) this.#parts.log('warn', `this instance waits: ${waitsFor}.`);
+  }
+
+  // -------------------------------------------------------------------------- replicas
+
+  async #listen([address, ...others]: readonly string[]): Promise<void> {
+    this.#core = new InstanceCore({ ...this.#parts.settings, address: address! });
+    try {
+      await this.#beginLife(null);
+    } catch (error) {
+      if (others.length === 0 || startError(error).code !== 'TRANSPORT_FAILED') throw error;
+      await this.#listen(others);
+    }
+  }
+
+  async #beginLife(founding: Founding | null): Promise<void> {
+    const life = await Life.open(
+      this.#parts,
+      {
+        events: this.#driverEvents(),
+        card: () => this.#core.card,
+        heard: card => this.#step({ kind: 'heard', card }),
+        removed: () => this.#step({ kind: 'removed' }),
+      },
+      founding,
+    );
+    await life.replica.start();
+    this.#life = life;
+  }
+
+  #driverEvents(): DriverEvents {
+    const { events } = this.#parts;
+    return {
+      ...events,
+      leaderChanged: (leader, term) => {
+        this.#tickWithin(0);
+        events.leaderChanged(leader, term);
+      },
+      restored: meta => {
+        this.#tickWithin(0);
+        events.restored(meta);
+      },
+      configApplied: () => this.#tickWithin(0),
+      stopped: error => {
+        if (this.#switching === null) void this.#finish(error);
+      },
+    };
+  }
+
+  #found(founding: Founding): void {
+    const voters = [...founding.voters.values()].map(({ address }) => address);
+    this.#parts.log('info', `founding a cluster in which these vote: ${voters.join(', ')}`);
+    this.#switchLife(founding);
+  }
+
+  #restart(reason: RestartReason): void {
+    const { events, log, alarm, yielded } = this.#parts;
+    const { leader, term } = this.driver;
+    this.#switchLife(null);
+    events.displaced?.(`has ended, for ${RESTARTS[reason]}`);
+    const text = `${RESTARTS[reason]}. This instance gives up its locks, and seeks a new place.`;
+    if (reason === 'refused') log('info', text);
+    else alarm(text);
+    if (leader !== NO_NODE) events.leaderChanged(NO_NODE, term);
+    if (reason === 'yielded') yielded();
+  }
+
+  /** The old replica is silent before this returns: the card says already that it has ended. */
+  #switchLife(founding: Founding | null): void {
+    const { driver } = this.#life.replica;
+    this.#switching = driver.closed
+      .then(() => this.#beginLife(founding))
+      .then(
+        () => this.#switched(),
+        error => this.#fail(startError(error)),
+      );
+    void driver.stop();
+  }
+
+  #switched(): void {
+    this.#switching = null;
+    this.#tickWithin(0);
+  }
+
+  #fail(error: KontikiError): void {
+    this.#parts.log('error', error.message);
+    void this.#finish(error);
+  }
+
+  async #finish(error: KontikiError | null): Promise<void> {
+    if (this.#end !== null) return void (await this.driver.closed);
+    const { source, events } = this.#parts;
+    this.#end = { error };
+    this.#next?.timer.cancel();
+    source.stop();
+    this.#rejectReady(error ?? stoppedError('not-applied'));
+    events.stopped(error);
+    if (this.#switching !== null) await this.#switching;
+    await this.#life.replica.driver.stop();
+    // The others drop the entry of a process that has ended.
+    await source.register?.leave(this.#core.card.address).catch(() => {});
+    this.#closed(error);
+  }
+
+  #rejectReady({ code, text }: KontikiError): void {
+    const why = this.#waitsFor === null ? '' : ` It was in no cluster yet: ${this.#waitsFor}.`;
+    this.#settleReady.reject(new KontikiError(code, 'not-applied', `${text}${why}`));
+  }
+}

@@ -1,0 +1,72 @@
+// The state machine outlives the replicas of an instance. Each cluster of instances begins with a snapshot, so a new
+// replica always gets one. Until then it sees an empty machine, and the old state is there to found a cluster with.
+
+import { bookData, NOBODY } from '../../members/address-book.ts';
+import type { Founding } from '../../members/instances/io.ts';
+import { type LogIndex, NO_NODE, ORIGIN } from '../../raft/types.ts';
+import type { Machine } from '../../replica/driver/machine.ts';
+import { CONFIG_DATA } from '../../replica/driver/slice.ts';
+import { STATE_MARK } from '../../replica/driver/state-mark.ts';
+import type { LogStore } from '../../storage/log-store.ts';
+import { WIRE_VERSION } from '../../wire/message.ts';
+import type { AnyStateMachine } from '../machine/state-machine.ts';
+import type { TypedMachine } from '../machine/typed-machine.ts';
+
+export type KeptState = TypedMachine<AnyStateMachine>;
+
+export interface StateView extends Machine {
+  /** The first index of the replica's cluster; 0 until the replica has its state. */
+  founded: LogIndex;
+}
+
+const FOUNDED = 'founded';
+
+export function viewOf(state: KeptState): StateView {
+  const view: StateView = {
+    founded: 0,
+    durable: ORIGIN,
+    get applied() {
+      return view.founded === 0 ? ORIGIN : state.applied;
+    },
+    bookkeeping: prefix => (view.founded === 0 ? [] : state.bookkeeping(prefix)),
+    async restore(last, content) {
+      await state.restore(last, content);
+      const [kept] = state.bookkeeping(FOUNDED);
+      view.founded = Number(new TextDecoder().decode(kept?.[1]));
+    },
+    apply: commands => state.apply(commands),
+    commit: (last, names) => state.commit(last, names),
+    reset: () => state.reset(),
+    flush: () => state.flush(),
+    snapshot: () => state.snapshot(),
+    isReadyForSnapshot: () => state.isReadyForSnapshot(),
+    close: () => state.close(),
+  };
+  return view;
+}
+
+/** Makes the state the first snapshot of a new cluster, in a new store. */
+export async function writeFounding(
+  store: LogStore,
+  state: KeptState,
+  founding: Founding,
+): Promise<void> {
+  const { index, voters } = founding;
+  const config = { ...NOBODY, voters: [...voters.keys()].sort((a, b) => a - b) };
+  const snapshot = { last: { term: 1, index }, config, configIndex: index };
+  state.locks.lift({ index, above: index });
+  state.commit(snapshot.last, firstNames(founding));
+  const writer = await store.createSnapshot(snapshot);
+  for await (const piece of state.snapshot().content()) await writer.write(piece);
+  await writer.finish();
+  const hardState = { currentTerm: 1, votedFor: NO_NODE, commitIndex: index };
+  await store.bootstrap({ hardState, snapshot, entries: [] });
+}
+
+function firstNames({ cluster, index, voters }: Founding): Map<string, Uint8Array | null> {
+  return new Map([
+    [CONFIG_DATA, bookData({ cluster, members: voters, formats: WIRE_VERSION })],
+    [FOUNDED, new TextEncoder().encode(String(index))],
+    [STATE_MARK, null],
+  ]);
+}

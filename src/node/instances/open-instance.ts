@@ -1,0 +1,81 @@
+// Puts an instance together. The clock and chance are the caller's, so the simulator runs the same.
+
+import { randomId, wallOf } from '../../base/clock.ts';
+import { messageOf } from '../../base/errors.ts';
+import { logTo } from '../../base/log.ts';
+import { startError } from '../../replica/driver/errors.ts';
+import { ELECTION_MS } from '../../replica/settings.ts';
+import type { AnyStateMachine } from '../machine/state-machine.ts';
+import type { KontikiNode } from '../node.ts';
+import { createNodeOn, type Surroundings } from '../open-node.ts';
+import { Instance, type InstanceParts } from './instance.ts';
+import type { InstanceOptions } from './options.ts';
+import { Source } from './source.ts';
+
+/** The log is in memory, and each new instance reads what follows the last snapshot. */
+const LOG = { snapshotCount: 5000, trailingEntries: 1000 };
+const FOR_LATE_SOURCES = { foundersMin: 3, lostAfterMs: 30_000, quietMs: 2000 };
+const FOR_EXACT_SOURCES = { foundersMin: 1, lostAfterMs: 5000, quietMs: 200 };
+const HAND_OVER_MS = 20_000;
+
+/** @param places the instance listens at the first one that is free. */
+export async function openInstance<M extends AnyStateMachine>(
+  options: InstanceOptions<M>,
+  places: readonly string[],
+  surroundings: Surroundings,
+  id: number = randomId(surroundings.random),
+): Promise<KontikiNode<M>> {
+  try {
+    const parts = { ...partsOf({ ...options, id }, surroundings), places };
+    const node = createNodeOn(
+      { ...options, id },
+      surroundings,
+      (machine, events) => new Instance({ ...parts, machine, events }),
+    );
+    await node.start();
+    return node;
+  } catch (error) {
+    throw startError(error);
+  }
+}
+
+function partsOf<M extends AnyStateMachine>(
+  options: InstanceOptions<M> & { readonly id: number },
+  surroundings: Surroundings,
+): Omit<InstanceParts, 'places' | 'machine' | 'events'> {
+  const { logger, machine, onYield, handOverMs = HAND_OVER_MS } = options;
+  const log = logTo(logger);
+  const source = new Source(options.instances, surroundings.clock, log);
+  const alarm =
+    (logger?.error === undefined && surroundings.warn) || ((text: string) => log('error', text));
+  const give = async () => onYield?.(machine);
+  const yielded = () => void give().catch(error => alarm(`onYield() threw: ${messageOf(error)}`));
+  const settings = settingsOf(options, source, surroundings);
+  return {
+    options: { ...LOG, ...options },
+    surroundings,
+    settings,
+    source,
+    handOverMs,
+    log,
+    alarm,
+    yielded,
+  };
+}
+
+function settingsOf<M extends AnyStateMachine>(
+  options: InstanceOptions<M> & { readonly id: number },
+  source: Source,
+  { clock, random }: Surroundings,
+): InstanceParts['settings'] {
+  const usual = source.register === undefined ? FOR_LATE_SOURCES : FOR_EXACT_SOURCES;
+  const { foundersMin = usual.foundersMin, lostAfterMs = usual.lostAfterMs } = options;
+  const { cluster: name = '', zone = '', voters: votersMax = 5 } = options;
+  // Instances ask each other once a second, however quick elections are.
+  const electionMs = Math.max(options.electionMs ?? 0, ELECTION_MS);
+  return {
+    ...{ name, zone, id: options.id, since: Math.floor(wallOf(clock)), random },
+    ...{ votersMax, foundersMin, lostAfterMs, quietMs: usual.quietMs },
+    ...{ patienceMs: 4 * electionMs, silentMs: 5 * electionMs },
+  };
+}

@@ -1,0 +1,121 @@
+// The options of an interchangeable instance.
+
+import { checkNumber, invalid, wrong } from '../../base/check-options.ts';
+import { hostOf } from '../../transport/address.ts';
+import { checkNodeOptions } from '../check-node-options.ts';
+import type { AnyStateMachine } from '../machine/state-machine.ts';
+import { OPEN_OPTIONS, type OpenOptions } from '../open-node.ts';
+
+/** Gives the `host:port` of every instance that runs, ready or not, this one included. */
+export interface InstanceSource {
+  (): readonly string[] | Promise<readonly string[]>;
+  /** For a source that the instances write themselves, and that is never out of date. */
+  readonly register?: {
+    /** Addresses to listen at; the first free one is taken. */
+    places(): readonly string[];
+    enter(address: string): Promise<void>;
+    leave(address: string): Promise<void>;
+  };
+}
+
+const OF_NAMED_NODES = ['id', 'peers', 'storage', 'clusterId', 'join', 'rejoin', 'thread'] as const;
+
+export interface InstanceOptions<M extends AnyStateMachine>
+  extends Omit<OpenOptions<M>, (typeof OF_NAMED_NODES)[number]> {
+  /** dnsInstances(), localInstances(), a list of `host:port`, or a function that gives one. */
+  readonly instances: InstanceSource | readonly string[];
+  /** The name of the service. Instances with different names never mix. Default: empty. */
+  readonly cluster?: string;
+  /** This instance as `instances` lists it. Default: the first listed address of this machine that is free. */
+  readonly address?: string | undefined;
+  /** Votes are spread over zones, then over hosts. */
+  readonly zone?: string | undefined;
+  /** How many vote where five or more run. Default 5. */
+  readonly voters?: 3 | 5;
+  /** No cluster is founded by fewer instances. Default 3; 1 with localInstances(). */
+  readonly foundersMin?: number;
+  /** A voter that is silent and unlisted for this long counts as dead. Default 30,000; 5000 with localInstances(). */
+  readonly lostAfterMs?: number;
+  /** How long close() tries to hand the vote on. Default 20,000. */
+  readonly handOverMs?: number;
+  /** Gets the last state of a cluster that yields to an older one, before that state is replaced. */
+  onYield?(machine: M): void;
+}
+
+const OWN = [
+  'instances',
+  'cluster',
+  'address',
+  'zone',
+  'voters',
+  'foundersMin',
+  'lostAfterMs',
+  'handOverMs',
+  'onYield',
+];
+const NAME_LENGTH_MAX = 255;
+
+export function checkInstanceOptions<M extends AnyStateMachine>(options: InstanceOptions<M>): void {
+  const named = OF_NAMED_NODES.find(name => Object.hasOwn(options, name));
+  if (named !== undefined)
+    throw invalid(
+      `${named} does not go with instances, which have no ids, peers, disks or threads.`,
+    );
+  const shared = OPEN_OPTIONS.filter(name => !OF_NAMED_NODES.some(other => other === name));
+  checkNodeOptions(options, [...OWN, ...shared]);
+  checkPlaces(options);
+  checkNumbers(options);
+  const { onYield = () => {} } = options;
+  if (typeof onYield !== 'function') throw wrong('onYield', onYield, 'a function');
+}
+
+export function isAddressList(list: unknown): list is readonly string[] {
+  return (
+    Array.isArray(list) &&
+    list.every(address => typeof address === 'string' && hostOf(address) !== '')
+  );
+}
+
+function checkPlaces<M extends AnyStateMachine>({
+  instances,
+  address,
+  cluster = '',
+  zone = '',
+}: InstanceOptions<M>): void {
+  if (typeof instances !== 'function' && !isAddressList(instances)) {
+    throw wrong(
+      'instances',
+      instances,
+      "dnsInstances(), localInstances(), a list of 'host:port', or a function that gives one",
+    );
+  }
+  if (address !== undefined && !isAddressList([address]))
+    throw wrong('address', address, "'host:port'");
+  for (const [name, text] of Object.entries({ cluster, zone })) {
+    if (typeof text !== 'string' || text.length > NAME_LENGTH_MAX)
+      throw wrong(name, text, 'a short text');
+  }
+}
+
+function checkNumbers<M extends AnyStateMachine>(options: InstanceOptions<M>): void {
+  const { voters = 5, foundersMin = 1, lostAfterMs = 1, handOverMs = 0 } = options;
+  checkNumber('voters', voters, voters === 3 || voters === 5, '3 or 5');
+  checkNumber(
+    'foundersMin',
+    foundersMin,
+    Number.isInteger(foundersMin) && foundersMin > 0,
+    'a whole number from 1',
+  );
+  checkNumber(
+    'lostAfterMs',
+    lostAfterMs,
+    lostAfterMs > 0 && Number.isFinite(lostAfterMs),
+    'positive and finite',
+  );
+  checkNumber(
+    'handOverMs',
+    handOverMs,
+    handOverMs >= 0 && handOverMs < 2 ** 31,
+    'from 0, and less than 2^31',
+  );
+}

@@ -1,0 +1,54 @@
+// The user's source of addresses, which may throw, hang, or give something else than addresses.
+
+import type { Clock, Timer } from '../../base/clock.ts';
+import { messageOf } from '../../base/errors.ts';
+import type { Log } from '../open-node.ts';
+import { type InstanceSource, isAddressList } from './options.ts';
+
+const ANSWER_MS = 10_000;
+
+export class Source {
+  readonly register: InstanceSource['register'];
+  readonly isFixed: boolean;
+  /** Why the last look failed. */
+  problem: string | null = null;
+  readonly #give: InstanceSource;
+  readonly #clock: Clock;
+  readonly #log: Log;
+  #deadline: Timer | null = null;
+
+  constructor(given: InstanceSource | readonly string[], clock: Clock, log: Log) {
+    this.#give = typeof given === 'function' ? given : () => given;
+    this.isFixed = typeof given !== 'function';
+    this.register = this.#give.register;
+    this.#clock = clock;
+    this.#log = log;
+  }
+
+  /** Empty when the source fails. One call at a time. */
+  async list(): Promise<readonly string[]> {
+    try {
+      const list = await Promise.race([this.#give(), this.#tooLate()]);
+      if (!isAddressList(list)) throw new Error("it gave no list of 'host:port'");
+      this.problem = null;
+      return list;
+    } catch (error) {
+      const problem = `the source of instances failed: ${messageOf(error)}`;
+      if (this.problem === null) this.#log('warn', problem);
+      this.problem = problem;
+      return [];
+    } finally {
+      this.stop();
+    }
+  }
+
+  stop(): void {
+    this.#deadline?.cancel();
+  }
+
+  #tooLate(): Promise<never> {
+    return new Promise((_, reject) => {
+      this.#deadline = this.#clock.after(ANSWER_MS, () => reject(new Error('no answer in time')));
+    });
+  }
+}

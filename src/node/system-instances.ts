@@ -1,0 +1,59 @@
+// An instance in this process: it finds its own address among those that its source lists.
+
+import { lookup } from 'node:dns/promises';
+import { networkInterfaces } from 'node:os';
+import { invalid } from '../base/check-options.ts';
+import { pause } from '../base/clock.ts';
+import { logTo } from '../base/log.ts';
+import { hostOf, isLoopback } from '../transport/address.ts';
+import { openInstance } from './instances/open-instance.ts';
+import { checkInstanceOptions, type InstanceOptions } from './instances/options.ts';
+import { Source } from './instances/source.ts';
+import type { AnyStateMachine } from './machine/state-machine.ts';
+import type { KontikiNode } from './node.ts';
+import { systemSurroundings } from './system-surroundings.ts';
+
+/** Twice the time for which the DNS of Kubernetes keeps an answer. */
+const UNLISTED_MS_MAX = 60_000;
+const LOOK_MS = 250;
+
+export async function openSystemInstance<M extends AnyStateMachine>({
+  signal,
+  ...options
+}: InstanceOptions<M> & { readonly signal?: AbortSignal }): Promise<KontikiNode<M>> {
+  checkInstanceOptions(options);
+  const source = new Source(options.instances, systemSurroundings.clock, logTo(options.logger));
+  if (options.address !== undefined)
+    return openInstance(options, [options.address], systemSurroundings);
+  const waits = (text: string) => logTo(options.logger)('info', `${text} Waiting.`);
+  const places = source.register?.places() ?? (await ownAddresses(source, waits, signal));
+  return openInstance(options, places, systemSurroundings);
+}
+
+async function ownAddresses(
+  source: Source,
+  waits: (text: string) => void,
+  signal?: AbortSignal,
+): Promise<string[]> {
+  const { clock } = systemSurroundings;
+  const until = clock.now() + UNLISTED_MS_MAX;
+  for (let isFirst = true; ; isFirst = false) {
+    const listed = await source.list();
+    const areOwn = await Promise.all(listed.map(address => isOwn(hostOf(address))));
+    if (areOwn.includes(true)) return listed.filter((_, i) => areOwn[i]);
+    const text = `no address of this machine is among \`instances\` (${source.problem ?? (listed.join(', ') || 'none')}).`;
+    if (source.isFixed || clock.now() >= until)
+      throw invalid(`${text} List instances before they are ready, or give \`address\`.`);
+    if (isFirst) waits(text);
+    await pause(clock, LOOK_MS);
+    signal?.throwIfAborted();
+  }
+}
+
+async function isOwn(host: string): Promise<boolean> {
+  const own = Object.values(networkInterfaces()).flatMap(list => list ?? []);
+  const found = await lookup(host, { all: true }).catch(() => []);
+  return found.some(
+    ({ address }) => isLoopback(address) || own.some(one => one.address === address),
+  );
+}

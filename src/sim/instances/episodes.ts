@@ -1,0 +1,132 @@
+// What a platform does to the instances of a service. Each episode begins at rest.
+
+import { majority } from '../../raft/quorum.ts';
+import type { Prng } from '../time/prng.ts';
+import type { InstanceFaultClass } from '../types.ts';
+import type { Platform } from './platform.ts';
+import { LOST_AFTER_MS, TTL_MS } from './pod.ts';
+
+type Episode = (platform: Platform, chance: Prng) => Promise<void>;
+
+export const EPISODES = { scale, rollOut, vanish, cutOff, totalLoss, splitList } satisfies Partial<
+  Record<InstanceFaultClass, Episode>
+>;
+
+const FOUNDERS_MIN = 3;
+/** The pace at which voters may be killed: each is replaced after five seconds. */
+const KILL_EVERY_MS = 6000;
+
+/** Instances come, die, stand still and are cut off while the first of them try to found. */
+export async function roughStart(platform: Platform, chance: Prng): Promise<void> {
+  platform.start(chance.between(2, 4));
+  for (let left = chance.between(2, 6); left > 0; left--) {
+    await untilFounding(platform, chance.below(4000));
+    await platform.pass(chance.below(150));
+    platform.network.healAll();
+    strike(platform, chance);
+  }
+  await platform.pass(chance.below(6000));
+  platform.start(Math.max(0, FOUNDERS_MIN - platform.pods.length));
+}
+
+async function untilFounding(platform: Platform, ms: number): Promise<void> {
+  const members = () => platform.pods.filter(({ node }) => node?.cluster).length;
+  const before = members();
+  for (let left = ms; left > 0 && (before > 0 || members() === 0); left -= 5)
+    await platform.pass(5);
+}
+
+function strike(platform: Platform, chance: Prng): void {
+  const { world } = platform.parts;
+  const pod =
+    platform.pods.find(({ node }) => node?.cluster && chance.chance(0.5)) ??
+    chance.pick(platform.pods);
+  const kind = chance.pick(['start', 'start', 'kill', 'stop', 'pause', 'cut'] as const);
+  if (kind === 'cut') return platform.cut([pod, chance.pick(platform.pods)]);
+  if (kind === 'pause') return world.pause(pod.process, world.now + chance.below(8_000_000));
+  if (kind !== 'start') pod[kind]();
+  platform.start();
+}
+
+/** Any number of instances is told to stop at once. */
+async function scale(platform: Platform, chance: Prng): Promise<void> {
+  platform.start(Math.max(0, chance.between(4, 9) - platform.pods.length));
+  if (chance.chance(0.5)) await platform.rest();
+  for (const pod of chance.shuffle(platform.pods).slice(chance.between(1, 5))) pod.stop();
+  await platform.rest();
+  platform.start(Math.max(0, FOUNDERS_MIN - platform.pods.length));
+}
+
+/** As a Deployment does it: an old instance is told to stop when enough are ready, and is not waited for. */
+async function rollOut(platform: Platform, chance: Prng): Promise<void> {
+  const old = chance.shuffle(platform.pods);
+  const surge = chance.pick([1, 2, old.length]);
+  const unavailable = chance.below(2);
+  while (old.length > 0) {
+    const going = old.splice(0, surge);
+    const fresh = platform.start(going.length);
+    for (const pod of going.splice(0, unavailable)) pod.stop();
+    await platform.until('readiness', () => fresh.every(({ isReady }) => isReady));
+    for (const pod of going) pod.stop();
+  }
+}
+
+/** A minority of the voters at once, or one voter after the other. */
+async function vanish(platform: Platform, chance: Prng): Promise<void> {
+  const bearable = platform.voters.length - majority(platform.voters.length);
+  for (const count of bearable > 1 && chance.chance(0.5) ? [1, 1, 1] : [bearable]) {
+    for (const pod of chance.shuffle(platform.voters).slice(0, count)) pod.kill();
+    platform.start(count);
+    await platform.pass(KILL_EVERY_MS);
+  }
+}
+
+/** Any part of the instances, which stay listed, for longer than it takes to give up unlisted ones. */
+async function cutOff(platform: Platform, chance: Prng): Promise<void> {
+  const { world } = platform.parts;
+  const some = chance.shuffle(platform.pods).slice(chance.between(1, platform.pods.length - 1));
+  const ms = chance.below(1.8 * LOST_AFTER_MS);
+  if (chance.chance(0.7)) platform.cut(some);
+  else for (const pod of some) world.pause(pod.process, world.now + ms * 1000);
+  await platform.pass(ms);
+}
+
+async function totalLoss(platform: Platform, chance: Prng): Promise<void> {
+  const { watch } = platform.parts;
+  watch.excuse = 'loss';
+  // The writes so far reach every instance, so any survivor has to bring them along.
+  await platform.pass(2000);
+  const { pods, voters } = platform;
+  const dead = chance.chance(0.3) ? pods : chance.shuffle(voters).slice(0, majority(voters.length));
+  if (dead === pods) watch.forgetWrites();
+  for (const pod of dead) pod.kill();
+  platform.start(dead.length);
+}
+
+/** New instances that see only each other found a second cluster; then the source lists all again. */
+async function splitList(platform: Platform, chance: Prng): Promise<void> {
+  const { watch, listing, judge } = platform.parts;
+  const older = platform.pods[0]!.node!.cluster;
+  watch.excuse = 'split';
+  watch.alarmed.clear();
+  const fresh = platform.start(FOUNDERS_MIN);
+  for (const { address } of fresh) listing.apart.add(address);
+  platform.cut(fresh);
+  await platform.until('a second cluster', () => fresh.every(({ isReady }) => isReady));
+  await platform.pass(chance.below(5000));
+  await platform.rest();
+  judge.check(
+    'founding',
+    0,
+    watch.alarmed.size === 2,
+    () => 'a cluster has not said that it met another one',
+  );
+  judge.check(
+    'founding',
+    0,
+    fresh[0]!.node?.cluster === older,
+    () => 'the older cluster has yielded',
+  );
+  watch.excuse = 'loss';
+  await platform.pass(TTL_MS);
+}

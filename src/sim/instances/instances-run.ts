@@ -1,0 +1,139 @@
+// A run of interchangeable instances: a start, then episodes (episodes.ts), with rest and an audit after each.
+// Replicas come and go here, so the oracles of single replicas don't apply; service-watch.ts has what must hold.
+
+import { AddressWires } from '../environment/address-wires.ts';
+import { SimNetwork } from '../environment/sim-network.ts';
+import { Judge } from '../oracles/judge.ts';
+import { Prng } from '../time/prng.ts';
+import { World } from '../time/world.ts';
+import {
+  type FaultRecord,
+  INSTANCE_FAULT_CLASSES,
+  type InstanceFaultClass,
+  type Plan,
+  type SimResult,
+  type SimStats,
+  type SimulateOptions,
+} from '../types.ts';
+import { EPISODES, roughStart } from './episodes.ts';
+import { Listing } from './listing.ts';
+import { Platform } from './platform.ts';
+import { ServiceWatch } from './service-watch.ts';
+
+export function hasInstanceFaults({ classes }: Plan): boolean {
+  return INSTANCE_FAULT_CLASSES.some(name => classes.includes(name));
+}
+
+export class InstancesRun {
+  readonly #options: SimulateOptions;
+  readonly #platform: Platform;
+  readonly #faults: FaultRecord[] = [];
+
+  constructor(options: SimulateOptions, plan: Plan) {
+    const { seed } = options;
+    const world = new World();
+    const judge = new Judge(world, options.properties ?? null);
+    const network = createNetwork(world, seed, plan);
+    const listing = new Listing(world, Prng.stream(seed, 'listing'));
+    const wires = new AddressWires(world, network);
+    this.#options = options;
+    this.#platform = new Platform(
+      { seed, plan, world, judge, listing, wires, watch: new ServiceWatch(judge) },
+      network,
+    );
+  }
+
+  async run(): Promise<SimResult> {
+    const { seed, plan, world, judge } = this.#platform.parts;
+    await this.#start(Prng.stream(seed, 'start'));
+    const end = world.nowMs + plan.durationMs;
+    for (let number = 1; !world.halted && world.nowMs < end; number++) {
+      await this.#episode(number, Prng.stream(seed, 'episode', number));
+    }
+    const { violation } = judge;
+    const record = { stats: this.#stats(), faults: this.#faults, operations: [], trace: [] };
+    return {
+      ok: violation === null,
+      seed,
+      stack: this.#options.stack ?? 'core',
+      plan,
+      violation,
+      hash: world.hash,
+      ...record,
+    };
+  }
+
+  async #start(chance: Prng): Promise<void> {
+    const platform = this.#platform;
+    platform.parts.listing.isWrong = chance.chance(0.5) && this.#strikes(0, 'wrongList');
+    if (chance.chance(0.6) && this.#strikes(0, 'roughStart')) await roughStart(platform, chance);
+    else platform.start(chance.between(3, 7));
+    await platform.rest();
+    await platform.audit();
+  }
+
+  async #episode(number: number, chance: Prng): Promise<void> {
+    const platform = this.#platform;
+    const name = chance.pick(Object.keys(EPISODES)) as keyof typeof EPISODES;
+    platform.parts.listing.isWrong = chance.chance(0.5) && this.#strikes(number, 'wrongList');
+    if (this.#strikes(number, name)) await EPISODES[name](platform, chance);
+    await platform.rest();
+    await platform.audit();
+  }
+
+  /** Records the fault, unless the plan or the caller leaves it out. */
+  #strikes(number: number, fault: InstanceFaultClass): boolean {
+    const { plan, world, judge } = this.#platform.parts;
+    if (!plan.classes.includes(fault) || this.#options.only?.faults?.includes(number) === false)
+      return false;
+    judge.happened(fault);
+    this.#faults.push({
+      number,
+      timeMs: world.nowMs,
+      class: fault,
+      what: `${fault}, with ${this.#platform.pods.length} instances`,
+    });
+    return true;
+  }
+
+  #stats(): SimStats {
+    const { parts, network, started: restarts } = this.#platform;
+    const { checks, faults, marks } = parts.judge;
+    const { operations, acknowledged } = parts.watch.counts;
+    const uncounted = {
+      steps: 0,
+      elections: 0,
+      failed: 0,
+      snapshotsTaken: 0,
+      snapshotsInstalled: 0,
+      membershipChanges: 0,
+    };
+    return {
+      ...{ ...uncounted, checks, faults, marks, restarts, operations, acknowledged },
+      ...{
+        committed: acknowledged,
+        unknown: operations - acknowledged,
+        messages: network.delivered,
+      },
+      ...{ simulatedMs: parts.world.nowMs, events: parts.world.events },
+    };
+  }
+}
+
+/** Links as TCP gives them: they are cut, and lose nothing otherwise. */
+function createNetwork(world: World, seed: number, plan: Plan): SimNetwork {
+  const rates = { lossRate: 0, duplicateRate: 0, reorderRate: 0, corruptRate: 0 };
+  const links = {
+    encode: false,
+    holdsOverRestart: false,
+    takesChanges: true,
+    delayUs: plan.delayMs * 1000,
+  };
+  const watch = { sent() {}, happened() {}, corruptionUnnoticed() {} };
+  return new SimNetwork(
+    world,
+    Prng.stream(seed, 'network'),
+    { ...plan, ...rates, ...links },
+    watch,
+  );
+}

@@ -1,0 +1,135 @@
+// Starts and ends the instances of a service, lists them, and sees whether they have come to rest.
+
+import type { SimNetwork } from '../environment/sim-network.ts';
+import { Prng } from '../time/prng.ts';
+import { Pod, type PodParts } from './pod.ts';
+
+const LOOK_MS = 250;
+const SETTLE_MS_MAX = 90_000;
+/** Few, so that a new instance often gets the address of a dead one. */
+const ADDRESSES = Array.from({ length: 40 }, (_, i) => `10.0.0.${i}:7000`);
+const ZONES = ['a', 'b', 'c'];
+
+export class Platform {
+  readonly parts: PodParts;
+  readonly network: SimNetwork;
+  started = 0;
+  readonly #chance: Prng;
+  #listed: Pod[] = [];
+
+  constructor(parts: PodParts, network: SimNetwork) {
+    this.parts = parts;
+    this.network = network;
+    this.#chance = Prng.stream(parts.seed, 'platform');
+  }
+
+  /** Those that are to stay. */
+  get pods(): Pod[] {
+    return this.#listed.filter(({ isStopping }) => !isStopping);
+  }
+
+  get voters(): Pod[] {
+    return this.pods.filter(pod =>
+      pod.node?.instances.some(({ id, votes }) => id === pod.id && votes),
+    );
+  }
+
+  start(count = 1): Pod[] {
+    return Array.from({ length: count }, () => this.#startOne());
+  }
+
+  cut(some: readonly Pod[]): void {
+    for (const { id: a } of some) {
+      for (const { id: b } of this.#listed.filter(pod => !some.includes(pod))) {
+        this.network.cut(a, b);
+        this.network.cut(b, a);
+      }
+    }
+  }
+
+  async pass(ms: number): Promise<void> {
+    const { world, watch } = this.parts;
+    for (let left = ms; left > 0; left -= LOOK_MS) {
+      await world.runUntil(world.now + Math.min(left, LOOK_MS) * 1000);
+      watch.led(
+        new Set(this.#listed.flatMap(({ node }) => (node?.isLeader ? [node.cluster] : []))),
+      );
+    }
+  }
+
+  async until(what: string, isSo: () => boolean): Promise<void> {
+    const { world, judge } = this.parts;
+    const end = world.nowMs + SETTLE_MS_MAX;
+    while (!world.halted && world.nowMs < end && !isSo()) await this.pass(LOOK_MS);
+    judge.check(
+      'settles',
+      0,
+      isSo(),
+      () => `${what} does not come about:\n${this.#listed.map(describe).join('\n')}`,
+    );
+  }
+
+  /** Ends all faults, and waits until all are in one cluster whose votes are in place. */
+  async rest(): Promise<void> {
+    this.network.healAll();
+    this.parts.listing.isWrong = false;
+    this.parts.listing.apart.clear();
+    await this.until('rest', () => this.#listed.every(pod => this.#isInPlace(pod)));
+  }
+
+  /** Compares the state with what was acknowledged. */
+  async audit(): Promise<void> {
+    const { watch } = this.parts;
+    const { node, process } = this.#chance.pick(this.pods);
+    const expected = watch.acknowledged;
+    let state: number[] | null = null;
+    const read = async () => {
+      state = await node!.read(({ all }) => [...all]);
+    };
+    await this.until('a read', () => {
+      if (state === null) process.enter(() => void read().catch(() => {}));
+      return state !== null;
+    });
+    if (state !== null) watch.settled(node!.cluster, expected, state);
+  }
+
+  #isInPlace({ node, isReady, isStopping, process }: Pod): boolean {
+    if (node === null || !isReady || isStopping || process.pausedUntil > process.world.now)
+      return false;
+    const { instances } = node;
+    const all = this.#listed;
+    const voters = instances.filter(({ votes }) => votes);
+    const zones = (some: readonly { zone: string }[]) => new Set(some.map(({ zone }) => zone)).size;
+    return (
+      instances.length === all.length &&
+      all.every(pod => instances.some(({ id }) => id === pod.id)) &&
+      node.report().raft.config.outgoing.length === 0 &&
+      voters.length === (all.length >= 5 ? 5 : Math.min(all.length, 3)) &&
+      zones(voters) === zones(all)
+    );
+  }
+
+  #startOne(): Pod {
+    const address = this.#chance.pick(
+      ADDRESSES.filter(one => !this.#listed.some(pod => pod.address === one)),
+    );
+    const place = { id: ++this.started, address, zone: this.#chance.pick(ZONES) };
+    const pod: Pod = new Pod(place, this.parts, () =>
+      this.#list(this.#listed.filter(other => other !== pod)),
+    );
+    this.#list([...this.#listed, pod]);
+    return pod;
+  }
+
+  #list(pods: Pod[]): void {
+    this.#listed = pods;
+    this.parts.listing.publish(pods.map(({ address }) => address));
+  }
+}
+
+function describe({ id, address, node }: Pod): string {
+  if (node === null) return `${id} ${address} starts`;
+  const { role, config, last } = node.report().raft;
+  const members = `${config.voters}/${config.outgoing}/${config.learners}`;
+  return `${id} ${address} ${role} of ${node.cluster} at ${last.index}, ${members}: ${node.health().problem ?? 'ready'}`;
+}

@@ -1,0 +1,154 @@
+// One instance of a service: the production node, with a schedule, a lock in turns, and writes in a session.
+
+import { pause } from '../../base/clock.ts';
+import { messageOf } from '../../base/errors.ts';
+import { openInstance } from '../../node/instances/open-instance.ts';
+import type { KontikiNode } from '../../node/node.ts';
+import type { TransportRequest } from '../../replica/kinds.ts';
+import type { GuardedTransport } from '../../transport/transport.ts';
+import type { AddressWires } from '../environment/address-wires.ts';
+import type { Judge } from '../oracles/judge.ts';
+import { Prng } from '../time/prng.ts';
+import { Process } from '../time/process.ts';
+import { SimClock } from '../time/sim-clock.ts';
+import type { World } from '../time/world.ts';
+import type { Plan } from '../types.ts';
+import { plainCalendar } from '../workloads/plain-calendar.ts';
+import { LAG_MS_MAX, type Listing } from './listing.ts';
+import { DUE_EVERY_MS, type ServiceWatch } from './service-watch.ts';
+
+export interface PodParts {
+  readonly seed: number;
+  readonly plan: Plan;
+  readonly world: World;
+  readonly wires: AddressWires;
+  readonly listing: Listing;
+  readonly judge: Judge;
+  readonly watch: ServiceWatch;
+}
+
+export const LOST_AFTER_MS = LAG_MS_MAX + 1000;
+export const TTL_MS = 3000;
+
+class Writes {
+  all: number[] = [];
+  apply(operation: number): void {
+    this.all.push(operation);
+  }
+  snapshot(): number[] {
+    return this.all;
+  }
+  restore(all: number[]): void {
+    this.all = all;
+  }
+}
+
+export class Pod {
+  readonly id: number;
+  readonly address: string;
+  readonly zone: string;
+  readonly process: Process;
+  node: KontikiNode<Writes> | null = null;
+  isStopping = false;
+  readonly #parts: PodParts;
+  readonly #chance: Prng;
+  readonly #clock: SimClock;
+  readonly #ended: () => void;
+  #transport: GuardedTransport | null = null;
+
+  constructor(place: Pick<Pod, 'id' | 'address' | 'zone'>, parts: PodParts, ended: () => void) {
+    ({ id: this.id, address: this.address, zone: this.zone } = place);
+    this.#parts = parts;
+    this.#ended = ended;
+    this.#chance = Prng.stream(parts.seed, 'pod', this.id);
+    this.process = new Process(parts.world, this.id, 0);
+    // Nothing counts the node's promises here, so the world looks for them after each event.
+    this.process.requests = 1;
+    this.#clock = new SimClock(this.process, 0);
+    const failed = (error: unknown) => parts.judge.fail('A-53', this.id, messageOf(error));
+    this.#clock.after(this.#chance.below(500), () => void this.#live().catch(failed));
+  }
+
+  get isReady(): boolean {
+    return this.node?.health().isReady === true;
+  }
+
+  stop(): void {
+    this.isStopping = true;
+    this.process.enter(() => void (this.node === null ? this.kill() : this.node.close()));
+  }
+
+  kill(): void {
+    void this.#transport?.close();
+    this.process.die();
+    this.#parts.watch.ended(this.id);
+    this.#ended();
+  }
+
+  async #live(): Promise<void> {
+    const node = await this.#open();
+    this.node = node;
+    const options = { cron: `every ${DUE_EVERY_MS}`, missed: 'run-all', ttlMs: TTL_MS } as const;
+    node.schedule('job', options, run => this.#parts.watch.ran(this.id, run));
+    void this.#work(node);
+    await node.closed;
+    this.kill();
+  }
+
+  #open(): Promise<KontikiNode<Writes>> {
+    const { plan, listing } = this.#parts;
+    const options = {
+      instances: () => listing.seenBy(this.address),
+      transport: { create: (request: TransportRequest) => this.#connect(request) },
+      ...{ machine: new Writes(), zone: this.zone, lostAfterMs: LOST_AFTER_MS },
+      ...{
+        heartbeatMs: plan.tickMs * plan.heartbeatTicks,
+        electionMs: plan.tickMs * plan.electionTicks,
+      },
+      ...{ snapshotCount: plan.snapshotCount, trailingEntries: plan.trailingEntries },
+      logger: { error: (text: string) => this.#alarmed(text) },
+    };
+    const system = {
+      clock: this.#clock,
+      random: () => this.#chance.float(),
+      createCalendar: plainCalendar,
+    };
+    return openInstance(options, [this.address], system, this.id);
+  }
+
+  #alarmed(text: string): void {
+    if (text.startsWith('two clusters')) this.#parts.watch.alarmed.add(this.node!.cluster);
+  }
+
+  /** Answers are late by chance, so cards overtake each other. */
+  #connect({ clusterId, nodeId, address }: TransportRequest): GuardedTransport {
+    const own = this.process.isDead ? `ended-${this.id}` : address;
+    const transport = this.#parts.wires.endOf(this.process, { clusterId, nodeId, address: own });
+    const ask = transport.ask.bind(transport);
+    const later = (run: () => void) => void this.#clock.after(this.#chance.logUniform(1, 300), run);
+    transport.ask = (to, answered) => later(() => ask(to, answer => later(() => answered(answer))));
+    this.#transport = transport;
+    return transport;
+  }
+
+  async #work(node: KontikiNode<Writes>): Promise<void> {
+    const { watch } = this.#parts;
+    const session = node.session();
+    while (!this.isStopping) {
+      await pause(this.#clock, this.#chance.below(8000));
+      const operation = ++watch.counts.operations;
+      session.propose(operation).then(
+        () => watch.wrote(operation),
+        () => {},
+      );
+      await this.#takeTurn(node).catch(() => {});
+    }
+  }
+
+  async #takeTurn(node: KontikiNode<Writes>): Promise<void> {
+    const lock = await node.lock('turn', { ttlMs: TTL_MS });
+    this.#parts.watch.granted(this.id, lock);
+    await pause(this.#clock, this.#chance.logUniform(10, 3000));
+    await lock.release();
+  }
+}

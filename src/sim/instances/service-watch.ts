@@ -1,0 +1,124 @@
+// What must hold for a service of instances, whatever its platform does.
+
+import { isHeld, type Lock } from '../../duties/locks/lock.ts';
+import type { ScheduledRun } from '../../duties/schedules/definition.ts';
+import type { NodeId } from '../../raft/types.ts';
+import type { Judge } from '../oracles/judge.ts';
+
+export const DUE_EVERY_MS = 4000;
+
+export class ServiceWatch {
+  /** `loss`: the cluster may begin anew. `split`: the source hides instances, so there may be two. */
+  excuse: 'loss' | 'split' | null = 'loss';
+  readonly counts = { operations: 0, acknowledged: 0 };
+  /** The clusters that have said that there is another one. */
+  readonly alarmed = new Set<number>();
+  readonly #judge: Judge;
+  readonly #holders = new Map<NodeId, Lock>();
+  readonly #tokens = new Set<number>();
+  #highestToken = 0;
+  #cluster = 0;
+  #acknowledged: number[] = [];
+  #lastRun: ScheduledRun | null = null;
+
+  constructor(judge: Judge) {
+    this.#judge = judge;
+  }
+
+  /** @param clusters those that have a leader now. */
+  led(clusters: ReadonlySet<number>): void {
+    if (this.excuse === 'split') return;
+    this.#judge.check(
+      'founding',
+      0,
+      clusters.size <= 1,
+      () => `${clusters.size} clusters have leaders`,
+    );
+  }
+
+  granted(node: NodeId, lock: Lock): void {
+    const { token } = lock;
+    const other = [...this.#holders].find(([, held]) => isHeld(held));
+    if (this.excuse !== 'split') {
+      this.#judge.check(
+        'holder',
+        node,
+        other === undefined,
+        () => `node ${other![0]} holds the lock as well`,
+      );
+      this.#judge.check(
+        'holder',
+        node,
+        token > this.#highestToken,
+        () => `token ${token} follows ${this.#highestToken}`,
+      );
+    }
+    this.#judge.check(
+      'holder',
+      node,
+      !this.#tokens.has(token),
+      () => `token ${token} is given twice`,
+    );
+    this.#tokens.add(token);
+    this.#highestToken = Math.max(this.#highestToken, token);
+    this.#holders.set(node, lock);
+  }
+
+  ended(node: NodeId): void {
+    this.#holders.delete(node);
+  }
+
+  wrote(operation: number): void {
+    this.counts.acknowledged += 1;
+    if (this.excuse === null) this.#acknowledged.push(operation);
+  }
+
+  ran(node: NodeId, run: ScheduledRun): void {
+    const last = this.#lastRun;
+    this.#lastRun = this.excuse === null ? run : null;
+    if (last === null || this.excuse !== null) return;
+    const stepMs = run.due.getTime() - last.due.getTime();
+    const isRight = stepMs === DUE_EVERY_MS || (stepMs === 0 && run.attempt > last.attempt);
+    this.#judge.check(
+      'due',
+      node,
+      isRight,
+      () => `${run.key}, attempt ${run.attempt}, follows ${last.key}`,
+    );
+  }
+
+  /** What a read that begins now has to see. */
+  get acknowledged(): readonly number[] {
+    return [...this.#acknowledged];
+  }
+
+  /** No instance that has the writes so far is left. */
+  forgetWrites(): void {
+    this.#acknowledged = [];
+  }
+
+  settled(cluster: number, expected: readonly number[], state: readonly number[]): void {
+    const lost = expected.filter(operation => !state.includes(operation));
+    this.#judge.check(
+      'handOver',
+      0,
+      this.excuse !== null || cluster === this.#cluster,
+      () => 'the cluster was lost',
+    );
+    this.#judge.check(
+      'handOver',
+      0,
+      lost.length === 0,
+      () => `the writes ${lost.join(', ')} are lost`,
+    );
+    this.#judge.check(
+      'once',
+      0,
+      new Set(state).size === state.length,
+      () => 'a write was applied twice',
+    );
+    if (this.excuse !== null) this.#lastRun = null;
+    this.#cluster = cluster;
+    this.excuse = null;
+  }
+}

@@ -20,6 +20,10 @@ const PARTS = {
   mutants: [tsx('mutants.ts')],
   seeds: [seeds('core', 1), seeds('kv', 1), seeds('node', 1)],
   yesterday: [node('sim.mjs', '--plan', 'yesterday', '--seeds', '1-5000', '--workers', '2')],
+  instances: [
+    node('sim.mjs', '--plan', 'instances', '--seeds', '1-2000', '--workers', '2'),
+    tsx('instances.ts'),
+  ],
   client: [tsx('client.ts')],
   snapshots: [tsx('round-trip.ts', '--etcd', 'newest')],
   audit: [tsx('audit.ts')],

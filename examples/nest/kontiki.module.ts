@@ -8,18 +8,28 @@ import {
   Module,
   type OnApplicationShutdown,
 } from '@nestjs/common';
-import { createNode, KontikiNode, type NodeOptions, type StateMachine } from 'kontiki';
+import {
+  createNode,
+  type InstanceNodeOptions,
+  KontikiNode,
+  type NodeOptions,
+  type StateMachine,
+} from 'kontiki';
 
-type Options = NodeOptions<StateMachine<never, unknown, unknown>>;
+type Machine = StateMachine<never, unknown, unknown>;
+type Options =
+  | NodeOptions<Machine>
+  | (Omit<InstanceNodeOptions<Machine>, 'machine'> & { readonly machine?: Machine });
 
 @Global()
 @Module({})
 export class KontikiModule implements OnApplicationShutdown {
-  @Inject(KontikiNode) private readonly node!: KontikiNode<Options['machine']>;
+  @Inject(KontikiNode) private readonly node!: KontikiNode<Machine>;
 
   static forRoot(options: Options): DynamicModule {
     const useFactory = async () => {
-      const node = await createNode(options);
+      // Each kind of options has an overload of its own.
+      const node = await ('instances' in options ? createNode(options) : createNode(options));
       await node.ready;
       return node;
     };

@@ -14,6 +14,8 @@ const MARKER = '<!-- From here on `npm run docs` writes this page from the sourc
 /** For each call, the interfaces of its options: a file below src, and a name. */
 const OPTIONS: Readonly<Record<string, readonly string[]>> = {
   'createNode()': ['node/open-node OpenOptions', 'node/create-node NodeOptions'],
+  'createNode() with instances': ['node/instances/options InstanceOptions'],
+  'dnsInstances()': ['replica/system-dns DnsOptions'],
   'createNode() and devCluster()': ['replica/settings Timing', 'replica/settings Settings'],
   'tcpTransport()': [
     'replica/system-transport TcpTransportOptions',

@@ -45,7 +45,9 @@ function hasSetTimes(cron: string): boolean {
 }
 
 function timesOf(cron: string, timezone: string): Times {
-  const dates = new Cron(cron, { timezone, paused: true });
+  // The tables of time zones take 8 MB once they are touched.
+  const zone = timezone === 'UTC' ? { utcOffset: 0 } : { timezone };
+  const dates = new Cron(cron, { ...zone, paused: true });
   return {
     after: time => dates.nextRun(new Date(time))?.getTime() ?? null,
     before: time => dates.previousRuns(1, new Date(time))[0]?.getTime() ?? null,

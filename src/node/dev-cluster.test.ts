@@ -233,7 +233,12 @@ describe('a node', () => {
     await inTemporaryDir(async dir => {
       const common = { id: 1, peers: { 1: '127.0.0.1:0' }, transport: tcpTransport() };
       const make = () =>
-        createNode({ ...common, machine: new Counter(), storage: fileStorage(dir) });
+        createNode({
+          ...common,
+          machine: new Counter(),
+          storage: fileStorage(dir),
+          lockWaitMs: 50,
+        });
       await using node = await make();
       expect(node.id).toBe(1);
       await expect(make()).rejects.toMatchObject({ code: 'STORAGE_LOCKED' });

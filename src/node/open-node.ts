@@ -1,7 +1,7 @@
 // One node of a cluster: opens its storage and transport, recovers, takes part. The clock and chance
 // are the caller's, so that the simulator starts its nodes exactly as createNode() does.
 
-import { wrong } from '../base/check-options.ts';
+import { checkNumber, wrong } from '../base/check-options.ts';
 import { type Clock, type Random, randomId } from '../base/clock.ts';
 import type { LogLevel } from '../base/log.ts';
 import { logTo } from '../base/log.ts';
@@ -16,6 +16,7 @@ import {
   COMPARE_MS,
   driverSettings,
   ELECTION_MS,
+  LOCK_WAIT_MS,
   peerList,
   REQUEST_TIMEOUT_MS,
   type Settings,
@@ -59,6 +60,8 @@ export interface OpenOptions<M extends AnyStateMachine> extends Settings {
    * by themselves. Default false: members.replace() on one of them does it.
    */
   readonly rejoin?: boolean;
+  /** How long to wait for a data directory that another process holds, as during `pm2 reload`. Default 10,000. */
+  readonly lockWaitMs?: number;
 }
 
 export const OPEN_OPTIONS = Object.keys({
@@ -71,6 +74,7 @@ export const OPEN_OPTIONS = Object.keys({
   clusterId: true,
   join: true,
   rejoin: true,
+  lockWaitMs: true,
   skipCommands: true,
   heartbeatMs: true,
   electionMs: true,
@@ -140,7 +144,8 @@ export async function openReplica(
   birth?: number,
 ): Promise<ReplicaParts> {
   const { id, clusterId = 1, join = false, rejoin: returns = false } = options;
-  const { requestTimeoutMs = REQUEST_TIMEOUT_MS } = options;
+  const { requestTimeoutMs = REQUEST_TIMEOUT_MS, lockWaitMs = LOCK_WAIT_MS } = options;
+  checkNumber('lockWaitMs', lockWaitMs, lockWaitMs >= 0, '0 or more');
   const peers = peerList(options.peers, id);
   const isCluster = Number.isSafeInteger(clusterId) && clusterId > 0;
   if (!isCluster) throw wrong('clusterId', clusterId, 'a whole number from 1');
@@ -149,7 +154,7 @@ export async function openReplica(
   const address = peers.find(peer => peer.id === id)!.address;
   const { trailingEntries } = driver.raft;
   const identity = { clusterId, nodeId: id, birth: birth ?? randomId(random) };
-  const store = await options.storage.open(identity, { trailingEntries, log });
+  const store = await options.storage.open(identity, { trailingEntries, log, lockWaitMs });
   return closingOnError(store, () => {
     const transport = options.transport.create({ ...store.identity, address, log });
     const place = { peers, address, join, returns, words: API_WORDS, finishesUpgrades: true };

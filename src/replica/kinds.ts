@@ -11,6 +11,8 @@ export interface StorageRequest {
   readonly log: (level: LogLevel, message: string) => void;
   /** Existing data decides the node's id, even if another id was asked for. */
   readonly isAnyNode?: boolean;
+  /** How long to wait for a directory that another node holds. Default 0. */
+  readonly lockWaitMs?: number;
 }
 
 export interface StorageKind {

@@ -44,6 +44,8 @@ const TICKS_A_HEARTBEAT = 5;
 const HEARTBEAT_MS = 100;
 export const ELECTION_MS = 1000;
 export const REQUEST_TIMEOUT_MS = 5000;
+/** Supervisors start the new process some seconds before they end the old one. */
+export const LOCK_WAIT_MS = 10_000;
 export const COMPARE_MS = 10_000;
 
 export function driverSettings(

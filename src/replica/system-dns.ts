@@ -1,6 +1,6 @@
 // Addresses from DNS, for instances and for the server's --discovery-srv.
 
-import { lookup, Resolver } from 'node:dns/promises';
+import dns, { lookup } from 'node:dns/promises';
 import { checkNames, checkNumber, wrong } from '../base/check-options.ts';
 import { formatAddress } from '../transport/address.ts';
 
@@ -8,6 +8,8 @@ export interface DnsOptions {
   /** The name servers to ask, as `ip` or `ip:port`. Default: the system's, with its search domains. */
   readonly servers?: readonly string[];
 }
+
+type Resolver = Pick<dns.Resolver, 'resolve4' | 'resolve6' | 'resolveSrv'>;
 
 const NO_RECORDS = ['ENODATA', 'ENOTFOUND'];
 
@@ -35,9 +37,10 @@ export function dnsInstances(
 }
 
 function resolverOf({ servers }: DnsOptions): Resolver {
-  const resolver = new Resolver({ timeout: 1000, tries: 2 });
+  if (servers === undefined) return dns;
+  const resolver = new dns.Resolver({ timeout: 1000, tries: 2 });
   try {
-    if (servers !== undefined) resolver.setServers(servers);
+    resolver.setServers(servers);
     return resolver;
   } catch {
     throw wrong('servers', servers, "a list like ['10.0.0.2:53']");

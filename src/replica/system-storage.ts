@@ -1,8 +1,9 @@
 // The kinds of storage that a node can be given.
 
+import { setTimeout as pause } from 'node:timers/promises';
 import { wrong } from '../base/check-options.ts';
 import type { Disk } from '../storage/disk.ts';
-import type { Identity } from '../storage/log-store.ts';
+import { type Identity, StorageError } from '../storage/log-store.ts';
 import { MemoryDisk } from '../storage/memory-disk.ts';
 import { NodeDisk } from '../storage/node-disk.ts';
 import { type FileLogStore, type LogStoreOptions, openLogStore } from '../storage/open.ts';
@@ -14,7 +15,7 @@ export { givenCluster } from '../wire/given-identity.ts';
 export function fileStorage(dir: string): StorageKind {
   if (typeof dir !== 'string' || dir === '') throw wrong('dir', dir, "a directory's path");
   const open: StorageKind['open'] = (identity, request) =>
-    openOn(new NodeDisk(dir), identity, request);
+    whenUnlocked(() => openOn(new NodeDisk(dir), identity, request), dir, request);
   return { open, recipe: dir };
 }
 
@@ -30,6 +31,27 @@ export function memoryStorage(): StorageKind {
 export function storageOn(disk: MemoryDisk): StorageKind {
   const options = { segmentBytes: 1024 * 1024 };
   return { open: (identity, request) => openOn(disk, identity, request, options) };
+}
+
+const LOCK_RETRY_MS = 200;
+
+async function whenUnlocked(
+  open: () => Promise<FileLogStore>,
+  dir: string,
+  { lockWaitMs = 0, log }: StorageRequest,
+): Promise<FileLogStore> {
+  const until = performance.now() + lockWaitMs;
+  for (let isFirst = true; ; isFirst = false) {
+    try {
+      return await open();
+    } catch (error) {
+      const isLocked = error instanceof StorageError && error.code === 'LOCKED';
+      if (!isLocked || performance.now() >= until) throw error;
+      if (isFirst)
+        log('warn', `another node holds ${dir}: waiting up to ${lockWaitMs} ms for it to end.`);
+      await pause(LOCK_RETRY_MS);
+    }
+  }
 }
 
 function openOn(

@@ -7,7 +7,7 @@ const PROGRAM = `
 import { createNode, fileStorage, tcpTransport } from 'kontiki';
 const logged = [];
 const start = dir => createNode({
-  id: 1, peers: { 1: process.argv[2] }, storage: fileStorage(dir), transport: tcpTransport(),
+  id: 1, peers: { 1: process.argv[2] }, storage: fileStorage(dir), transport: tcpTransport(), lockWaitMs: 0,
   thread: new URL('./thread.js', import.meta.url), logger: { error: text => logged.push(text) },
 });
 const first = await start('data');

@@ -36,8 +36,14 @@ test('the programs compile with the tsconfig.json of the manual', () => {
 }, 120_000);
 
 test('each program of three processes is one that another test starts', () => {
-  // test/package.long.test.ts and test/chaos/service.long.test.ts
-  const pages = ['README.md', 'docs/locks.md', 'docs/service.md', 'docs/start.md'];
+  // test/package.long.test.ts, test/instances/examples.long.test.ts and test/chaos/service.long.test.ts
+  const pages = [
+    'README.md',
+    'docs/instances.md',
+    'docs/locks.md',
+    'docs/service.md',
+    'docs/start.md',
+  ];
   expect(services.map(({ page }) => page)).toEqual(pages);
 });
 

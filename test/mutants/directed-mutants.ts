@@ -1,10 +1,11 @@
 // Bugs that need a scene of their own: random runs meet their moment too seldom. Each is planted for the
 // test that plays the scene, which has to fail then: directed-mutants.long.test.ts.
 
+import { INSTANCE_MUTANTS } from './instance-mutants.ts';
 import type { Edit } from './mutant.ts';
 import { STEPS_NOT_BACK } from './mutants.ts';
 
-interface DirectedMutant {
+export interface DirectedMutant {
   readonly name: string;
   readonly trap: string;
   readonly edits: readonly Edit[];
@@ -13,6 +14,7 @@ interface DirectedMutant {
 }
 
 export const DIRECTED_MUTANTS: readonly DirectedMutant[] = [
+  ...INSTANCE_MUTANTS,
   {
     name: 'lease-by-own-patience',
     trap: 'B38: a leader counts on its own election timeout, while others have a shorter one',

@@ -100,7 +100,6 @@ const NEEDLESS_FLAGS = {
   ),
   ...because(
     'it tunes discovery, which is off',
-    'discovery-srv-name',
     'discovery-proxy',
     'discovery-fallback',
     'discovery-dial-timeout',
@@ -162,7 +161,8 @@ const NOTHING = new Set(['']);
 const refuse = (why: string, harmless: ReadonlySet<string>, ...names: string[]) =>
   names.map(name => [name, { why, harmless }] as const);
 
-const NO_DISCOVERY = 'discovery is not supported: name all members in --initial-cluster';
+const NO_DISCOVERY =
+  'discovery is not supported: name all members in --initial-cluster, or in DNS (--discovery-srv)';
 
 export const REFUSED_FLAGS: Readonly<Record<string, RefusedFlag>> = Object.fromEntries([
   ...refuse(
@@ -192,14 +192,7 @@ export const REFUSED_FLAGS: Readonly<Record<string, RefusedFlag>> = Object.fromE
     OFF,
     'force-new-cluster',
   ),
-  ...refuse(
-    NO_DISCOVERY,
-    NOTHING,
-    'discovery',
-    'discovery-srv',
-    'discovery-token',
-    'discovery-endpoints',
-  ),
+  ...refuse(NO_DISCOVERY, NOTHING, 'discovery', 'discovery-token', 'discovery-endpoints'),
   ...refuse(
     "Node.js can't lock the database in memory: reserve memory for the service instead (MemoryMin= of systemd)",
     OFF,

@@ -138,7 +138,7 @@ describe('what would make the server less safe than it looks is refused', () => 
     ['--peer-skip-client-san-verification', 'would speak for all'],
     ['--listen-peer-urls=https://127.0.0.1:1', 'or --peer-secret-file'],
     ['--force-new-cluster', 'never forced'],
-    ['--discovery-srv=example.com', 'discovery is not supported'],
+    ['--discovery-token=abc', 'discovery is not supported'],
     ['--config-file=x.yaml', "can't read x.yaml"],
     ['--listen-client-urls=https://h:1', 'needs --cert-file and --key-file, or --auto-tls'],
     ['--listen-peer-urls=unix://s:1', 'over TCP only'],

@@ -15,6 +15,7 @@ import {
 import { hasMember, isFile, isOfEtcd, unfinishedRestore } from '../../etcd/member/data-dir.ts';
 import { openPeersWarnings } from '../../etcd/member/open-peers.ts';
 import { CliError, usageError } from '../terminal/report.ts';
+import { type Discovery, discoveryOf } from './discovery.ts';
 import { dataDirOf, type GivenSettings, givenSettings } from './given-settings.ts';
 import { booleanOf, durationOf, type GivenValue, integerOf, isOn, listOf } from './go-flags.ts';
 import { formatOf, type LogSettings, logSettings, logWarnings } from './log-settings.ts';
@@ -32,6 +33,7 @@ const RETENTION_HOURS_MAX = 87_600;
 export interface ServeSettings {
   readonly config: ServerConfig;
   readonly log: LogSettings;
+  readonly discovery: Discovery;
   /** For the log: what was given without effect. */
   readonly warnings: readonly string[];
 }
@@ -49,6 +51,7 @@ export function serveSettings(
   return {
     config,
     log,
+    discovery: discoveryOf(given),
     warnings: [
       ...systemdWarnings(env),
       ...warnings,

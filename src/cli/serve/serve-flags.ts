@@ -48,6 +48,12 @@ export const USED_FLAGS: readonly UsedFlag[] = [
     placeholder: 'N=URL,..',
     brief: 'All members of a new cluster [this one alone]',
   },
+  { name: 'discovery-srv', placeholder: 'DOMAIN', brief: 'Its SRV records name the members' },
+  {
+    name: 'discovery-srv-name',
+    placeholder: 'NAME',
+    brief: 'A suffix of the service in those records',
+  },
   {
     name: 'initial-cluster-state',
     placeholder: 'STATE',

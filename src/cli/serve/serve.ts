@@ -10,6 +10,7 @@ import { ownCommand } from '../terminal/own-command.ts';
 import { CliError, reporting } from '../terminal/report.ts';
 import { StopSignals } from '../terminal/signals.ts';
 import { styleFor } from '../terminal/style.ts';
+import { discovered } from './discovery.ts';
 import { collectSeldom } from './garbage.ts';
 import { nodeFailureReport } from './node-advice.ts';
 import { openLog } from './open-log.ts';
@@ -60,9 +61,9 @@ function logUncaught(logger: Logger): void {
   });
 }
 
-async function start({ config }: ServeSettings, logger: Logger): Promise<EtcdServer> {
+async function start({ config, discovery }: ServeSettings, logger: Logger): Promise<EtcdServer> {
   try {
-    return await EtcdServer.start(config, logger);
+    return await EtcdServer.start(await discovered(config, discovery, logger), logger);
   } catch (error) {
     // Settings were checked before, so what is left is the machine: ports, files, other servers.
     if (error instanceof ConfigError) {

@@ -11,7 +11,7 @@ import { startError } from '../../replica/driver/errors.ts';
 import type { Membership } from '../../replica/members/membership.ts';
 import type { Words } from '../../replica/members/texts.ts';
 import { Replica, type ReplicaParts } from '../../replica/replica.ts';
-import { driverSettings } from '../../replica/settings.ts';
+import { driverSettings, LOCK_WAIT_MS } from '../../replica/settings.ts';
 import { fileStorage, givenCluster } from '../../replica/system-storage.ts';
 import { tcpTransport } from '../../replica/system-transport.ts';
 import { STAMP_BYTES_MAX } from '../access/stamp.ts';
@@ -173,7 +173,7 @@ function openStore(
   if (warning !== null) log('warn', warning);
   const trailingEntries = config.snapshotCatchupEntries;
   return fileStorage(dir)
-    .open(identity, { trailingEntries, log, isAnyNode: true })
+    .open(identity, { trailingEntries, log, isAnyNode: true, lockWaitMs: LOCK_WAIT_MS })
     .catch(error => Promise.reject(startError(error)));
 }
 

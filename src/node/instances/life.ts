@@ -30,8 +30,8 @@ interface LifeHost {
 }
 
 const SEGMENT_BYTES = 256 * 1024;
-/** Three heartbeats: a follower that is silent for longer may have died, and gets no vote. */
-const SILENT_TICKS_MAX = 15;
+/** Two heartbeats: a follower that is silent for longer may have died, and gets no vote. */
+const SILENT_TICKS_MAX = 10;
 
 export class Life {
   readonly replica: Replica;
@@ -148,7 +148,7 @@ function storageFor(state: KeptState, founding: Founding | null): StorageKind {
 function withCards(keeper: Doorkeeper, host: LifeHost): Doorkeeper {
   return {
     get introduction() {
-      return { ...keeper.introduction, card: cardText(host.card()) };
+      return { card: cardText(host.card()), ...keeper.introduction };
     },
     addressesOf: peer => keeper.addressesOf(peer),
     refusal: (peer, theirs) => keeper.refusal(peer, theirs),

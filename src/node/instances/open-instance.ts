@@ -16,6 +16,8 @@ import { Source } from './source.ts';
 const LOG = { snapshotCount: 5000, trailingEntries: 1000 };
 const FOR_LATE_SOURCES = { foundersMin: 3, lostAfterMs: 30_000, quietMs: 2000 };
 const FOR_EXACT_SOURCES = { foundersMin: 1, lostAfterMs: 5000, quietMs: 200 };
+/** Fewer than between named nodes: every instance pays for them, also at rest. */
+const HEARTBEATS_AN_ELECTION = 4;
 const HAND_OVER_MS = 20_000;
 
 /** @param places the instance listens at the first one that is free. */
@@ -52,7 +54,11 @@ function partsOf<M extends AnyStateMachine>(
   const yielded = () => void give().catch(error => alarm(`onYield() threw: ${messageOf(error)}`));
   const settings = settingsOf(options, source, surroundings);
   return {
-    options: { ...LOG, ...options },
+    options: {
+      ...LOG,
+      heartbeatMs: (options.electionMs ?? ELECTION_MS) / HEARTBEATS_AN_ELECTION,
+      ...options,
+    },
     surroundings,
     settings,
     source,

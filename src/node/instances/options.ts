@@ -18,7 +18,16 @@ export interface InstanceSource {
   };
 }
 
-const OF_NAMED_NODES = ['id', 'peers', 'storage', 'clusterId', 'join', 'rejoin', 'thread'] as const;
+const OF_NAMED_NODES = [
+  'id',
+  'peers',
+  'storage',
+  'clusterId',
+  'join',
+  'rejoin',
+  'lockWaitMs',
+  'thread',
+] as const;
 
 export interface InstanceOptions<M extends AnyStateMachine>
   extends Omit<OpenOptions<M>, (typeof OF_NAMED_NODES)[number]> {

@@ -26,7 +26,7 @@ const DIAL_US = 100_000;
 export class AddressWires extends MemoryNetwork {
   readonly #wires: SimNetwork;
 
-  constructor(world: World, wires: SimNetwork) {
+  constructor(world: World, wires: SimNetwork, dialUs: number = DIAL_US) {
     super({
       schedule: run => void world.after(HANDSHAKE_US, 'notice', null, run),
       now: () => world.nowMs,
@@ -34,9 +34,9 @@ export class AddressWires extends MemoryNetwork {
     this.#wires = wires;
     const dial = () => {
       this.refresh();
-      world.after(DIAL_US, 'check', null, dial);
+      world.after(dialUs, 'check', null, dial);
     };
-    world.after(DIAL_US, 'check', null, dial);
+    world.after(dialUs, 'check', null, dial);
   }
 
   override isCut(from: NodeId, to: NodeId): boolean {

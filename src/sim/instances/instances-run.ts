@@ -1,7 +1,6 @@
 // A run of interchangeable instances: a start, then episodes (episodes.ts), with rest and an audit after each.
 // Replicas come and go here, so the oracles of single replicas don't apply; service-watch.ts has what must hold.
 
-import { AddressWires } from '../environment/address-wires.ts';
 import { SimNetwork } from '../environment/sim-network.ts';
 import { Judge } from '../oracles/judge.ts';
 import { Prng } from '../time/prng.ts';
@@ -19,6 +18,7 @@ import { EPISODES, roughStart } from './episodes.ts';
 import { Listing } from './listing.ts';
 import { Platform } from './platform.ts';
 import { ServiceWatch } from './service-watch.ts';
+import { SlowWires } from './slow-wires.ts';
 
 export function hasInstanceFaults({ classes }: Plan): boolean {
   return INSTANCE_FAULT_CLASSES.some(name => classes.includes(name));
@@ -35,7 +35,7 @@ export class InstancesRun {
     const judge = new Judge(world, options.properties ?? null);
     const network = createNetwork(world, seed, plan);
     const listing = new Listing(world, Prng.stream(seed, 'listing'));
-    const wires = new AddressWires(world, network);
+    const wires = new SlowWires(world, network);
     this.#options = options;
     this.#platform = new Platform(
       { seed, plan, world, judge, listing, wires, watch: new ServiceWatch(judge) },

@@ -6,7 +6,6 @@ import { openInstance } from '../../node/instances/open-instance.ts';
 import type { KontikiNode } from '../../node/node.ts';
 import type { TransportRequest } from '../../replica/kinds.ts';
 import type { GuardedTransport } from '../../transport/transport.ts';
-import type { AddressWires } from '../environment/address-wires.ts';
 import type { Judge } from '../oracles/judge.ts';
 import { Prng } from '../time/prng.ts';
 import { Process } from '../time/process.ts';
@@ -16,12 +15,13 @@ import type { Plan } from '../types.ts';
 import { plainCalendar } from '../workloads/plain-calendar.ts';
 import { LAG_MS_MAX, type Listing } from './listing.ts';
 import { DUE_EVERY_MS, type ServiceWatch } from './service-watch.ts';
+import type { SlowWires } from './slow-wires.ts';
 
 export interface PodParts {
   readonly seed: number;
   readonly plan: Plan;
   readonly world: World;
-  readonly wires: AddressWires;
+  readonly wires: SlowWires;
   readonly listing: Listing;
   readonly judge: Judge;
   readonly watch: ServiceWatch;
@@ -65,7 +65,8 @@ export class Pod {
     // Nothing counts the node's promises here, so the world looks for them after each event.
     this.process.requests = 1;
     this.#clock = new SimClock(this.process, 0);
-    const failed = (error: unknown) => parts.judge.fail('A-53', this.id, messageOf(error));
+    const failed = (error: unknown) =>
+      this.process.isDead || parts.judge.fail('A-53', this.id, messageOf(error));
     this.#clock.after(this.#chance.below(500), () => void this.#live().catch(failed));
   }
 
@@ -127,6 +128,13 @@ export class Pod {
     const ask = transport.ask.bind(transport);
     const later = (run: () => void) => void this.#clock.after(this.#chance.logUniform(1, 300), run);
     transport.ask = (to, answered) => later(() => ask(to, answer => later(() => answered(answer))));
+    // Connections end with their transport: no link may lead on to the replica of the next birth.
+    const close = transport.close.bind(transport);
+    transport.close = () => {
+      const closed = close();
+      this.#parts.wires.refreshNow();
+      return closed;
+    };
     this.#transport = transport;
     return transport;
   }

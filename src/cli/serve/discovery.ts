@@ -1,0 +1,78 @@
+// --discovery-srv: the SRV records of a domain take the place of --initial-cluster.
+
+import { lookup } from 'node:dns/promises';
+import { messageOf } from '../../base/errors.ts';
+import { ConfigError, parseUrl, type ServerConfig } from '../../etcd/member/config.ts';
+import { hasMember } from '../../etcd/member/data-dir.ts';
+import type { Logger } from '../../etcd/member/logger.ts';
+import { dnsInstances } from '../../replica/system-dns.ts';
+import { usageError } from '../terminal/report.ts';
+import type { Given } from './serve-flags.ts';
+
+/** The name to look up for each scheme; null without --discovery-srv. */
+export type Discovery = Readonly<Record<'https' | 'http', string>> | null;
+
+export function discoveryOf(given: Given): Discovery {
+  const domain = given.get('discovery-srv');
+  if (!domain?.text) return null;
+  if (given.get('initial-cluster')?.text) {
+    throw usageError(
+      `${domain.source} and --initial-cluster both name the members: leave one out.`,
+    );
+  }
+  const name = given.get('discovery-srv-name')?.text;
+  const rest = `${name ? `-${name}` : ''}._tcp.${domain.text}`;
+  return { https: `_etcd-server-ssl${rest}`, http: `_etcd-server${rest}` };
+}
+
+/** A member with data knows the others, and starts whatever DNS says. A new one throws a ConfigError. */
+export async function discovered(
+  config: ServerConfig,
+  discovery: Discovery,
+  logger: Logger,
+): Promise<ServerConfig> {
+  if (discovery === null) return config;
+  try {
+    const found = await withMembers(config, await urlsIn(discovery));
+    logger.info('found the members in DNS', { members: found.initialCluster });
+    return found;
+  } catch (error) {
+    const text = `--discovery-srv: ${messageOf(error)}`;
+    if (!hasMember(config.dataDir)) throw new ConfigError(text);
+    logger.warn(text);
+    return config;
+  }
+}
+
+async function urlsIn(discovery: NonNullable<Discovery>): Promise<string[]> {
+  const lists = Object.entries(discovery).map(async ([scheme, name]) => {
+    return (await dnsInstances(name)()).map(address => `${scheme}://${address}`);
+  });
+  const urls = new Set((await Promise.all(lists)).flat());
+  if (urls.size === 0)
+    throw new Error(`${discovery.https} and ${discovery.http} have no SRV records`);
+  return [...urls].sort();
+}
+
+/** Ids are made from URLs, so a member calls itself as DNS does. The others say their names when they have started. */
+async function withMembers(config: ServerConfig, urls: readonly string[]): Promise<ServerConfig> {
+  const own = await ownUrl(urls, config.initialAdvertisePeerUrls);
+  const members = urls.map(url => `${url === own ? config.name : url.split('//')[1]}=${url}`);
+  return { ...config, initialCluster: members.join(), initialAdvertisePeerUrls: [own] };
+}
+
+async function ownUrl(urls: readonly string[], advertised: readonly string[]): Promise<string> {
+  const same = urls.find(url => advertised.includes(url));
+  if (same !== undefined) return same;
+  const own = (await Promise.all(advertised.map(placesOf))).flat();
+  for (const url of urls) if ((await placesOf(url)).some(place => own.includes(place))) return url;
+  throw new Error(
+    `--initial-advertise-peer-urls (${advertised.join(', ')}) is none of ${urls.join(', ')}`,
+  );
+}
+
+async function placesOf(url: string): Promise<string[]> {
+  const { host, port } = parseUrl('discovery-srv', url);
+  const found = await lookup(host, { all: true }).catch(() => []);
+  return found.map(({ address }) => `${url.split(':')[0]} ${address} ${port}`);
+}

@@ -1,0 +1,208 @@
+// The rules of founding, step by step: cores that hear each other only when a scene says so.
+
+import { expect, test } from 'vitest';
+import { AddressBook } from '../address-book.ts';
+import { NO_COPY, parseCard } from './card.ts';
+import { InstanceCore } from './core.ts';
+import type { Effect, Facts } from './io.ts';
+
+const SETTINGS = { zone: '', since: 0, votersMax: 3, foundersMin: 3 };
+const TIMES = { quietMs: 0, patienceMs: 4000, silentMs: 5000, lostAfterMs: 30_000 };
+const WALL = 1_800_000_000_000;
+
+class Actor {
+  readonly core: InstanceCore;
+  readonly effects: Effect[] = [];
+  facts: Facts = {
+    now: 0,
+    wall: WALL,
+    page: new AddressBook().newest,
+    founded: 0,
+    isLed: false,
+    copy: NO_COPY,
+    followers: null,
+  };
+
+  constructor(address: string, list: string, name = '') {
+    const id = address.charCodeAt(0);
+    const random = () => id / 256 + this.facts.now / 1e9;
+    this.core = new InstanceCore({ ...SETTINGS, ...TIMES, name, id, address, random });
+    this.sees(list);
+  }
+
+  get card() {
+    return this.core.card;
+  }
+
+  get founding() {
+    return this.effects.find(effect => effect.kind === 'found')?.founding;
+  }
+
+  sees(list: string): void {
+    this.core.step({ kind: 'listed', addresses: [...list] });
+    this.pass(1);
+  }
+
+  hears(...others: Pick<Actor, 'card'>[]): void {
+    for (const { card } of others) this.core.step({ kind: 'heard', card });
+    this.pass(1);
+  }
+
+  pass(ms: number, stepMs = 500): void {
+    for (let left = ms; left > 0; left -= stepMs) {
+      this.facts = { ...this.facts, now: this.facts.now + Math.min(left, stepMs) };
+      this.core.step({ kind: 'tick', facts: this.facts });
+      this.effects.push(...this.core.ready());
+    }
+  }
+}
+
+function actors(list: string, who = list) {
+  return [...who].map(address => new Actor(address, list)) as [Actor, Actor, Actor, Actor];
+}
+
+/** Returns the addresses of those that have founded. */
+function talk(all: readonly Actor[], rounds = 5): string {
+  for (let i = 0; i < rounds; i++) for (const one of all) one.hears(...all);
+  return all.flatMap(({ founding, card }) => (founding ? card.address : [])).join('');
+}
+
+/** `a` has proposed to found with the voters a, b and c. */
+function proposed(list = 'abcd') {
+  const all = actors(list);
+  all[0].hears(...all);
+  expect(all[0].card.proposes).toBe(true);
+  return all;
+}
+
+test('the first on the list founds, with a log that begins at the time', () => {
+  const all = actors('abcd');
+  expect(talk(all)).toBe('a');
+  expect(all[0].founding).toMatchObject({ index: WALL * 1000, voters: { size: 3 } });
+});
+
+test('the newest state founds, above all known tokens although its clock is behind', () => {
+  const all = actors('abc');
+  all[1].facts = { ...all[1].facts, copy: { index: 5, token: WALL * 2000 } };
+  all[2].facts = { ...all[2].facts, copy: { index: 9, token: 9 } };
+  for (const one of all) one.pass(1);
+  expect(talk(all)).toBe('c');
+  expect(all[2].founding!.index).toBeGreaterThan(WALL * 2000);
+});
+
+test.each([
+  ['tooFew', 'ab', 'ab'],
+  ['noAnswer', 'abcd', 'abc'],
+  ['unlisted', 'bcd', 'a'],
+])('nobody founds while the list is %s', (code, list, who) => {
+  const all = actors(list, who);
+  expect(talk(all)).toBe('');
+  expect(all[0].core.wait?.code).toBe(code);
+});
+
+test('an instance that hears of a cluster enters it', () => {
+  const [a, b, c] = actors('abc');
+  const bonds = [{ cluster: 7, halves: [[{ id: 1, birth: 1, address: 'z' }]] }];
+  c.hears({ card: { ...new Actor('z', '').card, pledge: 7, founded: 1, bonds } });
+  expect(talk([a, b, c])).toBe('');
+  expect(c.card.pledge).toBe(7);
+});
+
+test('two services behind one name found a cluster each', () => {
+  const all = [...'abcdef'].map((address, i) => new Actor(address, 'abcdef', `service ${i % 2}`));
+  expect(talk(all)).toBe('ab');
+  expect([...all[1]!.founding!.voters.values()].map(({ address }) => address)).toEqual([...'bdf']);
+});
+
+test('the promises of a majority are not enough', () => {
+  const [a, b, c, d] = proposed();
+  expect(talk([a, b, c])).toBe('');
+  expect(talk([a, d])).toBe('a');
+});
+
+test('an instance with another list promises nothing', () => {
+  const all = proposed();
+  all[3].sees('abcde');
+  expect(talk(all)).toBe('');
+});
+
+test('no promise times out while its voters are listed', () => {
+  const [a, , , d] = proposed();
+  d.hears(a);
+  d.pass(100_000);
+  d.sees('def');
+  expect(talk([d, ...actors('def', 'ef')])).toBe('');
+  expect(d.core.wait).toEqual({ code: 'voters', addresses: [...'abc'] });
+});
+
+test('voters count as dead once they were unlisted for long, which a pause does not prove', () => {
+  const [a, , , d] = proposed();
+  d.hears(a);
+  d.sees('def');
+  d.pass(100_000, 100_000);
+  d.pass(20_000);
+  expect(d.card.bonds).toHaveLength(1);
+  d.pass(10_000);
+  expect(talk([d, ...actors('def', 'ef')])).toBe('d');
+});
+
+test('an empty list says nothing about the voters', () => {
+  const [a, , , d] = proposed();
+  d.hears(a);
+  d.sees('');
+  d.pass(100_000);
+  expect(d.card.bonds).toHaveLength(1);
+});
+
+test('a promise ends when its founder calls it off, and not by an older card', () => {
+  const [a, b, c] = actors('abc');
+  const older = a.card;
+  a.hears(b, c);
+  b.hears(a);
+  b.hears({ card: older });
+  expect(b.card.pledge).toBe(a.card.pledge);
+  a.pass(4000);
+  b.hears(a);
+  expect(b.card).toMatchObject({ pledge: 0, bonds: [], birth: 1 });
+});
+
+test('a promise ends when most voters have refused for good, also those that were never asked', () => {
+  const [a, b, c, d] = proposed();
+  d.hears(a);
+  d.pass(5000);
+  talk([b, d]);
+  expect([b.card.birth, d.card.bonds.length]).toEqual([2, 1]);
+  b.hears(a);
+  expect(b.card.pledge).toBe(0);
+  talk([c, d]);
+  expect(d.card.bonds).toEqual([]);
+});
+
+test('a member yields only to a cluster that has proved its leader', () => {
+  const all = actors('abc');
+  const [a] = all;
+  talk(all);
+  const { cluster, index, voters: members } = a.founding!;
+  const config = { ...a.facts.page.config, voters: [...members.keys()] };
+  a.facts = {
+    ...a.facts,
+    founded: index,
+    isLed: true,
+    page: { ...a.facts.page, cluster, members, config },
+  };
+  const bonds = [{ cluster: 7, halves: [[{ id: 1, birth: 1, address: 'z' }]] }];
+  const card = { ...new Actor('z', '').card, pledge: 7, founded: index - 1, bonds };
+  a.hears({ card });
+  expect(a.effects).toContainEqual({ kind: 'alarm', rival: card, isOlder: true });
+  expect(a.card.pledge).toBe(cluster);
+  a.hears({ card: { ...card, serial: 9, outlives: [cluster] } });
+  expect(a.card).toMatchObject({ pledge: 7, birth: 2 });
+});
+
+test('a card is read back, with fields of later releases, and broken ones are dropped', () => {
+  const { card } = proposed()[0];
+  const changed = (more: object) => parseCard(JSON.stringify({ ...card, ...more }));
+  expect(changed({ later: 1 })).toMatchObject(card);
+  const broken = [{ bonds: [] }, { bonds: [{}] }, { id: -1 }, { list: 'a' }, { copy: null }];
+  expect([...broken.map(changed), ...['', 'null', '{'].map(parseCard)].filter(Boolean)).toEqual([]);
+});

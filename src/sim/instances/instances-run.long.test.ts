@@ -1,0 +1,23 @@
+import { expect, test } from 'vitest';
+import { NAMED_PLANS } from '../faults/named-plans.ts';
+import { failureReport } from '../report.ts';
+import { simulate } from '../run.ts';
+import { INSTANCE_FAULT_CLASSES } from '../types.ts';
+
+const plan = NAMED_PLANS['instances']!('core');
+
+test('instances stay one cluster through all that a platform does', async () => {
+  const seen: string[] = [];
+  for (let seed = 1; seed <= 16; seed++) {
+    const result = await simulate({ seed, plan });
+    expect(result.ok, failureReport(result)).toBe(true);
+    seen.push(...Object.keys({ ...result.stats.faults, ...result.stats.checks }));
+  }
+  const checks = ['founding', 'handOver', 'settles', 'holder', 'due', 'once'];
+  expect(seen).toEqual(expect.arrayContaining([...INSTANCE_FAULT_CLASSES, ...checks]));
+}, 180_000);
+
+test('a seed of instances gives the same run twice', async () => {
+  const first = await simulate({ seed: 3, plan });
+  expect((await simulate({ seed: 3, plan })).hash).toBe(first.hash);
+}, 60_000);

@@ -1,0 +1,32 @@
+// Links that come up and go down a moment after their cause, all together. With a dozen instances, a look at every
+// link after each change would take most of a run's time.
+
+import { AddressWires } from '../environment/address-wires.ts';
+import type { SimNetwork } from '../environment/sim-network.ts';
+import type { World } from '../time/world.ts';
+
+const HANDSHAKE_US = 40_000;
+const REDIAL_US = 1_000_000;
+
+export class SlowWires extends AddressWires {
+  readonly #world: World;
+  #isDue = false;
+
+  constructor(world: World, network: SimNetwork) {
+    super(world, network, REDIAL_US);
+    this.#world = world;
+  }
+
+  refreshNow(): void {
+    super.refresh();
+  }
+
+  override refresh(): void {
+    if (this.#isDue) return;
+    this.#isDue = true;
+    this.#world.after(HANDSHAKE_US, 'check', null, () => {
+      this.#isDue = false;
+      super.refresh();
+    });
+  }
+}

@@ -1,0 +1,47 @@
+import { readFileSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { expect, test } from 'vitest';
+import { parseAllDocuments } from 'yaml';
+import { samplesOf } from '../docs/pages.ts';
+import { Sandbox } from '../programs/sandbox.ts';
+import { freePorts } from '../support/process-ports.ts';
+
+const PATIENT = { timeout: 60_000 };
+const CRON = '* * * * * *';
+
+test('the job of the manual runs once on five copies, and goes on until the last one ends', async () => {
+  await using sandbox = new Sandbox();
+  sandbox.write('job.mjs', samplesOf('docs/instances.md', 'js')[0]!.text);
+  const copies = [...'abcde'].map(name => sandbox.start('job.mjs', [name]));
+  const output = () => copies.map(copy => copy.output).join('');
+  await expect.poll(output, PATIENT).toContain('one of 5');
+  await Promise.all(copies.slice(1).map(copy => copy.kill('SIGINT')));
+  await expect.poll(() => copies[0]!.output, PATIENT).toMatch(/on a, one of 1\n$/);
+  await copies[0]!.kill('SIGINT');
+  await Promise.all(copies.map(copy => copy.ended()));
+  const keys = output().match(/invoices@\S+/g)!;
+  expect(keys).toEqual([...new Set(keys)]);
+  expect(copies.map(({ log }) => log).join('')).toBe('');
+}, 180_000);
+
+test('the Fastify server runs its job, answers the probe of its Deployment, and ends in order', async () => {
+  await using sandbox = new Sandbox();
+  const [port] = await freePorts(1);
+  const env = { CRON, PORT: `${port}`, SECRET: 'the secret of this test' };
+  const server = sandbox.start(resolve('examples/instances/server.mjs'), [], env);
+  await server.says('making invoices@');
+  const [, deployment] = parseAllDocuments(
+    readFileSync('examples/instances/deployment.yaml', 'utf8'),
+  );
+  const { path } = deployment!.toJS().spec.template.spec.containers[0].readinessProbe.httpGet;
+  expect((await fetch(`http://127.0.0.1:${port}${path}`)).status).toBe(200);
+  await server.kill('SIGTERM');
+  await server.ended();
+}, 120_000);
+
+test('the NestJS application runs its job', async () => {
+  await using sandbox = new Sandbox();
+  const env = { CRON, TSX_TSCONFIG_PATH: resolve('examples/nest/tsconfig.json') };
+  const app = sandbox.start(resolve('examples/nest/job.ts'), [], env);
+  await expect.poll(() => app.output + app.log, PATIENT).toContain('making invoices@');
+}, 120_000);

@@ -1,0 +1,36 @@
+// Says what this process costs at rest: with a folder as an instance, without one as it is.
+
+import { existsSync, readFileSync } from 'node:fs';
+import { setTimeout as pause } from 'node:timers/promises';
+
+const [folder] = process.argv.slice(2);
+const SECONDS = 20;
+let node = null;
+if (folder) {
+  const { createNode, localInstances, tcpTransport } = await import('kontiki');
+  const transport = tcpTransport({ secret: 'the secret of this test' });
+  node = await createNode({ instances: localInstances(folder), transport });
+  node.schedule('nightly', { cron: '0 3 * * *' }, () => {});
+  await node.ready;
+}
+await pause(SECONDS * 1000);
+const before = process.cpuUsage();
+await pause(SECONDS * 1000);
+const { user, system } = process.cpuUsage(before);
+const votes = node?.instances.find(({ id }) => id === node.id).votes;
+const percentOfCore = Number(((user + system) / SECONDS / 1e4).toFixed(2));
+// The resident size includes pages of Node.js itself, which all processes share.
+const status = existsSync('/proc/self/status') ? readFileSync('/proc/self/status', 'utf8') : '';
+const privateMB = Math.round(Number(/RssAnon:\s*(\d+)/.exec(status)?.[1]) * 1024e-6);
+console.log(
+  JSON.stringify({
+    votes,
+    leads: node?.isLeader,
+    percentOfCore,
+    privateMB,
+    rssMB: Math.round(process.memoryUsage.rss() / 1e6),
+  }),
+);
+// The others are still measuring.
+await pause(5000);
+await node?.close();

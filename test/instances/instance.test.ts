@@ -1,0 +1,179 @@
+import { expect, onTestFinished, test } from 'vitest';
+import { systemCalendar } from '../../src/duties/system-calendar.ts';
+import { MemoryNetwork, memoryTransport } from '../../src/node/index.ts';
+import { openInstance } from '../../src/node/instances/open-instance.ts';
+import type { InstanceOptions } from '../../src/node/instances/options.ts';
+import type { KontikiNode } from '../../src/node/node.ts';
+import { seededRandom, VirtualClock } from '../support/virtual-clock.ts';
+
+class Sum {
+  value = 0;
+  apply = (amount: number) => (this.value += amount);
+  snapshot = () => this.value;
+  restore = (value: number) => void (this.value = value);
+}
+
+type Node = KontikiNode<Sum>;
+
+class Service {
+  readonly clock = new VirtualClock(1_800_000_000_000);
+  readonly network = new MemoryNetwork({
+    schedule: run => this.clock.endOfTurn(run),
+    encode: true,
+  });
+  readonly listed = new Set<string>();
+  #count = 0;
+
+  async start(
+    count: number,
+    more: Partial<InstanceOptions<Sum>> = {},
+  ): Promise<[Node, Node, ...Node[]]> {
+    const nodes = await this.done(
+      Promise.all(Array.from({ length: count }, () => this.open(more))),
+    );
+    await this.done(Promise.all(nodes.map(({ ready }) => ready)));
+    await this.clock.advance(500);
+    return nodes as [Node, Node];
+  }
+
+  async open(more: Partial<InstanceOptions<Sum>>): Promise<Node> {
+    const address = `host${++this.#count}:1`;
+    this.listed.add(address);
+    const options = {
+      instances: () => [...this.listed],
+      transport: memoryTransport(this.network),
+      machine: new Sum(),
+      heartbeatMs: 250,
+      lostAfterMs: 6000,
+    };
+    const system = {
+      clock: this.clock,
+      random: seededRandom(this.#count),
+      createCalendar: systemCalendar,
+    };
+    const node = await openInstance({ ...options, ...more }, [address], system);
+    void node.closed.then(() => this.listed.delete(address));
+    onTestFinished(() => this.done(node.kill()));
+    return node;
+  }
+
+  async done<T>(work: Promise<T>): Promise<T> {
+    let isDone = false;
+    void Promise.allSettled([work]).then(() => void (isDone = true));
+    await this.clock.until(() => isDone, 60_000);
+    return work;
+  }
+}
+
+const votes = (node: Node) => node.instances.find(({ id }) => id === node.id)!.votes;
+
+test('every call works on an instance without a vote, which has links to voters only', async () => {
+  const service = new Service();
+  const nodes = await service.start(5, { voters: 3, zone: 'north' });
+  const node = nodes.find(one => !votes(one))!;
+  const calls = async () => [
+    await node.propose(1),
+    await node.session().propose(2),
+    await node.read(({ value }) => value),
+    await node
+      .map('m')
+      .set('k', 4)
+      .then(() => nodes[0].map('m').get('k')),
+    await node.elect('e', lock => node.propose(2, { lock })),
+    await new Promise(resolve =>
+      node.schedule('s', { cron: '* * * * * *' }, run => resolve(run.attempt)),
+    ),
+  ];
+  expect(await service.done(calls())).toEqual([1, 3, 3, 4, 5, 1]);
+  expect(node.report().links).toHaveLength(3);
+  expect(node.instances[0]).toMatchObject({ zone: 'north', since: new Date(1_800_000_000_000) });
+  await expect(node.members.remove(node.id)).rejects.toThrow('choose their members themselves');
+});
+
+test('all voters close at once, and the last waits for an instance that is starting', async () => {
+  const service = new Service();
+  const old = await service.start(3);
+  await service.done(old[0].propose(7));
+  service.listed.add('host4:1');
+  const closed = Promise.all(old.map(node => node.close()));
+  await service.clock.advance(5000);
+  const [heir] = await service.start(1);
+  await service.done(closed);
+  expect(await service.done(heir.propose(1))).toBe(8);
+  await expect(old[0].propose(1)).rejects.toMatchObject({ code: 'STOPPED' });
+});
+
+test('close() ends after handOverMs when no heir comes', async () => {
+  const service = new Service();
+  const warnings: string[] = [];
+  const [node] = await service.start(1, {
+    foundersMin: 1,
+    handOverMs: 3000,
+    logger: { warn: text => warnings.push(text) },
+  });
+  service.listed.add('never:1');
+  await service.clock.advance(1500);
+  await service.done(node.close());
+  expect(warnings).toEqual([expect.stringContaining('within 3000 ms')]);
+});
+
+test('a survivor of a total loss brings its state; its holder is told, and its waiter goes on', async () => {
+  const service = new Service();
+  const [survivor, ...others] = await service.start(3);
+  await service.done(survivor.propose(7));
+  const held = await service.done(survivor.lock('a', { ttlMs: 600_000 }));
+  const next = survivor.lock('a', { waitMs: Number.POSITIVE_INFINITY });
+  await service.done(Promise.all(others.map(node => node.kill())));
+  const [fresh] = await service.start(2);
+  expect(held.signal.reason).toMatchObject({ code: 'LOCK_LOST' });
+  await service.done(held.release());
+  expect((await service.done(next)).token).toBeGreaterThan(held.token);
+  expect(await service.done(fresh.read(({ value }) => value))).toBe(7);
+});
+
+test('two clusters that meet both say so, end their locks, and go on as the older with higher tokens', async () => {
+  const service = new Service();
+  const heard: unknown[] = [];
+  let isApart = true;
+  const sideOf = (own: string) => ({
+    instances: () => (isApart ? [own] : [...service.listed]),
+    foundersMin: 1,
+    logger: { error: (text: string) => heard.push(`${own} ${text.slice(0, 12)}`) },
+    onYield: ({ value }: Sum) => void heard.push(value),
+  });
+  const [older] = await service.start(1, sideOf('host1:1'));
+  const [younger] = await service.start(1, sideOf('host2:1'));
+  await service.done(Promise.all([older.propose(1), younger.propose(2)]));
+  const locks = await service.done(Promise.all([older.lock('a'), younger.lock('a')]));
+  isApart = false;
+  await service.clock.until(() => locks.every(({ signal }) => signal.aborted));
+  expect(heard).toEqual(
+    expect.arrayContaining(['host1:1 two clusters', 'host2:1 two clusters', 2]),
+  );
+  expect((await service.done(younger.lock('a'))).token).toBeGreaterThan(locks[1].token);
+  expect(await service.done(younger.read(({ value }) => value))).toBe(1);
+});
+
+test('an instance that was cut off until it was removed comes back by itself', async () => {
+  const service = new Service();
+  const [one, away] = await service.start(4);
+  service.network.isolate(away.id);
+  await service.clock.until(() => one.instances.length === 3);
+  await service.done(one.propose(5));
+  service.network.healAll();
+  expect(await service.done(away.session().propose(1))).toBe(6);
+});
+
+test.each([
+  ['throws', () => Promise.reject(new Error('no name server')), 'no name server'],
+  ['hangs', () => new Promise<never>(() => {}), 'no answer in time'],
+  ['gives hosts without ports', () => ['host1'], "no list of 'host:port'"],
+  ['lists too few', () => ['host1:1'], 'needs 3 instances (foundersMin)'],
+])('an instance whose source %s stays up and says so', async (_, instances, text) => {
+  const service = new Service();
+  const node = await service.done(service.open({ instances }));
+  await service.clock.advance(11_000);
+  expect(node.health()).toMatchObject({ isLive: true, problem: expect.stringContaining(text) });
+  await service.done(node.close());
+  await expect(node.ready).rejects.toThrow(text);
+});

@@ -4,7 +4,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 
 const [folder] = process.argv.slice(2);
-const SECONDS = 20;
+const SECONDS = 60;
 let node = null;
 if (folder) {
   const { createNode, localInstances, tcpTransport } = await import('kontiki');

@@ -40,7 +40,8 @@ export async function discovered(
     const text = `--discovery-srv: ${messageOf(error)}`;
     if (!hasMember(config.dataDir)) throw new ConfigError(text);
     logger.warn(text);
-    return config;
+    // The member stays where its cluster knows it.
+    return { ...config, initialAdvertisePeerUrls: [] };
   }
 }
 

@@ -74,8 +74,9 @@ export class Journal {
 
   /** A holder that writes after its successor was a second holder. */
   #judgeLock() {
-    const tokens = this.#lines('holds', 'held').map(({ token }) => token);
-    const turns = this.#lines('holds').length;
+    const lines = this.#lines('holds', 'held');
+    const tokens = lines.map(({ token }) => token);
+    const turns = lines.filter(({ what }) => what === 'holds').length;
     assert.ok(turns > 0);
     assert.deepEqual(
       tokens,

@@ -44,7 +44,10 @@ export interface Facts {
 
 export interface Follower {
   readonly id: NodeId;
+  /** Counted from the election of this leader at the earliest. */
   readonly silentMs: number;
+  /** For how long its link has been down, also before that election. */
+  readonly unlinkedMs: number;
   /** It is connected, and has nearly all of the log. */
   readonly isCaughtUp: boolean;
 }

@@ -86,7 +86,7 @@ function nextVoters({ settings, isLeaving }: Self, seats: readonly Seat[]): Plac
   const present = seats.filter(({ votes }) => votes);
   const staying = seats.filter(({ goes }) => !goes);
   const able = staying.filter(seat =>
-    seat.votes ? seat.silentMs < settings.silentMs : seat.isCaughtUp,
+    seat.votes ? Math.max(seat.silentMs, seat.unlinkedMs) < settings.silentMs : seat.isCaughtUp,
   );
   if (isLeaving && able.some(seat => seat.votes && seat.isCaughtUp)) return present;
   const count = voterCount(able.length + 1, settings.votersMax);

@@ -10,7 +10,7 @@ import type { StorageKind } from '../../replica/kinds.ts';
 import { Replica, type ReplicaParts } from '../../replica/replica.ts';
 import { MemoryDisk } from '../../storage/memory-disk.ts';
 import { openLogStore } from '../../storage/open.ts';
-import type { Doorkeeper } from '../../transport/transport.ts';
+import type { Doorkeeper, PeerLink } from '../../transport/transport.ts';
 import type { Introduction } from '../../wire/introduction.ts';
 import { type Log, openReplica, type ReplicaOptions, type Surroundings } from '../open-node.ts';
 import { type KeptState, type StateView, viewOf, writeFounding } from './kept-state.ts';
@@ -101,16 +101,16 @@ export class Life {
     });
   }
 
+  #unlinkedMs(link: PeerLink | undefined): number {
+    return link === undefined || link.state === 'connected'
+      ? 0
+      : this.#parts.clock.now() - link.since;
+  }
+
   #followers(): Follower[] | null {
     const { driver, transport } = this.#parts;
-    const {
-      id: self,
-      config,
-      configIndex,
-      appliedIndex,
-      last,
-      progress,
-    } = this.replica.driver.report().raft;
+    const { raft, links } = this.replica.driver.report();
+    const { id: self, config, configIndex, appliedIndex, last, progress } = raft;
     if (isJoint(config) || configIndex > appliedIndex) return null;
     const enough = last.index - driver.raft.promoteLagMax;
     return progress
@@ -118,6 +118,7 @@ export class Life {
       .map(({ id, matchIndex, ticksSinceContact }) => ({
         id,
         silentMs: ticksSinceContact * driver.tickMs,
+        unlinkedMs: this.#unlinkedMs(links.find(link => link.id === id)),
         isCaughtUp:
           matchIndex >= enough && ticksSinceContact <= SILENT_TICKS_MAX && transport.isUp(id),
       }));

@@ -26,7 +26,7 @@ import { lastingDriver } from './lasting-driver.ts';
 import { lastingMembership } from './lasting-membership.ts';
 import { Life, type LifeParts } from './life.ts';
 import type { Source } from './source.ts';
-import { alarmText, RESTARTS, rivalText, waitText } from './texts.ts';
+import { alarmText, placeText, RESTARTS, rivalText, waitText } from './texts.ts';
 
 export interface InstanceParts extends LifeParts {
   readonly settings: Omit<InstanceSettings, 'address'>;
@@ -54,6 +54,7 @@ export class Instance implements NodeReplica {
   #switching: Promise<void> | null = Promise.resolve();
   #next: { readonly at: number; readonly timer: Timer } | null = null;
   #remindAt: number;
+  #toldPlace = '';
   #end: { readonly error: KontikiError | null } | null = null;
   #settleReady!: { resolve(): void; reject(error: KontikiError): void };
   #closed!: (error: KontikiError | null) => void;
@@ -197,6 +198,13 @@ export class Instance implements NodeReplica {
     const isListed = this.#life.replica.membership.page().members.has(this.driver.id);
     if (this.#core.card.founded !== 0 && isListed) this.#settleReady.resolve();
     this.#remind();
+    if (isListed) this.#tellOfPlace();
+  }
+
+  #tellOfPlace(): void {
+    const text = placeText(this.#life.replica.membership.page(), this.driver.id);
+    if (text !== this.#toldPlace) this.#parts.log('info', text);
+    this.#toldPlace = text;
   }
 
   #remind(): void {

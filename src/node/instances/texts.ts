@@ -1,5 +1,6 @@
 // What an instance tells its operator.
 
+import type { Page } from '../../members/address-book.ts';
 import type { Card } from '../../members/instances/card.ts';
 import type { InstanceSettings, RestartReason, Wait } from '../../members/instances/io.ts';
 import { unreachable } from '../../raft/assert.ts';
@@ -10,6 +11,11 @@ export const RESTARTS: Readonly<Record<RestartReason, string>> = {
   lost: 'the cluster has lost most of its voters, and with them perhaps its last writes',
   yielded: 'the cluster yields to another one, and its writes are lost',
 };
+
+export function placeText({ cluster, members, config: { voters } }: Page, id: number): string {
+  const role = voters.includes(id) ? 'votes' : 'does not vote';
+  return `cluster ${cluster}: ${voters.length} of ${members.size} instances vote; this one, node ${id}, ${role}.`;
+}
 
 export function rivalText({ address }: Card): string {
   return `two clusters of this service run, and a lock may have a holder in each: ${address} is in the other one`;

@@ -63,10 +63,17 @@ export class Replicas implements OperatorHands {
     sink: ProposalSink,
   ): void {
     const { membership } = this.#replicas.get(incarnation!)!;
-    membership.change(this.#installations.withAddresses(changes)).then(
-      config => sink.applied(config, 0, 0),
-      error => sink.failed(error),
-    );
+    const { process } = incarnation!;
+    // The world runs a process's promises only while it counts a request: the change would stall otherwise.
+    process.requests += 1;
+    process.stir();
+    membership
+      .change(this.#installations.withAddresses(changes))
+      .finally(() => process.requests--)
+      .then(
+        config => sink.applied(config, 0, 0),
+        error => sink.failed(error),
+      );
   }
 
   transferLeadership({ driver }: Member, to: NodeId, sink: ReadSink): void {

@@ -273,6 +273,18 @@ describe('a member on its way', () => {
     expect(await add(3)).toBe(1);
   });
 
+  test('stays a learner until it is added with a vote', async () => {
+    await cluster.found(1, 2, 3);
+    await cluster.start(4, { join: true });
+    await cluster.clock.advance(300);
+    const { members } = cluster.node(1);
+    for (const votes of [false, true]) {
+      await cluster.run(members.add(4, { votes }));
+      expect(members.list().at(-1)).toMatchObject({ id: 4, votes });
+    }
+    await expect(cluster.run(members.add(4))).rejects.toThrow('is a member already');
+  });
+
   test('may come later when that is said', async () => {
     await cluster.found(1, 2, 3);
     const added = cluster.node(1).members.add(4, { address: 'host-4:1', force: true });

@@ -83,15 +83,19 @@ export class Members {
       .sort((a, b) => a.id - b.id);
   }
 
-  /** The node gets the log as a learner, and votes once it has caught up. */
+  /** The node gets the log as a learner, and votes once it has caught up. A learner gets a vote this way too. */
   async add(id: NodeId, options: AddOptions = {}): Promise<void> {
     checkId('id', id);
     checkNames(options, ['address', 'votes', 'force', 'signal']);
     const { address, votes = true, force = false, signal } = options;
     if (force && address === undefined) throw invalid('with `force`, add() needs the address.');
-    const residence = force ? { address: address!, birth: 0 } : await this.#host.visit(id, address);
+    const { config, members } = this.#host.page();
+    const learner = votes && config.learners.includes(id) ? members.get(id) : undefined;
+    const residence = force
+      ? { address: address!, birth: 0 }
+      : await this.#host.visit(id, address ?? learner?.address);
     await this.edit(() => {
-      if (isMember(this.#host.page().config, id)) {
+      if (isMember(this.#host.page().config, id) && learner?.birth !== residence.birth) {
         throw invalid(`node ${id} is a member already. If it has lost its data: replace(${id}).`);
       }
       return { wishes: new Map([[id, { ...residence, votes }]]) };

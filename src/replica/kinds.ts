@@ -30,6 +30,8 @@ export interface TransportRequest {
   readonly nodeId: NodeId;
   /** Where the other nodes reach this one. */
   readonly address: string;
+  /** How often an idle link is tested; the transport's own choice when left out. */
+  readonly pingMs?: number;
   /** How log lines call a node; its id when left out. */
   readonly nameOf?: (node: NodeId) => string;
   readonly log: (level: LogLevel, message: string) => void;

@@ -66,7 +66,7 @@ export function tcpLinks(options: TcpTransportOptions, more: Partial<TcpOptions>
   const sockets = socketsFor(options, problem => tell(problem));
   return {
     recipe: options,
-    create({ clusterId, nodeId, address, log, nameOf = String }) {
+    create({ clusterId, nodeId, address, log, pingMs, nameOf = String }) {
       tell = problem => log('warn', problem);
       const listen = options.listen ?? address;
       if (isOpen(options) && !isLoopback(hostOf(listen))) log('warn', openText(listen));
@@ -77,6 +77,7 @@ export function tcpLinks(options: TcpTransportOptions, more: Partial<TcpOptions>
         nameOf,
         sockets,
         log: linkLog(log),
+        ...(pingMs !== undefined && { limits: { pingIntervalMs: pingMs } }),
         ...more,
       });
     },

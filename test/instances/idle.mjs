@@ -32,5 +32,5 @@ console.log(
   }),
 );
 // The others are still measuring.
-await pause(5000);
+await pause(15_000);
 await node?.close();

@@ -6,7 +6,7 @@ import type { Facts, Follower, Founding } from '../../members/instances/io.ts';
 import { isJoint } from '../../raft/quorum.ts';
 import { NO_NODE } from '../../raft/types.ts';
 import type { DriverEvents } from '../../replica/driver/driver-types.ts';
-import type { StorageKind } from '../../replica/kinds.ts';
+import type { StorageKind, TransportKind } from '../../replica/kinds.ts';
 import { Replica, type ReplicaParts } from '../../replica/replica.ts';
 import { MemoryDisk } from '../../storage/memory-disk.ts';
 import { openLogStore } from '../../storage/open.ts';
@@ -29,6 +29,8 @@ interface LifeHost {
   removed(): void;
 }
 
+/** Pings are much of what an instance does at rest. A leader notices silence by its heartbeats. */
+const PING_MS = 2000;
 const SEGMENT_BYTES = 256 * 1024;
 /** Two heartbeats: a follower that is silent for longer may have died, and gets no vote. */
 const SILENT_TICKS_MAX = 10;
@@ -52,7 +54,15 @@ export class Life {
       join: true,
       storage: storageFor(machine, founding),
     };
-    const parts = await openReplica({ ...options, ...place }, surroundings, quieted(log), birth);
+    const transport: TransportKind = {
+      create: request => options.transport.create({ ...request, pingMs: PING_MS }),
+    };
+    const parts = await openReplica(
+      { ...options, ...place, transport },
+      surroundings,
+      quieted(log),
+      birth,
+    );
     const owner = { door: (keeper: Doorkeeper) => withCards(keeper, host), removed: host.removed };
     return new Life({ ...parts, owner }, machine, host);
   }
@@ -62,7 +72,14 @@ export class Life {
     this.#host = host;
     this.#state = state;
     this.#view = viewOf(state);
-    this.replica = new Replica(parts, this.#view, host.events);
+    // An instance without a vote calls no election, so its ticks need not be on time.
+    const dozes = () =>
+      this.replica.membership.page().config.learners.includes(parts.driver.raft.id);
+    this.replica = new Replica(
+      { ...parts, driver: { ...parts.driver, dozes } },
+      this.#view,
+      host.events,
+    );
   }
 
   get facts(): Facts {

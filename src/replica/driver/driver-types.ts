@@ -138,6 +138,8 @@ export interface DriverWords {
 export interface DriverOptions {
   readonly raft: RaftConfig;
   readonly tickMs: number;
+  /** While this is true the node wakes for every third tick only, and steps the three together. */
+  readonly dozes?: () => boolean;
   readonly clock: Clock;
   readonly store: LogStore;
   readonly transport: Transport;

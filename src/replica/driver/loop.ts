@@ -348,7 +348,8 @@ export class Loop implements TransportEvents {
     const now = clock.now();
     try {
       this.#ticks.catchUp(now);
-      this.#tickTimer = clock.after(this.#ticks.untilNext(now), this.#runTick);
+      const dozes = this.#options.dozes?.() ?? false;
+      this.#tickTimer = clock.after(this.#ticks.untilNext(now, dozes), this.#runTick);
       this.#intake.tick();
       if (now - this.#sweptAt >= SWEEP_MS) this.#sweep(now);
       if (this.#hasWork()) this.#schedule();

@@ -51,8 +51,9 @@ export class Ticks {
     return this.#skipped;
   }
 
-  untilNext(now: number): number {
-    return Math.max(this.#tickedAt + this.#tickMs - now, 0);
+  untilNext(now: number, dozes = false): number {
+    const ticks = dozes ? TICKS_AT_ONCE_MAX : 1;
+    return Math.max(this.#tickedAt + ticks * this.#tickMs - now, 0);
   }
 
   /** Steps the ticks that are due, a few at the most; the rest is told as missed. */

@@ -10,7 +10,7 @@ import { GrpcChannel } from '../src/grpc/channel.ts';
 import { addUser, b64, type Door, must, signedIn } from '../test/support/json-calls.ts';
 import { ProcessCluster } from '../test/support/processes.ts';
 
-const [CLIENTS, CONNECTIONS, KEYS, RANGES, WARM_UPS] = [256, 8, 10_000, 20, 2];
+const [CLIENTS, CONNECTIONS, KEYS, RANGES, WARM_UPS] = [256, 8, 10_000, 20, 4];
 const text = (otherwise: string) => ({ type: 'string', default: otherwise }) as const;
 const { values } = parseArgs({
   options: { pairs: text('15'), calls: text('30000'), members: text('3'), before: text('') },

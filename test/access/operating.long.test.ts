@@ -3,6 +3,7 @@
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
+import { commandsIn, samplesOf } from '../docs/pages.ts';
 import { hasEtcd } from '../support/differential/has-etcd.ts';
 import { addUser, ask, b64, type Door, must } from '../support/json-calls.ts';
 import { Etcdctl, hasEtcdctl } from '../support/process-etcdctl.ts';
@@ -54,15 +55,8 @@ test.runIf(hasEtcdctl() && hasEtcd())(
   'users and roles go to etcd and come back, with passwords of both',
   async () => {
     await using first = await ProcessCluster.start({ size: 1, flags: QUICK });
-    const setUp = [
-      'user add root:secret',
-      'user add app:pässword',
-      'role add app',
-      'role grant-permission app readwrite app/ --prefix',
-      'user grant-role app app',
-      'auth enable',
-    ];
-    for (const line of setUp) await new Etcdctl(...first.endpoints).ok(line.split(' '));
+    const setUp = commandsIn(samplesOf('docs/permissions.md', 'sh'));
+    for (const line of setUp) await new Etcdctl(...first.endpoints).ok(line.split(' ').slice(1));
     await using etcd = await moved(first, 'etcd');
     await new Etcdctl(...etcd.endpoints).ok([ROOT, 'user', 'add', 'late:comer']);
     await using last = await moved(etcd, 'kontiki');

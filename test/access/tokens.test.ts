@@ -79,10 +79,14 @@ test('a simple token lasts while it is used, and only in its cluster', async () 
     await userOf(tokens, token),
     await userOf(tokensOf('--auth-token=simple', 'other'), token),
   ]).toEqual(['app', undefined]);
-  const refusals = [9, 9, 9, 11, 0].map(seconds => {
-    vi.advanceTimersByTime(seconds * 1000);
-    return tokens.refusalOf(tokens.passOf(token)!);
-  });
+  expect(
+    await userOf(tokens, token.replace(/^\w+/, Buffer.from('root').toString('base64url'))),
+  ).toBeUndefined();
+  const refusals: unknown[] = [];
+  for (const seconds of [9, 9, 9, 11, 0]) {
+    await vi.advanceTimersByTimeAsync(seconds * 1000);
+    refusals.push(tokens.refusalOf(tokens.passOf(token)!));
+  }
   expect(refusals).toEqual([
     null,
     null,

@@ -8,9 +8,14 @@ export const PAGES = ['.', 'docs'].flatMap(folder => {
 });
 
 /** Their samples need an etcd or damaged data, and are run by the tests of their subject. */
-export const WITH_OWN_TESTS = ['backup', 'client', 'divergence', 'etcd', 'from-etcd3'].map(
-  name => `docs/${name}.md`,
-);
+export const WITH_OWN_TESTS = [
+  'backup',
+  'client',
+  'divergence',
+  'etcd',
+  'from-etcd3',
+  'permissions',
+].map(name => `docs/${name}.md`);
 
 export interface Sample {
   readonly page: string;

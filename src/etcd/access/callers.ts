@@ -18,10 +18,12 @@ const MEMBER_STAMP = encodeStamp({ ...UNSTAMPED, isMember: true });
 
 /** Made once for the calls of a connection that have one token. */
 interface Identity extends Stamp {
-  readonly token: string | undefined;
+  token: string | undefined;
   readonly pass: Pass | undefined;
   readonly stamp: Uint8Array;
   sessions: SessionNames | null;
+  /** Good while `settings` are those of the accounts. */
+  known: { readonly rights: Rights; readonly settings: AccountSettings } | null;
 }
 
 /** The `state` of a call that was let in while permissions were on. */
@@ -121,13 +123,10 @@ export class Callers {
   }
 
   #refusalOf({ identity, need, request }: Admission): ErrorStatus | null {
-    return refusalOf(
-      this.accounts.rightsOf(identity.user),
-      identity.signedAt,
-      need,
-      request,
-      this.#parts.kv.view,
-    );
+    const { settings } = this.accounts;
+    if (identity.known?.settings !== settings)
+      identity.known = { settings, rights: this.accounts.rightsOf(identity.user) };
+    return refusalOf(identity.known.rights, identity.signedAt, need, request, this.#parts.kv.view);
   }
 
   #identityOf(call: ServerCall): Identity {
@@ -137,7 +136,11 @@ export class Callers {
   #identify(call: ServerCall): Identity {
     const token = tokenOf(call);
     const last = this.#identities.get(call.connection);
-    if (last !== undefined && last.token === token) return last;
+    if (last !== undefined && last.token === token) {
+      // The very same string is compared at once, an equal one letter by letter.
+      last.token = token;
+      return last;
+    }
     const identity = this.#newIdentity(call, token);
     if (token === undefined || identity.pass !== undefined)
       this.#identities.set(call.connection, identity);
@@ -151,6 +154,17 @@ export class Callers {
     const name = isCertified ? call.connection.commonName : (pass?.user ?? '');
     const user = Buffer.byteLength(name) > NAME_BYTES_MAX ? '' : name;
     const stamp = { user, signedAt: pass?.signedAt ?? 0, address: call.peer, isMember: false };
-    return { ...stamp, token, pass, stamp: encodeStamp(stamp), sessions: null };
+    const { signedAt, address, isMember } = stamp;
+    return {
+      user,
+      signedAt,
+      address,
+      isMember,
+      token,
+      pass,
+      stamp: encodeStamp(stamp),
+      sessions: null,
+      known: null,
+    };
   }
 }

@@ -122,3 +122,17 @@ test('merged ranges allow a range, or a lease, exactly when they allow each of i
     { numRuns: 2000 },
   );
 });
+
+test.each([0, 1, 127, 128, 20_000])(
+  'a second key behind a value of %i bytes is the one that counts',
+  length => {
+    const own = command({ user: 'app' }, CommandTag.PUT, 'PutRequest', {
+      key,
+      value: btoa('v'.repeat(length)),
+    });
+    expect(applied(own, Uint8Array.of(...own, 10, 1, 120))).toMatchObject([
+      { revision: 2 },
+      etcdErrors.permissionDenied,
+    ]);
+  },
+);

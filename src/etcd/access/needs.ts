@@ -23,14 +23,22 @@ import type { Rights } from './rights.ts';
 /** Asked only for callers without the role root. Throws a ProtoError for a malformed request. */
 export type Need = (rights: Rights, request: Uint8Array, view: View) => boolean;
 
+const [KEY_TAG, VALUE_TAG, KEY_START] = [0x0a, 0x12, 2];
+
 export const needs = {
   user: () => true,
   root: () => false,
   range(rights, request) {
+    const end = keyEnd(request);
+    if (end === request.length) return rights.read.hasAt(request, KEY_START, end);
     const { key, rangeEnd } = decodeRangeRequest(request);
     return rights.read.has(key, rangeEnd);
   },
-  put: (rights, request, view) => mayPut(rights, decodePutRequest(request), view),
+  put(rights, request, view) {
+    const end = keyEnd(request);
+    if (end > 0 && isLastValue(request, end)) return rights.write.hasAt(request, KEY_START, end);
+    return mayPut(rights, decodePutRequest(request), view);
+  },
   deleteRange: (rights, request) => mayDelete(rights, decodeDeleteRangeRequest(request)),
   /** The answer tells how long the value is. */
   append(rights, request) {
@@ -84,6 +92,20 @@ export function mayWatch(
   { key, rangeEnd }: { key: Uint8Array; rangeEnd: Uint8Array },
 ): boolean {
   return read.has(key.length === 0 ? Uint8Array.of(0) : key, rangeEnd);
+}
+
+/** Most requests are a short key and at most a value, and are checked where they lie. -1 for others. */
+function keyEnd(request: Uint8Array): number {
+  return request[0] === KEY_TAG && request[1]! < 0x80 ? KEY_START + request[1]! : -1;
+}
+
+/** Whether all from `at` on is one value: a field behind it could name another key, or a lease. */
+function isLastValue(request: Uint8Array, at: number): boolean {
+  if (at + 2 >= request.length || request[at] !== VALUE_TAG) return false;
+  const low = request[at + 1]!;
+  if (low < 0x80) return at + 2 + low === request.length;
+  const high = request[at + 2]!;
+  return high < 0x80 && at + 3 + (low & 0x7f) + (high << 7) === request.length;
 }
 
 /** A key on the lease of others would keep them from renewing it. */

@@ -38,6 +38,11 @@ class KeyRanges {
     return range !== null && (rangeEnd.length === 0 || reaches(range, rangeBound(key, rangeEnd)));
   }
 
+  /** The same for a key that lies inside of other bytes. */
+  hasAt(bytes: Uint8Array, start: number, end: number): boolean {
+    return this.#around(bytes, start, end) !== null;
+  }
+
   /** Looks at one key of the lease for each range, however many keys it has. */
   hasKeysOf(lease: bigint, view: View): boolean {
     if (lease === 0n || this.#around(EMPTY)?.to === null) return true;
@@ -51,17 +56,24 @@ class KeyRanges {
     return true;
   }
 
-  #around(key: Uint8Array): Range | null {
+  #around(bytes: Uint8Array, start = 0, end = bytes.length): Range | null {
     let low = 0;
     for (let high = this.#ranges.length; low < high; ) {
       const middle = (low + high) >> 1;
-      if (compareBytes(this.#ranges[middle]!.from, key) <= 0) low = middle + 1;
+      if (!isAbove(this.#ranges[middle]!.from, bytes, start, end)) low = middle + 1;
       else high = middle;
     }
     if (low === 0) return null;
     const range = this.#ranges[low - 1]!;
-    return range.to === null || compareBytes(key, range.to) < 0 ? range : null;
+    return range.to === null || isAbove(range.to, bytes, start, end) ? range : null;
   }
+}
+
+function isAbove(bound: Uint8Array, bytes: Uint8Array, start: number, end: number): boolean {
+  const length = Math.min(bound.length, end - start);
+  for (let i = 0; i < length; i++)
+    if (bound[i] !== bytes[start + i]) return bound[i]! > bytes[start + i]!;
+  return bound.length > length;
 }
 
 function reaches({ to }: Range, end: Uint8Array | null): boolean {

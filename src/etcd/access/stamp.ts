@@ -4,7 +4,7 @@
 
 import { ProtoReader } from '../../api/proto-reader.ts';
 import { type ProtoWriter, toBytes } from '../../api/proto-writer.ts';
-import { EMPTY } from '../../kv/bytes.ts';
+import { copyOf, EMPTY } from '../../kv/bytes.ts';
 
 export const STAMP_TAG = 0x81;
 /** Members of older formats can't apply stamps, changes of users and roles, or alarms. */
@@ -25,6 +25,8 @@ export interface Stamp {
 
 export const UNSTAMPED: Readonly<Stamp> = { user: '', signedAt: 0, address: '', isMember: false };
 
+const RECENT_SLOTS = 4096;
+const recent = new Array<{ bytes: Uint8Array; stamp: Stamp } | undefined>(RECENT_SLOTS);
 const reader = new ProtoReader(EMPTY);
 
 export function encodeStamp(stamp: Stamp): Uint8Array {
@@ -44,7 +46,25 @@ export function stampLength(data: Uint8Array): number {
   return HEAD_BYTES + ((data[1]! << 8) | data[2]!);
 }
 
-export function decodeStamp(data: Uint8Array): Stamp {
+/** The commands of a connection have the same stamp, so the recent ones are kept by a hash of their bytes. */
+export function decodeStamp(data: Uint8Array): Readonly<Stamp> {
+  const length = stampLength(data);
+  let slot = 0;
+  for (let i = 0; i < length; i++) slot = (31 * slot + data[i]!) & (RECENT_SLOTS - 1);
+  let known = recent[slot];
+  if (known === undefined || !beginsWith(data, known.bytes)) {
+    known = { bytes: copyOf(data.subarray(0, length)), stamp: decodeFields(data) };
+    recent[slot] = known;
+  }
+  return known.stamp;
+}
+
+function beginsWith(data: Uint8Array, bytes: Uint8Array): boolean {
+  for (let i = 0; i < bytes.length; i++) if (data[i] !== bytes[i]) return false;
+  return true;
+}
+
+function decodeFields(data: Uint8Array): Stamp {
   const stamp = { ...UNSTAMPED };
   reader.reset(data.subarray(HEAD_BYTES, stampLength(data)));
   for (let field = reader.next(); field !== 0; field = reader.next()) {

@@ -1,9 +1,10 @@
 // Tokens of both kinds are signed, so a sign-in writes nothing to the log and every member can check it.
 // A simple token is signed with the secret of the cluster, and lasts at a member while it is used there.
 
-import { type ErrorStatus, EtcdError, etcdErrors, kontikiErrors } from '../../api/errors.ts';
+import { type ErrorStatus, etcdErrors } from '../../api/errors.ts';
 import type { TokenConfig } from '../member/config.ts';
 import type { Accounts } from './accounts.ts';
+import { jwtOf, readJwt, readSimpleToken, simpleToken } from './token-formats.ts';
 
 /** Beyond so many the oldest token is forgotten, and checked anew if it comes again. */
 const KNOWN_MAX = 50_000;
@@ -24,6 +25,7 @@ export interface Pass extends Claims {
 export class Tokens {
   readonly #config: TokenConfig;
   readonly #accounts: Accounts;
+  #nowMs = 0;
   readonly #known = new Map<string, Pass>();
   /** Thousands of calls may come with one new token. */
   readonly #checking = new Map<string, Promise<void>>();
@@ -35,14 +37,14 @@ export class Tokens {
 
   async issue({ user, signedAt }: Claims): Promise<string> {
     const { jwt, ttlMs } = this.#config;
-    const key = jwt === null ? Buffer.from(this.#accounts.settings.secret) : jwt.signingKey;
-    if (key === null) throw new EtcdError(kontikiErrors.verifiesOnly);
-    const { SignJWT } = await import('jose/jwt/sign');
-    const exp = Math.ceil((Date.now() + ttlMs) / 1000);
-    const header = { alg: this.#algorithm, typ: 'JWT' };
-    return new SignJWT({ username: user, revision: signedAt, exp })
-      .setProtectedHeader(header)
-      .sign(key);
+    const payload = {
+      username: user,
+      revision: signedAt,
+      exp: Math.ceil((Date.now() + ttlMs) / 1000),
+    };
+    return jwt === null
+      ? simpleToken(payload, this.#accounts.settings.secret)
+      : jwtOf(payload, jwt);
   }
 
   /** Undefined until check() has found its signature good. */
@@ -61,7 +63,7 @@ export class Tokens {
   /** Counts as a use of the token. */
   refusalOf(pass: Pass): ErrorStatus | null {
     const { revision, secret } = this.#accounts.settings;
-    const now = Date.now();
+    const now = this.#now();
     if (now >= pass.endsAtMs) return etcdErrors.invalidAuthToken;
     if (this.#config.jwt !== null)
       return pass.signedAt < revision ? etcdErrors.authOldRevision : null;
@@ -69,21 +71,23 @@ export class Tokens {
     return pass.secret === secret ? null : etcdErrors.invalidAuthToken;
   }
 
-  get #algorithm(): string {
-    return this.#config.jwt?.algorithm ?? 'HS256';
+  /** Calls that arrive together share one look at the clock. */
+  #now(): number {
+    if (this.#nowMs !== 0) return this.#nowMs;
+    queueMicrotask(() => {
+      this.#nowMs = 0;
+    });
+    this.#nowMs = Date.now();
+    return this.#nowMs;
   }
 
   async #verify(token: string): Promise<void> {
-    const { jwtVerify } = await import('jose/jwt/verify');
-    const { secret } = this.#accounts.settings;
-    if (this.#config.jwt === null && secret === '') return;
-    const key = this.#config.jwt?.verifyingKey ?? Buffer.from(secret);
-    const options = { algorithms: [this.#algorithm] };
-    const verified = await jwtVerify(token.replace(/^Bearer /, ''), key, options).catch(() => null);
-    const { username: user, revision, exp = Infinity } = verified?.payload ?? {};
-    if (typeof user !== 'string' || typeof revision !== 'number' || revision < 1) return;
+    const [{ jwt }, { secret }] = [this.#config, this.#accounts.settings];
+    const bare = token.replace(/^Bearer /, '');
+    const payload = jwt === null ? readSimpleToken(bare, secret) : await readJwt(bare, jwt);
+    if (payload === null || payload.exp * 1000 <= Date.now()) return;
     if (this.#known.size === KNOWN_MAX) this.#known.delete(this.#known.keys().next().value!);
-    const signedAt = Math.min(Math.floor(revision), Number.MAX_SAFE_INTEGER);
+    const { username: user, revision: signedAt, exp } = payload;
     this.#known.set(token, { user, signedAt, endsAtMs: exp * 1000, secret });
   }
 }

@@ -1,0 +1,57 @@
+// How a token says its claims. A simple token is short, because a client may send it whole with each call:
+//
+//     user (base64url) . revision (base 36) . end in seconds (base 36) . 132 bits of their HMAC-SHA256
+
+import { createHmac, timingSafeEqual } from 'node:crypto';
+import { EtcdError, kontikiErrors } from '../../api/errors.ts';
+import type { JwtKeys } from '../member/config.ts';
+
+const SIGNATURE_CHARS = 22;
+
+/** With the names that etcd's JWTs have. */
+export type Payload = {
+  readonly username: string;
+  readonly revision: number;
+  readonly exp: number;
+};
+
+export function simpleToken({ username, revision, exp }: Payload, secret: string): string {
+  const body = [
+    Buffer.from(username).toString('base64url'),
+    revision.toString(36),
+    exp.toString(36),
+  ].join('.');
+  const signature = createHmac('sha256', secret).update(`token ${body}`).digest('base64url');
+  return `${body}.${signature.slice(0, SIGNATURE_CHARS)}`;
+}
+
+/** Null unless this secret has signed it. */
+export function readSimpleToken(token: string, secret: string): Payload | null {
+  const [user = '', ...numbers] = token.split('.', 3);
+  const [revision = 0, exp = 0] = numbers.map(text => Number.parseInt(text, 36));
+  const payload = { username: Buffer.from(user, 'base64url').toString(), revision, exp };
+  const [given, right] = [Buffer.from(token), Buffer.from(simpleToken(payload, secret))];
+  return secret !== '' && given.length === right.length && timingSafeEqual(given, right)
+    ? payload
+    : null;
+}
+
+export async function jwtOf(payload: Payload, { algorithm, signingKey }: JwtKeys): Promise<string> {
+  if (signingKey === null) throw new EtcdError(kontikiErrors.verifiesOnly);
+  const { SignJWT } = await import('jose/jwt/sign');
+  return new SignJWT(payload).setProtectedHeader({ alg: algorithm, typ: 'JWT' }).sign(signingKey);
+}
+
+/** Null unless it is signed with this key and method. Another program may have issued it. */
+export async function readJwt(
+  token: string,
+  { algorithm, verifyingKey }: JwtKeys,
+): Promise<Payload | null> {
+  const { jwtVerify } = await import('jose/jwt/verify');
+  const verified = await jwtVerify(token, verifyingKey, { algorithms: [algorithm] }).catch(
+    () => null,
+  );
+  const { username, revision, exp = Infinity } = verified?.payload ?? {};
+  if (typeof username !== 'string' || typeof revision !== 'number' || revision < 1) return null;
+  return { username, revision: Math.min(Math.floor(revision), Number.MAX_SAFE_INTEGER), exp };
+}

@@ -61,6 +61,8 @@ export class LastAddresses {
     const dialed = links.map(({ address }) => address);
     const known = new Set([node.ownAddress, ...dialed]);
     for (const peer of node.settings.peers) if (!known.has(peer.address)) node.ask(peer);
+    // A wiped member refuses its link, and can't ask a leader that has moved for its place.
+    if (node.facts.isLeader) for (const link of links) if (link.state === 'refused') node.ask(link);
     // Two members whose disks were swapped each dial their own address. A third member has the new addresses.
     if (!dialed.includes(node.ownAddress)) return;
     for (const link of links) if (link.state === 'connected') node.ask(link);

@@ -1,16 +1,19 @@
-// How a node learns that it was removed: from its own log, or from a peer that turns it away. A process that was paused
-// hears the oldest news first and may have been added again since, so it listens for a moment before it believes a peer.
+// How a node learns that it was removed: from its own log, or from a peer that turns it away. A node that catches up or
+// was paused gets the oldest news first and may have been added again since, so it listens for a moment before it ends.
 
 import type { LogIndex } from '../raft/types.ts';
 import type { Introduction } from '../wire/introduction.ts';
 import type { Context } from './context.ts';
 
-const LISTEN_MS = 250;
+/** A leader that has applied its own removal also needs this time, to tell its followers of the commit. */
+const LISTEN_MS = { log: 300, peer: 250 };
+
+type Source = keyof typeof LISTEN_MS;
 
 type State =
   | { readonly kind: 'stays' }
-  /** A peer says that the configuration at this index is without this replica. */
-  | { readonly kind: 'listens'; readonly index: LogIndex }
+  /** The configuration at this index is without this replica. */
+  | { readonly kind: 'listens'; readonly index: LogIndex; readonly by: Source }
   | { readonly kind: 'removed' };
 
 export class Removal {
@@ -30,20 +33,20 @@ export class Removal {
   checkLog(): void {
     const node = this.#node;
     const isListed = node.isListedIn(node.book.committed) || node.isListedIn(node.book.newest);
-    if (this.wasListed && !isListed) this.#remove('log');
+    if (this.wasListed && !isListed) this.#listen(node.book.committed.index, 'log');
   }
 
   heard(index: LogIndex): void {
-    if (this.#state.kind !== 'stays') return;
-    this.#state = { kind: 'listens', index };
-    this.#node.emit({ kind: 'setTimer', timer: 'removal', ms: LISTEN_MS });
+    if (this.#state.kind === 'stays') this.#listen(index, 'peer');
   }
 
   /** The time to listen is over. `reported` is the newest configuration of a peer, if the own log lacks it. */
   decide(reported: Introduction | null): void {
     if (this.#state.kind !== 'listens') return;
-    if (this.#isAddedAfter(this.#state.index, reported)) this.#state = { kind: 'stays' };
-    else this.#remove('peer');
+    const { index, by } = this.#state;
+    const stays = this.#isAddedAfter(index, reported);
+    this.#state = { kind: stays ? 'stays' : 'removed' };
+    if (!stays) this.#node.emit({ kind: 'removed', by });
   }
 
   #isAddedAfter(index: LogIndex, reported: Introduction | null): boolean {
@@ -52,8 +55,9 @@ export class Removal {
     return reported !== null && reported.index > index && this.#node.isListedBy(reported);
   }
 
-  #remove(by: 'log' | 'peer'): void {
-    if (this.#state.kind !== 'removed') this.#node.emit({ kind: 'removed', by });
-    this.#state = { kind: 'removed' };
+  #listen(index: LogIndex, by: Source): void {
+    if (this.#state.kind === 'removed') return;
+    this.#state = { kind: 'listens', index, by };
+    this.#node.emit({ kind: 'setTimer', timer: 'removal', ms: LISTEN_MS[by] });
   }
 }

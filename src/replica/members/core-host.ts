@@ -35,8 +35,6 @@ export interface MembershipParts extends MembersSettings {
   readonly owner?: { door(keeper: Doorkeeper): Doorkeeper; removed(): void };
 }
 
-/** A leader that has applied its own removal runs this much longer, to tell its followers of the commit. */
-const FAREWELL_MS = 300;
 const FOREIGN_STATE =
   'the state beside this log is of another cluster. Put back its own, or remove it where other members run: ' +
   'they send theirs.';
@@ -115,7 +113,7 @@ export class CoreHost implements Doorkeeper {
         return log(...noticeText(effect.notice, id, words));
       case 'removed':
         if (owner !== undefined) return owner.removed();
-        return this.#endAsRemoved(effect.by === 'log' ? FAREWELL_MS : 0);
+        return this.#endAsRemoved();
       case 'foreignState':
         return driver.fail(new KontikiError('STORAGE_MISMATCH', 'not-applied', FOREIGN_STATE));
       default:
@@ -149,10 +147,10 @@ export class CoreHost implements Doorkeeper {
     store.keepHeir(recovery).catch((error: Error) => log('error', `${text}: ${error.message}`));
   }
 
-  #endAsRemoved(afterMs: number): void {
+  #endAsRemoved(): void {
     const { id, clock, driver, words } = this.#parts;
     const text = `${words.nameOf(id)} was removed from its cluster, and has ended. ${words.afterRemoval}`;
     this.#onRemoved();
-    clock.after(afterMs, () => driver.fail(new KontikiError('REMOVED', 'unknown', text)));
+    clock.after(0, () => driver.fail(new KontikiError('REMOVED', 'unknown', text)));
   }
 }

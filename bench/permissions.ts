@@ -66,12 +66,16 @@ function quantile(numbers: readonly number[], share: number): string {
   return numbers.toSorted((a, b) => a - b)[Math.floor(share * numbers.length)]!.toFixed(2);
 }
 
-async function compare(route: string, sides: readonly Side[]): Promise<string> {
-  const { path, request } = ROUTES.get(route)!;
+function requestsFor(route: string): Uint8Array[] {
+  const { request } = ROUTES.get(route)!;
   const value = b64('v'.repeat(256));
-  const requests = Array.from({ length: KEYS }, (_, i) =>
+  return Array.from({ length: KEYS }, (_, i) =>
     fromJson(request, JSON.stringify({ key: b64(`app${i % RANGES}/${i}`), value })),
   );
+}
+
+async function compare(route: string, sides: readonly Side[]): Promise<string> {
+  const [{ path }, requests] = [ROUTES.get(route)!, requestsFor(route)];
   const times: number[][] = [[], []];
   for (let pair = 0; pair < WARM_UPS + pairs; pair++)
     for (const i of pair % 2 ? [0, 1] : [1, 0])
@@ -91,4 +95,7 @@ const sides = [await sideOf(open, false), await sideOf(other, !values.before)];
 console.log(
   `${values.before ? 'The other build, then this one' : 'Permissions off, then on'}; medians of ${pairs} pairs`,
 );
-for (const route of ['kv/put', 'kv/range']) console.log(await compare(route, sides));
+// Reads come first: after many writes members hash their stores, each cluster at another time.
+for (const side of sides)
+  await microsecondsACall(side, ROUTES.get('kv/put')!.path, requestsFor('kv/put'));
+for (const route of ['kv/range', 'kv/put']) console.log(await compare(route, sides));

@@ -26,3 +26,17 @@ test.each([
     expect([await answers, given]).toEqual([[true, false, true], kinds]);
   },
 );
+
+test('a slow answer fails the renewal of a short claim, not that of a long one in the same entry', async () => {
+  const clock = new VirtualClock();
+  const give = (_: unknown, { timeoutMs }: { timeoutMs: number }) =>
+    new Promise((resolve, reject) => {
+      clock.after(500, () => resolve([]));
+      clock.after(timeoutMs, () => reject(new Error('late')));
+    });
+  const renewals = new Renewals({ clock, give: give as Give, isUpgraded: () => true });
+  const claims = [60_000, 60_000, 1000].map((ttlMs, token) => ({ token, ttlMs }) as LockClaim);
+  const answers = Promise.all(claims.map(claim => renewals.renew(claim).catch(() => 'late')));
+  await clock.advance(1000);
+  expect(await answers).toEqual([true, true, 'late']);
+});

@@ -1,6 +1,7 @@
 // Renews the claims of a node together, so that a thousand locks at rest cost the log about as much as ten.
 
 import type { Clock, Timer } from '../../base/clock.ts';
+import { KontikiError } from '../../base/errors.ts';
 import type { Give } from '../host.ts';
 import { RENEWALS } from './claim.ts';
 import type { LockClaim } from './lock-claim.ts';
@@ -70,7 +71,8 @@ export class Renewals {
 
   async #renewMany(batch: readonly Waiting[]): Promise<void> {
     const order = { do: 'renewMany', tokens: batch.map(({ claim }) => claim.token) } as const;
-    const timeoutMs = Math.min(...batch.map(({ claim }) => claim.ttlMs)) / RENEWALS;
+    const timeoutMs = Math.max(...batch.map(patienceMs));
+    const timers = batch.filter(one => patienceMs(one) < timeoutMs).map(one => this.#limit(one));
     try {
       const ended = new Set(
         await this.#parts.give<number[]>({ kind: 'lock', order }, { timeoutMs }),
@@ -79,5 +81,17 @@ export class Renewals {
     } catch (error) {
       for (const { reject } of batch) reject(error);
     }
+    for (const timer of timers) timer.cancel();
   }
+
+  /** A short claim has to try again early. A long one in the same entry must not fail with it. */
+  #limit(waiting: Waiting): Timer {
+    return this.#parts.clock.after(patienceMs(waiting), () =>
+      waiting.reject(new KontikiError('TIMEOUT', 'unknown', 'a renewal was not answered in time.')),
+    );
+  }
+}
+
+function patienceMs({ claim }: Waiting): number {
+  return claim.ttlMs / RENEWALS;
 }

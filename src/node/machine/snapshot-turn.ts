@@ -2,7 +2,8 @@
 // If that pause comes near an election timeout, the nodes take turns by a lock, and a leader hands over before its
 // turn: the cluster always has a leader and a majority that answers.
 
-import { type Clock, pause } from '../../base/clock.ts';
+import { onAbort } from '../../base/abort.ts';
+import { type Clock, pause, type Timer } from '../../base/clock.ts';
 import type { Lock, LockOptions } from '../../duties/locks/lock.ts';
 
 export interface TurnHost {
@@ -26,6 +27,7 @@ const WAIT_MS = 600_000;
 /** A node can't renew the lock during its pause, which on a busy machine is many times as long as expected. */
 const TTL_MS_MIN = 30_000;
 const PAUSE_FACTOR = 20;
+const UNUSED_MS = 10_000;
 
 type State =
   | { readonly is: 'idle' | 'waiting' }
@@ -34,6 +36,7 @@ type State =
 export class SnapshotTurn {
   readonly #host: TurnHost;
   #state: State = { is: 'idle' };
+  #unused: Timer | null = null;
 
   constructor(host: TurnHost) {
     this.#host = host;
@@ -52,6 +55,7 @@ export class SnapshotTurn {
     const state = this.#state;
     this.#state = { is: 'idle' };
     if (state.is !== 'granted') return;
+    this.#unused?.cancel();
     const release = () => state.lock?.release();
     this.#host.clock.endOfTurn(() => void this.#host.catchUp().then(release, release));
   }
@@ -73,7 +77,16 @@ export class SnapshotTurn {
     if (host.isLeader()) await pause(host.clock, host.electionMs);
     const lock = await host.lock(LOCK, { ttlMs, waitMs: WAIT_MS }).catch(() => null);
     if (this.#state === waiting) await host.handOver();
-    if (this.#state === waiting) this.#state = { is: 'granted', lock };
+    if (this.#state === waiting) this.#grant(lock);
     else await lock?.release();
+  }
+
+  /** After a snapshot for a follower none is due, and an unused turn would keep the other nodes waiting. */
+  #grant(lock: Lock | null): void {
+    this.#state = { is: 'granted', lock };
+    if (lock === null || lock.signal.aborted) return;
+    const timer = this.#host.clock.after(UNUSED_MS, () => this.passOn());
+    this.#unused = timer;
+    onAbort(lock.signal, () => timer.cancel());
   }
 }

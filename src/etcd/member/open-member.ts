@@ -200,6 +200,9 @@ function wordsFor(nameOf: (member: number) => string): Words {
       'If a new replica has taken its place, stop that one first. Then empty --data-dir and start the ' +
       'server again: it is taken back, or says who has to add it.',
     recovery: '`kontiki recover`',
+    otherClusterId:
+      'Check --initial-cluster and --initial-cluster-token. If they are right and this member has lost its disk, ' +
+      "stop it, empty its --data-dir, and start it while another member runs: it then learns the cluster's id",
   };
 }
 

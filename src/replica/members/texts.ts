@@ -18,6 +18,8 @@ export interface Words {
   readonly afterRemoval: string;
   /** The call or command that makes one member's data a new cluster. */
   readonly recovery: string;
+  /** What to do for a founder without data whose peers have another cluster id. */
+  readonly otherClusterId?: string;
 }
 
 /** Words for applications that embed a node. */
@@ -68,7 +70,7 @@ export function waitText(wait: Wait, self: NodeId, words: Words): string {
     case 'dataGone':
       return `${dataGone(name, wait.members, words)}. ${wayBack(wait.returns, words)}`;
     case 'noAnswer':
-      return `no answer from ${wait.peers.map(peer => silent(peer, words)).join(', ')}. ${advice(wait.goal, words)}`;
+      return `no answer from ${wait.peers.map(peer => silent(peer, words)).join(', ')}. ${clusterIdAdvice(wait, words) ?? advice(wait.goal, words)}`;
     case 'allStatesLost':
       return ALL_LACK_STATE;
     case 'noCluster':
@@ -110,6 +112,14 @@ function wayBack(returns: boolean, { recovery }: Words): string {
 function silent({ id, address, problem }: SilentPeer, { nameOf }: Words): string {
   const why = typeof problem === 'number' ? `node ${problem} lives there` : problem;
   return `${nameOf(id)} at ${address} (${why ?? 'not asked yet'})`;
+}
+
+function clusterIdAdvice(
+  { goal, peers }: Wait & { code: 'noAnswer' },
+  words: Words,
+): string | undefined {
+  const isForeign = peers.some(({ problem }) => `${problem}`.includes('belongs to cluster'));
+  return goal === 'found' && isForeign ? words.otherClusterId : undefined;
 }
 
 function advice(goal: Goal, { list }: Words): string {

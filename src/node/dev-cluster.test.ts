@@ -192,6 +192,8 @@ describe('a node', () => {
     });
     await old.changeMembership([{ kind: 'addLearner', node: 2, address: 'two' }]);
     expect(await second.propose(1)).toBe(2);
+    // A learner may apply an entry before the leader has its acknowledgement, which a promotion needs.
+    while (old.report().raft.progress[0]?.matchIndex === 0) await new Promise(setImmediate);
     const config = await old.changeMembership([{ kind: 'addVoter', node: 2 }]);
     expect(config.voters).toEqual([1, 2]);
     await old.close();

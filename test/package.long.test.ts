@@ -188,7 +188,7 @@ test('a node whose thread has died says so to its log, its callers and its probe
     import 'kontiki/thread';
     import { parentPort } from 'node:worker_threads';
     parentPort.on('message', calls => {
-      if (calls.some(([, name]) => name === 'removeMember')) throw new Error('a bug');
+      if (calls.some(([, name]) => name === 'remove')) throw new Error('a bug');
     });`;
   const text = `
     import { createNode, fileStorage, tcpTransport } from 'kontiki';

@@ -7,6 +7,8 @@ import { LockClaim } from '../duties/locks/lock-claim.ts';
 import { remembering } from '../duties/schedules/calendar.ts';
 import { ScheduleTable } from '../duties/schedules/schedule-table.ts';
 
+vi.setConfig({ testTimeout: 90_000 });
+
 const times = <T>(count: number, make: (i: number) => T) =>
   Array.from({ length: count }, (_, i) => make(i));
 

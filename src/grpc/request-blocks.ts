@@ -7,8 +7,11 @@ import { Status, StatusError } from './status.ts';
 
 const CACHED_MAX = 64;
 const USER_AGENT = 'grpc-kontiki/0.1';
-/** Secrets are kept out of tables that another connection's owner might probe (RFC 7541 §7.1.3). */
-const SECRETS: ReadonlySet<string> = new Set(['authorization', 'token', 'cookie']);
+/**
+ * These may hold passwords, so they stay out of tables, where a guess of a whole value can be tested (RFC 7541
+ * §7.1.3). A `token` is drawn or signed by a server and can't be guessed: in the table it costs one byte a call.
+ */
+const SECRETS: ReadonlySet<string> = new Set(['authorization', 'cookie']);
 
 interface Cached {
   readonly metadata: Request['metadata'];

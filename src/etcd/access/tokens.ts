@@ -74,7 +74,8 @@ export class Tokens {
   /** Calls that arrive together share one look at the clock. */
   #now(): number {
     if (this.#nowMs !== 0) return this.#nowMs;
-    queueMicrotask(() => {
+    // queueMicrotask() would make an async resource for each packet.
+    void Promise.resolve().then(() => {
       this.#nowMs = 0;
     });
     this.#nowMs = Date.now();

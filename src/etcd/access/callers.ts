@@ -18,7 +18,9 @@ const MEMBER_STAMP = encodeStamp({ ...UNSTAMPED, isMember: true });
 
 /** Made once for the calls of a connection that have one token. */
 interface Identity extends Stamp {
-  token: string | undefined;
+  readonly token: string | undefined;
+  /** Of the last call. Calls with equal headers share this object, and need no search for their token. */
+  metadata: ServerCall['metadata'];
   readonly pass: Pass | undefined;
   readonly stamp: Uint8Array;
   sessions: SessionNames | null;
@@ -105,7 +107,13 @@ export class Callers {
     return stampedCommand(this.#identityOf(call).stamp, tag, request);
   }
 
-  /** The same for what this member asks by itself. */
+  /** Takes back what the call itself has written: in the caller's name, even if it has lost its rights. */
+  undoCommand(call: ServerCall, tag: number, request: Uint8Array): Uint8Array {
+    if (!this.areChecked) return this.command(call, tag, request);
+    return stampedCommand(encodeStamp({ ...this.#identityOf(call), isMember: true }), tag, request);
+  }
+
+  /** The command for what this member asks by itself. */
   ownCommand(tag: number, request: Uint8Array): Uint8Array {
     if (!this.#parts.isUpgraded()) return encodeCommand(tag as CommandTag, request);
     return stampedCommand(MEMBER_STAMP, tag, request);
@@ -129,27 +137,32 @@ export class Callers {
     return refusalOf(identity.known.rights, identity.signedAt, need, request, this.#parts.kv.view);
   }
 
+  /** The token of a call that began while permissions were off was not checked, so it names no user. */
   #identityOf(call: ServerCall): Identity {
-    return (call.state as Admission | null)?.identity ?? this.#identify(call);
+    if (call.state !== null) return (call.state as Admission).identity;
+    const identity = this.#identify(call);
+    return identity.pass === undefined
+      ? identity
+      : this.#newIdentity(call, identity.token, undefined);
   }
 
   #identify(call: ServerCall): Identity {
-    const token = tokenOf(call);
     const last = this.#identities.get(call.connection);
+    if (last?.metadata === call.metadata) return last;
+    const token = tokenOf(call);
     if (last !== undefined && last.token === token) {
-      // The very same string is compared at once, an equal one letter by letter.
-      last.token = token;
+      last.metadata = call.metadata;
       return last;
     }
-    const identity = this.#newIdentity(call, token);
+    const pass = token === undefined ? undefined : this.tokens.passOf(token);
+    const identity = this.#newIdentity(call, token, pass);
     if (token === undefined || identity.pass !== undefined)
       this.#identities.set(call.connection, identity);
     return identity;
   }
 
   /** A call with a token never has the name of its certificate, which may be that of a proxy. */
-  #newIdentity(call: ServerCall, token: string | undefined): Identity {
-    const pass = token === undefined ? undefined : this.tokens.passOf(token);
+  #newIdentity(call: ServerCall, token: string | undefined, pass: Pass | undefined): Identity {
     const isCertified = token === undefined && this.#parts.config.clientCertAuth;
     const name = isCertified ? call.connection.commonName : (pass?.user ?? '');
     const user = Buffer.byteLength(name) > NAME_BYTES_MAX ? '' : name;
@@ -161,6 +174,7 @@ export class Callers {
       address,
       isMember,
       token,
+      metadata: call.metadata,
       pass,
       stamp: encodeStamp(stamp),
       sessions: null,

@@ -35,8 +35,9 @@ export function transact(
   call: ServerCall,
   request: TxnRequest,
   answered: Answered<TxnResult>,
+  kind: 'command' | 'undoCommand' = 'command',
 ): void {
-  const command = member.callers.command(call, CommandTag.TXN, toBytes(encodeTxnRequest, request));
+  const command = member.callers[kind](call, CommandTag.TXN, toBytes(encodeTxnRequest, request));
   member.driver.propose(command, {
     applied(result) {
       const answer = result as TxnResult | ErrorStatus;

@@ -9,8 +9,7 @@ import type { UnaryCall } from '../../grpc/calls.ts';
 import { EMPTY } from '../../kv/bytes.ts';
 import type { Watcher } from '../../kv/watcher.ts';
 import type { Member } from '../member/member.ts';
-import { refuse } from '../member/replies.ts';
-import { readCurrent } from './current-reads.ts';
+import { failWith, refuse } from '../member/replies.ts';
 import {
   type Answered,
   createdLastBefore,
@@ -102,20 +101,43 @@ export class Waiting {
 
   /** The lease may have ended while the place moved up: only the newest state tells. */
   #checkPlace(): void {
-    readCurrent(this.#member, this.#call, () => {
-      if (this.#call.ended) return;
-      const { key, revision } = this.#place;
-      const own = createdLastBefore(this.#member, key, revision + 1);
-      if (own?.createRevision === revision) this.#first();
-      else refuse(this.#call, SESSION_EXPIRED);
+    this.#member.driver.read({
+      ready: () => this.#answer(),
+      failed: error => failWith(this.#call, error),
     });
   }
 
-  #leave(): void {
+  #answer(): void {
+    if (this.#call.ended) return;
+    const refusal = this.#member.callers.admitAgain(this.#call);
+    if (refusal !== null) return this.#turnAway(refusal);
+    const { key, revision } = this.#place;
+    const own = createdLastBefore(this.#member, key, revision + 1);
+    if (own?.createRevision === revision) this.#first();
+    else refuse(this.#call, SESSION_EXPIRED);
+  }
+
+  /**
+   * The place of a refused caller would block the line. It goes before the answer, lest a second try find it
+   * and then lose it. A place that was there before this call stays: its owner may hold the lock.
+   */
+  #turnAway(refusal: ErrorStatus): void {
+    const done = (): void => refuse(this.#call, refusal);
+    if (this.#place.value !== null) done();
+    else this.#leave({ done, failed: status => refuse(this.#call, status) });
+  }
+
+  #leave(answered: Answered<unknown> = IGNORED): void {
     this.#stopWatching();
     const { key, revision } = this.#place;
     const request = { compare: [wasCreatedAt(key, revision)], success: [remove(key)], failure: [] };
-    transact(this.#member, this.#call, request, IGNORED);
+    transact(
+      this.#member,
+      this.#call,
+      request,
+      answered,
+      this.#place.value === null ? 'undoCommand' : 'command',
+    );
   }
 
   #stopWatching(): void {

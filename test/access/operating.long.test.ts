@@ -1,8 +1,8 @@
 // What an operator does with permissions and alarms: etcdctl, kontiki, probes, and snapshots to and from etcd.
 
-import { spawnSync } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { join } from 'node:path';
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { commandsIn, samplesOf } from '../docs/pages.ts';
 import { hasEtcd } from '../support/differential/has-etcd.ts';
 import { addUser, ask, b64, type Door, must } from '../support/json-calls.ts';
@@ -150,6 +150,33 @@ test('names and passwords have bounds, and a user without a password has no sign
     expect((await ask(door, 'auth/authenticate', { name: other })).message).toContain(
       'authentication failed',
     );
+});
+
+test('the status tells a missing user or a slow sign-in from a server that is down', async () => {
+  await using cluster = await ProcessCluster.start({ size: 1, flags: ['--bcrypt-cost=12'] });
+  await addUser(doorOf(cluster), 'root');
+  await must(doorOf(cluster), 'auth/enable');
+  const status = [...KONTIKI, 'status', '--timeout=30s', `--endpoints=${cluster.endpoints}`];
+  await expect.poll(() => run(status), PATIENT).toMatch(/not signed in.*--user NAME/s);
+  expect(run([...status, '--user=root:wrong'])).toContain('not signed in');
+  expect(run([...status, ROOT])).toMatch(/^healthy/);
+});
+
+test('the gateway answers the commands of its manual', async () => {
+  await using cluster = await ProcessCluster.start({ size: 1, flags: QUICK });
+  let output = '';
+  for (const line of commandsIn(samplesOf('docs/gateway.md', 'sh'))) {
+    const curl = spawn('sh', [
+      '-c',
+      `exec ${line.replace('127.0.0.1:2379', cluster.endpoints[0]!)}`,
+    ]);
+    onTestFinished(() => void curl.kill());
+    curl.stdout.on('data', text => {
+      output += text;
+    });
+  }
+  for (const words of ['"revision":"2"', '"created":true'])
+    await expect.poll(() => output, PATIENT).toContain(words);
 });
 
 test('slow calls are logged, in the format console', async () => {

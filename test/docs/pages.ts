@@ -14,6 +14,7 @@ export const WITH_OWN_TESTS = [
   'divergence',
   'etcd',
   'from-etcd3',
+  'gateway',
   'permissions',
 ].map(name => `docs/${name}.md`);
 

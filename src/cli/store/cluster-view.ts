@@ -47,7 +47,8 @@ const MEMBERS_MAX = 100;
 const ASK_MS = 1000;
 
 export async function viewCluster(session: Session): Promise<ClusterView | NobodyAsked> {
-  const waitMs = Math.min(ASK_MS, session.timeoutMs);
+  // The hash of a password alone may take a healthy member longer than ASK_MS.
+  const waitMs = session.auth ? session.timeoutMs : Math.min(ASK_MS, session.timeoutMs);
   // A server that hangs must not use up the time of the others, so each has a client of its own.
   const answers = await Promise.all(
     session.client.endpoints.map(endpoint => askMembers(session, endpoint, waitMs)),
@@ -98,8 +99,10 @@ async function askStatus(
   const view = { id, name, isLearner, address, status: null, roundTripMs: 0 };
   if (address === null) return { ...view, problem: silentWords(member) };
   await using client = connect([address], waitMs, session);
-  const startedAt = performance.now();
   try {
+    // The first call signs in, which is no part of a round trip.
+    if (session.auth) await client.status();
+    const startedAt = performance.now();
     const status = await client.status();
     const roundTripMs = performance.now() - startedAt;
     const other = status.header?.memberId ?? id;

@@ -113,6 +113,8 @@ c       -         no answer  -        -    -     -        -        10.0.0.3:2379
     const alarmed = view(member(1, { errors: ['memberID:1 alarm:NOSPACE '] }));
     expect(assess(alarmed).reasons[0]).toBe('a reports: memberID:1 alarm:NOSPACE .');
     expect(assess(alarmed).health).toBe('degraded');
+    expect(formatStatus(alarmed, assess(alarmed), NO_STYLE)).toContain('writes may fail (NOSPACE)');
+    expect(plainStatus(alarmed, assess(alarmed))).toContain('\tterm=14\talarm=NOSPACE\n');
   });
 
   test('what should be looked at is told once, and does not make a cluster degraded', () => {

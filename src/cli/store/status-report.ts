@@ -2,6 +2,7 @@
 // wording is tested.
 
 import { ExitCode } from '../terminal/exit-codes.ts';
+import { wantsUser } from '../terminal/failure.ts';
 import type { Report } from '../terminal/report.ts';
 import type { Style } from '../terminal/style.ts';
 import { formatTable, printable } from '../terminal/table.ts';
@@ -97,16 +98,29 @@ export function formatStatus(view: ClusterView, assessment: Assessment, style: S
   const { health, term, revision, reasons, notices } = assessment;
   const paint = { healthy: style.green, degraded: style.yellow, unavailable: style.red }[health];
   const where = `term ${formatCount(term)} · revision ${formatCount(revision)} · seen by ${view.seenBy}`;
-  const lines = [`${paint(SENTENCES[health])}  ${abilities(assessment)}     ${style.dim(where)}`];
+  const lines = [
+    `${paint(SENTENCES[health])}  ${abilities(assessment, alarmsOf(view, REFUSING_ALARM))}     ${style.dim(where)}`,
+  ];
   for (const reason of reasons) lines.push(`  ${reason}`);
   for (const notice of notices) lines.push(`  ${style.yellow('Warning')}  ${notice}`);
   return `${lines.join('\n')}\n\n${memberTable(view.members)}`;
 }
 
-function abilities({ canLose, voters }: Assessment): string {
+const ANY_ALARM = /\balarm[: ]([A-Z]+)/;
+/** The alarm for stores that differ has no colon here, and refuses no write. */
+const REFUSING_ALARM = /\balarm:([A-Z]+)/;
+
+/** The names of the alarms that any member reports. */
+function alarmsOf({ members }: ClusterView, kind: RegExp): string[] {
+  const errors = members.flatMap(({ status }) => status?.errors ?? []);
+  return [...new Set(errors.flatMap(text => kind.exec(text)?.[1] ?? []))].sort();
+}
+
+function abilities({ canLose, voters }: Assessment, alarms: readonly string[]): string {
   if (canLose < 0) return 'no leader · writes fail · only --serializable reads work';
   const lose = canLose === 0 ? 'can lose 0 more' : `can lose ${canLose} of ${voters}`;
-  return `writes ok · reads ok · ${lose}`;
+  const writes = alarms.length === 0 ? 'writes ok' : `writes may fail (${alarms.join(', ')})`;
+  return `${writes} · reads ok · ${lose}`;
 }
 
 export function memberTable(members: readonly MemberView[]): string {
@@ -141,7 +155,10 @@ export function roleOf({ id, isLearner, status }: MemberView): string {
 
 /** One line a member, tabs between: for scripts. */
 export function plainStatus(view: ClusterView, { health, canLose, term }: Assessment): string {
-  const lines = [[health, `can-lose=${Math.max(0, canLose)}`, `term=${term}`].join('\t')];
+  const alarms = alarmsOf(view, ANY_ALARM).map(name => `alarm=${name}`);
+  const lines = [
+    [health, `can-lose=${Math.max(0, canLose)}`, `term=${term}`, ...alarms].join('\t'),
+  ];
   for (const member of view.members) {
     const { name, address, status, problem } = member;
     const state = status === null ? (problem ?? 'no answer') : `applied=${status.raftAppliedIndex}`;
@@ -182,7 +199,8 @@ function jsonMember({ status, roundTripMs }: MemberView) {
 }
 
 export function nobodyReport({ asked }: NobodyAsked, next: readonly string[]): Report {
-  const who = asked.length === 1 ? 'The server does not answer' : 'No server answers';
+  const silence = asked.length === 1 ? 'The server does not answer' : 'No server answers';
+  const who = asked.some(({ problem }) => wantsUser(problem)) ? 'You are not signed in' : silence;
   return {
     headline: `${who}: the state of the cluster is unknown.`,
     details: [

@@ -49,6 +49,7 @@ export const statusCommand = buildCommand<ClientFlags, [], CliContext>({
     brief: 'Show how the cluster is',
     fullDescription: [
       'Asks one server who the members are, then every member how it is, at most a second each.',
+      'With --user each has the whole --timeout, since a sign-in takes time.',
       'Exit codes: 0 healthy, 1 degraded, 2 unavailable (no leader), 3 nobody could be asked.',
     ].join('\n'),
   },

@@ -133,11 +133,16 @@ function nextSteps(
   return [`kontiki status${asked.endpointsFlag}     shows who is missing`, 'then try again'];
 }
 
+export function wantsUser(problem: string): boolean {
+  return problem === etcdErrors.userEmpty.text || problem === etcdErrors.authFailed.text;
+}
+
 /** What to do when nobody answers; `problems` are what became of the connections. */
 export function reachSteps(
   { endpointsGiven }: Pick<Asked, 'endpointsGiven'>,
   problems: readonly string[],
 ): string[] {
+  if (problems.some(wantsUser)) return USER_STEPS;
   // A server that speaks TLS hangs up on those who don't.
   if (problems.some(words => /certificate|TLS|closed by the server/i.test(words))) return TLS_STEPS;
   if (endpointsGiven) return ['check that the servers run and that host and port are right'];
@@ -147,6 +152,7 @@ export function reachSteps(
   ];
 }
 
+const USER_STEPS = ['--user NAME:PASSWORD     this cluster serves only users that it knows'];
 const TLS_STEPS = [
   'https://HOST:PORT            for a server that speaks TLS, http:// for one that does not',
   '--cacert FILE                says whose certificates to trust',
@@ -155,8 +161,9 @@ const TLS_STEPS = [
 
 /** What to do about the refusals that people meet; the others say it themselves. */
 const ADVICE: Readonly<Record<string, readonly string[]>> = {
-  [etcdErrors.userEmpty.text]: [
-    '--user NAME:PASSWORD     this cluster serves only users that it knows',
+  [etcdErrors.userEmpty.text]: USER_STEPS,
+  [etcdErrors.corrupt.text]: [
+    'etcdctl alarm disarm     ends the alarm CORRUPT, once its cause is mended',
   ],
   [etcdErrors.noSpace.text]: [
     'delete what is not needed and compact the history: writes go on by themselves soon after',

@@ -436,7 +436,10 @@ export class KontikiNode<M extends AnyStateMachine> {
         this.#snapshotTurn.passOn();
         for (const stream of [...this.#streams]) stream.fail(skipped(meta.last.index));
       },
-      displaced: why => this.#locks.forfeit(why),
+      displaced: why => {
+        this.#locks.forfeit(why);
+        this.#schedules.carryOver();
+      },
       stopped: error => this.#stopped(error),
     };
   }

@@ -10,6 +10,7 @@ import type { InstanceSource } from './instances/options.ts';
 const HOST = '127.0.0.1';
 /** Below the ports that systems give to outgoing connections: an instance listens anew with each birth. */
 const PORTS = [20_000, 32_000] as const;
+const FILE = /^[1-9]\d{0,8}-[23]\d{4}$/;
 const PORTS_TRIED = 50;
 /** The port of a living instance is closed only while it takes a new birth. */
 const CLOSED_MS_MAX = 5000;
@@ -37,6 +38,8 @@ class Directory {
   }
 
   async enter(address: string): Promise<void> {
+    if (!address.startsWith(`${HOST}:`) || !FILE.test(fileOf(address)))
+      throw wrong('address', address, 'left out: localInstances() chooses a free port');
     await this.#write(fileOf(address));
     this.#own.add(fileOf(address));
   }
@@ -48,7 +51,7 @@ class Directory {
 
   async list(): Promise<string[]> {
     const names = await readdir(this.#dir).catch((): string[] => []);
-    const files = names.filter(name => /^[1-9]\d{0,8}-[23]\d{4}$/.test(name));
+    const files = names.filter(name => FILE.test(name));
     // A release or a cleaner of temporary files may have removed the directory.
     for (const file of this.#own) if (!files.includes(file)) await this.#write(file);
     this.#closedSince = new Map([...this.#closedSince].filter(([file]) => files.includes(file)));

@@ -20,6 +20,7 @@ class Service {
   readonly network = new MemoryNetwork({
     schedule: run => this.clock.endOfTurn(run),
     encode: true,
+    now: () => this.clock.now(),
   });
   readonly listed = new Set<string>();
   #count = 0;
@@ -101,6 +102,54 @@ test('all voters close at once, and the last waits for an instance that is start
   await service.done(closed);
   expect(await service.done(heir.propose(1))).toBe(8);
   await expect(old[0].propose(1)).rejects.toMatchObject({ code: 'STOPPED' });
+});
+
+test('calls before the founding are answered in their order, also on the founder', async () => {
+  const service = new Service();
+  const node = await service.done(service.open({ foundersMin: 1 }));
+  const calls = [node.propose(1), node.propose(2), node.read(() => 'read')];
+  expect(await service.done(Promise.all(calls))).toEqual([1, 3, 'read']);
+});
+
+test('a lone instance waits for an heir that was listed just before close()', async () => {
+  const service = new Service();
+  const [old] = await service.start(1, { foundersMin: 1 });
+  await service.done(old.propose(7));
+  await service.clock.advance(2000);
+  service.listed.add('host2:1');
+  void old.close();
+  await service.clock.advance(2000);
+  const [heir] = await service.start(1, { foundersMin: 1 });
+  expect(await service.done(heir.propose(1))).toBe(8);
+});
+
+test('a survivor that closes hands its state to new instances first', async () => {
+  const service = new Service();
+  const [survivor, ...others] = await service.start(3);
+  await service.done(survivor.propose(7));
+  await service.done(Promise.all(others.map(node => node.kill())));
+  await service.clock.advance(9000);
+  const [heir] = await service.done(Promise.all([1, 2, 3].map(() => service.open({}))));
+  await service.clock.advance(500);
+  await service.done(survivor.close());
+  expect(await service.done(heir!.propose(1))).toBe(8);
+});
+
+test('an instance that yields brings the schedules that the older cluster lacks', async () => {
+  const service = new Service();
+  const [older] = await service.start(1, { foundersMin: 1, instances: ['host1:1'] });
+  const seen = ['host2:1'];
+  const [younger] = await service.start(1, { foundersMin: 1, instances: () => seen });
+  older.schedule('both', { cron: '1 1 * * *' }, () => {});
+  for (const name of ['both', 'own', 'removed'])
+    younger.schedule(name, { cron: '2 2 * * *' }, () => {});
+  await service.done(younger.schedules.remove('removed'));
+  seen.push('host1:1');
+  await service.clock.advance(6000);
+  expect(await service.done(older.schedules.list())).toMatchObject([
+    { name: 'both', cron: '1 1 * * *' },
+    { name: 'own' },
+  ]);
 });
 
 test('close() ends after handOverMs when no heir comes', async () => {

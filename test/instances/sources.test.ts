@@ -49,6 +49,14 @@ test('a directory drops dead processes, keeps other files, and is made anew', as
   expect(readdirSync(dir)).toEqual([]);
 });
 
+test('a directory refuses an address that it would never list', async () => {
+  const options = { instances: localInstances(folder()), transport: tcpTransport() };
+  await expect(createNode({ ...options, address: '127.0.0.1:0' })).rejects.toMatchObject({
+    code: 'INVALID_OPTION',
+    message: expect.stringContaining('chooses a free port'),
+  });
+});
+
 test.each([
   [{ id: 1 }, 'id does not go with instances'],
   [{ instances: undefined }, 'instances is undefined'],

@@ -63,6 +63,7 @@ interface SchedulesParts extends DueParts {
 
 interface Work {
   readonly name: string;
+  readonly definition: Definition;
   readonly ttlMs: number;
   readonly run: RunParts;
   readonly stop: AbortController;
@@ -121,11 +122,18 @@ export class Schedules {
     const failed = onError ?? ((error: unknown, { key }: ScheduledRun) => this.#failed(key, error));
     const order: RunParts['order'] = (what, timeoutMs) => this.#order(what, timeoutMs);
     const run = { name, node, clock, table, work, log, failed, warn, order };
-    const added = { name, ttlMs, run, stop: new AbortController(), serving: null };
+    const added = { name, definition, ttlMs, run, stop: new AbortController(), serving: null };
     this.#work.set(name, added);
-    void this.#define(added, definition);
+    void this.#define(added, 'always');
     const stop = () => this.#remove(added);
     return { name, stop, [Symbol.asyncDispose]: stop };
+  }
+
+  /** The node's next cluster may never have heard of its schedules. One that was removed stays removed. */
+  carryOver(): void {
+    for (const work of this.#work.values()) {
+      if (this.#parts.table.get(work.name) !== undefined) void this.#define(work, 'ifMissing');
+    }
   }
 
   async #list(): Promise<ScheduleInfo[]> {
@@ -142,11 +150,13 @@ export class Schedules {
   }
 
   /** Repeats the definition until the others have heard of it: the cluster may not even be founded yet. */
-  async #define(work: Work, definition: Definition): Promise<void> {
-    const { name, stop } = work;
+  async #define(work: Work, when: 'always' | 'ifMissing'): Promise<void> {
+    const { name, stop, definition } = work;
+    const { table, read } = this.#parts;
     while (!stop.signal.aborted && !this.#isOver) {
       try {
-        await this.#order({ do: 'define', name, definition }, ORDER_MS);
+        if (when === 'always' || (await read(() => table.get(name) === undefined)))
+          await this.#order({ do: 'define', name, definition }, ORDER_MS);
         return this.#serve(work);
       } catch (error) {
         if (error instanceof KontikiError && error.code === 'TOO_LARGE') {

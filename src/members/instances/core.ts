@@ -16,7 +16,7 @@ const TICK_MS = { news: 5, busy: 200, idle: 1000 };
 const LOOK_MS = { unled: 500, voter: 900, other: 5000 };
 /** A process that stood still has not listened, so that time does not count as the silence of others. */
 const PASSED_MS_MAX = 1500;
-/** The last instance stays this long, to tell the others of their removal. */
+/** The last instance stays this long, to tell the others of their removal and to look for an heir. */
 const LAST_MS = 600;
 
 export class InstanceCore {
@@ -102,6 +102,9 @@ export class InstanceCore {
         return true;
       case 'leave':
         self.isLeaving = true;
+        // An heir may have been listed since the last look.
+        this.#aloneMs = 0;
+        if (this.#unlookedMs !== null) this.#unlookedMs = Number.POSITIVE_INFINITY;
         return true;
       default:
         return unreachable(input);
@@ -156,11 +159,19 @@ export class InstanceCore {
   }
 
   /** A member waits for its removal even without a vote: the leader may be giving it one. */
-  #mayEnd({ founded }: Facts): boolean {
+  #mayEnd({ founded, copy }: Facts): boolean {
     const self = this.#self;
-    if (this.#isRemoved || self.isOutOfPatience) return true;
+    if (this.#isRemoved) return true;
+    if (copy.index > 0 && this.#areHeirsEmpty) return false;
+    if (self.isOutOfPatience) return true;
     if (founded === 0) return !self.boundVoters.some(voter => self.is(voter));
     return this.#aloneMs >= LAST_MS && !this.#expectsHeir;
+  }
+
+  /** After a loss, these instances would found an empty cluster without the survivor. */
+  get #areHeirsEmpty(): boolean {
+    const heirs = this.#self.others.cards.filter(({ isLeaving }) => !isLeaving);
+    return heirs.length > 0 && heirs.every(({ pledge, copy }) => pledge === 0 && copy.index === 0);
   }
 
   /** An address that is listed and has never answered may be an instance that is starting. */

@@ -21,6 +21,7 @@ import type {
   NodeReport,
   ReplicaEvents,
 } from '../../replica/replica.ts';
+import { REQUEST_TIMEOUT_MS } from '../../replica/settings.ts';
 import { noteData } from '../machine/notes.ts';
 import { lastingDriver } from './lasting-driver.ts';
 import { lastingMembership } from './lasting-membership.ts';
@@ -48,6 +49,8 @@ export class Instance implements NodeReplica {
   readonly keptAnswers = '';
   readonly #parts: InstanceParts;
   readonly #clock: Clock;
+  /** The calls that wait for the next replica. */
+  readonly #carried: (() => void)[] = [];
   #core!: InstanceCore;
   #life!: Life;
   /** Set while no replica runs. Never rejects. */
@@ -120,6 +123,12 @@ export class Instance implements NodeReplica {
         this.#closed = resolve;
       }),
       current: () => this.#life.replica.driver,
+      clock: this.#clock,
+      requestTimeoutMs: this.#parts.options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS,
+      afterSwitch: run => {
+        if (this.#switching !== null) this.#carried.push(run);
+        return this.#switching !== null;
+      },
       end: () => this.#end,
       report: () => this.report(),
       stop: () => this.kill(),
@@ -293,6 +302,11 @@ export class Instance implements NodeReplica {
   #switched(): void {
     this.#switching = null;
     this.#tickWithin(0);
+    this.#sendCarried();
+  }
+
+  #sendCarried(): void {
+    for (const send of this.#carried.splice(0)) send();
   }
 
   #fail(error: KontikiError): void {
@@ -306,6 +320,7 @@ export class Instance implements NodeReplica {
     this.#end = { error };
     this.#next?.timer.cancel();
     source.stop();
+    this.#sendCarried();
     this.#rejectReady(error ?? stoppedError('not-applied'));
     events.stopped(error);
     if (this.#switching !== null) await this.#switching;

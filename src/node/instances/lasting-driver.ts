@@ -1,12 +1,17 @@
 // One driver for the callers of an instance, whichever of its replicas runs.
 
+import type { Clock } from '../../base/clock.ts';
 import { endedError, KontikiError } from '../../base/errors.ts';
 import type { Driver } from '../../replica/driver/driver.ts';
 import type { ProposalSink, ReadSink } from '../../replica/driver/driver-types.ts';
 import type { NodeDriver } from '../../replica/replica.ts';
 
 interface Lives extends Pick<NodeDriver, 'id' | 'closed' | 'report' | 'stop' | 'kill'> {
+  readonly clock: Clock;
+  readonly requestTimeoutMs: number;
   current(): Driver;
+  /** Calls back once the next replica runs, or the instance has ended. False unless one is being started. */
+  afterSwitch(run: () => void): boolean;
   /** Null until the instance has ended. */
   end(): { readonly error: KontikiError | null } | null;
 }
@@ -14,13 +19,27 @@ interface Lives extends Pick<NodeDriver, 'id' | 'closed' | 'report' | 'stop' | '
 const DISPLACED =
   'this instance has lost its place in the cluster, and seeks a new one. Try again.';
 
-export function lastingDriver({ current, end, ...rest }: Lives): NodeDriver {
+type Failed = ReadSink['failed'];
+type Send = (failed: Failed, timeoutMs: number | undefined) => void;
+
+export function lastingDriver(lives: Lives): NodeDriver {
+  const { current, end, clock, requestTimeoutMs, afterSwitch, ...rest } = lives;
   // The end of one replica is a passing error: locks, sessions and schedules try again.
   const translated = (error: KontikiError): KontikiError => {
     if (error.code !== 'STOPPED') return error;
     const ended = end();
     if (ended !== null) return endedError(ended.error, error.outcome);
     return new KontikiError('LEADER_CHANGED', error.outcome, DISPLACED);
+  };
+  // A founder changes its replica while the program's first calls wait. The next one gets them, in their order.
+  const carry = (sink: { failed: Failed }, timeoutMs: number | undefined, send: Send): void => {
+    const until = clock.now() + (timeoutMs ?? requestTimeoutMs);
+    const again = () => send(failed, Math.max(1, until - clock.now()));
+    const failed: Failed = error => {
+      const isUnsent = error.code === 'STOPPED' && error.outcome === 'not-applied';
+      if (!isUnsent || end() !== null || !afterSwitch(again)) sink.failed(translated(error));
+    };
+    send(failed, timeoutMs);
   };
   const write = (sink: ProposalSink): ProposalSink => ({
     applied: (result, index, term) => sink.applied(result, index, term),
@@ -45,12 +64,16 @@ export function lastingDriver({ current, end, ...rest }: Lives): NodeDriver {
       return current().appliedIndex;
     },
     entryAt: index => current().entryAt(index),
-    propose: (data, sink, timeoutMs) => current().propose(data, write(sink), timeoutMs),
+    propose: (data, sink, timeoutMs) =>
+      carry(sink, timeoutMs, (failed, ms) =>
+        current().propose(data, { ...write(sink), failed }, ms),
+      ),
     proposeInSession: (id, sequence, data, sink) =>
       current().proposeInSession(id, sequence, data, write(sink)),
     openSession: sink => current().openSession(write(sink)),
     closeSession: (id, sink) => current().closeSession(id, write(sink)),
-    read: (sink, timeoutMs) => current().read(read(sink), timeoutMs),
+    read: (sink, timeoutMs) =>
+      carry(sink, timeoutMs, (failed, ms) => current().read({ ...read(sink), failed }, ms)),
     whenApplied: (index, sink) => current().whenApplied(index, read(sink)),
     changeMembership: (changes, data, index, sink) =>
       current().changeMembership(changes, data, index, write(sink)),

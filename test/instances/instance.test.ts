@@ -141,14 +141,16 @@ test('an instance that yields brings the schedules that the older cluster lacks'
   const seen = ['host2:1'];
   const [younger] = await service.start(1, { foundersMin: 1, instances: () => seen });
   older.schedule('both', { cron: '1 1 * * *' }, () => {});
-  for (const name of ['both', 'own', 'removed'])
+  for (const name of ['both', 'own', 'paused', 'removed'])
     younger.schedule(name, { cron: '2 2 * * *' }, () => {});
   await service.done(younger.schedules.remove('removed'));
+  for (const name of ['both', 'paused']) await service.done(younger.schedules.pause(name));
   seen.push('host1:1');
   await service.clock.advance(6000);
   expect(await service.done(older.schedules.list())).toMatchObject([
-    { name: 'both', cron: '1 1 * * *' },
-    { name: 'own' },
+    { name: 'both', cron: '1 1 * * *', isPaused: false },
+    { name: 'own', isPaused: false },
+    { name: 'paused', isPaused: true },
   ]);
 });
 

@@ -124,7 +124,7 @@ export class Schedules {
     const run = { name, node, clock, table, work, log, failed, warn, order };
     const added = { name, definition, ttlMs, run, stop: new AbortController(), serving: null };
     this.#work.set(name, added);
-    void this.#define(added, 'always');
+    void this.#define(added, null);
     const stop = () => this.#remove(added);
     return { name, stop, [Symbol.asyncDispose]: stop };
   }
@@ -132,7 +132,8 @@ export class Schedules {
   /** The node's next cluster may never have heard of its schedules. One that was removed stays removed. */
   carryOver(): void {
     for (const work of this.#work.values()) {
-      if (this.#parts.table.get(work.name) !== undefined) void this.#define(work, 'ifMissing');
+      const known = this.#parts.table.get(work.name);
+      if (known !== undefined) void this.#define(work, { isPaused: known.isPaused });
     }
   }
 
@@ -150,13 +151,14 @@ export class Schedules {
   }
 
   /** Repeats the definition until the others have heard of it: the cluster may not even be founded yet. */
-  async #define(work: Work, when: 'always' | 'ifMissing'): Promise<void> {
-    const { name, stop, definition } = work;
+  async #define(work: Work, carried: { readonly isPaused: boolean } | null): Promise<void> {
+    const { name, stop } = work;
     const { table, read } = this.#parts;
+    let isNeeded = carried === null;
     while (!stop.signal.aborted && !this.#isOver) {
       try {
-        if (when === 'always' || (await read(() => table.get(name) === undefined)))
-          await this.#order({ do: 'define', name, definition }, ORDER_MS);
+        isNeeded ||= await read(() => table.get(name) === undefined);
+        if (isNeeded) await this.#enter(work, carried?.isPaused ?? false);
         return this.#serve(work);
       } catch (error) {
         if (error instanceof KontikiError && error.code === 'TOO_LARGE') {
@@ -165,6 +167,13 @@ export class Schedules {
         await pause(this.#parts.clock, RETRY_MS);
       }
     }
+  }
+
+  /** Both orders leave together, so that a paused schedule does not come due between them. */
+  #enter({ name, definition }: Work, isPaused: boolean): Promise<unknown> {
+    const defined = this.#order({ do: 'define', name, definition }, ORDER_MS);
+    if (!isPaused) return defined;
+    return Promise.all([defined, this.#order({ do: 'pause', name }, ORDER_MS)]);
   }
 
   async #remove(work: Work): Promise<void> {

@@ -11,6 +11,10 @@ const SERVER = { size: 1, flags: ['--bcrypt-cost=4'] };
 const APP = { key: b64('app/'), range_end: b64('app0') };
 const name = b64('app/lock');
 
+async function places(door: Door): Promise<number> {
+  return Number((await must(door, 'kv/range', APP)).count ?? 0);
+}
+
 async function doorsOf(cluster: ProcessCluster): Promise<Record<'open' | 'root' | 'app', Door>> {
   const open: Door = { way: 'gRPC', endpoint: cluster.endpoints[0]! };
   await addUser(open, 'root');
@@ -24,16 +28,14 @@ test.each(['gives up', 'is refused'])(
   async how => {
     await using cluster = await ProcessCluster.start(SERVER);
     const { root, app } = await doorsOf(cluster);
-    const places = async (): Promise<number> =>
-      Number((await must(root, 'kv/range', APP)).count ?? 0);
     const { key } = await must(root, 'lock/lock', { name });
     using waiter = follow(app, 'lock/lock', { name });
-    await expect.poll(places, PATIENT).toBe(2);
+    await expect.poll(() => places(root), PATIENT).toBe(2);
     await must(root, 'auth/user/changepw', { name: 'app', password: 'new' });
     if (how === 'gives up') waiter[Symbol.dispose]();
     await must(root, 'lock/unlock', { key });
     if (how === 'is refused') expect((await waiter.next()).message).toContain('invalid auth token');
-    await expect.poll(places, PATIENT).toBe(0);
+    await expect.poll(() => places(root), PATIENT).toBe(0);
   },
 );
 
@@ -50,3 +52,38 @@ test('a token that has ended keeps no watch open when permissions begin again', 
   expect(await ask(app, 'kv/range', APP)).toMatchObject({ code: 16 });
   expect(await watch.next()).toMatchObject({ canceled: true });
 });
+
+test('a refused call does not remove the place that a call with the new password shares', async () => {
+  await using cluster = await ProcessCluster.start(SERVER);
+  const { open, root, app } = await doorsOf(cluster);
+  const { key } = await must(root, 'lock/lock', { name });
+  const { ID: lease } = await must(app, 'lease/grant', { TTL: 600 });
+  using old = follow(app, 'lock/lock', { name, lease });
+  await expect.poll(() => places(root), PATIENT).toBe(2);
+  await must(root, 'auth/user/changepw', { name: 'app', password: 'new' });
+  const again = await signedIn(open, 'app', 'new');
+  const applied = async () => (await must(root, 'maintenance/status')).raftAppliedIndex;
+  const before = await applied();
+  using fresh = follow(again, 'lock/lock', { name, lease });
+  await expect.poll(applied, PATIENT).not.toBe(before);
+  await must(root, 'lock/unlock', { key });
+  expect((await old.next()).message).toContain('invalid auth token');
+  expect(await fresh.next()).toHaveProperty('key');
+  expect(await places(root)).toBe(1);
+});
+
+test.each(['user/delete', 'role/delete'])(
+  'after %s a waiter with a lease leaves the line',
+  async route => {
+    await using cluster = await ProcessCluster.start(SERVER);
+    const { root, app } = await doorsOf(cluster);
+    const { key } = await must(root, 'lock/lock', { name });
+    const { ID: lease } = await must(app, 'lease/grant', { TTL: 600 });
+    using waiter = follow(app, 'lock/lock', { name, lease });
+    await expect.poll(() => places(root), PATIENT).toBe(2);
+    await must(root, `auth/${route}`, route === 'user/delete' ? { name: 'app' } : { role: 'app' });
+    await must(root, 'lock/unlock', { key });
+    expect(await waiter.next()).toHaveProperty('code');
+    expect(await places(root)).toBe(0);
+  },
+);

@@ -84,6 +84,14 @@ export class Callers {
     return admission.settings === settings ? null : this.#refusalOf(admission);
   }
 
+  /** Whether a new sign-in may get a refused call through. True if the call began while permissions were off. */
+  mayReturn(call: ServerCall): boolean {
+    const admission = call.state as Admission | null;
+    if (admission === null) return true;
+    const identity = { ...admission.identity, signedAt: 0 };
+    return this.#refusalOf({ ...admission, identity }) === null;
+  }
+
   /** Of a call that was let in; null while permissions are off. */
   rightsOf(call: ServerCall): Rights | null {
     return this.areChecked ? this.accounts.rightsOf(this.#identityOf(call).user) : null;

@@ -38,7 +38,7 @@ export class ElectionService {
     const wait = (place: Place, lease: bigint) => {
       const leader = { name, key: place.key, rev: place.revision, lease };
       const first = () => this.#answerCampaign(call, leader);
-      new Waiting(this.#member, call, { prefix, place, first });
+      new Waiting(this.#member, call, { prefix, place, first, namesLease: asked !== 0n });
     };
     const placed = (place: Place, lease: bigint) => {
       const isSame = place.value === null || compareBytes(place.value, value) === 0;

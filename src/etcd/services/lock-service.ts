@@ -27,7 +27,7 @@ export class LockService {
     const failed = (status: ErrorStatus) => refuse(call, status);
     const wait = (place: Place) => {
       const first = () => this.#answer(call, place.key);
-      new Waiting(this.#member, call, { prefix, place, first });
+      new Waiting(this.#member, call, { prefix, place, first, namesLease: asked !== 0n });
     };
     withLease(this.#member, call, asked, {
       failed,

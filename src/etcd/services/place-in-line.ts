@@ -69,19 +69,27 @@ export class Waiting {
   readonly #prefix: Uint8Array;
   readonly #place: Place;
   readonly #first: () => void;
+  /** Other calls that name the same lease share the place. */
+  readonly #namesLease: boolean;
   #watcher: Watcher | null = null;
 
   /** `first` is called once, when the place is the first and still there. */
   constructor(
     member: Member,
     call: UnaryCall,
-    line: { readonly prefix: Uint8Array; readonly place: Place; readonly first: () => void },
+    line: {
+      readonly prefix: Uint8Array;
+      readonly place: Place;
+      readonly first: () => void;
+      readonly namesLease: boolean;
+    },
   ) {
     this.#member = member;
     this.#call = call;
     this.#prefix = line.prefix;
     this.#place = line.place;
     this.#first = line.first;
+    this.#namesLease = line.namesLease;
     // Nobody would give up the place of a caller that is gone before its lease ends.
     call.onCancel = () => this.#leave();
     if (call.cancelled) this.#leave();
@@ -119,11 +127,13 @@ export class Waiting {
 
   /**
    * The place of a refused caller would block the line. It goes before the answer, lest a second try find it
-   * and then lose it. A place that was there before this call stays: its owner may hold the lock.
+   * and then lose it. A place that was there before this call stays: its owner may hold the lock. So does
+   * the place of a caller that only has to sign in again: its next call may have been given the lock already.
    */
   #turnAway(refusal: ErrorStatus): void {
     const done = (): void => refuse(this.#call, refusal);
-    if (this.#place.value !== null) done();
+    const mayBeShared = this.#namesLease && this.#member.callers.mayReturn(this.#call);
+    if (this.#place.value !== null || mayBeShared) done();
     else this.#leave({ done, failed: status => refuse(this.#call, status) });
   }
 

@@ -1,5 +1,6 @@
 // `npm run check`: the gate, which CI runs as well. Changes no file. Stops at the first failure.
 
+import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { bin, ensureInstalled, root, run } from './lib.mjs';
 
@@ -26,9 +27,16 @@ const steps = [
     'seeds with old disks',
     ...script('sim.mjs', '--plan', 'yesterday', '--seeds', '1-200', '--workers', '2'),
   ],
+  [
+    'seeds with instances',
+    ...script('sim.mjs', '--plan', 'instances', '--seeds', '1-50', '--workers', '2'),
+  ],
   ['the same hashes on every supported release of Node', ...script('releases.mjs')],
 ];
+if (spawnSync('go', ['version']).status === 0) {
+  steps.push(['the client with the newest etcd', bin('tsx'), ['scripts/client.ts', 'newest']]);
+} else console.error('Go is missing: the client is not tested with the newest etcd.');
 for (const [name, command, args] of steps) {
-  console.error(`── ${name}`);
+  console.error(`── ${name}, at ${Math.round(process.uptime())} s`);
   run(command, args);
 }

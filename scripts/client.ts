@@ -67,7 +67,7 @@ function commands(): string[][] {
 const [only] = process.argv.slice(2);
 if (only !== 'newest') await tools();
 if (only !== 'tools') {
-  run(bin('vitest'), ['run', 'test/client/'], {
+  run(bin('vitest'), ['run', 'test/client/calls', 'test/client/etcd'], {
     env: { ...process.env, KONTIKI_ETCD: newestEtcd() },
   });
 }

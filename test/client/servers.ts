@@ -5,7 +5,8 @@ import { ProcessCluster } from '../support/processes.ts';
 
 /** KONTIKI_ETCD names another program than the installed one: scripts/client.ts gives the newest. */
 export const ETCD = process.env['KONTIKI_ETCD'] ?? (hasEtcd() ? 'etcd' : null);
-export const SERVERS = ETCD === null ? ['kontiki'] : ['kontiki', 'etcd'];
+const BOTH = ETCD === null ? ['kontiki'] : ['kontiki', 'etcd'];
+export const SERVERS = process.env['KONTIKI_ETCD'] === undefined ? BOTH : ['etcd'];
 
 /** One member, which needs no long wait for its election. */
 export function startServer(name: string, flags: readonly string[] = []): Promise<ProcessCluster> {

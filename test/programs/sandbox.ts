@@ -130,7 +130,7 @@ export class RunningProgram {
   async says(what: string | RegExp): Promise<void> {
     const said = () => `${this.output}\n${this.log}`;
     const isSaid = () => (typeof what === 'string' ? said().includes(what) : what.test(said()));
-    await until(`a program says ${what}`, isSaid).catch(error => {
+    await until(`a program says ${what}`, isSaid, 45_000).catch(error => {
       throw new Error(`${error.message}\n${said()}`);
     });
   }

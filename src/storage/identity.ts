@@ -34,7 +34,7 @@ export async function readIdentity(
   await file.close();
   const text = new TextDecoder().decode(bytes);
   const version = Number(VERSION.exec(text)?.[1] ?? 0);
-  if (version > NEWEST_FORMAT) throw newerError(disk, version);
+  if (version > NEWEST_FORMAT && !hasDamagedFormat(text)) throw newerError(disk, version);
   const match = FORMAT.exec(text);
   const checked = text.slice(0, text.lastIndexOf('checksum '));
   if (match === null || checksum(checked) !== match[6]) {
@@ -51,6 +51,13 @@ export async function readIdentity(
     ...(version === FIRST_FORMAT ? {} : { formats: version }),
     begun: match[5] === 'begun',
   };
+}
+
+/** A flipped bit can raise the number of the format. Then the checksum still fits the number that stood there. */
+function hasDamagedFormat(text: string): boolean {
+  const [checked = '', sum] = text.split('checksum ');
+  const known = Array.from({ length: NEWEST_FORMAT }, (_, i) => `format ${i + 1}`);
+  return known.some(line => `${checksum(checked.replace(/format \d+/, line))}\n` === sum);
 }
 
 function newerError(disk: Disk, version: number): StorageError {

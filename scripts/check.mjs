@@ -19,10 +19,10 @@ const steps = [
   ['all tests', ...script('all-tests.mjs')],
   // It imports the built package, as its readers do.
   ['types of the NestJS example', bin('tsc'), ['-p', 'examples/nest/tsconfig.json']],
-  // Some 7,300 seeds, a hundredth of them twice.
-  ['seeds of the core', ...seeds('core', '1-6600')],
+  // 3,800 seeds, a hundredth of them twice. `npm run proof -- numbered` goes on from here.
+  ['seeds of the core', ...seeds('core', '1-3000')],
   ['seeds with the store', ...seeds('kv', '1-400')],
-  ['seeds with embedded nodes', ...seeds('node', '1-300')],
+  ['seeds with embedded nodes', ...seeds('node', '1-150')],
   [
     'seeds with old disks',
     ...script('sim.mjs', '--plan', 'yesterday', '--seeds', '1-200', '--workers', '2'),

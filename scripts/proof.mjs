@@ -18,6 +18,10 @@ const seeds = (stack, hours) =>
 
 const PARTS = {
   mutants: [tsx('mutants.ts')],
+  numbered: [
+    node('sim.mjs', '--stack', 'core', '--seeds', '3001-6600', '--workers', '2'),
+    node('sim.mjs', '--stack', 'node', '--seeds', '151-300', '--workers', '2'),
+  ],
   seeds: [seeds('core', 1), seeds('kv', 1), seeds('node', 1)],
   yesterday: [node('sim.mjs', '--plan', 'yesterday', '--seeds', '1-5000', '--workers', '2')],
   instances: [

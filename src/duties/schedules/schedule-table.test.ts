@@ -60,3 +60,11 @@ test('the end of a run that comes once more ends no other run', () => {
   expect(job.end(1, 1)).toBe(true);
   expect(job.table.runUnder({ name: 'job', token: 1 })!.due).toBe(2);
 });
+
+test('a node that has lost the lock does not take the run from its holder', () => {
+  const job = new Job();
+  job.take(1);
+  job.take(2);
+  expect(job.order({ do: 'begin', name: 'job', token: 1, node: 1 })).toBe(false);
+  expect(job.table.runUnder({ name: 'job', token: 2 })?.due).toBe(1);
+});

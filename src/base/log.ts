@@ -2,10 +2,12 @@
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
 
+export type Log = (level: LogLevel, message: string) => void;
+
 /** `console` is one. */
 export type Logger = { readonly [level in LogLevel]?: (message: string) => void };
 
-export function logTo(logger: Logger | undefined): (level: LogLevel, message: string) => void {
+export function logTo(logger: Logger | undefined): Log {
   return (level, message) => {
     try {
       logger?.[level]?.(message);

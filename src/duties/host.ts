@@ -1,7 +1,6 @@
 // What duties need of a node whose log keeps their tables.
 
 import type { CallOptions } from '../base/call.ts';
-import type { LogLevel } from '../base/log.ts';
 import type { LockOrder } from './locks/lock-table.ts';
 import type { MapOrder } from './maps/map-table.ts';
 import type { ScheduleOrder } from './schedules/schedule-table.ts';
@@ -22,5 +21,3 @@ export interface TimeTeller {
   /** Puts an order into the log without waiting for it. */
   tell(order: Order): void;
 }
-
-export type Log = (level: LogLevel, message: string) => void;

@@ -3,8 +3,7 @@
 
 import { checkNumber, wrong } from '../base/check-options.ts';
 import { type Clock, type Random, randomId } from '../base/clock.ts';
-import type { LogLevel } from '../base/log.ts';
-import { logTo } from '../base/log.ts';
+import { type Log, logTo } from '../base/log.ts';
 import type { CreateCalendar } from '../duties/schedules/calendar.ts';
 import type { LogIndex, NodeId } from '../raft/types.ts';
 import type { CreateCore, ReplyCodec } from '../replica/driver/driver-types.ts';
@@ -109,8 +108,6 @@ export type ReplicaOptions = Omit<
 
 /** The machine's replies are bytes already. */
 const REPLIES: ReplyCodec = { encode: reply => reply as Uint8Array, decode: bytes => bytes };
-
-export type Log = (level: LogLevel, message: string) => void;
 
 /** Rejects with a KontikiError that says which option, file or address is the matter. */
 export async function openNode<M extends AnyStateMachine>(

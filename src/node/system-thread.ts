@@ -10,13 +10,13 @@ import {
 } from 'node:worker_threads';
 import { invalid } from '../base/check-options.ts';
 import { KontikiError, messageOf } from '../base/errors.ts';
-import { logTo } from '../base/log.ts';
+import { type Log, logTo } from '../base/log.ts';
 import { systemClock } from '../base/system-clock.ts';
 import { startError } from '../replica/driver/errors.ts';
 import { ELECTION_MS, REQUEST_TIMEOUT_MS } from '../replica/settings.ts';
 import type { AnyStateMachine } from './machine/state-machine.ts';
 import type { KontikiNode } from './node.ts';
-import { checkOpenOptions, createNodeOn, type Log, type OpenOptions } from './open-node.ts';
+import { checkOpenOptions, createNodeOn, type OpenOptions } from './open-node.ts';
 import { systemSurroundings } from './system-surroundings.ts';
 import { sharedClocks, type ThreadData, type ThreadOptions } from './system-thread-data.ts';
 import type { ReplicaCalls } from './thread/calls.ts';

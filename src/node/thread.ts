@@ -1,11 +1,12 @@
 // The thread of a node with `thread`: log, agreement and links, without the user's state machine.
 
 import { parentPort, workerData } from 'node:worker_threads';
+import type { Log } from '../base/log.ts';
 import { systemClock } from '../base/system-clock.ts';
 import { startError } from '../replica/driver/errors.ts';
 import { fileStorage } from '../replica/system-storage.ts';
 import { tcpTransport } from '../replica/system-transport.ts';
-import { type Log, openReplica } from './open-node.ts';
+import { openReplica } from './open-node.ts';
 import { systemSurroundings } from './system-surroundings.ts';
 import { sharedClocks, type ThreadData } from './system-thread-data.ts';
 import type { NodeCalls, Questions } from './thread/calls.ts';

@@ -3,8 +3,9 @@
 
 import { type Clock, type Timer, wallOf } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
+import type { Log } from '../../base/log.ts';
 import { Pace } from '../../base/pace.ts';
-import type { Log, TimeTeller } from '../host.ts';
+import type { TimeTeller } from '../host.ts';
 import type { Calendar, CreateCalendar } from './calendar.ts';
 import { dueOrder, isBehind } from './due-order.ts';
 import type { Definition, Schedule, ScheduleTable } from './schedule-table.ts';

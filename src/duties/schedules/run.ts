@@ -2,7 +2,7 @@
 
 import { type Clock, pause } from '../../base/clock.ts';
 import { KontikiError } from '../../base/errors.ts';
-import type { Log } from '../host.ts';
+import type { Log } from '../../base/log.ts';
 import { isHeld } from '../locks/lock.ts';
 import type { Fence } from '../locks/lock-table.ts';
 import type { ScheduledRun } from './definition.ts';

@@ -1,6 +1,7 @@
 // One replica of an instance: a log in memory, and a transport whose handshakes carry the instance's card.
 
 import { wallOf } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
 import { type Card, parseCard } from '../../members/instances/card.ts';
 import type { Facts, Follower, Founding } from '../../members/instances/io.ts';
 import { isJoint } from '../../raft/quorum.ts';
@@ -12,7 +13,7 @@ import { MemoryDisk } from '../../storage/memory-disk.ts';
 import { openLogStore } from '../../storage/open.ts';
 import type { Doorkeeper, PeerLink } from '../../transport/transport.ts';
 import type { Introduction } from '../../wire/introduction.ts';
-import { type Log, openReplica, type ReplicaOptions, type Surroundings } from '../open-node.ts';
+import { openReplica, type ReplicaOptions, type Surroundings } from '../open-node.ts';
 import { type KeptState, type StateView, viewOf, writeFounding } from './kept-state.ts';
 
 export interface LifeParts {

@@ -2,7 +2,7 @@
 
 import type { Clock, Timer } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
-import type { Log } from '../open-node.ts';
+import type { Log } from '../../base/log.ts';
 import { type InstanceSource, isAddressList } from './options.ts';
 
 const ANSWER_MS = 10_000;

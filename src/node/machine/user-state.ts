@@ -2,7 +2,7 @@
 
 import { KontikiError, messageOf } from '../../base/errors.ts';
 import type { Codec } from '../../base/json-codec.ts';
-import type { Log } from '../../duties/host.ts';
+import type { Log } from '../../base/log.ts';
 import { type Frame, FrameKind, foreignImage, nextFrame } from './machine-image.ts';
 import { type AnyStateMachine, leavesInParts, type StateMachine } from './state-machine.ts';
 import { encodingMs } from './state-weight.ts';

@@ -4,6 +4,7 @@ import type { Signal } from '../../base/abort.ts';
 import { onAbort } from '../../base/abort.ts';
 import type { Clock } from '../../base/clock.ts';
 import { endedError, KontikiError, type Outcome } from '../../base/errors.ts';
+import type { Log } from '../../base/log.ts';
 import type { Configuration, Entry, LogIndex, NodeId, Term } from '../../raft/types.ts';
 import type { MemberChange } from '../../replica/members/changes.ts';
 import type { AddOptions, MemberCalls, MemberInfo } from '../../replica/members/members.ts';
@@ -14,7 +15,6 @@ import type {
   NodeReport,
   ReplicaEvents,
 } from '../../replica/replica.ts';
-import type { Log } from '../open-node.ts';
 import type { MachineCalls, NodeCalls, Questions, ReplicaCalls } from './calls.ts';
 import { forwardedBy, type Sender } from './forwarded.ts';
 import type { Glance } from './glance.ts';

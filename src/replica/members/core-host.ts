@@ -3,7 +3,7 @@
 
 import type { Clock, Timer } from '../../base/clock.ts';
 import { KontikiError } from '../../base/errors.ts';
-import type { LogLevel } from '../../base/log.ts';
+import type { Log } from '../../base/log.ts';
 import { MembersCore } from '../../members/core.ts';
 import type {
   Effect,
@@ -28,7 +28,7 @@ export interface MembershipParts extends MembersSettings {
   readonly transport: GuardedTransport;
   readonly clock: Clock;
   readonly words: Words;
-  readonly log: (level: LogLevel, message: string) => void;
+  readonly log: Log;
   /** Where the transport can't ask a node for its birth, the birth follows from the id. */
   readonly birthOf?: (node: NodeId) => number;
   /** An instance adds to the handshakes of its replica, ends it after a removal, and speaks to the operator itself. */

@@ -7,7 +7,7 @@
 
 import { randomId } from '../base/clock.ts';
 import { unreachable } from '../raft/assert.ts';
-import { NO_NODE, type NodeId } from '../raft/types.ts';
+import { type LogIndex, NO_NODE, type NodeId } from '../raft/types.ts';
 import type { HelloRefusal } from '../wire/handshake.ts';
 import type { Introduction, PeerAddress } from '../wire/introduction.ts';
 import { WIRE_VERSION } from '../wire/message.ts';
@@ -42,6 +42,7 @@ export class MembersCore {
   readonly #node: Context;
   readonly #reminder = new Reminder();
   #state: State = { kind: 'starting', met: new Map() };
+  #isEligible = false;
 
   constructor(settings: MembersSettings) {
     this.#node = new Context(settings);
@@ -74,7 +75,7 @@ export class MembersCore {
         book.restore(input.entry);
         return this.#committed();
       case 'truncated':
-        return book.truncateAfter(input.after);
+        return this.#truncated(input.after);
       case 'stopped':
         this.#state = { kind: 'stopped', last: this.#state };
         return;
@@ -174,6 +175,8 @@ export class MembersCore {
     if (isForeign(stored.configs, stored.appliedIndex)) return node.emit({ kind: 'foreignState' });
     const metEarly = this.#state.kind === 'starting' ? this.#state.met : [];
     this.#readBook(stored);
+    // The address book went with the state, but this log may be the only one that can win an election.
+    if (stored.lacksState && node.book.newest.cluster === 0) this.#becomeEligible();
     this.#state = { kind: 'asking', admission: new Admission(node, stored.lacksState) };
     this.#bookChanged();
     this.#decide();
@@ -197,6 +200,29 @@ export class MembersCore {
     }
     this.#member?.bookChanged();
     if (this.#state.kind === 'member') this.#state.member.dial();
+    this.#checkEligibility();
+  }
+
+  #truncated(after: LogIndex): void {
+    const { book } = this.#node;
+    if (book.newest.index <= after) return;
+    book.truncateAfter(after);
+    this.#bookChanged();
+  }
+
+  /**
+   * A wiped node replays configurations in which its id is a voter, perhaps the only one. Those mean the replica
+   * before it, so the node starts no election until its log lists its own birth.
+   */
+  #checkEligibility(): void {
+    const node = this.#node;
+    if (node.isListedIn(node.book.newest) || node.isListedIn(node.book.committed))
+      this.#becomeEligible();
+  }
+
+  #becomeEligible(): void {
+    if (!this.#isEligible) this.#node.emit({ kind: 'becomeEligible' });
+    this.#isEligible = true;
   }
 
   #committed(): void {
@@ -235,6 +261,7 @@ export class MembersCore {
     if (admission === null) return;
     const member = enter(this.#node, admission) ?? found(this.#node, admission);
     if (member !== null) this.#state = { kind: 'member', member };
+    this.#checkEligibility();
   }
 
   /**

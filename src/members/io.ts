@@ -104,6 +104,8 @@ export type Effect =
   | { readonly kind: 'ask'; readonly peer: PeerAddress }
   /** Write the first entry of the log. */
   | { readonly kind: 'found'; readonly config: Configuration; readonly data: Uint8Array }
+  /** From now on the node may start elections. A sole voter starts one at once. */
+  | { readonly kind: 'becomeEligible' }
   | { readonly kind: 'campaign' }
   /** While it abstains, the node neither votes nor is voted for. */
   | { readonly kind: 'abstain'; readonly abstains: boolean }

@@ -32,6 +32,8 @@ export class Member {
   readonly #addresses: LastAddresses;
   /** The introduction of a peer whose configuration is newer than any in this node's log. */
   #reported: Introduction | null = null;
+  /** The newest introduction of a peer that does not know this replica. */
+  #unknownTo: Introduction | null = null;
   /** The founder ticks at this pace until it has called the first election. Null afterwards, and on other nodes. */
   #founderTickMs: number | null;
 
@@ -58,16 +60,29 @@ export class Member {
   refusal(peer: NodeId, theirs: Introduction): HelloRefusal | null {
     const { newest, committed } = this.#node.book;
     if (lists(newest, peer, theirs.birth) || lists(committed, peer, theirs.birth)) return null;
+    const listed = theirs.members.find(({ id, birth }) => id === peer && birth !== 0);
+    const wasMember = listed?.birth === theirs.birth;
+    // A wiped peer that still replays the log would vote in the place of the replica before it.
+    if (listed !== undefined && !wasMember) return 'unknownPeer';
     // The peer may have been added while this node was away.
     if (theirs.index > newest.index) return null;
-    const wasMember = theirs.members.some(({ id, birth }) => id === peer && birth === theirs.birth);
     return wasMember && committed.index > theirs.index ? 'removed' : 'unknownPeer';
   }
 
   waitsFor(leader: NodeId, now: number): Wait | null {
     const { wait } = this.recovered;
     if (wait !== null || leader !== NO_NODE) return wait;
-    return this.newcomers.wipedQuorum(this.#node.book.newest, now);
+    return this.#waitToBeAdded() ?? this.newcomers.wipedQuorum(this.#node.book.newest, now);
+  }
+
+  /** A removed node whose own log does not list it is not told of its removal: to its peers it is a stranger. */
+  #waitToBeAdded(): Wait | null {
+    const theirs = this.#unknownTo;
+    const { newest } = this.#node.book;
+    if (theirs === null || theirs.index < newest.index || this.#node.isListedIn(newest))
+      return null;
+    if (this.#reported !== null && this.#node.isListedBy(this.#reported)) return null;
+    return { code: 'notAdded', members: idsOf(theirs.members) };
   }
 
   /** Goes by a member's introduction until the own log has caught up with it. */
@@ -101,6 +116,8 @@ export class Member {
 
   #metMember(peer: NodeId, theirs: Introduction): void {
     this.formatsRead.set(peer, theirs.reads);
+    if (theirs.index > (this.#unknownTo?.index ?? 0) && !this.#node.isListedBy(theirs))
+      this.#unknownTo = theirs;
     this.recovered.metMember(peer, theirs);
     this.recovered.decide(this.cluster);
     this.#addresses.heard(peer, theirs);
@@ -156,7 +173,7 @@ export class Member {
     const reached = voters.filter(id => id === node.settings.id || node.isConnected(id));
     if (reached.length < majority(voters.length)) return;
     this.#founderTickMs = null;
-    if (node.facts.leader === NO_NODE) node.emit({ kind: 'campaign' });
+    if (node.facts.leader === NO_NODE && voters.length > 1) node.emit({ kind: 'campaign' });
   }
 
   /** One change at a time: each begins from the committed result of the one before. */

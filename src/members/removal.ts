@@ -1,7 +1,7 @@
-// How a node learns that it was removed: from its own log, or from a peer that turns it away. A node that catches up or
-// was paused gets the oldest news first and may have been added again since, so it listens for a moment before it ends.
+// How a node learns that it was removed: a leader from its own log, any other node from a peer that turns it away. A
+// node that was paused gets the oldest news first and may have been added again, so it listens a moment before it ends.
 
-import type { LogIndex } from '../raft/types.ts';
+import { type LogIndex, NO_NODE, type NodeId } from '../raft/types.ts';
 import type { Introduction } from '../wire/introduction.ts';
 import type { Context } from './context.ts';
 
@@ -21,17 +21,23 @@ export class Removal {
   wasListed = false;
   readonly #node: Context;
   #state: State = { kind: 'stays' };
+  /** The last leader under which the address book changed. */
+  #leader: NodeId = NO_NODE;
 
   constructor(node: Context) {
     this.#node = node;
   }
 
   bookChanged(): void {
+    const { leader } = this.#node.facts;
+    if (leader !== NO_NODE) this.#leader = leader;
     this.wasListed ||= this.#node.isListedIn(this.#node.book.newest);
   }
 
+  /** A leader sends its log to members only, so a follower that is sent its own removal has been added again. */
   checkLog(): void {
     const node = this.#node;
+    if (this.#leader !== node.settings.id) return;
     const isListed = node.isListedIn(node.book.committed) || node.isListedIn(node.book.newest);
     if (this.wasListed && !isListed) this.#listen(node.book.committed.index, 'log');
   }

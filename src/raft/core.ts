@@ -175,6 +175,8 @@ export class Core {
   heardAtTick = 0;
   /** What this replica signs its leaderships with; 0: it does not. */
   mark = 0;
+  /** False while the voter with this id in the log may be an earlier replica, whose disk is lost. */
+  isEligible = true;
   /** Once set, this replica does nothing any more. */
   halt: Halt | null = null;
   readonly outbox = new Outbox();

@@ -32,7 +32,7 @@ export function campaignForTransfer(core: Core): void {
 }
 
 function mayCampaign(core: Core): boolean {
-  if (core.role.kind === 'leader') return false;
+  if (core.role.kind === 'leader' || !core.isEligible) return false;
   // §4.2.2: while its removal is not committed a server still starts elections, although it does
   // not count itself: perhaps only its log can win and bring the removal through.
   if (!core.isVoter && !isVoter(core.log.committedConfig, core.id)) return false;

@@ -51,6 +51,8 @@ export type Input =
    * random for each start. All members must keep the marks of messages and snapshots.
    */
   | { readonly kind: 'useMark'; readonly value: number }
+  /** While it is not eligible, this replica starts no election. It still votes and follows. */
+  | { readonly kind: 'eligible'; readonly isEligible: boolean }
   | { readonly kind: 'transfer'; readonly to: NodeId }
   /** `read` is fresh at each attempt; a retry under an old number could see an old answer. */
   | { readonly kind: 'readIndex'; readonly read: number }

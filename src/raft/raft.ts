@@ -261,6 +261,9 @@ export class Raft {
         return found(core, input.config, input.data);
       case 'useMark':
         return useMark(core, input.value);
+      case 'eligible':
+        core.isEligible = input.isEligible;
+        return;
       case 'transfer':
         if (core.role.kind === 'leader') transferLeadership(core, core.role, input.to);
         return;

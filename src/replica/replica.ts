@@ -120,7 +120,7 @@ export class Replica implements NodeReplica {
     this.#events = events;
     const { store, transport, clock } = parts;
     const inner = { store, transport, clock, machine, events: this.#driverEvents() };
-    const driver = new Driver({ ...parts.driver, ...inner });
+    const driver = new Driver({ ...parts.driver, ...inner, awaitsEligibility: true });
     const { birth = 0, clusterId } = store.identity;
     const self = { id: driver.id, birth: parts.birthOf?.(driver.id) ?? birth, clusterId };
     this.driver = driver;

@@ -146,6 +146,8 @@ export interface DriverOptions {
   readonly machine: Machine;
   /** Used once, in an empty store. No voters: the node waits until a leader adds it. */
   readonly initialConfig: Configuration;
+  /** The node starts no election before becomeEligible(). Default false. */
+  readonly awaitsEligibility?: boolean;
   readonly limits?: Partial<DriverLimits>;
   readonly replies?: ReplyCodec;
   readonly events?: DriverEvents;

@@ -212,6 +212,11 @@ export class Driver {
     void this.#end('failed', error);
   }
 
+  /** Ends the wait of `awaitsEligibility`. */
+  becomeEligible(): void {
+    this.#running?.becomeEligible();
+  }
+
   /** Asks for an election now, as if the election timeout had passed. */
   campaign(): void {
     this.#running?.step({ kind: 'campaign' });

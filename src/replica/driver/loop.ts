@@ -163,8 +163,18 @@ export class Loop implements TransportEvents {
   run(): void {
     const { clock, tickMs } = this.#options;
     this.#tickTimer = clock.after(tickMs, this.#runTick);
-    if (this.#isAlone()) this.step({ kind: 'campaign' });
+    if (this.#options.awaitsEligibility) this.core.step({ kind: 'eligible', isEligible: false });
+    else this.#campaignIfAlone();
     this.#schedule();
+  }
+
+  becomeEligible(): void {
+    this.core.step({ kind: 'eligible', isEligible: true });
+    this.#campaignIfAlone();
+  }
+
+  #campaignIfAlone(): void {
+    if (this.#isAlone()) this.step({ kind: 'campaign' });
   }
 
   /** Nothing is sent or written afterwards, and all waiting calls fail. */

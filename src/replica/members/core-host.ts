@@ -99,6 +99,8 @@ export class CoreHost implements Doorkeeper {
         return this.#ask(effect.peer);
       case 'found':
         return driver.found(effect.config, effect.data);
+      case 'becomeEligible':
+        return driver.becomeEligible();
       case 'campaign':
         return driver.campaign();
       case 'abstain':
@@ -123,7 +125,11 @@ export class CoreHost implements Doorkeeper {
 
   #setTimer(timer: TimerName, ms: number): void {
     this.#timers.get(timer)?.cancel();
-    const fire = (): void => this.step({ kind: 'timer', timer });
+    const fire = (): void => {
+      const { newest, committed } = this.core.book;
+      if (newest !== committed) this.followTruncation();
+      this.step({ kind: 'timer', timer });
+    };
     this.#timers.set(timer, this.#parts.clock.after(ms, fire));
   }
 

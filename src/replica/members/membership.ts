@@ -1,9 +1,8 @@
 // A replica's membership, as library and server use it. It passes the driver's events on to the members' core.
 
 import { type ErrorCode, KontikiError, stoppedError } from '../../base/errors.ts';
-import type { Page } from '../../members/address-book.ts';
+import { lists, type Page } from '../../members/address-book.ts';
 import type { UpgradeState } from '../../members/formats.ts';
-import { isMember } from '../../raft/quorum.ts';
 import {
   type Configuration,
   type Entry,
@@ -71,9 +70,9 @@ export class Membership {
 
   /** This node is about to take its place: it has to catch up, and votes only then. */
   get isComing(): boolean {
-    const { config, wishes } = this.#host.core.book.newest;
-    const { id } = this.#parts;
-    return this.cluster !== 0 && (!isMember(config, id) || wishes.has(id));
+    const { newest } = this.#host.core.book;
+    const { id, birth } = this.#parts;
+    return this.cluster !== 0 && (!lists(newest, id, birth) || newest.wishes.has(id));
   }
 
   /** The id of a node without data that asks from this address and is not in the address book. */
@@ -151,9 +150,9 @@ export class Membership {
   }
 
   leaderChanged(leader: NodeId): void {
-    const { id, driver } = this.#parts;
+    const { id, birth, driver } = this.#parts;
     if (leader === NO_NODE || driver.lacksState) return;
-    if (isMember(this.page().config, id)) this.#settleReady.resolve();
+    if (lists(this.page(), id, birth)) this.#settleReady.resolve();
   }
 
   configAppended(entry: Entry): void {

@@ -36,6 +36,7 @@ export class Actor {
   readonly transport: GuardedTransport;
   leader: NodeId = NO_NODE;
   abstains = false;
+  isEligible = false;
   /** The inputs that wait while the process is paused; null while it runs. */
   backlog: Input[] | null = null;
   readonly #stage: Stage;
@@ -143,6 +144,9 @@ export class Actor {
         );
       case 'found':
         return this.append({ index: 1, config: effect.config, data: effect.data });
+      case 'becomeEligible':
+        this.isEligible = true;
+        return;
       case 'campaign':
         return this.#stage.elect(this);
       case 'propose':

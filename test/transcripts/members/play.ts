@@ -32,7 +32,7 @@ const COMMANDS: Readonly<Record<string, Command>> = {
   'copy-state': (stage, [from, to]) => (stage.disk(to!).state = stage.disk(from!).log.at(-1)!),
   'lose-state': each((stage, name) => (stage.disk(name).state = 'lost')),
   recover: (stage, [name]) => recover(stage, name!),
-  // Raft. The first name of `add` and `remove` is the leader.
+  // Raft. The first name of `add`, `add-learner` and `remove` is the leader.
   elect: each((stage, name) => stage.elect(stage.actor(name))),
   limit: each((stage, name, options) => stage.limits.set(name, Number(options.get('entry')))),
   unlimit: each((stage, name) => stage.limits.delete(name)),
@@ -49,6 +49,13 @@ const COMMANDS: Readonly<Record<string, Command>> = {
     const actor = stage.actor(leader!);
     const data = bookData(actor.core.book.newest, undefined, new Map([[Number(name), wish]]));
     actor.propose({ changes: [], data });
+  },
+  'add-learner': (stage, [leader, name]) => {
+    const node = Number(name);
+    const residence = { address: homeOf(node), birth: stage.disk(name!).birth };
+    const actor = stage.actor(leader!);
+    const data = bookData(actor.core.book.newest, new Map([[node, residence]]));
+    actor.propose({ changes: [{ kind: 'addLearner', node }], data });
   },
   remove: (stage, [leader, ...names]) => {
     const actor = stage.actor(leader!);

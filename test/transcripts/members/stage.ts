@@ -80,6 +80,7 @@ export class Stage {
     const voters = this.#linkedWith(candidate).filter(({ abstains }) => !abstains);
     const { config } = candidate.core.book.newest;
     const wins =
+      candidate.isEligible &&
       voters.includes(candidate) &&
       config.voters.includes(candidate.id) &&
       quorumHolds(config, id => voters.some(voter => voter.id === id));

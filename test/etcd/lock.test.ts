@@ -103,6 +103,53 @@ test('a waiting caller that goes away leaves the line; one whose lease ends is t
   await unlock(key);
 });
 
+/** A call on a connection of its own, and the function that gives it up. */
+function lockAndLeave(lease: bigint): () => Promise<void> {
+  const leaving = new RawClient(cluster.endpoints[1]!);
+  const asked = leaving.call(
+    methods.lock.lock.path,
+    toBytes(encodeLockRequest, { name: bytes('door'), lease }),
+  );
+  return async () => {
+    leaving.close();
+    await asked;
+    await pendingWrites();
+  };
+}
+
+/** Resolves once what member 1 has proposed so far is applied. */
+async function pendingWrites(): Promise<void> {
+  for (let i = 0; i < 3; i++) await unlock(bytes('no key'));
+}
+
+test('a caller that goes away leaves the place to another call with its lease', async () => {
+  const { key } = await lock(0, 'door', 10n);
+  const leave = lockAndLeave(12n);
+  await until('the caller is in the line', inLine(2));
+  const staying = lock(1, 'door', 12n).then(held => text(held.key), String);
+  await pendingWrites();
+  await leave();
+  await unlock(key);
+  expect(await staying).toBe('door/c');
+  await unlock(bytes('door/c'));
+});
+
+test('a holder keeps its lock when it asks again and gives that call up', async () => {
+  const { key } = await lock(0, 'door', 10n);
+  const channel = GrpcChannel.connect(cluster.endpoints[1]!);
+  const request = toBytes(encodeLockRequest, { name: bytes('door'), lease: 10n });
+  await channel.request(methods.lock.lock.path, request);
+  const again = channel.stream(methods.lock.lock.path);
+  again.send(request);
+  again.halfClose();
+  await new Promise(setImmediate);
+  again.cancel();
+  await pendingWrites();
+  channel.close();
+  expect(await client.getAll('door/')).toHaveLength(1);
+  await unlock(key);
+});
+
 test('an election has one leader, who can proclaim and resign; an observer hears of each', async () => {
   const name = bytes('head');
   const leaderOf = () =>

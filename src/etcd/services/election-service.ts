@@ -1,4 +1,4 @@
-// The Election service: whoever is first in the line leads, and its key holds what it proclaims.
+// The Election service: the first caller in the line leads, and its key holds what it proclaims.
 
 import type { KeyValue } from '../../api/common.ts';
 import type { LeaderKey } from '../../api/concurrency.ts';
@@ -22,9 +22,11 @@ import { readCurrent } from './current-reads.ts';
 import { withLease } from './lease-service.ts';
 import { CHANGES, createdFirst, put, remove, transact, wasCreatedAt } from './log-requests.ts';
 import { linePrefix, type Place, takePlace, Waiting } from './place-in-line.ts';
+import { Sharers } from './sharers.ts';
 
 export class ElectionService {
   readonly #member: Member;
+  readonly #sharers = new Sharers();
   readonly #observers = new Set<Observer>();
 
   constructor(member: Member) {
@@ -38,12 +40,13 @@ export class ElectionService {
     const wait = (place: Place, lease: bigint) => {
       const leader = { name, key: place.key, rev: place.revision, lease };
       const first = () => this.#answerCampaign(call, leader);
-      new Waiting(this.#member, call, { prefix, place, first, namesLease: asked !== 0n });
+      const sharers = this.#sharers;
+      new Waiting(this.#member, call, { prefix, place, first, sharers, namesLease: asked !== 0n });
     };
     const placed = (place: Place, lease: bigint) => {
       const isSame = place.value === null || compareBytes(place.value, value) === 0;
       if (isSame) return wait(place, lease);
-      // Whoever campaigns again says what it stands for now.
+      // A repeated campaign replaces the value.
       const op = put(place.key, value, lease);
       this.#guarded(call, place.key, place.revision, op, {
         done: () => wait(place, lease),

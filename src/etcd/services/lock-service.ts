@@ -1,4 +1,4 @@
-// The Lock service: whoever is first in the line holds the lock, for as long as its lease lives.
+// The Lock service: the first caller in the line holds the lock, for as long as its lease lives.
 
 import {
   decodeLockRequest,
@@ -13,9 +13,11 @@ import { encodeNothing, refuse } from '../member/replies.ts';
 import { withLease } from './lease-service.ts';
 import { remove, transact } from './log-requests.ts';
 import { linePrefix, type Place, takePlace, Waiting } from './place-in-line.ts';
+import { Sharers } from './sharers.ts';
 
 export class LockService {
   readonly #member: Member;
+  readonly #sharers = new Sharers();
 
   constructor(member: Member) {
     this.#member = member;
@@ -27,7 +29,8 @@ export class LockService {
     const failed = (status: ErrorStatus) => refuse(call, status);
     const wait = (place: Place) => {
       const first = () => this.#answer(call, place.key);
-      new Waiting(this.#member, call, { prefix, place, first, namesLease: asked !== 0n });
+      const sharers = this.#sharers;
+      new Waiting(this.#member, call, { prefix, place, first, sharers, namesLease: asked !== 0n });
     };
     withLease(this.#member, call, asked, {
       failed,

@@ -69,6 +69,12 @@ export function wasCreatedAt(key: Uint8Array, revision: number): Compare {
   return { key, rangeEnd: EMPTY, target: CompareTarget.CREATE, result, targetUnion };
 }
 
+/** No key of this prefix was created before the revision. */
+export function hasNoneBefore(prefix: Uint8Array, revision: number): Compare {
+  const rangeEnd = prefixEnd(prefix) ?? Uint8Array.of(0);
+  return { ...wasCreatedAt(prefix, revision - 1), rangeEnd, result: CompareResult.GREATER };
+}
+
 export function put(key: Uint8Array, value: Uint8Array, lease: bigint): RequestOp {
   return { kind: 'put', put: { ...emptyPutRequest(), key, value, lease } };
 }

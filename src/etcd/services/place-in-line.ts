@@ -1,10 +1,11 @@
 // A place in the line for a lock or an election: a key below the name, in the order of its creation, with
-// the lease of whoever waits. etcd's clients make the same keys themselves, so all wait in one line.
+// the lease of its caller. etcd's clients make the same keys themselves, so all wait in one line.
 //
 // Each waits for the key before its own alone: when that is gone, one of them moves on and not all.
 
 import { decodeKeyValue } from '../../api/common-codec.ts';
 import { Code, type ErrorStatus } from '../../api/errors.ts';
+import type { TxnRequest } from '../../api/kv.ts';
 import type { UnaryCall } from '../../grpc/calls.ts';
 import { EMPTY } from '../../kv/bytes.ts';
 import type { Watcher } from '../../kv/watcher.ts';
@@ -15,11 +16,13 @@ import {
   createdLastBefore,
   DELETIONS,
   get,
+  hasNoneBefore,
   put,
   remove,
   transact,
   wasCreatedAt,
 } from './log-requests.ts';
+import type { Sharers } from './sharers.ts';
 
 const SLASH = 47;
 
@@ -38,7 +41,7 @@ export function linePrefix(name: Uint8Array): Uint8Array {
   return prefix;
 }
 
-/** Whoever has the lease has one place, however often it asks. */
+/** A lease has one place, however many calls name it. */
 export function takePlace(
   member: Member,
   call: UnaryCall,
@@ -71,6 +74,7 @@ export class Waiting {
   readonly #first: () => void;
   /** Other calls that name the same lease share the place. */
   readonly #namesLease: boolean;
+  readonly #sharers: Sharers;
   #watcher: Watcher | null = null;
 
   /** `first` is called once, when the place is the first and still there. */
@@ -82,6 +86,7 @@ export class Waiting {
       readonly place: Place;
       readonly first: () => void;
       readonly namesLease: boolean;
+      readonly sharers: Sharers;
     },
   ) {
     this.#member = member;
@@ -90,15 +95,17 @@ export class Waiting {
     this.#place = line.place;
     this.#first = line.first;
     this.#namesLease = line.namesLease;
+    this.#sharers = line.sharers;
+    line.sharers.add(line.place.revision, call);
     // Nobody would give up the place of a caller that is gone before its lease ends.
-    call.onCancel = () => this.#leave();
-    if (call.cancelled) this.#leave();
+    call.onCancel = () => this.#cancelled();
+    if (call.cancelled) this.#cancelled();
     else this.#look();
   }
 
   #look(): void {
     this.#stopWatching();
-    if (this.#call.ended) return;
+    if (this.#call.ended) return this.#stopWaiting();
     const before = createdLastBefore(this.#member, this.#prefix, this.#place.revision);
     if (before === null) return this.#checkPlace();
     const { watches, work } = this.#member;
@@ -109,6 +116,7 @@ export class Waiting {
 
   /** The lease may have ended while the place moved up: only the newest state tells. */
   #checkPlace(): void {
+    this.#stopWaiting();
     this.#member.driver.read({
       ready: () => this.#answer(),
       failed: error => failWith(this.#call, error),
@@ -134,20 +142,33 @@ export class Waiting {
     const done = (): void => refuse(this.#call, refusal);
     const mayBeShared = this.#namesLease && this.#member.callers.mayReturn(this.#call);
     if (this.#place.value !== null || mayBeShared) done();
-    else this.#leave({ done, failed: status => refuse(this.#call, status) });
+    else this.#transact(this.#removal(), { done, failed: status => refuse(this.#call, status) });
   }
 
-  #leave(answered: Answered<unknown> = IGNORED): void {
-    this.#stopWatching();
+  /** A place that has become the first stays: another call with its lease, at any member, may hold the lock by it. */
+  #cancelled(): void {
+    this.#stopWaiting();
+    const { revision } = this.#place;
+    if (this.#sharers.has(revision)) return;
+    const txn = this.#removal();
+    if (!this.#namesLease) return this.#transact(txn, IGNORED);
+    const compare = [hasNoneBefore(this.#prefix, revision)];
+    this.#transact({ compare, success: [], failure: [{ kind: 'txn', txn }] }, IGNORED);
+  }
+
+  #removal(): TxnRequest {
     const { key, revision } = this.#place;
-    const request = { compare: [wasCreatedAt(key, revision)], success: [remove(key)], failure: [] };
-    transact(
-      this.#member,
-      this.#call,
-      request,
-      answered,
-      this.#place.value === null ? 'undoCommand' : 'command',
-    );
+    return { compare: [wasCreatedAt(key, revision)], success: [remove(key)], failure: [] };
+  }
+
+  #transact(request: TxnRequest, answered: Answered<unknown>): void {
+    const kind = this.#place.value === null ? 'undoCommand' : 'command';
+    transact(this.#member, this.#call, request, answered, kind);
+  }
+
+  #stopWaiting(): void {
+    this.#stopWatching();
+    this.#sharers.delete(this.#place.revision, this.#call);
   }
 
   #stopWatching(): void {

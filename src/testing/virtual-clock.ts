@@ -18,8 +18,11 @@ export class VirtualClock implements Clock {
   #order = 0;
   #timers: Waiting[] = [];
   #turns: (() => void)[] = [];
+  readonly #afterPromises: (run: () => void) => void;
 
-  constructor(now = 0) {
+  /** @param afterPromises calls back once the promises of the code under test have run. */
+  constructor(now = 0, afterPromises: (run: () => void) => void = run => void endOfRealTurn(run)) {
+    this.#afterPromises = afterPromises;
     this.#now = now;
   }
 
@@ -58,7 +61,7 @@ export class VirtualClock implements Clock {
   /** Runs turns, and what they lead to, until all is quiet. Time stands still. */
   async settle(): Promise<void> {
     for (let quiet = 0, turns = 0; quiet < 3; quiet++) {
-      await new Promise(resolve => endOfRealTurn(resolve));
+      await new Promise<void>(this.#afterPromises);
       const due = this.#turns;
       this.#turns = [];
       for (const run of due) run();
@@ -69,7 +72,7 @@ export class VirtualClock implements Clock {
 
   /** Runs the turns that are due, once. */
   async turn(): Promise<void> {
-    await new Promise(resolve => endOfRealTurn(resolve));
+    await new Promise<void>(this.#afterPromises);
     const due = this.#turns;
     this.#turns = [];
     for (const run of due) run();
@@ -80,7 +83,7 @@ export class VirtualClock implements Clock {
     const until = this.#now + ms;
     await this.settle();
     for (let next = this.#next(); next !== undefined && next.at <= until; next = this.#next()) {
-      this.#timers = this.#timers.filter(timer => timer !== next);
+      this.#timers.splice(this.#timers.indexOf(next), 1);
       this.#now = Math.max(this.#now, next.at);
       next.fire();
       await this.settle();

@@ -1,17 +1,20 @@
-// IDENTITY_SEEDS=1000 npx vitest run test/scenarios/identity-storm.long.test.ts goes on for longer.
+// IDENTITY_SEEDS=501-1000 npx vitest run test/scenarios/identity-storm.long.test.ts runs other seeds.
 
 import { expect, test } from 'vitest';
 import { liveThrough } from '../support/identity-storm.ts';
+import { seedsIn } from '../support/storm-seeds.ts';
 
-const SEEDS = Number(process.env['IDENTITY_SEEDS'] ?? 8);
+const SEEDS = seedsIn(process.env['IDENTITY_SEEDS'] ?? '8');
 
 test.each([3, 5])(
   '%i machines that are wiped, moved and cut off lose nothing and come together',
   {
-    timeout: 60_000 + SEEDS * 2000,
+    timeout: 60_000 + SEEDS.length * 15_000,
   },
   async size => {
-    for (let seed = 1; seed <= SEEDS; seed++) {
+    for (const seed of SEEDS) {
+      // A storm never lets the event loop turn, which the test runner needs.
+      await new Promise(setImmediate);
       const day = await liveThrough(seed, size);
       const story = `seed ${seed}\n${day.diary.join('\n')}`;
       expect(day.value, story).toBeGreaterThanOrEqual(day.acknowledged);

@@ -1,15 +1,18 @@
-// RECOVERY_SEEDS=1000 npx vitest run test/scenarios/recovery-storm.long.test.ts goes on for longer.
+// RECOVERY_SEEDS=501-1000 npx vitest run test/scenarios/recovery-storm.long.test.ts runs other seeds.
 
 import { expect, test } from 'vitest';
 import { recoverAtRandom } from '../support/recovery-storm.ts';
+import { seedsIn } from '../support/storm-seeds.ts';
 
-const SEEDS = Number(process.env['RECOVERY_SEEDS'] ?? 4);
+const SEEDS = seedsIn(process.env['RECOVERY_SEEDS'] ?? '4');
 
 test.each([3, 5])(
   'whatever is recovered of %i members, in whatever order: who waits says why, and clusters beside each other say so',
-  { timeout: 60_000 + SEEDS * 15_000 },
+  { timeout: 60_000 + SEEDS.length * 15_000 },
   async size => {
-    for (let seed = 1; seed <= SEEDS; seed++) {
+    for (const seed of SEEDS) {
+      // A storm never lets the event loop turn, which the test runner needs.
+      await new Promise(setImmediate);
       const { diary, silent, unexplained } = await recoverAtRandom(seed, size);
       const story = `seed ${seed}\n${diary.join('\n')}`;
       expect([silent, unexplained], story).toEqual([[], []]);

@@ -3,6 +3,7 @@
 
 import type { NodeId } from '../../src/raft/types.ts';
 import { type Counter, NodeCluster } from './node-cluster.ts';
+import { stormClock } from './storm-seeds.ts';
 import { seededRandom } from './virtual-clock.ts';
 
 const STEPS = 120;
@@ -42,7 +43,7 @@ class Storm {
   constructor(seed: number, size: number) {
     this.#random = seededRandom(seed);
     this.#ids = Array.from({ length: size }, (_, i) => i + 1);
-    this.#cluster = new NodeCluster(undefined, seed);
+    this.#cluster = new NodeCluster({ clock: stormClock() }, seed);
   }
 
   async run(): Promise<Day> {

@@ -43,7 +43,7 @@ export class NodeCluster {
   readonly #random: () => number;
 
   /** Other machines on the same network, when there is one already. */
-  constructor(beside?: NodeCluster, seed = 7) {
+  constructor(beside?: Partial<Pick<NodeCluster, 'clock' | 'network'>>, seed = 7) {
     this.#random = seededRandom(seed);
     this.clock = beside?.clock ?? new VirtualClock();
     const schedule = (run: () => void) => void this.clock.after(1, run);

@@ -4,6 +4,7 @@
 import { recoverCluster } from '../../src/node/recover-cluster.ts';
 import type { NodeId } from '../../src/raft/types.ts';
 import { NodeCluster } from './node-cluster.ts';
+import { stormClock } from './storm-seeds.ts';
 import { seededRandom } from './virtual-clock.ts';
 
 const STEPS = 14;
@@ -37,7 +38,7 @@ class People {
   constructor(seed: number, size: number) {
     this.#random = seededRandom(seed);
     this.#ids = Array.from({ length: size }, (_, i) => i + 1);
-    this.#cluster = new NodeCluster(undefined, seed);
+    this.#cluster = new NodeCluster({ clock: stormClock() }, seed);
   }
 
   async found(): Promise<void> {

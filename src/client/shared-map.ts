@@ -8,6 +8,7 @@ import type { CallSettings } from './caller.ts';
 import type { EtcdClient } from './client.ts';
 import { invalid } from './lock-error.ts';
 import { op, prefixRange, when } from './operations.ts';
+import { warn } from './options.ts';
 import { isCompacted } from './watch.ts';
 
 export interface MapOptions {
@@ -27,6 +28,7 @@ const decoder = new TextDecoder();
 export class KeyMap implements MapStore {
   readonly clock = systemClock;
   readonly invalid = invalid;
+  readonly warn = warn;
   readonly encode = jsonCodec.encode;
   readonly #host: MapHost;
   readonly #prefix: string;

@@ -117,6 +117,7 @@ export class KontikiNode<M extends AnyStateMachine> {
   readonly #schedules: Schedules;
   readonly #snapshotTurn: SnapshotTurn;
   readonly #meter: Meter;
+  readonly #warn: (text: string) => void;
   readonly #command: Codec<unknown>;
   readonly #result: Codec<unknown>;
   #closing: Promise<void> | null = null;
@@ -130,6 +131,7 @@ export class KontikiNode<M extends AnyStateMachine> {
     this.id = parts.id;
     this.#clock = clock;
     this.#meter = parts.meter;
+    this.#warn = parts.failed;
     this.#tellsTime = parts.tellsTime;
     this.#command = (codecs.command as Codec<unknown> | undefined) ?? jsonCodec;
     this.#result = (codecs.result as Codec<unknown> | undefined) ?? jsonCodec;
@@ -263,7 +265,7 @@ export class KontikiNode<M extends AnyStateMachine> {
     const host = { table: this.#machine.maps, give: giveTo(this.commands), clock: this.#clock };
     const encode = (value: unknown) => encodeCommand(value, jsonCodec);
     const read = <R>(query: () => R, options: CallOptions) => this.read(query, options);
-    return new SharedMap<T>(logMap({ ...host, encode, read }, name), name);
+    return new SharedMap<T>(logMap({ ...host, encode, read, warn: this.#warn }, name), name);
   }
 
   /**

@@ -8,7 +8,7 @@ import { MapNews } from './map-news.ts';
 import type { MapOrder, MapTable } from './map-table.ts';
 import type { MapStore, Stored, StoredEntry } from './shared-map.ts';
 
-interface LogMapParts extends Pick<MapStore, 'clock' | 'encode'> {
+interface LogMapParts extends Pick<MapStore, 'clock' | 'encode' | 'warn'> {
   readonly table: MapTable;
   readonly give: Give;
   read<R>(query: () => R, options: CallOptions): Promise<R>;
@@ -17,13 +17,15 @@ interface LogMapParts extends Pick<MapStore, 'clock' | 'encode'> {
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-export function logMap({ table, give, read, clock, encode }: LogMapParts, map: string): MapStore {
+export function logMap(parts: LogMapParts, map: string): MapStore {
+  const { table, give, read, clock, encode, warn } = parts;
   const write = (order: MapOrder, options: CallOptions) =>
     give<boolean>({ kind: 'map', order }, options);
   return {
     clock,
     encode,
     invalid,
+    warn,
     get: (key, options) => read(() => storedOf(table.get(map, key)), options),
     entries: options => read(() => entriesOf(table.keys(map), table.texts(map)), options),
     write: (key, value, options) => write({ map, key, ...textOf(value) }, options),

@@ -22,6 +22,7 @@ export interface MapStore {
   readonly clock: Clock;
   /** The error for a wrong argument. */
   invalid(text: string): Error;
+  warn(text: string): void;
   /** Throws for a value that can't be kept. */
   encode(value: unknown): Uint8Array;
   get(key: string, options: CallOptions): Promise<Stored>;
@@ -32,6 +33,10 @@ export interface MapStore {
 }
 
 const ENTRIES_A_TURN = 1000;
+const OPTIONS = ['timeoutMs', 'signal'];
+/** Unknown options that this process has warned of. */
+const warned = new Set<string>();
+const WARNINGS_MAX = 100;
 
 /** Values are plain data, Map, Set, Date, BigInt and bytes; each reader gets a copy of its own. */
 export class SharedMap<T> {
@@ -44,21 +49,21 @@ export class SharedMap<T> {
 
   /** Linearizable: sees every change whose promise has resolved, in any process, before this call. */
   async get(key: string, options: CallOptions = {}): Promise<T | undefined> {
-    return decoded<T>(await this.#store.get(this.#checked(key), options));
+    return decoded<T>(await this.#store.get(this.#checked(key), this.#known(options)));
   }
 
   /** All entries at one point in time; linearizable as well. */
   async entries(options: CallOptions = {}): Promise<[key: string, value: T][]> {
-    const entries = await this.#store.entries(options);
+    const entries = await this.#store.entries(this.#known(options));
     return mapPaced(entries, this.#pace(), ([key, value]) => [key, decoded(value) as T]);
   }
 
   async set(key: string, value: T, options: CallOptions = {}): Promise<void> {
-    await this.#store.write(this.#checked(key), this.#encoded(value), options);
+    await this.#store.write(this.#checked(key), this.#encoded(value), this.#known(options));
   }
 
   async delete(key: string, options: CallOptions = {}): Promise<void> {
-    await this.#store.write(this.#checked(key), undefined, options);
+    await this.#store.write(this.#checked(key), undefined, this.#known(options));
   }
 
   /**
@@ -72,7 +77,7 @@ export class SharedMap<T> {
     options: CallOptions = {},
   ): Promise<boolean> {
     const [from, to] = [this.#encoded(expected), this.#encoded(value)];
-    return this.#store.writeIf(this.#checked(key), from, to, options);
+    return this.#store.writeIf(this.#checked(key), from, to, this.#known(options));
   }
 
   /**
@@ -81,7 +86,7 @@ export class SharedMap<T> {
    */
   async *watch(options: { readonly signal?: Signal } = {}): AsyncGenerator<MapEntry<T>, void> {
     const pace = this.#pace();
-    for await (const [key, value] of this.#store.watch(options.signal)) {
+    for await (const [key, value] of this.#store.watch(this.#known(options, ['signal']).signal)) {
       yield { key, value: decoded<T>(value) };
       // Promises that are resolved already never let the event loop turn.
       if (pace.isDue) await pace.turn();
@@ -90,6 +95,18 @@ export class SharedMap<T> {
 
   #pace(): Pace {
     return new Pace(this.#store.clock, ENTRIES_A_TURN);
+  }
+
+  /** Only warns: programs written for release 9cc92a9 may pass other options. */
+  #known(options: CallOptions, names: readonly string[] = OPTIONS): CallOptions {
+    for (const name in options) {
+      if (names.includes(name) || warned.has(name) || warned.size === WARNINGS_MAX) continue;
+      warned.add(name);
+      this.#store.warn(
+        `this call of a map has no option ${name}, and ignores it. It takes ${names.join(', ')}.`,
+      );
+    }
+    return options;
   }
 
   #checked(key: string): string {

@@ -84,3 +84,17 @@ test('a map outlives its nodes, and refuses what it can not keep', async () => {
   expect(await cluster.run(things.get('a'))).toEqual(new Map([[1, 2n]]));
   await cluster.close();
 });
+
+test('an unknown option is ignored, and the log says so once', async () => {
+  const alone = new NodeCluster();
+  await alone.found(1);
+  const set = (value: number) =>
+    alone
+      .node(1)
+      .map('m')
+      .set('k', value, { ttlMs: 5 } as object);
+  await alone.run(Promise.all([set(1), set(2)]));
+  expect(await alone.run(alone.node(1).map('m').get('k'))).toBe(2);
+  expect(alone.log.filter(line => line.includes('has no option ttlMs'))).toHaveLength(1);
+  await alone.close();
+});

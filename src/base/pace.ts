@@ -57,3 +57,29 @@ export async function mapPaced<T, R>(
   }
   return results;
 }
+
+/** Paces many tasks together: only so many of them go on in one turn, in the order in which they came. */
+export class Turnstile {
+  readonly #clock: Turns;
+  readonly #tasksATurn: number;
+  readonly #waiting: (() => void)[] = [];
+  #passed = 0;
+
+  constructor(clock: Turns, tasksATurn: number) {
+    this.#clock = clock;
+    this.#tasksATurn = tasksATurn;
+  }
+
+  async pass(): Promise<void> {
+    if (this.#passed++ < this.#tasksATurn) return;
+    if (this.#waiting.length === 0) this.#clock.endOfTurn(() => this.#turn());
+    await new Promise<void>(resolve => this.#waiting.push(resolve));
+  }
+
+  #turn(): void {
+    const next = this.#waiting.splice(0, this.#tasksATurn);
+    this.#passed = next.length;
+    for (const resolve of next) resolve();
+    if (this.#waiting.length > 0) this.#clock.endOfTurn(() => this.#turn());
+  }
+}

@@ -77,6 +77,20 @@ test.each([20, 200])('a run costs the same among %i schedules', async count => {
   await cluster.close();
 });
 
+test('of many runs that are due together, few begin in one turn', async () => {
+  const cluster = new NodeCluster();
+  await cluster.found(1);
+  const [turns, runsInTurn] = [[] as number[], [] as string[]];
+  const note = ({ key }: { key: string }): void => {
+    if (runsInTurn.push(key) === 1) setImmediate(() => turns.push(runsInTurn.splice(0).length));
+  };
+  times(300, i => cluster.node(1).schedule(`job ${i}`, { cron: '* * * * * *' }, note));
+  await cluster.clock.advance(1500);
+  expect(turns.reduce((sum, runs) => sum + runs)).toBe(300);
+  expect(Math.max(...turns)).toBeLessThanOrEqual(64);
+  await cluster.close();
+});
+
 test('schedules with the same times ask their calendar once, and never for former runs', () => {
   const slow = { next: vi.fn(after => after - (after % 1000) + 1000), newest: vi.fn() };
   const calendar = remembering(slow);

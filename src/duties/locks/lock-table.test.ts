@@ -29,6 +29,10 @@ class Log {
   }
 }
 
+function namesOf(lines: Iterable<string>): Map<string, Uint8Array> {
+  return new Map([['locks', Buffer.from([...lines].join('\n'))]]);
+}
+
 test('a lock goes down the line in order of arrival, with larger tokens', () => {
   const log = new Log();
   const tokens = ['x', 'y', 'z'].map(id => log.claim(id));
@@ -70,8 +74,7 @@ test('locks and their time are the same after a snapshot', () => {
   log.claim('y');
   log.pass(TTL_MS);
   log.order({ do: 'renew', name: 'a', id: 'y' });
-  const names = new Map<string, Uint8Array>();
-  log.table.save(names);
+  const names = namesOf(log.table.image()!);
   const copy = new Log();
   copy.table.load(names);
   for (const one of [log, copy]) {
@@ -82,4 +85,18 @@ test('locks and their time are the same after a snapshot', () => {
   }
   copy.table.load(new Map());
   expect(copy.table.isEmpty).toBe(true);
+});
+
+test('an image of many locks comes in short lines, and has them as they were when it was begun', () => {
+  const log = new Log();
+  const names = Array.from({ length: 1000 }, (_, i) => `"{"$map":\n${i}`);
+  const tokens = names.map(name => log.claim('x', name));
+  const before = structuredClone(names.map(name => log.table.holder(name)));
+  const image = log.table.image()!;
+  log.pass(TTL_MS);
+  log.order({ do: 'renewMany', tokens });
+  const lines = [...image];
+  expect(Math.max(...lines.map(line => line.length))).toBeLessThan(4096);
+  log.table.load(namesOf(lines));
+  expect(names.map(name => log.table.holder(name))).toEqual(before);
 });

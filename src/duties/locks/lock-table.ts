@@ -7,6 +7,7 @@
 
 import { jsonCodec } from '../../base/json-codec.ts';
 import type { LogIndex, Term } from '../../raft/types.ts';
+import { imageLines } from './lock-image.ts';
 
 /** No leader moves the clock on by more than this at a time. */
 export const PASSED_MS_MAX = 300;
@@ -15,7 +16,8 @@ export const PASSED_MS_MAX = 300;
  * one whose leader was held up between its look at its watch and the log.
  */
 const EARLIER_MS_MAX = 2 * PASSED_MS_MAX;
-const NAME = 'locks';
+/** The table's name in a snapshot. */
+export const LOCKS = 'locks';
 
 export type LockOrder =
   /** Into the line, or longer in it; a claim that is repeated keeps its place. Gives its token. */
@@ -117,20 +119,17 @@ export class LockTable {
     return order.do === 'claim' ? this.#join(this.tokenAt(index), order) : 0;
   }
 
-  /** Writes the table into the bookkeeping that goes into a snapshot. */
-  save(names: Map<string, Uint8Array>): void {
+  /** The table as it is now, whenever the lines are taken. Null for a table that was never used. */
+  image(): Iterable<string> | null {
     const isLifted = this.#lift !== NO_LIFT;
-    if (this.#clock === 0 && this.isEmpty && !isLifted) return void names.delete(NAME);
-    const image: Image = {
-      clock: this.#clock,
-      lines: this.#lines,
-      ...(isLifted && { lift: this.#lift }),
-    };
-    names.set(NAME, jsonCodec.encode(image));
+    if (this.#clock === 0 && this.isEmpty && !isLifted) return null;
+    const locks: [string, Claim[]][] = [];
+    for (const [name, line] of this.#lines) locks.push([name, line.map(claim => ({ ...claim }))]);
+    return imageLines({ clock: this.#clock, ...(isLifted && { lift: this.#lift }) }, locks);
   }
 
   load(names: ReadonlyMap<string, Uint8Array>): void {
-    const saved = names.get(NAME);
+    const saved = names.get(LOCKS);
     const image = saved === undefined ? null : (jsonCodec.decode(saved) as Image);
     this.#clock = image?.clock ?? 0;
     this.#lift = image?.lift ?? NO_LIFT;

@@ -3,7 +3,7 @@
 import { invalid } from '../../base/check-options.ts';
 import { pause, wallOf } from '../../base/clock.ts';
 import { KontikiError, messageOf, stoppedError } from '../../base/errors.ts';
-import { mapPaced, Pace } from '../../base/pace.ts';
+import { mapPaced, Pace, Turnstile } from '../../base/pace.ts';
 import type { NodeId } from '../../raft/types.ts';
 import type { Give, TimeTeller } from '../host.ts';
 import { holding } from '../locks/election.ts';
@@ -76,6 +76,8 @@ const RETRY_MS = 500;
 /** Clocks that are looked after differ by far less. */
 const APART_MS = 5000;
 const COMPARE_MS = 600_000;
+/** Steps of runs: one slice of applied entries may wake a thousand of them. */
+const STEPS_A_TURN = 32;
 
 export class Schedules {
   readonly control: ScheduleControl = {
@@ -87,12 +89,14 @@ export class Schedules {
   readonly #parts: SchedulesParts;
   readonly #dueTimes: DueTimes;
   readonly #work = new Map<string, Work>();
+  readonly #steps: Turnstile;
   #isOver = false;
   #comparedAt = Number.NEGATIVE_INFINITY;
 
   constructor(parts: SchedulesParts) {
     this.#parts = parts;
     this.#dueTimes = new DueTimes(parts);
+    this.#steps = new Turnstile(parts.clock, STEPS_A_TURN);
     parts.table.moved = name => this.#moved(name);
     parts.table.told = wall => this.#compareClocks(wall);
   }
@@ -120,7 +124,8 @@ export class Schedules {
     }
     const { id: node, clock, table, log, failed: warn } = this.#parts;
     const failed = onError ?? ((error: unknown, { key }: ScheduledRun) => this.#failed(key, error));
-    const order: RunParts['order'] = (what, timeoutMs) => this.#order(what, timeoutMs);
+    const order: RunParts['order'] = (what, timeoutMs) =>
+      this.#order(what, timeoutMs).finally(() => this.#steps.pass());
     const run = { name, node, clock, table, work, log, failed, warn, order };
     const added = { name, definition, ttlMs, run, stop: new AbortController(), serving: null };
     this.#work.set(name, added);
@@ -220,7 +225,9 @@ export class Schedules {
     const { name, ttlMs, stop, run } = work;
     const options = { ttlMs, waitMs: Number.POSITIVE_INFINITY, signal: stop.signal };
     try {
+      await this.#steps.pass();
       const lock = await this.#parts.locks.lock(lockOf(name), options);
+      await this.#steps.pass();
       await holding(lock, stop.signal, async held => {
         while (this.#hasWork(work) && (await runNext(run, held, ttlMs)));
       });

@@ -5,7 +5,7 @@
 import type { KontikiError } from '../../base/errors.ts';
 import type { Codec } from '../../base/json-codec.ts';
 import { Pace } from '../../base/pace.ts';
-import { type Fence, LockTable } from '../../duties/locks/lock-table.ts';
+import { type Fence, LOCKS, LockTable } from '../../duties/locks/lock-table.ts';
 import { decodeMaps, encodeLines } from '../../duties/maps/map-image.ts';
 import { MapTable } from '../../duties/maps/map-table.ts';
 import { ScheduleTable } from '../../duties/schedules/schedule-table.ts';
@@ -161,17 +161,22 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
   }
 
   snapshot(): { readonly last: LogId; content(): AsyncIterable<Uint8Array> } {
-    this.locks.save(this.#names);
-    const maps = this.maps.lines();
+    const tables = { [MAPS]: this.maps.lines(), [LOCKS]: this.locks.image() };
     this.schedules.save(this.#names);
-    const names = nameFrames([...this.bookkeeping('')]);
+    const names = nameFrames([...this.bookkeeping('')].filter(([name]) => name !== LOCKS));
     const state = this.state.frames();
-    return { last: this.#applied, content: () => this.#image(maps, chain(names, state)) };
+    return { last: this.#applied, content: () => this.#image(tables, chain(names, state)) };
   }
 
-  async *#image(maps: Iterable<string> | null, rest: Iterable<Frame>): AsyncIterable<Uint8Array> {
-    const first = nameFrames(maps === null ? [] : [[MAPS, await encodeLines(maps, this.#pace())]]);
-    yield* writeImage(chain(first, rest));
+  async *#image(
+    tables: Record<string, Iterable<string> | null>,
+    rest: Iterable<Frame>,
+  ): AsyncIterable<Uint8Array> {
+    const encoded: [string, Uint8Array][] = [];
+    for (const [name, lines] of Object.entries(tables)) {
+      if (lines !== null) encoded.push([name, await encodeLines(lines, this.#pace())]);
+    }
+    yield* writeImage(chain(nameFrames(encoded), rest));
   }
 
   #pace(): Pace {

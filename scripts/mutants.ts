@@ -2,7 +2,7 @@
 // and lets the simulator look for it. Ends with `caught N of M`; exit code 1 when one escapes.
 //
 //   --only NAME,NAME   these mutants        --seeds N   seeds for each (2000)
-//   --jobs N           at once (2)          --write     rewrite the table in test/mutants/README.md
+//   --jobs N           at once (2)          --write     hunt from seed 1, and renew the rows in test/mutants/README.md
 //   --property ID      with this property as the only one that is judged
 
 import { spawn } from 'node:child_process';
@@ -11,12 +11,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import type { Hunt } from '../test/mutants/hunt.ts';
-import type { Mutant } from '../test/mutants/mutant.ts';
+import type { Mutant, Scene } from '../test/mutants/mutant.ts';
 import { MUTANTS } from '../test/mutants/mutants.ts';
 import { plant } from '../test/mutants/plant.ts';
+import { failsWith } from '../test/mutants/scene.ts';
 
 /** A mutant that makes no progress for this long in one seed is caught: it has hung. */
 const SEED_TIMEOUT_MS = 60_000;
+const README = 'test/mutants/README.md';
+const [HEAD, TABLE] = readFileSync(README, 'utf8').split('<!-- table -->') as [string, string];
 
 interface Outcome {
   readonly mutant: Mutant;
@@ -45,7 +48,6 @@ try {
   const outcomes = await runAll(chosen, Number(values.jobs), Number(values.seeds));
   const caught = outcomes.filter(o => o.hunt.property !== null).length;
   if (values.write) writeTable(outcomes);
-  console.log(`median ${median(outcomes)} seeds`);
   console.log(`caught ${caught} of ${chosen.length}`);
   process.exitCode = caught === chosen.length ? 0 : 1;
 } finally {
@@ -68,24 +70,45 @@ async function runAll(mutants: readonly Mutant[], jobs: number, seeds: number) {
 
 async function hunt(mutant: Mutant, seeds: number): Promise<Outcome> {
   const started = performance.now();
-  const outfile = join(dir, `${mutant.name}.mjs`);
-  await plant(mutant.edits, 'test/mutants/hunt.ts', outfile);
-  const found = await runHunt(outfile, mutant, seeds);
+  const { name, scene } = mutant;
+  const found = await (scene && !values.property
+    ? playScene(name, scene)
+    : simulate(mutant, seeds));
   // A mistake in the mutant's own text is no bug that was caught.
   if (/ is not defined/.test(found.message)) throw new Error(`${mutant.name}: ${found.message}`);
   return { mutant, hunt: found, seconds: (performance.now() - started) / 1000 };
 }
 
-function runHunt(file: string, { stack, plan }: Mutant, seeds: number): Promise<Hunt> {
+async function playScene(name: string, scene: Scene): Promise<Hunt> {
+  const property = (await failsWith(name, scene)) ? 'scene' : null;
+  return { seed: 0, seeds: 0, property, message: scene.join(': ') };
+}
+
+/** Tries the seed of the table, then all from 1. */
+async function simulate(mutant: Mutant, seeds: number): Promise<Hunt> {
+  const file = join(dir, `${mutant.name}.mjs`);
+  await plant(mutant.edits, 'test/mutants/hunt.ts', file);
+  const recorded = values.write ? 0 : seedOf(recordedRow(mutant));
+  const isTried = recorded > 1 && recorded <= seeds;
+  const found = isTried ? await runHunt(file, mutant, recorded, recorded) : null;
+  return found?.property ? found : runHunt(file, mutant, 1, seeds);
+}
+
+function runHunt(
+  file: string,
+  { stack, plan }: Mutant,
+  first: number,
+  last: number,
+): Promise<Hunt> {
   const where = plan === undefined ? stack : `${stack}/${plan}`;
   return new Promise(done => {
     const stdio: ['ignore', 'pipe', 'pipe', 'ipc'] = ['ignore', 'pipe', 'pipe', 'ipc'];
-    const args = ['--max-old-space-size=2048', file, where, '1', String(seeds)];
+    const args = ['--max-old-space-size=2048', file, where, String(first), String(last)];
     if (values.property !== undefined) args.push(values.property);
     const child = spawn(process.execPath, args, { stdio });
     let output = '';
     let errors = '';
-    let seed = 1;
+    let seed = first;
     const hang = () => child.kill('SIGKILL');
     let timer = setTimeout(hang, SEED_TIMEOUT_MS);
     child.on('message', (message: { running: number }) => {
@@ -111,22 +134,28 @@ function describe({ mutant, hunt: h, seconds }: Outcome): string {
   return `caught  ${mutant.name} at seed ${h.seed} by ${h.property} (${time}): ${message}`;
 }
 
-/** Of the seeds that it took to catch one; those that escaped count with all they had. */
-function median(outcomes: readonly Outcome[]): number {
-  const seeds = outcomes.map(o => o.hunt.seeds).sort((a, b) => a - b);
-  return seeds[Math.floor(seeds.length / 2)] ?? 0;
+/** Empty for a mutant that the table lacks. */
+function recordedRow({ name }: Mutant): string {
+  return TABLE.split('\n').find(row => row.startsWith(`| ${name} |`)) ?? '';
+}
+
+function seedOf(row: string): number {
+  return Number(row.split('|').at(-2) ?? 0);
+}
+
+function rowOf(mutant: Mutant, outcomes: readonly Outcome[]): string {
+  const found = outcomes.find(o => o.mutant === mutant)?.hunt;
+  if (found === undefined) return recordedRow(mutant);
+  const caught = found.property ?? '**escaped**';
+  return `| ${mutant.name} | ${mutant.trap} | ${mutant.stack} | ${caught} | ${found.seeds} |`;
 }
 
 function writeTable(outcomes: readonly Outcome[]): void {
-  const rows = outcomes.map(({ mutant, hunt: h }) => {
-    const caught = h.property === null ? '**escaped**' : h.property;
-    return `| ${mutant.name} | ${mutant.trap} | ${mutant.stack} | ${caught} | ${h.seeds} |`;
-  });
-  const path = 'test/mutants/README.md';
-  const head = readFileSync(path, 'utf8').split('<!-- table -->')[0]!;
+  const rows = MUTANTS.map(mutant => rowOf(mutant, outcomes)).filter(row => row !== '');
   const columns =
     '| mutant | re-creates | stack | caught by | seeds needed |\n|---|---|---|---|---|';
-  const caught = outcomes.filter(o => o.hunt.property !== null).length;
-  const foot = `\n\ncaught ${caught} of ${outcomes.length}, median ${median(outcomes)} seeds\n`;
-  writeFileSync(path, `${head}<!-- table -->\n\n${columns}\n${rows.join('\n')}${foot}`);
+  const caught = rows.filter(row => !row.includes('**escaped**')).length;
+  const median = rows.map(seedOf).sort((a, b) => a - b)[rows.length >> 1];
+  const foot = `\n\ncaught ${caught} of ${rows.length}, median ${median} seeds\n`;
+  writeFileSync(README, `${HEAD}<!-- table -->\n\n${columns}\n${rows.join('\n')}${foot}`);
 }

@@ -2,15 +2,14 @@
 // test that plays the scene, which has to fail then: directed-mutants.long.test.ts.
 
 import { INSTANCE_MUTANTS } from './instance-mutants.ts';
-import type { Edit } from './mutant.ts';
+import type { Edit, Scene } from './mutant.ts';
 import { STEPS_NOT_BACK } from './mutants.ts';
 
 export interface DirectedMutant {
   readonly name: string;
   readonly trap: string;
   readonly edits: readonly Edit[];
-  /** The file, and a part of the test's name. */
-  readonly scene: readonly [string, string];
+  readonly scene: Scene;
 }
 
 export const DIRECTED_MUTANTS: readonly DirectedMutant[] = [

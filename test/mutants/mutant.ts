@@ -8,6 +8,9 @@ export interface Edit {
   readonly replace: string;
 }
 
+/** A file, and a part of the name of a test in it. */
+export type Scene = readonly [file: string, title: string];
+
 export interface Mutant {
   readonly name: string;
   /** The published trap or bug that it re-creates. */
@@ -18,4 +21,6 @@ export interface Mutant {
   readonly stack: Stack;
   /** A named plan, where no seed draws the faults that reveal it. */
   readonly plan?: string;
+  /** Played in the place of seeds, where these meet the bug's moment too seldom. */
+  readonly scene?: Scene;
 }

@@ -102,6 +102,7 @@ export const NODE_MUTANTS: readonly Mutant[] = [
   {
     name: 'run-taken-without-its-lock',
     trap: 'a node begins a run after its right to it has ended',
+    scene: ['src/duties/schedules/schedule-table.test.ts', 'has lost the lock'],
     stack: 'node',
     edits: [
       {

@@ -1,10 +1,13 @@
-// Vitest with a bug in the code under test: KONTIKI_PLANTED names one of directed-mutants.ts.
+// Vitest with a bug in the code under test: KONTIKI_PLANTED names it.
 
 import { defineConfig } from 'vitest/config';
 import { DIRECTED_MUTANTS } from './directed-mutants.ts';
+import { MUTANTS } from './mutants.ts';
 import { changedSources } from './plant.ts';
 
-const mutant = DIRECTED_MUTANTS.find(({ name }) => name === process.env.KONTIKI_PLANTED);
+const mutant = [...DIRECTED_MUTANTS, ...MUTANTS].find(
+  ({ name }) => name === process.env.KONTIKI_PLANTED,
+);
 if (mutant === undefined) throw new Error('KONTIKI_PLANTED names no planted bug');
 const changed = changedSources(mutant.edits);
 

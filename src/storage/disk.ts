@@ -50,8 +50,11 @@ export interface DiskFile {
    * must not change until then. No promise, so that a batch costs one callback.
    */
   writeAndSync(offset: number, bytes: Uint8Array, done: Done): void;
-  /** Reserves zero-filled space so that later writes need no metadata update. */
-  allocate(size: number): Promise<void>;
+  /**
+   * Reserves zero-filled space so that later writes need no metadata update. Before large writes a disk with plenty of
+   * room may leave a hole instead, which reads as zeros too.
+   */
+  allocate(size: number, expectsLargeWrites?: boolean): Promise<void>;
   truncate(size: number): Promise<void>;
   close(): Promise<void>;
 }

@@ -18,6 +18,10 @@ const FIRST_BYTES_MAX = 1024 * 1024;
 const GROWTH = 4;
 /** The next segment is made ready when this part of the active one is used. */
 const PREPARE_AT = 1 / 4;
+/** From this mean size of batches on, zeros written in advance cost more than an update of metadata with each batch. */
+const LARGE_BATCH_BYTES = 64 * 1024;
+/** The mean is that of about so many of the last batches. */
+const MEAN_BATCHES = 8;
 
 interface ActiveSegment {
   readonly number: number;
@@ -57,6 +61,7 @@ export class LogSegments {
   /** Removals go one after the other, whoever asks. */
   #removal: Promise<void> = Promise.resolve();
   #nextNumber: number;
+  #meanBatchBytes = 0;
   #active: ActiveSegment | null = null;
   /** Null when it is too early to make one ready; resolves to null when there was no room. */
   #prepared: Promise<PreparedSegment | null> | null = null;
@@ -102,6 +107,7 @@ export class LogSegments {
   advance(batchBytes: number): void {
     const active = this.#active!;
     active.usedBytes += batchBytes;
+    this.#meanBatchBytes += (batchBytes - this.#meanBatchBytes) / MEAN_BATCHES;
     if (this.#prepared !== null || active.usedBytes < active.capacityBytes * PREPARE_AT) return;
     this.#prepared = this.#prepare();
   }
@@ -232,7 +238,7 @@ export class LogSegments {
     const file = await this.#disk.open(path, 'ifMissing');
     try {
       await file.truncate(0);
-      await file.allocate(capacityBytes);
+      await file.allocate(capacityBytes, this.#meanBatchBytes >= LARGE_BATCH_BYTES);
       await file.sync();
       await this.#disk.syncDir(LOG_DIR);
     } catch (error) {

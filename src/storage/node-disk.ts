@@ -8,6 +8,7 @@ import { getSystemErrorName, promisify } from 'node:util';
 import { canSyncDirectories, hasDurableWrites } from '../base/platform.ts';
 import type { Disk, DiskFile, DiskLock, Done, Path } from './disk.ts';
 import { StorageError } from './log-store.ts';
+import { DirectFile, pageAligned } from './node-direct.ts';
 import { lockFiles } from './node-lock.ts';
 import { LOG_DIR } from './segment.ts';
 
@@ -17,7 +18,7 @@ const fsync = promisify(fs.fsync);
 const ftruncate = promisify(fs.ftruncate);
 const fstat = promisify(fs.fstat);
 
-const ZEROS = new Uint8Array(1024 * 1024);
+const ZEROS = pageAligned(1024 * 1024);
 /** Of one call, as far as every system goes. */
 const BUFFERS_MAX = 64;
 const READ_BYTES_MAX = 1024 * 1024 * 1024;
@@ -144,6 +145,8 @@ class NodeFile implements DiskFile {
   readonly #fd: number;
   /** The same file opened with O_DSYNC, at the first writeAndSync(). */
   #syncedFd: number | null = null;
+  /** The same file once more, if allocate() has found that it takes direct writes. */
+  #direct: DirectFile | null = null;
   #closed = false;
 
   constructor(name: string, fd: number) {
@@ -173,9 +176,10 @@ class NodeFile implements DiskFile {
   }
 
   writeAndSync(offset: number, bytes: Uint8Array, done: Done): void {
-    const fd = this.#syncedFd;
-    if (fd !== null && !this.#closed) return this.#writeFully(fd, offset, bytes, done);
     if (this.#closed) return void process.nextTick(done, this.#closedError());
+    const staged = this.#direct?.staged(offset, bytes);
+    if (staged) return this.#writeFully(this.#direct!.fd, offset, staged, done);
+    if (this.#syncedFd !== null) return this.#writeFully(this.#syncedFd, offset, bytes, done);
     if (!hasDurableWrites()) return this.#writeThenSync(offset, bytes, done);
     fs.open(this.#name, fs.constants.O_RDWR | fs.constants.O_DSYNC, (error, opened) => {
       if (error !== null) return done(storageError(this.#name, error));
@@ -184,13 +188,17 @@ class NodeFile implements DiskFile {
     });
   }
 
-  allocate(size: number): Promise<void> {
+  allocate(size: number, expectsLargeWrites = false): Promise<void> {
     return this.#guard(async () => {
       // Zeros are written, not only promised: a later write then changes no metadata, and the disk
       // is full now rather than in the middle of the log.
       let at = (await fstat(this.#fd)).size;
+      if (at === 0) this.#direct ??= await DirectFile.open(this.#name, size);
+      if (at === 0 && expectsLargeWrites && this.#direct?.hasPlentyOfRoom)
+        return ftruncate(this.#fd, size);
       while (at < size) {
-        const written = await writev(this.#fd, zeros(size - at), at);
+        const fd = this.#direct?.takes(at, size) ? this.#direct.fd : this.#fd;
+        const written = await writev(fd, zeros(size - at), at);
         if (written === 0) throw noProgress(this.#name);
         at += written;
       }
@@ -206,6 +214,7 @@ class NodeFile implements DiskFile {
     this.#closed = true;
     await guard(this.#name, async () => {
       if (this.#syncedFd !== null) await close(this.#syncedFd);
+      await this.#direct?.close();
       await close(this.#fd);
     });
   }

@@ -21,6 +21,7 @@ import { HeaderBlockBuffer } from './header-block-buffer.ts';
 import type { Link, LinkEvents } from './link.ts';
 import type { ConnectionLimits } from './options.ts';
 import { frameBytes, PartialFrame } from './partial-frame.ts';
+import { PingAnswers } from './ping-answers.ts';
 import { readSettings, type SettingsChange } from './settings.ts';
 import type { Stream } from './stream.ts';
 import { UnfinishedMessages } from './unfinished-messages.ts';
@@ -60,6 +61,9 @@ export abstract class Connection extends FrameWriter implements LinkEvents {
   /** Its part of `unsentBytes`. */
   #socketBytes = 0;
   readonly #partial = new PartialFrame();
+  readonly #pings = new PingAnswers(payload =>
+    this.writeFrame(FrameType.PING, Flag.ACK, 0, payload),
+  );
   #sawSettings = false;
   /** A header block in pieces: until its END_HEADERS no other frame may come (§6.10). */
   #block: HeaderBlockBuffer | null = null;
@@ -367,7 +371,7 @@ export abstract class Connection extends FrameWriter implements LinkEvents {
     if (end - start !== 8) throw frameSize('PING');
     if ((flags & Flag.ACK) !== 0) return this.pingAcked();
     this.#flood.charge(1);
-    this.writeFrame(FrameType.PING, Flag.ACK, 0, bytes.subarray(start, end));
+    this.#pings.pinged(bytes.subarray(start, end));
   }
 
   #windowUpdate(id: number, bytes: Uint8Array, start: number, end: number): void {

@@ -1,12 +1,30 @@
 // Tunes V8's collector for a server. Never for the library: its process belongs to the user.
 
-import { setFlagsFromString } from 'node:v8';
+import { PerformanceObserver } from 'node:perf_hooks';
+import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 
-/**
- * A server's heap is small beside the buffers that pass through it, and V8 would collect all of it after every few
- * megabytes of them. A value that was given to `node` itself stays.
- */
-export function collectSeldom(): void {
-  const isChosen = process.execArgv.some(flag => /^--heap[-_]growing[-_]percent/.test(flag));
-  if (!isChosen) setFlagsFromString('--heap-growing-percent=400');
+/** Both halves of the young generation. Node 24 would take 128 MB, and dead buffers stay until that is full. */
+const YOUNG_BYTES_MAX = 8 * 1024 * 1024;
+
+/** A flag that was given to `node` itself stays in force. */
+export function tuneCollector(): void {
+  const given = [...process.execArgv, process.env.NODE_OPTIONS].join(' ').replaceAll('_', '-');
+  // A server's heap is small beside the buffers that pass through it, and V8 would collect all of it after every few
+  // megabytes of them.
+  if (!given.includes('heap-growing-percent')) setFlagsFromString('--heap-growing-percent=400');
+  if (!given.includes('semi-space')) boundYoungGeneration();
+}
+
+/** V8 reads its bound only at the start of the process, but its factor of growth each time. It shrinks at rest. */
+function boundYoungGeneration(): void {
+  let mayGrow = true;
+  new PerformanceObserver(() => {
+    if (mayGrow === youngBytes() < YOUNG_BYTES_MAX) return;
+    mayGrow = !mayGrow;
+    setFlagsFromString(`--semi-space-growth-factor=${mayGrow ? 2 : 1}`);
+  }).observe({ type: 'gc' });
+}
+
+function youngBytes(): number {
+  return getHeapSpaceStatistics().find(space => space.space_name === 'new_space')?.space_size ?? 0;
 }

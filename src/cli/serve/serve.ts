@@ -11,7 +11,7 @@ import { CliError, reporting } from '../terminal/report.ts';
 import { StopSignals } from '../terminal/signals.ts';
 import { styleFor } from '../terminal/style.ts';
 import { discovered } from './discovery.ts';
-import { collectSeldom } from './garbage.ts';
+import { tuneCollector } from './garbage.ts';
 import { nodeFailureReport } from './node-advice.ts';
 import { openLog } from './open-log.ts';
 import { type ServeSettings, serveSettings } from './serve-config.ts';
@@ -37,7 +37,7 @@ async function run(context: CliContext, settings: ServeSettings): Promise<void> 
   for (const warning of settings.warnings) logger.warn(warning);
   const signals = new StopSignals(logger);
   logUncaught(logger);
-  collectSeldom();
+  tuneCollector();
   try {
     const server = await start(settings, logger);
     logger.info('serving clients', { urls: server.clientUrls });

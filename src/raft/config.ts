@@ -28,6 +28,11 @@ export interface RaftConfig {
    * Followers where somebody waits for it hear of it at once in any case.
    */
   readonly commitsTravelAlong?: boolean;
+  /**
+   * A follower that is told that its leader is `unreachable` campaigns soon after `electionTicks`. Never before:
+   * the leader counts on that time. Needs preVote, which settles ties.
+   */
+  readonly hurriesWithoutLink?: boolean;
   readonly appendEntriesMax: number;
   readonly appendBytesMax: number;
   readonly inflightMessagesMax: number;
@@ -65,6 +70,7 @@ export const DEFAULTS: Omit<WholeConfig, 'id' | 'random'> = {
   leaseReads: false,
   leaseDriftPercent: 10,
   commitsTravelAlong: false,
+  hurriesWithoutLink: false,
   appendEntriesMax: 4096,
   appendBytesMax: 1024 * 1024,
   inflightMessagesMax: 256,
@@ -84,6 +90,7 @@ export function wholeConfig(config: RaftConfig): WholeConfig {
     ...config,
     tickMs: config.tickMs ?? DEFAULTS.tickMs,
     commitsTravelAlong: config.commitsTravelAlong ?? DEFAULTS.commitsTravelAlong,
+    hurriesWithoutLink: config.hurriesWithoutLink ?? DEFAULTS.hurriesWithoutLink,
     trailingBytesMax: config.trailingBytesMax ?? DEFAULTS.trailingBytesMax,
   };
 }

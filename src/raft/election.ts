@@ -26,6 +26,16 @@ export function campaign(core: Core): void {
   else runForLeader(core, false);
 }
 
+/** The link to the leader broke: the timeout moves to the first heartbeat interval of its range, until the leader is heard. */
+export function hurry(core: Core): void {
+  const { hurriesWithoutLink, preVote, electionTicks, heartbeatTicks } = core.config;
+  if (!hurriesWithoutLink || !preVote || core.log.lacksState) return;
+  // One tick more, since a voter whose ticks come later would still ignore the question (§4.2.3).
+  const soon = electionTicks + 1;
+  if (core.electionTimeoutTicks <= soon) return;
+  core.electionTimeoutTicks = soon + ((core.electionTimeoutTicks - soon) % heartbeatTicks);
+}
+
 /** §3.10: the leader asked for it, so there is no need to ask first. One that could not serve stays away. */
 export function campaignForTransfer(core: Core): void {
   if (mayCampaign(core) && !core.log.lacksState) runForLeader(core, true);

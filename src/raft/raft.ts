@@ -11,6 +11,7 @@ import {
   handleVoteReply,
   handleVoteRequest,
   hearsLeader,
+  hurry,
   ignoresCandidate,
   recordOwnVote,
   useMark,
@@ -445,6 +446,7 @@ export class Raft {
 
   #unreachable(peer: NodeId): void {
     const { role } = this.#core;
+    if (role.kind === 'follower' && role.leader === peer) hurry(this.#core);
     if (role.kind !== 'leader') return;
     const progress = role.progress.get(peer);
     // What was under way is probably lost: find out where the follower is with the next append.

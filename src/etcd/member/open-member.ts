@@ -123,7 +123,12 @@ function replicaSettings(
   return {
     driver: {
       ...settings,
-      raft: { ...settings.raft, preVote: config.preVote, entryBytesMax: entryBytesMax(config) },
+      raft: {
+        ...settings.raft,
+        preVote: config.preVote,
+        hurriesWithoutLink: true,
+        entryBytesMax: entryBytesMax(config),
+      },
       limits: { ...settings.limits, sessionsMax: SESSIONS_MAX },
       replies: keptAnswers,
       words: { ...words, rejoining: 'start the server again' },

@@ -294,6 +294,7 @@ function writeAnchors(anchors: readonly number[]): void {
 
 function readAnchors(into: number[]): void {
   const count = reader.byte();
-  into.length = count;
+  // Setting a length is a call into V8's runtime, even when nothing changes.
+  if (into.length !== count) into.length = count;
   for (let i = 0; i < count; i++) into[i] = reader.varint();
 }

@@ -18,7 +18,11 @@ import { type StoreHash, StoreVerdicts, type VerdictParts } from './store-verdic
 /** First byte of the commands below, which change nothing in the store; JSON follows. */
 export const CHECK_TAG = 0x8f;
 const SLICE_MS = 1;
-const PAUSE_MS = 2;
+/** All members hash at the same time, and clients feel it. */
+const PAUSE_MS = 10;
+/** The database can't reuse the pages of a held state, so a long job makes shorter pauses after this much work. */
+const HURRY_AFTER_MS = 250;
+const HURRIED_PAUSE_MS = 2;
 const RECORDS_A_STEP = 16;
 /** The next round waits this many times as long as hashing took: half a percent of a processor. */
 const REST_FACTOR = 200;
@@ -153,7 +157,8 @@ export class StoreCheck {
   }
 
   #hashLater(job: StateHash): void {
-    this.#pause = this.#parts.clock.after(PAUSE_MS, () => {
+    const pauseMs = this.#spentMs < HURRY_AFTER_MS ? PAUSE_MS : HURRIED_PAUSE_MS;
+    this.#pause = this.#parts.clock.after(pauseMs, () => {
       try {
         this.#hashSome(job);
       } catch (error) {

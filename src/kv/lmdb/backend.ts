@@ -40,7 +40,9 @@ export interface LmdbOptions {
   readonly heldStatesMax?: number;
 }
 
-const FLUSH_INTERVAL_MS = 100;
+/** Each write costs two syncs and a page for each changed key, on the disk that the log waits for. */
+const FLUSH_INTERVAL_MS = 500;
+const FLUSH_BYTES_MAX = 4 * 1024 * 1024;
 /**
  * Fewer would cost throughput: with 1536, and layers of 6144, random puts took twice the time of the
  * thread, since LMDB fell behind.
@@ -184,7 +186,7 @@ export class LmdbBackend implements Backend {
     if (this.#writing !== null) {
       if (changes >= this.#layerChangesMax()) this.#closeLayer(at);
       this.#prepareNext();
-    } else if (changes >= this.#flushChangesMax || this.#waiters.length > 0) this.#startWriting();
+    } else if (this.#isUrgent) this.#startWriting();
     else this.#timer ??= setTimeout(() => this.#startWriting(), this.#flushIntervalMs).unref();
   }
 
@@ -233,6 +235,11 @@ export class LmdbBackend implements Backend {
     }
   }
 
+  get #isUrgent(): boolean {
+    const { changes, bytes } = this.#active;
+    return this.#waiters.length > 0 || changes >= this.#flushChangesMax || bytes >= FLUSH_BYTES_MAX;
+  }
+
   #changed(): void {
     this.#isMidway = true;
     const { changes, bytes } = this.#active;
@@ -278,8 +285,7 @@ export class LmdbBackend implements Backend {
     if (at !== null) this.#becameDurable(at, commits);
     if (this.#waiting.length > 0) return this.#startWriting();
     if (this.#commits === this.#durableCommits) return;
-    const isUrgent = this.#waiters.length > 0 || this.#active.changes >= this.#flushChangesMax;
-    if (isUrgent) this.#startWriting();
+    if (this.#isUrgent) this.#startWriting();
     else this.#timer ??= setTimeout(() => this.#startWriting(), this.#flushIntervalMs).unref();
   }
 

@@ -424,6 +424,8 @@ export class Loop implements TransportEvents {
     for (let round = 0; round < ROUNDS_A_TURN_MAX; round++) {
       const worked = this.#drain(now);
       if (!this.#halted) this.#outgoing.send();
+      // The disk writes while the state machine applies.
+      if (!this.#halted) this.#options.store.flush();
       const more = this.#applier.run(this.#persister.persistedReady);
       this.#measure(now);
       if (!this.#applier.isRebuilding) this.#reads.appliedTo(this.#appliedIndex);

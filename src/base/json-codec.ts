@@ -7,12 +7,13 @@
 // What can't be kept (a function, an instance of a class, a promise) is refused, by its place. The
 // same value gives the same bytes on every release of Node.
 
+import { packedUtf8Of, utf8Of } from './utf8.ts';
+
 /** Deep enough for data, and far below the stack limit of any node that decodes it. */
 const DEPTH_MAX = 500;
 /** A multiple of 3, so that the parts can be joined. */
 const BASE64_BYTES_AT_ONCE = 6144;
 const NO_BYTES = new Uint8Array(0);
-const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
 type Fields = Record<string, unknown>;
@@ -27,7 +28,7 @@ const NOT_A_MARK = new TypeError('this is plain JSON');
 export const jsonCodec: Codec<unknown> = {
   encode(value) {
     if (value === undefined) return NO_BYTES;
-    return encoder.encode(JSON.stringify(toJson(value, [])));
+    return utf8Of(JSON.stringify(toJson(value, [])));
   },
   decode(bytes) {
     if (bytes.length === 0) return undefined;
@@ -43,6 +44,11 @@ export const jsonCodec: Codec<unknown> = {
     }
   },
 };
+
+/** As jsonCodec.encode(), in a buffer that is shared with other results. */
+export function packedJsonOf(value: unknown): Uint8Array {
+  return value === undefined ? NO_BYTES : packedUtf8Of(JSON.stringify(toJson(value, [])));
+}
 
 /** The value itself if JSON preserves it, else a marked copy. `within` lists the objects that contain the value. */
 function toJson(value: unknown, within: object[]): unknown {

@@ -3,7 +3,7 @@
 
 import { call } from '../../base/call.ts';
 import { KontikiError, messageOf } from '../../base/errors.ts';
-import type { Codec } from '../../base/json-codec.ts';
+import { type Codec, packedJsonOf } from '../../base/json-codec.ts';
 import type { Give, TimeTeller } from '../../duties/host.ts';
 import type { LogIndex, SessionId, Term } from '../../raft/types.ts';
 import type { Driver } from '../../replica/driver/driver.ts';
@@ -96,8 +96,9 @@ function unread(error: unknown): KontikiError {
 /** Throws INVALID_COMMAND: what can't be read again must not get into the log, where all would stop. */
 export function encodeCommand(command: unknown, codec: Codec<unknown>): Uint8Array {
   try {
+    if (codec === jsonCodec) return packedJsonOf(command);
     const data = codec.encode(command);
-    if (codec !== jsonCodec) codec.decode(data);
+    codec.decode(data);
     return data;
   } catch (error) {
     const text = `the command can't be encoded: ${messageOf(error)}.`;

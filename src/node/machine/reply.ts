@@ -9,6 +9,7 @@
 import { KontikiError, messageOf, type Outcome } from '../../base/errors.ts';
 import type { Codec } from '../../base/json-codec.ts';
 import { jsonCodec } from '../../base/json-codec.ts';
+import { IN_HEAP_BYTES_MAX } from '../../base/utf8.ts';
 import type { Fence } from '../../duties/locks/lock-table.ts';
 import type { LogIndex } from '../../raft/types.ts';
 
@@ -97,7 +98,8 @@ export function orderReply(answer: number | boolean | number[]): Uint8Array {
 
 /** The result; throws a KontikiError for a command that has none. */
 export function readReply(reply: Uint8Array, codec: Codec<unknown>): unknown {
-  const content = reply.subarray(1);
+  // A view would move a small array out of V8's heap.
+  const content = reply.length <= IN_HEAP_BYTES_MAX ? reply.slice(1) : reply.subarray(1);
   switch (reply[0]) {
     case RESULT:
       return codec.decode(content);

@@ -271,7 +271,7 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
 
   #decode(data: Uint8Array, index: LogIndex): unknown {
     try {
-      return this.#command.decode(alone(data));
+      return this.#command.decode(this.#command === jsonCodec ? data : alone(data));
     } catch (error) {
       throw undecodableError(error, index);
     }

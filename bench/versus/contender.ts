@@ -39,6 +39,11 @@ export class Contender {
     this.#usual = { prefix: 'small', valueBytes: 256, ...usual };
   }
 
+  /** How long a load lasts that does not say. */
+  get seconds(): number {
+    return this.#usual.seconds!;
+  }
+
   async run(load: Load): Promise<Result> {
     const { endpoint } = this.#cluster.member(await this.#cluster.leader());
     const before = this.#cpuSeconds();

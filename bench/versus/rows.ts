@@ -1,10 +1,12 @@
 // What one round measures on a fresh cluster, in this order.
 
+import { setTimeout as pause } from 'node:timers/promises';
 import type { Contender, Load } from './contender.ts';
 import type { Figures } from './table.ts';
 
 type Row = (cluster: Contender, largeBytes: number) => Promise<Figures>;
 
+const MARGIN_MS = 300;
 const ONE: Load = { kind: 'put', clients: 1 };
 
 export const ROWS: Record<string, Row> = {
@@ -47,8 +49,12 @@ async function rate(cluster: Contender, title: string, load: Load): Promise<Figu
   return { [title]: { ...result, value: result.rate } };
 }
 
+/** The burst begins earlier and ends later: a few quiet moments hold so many puts that they would be the median. */
 async function beside(cluster: Contender, burst: Load): Promise<Figures[string]> {
-  const [, small] = await Promise.all([cluster.run(burst), cluster.run(ONE)]);
+  const [, small] = await Promise.all([
+    cluster.run({ ...burst, seconds: cluster.seconds + (2 * MARGIN_MS) / 1000 }),
+    pause(MARGIN_MS).then(() => cluster.run(ONE)),
+  ]);
   return less(small.p50Ms);
 }
 

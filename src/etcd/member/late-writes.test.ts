@@ -107,3 +107,14 @@ test('a small write passes large ones that wait, and then they go one at a time'
   for (let i = 0; i < 10; i++) pass(10);
   expect(underWay).toHaveLength(8);
 });
+
+test('large writes go one at a time until a slow small write is answered, and for a moment after', () => {
+  const { late, write, pass } = setup();
+  const slow = { ...write(0), propose() {} };
+  late.begin(slow);
+  for (let i = 0; i < 20; i++) late.begin({ ...slow, bytes: 1024 * 1024 });
+  pass(200);
+  late.done(slow);
+  pass(10);
+  expect(late.waiting).toBe(19);
+});

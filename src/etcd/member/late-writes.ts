@@ -15,7 +15,7 @@ const WAIT_MS_MAX = 30_000;
 const UNDER_WAY_BYTES_MAX = 8 * 1024 * 1024;
 const BESIDE_SMALL_BYTES_MAX = 512 * 1024;
 const SMALL_BYTES_MAX = 16 * 1024;
-/** The next small write is expected for this long after the last one. */
+/** The next small write is expected for this long after the last one came or was answered. */
 const SMALL_MS = 50;
 const LINE_BYTES_MAX = Math.min(512 * 1024 * 1024, getHeapStatistics().heap_size_limit / 4);
 /** Tried at a time: half as many when some of them come back, else twice as many. */
@@ -84,7 +84,8 @@ export class LateWrites {
 
   done(write: LateWrite): void {
     this.#count(write, -1);
-    if (!isSmall(write)) this.#tryNext(1);
+    if (isSmall(write)) this.#smallUntil = this.#clock.now() + SMALL_MS;
+    else this.#tryNext(1);
   }
 
   cameBack(write: LateWrite): void {
@@ -94,7 +95,7 @@ export class LateWrites {
   }
 
   get #expectsSmall(): boolean {
-    return this.#clock.now() < this.#smallUntil;
+    return this.#underWayBytes > this.#largeBytes || this.#clock.now() < this.#smallUntil;
   }
 
   /** Small writes pass only while a large one is under way, so that they can't keep large ones out for ever. */

@@ -9,10 +9,18 @@ const YOUNG_BYTES_MAX = 8 * 1024 * 1024;
 /** A flag that was given to `node` itself stays in force. */
 export function tuneCollector(): void {
   const given = [...process.execArgv, process.env.NODE_OPTIONS].join(' ').replaceAll('_', '-');
-  // A server's heap is small beside the buffers that pass through it, and V8 would collect all of it after every few
-  // megabytes of them.
-  if (!given.includes('heap-growing-percent')) setFlagsFromString('--heap-growing-percent=400');
+  if (!/heap-growing-percent|external-memory/.test(given)) collectSeldom();
   if (!given.includes('semi-space')) boundYoungGeneration();
+}
+
+/**
+ * A server's heap is small beside the buffers that pass through it, and V8 would collect all of it after every few
+ * megabytes of them. The V8 of Node 24 can count buffers as part of the heap, and then needs less room.
+ */
+function collectSeldom(): void {
+  const countsBuffers = process.versions.v8.startsWith('13.');
+  if (countsBuffers) setFlagsFromString('--external-memory-accounted-in-global-limit');
+  setFlagsFromString(`--heap-growing-percent=${countsBuffers ? 100 : 400}`);
 }
 
 /** V8 reads its bound only at the start of the process, but its factor of growth each time. It shrinks at rest. */

@@ -11,6 +11,10 @@ import { pathToFileURL } from 'node:url';
 import { ensureBuilt, ensureInstalled, root } from './lib.mjs';
 
 const RELEASES = ['20.19.0', '22', '24', '26'];
+/** The oldest release also runs the tests of the rooms that lean on Node itself. */
+const NEAR_THE_RUNTIME = ['base', 'storage', 'transport', 'tls', 'grpc', 'node', 'client'].map(
+  room => `src/${room}/`,
+);
 const SEEDS = { core: 24, kv: 8, node: 8 };
 const BASE_PORT = 24790;
 const SERVE_MS = 30_000;
@@ -38,6 +42,7 @@ try {
     const version = run(node, ['--version']).trim();
     const differing = firstDifference(expected, hashes(node));
     const served = await serves(node);
+    if (release === RELEASES[0] && !passesTests(node)) failures += 1;
     if (differing !== null || served !== null) failures += 1;
     console.log(
       `${version}: ${differing ?? `${expected.length} seeds agree`}, ${served ?? 'a cluster serves'}`,
@@ -61,6 +66,12 @@ function fetchNode(release) {
     'bin',
     process.platform === 'win32' ? 'node.exe' : 'node',
   );
+}
+
+function passesTests(node) {
+  const vitest = join(root, 'node_modules/vitest/vitest.mjs');
+  const args = [vitest, 'run', '--project', 'test', '--reporter', 'dot', ...NEAR_THE_RUNTIME];
+  return spawnSync(node, args, { cwd: root, stdio: 'inherit' }).status === 0;
 }
 
 function hashes(node) {

@@ -8,7 +8,7 @@ import { MapNews } from './map-news.ts';
 import type { MapOrder, MapTable } from './map-table.ts';
 import type { MapStore, Stored, StoredEntry } from './shared-map.ts';
 
-interface LogMapParts extends Pick<MapStore, 'clock' | 'encode' | 'warn'> {
+interface LogMapParts extends Required<Pick<MapStore, 'clock' | 'encode' | 'warn'>> {
   readonly table: MapTable;
   readonly give: Give;
   read<R>(query: () => R, options: CallOptions): Promise<R>;

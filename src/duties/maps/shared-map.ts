@@ -22,7 +22,7 @@ export interface MapStore {
   readonly clock: Clock;
   /** The error for a wrong argument. */
   invalid(text: string): Error;
-  warn(text: string): void;
+  warn?(text: string): void;
   /** Throws for a value that can't be kept. */
   encode(value: unknown): Uint8Array;
   get(key: string, options: CallOptions): Promise<Stored>;
@@ -102,7 +102,7 @@ export class SharedMap<T> {
     for (const name in options) {
       if (names.includes(name) || warned.has(name) || warned.size === WARNINGS_MAX) continue;
       warned.add(name);
-      this.#store.warn(
+      this.#store.warn?.(
         `this call of a map has no option ${name}, and ignores it. It takes ${names.join(', ')}.`,
       );
     }

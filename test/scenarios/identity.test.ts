@@ -658,7 +658,7 @@ describe('a quorum that is lost', () => {
     await cluster.stop(1);
     const copy = new NodeCluster(cluster, 8);
     copy.copyDisk(cluster, 1);
-    // Whoever asked could not reach the others, which live.
+    // The recovery could not reach the others, which live.
     cluster.network.isolate(1);
     const asked = recoverCluster(copy.settings(1, [1, 2, 3, 4, 5]), () => true);
     expect(await cluster.run(asked)).toBe(true);

@@ -1,4 +1,4 @@
-// Scenarios Z01 to Z05: whoever leads moves the time of leases on, while leaders change, proposals are late
+// Scenarios Z01 to Z05: the leader moves the time of leases on, while leaders change, proposals are late
 // and answers get lost. The keepers of the time are the server's own; the log and the clock are the test's.
 
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';

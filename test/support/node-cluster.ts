@@ -22,7 +22,7 @@ export class Counter {
 const SETTINGS = { heartbeatMs: 20, electionMs: 100, snapshotCount: 12, trailingEntries: 2 };
 
 export interface Start {
-  /** The ids in `peers`; the node itself and whoever was started before it when left out. */
+  /** The ids in `peers`; the node itself and those started before it when left out. */
   readonly with?: readonly NodeId[];
   readonly join?: boolean;
   readonly rejoin?: boolean;
@@ -127,7 +127,7 @@ export class NodeCluster {
     this.#disks.set(id, of.#disks.get(id)!.clone());
   }
 
-  /** The next start of this node is elsewhere, and whoever is started from now on knows it. */
+  /** The next start of this node is elsewhere, and nodes started from now on know it. */
   move(id: NodeId, address: string): void {
     this.#addresses.set(id, address);
   }
@@ -160,7 +160,7 @@ export class NodeCluster {
     return promise;
   }
 
-  /** Changes the members by whoever leads, and tries again while the cluster is busy with itself. */
+  /** Changes the members at the leader, and tries again while the cluster is busy with itself. */
   async change(...changes: Parameters<KontikiNode<Counter>['changeMembership']>[0]): Promise<void> {
     for (;;) {
       const leader = await this.leader();

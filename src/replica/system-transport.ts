@@ -101,7 +101,7 @@ function isOpen({ tls, secret, allowInsecurePeers = false }: TcpTransportOptions
 }
 
 function openText(address: string): string {
-  const text = `any process that reaches ${address} can read what the nodes say, and speak for one of them.`;
+  const text = `whoever reaches ${address} can read what the nodes say, and speak for one of them.`;
   return `${text} Give all nodes the same secret, or certificates, or say that only they can: allowInsecurePeers.`;
 }
 

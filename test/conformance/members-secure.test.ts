@@ -178,7 +178,7 @@ describe('a secret', () => {
       tcpTransport(proof).create(request);
       return log.join();
     };
-    expect(said({}, '10.0.0.1:7001')).toContain('any process that reaches 10.0.0.1:7001 can');
+    expect(said({}, '10.0.0.1:7001')).toContain('whoever reaches 10.0.0.1:7001 can');
     expect(said({ allowInsecurePeers: true }, '10.0.0.1:7001')).toBe('');
     expect(said({}, '127.0.0.1:7001') + said({ secret: SECRET }, '10.0.0.1:7001')).toBe('');
   });

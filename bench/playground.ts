@@ -39,7 +39,7 @@ function goingBack(player: Player): number[] {
   });
 }
 
-/** Whoever changes the past has everything before it run again: in time of the processor. */
+/** The CPU time of a change to a past step, which replays all steps before it. */
 function changingThePast(player: Player): number {
   player.go(STEPS - 300);
   const start = process.cpuUsage();

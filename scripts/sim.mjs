@@ -11,7 +11,7 @@ ensureInstalled();
 const { build } = await import('esbuild');
 const cache = join(root, '.cache');
 mkdirSync(cache, { recursive: true });
-// Of its own: workers load it as long as the sweep goes on, whoever starts another one meanwhile.
+// A folder for each sweep: workers load from it throughout, so another sweep must not overwrite it.
 const outdir = mkdtempSync(join(cache, 'sim-'));
 process.on('exit', () => rmSync(outdir, { recursive: true, force: true }));
 await build({

@@ -1,5 +1,5 @@
 // The operations of an etcd-like store as the checkers read them: requests, and responses that
-// carry revisions. Independent of the API messages on purpose: whoever records a history
+// carry revisions. Independent of the API messages on purpose: the recorder of a history
 // translates, and a mistake of the message codecs cannot hide itself here.
 //
 // Keys and values are strings compared by code unit. Bytes are best given as latin1 (one code

@@ -16,7 +16,7 @@
 //   [ignore]    a message may be ignored whole, as if it were lost (4.2.3)
 //   [snapshot]  a committed prefix may arrive at once (Figure 13)
 //   [found]     every founder begins with the same entry of term 1, which nobody leads
-//   [loss]      a disk may go back in time (3.8): whoever is told of it stops, and nobody else does
+//   [loss]      a disk may go back in time (3.8): a server stops only when it is told of its loss
 
 import { NumberSet } from './number-set.ts';
 import { appendFault, lossIn } from './raft-spec-append.ts';

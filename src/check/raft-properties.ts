@@ -1,4 +1,4 @@
-// The five properties of the Raft paper's Figure 3 as a judge of what is seen of servers: who leads a
+// The five properties of the Raft paper's Figure 3 as a judge of what is seen of servers: the leader of a
 // term, what the logs hold, what is committed. It asks for no more than any implementation can write
 // into its log file, and knows nothing of messages: for those there is RaftModel.
 
@@ -82,7 +82,7 @@ export class RaftProperties {
     }
   }
 
-  /** As holds(), by who tells whole logs again and again: entries that are still the same were not replaced. */
+  /** As holds(), for a source that repeats whole logs: unchanged entries were not replaced. */
   becomes(server: string, index: number, entries: readonly SeenEntry[]): void {
     const { log } = this.#server(server);
     let same = 0;

@@ -7,7 +7,7 @@
 
 export type ServerId = number;
 
-/** Who decides. With `outgoing` the configuration is joint, and needs a majority of both halves. */
+/** The members. With `outgoing` the configuration is joint, and needs a majority of both halves. */
 export interface SpecConfig {
   readonly voters: readonly ServerId[];
   readonly outgoing: readonly ServerId[];

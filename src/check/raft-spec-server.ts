@@ -40,9 +40,9 @@ export class Server {
   log = new SpecLog(NOBODY);
   readonly disk = new SpecDisk();
   habits: Habits = { asks: true, waits: false };
-  /** Who granted a vote, or said that it would. */
+  /** The servers that granted a vote or a pre-vote. */
   readonly granted = new Set<ServerId>();
-  /** By who asked: the newest term in which this server would vote for it [ask]. */
+  /** By candidate: the newest term in which this server would vote for it [ask]. */
   readonly promised = new Map<ServerId, number>();
   /** Leaders: how far the others' logs are known to agree, by their answers to appends. */
   readonly match: Matches = new Map();

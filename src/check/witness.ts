@@ -1,4 +1,4 @@
-// Whoever watched the system from inside knows in which order things happened. If that order
+// An observer inside the system knows in which order things happened. If that order
 // explains what the clients saw, the history is legal, and nothing has to be searched for. If it
 // does not, nothing is proven: another order may.
 

@@ -16,7 +16,7 @@ export class ClientError extends EtcdError {
   override readonly name = 'ClientError';
   /** null for calls that change nothing. */
   readonly outcome: Outcome | null;
-  /** Who was asked last; empty if nobody was. */
+  /** The endpoint that was asked last; empty if none was. */
   readonly endpoint: string;
 
   constructor(failure: {

@@ -42,7 +42,7 @@ export interface Onlooker {
   watch(keys: KeyRange, options: WatchOptions): Watch;
 }
 
-/** Who leads now, and then each time that somebody else does or says something new; null: nobody. */
+/** The current leader, then each change of the leader or its value; null while there is none. */
 export async function* leaders(
   client: Onlooker,
   name: string,

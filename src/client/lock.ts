@@ -73,7 +73,7 @@ interface FirstPlace extends Place {
   readonly seen: number;
 }
 
-/** Who is before a place in its line, and as of which revision. */
+/** The key before a place in its line, and as of which revision. */
 interface Line {
   readonly revision: number;
   readonly isThere: boolean;

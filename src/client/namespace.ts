@@ -262,7 +262,7 @@ export class Namespace {
     return new SharedMap<T>(new KeyMap(this, name), name);
   }
 
-  /** Who is elected: now, and then whenever it changes. Null: nobody. Leaving the loop ends it. */
+  /** The current leader, then each change; null while there is none. Leaving the loop ends it. */
   leaders(
     name: string,
     options: { readonly signal?: AbortSignal } = {},

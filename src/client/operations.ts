@@ -163,7 +163,7 @@ export const when = {
     comparison(keys, relation, CompareTarget.VALUE, { kind: 'value', value: bytesOf(value) }),
   lease: (keys: Keys, relation: Relation, lease: bigint): Compare =>
     comparison(keys, relation, CompareTarget.LEASE, { kind: 'lease', lease }),
-  /** A lock is still held by whoever had it: what a former holder does comes to nothing. */
+  /** The lock is still held under this token, which fences off former holders. */
   held: ({ key, token }: { readonly key: string; readonly token: number }): Compare =>
     when.createRevision(key, '=', token),
 };

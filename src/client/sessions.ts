@@ -74,7 +74,7 @@ export class Sessions {
     }
   }
 
-  /** Opens one session at a time: whoever comes meanwhile waits for the same one. */
+  /** Opens one session at a time: concurrent callers wait for the same one. */
   #open(deadlineMs: number): Promise<void> {
     this.#opening ??= this.#ask(deadlineMs).finally(() => {
       this.#opening = null;

@@ -11,7 +11,7 @@ import type { ChannelOptions } from '../grpc/options.ts';
 export interface ClientTls {
   /** The authorities that may vouch for a server. Default: those that Node.js knows. */
   readonly ca?: SecureContextOptions['ca'];
-  /** Who this client is, for servers that ask. */
+  /** This client's certificate, for servers that ask. */
   readonly cert?: SecureContextOptions['cert'];
   /** The private key of `cert`. */
   readonly key?: SecureContextOptions['key'];

@@ -16,7 +16,7 @@ const BACKLOG = 1024;
 /** An HTTP/1.1 connection without a whole request for this long is closed, however it drips. */
 const HTTP_IDLE_MS = 120_000;
 const HTTP_FIRST_MS = 10_000;
-/** Requests on one connection that wait for an answer; whoever sends more does not listen. */
+/** Requests on one connection that wait for an answer; a client that sends more is not reading. */
 const HTTP_PIPELINED_MAX = 100;
 /** A request with its headers and an answer, about. */
 const HTTP_REQUEST_BYTES = 16 * 1024;

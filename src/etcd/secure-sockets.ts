@@ -17,7 +17,7 @@ import {
 } from './member/config.ts';
 import type { Logger } from './member/logger.ts';
 
-/** Who has not agreed by then is turned away. */
+/** A connection that has not finished its handshake by then is closed. */
 const HANDSHAKE_MS = 10_000;
 
 export class SecureSockets {

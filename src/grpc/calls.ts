@@ -12,7 +12,7 @@ import type { StatusCode } from './status.ts';
 /** Writes `value` at `at` in `into` and returns the offset after its last byte. */
 export type EncodeInto<T> = (value: T, into: Uint8Array, at: number) => number;
 
-/** The client's connection: whoever pays for what a call makes the server do and keep. */
+/** The client's connection, which is charged for what a call makes the server do and keep. */
 export interface CallerConnection {
   /** Of the client's verified certificate; empty without one. */
   readonly commonName: string;

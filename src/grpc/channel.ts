@@ -1,5 +1,5 @@
 // A gRPC client's connection to one server. It connects once and never again: whether and where to
-// try next is a decision of the caller, who knows the other members of the cluster.
+// try next is a decision of the caller, which knows the other members of the cluster.
 import { connect as connectTcp } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { CallOptions, ClientCall, ClientStream } from './calls.ts';

@@ -1,5 +1,5 @@
 // Bounds the frames that cost a peer nothing and us something: pings, settings, resets, empty frames
-// (RFC 9113 §10.5; the "rapid reset" attack). A budget refilled once a second; who overdraws it loses
+// (RFC 9113 §10.5; the "rapid reset" attack). A budget refilled once a second; a peer that overdraws it loses
 // the connection. An honest client stays far below: a BDP-probing one sends some thousand pings a second.
 import { ConnectionError, ErrorCode } from './frames.ts';
 

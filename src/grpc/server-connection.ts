@@ -176,7 +176,7 @@ export class ServerConnection extends Connection {
   #admit(id: number, endStream: boolean, head: RequestHead, blockBytes: number): void {
     const { concurrentStreamsMax, heldBytesMax } = this.#host.limits;
     const isFull = this.streams.size >= concurrentStreamsMax || this.heldBytes > heldBytesMax;
-    // Whoever goes on opening calls over its limits costs work and gets nothing.
+    // A refused call still costs work, so the connection is charged for it.
     if (isFull) this.chargeIdle(REFUSED_COST);
     if (this.#drain === 'final' || isFull) {
       return this.#turnAway(id, ErrorCode.REFUSED_STREAM);

@@ -181,7 +181,7 @@ class SocketServer implements GrpcServer, ServerHost {
     setImmediate(() => this.#relieve());
   }
 
-  /** Who holds the most leaves, so that all others are served. */
+  /** Closes the connection that holds the most bytes, so that the others are served. */
   #relieve(): void {
     this.#isRelieving = false;
     if (!this.#held.isExceeded) return;

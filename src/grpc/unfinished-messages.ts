@@ -23,7 +23,7 @@ export class UnfinishedMessages {
     return this.wholeBytes > this.#easyBytes || this.#waiting.values().next().value !== stream;
   }
 
-  /** Gives window to whoever may go on, now that `heldBytes` are left on the connection. */
+  /** Gives window to the streams that may go on, now that `heldBytes` are left on the connection. */
   creditNext(heldBytes: number): void {
     if (this.#waiting.size === 0 || this.wholeBytes > this.#easyBytes) return;
     const hasRoom = heldBytes <= this.#easyBytes;

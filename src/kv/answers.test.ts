@@ -1,4 +1,4 @@
-// Answers are made for who reads them: a command costs a replica where nobody waits no more than what
+// Answers are made only for a waiting caller: a command costs a replica where nobody waits no more than what
 // it changes, and one whose answer is too large has its effect all the same.
 
 import { describe, expect, test } from 'vitest';

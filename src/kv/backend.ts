@@ -71,7 +71,7 @@ export interface Backend extends View {
   readonly durable: Position;
   /**
    * Bytes in memory that wait for the disk. Grows without bound when the disk is slower than the
-   * changes: whoever lets changes in has to hold back.
+   * changes: the caller must apply backpressure.
    */
   readonly pendingBytes: number;
   /** So many states are held by snapshots that reads which would hold another one must be refused. */
@@ -110,7 +110,7 @@ export interface Replacement {
   /**
    * The new content takes the old one's place, durably and at once, also across a crash. Until then
    * the old one may be read and written; what was written to it and is not in the new one is gone.
-   * `switched` is called in the same turn as the switch, so that whoever keeps a part of the content
+   * `switched` is called in the same turn as the switch, so that code that keeps a part of the content
    * in memory (the store, its counters) never writes or shows it beside the other content.
    */
   finish(at: Position, switched?: () => void): Promise<void>;

@@ -84,7 +84,7 @@ describe('transactions', () => {
       check(times(a, nested(times(b, nested(of(c))))));
     expect(deep(44, 42, 34)).toBe(etcdErrors.tooManyOps);
     expect(deep(44, 42, 1)).toBeNull();
-    // Whoever allows longer lists gets them.
+    // A higher limit admits longer lists.
     expect(check(of(10_000), 10_000)).toBeNull();
   });
 

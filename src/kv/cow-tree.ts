@@ -8,7 +8,7 @@ const NODE_ENTRIES_MAX = 64;
 /** A node below this is joined with a neighbour if the two fit into one half-full node. */
 const NODE_ENTRIES_MIN = 16;
 
-/** Who may change a node in place. A frozen tree's nodes belong to an owner that is gone. */
+/** Only its owner changes a node in place. A frozen tree's nodes belong to an owner that is gone. */
 type Owner = object;
 
 /** A leaf has values and no children; an inner node has one child more than it has keys. */

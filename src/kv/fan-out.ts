@@ -1,5 +1,5 @@
-// Hands changes to all watchers in one state who ask for them, whole revisions at a time. Many may watch
-// one key, so the work is counted by watchers, and whoever does it stops in between to let others go on.
+// Hands changes to all watchers in one state that ask for them, whole revisions at a time. Many may watch
+// one key, so the work is counted by watchers, and the caller pauses in between to let other work run.
 
 import { EventType } from '../api/common.ts';
 import type { Change } from './changes.ts';
@@ -95,7 +95,7 @@ export class FanOut {
     if (!watcher.enqueue(share)) this.#filled(watcher, share.revision);
   }
 
-  /** When the revision is there as a whole: who is told of it next; false when all are. */
+  /** When the revision is there as a whole: moves to the next audience; false when all are told. */
   #nextShare(): boolean {
     for (const [audience, share] of this.#shares) {
       this.#shares.delete(audience);

@@ -1,5 +1,5 @@
 // Which leases exist, which keys hang on them, and when they end. Time here is a clock of the log's own:
-// it moves by commands alone, which whoever leads makes of the time that passes while it does. So every
+// it moves by commands alone, which the leader makes of the time that passes while it leads. So every
 // replica has the same time at the same index, and a new leader neither renews nor shortens a lease.
 //
 // A key has its lease in its index entry; ATTACHED is the way back.

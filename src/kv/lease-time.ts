@@ -1,4 +1,4 @@
-// The time of leases. Whoever leads moves the log's clock on by the time that passes while it leads, and
+// The time of leases. The leader moves the log's clock on by the time that passes while it leads, and
 // ends the leases whose time is over. While nobody leads, or the leader stands still, nobody could renew a
 // lease: that time does not count.
 

@@ -173,7 +173,7 @@ export class RangeJob {
     }
   }
 
-  /** The answer has no room: whoever gave the room looks there, and not at the result. */
+  /** The answer has no room: the caller learns that from the room, not from the result. */
   #giveUp(): void {
     this.#next = null;
     this.#kvs = [];

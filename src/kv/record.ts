@@ -155,7 +155,7 @@ export function decodeEntry(bytes: Uint8Array, entry: IndexEntry): void {
 
 /**
  * A log record and its parts, cut from one piece of memory. `key` is the user's key inside of the
- * encoded KeyValue: whoever indexes by it needs no copy of its own.
+ * encoded KeyValue: an index by key needs no copy of its own.
  */
 export interface WrittenRecord {
   logKey: Uint8Array;

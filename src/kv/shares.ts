@@ -1,5 +1,5 @@
-// What one revision has for its watchers. Its changes are in memory once, however many watch them: whoever
-// asks for a part of them gets a share, which names that part.
+// What one revision has for its watchers. Its changes are in memory once, however many watch them: watchers
+// that ask for a part of them get a share, which names that part.
 
 import type { Change } from './changes.ts';
 

@@ -9,7 +9,7 @@
 //       |                       consumer has taken |  | queue is full
 //       `------- queue is full -----------------> full
 //
-// The store is never held up by watchers: who can't keep up reads the rest from the history later, and
+// The store is never held up by watchers: a slow one reads the rest from the history later, and
 // where very many are to be told, some hear of it a little later. The owner does both in steps, in turns
 // of its own.
 

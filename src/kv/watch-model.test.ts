@@ -198,7 +198,7 @@ async function run(seed: number): Promise<{ live: number; ended: number; told: n
   for (const pair of pairs) {
     pair.check(list, follower.store.compactRevision);
     const { state, next } = pair.watcher;
-    // Whoever did not end knows everything by now.
+    // A watcher that has not ended has caught up by now.
     if (state !== 'ended' && next <= hub.revision) expect(pair.reached).toBe(hub.revision);
   }
   expect(hub.revision).toBe(list.revision);

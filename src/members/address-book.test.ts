@@ -111,7 +111,7 @@ test('a state is known to be of another cluster than the log beside it', () => {
   expect(isForeign([written(7, [1, 2, 3], 0), founding, left, goesOnAlone], 5)).toBe(false);
   expect(isForeign([written(8, [1, 2, 3], 0), founding, left, goesOnAlone], 5)).toBe(true);
   expect(isForeign([written(9, [1], 0), founding, goesOnAlone], 8)).toBe(false);
-  // The log is compacted: what is left of it is who votes.
+  // The log is compacted: what is left of it is the list of voters.
   expect(isForeign([{ ...written(7, [1, 2, 3], 4) }], 9)).toBe(false);
   expect(isForeign([{ ...written(8, [4, 5, 6], 4), config: voters(1, 2, 3) }], 9)).toBe(true);
   // A lost state has no book.

@@ -1,4 +1,4 @@
-// Who belongs to the cluster, as one node sees it: a function of its inputs (io.ts).
+// The cluster's membership, as one node sees it: a function of its inputs (io.ts).
 //
 //   starting --no address book--> asking --founds, or is listed by a member--> member <--a copy runs--> aside
 //       '------------------------ has an address book --------------------------^

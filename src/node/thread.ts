@@ -15,7 +15,7 @@ import { Line } from './thread/line.ts';
 import { ServedReplica } from './thread/served-replica.ts';
 
 const port = parentPort!;
-// The first word: whoever waits for it knows that this is the right program.
+// The first message tells the parent thread that this is the right program.
 port.postMessage([]);
 const { options, memory, questions } = workerData as ThreadData;
 const line = new Line<NodeCalls>(messages => port.postMessage(messages), systemClock.endOfTurn);

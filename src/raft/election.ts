@@ -223,7 +223,7 @@ function maybeStepBack(core: Core, m: VoteRequest): void {
   core.becomeFollower(core.currentTerm, NO_NODE);
 }
 
-/** §9.6: who said yes lets the other one run before it asks for itself, or they would split the votes. */
+/** §9.6: a node that granted a pre-vote delays its own campaign, or the two would split the votes. */
 function leaveTimeToAsker(core: Core): void {
   const soonest = core.ticksSinceContact + core.config.heartbeatTicks;
   core.electionTimeoutTicks = Math.max(core.electionTimeoutTicks, soonest);

@@ -1,7 +1,7 @@
 // Evidence that a promise was broken on which all of Raft rests: that a disk keeps what it has confirmed,
 // and that a vote is given once. A leader says in each append how far it has counted the receiver's
-// acknowledgements; who holds less has lost data and must not vote again (§3.8), for its vote could
-// elect a leader without what is committed. Who finds such evidence halts.
+// acknowledgements; a node with less has lost data and must not vote again (§3.8), for its vote could
+// elect a leader without what is committed. A node that finds such evidence halts.
 
 import type { Core } from './core.ts';
 import { divergenceOf } from './divergence.ts';

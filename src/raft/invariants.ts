@@ -5,7 +5,7 @@ import { isMember } from './quorum.ts';
 import type { RaftReport } from './report.ts';
 import { NO_NODE } from './types.ts';
 
-/** Who makes reports of his own need not know what is not looked at. */
+/** No check reads `lacksState`, so a caller that builds its own report may omit it. */
 type Report = Omit<RaftReport, 'lacksState'>;
 type Fact = readonly [holds: boolean, fact: string];
 

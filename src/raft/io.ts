@@ -43,7 +43,7 @@ export type Input =
     }
   /**
    * Founds a cluster: an empty replica takes its first configuration, with which every founder's log
-   * begins. Whoever founds must know that all of them are empty.
+   * begins. The caller must know that all of them are empty.
    */
   | { readonly kind: 'found'; readonly config: Configuration; readonly data: Uint8Array }
   /**

@@ -173,7 +173,7 @@ export class Raft {
     };
   }
 
-  /** Cheaper than ready(), for whoever asks after each tick: is there anything to take? */
+  /** Cheaper than ready(), for a driver that asks after each tick: is there anything to take? */
   get hasReady(): boolean {
     const core = this.#core;
     if (this.#isIdle) return false;
@@ -271,7 +271,7 @@ export class Raft {
       case 'readIndex':
         return readIndex(core, input.read);
       case 'campaign':
-        // A lease counts on the silence of whoever hears the leader, and that includes this node.
+        // A lease counts on no node campaigning while it hears the leader, this one included.
         return core.config.leaseReads && hearsLeader(core) ? undefined : campaign(core);
       case 'tellCommit':
         if (core.role.kind === 'leader') core.role.commitToTell = input.index;

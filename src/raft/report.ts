@@ -30,7 +30,7 @@ export interface ElectionReport {
   /** Ticks without a leader, of the `timeoutTicks` after which this replica campaigns. */
   readonly elapsedTicks: number;
   readonly timeoutTicks: number;
-  /** Who has granted a candidate its vote, itself included; empty in other roles. */
+  /** The nodes that voted for this candidate, itself included; empty in other roles. */
   readonly votes: readonly NodeId[];
 }
 

@@ -49,7 +49,7 @@ export interface Proposal {
 }
 
 /**
- * Who counts. `voters` is the incoming half; `outgoing` is empty unless the configuration is joint
+ * The members. `voters` is the incoming half; `outgoing` is empty unless the configuration is joint
  * (§4.3), and then every decision needs a majority of both halves.
  */
 export interface Configuration {

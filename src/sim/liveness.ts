@@ -84,7 +84,7 @@ export class Liveness implements ProposalSink {
     };
     await this.#until('A-47', boundUs, serves, 'commits nothing');
     const convergeUs = SLACK_US + CONVERGE_TIMEOUTS * electionUs;
-    // First while clients go on writing: whoever lags must gain on them.
+    // First while clients go on writing: a lagging node must gain on them.
     const { commitIndex } = this.#parts.shadow;
     const caughtUp = () => this.#haveApplied(commitIndex);
     await this.#until(
@@ -272,7 +272,7 @@ export class Liveness implements ProposalSink {
     return this.#haveApplied(report.commitIndex);
   }
 
-  /** Whoever watches on a node of the quorum has been told everything. */
+  /** Every watcher on a node of the quorum has been told everything. */
   #isTold(): boolean {
     const config = this.#leader()?.driver?.report().raft.config;
     if (config === undefined) return false;

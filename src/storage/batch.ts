@@ -149,7 +149,7 @@ function copyInto(target: Uint8Array, bytes: Uint8Array, from: number): void {
 
 /**
  * The checksum of the body of a batch whose content ends at `used`. Most of a small batch is padding,
- * zeros and stamps: it is not read for this, so whoever can't be sure of it looks at it first.
+ * zeros and stamps: it is not read for this, so a caller that can't trust it must check it first.
  */
 function bodyCrc(bytes: Uint8Array, at: number, used: number, total: number): number {
   let crc = crc32c(bytes, at + BATCH_HEADER_BYTES, at + used);

@@ -58,7 +58,7 @@ export class LogSegments {
   readonly #options: SegmentOptions;
   readonly #onBackgroundError: (error: StorageError) => void;
   #complete: SegmentFacts[];
-  /** Removals go one after the other, whoever asks. */
+  /** Chains all removals, so that they run one at a time. */
   #removal: Promise<void> = Promise.resolve();
   #nextNumber: number;
   #meanBatchBytes = 0;

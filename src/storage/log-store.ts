@@ -85,7 +85,7 @@ export interface LogStore {
 
   /**
    * This data has lost what the node had acknowledged: it is never opened again, and `reason` is what
-   * whoever tries is told (a StorageError `LOST`).
+   * an attempt to open it reports (a StorageError `LOST`).
    */
   condemn(reason: string): Promise<void>;
 

@@ -37,14 +37,14 @@ interface Kept {
 class Image {
   size = 0;
   #bytes: Uint8Array = NOTHING;
-  /** Another image has the same bytes: whoever writes first makes a copy. */
+  /** Another image has the same bytes: a write copies them first. */
   #isShared = false;
 
   get written(): Uint8Array {
     return this.#bytes;
   }
 
-  /** No copy if it can be had without: whoever writes next makes one. */
+  /** Shares the bytes where it can: the next write then copies them. */
   read(offset: number, length: number): Uint8Array {
     const end = Math.max(offset, Math.min(this.size, offset + length));
     if (end <= this.#bytes.length) {

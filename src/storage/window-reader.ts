@@ -1,6 +1,6 @@
 // Reads a file front to back through one window, so that recovery of a large log costs few reads
 // and little memory. What is inside of the window is had without a promise: recovery looks at every
-// sector, and a chain of ten thousand promises is slow and holds up whoever waits for a quiet moment.
+// sector, and a chain of ten thousand promises is slow and holds up work that waits for a quiet moment.
 
 import { type ReadBytes, readBytes, SECTOR_BYTES } from './batch.ts';
 import type { DiskFile } from './disk.ts';

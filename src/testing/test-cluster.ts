@@ -1,4 +1,4 @@
-// A whole cluster with the state machine of whoever tests it, in virtual time: minutes pass in a moment, and the same
+// A whole cluster with the state machine under test, in virtual time: minutes pass in a moment, and the same
 // seed gives the same run.
 
 import { DevCluster, type DevClusterOptions } from '../node/dev-cluster.ts';
@@ -106,7 +106,7 @@ export class TestCluster<M extends AnyStateMachine> {
     return this.#passes(this.#clock.until(condition, withinMs));
   }
 
-  /** Who awaits a call of a node directly would wait for ever, and not know why. */
+  /** Watches for stalled time afterwards: a test that awaits a node's call directly would hang silently. */
   async #passes(time: Promise<void>): Promise<void> {
     try {
       await time;
@@ -128,7 +128,7 @@ export class TestCluster<M extends AnyStateMachine> {
   };
 
   /**
-   * Only nodes of the same group hear each other; whoever is in none is alone. Takes the place of the partition
+   * Only nodes of the same group hear each other; a node in none is alone. Takes the place of the partition
    * before: `partition([1], [2, 3])`.
    */
   partition(...groups: readonly NodeId[][]): void {

@@ -25,7 +25,7 @@ export class Handshakes {
   readonly #events: HandshakeEvents;
   #failedAtMs = Number.NEGATIVE_INFINITY;
 
-  /** Beyond `pendingMax` whoever has taken longest makes room. */
+  /** Beyond `pendingMax` the oldest handshake makes room. */
   constructor(
     options: TlsOptions,
     credentials: Reread<Credentials> | null,

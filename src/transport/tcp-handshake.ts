@@ -1,4 +1,4 @@
-// Who talks to whom. The dialing side says hello, the answering side says hello back, with its
+// How peers identify themselves. The dialing side says hello, the answering side says hello back, with its
 // refusal if it has one; each side checks the other. Here are the checks and their words; the bytes
 // are in wire/handshake.ts.
 
@@ -40,7 +40,7 @@ export function hello(
   };
 }
 
-/** Who can't read what the cluster writes has no place in it. */
+/** A node that can't read what the cluster writes has no place in it. */
 function versionsOf(introduction: Introduction | null) {
   return { versionMin: introduction?.formats ?? WIRE_VERSION_MIN, versionMax: WIRE_VERSION_MAX };
 }

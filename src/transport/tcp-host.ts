@@ -56,13 +56,13 @@ export interface LinkHost {
   describe(peer: NodeId): string;
   /** This address, and then the others of the same node. */
   routesTo(address: string): readonly string[];
-  /** The verdict on somebody who dialed this node; null lets him in. */
+  /** The verdict on a peer that dialed this node; null lets it in. */
   refusalOf(theirs: Hello): HelloRefusal | null;
   /** What speaks against the claim to be that node; null when nothing does. */
   doubt(socket: Socket, theirs: Hello): string | null;
   /** The same by its key. Nothing that a node with a wrong key says is used. */
   keyDoubt(socket: Socket, theirs: Hello, side: 'dialed' | 'accepted'): string | null;
-  /** Hands on how somebody introduced himself. */
+  /** Hands on a peer's hello. */
   met(theirs: Hello): void;
   /** That node runs the first release, as it has said itself. */
   metFirstRelease(peer: NodeId): void;

@@ -157,7 +157,7 @@ export class InboundLink {
     this.#hangUp();
   }
 
-  /** Whoever lies about himself is told nothing. */
+  /** A peer that can't prove its identity gets no answer. */
   #unmask(doubt: string): void {
     this.#host.log.emit('PEER_REFUSED', NO_NODE, `${this.#remote}: ${doubt}`);
     this.#end();

@@ -1,6 +1,6 @@
 // Addresses of named peers. The system's look-up holds one of the few threads that a process lends to such
 // work, for ten seconds and more when the name server is silent, and can't be called off. So there is one at
-// a time for each name, whoever asks; names that were slow take turns among themselves, and rest as long as
+// a time for each name, shared by all callers; names that were slow take turns among themselves, and rest as long as
 // they took; and an address that was found is used again while a newer answer is missing.
 
 import dns, { type LookupAddress } from 'node:dns';

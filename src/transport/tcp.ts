@@ -269,7 +269,7 @@ export class TcpTransport implements GuardedTransport {
   }
 
   /**
-   * Strangers who say nothing would keep members out. A member says hello at once, so whoever has been
+   * Silent connections would keep members out. A member says hello at once, so the one that has been
    * silent for longest goes first.
    */
   #makePlace(): boolean {

@@ -60,7 +60,7 @@ export interface Transport {
   close(): Promise<void>;
 }
 
-/** What a question to an address has brought: who lives there, or why nobody answered. */
+/** What a question to an address has brought: the node there, or why none answered. */
 export type Answer =
   | {
       readonly node: NodeId;
@@ -68,7 +68,7 @@ export type Answer =
       readonly clusterId: number;
       readonly introduction: Introduction;
       readonly problem: null;
-      /** Who answers lives at that address, but has not shown that he is the node that he says. */
+      /** Set when the peer at that address has not proved that it is the node it claims to be. */
       readonly doubt?: string | null;
     }
   | {
@@ -88,7 +88,7 @@ export interface Doorkeeper {
   /** Null: messages may pass between this node and that one. */
   refusal(peer: NodeId, theirs: Introduction): HelloRefusal | null;
   /**
-   * Somebody introduced himself, let in or not, also one of another cluster; `refusal` is what he says to
+   * A peer introduced itself, let in or not, also one of another cluster; `refusal` is what it says to
    * this node. Never called from inside a method of the transport.
    */
   met(peer: NodeId, theirs: Introduction, refusal: HelloRefusal | null): void;
@@ -98,7 +98,7 @@ export interface Doorkeeper {
 export interface GuardedTransport extends Transport {
   /** Before start(). */
   guard(doorkeeper: Doorkeeper): void;
-  /** Asks who listens at an address, and tells him who asks. Needs no link and leaves none. */
+  /** Exchanges introductions with the node at an address. Needs no link and leaves none. */
   ask(address: string, answered: (answer: Answer) => void): void;
 }
 

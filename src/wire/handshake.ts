@@ -114,7 +114,7 @@ export function helloBytes(head: Uint8Array): number {
   return HELLO_BYTES + length;
 }
 
-/** Who dials, if the connection begins as one of the first release does. */
+/** The dialing node, if the connection begins as one of the first release does. */
 export function nodeOfFirstRelease(head: Uint8Array): NodeId | null {
   if (head.length < FIRST_RELEASE_HELLO_BYTES || new ByteReader(head).u32() !== MAGIC) return null;
   const sum = new ByteReader(head, FIRST_RELEASE_CHECKSUM_AT).u32();

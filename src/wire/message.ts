@@ -192,7 +192,7 @@ function decodeMessage(r: ByteReader, version: number): Message {
     case CODE.appendAccepted:
       return {
         ...{ kind: 'appendAccepted', from, to, term, match: r.varint(), round: r.varint() },
-        // Who says nothing of its patience promises none.
+        // Before version 3 a follower states no patience, and so promises none.
         patienceMs: version >= 3 ? r.varint() : 0,
         lacksState: version >= 3 && r.bool(),
       };

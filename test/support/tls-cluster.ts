@@ -1,4 +1,4 @@
-// Three members that serve others only over TLS. Each has a plain port as well, for who watches over it.
+// Three members that serve others only over TLS. Each has a plain port as well, for monitoring.
 
 import { readFileSync } from 'node:fs';
 import { Authority } from './certificates.ts';

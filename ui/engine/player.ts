@@ -1,6 +1,6 @@
 // Plays runs forwards and backwards. A run is what decides it: settings, and what was done after which
-// step. Frames are kept for who only looks back; the cluster of a past step comes about by running it
-// again from the beginning. Whoever changes the past gets a run of his own, and the old one stays.
+// step. Frames are kept for looking back; the cluster of a past step comes about by running it
+// again from the beginning. A change to the past starts a new run, and the old one stays.
 
 import { Cluster } from './cluster.ts';
 import type { Frame, Size, Step } from './frame.ts';

@@ -265,7 +265,7 @@ function change(was: ServerView, seen: Seen, votedFor: number, log: LogPart): Se
 }
 
 /**
- * In the order in which a step may change them: who leads no more may give up entries, and who begins to lead has
+ * In the order in which a step may change them: a former leader may give up entries, and a new leader has
  * them.
  */
 function judge(

@@ -104,7 +104,7 @@ export class Requests {
     return this.#requests.find(isWaiting)?.view ?? null;
   }
 
-  /** Whoever waits for this server will never know. */
+  /** Requests that wait for this server end with an unknown outcome. */
   crashed(id: NodeId): void {
     for (const { view } of this.#requests) if (view.at === id) this.end(view.id, 'unknown', '');
     this.#reads = this.#reads.filter(({ at }) => at !== id);

@@ -51,7 +51,7 @@ export const NEWEST = 0;
 export type Act =
   | { readonly do: 'timeout' | 'crash' | 'restart' | 'wipe' | 'snapshot'; readonly at: NodeId }
   | { readonly do: 'cut' | 'join'; readonly from: NodeId; readonly to: NodeId }
-  /** Whoever is in another group, or in none, is not reached. */
+  /** A server in another group, or in none, is not reached. */
   | { readonly do: 'split'; readonly groups: readonly (readonly NodeId[])[] }
   | { readonly do: 'heal' }
   | { readonly do: 'drop' | 'delay' | 'repeat'; readonly message: number }

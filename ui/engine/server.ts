@@ -34,7 +34,7 @@ interface Disk {
   entries: readonly Entry[];
 }
 
-/** What surrounds a server: time, the network, and whoever listens. */
+/** What surrounds a server: time, the network, and its observers. */
 export interface Surroundings {
   readonly settings: Settings;
   readonly core: CoreClass;

@@ -83,7 +83,7 @@ export class Views {
     }
     if (role === 'leader') this.#properties.leads(name, currentTerm);
     else this.#properties.follows(name, currentTerm);
-    // After its role: who is no leader any more may have to give up entries in the same step.
+    // After its role: a leader that steps down may have to give up entries in the same step.
     this.#readLog(known, raft, report, name);
     this.#properties.commits(name, commitIndex);
     this.#noteSpell(id, role, currentTerm, now);

@@ -44,7 +44,7 @@ export async function open(id: string, settings?: Partial<Settings>): Promise<vo
   await show(ask('open', { lesson: id, step: 0, settings }), id);
 }
 
-/** As open(), by somebody who has chosen it: the button that he pressed is gone, and he reads on from the top. */
+/** As open(), on the user's choice: the pressed button is gone, so the focus moves to the heading. */
 export async function visit(id: string): Promise<void> {
   await open(id);
   focusSoon('h1');

@@ -32,7 +32,7 @@ export function causeOf({ cause, node, rules }: Step): string {
 export function actText(act: Act): string {
   const { said } = words.value;
   if (act.do === 'split') {
-    // Who is in no group is alone.
+    // A server in no group is alone.
     const alone = shown.value!.frame.servers.filter(({ id }) => !act.groups.flat().includes(id));
     const groups = [...act.groups, ...alone.map(({ id }) => [id])];
     const sides = groups.map(group => group.map(nameOf).join(' ')).join(' | ');

@@ -113,7 +113,7 @@ effect(() => {
 
 /** A search, a long file, a run of the simulator: the engine answers nobody else meanwhile. */
 export const isBusy = signal(false);
-/** Whoever opens the lessons by a key goes on among them, and comes back to the button. */
+/** Moves the focus into the menu, for keyboard users; closeMenu() returns it to the button. */
 export function openMenu(): void {
   isMenuOpen.value = true;
   focusSoon('.menu [aria-current]');

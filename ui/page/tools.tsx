@@ -66,7 +66,7 @@ function Rules() {
   const { ui, said } = words.value;
   const told = news.value;
   const isTold = told?.kind === 'rule' || told?.kind === 'waiting';
-  // Who comes by a link has to know as well that this is not the production core.
+  // A run opened from a link must also show that this is not the production core.
   const chosen = isTold ? told.rule : shown.value!.run.settings.broken;
   return (
     <fieldset class="tool">

@@ -98,7 +98,7 @@ function Servers() {
   );
 }
 
-/** Who hears whom: each direction of each link by itself. */
+/** The links between servers, each direction by itself. */
 function Links() {
   const { servers, cuts } = shown.value!.frame;
   const { ui } = words.value;

@@ -142,7 +142,7 @@ class Demo {
     this.#context.process.stdout.write(`${eventLine(new Date(), key, text)}\n`);
   }
 
-  /** Tells of leader changes, whoever caused them. */
+  /** Tells of leader changes, whatever their cause. */
   #look(): void {
     const { leader } = this.#cluster;
     if (leader === null) {

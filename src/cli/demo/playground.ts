@@ -31,7 +31,7 @@ export async function showPage(
   try {
     const url = `${page.url}${fragment}`;
     context.process.stdout.write(`playground  ${url}\n            Ctrl-C stops it\n`);
-    // Whoever has no terminal here has no browser here either.
+    // Without a terminal there is probably no browser either.
     if (!noOpen && context.process.stdout.isTTY === true) openBrowser(url);
     await signals.first;
   } finally {

@@ -42,7 +42,7 @@ export async function sweepSeeds(
   progress.end();
   signals.close();
   const { summary, cpuMinutes } = workers;
-  // Whoever gives a plan has decided what can happen.
+  // A given plan limits what can happen, so unseen events are expected.
   const unseen = options.plan === undefined ? neverSeen(summary, flags.stack) : [];
   const judged = { ...summary, unseen };
   if (flags.json) stdout.write(`${JSON.stringify(jsonSummary(judged, cpuMinutes, replay))}\n`);

@@ -15,7 +15,7 @@ import { formatCount, formatDuration, shellWord } from '../terminal/values.ts';
 const SIM_SCHEMA = 'kontiki.sim/1';
 const MESSAGE_CHARS = 80;
 
-/** As a person types it, who may have come here by way of npm. */
+/** The command that replays a run, in npm's form if npm started this one. */
 export function replayCommand(options: SimulateOptions, env: Environment): string {
   const words = ['--seed', String(options.seed)];
   const { stack, plan, only } = options;

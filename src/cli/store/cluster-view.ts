@@ -1,4 +1,4 @@
-// The state of a cluster as its members tell it: who answers, who leads, how far each is. Asks the
+// The state of a cluster as its members tell it: which answer, which leads, how far each is. Asks the
 // first endpoint that knows the members, then every member, all within a bounded time.
 
 import type { Member } from '../../api/cluster.ts';

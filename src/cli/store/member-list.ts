@@ -1,4 +1,4 @@
-// `kontiki member list`: who the members are and where they serve.
+// `kontiki member list`: the members and where they serve.
 
 import { buildCommand, buildRouteMap } from '@stricli/core';
 import type { Member } from '../../api/cluster.ts';

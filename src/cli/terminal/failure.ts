@@ -1,5 +1,5 @@
-// Turns a failed call into words: what happened, whether a write took effect, who was asked and what
-// each server says, what to do next. Never the bare text of an RPC error.
+// Turns a failed call into words: what happened, whether a write took effect, the servers asked and what
+// each says, what to do next. Never the bare text of an RPC error.
 
 import { Code, etcdErrors, kontikiErrors } from '../../api/errors.ts';
 import { ClientError } from '../../client/client-error.ts';

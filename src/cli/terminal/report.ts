@@ -1,4 +1,4 @@
-// A failure as people should read it: what happened, and for a write whether it took effect; who was
+// A failure as people should read it: what happened, and for a write whether it took effect; which server was
 // asked; what to do next. Thrown as a CliError, printed in one place.
 
 import { type CliContext, exitWith } from './context.ts';

@@ -1,4 +1,4 @@
-// Who holds which lock, and who waits for it: replicated state beside the user's machine, changed by log
+// The holder and the waiters of each lock: replicated state beside the user's machine, changed by log
 // entries alone. For each name there is a line; its first claim holds the lock, and the index of the entry
 // that put a claim there is its fencing token, so tokens only grow.
 //

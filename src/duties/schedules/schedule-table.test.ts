@@ -17,7 +17,7 @@ class Job {
     return this.table.apply({ term: 1 }, order, ({ token }) => token === this.#holder);
   }
 
-  /** The lock goes to the next one, who takes a run. Gives its due time. */
+  /** The lock goes to the next holder, which takes a run. Gives its due time. */
   take(token: number): number | undefined {
     this.#holder = token;
     this.order({ do: 'begin', name: 'job', token, node: token });

@@ -1,4 +1,4 @@
-// Who makes a call, by its token or its certificate, and whether this member's state allows it.
+// Identifies a caller by its token or certificate, and checks that this member's state allows the call.
 
 import { type ErrorStatus, etcdErrors, kontikiErrors } from '../../api/errors.ts';
 import type { ServerCall } from '../../grpc/calls.ts';

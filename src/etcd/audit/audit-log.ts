@@ -1,4 +1,4 @@
-// Who changed what: one JSON line for each change that this member applies, whichever member was called.
+// The audit log: one JSON line for each change that this member applies, whichever member was called.
 // Values and passwords are never logged.
 
 import { isUtf8 } from 'node:buffer';

@@ -33,7 +33,7 @@ export class HistoryLimit {
     this.#retention = retention;
     if (retention.kind === 'revisions') {
       this.#everyMs = COUNTED_EVERY_MS;
-      // Timers are a little early now and then: who looked only when it is due would miss every other time.
+      // Timers can fire early, so a single check in each period could miss its due time.
       this.lookMs = COUNTED_EVERY_MS / LOOKS;
       this.#dueAtMs = nowMs + COUNTED_EVERY_MS;
       return;

@@ -72,7 +72,7 @@ export interface ServerConfig {
   readonly listenMetricsUrls: readonly string[];
   /** For https URLs of clients and metrics. */
   readonly clientTls: TlsConfig | null;
-  /** How members know each other; with neither TLS nor a secret they trust whoever reaches them. */
+  /** How members know each other; with neither TLS nor a secret they trust any connection. */
   readonly memberProof: MemberProof;
   /** Not null: members know each other by keys that they make themselves, and memberProof is empty. */
   readonly peerAutoTls: TlsLimits | null;
@@ -286,7 +286,7 @@ export function peerAddress(url: string): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
-/** Who makes up the cluster, and which of them this server is. Throws a ConfigError. */
+/** The initial members, and which of them this server is. Throws a ConfigError. */
 export function initialCluster(config: ServerConfig): InitialCluster {
   if (config.initialAdvertisePeerUrls.length === 0) {
     throw new ConfigError('--initial-advertise-peer-urls must not be empty');

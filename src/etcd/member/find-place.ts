@@ -1,5 +1,5 @@
 // The start of a member without data. One that others have added (--initial-cluster-state existing) is not told
-// who it is: it asks the members that run, and finds itself among theirs by its peer URLs.
+// its id: it asks the members that run, and finds itself among theirs by its peer URLs.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pause } from '../../base/clock.ts';

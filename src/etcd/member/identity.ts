@@ -1,6 +1,6 @@
 // Ids of members, derived as etcd derives them: from the peer URLs and the cluster token, so that all
-// members of a new cluster come to the same ids without talking to each other. Who is added later gets
-// one from whoever adds it, with the time in the place of the token. Only 53 of
+// members of a new cluster come to the same ids without talking to each other. A member added later gets
+// one from the member that adds it, with the time in the place of the token. Only 53 of
 // the 64 bits are kept, because the core's ids are safe integers; clients see them as uint64 and
 // never compute them.
 

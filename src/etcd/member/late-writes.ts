@@ -1,6 +1,6 @@
 // Writes for which there was no room, because the disk or the state machine is behind. They wait here in the
-// order in which they came, and their connections with them: who writes faster than can be written is slowed
-// down, not refused. Refused is who has waited for too long, or would wait in too long a line.
+// order in which they came, and their connections with them: a client that writes too fast is slowed
+// down, not refused. A write is refused when it has waited too long or the line is too long.
 //
 // So many bytes as can be written in a moment are under way at a time: hundreds of large writes at once would be one
 // write of the log that takes longer than their callers, or the other members, are ready to wait. While there are

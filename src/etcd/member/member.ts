@@ -76,7 +76,7 @@ export class Member {
   readonly callers: Callers;
   readonly gate: Gate;
   readonly alarms: Alarms = new Alarms(this);
-  /** What is kept for callers, whoever they are and whatever it is. */
+  /** The bytes held for all callers together. */
   readonly held = new HeldBytes(HELD_BYTES_MAX);
   /** What callers ask for, in turn. */
   readonly work = new TurnWork();

@@ -119,7 +119,7 @@ export class MemberTable {
   }
 
   /**
-   * Whether all of them can apply the commands of this release: none is to meet one that it can't. Who has never
+   * Whether all of them can apply the commands of this release: none is to meet one that it can't. A member never
    * started counts as one that can: it has no state that could be left behind, and stops at such a command if not.
    */
   areUpdated(ids: Iterable<number>): boolean {
@@ -138,7 +138,7 @@ export class MemberTable {
   /** The members of a configuration, or who shall found one, sorted by id, as etcd lists them. */
   list({ config, members, wishes }: Pick<Page, 'config' | 'members' | 'wishes'>): Member[] {
     const founders = () => new Map([...this.#members.keys()].map(id => [id, { address: '' }]));
-    // Who was added and has not come yet is a member to clients.
+    // Clients see an added member even before it has joined.
     return [...(members.size > 0 ? new Map([...wishes, ...members]) : founders())]
       .sort(([a], [b]) => Number(this.shownId(a) - this.shownId(b)))
       .map(([id, { address }]) => {

@@ -1,10 +1,10 @@
-// Members that have no proof of each other trust whoever speaks their protocol. Where only they can reach their
+// Members that have no proof of each other trust any peer that speaks their protocol. Where only they can reach their
 // ports that is as good as any; elsewhere a stranger can change all data, so the operator hears of it.
 
 import { isLoopback } from '../../replica/system-transport.ts';
 import { parseUrl, type ServerConfig } from './config.ts';
 
-/** Nothing when only members can get in, or somebody has said that he sees to that. */
+/** Nothing when only members can get in, or the operator says so with --allow-insecure-peers. */
 export function openPeersWarnings(config: ServerConfig): string[] {
   const { listenPeerUrls, memberProof, allowInsecurePeers } = config;
   if (config.peerAutoTls !== null) return [];

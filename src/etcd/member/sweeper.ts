@@ -32,7 +32,7 @@ export class Sweeper {
     this.#begin();
   }
 
-  /** The store is closed, or about to be: nobody may touch it from a turn of his own. */
+  /** The store is closed, or about to be: no later turn may touch it. */
   stop(): void {
     this.#isStopped = true;
     clearInterval(this.#timer);
@@ -71,7 +71,7 @@ export class Sweeper {
 
   /**
    * Always in a later turn. In the middle of a long command nothing can be swept, and there may be nothing
-   * to flush however much it has written: whoever looked again at once would leave it no turn to end in.
+   * to flush however much it has written: an immediate retry would leave the command no turn to end in.
    */
   #sweepOn(): void {
     const next = () => this.#sweep();

@@ -127,7 +127,7 @@ describe('the work of a turn', () => {
   });
 });
 
-// Whoever schedules work of his own escapes the budget: thousands of such jobs make one long turn.
+// A service that schedules its own work escapes the budget: thousands of such jobs make one long turn.
 test('nothing in the services takes turns of its own', () => {
   const folder = join(import.meta.dirname, '..');
   const files = readdirSync(folder, { recursive: true, encoding: 'utf8' });

@@ -1,5 +1,5 @@
-// All that callers ask for shares one budget of time in each turn of the event loop, whoever asks and
-// for whatever: between two turns heartbeats, the log and writes have theirs. What does not fit waits
+// All that callers ask for shares one budget of time in each turn of the event loop, so that
+// between two turns heartbeats, the log and writes have theirs. What does not fit waits
 // here, and the callers go on in turn, one small step each. So a caller that asks for very much waits
 // for itself, and the others for one step of it.
 //
@@ -22,7 +22,7 @@ interface JobLine {
   hasBegun: boolean;
 }
 
-/** Whoever pays for the work: a connection. */
+/** The connection that work is charged to. */
 export interface Caller {
   /** Its earlier answers wait to be read by it: it gets no more large ones until then. */
   readonly isHeldUp: boolean;
@@ -119,7 +119,7 @@ export class TurnWork {
     this.#endsAt = 0;
     if (this.#requests.size === 0 && this.#jobs.size === 0) return;
     const startedAt = this.#clock.now();
-    // Whoever asks after this, but before the next turn, has what is left.
+    // Requests that arrive before the next turn get the rest of this budget.
     this.#endsAt = startedAt + TURN_MS;
     this.#runRequests(startedAt + (this.#jobs.size > 0 ? TURN_MS / 2 : TURN_MS));
     const hasWorked = this.#runJobs(Math.min(startedAt + TURN_MS, this.#fairEnd()));

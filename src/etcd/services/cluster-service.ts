@@ -1,4 +1,4 @@
-// The Cluster service: who the members are, and changes of them.
+// The Cluster service: lists and changes the members.
 
 import type { Member as ListedMember } from '../../api/cluster.ts';
 import {

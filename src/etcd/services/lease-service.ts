@@ -1,5 +1,5 @@
 // The Lease service. Grants, renewals and revocations are commands of the log, so any member answers them,
-// and a leader that changes neither renews nor shortens a lease; who moves the time is in lease-keeper.ts.
+// and a leader that changes neither renews nor shortens a lease; lease-keeper.ts moves the time.
 
 import { randomBytes } from 'node:crypto';
 import { type ErrorStatus, etcdErrors } from '../../api/errors.ts';

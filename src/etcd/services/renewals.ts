@@ -1,4 +1,4 @@
-// The renewals that all clients of this member ask for, whoever of them and for however many leases: one
+// The renewals that all clients of this member ask for, for however many leases: one
 // entry of the log at a time, for the entries that lie together are applied in one go. What arrives while
 // one is on its way goes with the next.
 
@@ -10,7 +10,7 @@ import type { Member } from '../member/member.ts';
 /** About two milliseconds to apply and answer. */
 const ENTRY_RENEWALS_MAX = 128;
 
-/** Whoever asks hears of each renewal, in the order in which it asked. */
+/** Receives the result of each renewal, in the order of its requests. */
 export interface RenewalSink {
   /** `ttl` in seconds; 0 for a lease that does not exist any more. */
   renewed(id: bigint, ttl: number, revision: number): void;

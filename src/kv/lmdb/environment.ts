@@ -314,7 +314,7 @@ function markDamaged(path: string, error: BackendError): void {
   try {
     writeFileSync(join(path, DAMAGED), error.message);
   } catch {
-    // The disk is not to be relied upon anyway. Whoever reads the record hears of it.
+    // The disk is unreliable anyway. Without the mark, a read of the record still reports the damage.
   }
 }
 

@@ -30,7 +30,7 @@ export class Format1 implements Changes {
 
   constructor(path: string, mapSize: number) {
     const maxDbs = TABLES + OTHER_TABLES.length + 1;
-    // Whoever has found out the format has looked at all pages.
+    // All pages were checked when the format was detected.
     this.#root = openRoot({ path, mapSize, maxDbs, readOnly: true, ...binary }, true);
     const open = (name: string) => this.#root.openDB<Uint8Array, Uint8Array>({ name, ...binary });
     const [header, journal] = OTHER_TABLES.map(open) as [Table, Table];

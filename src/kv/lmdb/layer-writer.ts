@@ -115,7 +115,7 @@ export class LayerWriter {
       this.#isMakingReady = !isEnded;
       return isEnded;
     });
-    // An error reaches whoever writes the layer.
+    // An error surfaces when the layer is written.
     ready.catch(() => {});
     return { changes, list, ready };
   }

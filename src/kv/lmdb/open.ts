@@ -43,7 +43,7 @@ async function convert(
     clearInterval(timer);
     await old.close();
   }
-  // Whoever opens the newest state removes the old one.
+  // The old state is removed when the newest is opened.
   await adoptBuilding(directory);
   tell('done');
 }

@@ -11,7 +11,7 @@ export interface Change<Command, Result> {
   readonly term: Term;
   readonly command: Command;
   readonly result: Result;
-  /** The trace of whoever proposed the command, if it came with one. */
+  /** The trace of the call that proposed the command, if it came with one. */
   readonly trace?: TraceContext;
 }
 

@@ -213,7 +213,7 @@ test('a lock asks for what it needs', async () => {
     node.propose(1, { timeoutMs: '5000' as never }),
   ];
   for (const call of wrong) await expect(call).rejects.toMatchObject({ code: 'INVALID_OPTION' });
-  // Whoever was refused stands in no line.
+  // A refused call leaves no claim in the line.
   const promise = cluster.node(2).lock('a', { waitMs: 0 });
   const unawaited = promise as unknown as Lock;
   await expect(node.propose(1, { lock: unawaited })).rejects.toThrow('await node.lock');

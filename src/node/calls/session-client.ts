@@ -25,7 +25,7 @@ export interface SessionCallOptions {
   readonly trace?: TraceContext;
 }
 
-/** Who takes a session's commands: a driver, or a choice of several. The session itself is theirs. */
+/** Takes a session's commands and keeps the session: a driver, or a choice of several. */
 export interface SessionTarget {
   openSession(sink: ProposalSink): void;
   proposeInSession(

@@ -1,5 +1,5 @@
 // The driver as callers of a typed machine need it: its results are replies (reply.ts), read here for
-// whoever waits for one. A refusal by apply() becomes an error of the caller's.
+// the waiting caller. A refusal by apply() becomes an error of the caller's.
 
 import { call } from '../../base/call.ts';
 import { KontikiError, messageOf } from '../../base/errors.ts';

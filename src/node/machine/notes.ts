@@ -105,7 +105,7 @@ export function fencedData(data: Uint8Array, { name, token }: Fence): Uint8Array
   });
 }
 
-/** Left out when it is none: whoever watches a command must not keep it from being done. */
+/** An invalid trace is left out: tracing must not make a command fail. */
 export function tracedData(data: Uint8Array, trace: TraceContext | undefined): Uint8Array {
   const { traceparent = '', tracestate = '' } = trace ?? {};
   if (!TRACEPARENT.test(traceparent)) return data;

@@ -118,7 +118,7 @@ export function readReply(reply: Uint8Array, codec: Codec<unknown>): unknown {
   }
 }
 
-/** Whether apply() took the command, so that whoever follows the state needs it. */
+/** Whether apply() took the command, so that readers of the changes need it. */
 export function tookEffect(reply: Uint8Array): boolean {
   return reply[0] === RESULT || reply[0] === RESULT_REFUSED;
 }

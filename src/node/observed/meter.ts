@@ -1,4 +1,4 @@
-// Counts what a node is asked for, and tells whoever listens on this process's diagnostics channels.
+// Counts what a node is asked for, and publishes it on this process's diagnostics channels.
 
 import type { Clock } from '../../base/clock.ts';
 import type { KontikiError } from '../../base/errors.ts';

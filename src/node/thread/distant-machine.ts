@@ -87,7 +87,7 @@ export class DistantMachine implements Machine {
   /** The call comes there after the commit of `applied`, and before the next command. */
   snapshot(): { readonly last: LogId; content(): AsyncIterable<Uint8Array> } {
     const lent = this.#line.ask('snapshot');
-    // Whoever reads the content hears of it.
+    // An error surfaces when the content is read.
     lent.catch(() => {});
     return { last: this.#applied, content: () => contentOf(this.#line, lent) };
   }

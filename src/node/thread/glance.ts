@@ -87,7 +87,7 @@ export class Glance {
     return this.#get(ANSWERS);
   }
 
-  /** An answer lies ready: whoever waits for it goes on. */
+  /** An answer is ready: wakes the thread in awaitAnswer(). */
   answered(): void {
     Atomics.add(this.#fields, ANSWERS, 1n);
     Atomics.notify(this.#fields, ANSWERS);

@@ -7,7 +7,7 @@ import type { Line } from './line.ts';
 export interface ContentCalls {
   /** Null at the end. */
   nextPiece(content: number): Promise<Uint8Array | null>;
-  /** Whoever asked needs no more. */
+  /** The reader is done with the content. */
   giveBack(content: number): void;
 }
 

@@ -53,7 +53,7 @@ export class Line<Theirs> {
     this.#endOfTurn = endOfTurn;
   }
 
-  /** Who answers on this side: the first that has a method of the name. */
+  /** Sets this side's handlers: a call goes to the first that has a method of its name. */
   serve(...ours: readonly object[]): void {
     this.#ours = ours;
   }
@@ -98,7 +98,7 @@ export class Line<Theirs> {
     this.#waiters.clear();
   }
 
-  /** The other side stands still: whoever should have his answer by now gets this error. */
+  /** The other side stands still: overdue calls fail with this error. */
   giveUp(now: number, errorOf: (outcome: Outcome) => KontikiError): void {
     for (const [number, { until, outcome, reject }] of this.#waiters) {
       if (until > now) continue;

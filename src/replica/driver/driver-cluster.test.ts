@@ -373,7 +373,7 @@ describe('a state machine that does not keep up', () => {
     await cluster.clock.until(() => waiting.done);
     expect(waiting.error?.outcome).toBe('unknown');
     const late = cluster.propose(leader, 'late');
-    // Whoever tries again at once must not keep this turn from its end.
+    // A caller that retries at once must not keep this turn from its end.
     expect(late.done).toBe(false);
     await cluster.clock.until(() => late.done);
     expect(late.error).toMatchObject({ code: 'OVERLOADED', outcome: 'not-applied' });

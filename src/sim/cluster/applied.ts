@@ -6,7 +6,7 @@ import type { Judge } from '../oracles/judge.ts';
 
 export class AppliedTable {
   readonly #judge: Judge;
-  /** The hash of the state after an index, from whoever got there first. */
+  /** The hash of the state after an index, from the first node to reach it. */
   readonly #states = new Map<LogIndex, { readonly hash: number; readonly node: NodeId }>();
   /** The index at which a session's command was applied, by session and sequence. */
   readonly #sessions = new Map<number, LogIndex>();

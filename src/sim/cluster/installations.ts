@@ -97,7 +97,7 @@ export class Installations {
       : [...voters, STRANGER];
   }
 
-  /** Whoever adds a node writes down who is there now, and the new one. */
+  /** The list that an operator gives a new node: the current members and the node itself. */
   #members(newcomer: NodeId): NodeId[] {
     const config = this.#cluster.leader()?.driver?.report().raft.config;
     const { voters, learners } = config ?? { ...this.#cluster.founding };

@@ -1,5 +1,5 @@
 // Links as a user's node has them: a peer is reached at an address that somebody told, and only if the
-// two agree on who they are. Who may talk to whom is decided by the transport that clusters within one
+// two agree on their identities. Which nodes may talk is decided by the transport that clusters within one
 // process use (transport/memory.ts); the messages then take the simulated wires, with all their faults.
 
 import type { Message } from '../../raft/messages.ts';

@@ -71,7 +71,7 @@ class Link {
 export class SimNetwork {
   readonly mood: NetworkMood;
   delivered = 0;
-  /** When each message was sent, for who draws it; null when nobody asks. */
+  /** When each message was sent, for drawing it; null unless asked for. */
   departures: WeakMap<Message, number> | null = null;
   readonly #world: World;
   readonly #chance: Prng;

@@ -28,7 +28,7 @@ export class SimTransport implements Transport {
     this.#network.register(this);
   }
 
-  /** Everybody can reach everybody: who is a member is the core's affair. */
+  /** Every node can reach every other: membership is the core's affair. */
   setPeers(): void {}
 
   send(messages: readonly Message[]): void {

@@ -1,4 +1,4 @@
-// Plans with a name, for whoever compares runs: `kontiki sim --plan usual`. What goes wrong, and how
+// Plans with a name, for comparing runs: `kontiki sim --plan usual`. What goes wrong, and how
 // often, is drawn by each seed as ever.
 
 import { BATCH_BYTES_TARGET } from '../../storage/open.ts';

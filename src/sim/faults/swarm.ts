@@ -105,7 +105,7 @@ function goesBeyondAtlas(seed: number, classes: readonly FaultClass[]): boolean 
   return damages && Prng.stream(seed, 'atlas').chance(0.1);
 }
 
-/** Whoever names the classes gets no others. */
+/** A plan that names its classes gets no others. */
 function drawThemed(options: SimulateOptions) {
   const { seed, plan } = options;
   const chance = Prng.stream(seed, 'theme');
@@ -179,7 +179,7 @@ function withForgetting(
 }
 
 /**
- * What only some seeds have, each from a stream of its own. Whoever names the classes gets none of it,
+ * What only some seeds have, each from a stream of its own. A plan that names its classes gets none of it,
  * as with themes.
  */
 function drawSeldom({ seed, stack, plan }: SimulateOptions, classes: readonly FaultClass[]) {

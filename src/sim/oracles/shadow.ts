@@ -1,4 +1,4 @@
-// What the whole cluster has ever promised, kept beside it: who led which term, who voted for whom
+// What the whole cluster has ever promised, kept beside it: each term's leader, each vote
 // on durable storage, what was committed. Every step of every core, every message and every
 // completion of a log write passes here, so a broken promise is named when it happens and not when
 // it shows. Constant cost a step; a log is compared by one hash (shadow-log.ts).
@@ -276,7 +276,7 @@ export class Shadow {
     votes.set(voter, candidate);
   }
 
-  /** It may vote again where it has voted: whoever wiped its disk has seen to it that nobody can win by that. */
+  /** A wiped node may vote twice in a term: the fault that wipes it must ensure that no candidate can win by that. */
   forgetVotes(voter: NodeId): void {
     for (const votes of this.#durableVotes.values()) votes.delete(voter);
   }

@@ -33,7 +33,7 @@ export interface ClientCounts {
   unknown: number;
 }
 
-/** What a run needs of its clients, whoever they are. */
+/** What a run needs of its clients, in any workload. */
 export interface Crowd {
   readonly counts: ClientCounts;
   /** The numbers of the operations that were called. */

@@ -1,5 +1,5 @@
 // What must be true of locks, elections, schedules and shared maps, told by those who use them. A lock is held by
-// whoever looks at the clock and goes on: from then on nobody may do so with a smaller token.
+// a client that checks the clock and goes on: from then on none may do so with a smaller token.
 
 import type { Fence } from '../../duties/locks/lock-table.ts';
 import type { ScheduledRun } from '../../duties/schedules/definition.ts';
@@ -26,7 +26,7 @@ export class DutyTruth {
   readonly #newest = new Map<string, number>();
   readonly #entries = new Map<string, FencedEntry[]>();
   readonly #numbers = new Set<number>();
-  /** Who began which attempt at a run, by its due time. */
+  /** The attempts begun at each run, by its due time. */
   readonly #runs = new Map<number, Set<number>>();
   #askedAt: number | null = null;
 

@@ -1,5 +1,5 @@
 // What the journal's users may be told. The first replica to reach a place decides what stands there;
-// every other replica, and every answer, must agree. Whoever calls after somebody was told of a place
+// every other replica, and every answer, must agree. A call begun after any client was told of a place
 // must be told of a later one, or when reading of the same: places are the order, so this is all that
 // linearizability asks for.
 

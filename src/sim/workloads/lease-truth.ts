@@ -4,7 +4,7 @@
 import { CommandTag } from '../../kv/command.ts';
 import type { Judge } from '../oracles/judge.ts';
 
-/** The promise to whoever renews between two steps of the clock. */
+/** The extra time promised to a client that renews between two steps of the clock. */
 const GRACE_MS = 1000;
 /** Of somebody's leadership, after which a lease that is over must be gone. */
 const LATE_MS = 10_000;

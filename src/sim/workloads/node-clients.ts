@@ -123,7 +123,7 @@ export class NodeClients implements Crowd {
     process.stir();
     const settled = (run: () => void) => {
       process.requests -= 1;
-      // Whoever waits for an answer within a process dies with it.
+      // A caller inside the node's process dies with it.
       if (process.isDead) return;
       call.end();
       run();
@@ -220,7 +220,7 @@ export class NodeClients implements Crowd {
     });
   }
 
-  /** Who waited in a process that died waits no more, and never learns what became of it. */
+  /** Ends the calls of processes that died, with an unknown outcome. */
   #sweepLater(): void {
     this.#parts.world.after(SWEEP_US, 'check', null, () => {
       for (const call of this.#open) {

@@ -1,4 +1,4 @@
-// Who follows the changes of a node, as caches and feeds do, quickly or slowly. Each command must be
+// Readers that follow the changes of a node, as caches and feeds do, quickly or slowly. Each command must be
 // told once, in order and with its result; a gap must be admitted.
 
 import { KontikiError } from '../../base/errors.ts';

@@ -158,7 +158,7 @@ export class NodeWorkload implements Workload {
     return incarnation === null || !isRunning ? null : (this.#nodes.get(incarnation) ?? null);
   }
 
-  /** One at a time: who moved while others did could not be found by anybody. */
+  /** One at a time: nodes that move together could not find each other. */
   move({ id }: Member): string | null {
     const leader = this.#surroundings.cluster.leader();
     const known = leader === null ? [] : (this.nodeOf(leader)?.members.list() ?? []);

@@ -72,7 +72,7 @@ export interface Workload {
   close?(member: Member): Promise<void>;
   /** What the operator uses; the driver when left out. */
   readonly hands?: OperatorHands;
-  /** Who calls, where it is not the common clients. */
+  /** The workload's own clients, in place of the common ones. */
   createClients?(parts: ClientParts): Crowd;
   /** The next thing that a client does. */
   next(number: number, client: number, chance: Prng): Operation;

@@ -31,6 +31,8 @@ export interface Page {
   readonly cluster: number;
   readonly members: ReadonlyMap<NodeId, Residence>;
   readonly wishes: ReadonlyMap<NodeId, Wish>;
+  /** Instances that get no log, and call through the leader. */
+  readonly guests: ReadonlyMap<NodeId, Residence>;
   /** The replica from which this cluster was recovered; null for a cluster that was founded. */
   readonly origin: Origin | null;
   /** The newest formats that members may write; all of them read these. */
@@ -39,14 +41,21 @@ export interface Page {
   readonly isGiven: boolean;
 }
 
-type Written = Pick<Page, 'cluster' | 'members' | 'wishes' | 'origin' | 'formats'>;
+type Written = Pick<Page, 'cluster' | 'members' | 'wishes' | 'guests' | 'origin' | 'formats'>;
 type Changes<T> = ReadonlyMap<NodeId, T | null>;
 
 export const NOBODY: Configuration = { voters: [], outgoing: [], learners: [], learnersNext: [] };
 const NONE: ReadonlyMap<NodeId, never> = new Map<NodeId, never>();
 const BLANK: Page = {
   ...{ index: 0, config: NOBODY, cluster: 0 },
-  ...{ members: NONE, wishes: NONE, origin: null, formats: FORMATS_UNSAID, isGiven: false },
+  ...{
+    members: NONE,
+    wishes: NONE,
+    guests: NONE,
+    origin: null,
+    formats: FORMATS_UNSAID,
+    isGiven: false,
+  },
 };
 
 /** The pages that may still count: the newest committed one and all after it. */
@@ -115,6 +124,7 @@ export function bookData(
     members: merged(page.members, new Map(stay)).map(residenceData),
     wishes: merged(page.wishes ?? NONE, wishes).map(([id, w]) => [id, w.address, w.birth, w.votes]),
     // Founders of two releases have to write the same bytes.
+    ...(page.guests?.size ? { guests: [...page.guests].map(residenceData) } : {}),
     ...(page.origin ? { origin: [page.origin.birth, page.origin.index] } : {}),
     ...((page.formats ?? 0) > FORMATS_UNSAID ? { formats: page.formats } : {}),
   };
@@ -146,8 +156,8 @@ function nextPage(before: Page, entry: ConfigEntry, clusterId: number): Page {
     const residence = written?.members.get(id) ?? before.members.get(id);
     if (residence !== undefined) members.set(id, residence);
   }
-  const { cluster, wishes, origin, formats } = written ?? before;
-  return { index, config, cluster, members, wishes, origin, formats, isGiven };
+  const { cluster, wishes, guests, origin, formats } = written ?? before;
+  return { index, config, cluster, members, wishes, guests, origin, formats, isGiven };
 }
 
 function isBlank({ cluster }: Page): boolean {
@@ -210,6 +220,7 @@ function parse(data: Uint8Array): Written | null {
     const residences = (members as unknown[]).map(parseMember);
     return {
       ...{ cluster, members: new Map(residences), wishes: new Map(wishes.map(parseWish)) },
+      guests: new Map((book.guests ?? []).map(parseMember)),
       origin: origin === undefined ? null : parseOrigin(origin),
       formats,
     };
@@ -248,6 +259,10 @@ function parseWish(value: unknown): [NodeId, Wish] {
 
 function isId(value: unknown): value is number {
   return Number.isSafeInteger(value) && (value as number) >= 0;
+}
+
+export function everybodyOn({ members, guests }: Page): Map<NodeId, Residence> {
+  return new Map([...members, ...guests]);
 }
 
 /** Whether this very replica belongs to the configuration. */

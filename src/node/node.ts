@@ -156,7 +156,7 @@ export class KontikiNode<M extends AnyStateMachine> {
     const isUpgraded = () => this.#replica.membership.compares;
     this.#locks = new Locks({ ...parts, give, isUpgraded, table: this.#machine.locks });
     const table = this.#machine.schedules;
-    const read = <R>(query: () => R) => this.read(query);
+    const read = <R>(query: () => R) => this.#readOn(this.#replica.guest ?? this.driver, query, {});
     this.#schedules = new Schedules({ ...parts, give, table, locks: this.#locks, read });
     this.#snapshotTurn = new SnapshotTurn(this.#turnHost(parts.electionMs));
     this.#machine.isReadyForSnapshot = () => this.#snapshotTurn.isNow();
@@ -265,14 +265,28 @@ export class KontikiNode<M extends AnyStateMachine> {
     const host = { table: this.#machine.maps, give: giveTo(this.commands), clock: this.#clock };
     const encode = (value: unknown) => encodeCommand(value, jsonCodec);
     const read = <R>(query: () => R, options: CallOptions) => this.read(query, options);
-    return new SharedMap<T>(logMap({ ...host, encode, read, warn: this.#warn }, name), name);
+    const store = logMap({ ...host, encode, read, warn: this.#warn }, name);
+    const watch: typeof store.watch = signal => {
+      this.#replica.guest?.fetchState();
+      return store.watch(signal);
+    };
+    return new SharedMap<T>({ ...store, watch }, name);
   }
 
   /**
    * Linearizable: the query sees every command whose propose() has resolved, on any node, before
    * this call. It must not change the state, nor keep parts of it.
    */
-  async read<T>(query: (machine: M) => T, options: CallOptions = {}): Promise<T> {
+  read<T>(query: (machine: M) => T, options: CallOptions = {}): Promise<T> {
+    this.#replica.guest?.fetchState();
+    return this.#readOn(this.driver, query, options);
+  }
+
+  async #readOn<T>(
+    reader: Pick<NodeDriver, 'read'>,
+    query: (machine: M) => T,
+    options: CallOptions,
+  ): Promise<T> {
     const answer = call<T>(options, 'not-applied', sink => {
       const ready = () => {
         try {
@@ -281,13 +295,17 @@ export class KontikiNode<M extends AnyStateMachine> {
           sink.failed(error);
         }
       };
-      this.driver.read({ ready, failed: error => sink.failed(error) }, options.timeoutMs);
+      reader.read({ ready, failed: error => sink.failed(error) }, options.timeoutMs);
     });
     return explained(this.#replica.membership, answer);
   }
 
-  /** What this node has applied so far: at once, without the others, perhaps out of date. */
+  /**
+   * What this node has applied so far: at once, without the others, perhaps out of date. An instance needs one
+   * read() first: it throws NO_LEADER while it is a guest.
+   */
   localRead<T>(query: (machine: M) => T): T {
+    if (this.#replica.guest?.fetchState()) throw guestError();
     return query(this.#machine.user);
   }
 
@@ -305,6 +323,7 @@ export class KontikiNode<M extends AnyStateMachine> {
       this.#streams.delete(ended),
     );
     this.#streams.add(stream);
+    this.#replica.guest?.fetchState();
     if (this.#end !== null) stream.endWith(this.#end.error);
     return stream;
   }
@@ -478,6 +497,12 @@ export class KontikiNode<M extends AnyStateMachine> {
     this.#machine.maps.end(error);
     for (const stream of [...this.#streams]) stream.endWith(error);
   }
+}
+
+function guestError(): KontikiError {
+  const text =
+    'this instance holds no state yet, and is fetching it. Await one read() before localRead().';
+  return new KontikiError('NO_LEADER', 'not-applied', text);
 }
 
 function skipped(index: LogIndex): KontikiError {

@@ -57,6 +57,8 @@ export interface InstanceInfo {
   /** When the instance started. */
   readonly since: Date;
   readonly votes: boolean;
+  /** It holds no state, and calls through the leader. */
+  readonly isGuest: boolean;
 }
 
 /** A node's place among the members, as its user sees it. */
@@ -72,10 +74,19 @@ export interface NodeMembership {
   change(changes: readonly MemberChange[]): Promise<Configuration>;
 }
 
+export interface GuestAccess {
+  /** From now on the instance keeps the state. Returns whether it is still a guest. */
+  fetchState(): boolean;
+  /** As the driver's, but it waits only for the tables of locks and schedules. */
+  readonly read: Driver['read'];
+}
+
 /** A replica, wherever it runs. */
 export interface NodeReplica extends AnswersFile {
   readonly driver: NodeDriver;
   readonly membership: NodeMembership;
+  /** Only an instance has these, for it may be without the state. */
+  readonly guest?: GuestAccess;
   /** Recovers and takes part. */
   start(): Promise<void>;
   report(): NodeReport;

@@ -1,70 +1,5 @@
-import { expect, onTestFinished, test } from 'vitest';
-import { systemCalendar } from '../../src/duties/system-calendar.ts';
-import { MemoryNetwork, memoryTransport } from '../../src/node/index.ts';
-import { openInstance } from '../../src/node/instances/open-instance.ts';
-import type { InstanceOptions } from '../../src/node/instances/options.ts';
-import type { KontikiNode } from '../../src/node/node.ts';
-import { seededRandom, VirtualClock } from '../support/virtual-clock.ts';
-
-class Sum {
-  value = 0;
-  apply = (amount: number) => (this.value += amount);
-  snapshot = () => this.value;
-  restore = (value: number) => void (this.value = value);
-}
-
-type Node = KontikiNode<Sum>;
-
-class Service {
-  readonly clock = new VirtualClock(1_800_000_000_000);
-  readonly network = new MemoryNetwork({
-    schedule: run => this.clock.endOfTurn(run),
-    encode: true,
-    now: () => this.clock.now(),
-  });
-  readonly listed = new Set<string>();
-  #count = 0;
-
-  async start(
-    count: number,
-    more: Partial<InstanceOptions<Sum>> = {},
-  ): Promise<[Node, Node, ...Node[]]> {
-    const nodes = await this.done(
-      Promise.all(Array.from({ length: count }, () => this.open(more))),
-    );
-    await this.done(Promise.all(nodes.map(({ ready }) => ready)));
-    await this.clock.advance(500);
-    return nodes as [Node, Node];
-  }
-
-  async open(more: Partial<InstanceOptions<Sum>>): Promise<Node> {
-    const address = `host${++this.#count}:1`;
-    this.listed.add(address);
-    const options = {
-      instances: () => [...this.listed],
-      transport: memoryTransport(this.network),
-      machine: new Sum(),
-      heartbeatMs: 250,
-      lostAfterMs: 6000,
-    };
-    const system = {
-      clock: this.clock,
-      random: seededRandom(this.#count),
-      createCalendar: systemCalendar,
-    };
-    const node = await openInstance({ ...options, ...more }, [address], system);
-    void node.closed.then(() => this.listed.delete(address));
-    onTestFinished(() => this.done(node.kill()));
-    return node;
-  }
-
-  async done<T>(work: Promise<T>): Promise<T> {
-    let isDone = false;
-    void Promise.allSettled([work]).then(() => void (isDone = true));
-    await this.clock.until(() => isDone, 60_000);
-    return work;
-  }
-}
+import { expect, test } from 'vitest';
+import { type Node, Service, type Sum } from './virtual-service.ts';
 
 const votes = (node: Node) => node.instances.find(({ id }) => id === node.id)!.votes;
 
@@ -133,6 +68,19 @@ test('a survivor that closes hands its state to new instances first', async () =
   await service.clock.advance(500);
   await service.done(survivor.close());
   expect(await service.done(heir!.propose(1))).toBe(8);
+});
+
+test('a survivor that closes looks at its source once more, and waits for newcomers', async () => {
+  const service = new Service();
+  const [survivor, ...others] = await service.start(3);
+  await service.done(survivor.propose(7));
+  await service.done(Promise.all(others.map(node => node.kill())));
+  await service.clock.advance(9000);
+  service.listed.add('host4:1');
+  void survivor.close();
+  await service.clock.advance(2000);
+  const [heir] = await service.start(3);
+  expect(await service.done(heir.propose(1))).toBe(8);
 });
 
 test('an instance that yields brings the schedules that the older cluster lacks', async () => {

@@ -54,9 +54,9 @@ export const IDENTITY_MUTANTS: readonly IdentityMutant[] = [
     edits: [
       {
         file: 'src/members/address-book.ts',
-        find: '  const { cluster, wishes, origin, formats } = written ?? before;',
+        find: '  const { cluster, wishes, guests, origin, formats } = written ?? before;',
         replace:
-          '  const { cluster, origin, formats } = written ?? before;\n  const wishes = NONE;',
+          '  const { cluster, guests, origin, formats } = written ?? before;\n  const wishes = NONE;',
       },
     ],
   },

@@ -1,4 +1,4 @@
-// Bugs in the rules by which instances stay one cluster (docs/adr/0030), each with the scene that notices it.
+// Bugs in the rules by which instances stay one cluster (docs/adr/0031), each with the scene that notices it.
 
 import type { DirectedMutant } from './directed-mutants.ts';
 
@@ -75,7 +75,11 @@ export const INSTANCE_MUTANTS: readonly DirectedMutant[] = [
     name: 'tokens-not-lifted',
     trap: 'resources that saw a younger cluster refuse the holders of the older',
     edits: [
-      { file: 'src/members/instances/votes.ts', find: 'token > copy.token', replace: 'false' },
+      {
+        file: 'src/members/instances/entry.ts',
+        find: 'token > facts.copy.token',
+        replace: 'false',
+      },
     ],
     scene: ['test/instances/instance.test.ts', 'two clusters that meet'],
   },

@@ -36,6 +36,8 @@ export interface Card {
   readonly list: readonly string[];
   /** The instance asks all on its list to promise the founding of `pledge`. */
   readonly proposes: boolean;
+  /** An instance that neither has nor wants the state may be a guest. */
+  readonly state: 'held' | 'wanted' | 'unwanted';
   /** Zeros on a member. */
   readonly copy: Copy;
   /** The first index of its cluster, which is the time of founding; 0 unless the instance hears a leader. */
@@ -69,7 +71,7 @@ function isCard(card: Card): boolean {
   const needsBond = card.proposes || founded !== 0;
   return (
     [id, birth, serial, since, pledge, founded, copy.index, copy.token].every(isWhole) &&
-    [card.name, card.address, card.zone].every(isText) &&
+    [card.name, card.address, card.zone, card.state].every(isText) &&
     outlives.every(isWhole) &&
     list.every(isText) &&
     bonds.every(bond => isWhole(bond.cluster) && bond.halves.every(half => half.every(isVoter))) &&

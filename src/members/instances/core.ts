@@ -1,10 +1,10 @@
 // An instance without a name or a disk, as a function of its inputs (io.ts).
 //
-//   outsider --enters, or founds (outsider.ts)--> member --leads--> moves the votes (votes.ts)
+//   outsider --enters, or founds (outsider.ts)--> member or guest; a leader admits (entry.ts, votes.ts)
 //       ^---- removed, its cluster is lost, or an older one is met (rivals.ts): a new birth ----'
 
 import { unreachable } from '../../raft/assert.ts';
-import { lists, type Page } from '../address-book.ts';
+import { everybodyOn, lists, type Page } from '../address-book.ts';
 import { type Bond, type Card, NO_COPY } from './card.ts';
 import type { Effect, Facts, Input, InstanceSettings, Wait } from './io.ts';
 import { Outsider } from './outsider.ts';
@@ -29,6 +29,10 @@ export class InstanceCore {
   #unlookedMs: number | null = Number.POSITIVE_INFINITY;
   #aloneMs = 0;
   #isRemoved = false;
+  #needsState = false;
+  /** The answers of the source that are to come, up to that of the first look after `leave`. */
+  #looksOwed = 0;
+  #sinceLastLookMs = 0;
 
   constructor(settings: InstanceSettings) {
     this.#self = new Self(settings);
@@ -69,13 +73,12 @@ export class InstanceCore {
     };
   }
 
+  /** Guests are bound to their cluster as members are. */
   get #isMember(): boolean {
     const { settings, birth } = this.#self;
-    return (
-      this.#facts !== null &&
-      this.#facts.founded !== 0 &&
-      lists(this.#facts.page, settings.id, birth)
-    );
+    if (this.#facts === null || this.#facts.founded === 0) return false;
+    const { page } = this.#facts;
+    return lists(page, settings.id, birth) || page.guests.get(settings.id)?.birth === birth;
   }
 
   get #isLed(): boolean {
@@ -87,7 +90,8 @@ export class InstanceCore {
     const self = this.#self;
     switch (input.kind) {
       case 'listed':
-        this.#unlookedMs = 0;
+        this.#looksOwed = Math.max(0, this.#looksOwed - 1);
+        this.#unlookedMs = this.#looksOwed > 0 ? Number.POSITIVE_INFINITY : 0;
         return self.others.setList(input.addresses);
       case 'heard':
         return self.others.heard(input.card);
@@ -100,10 +104,13 @@ export class InstanceCore {
       case 'removed':
         this.#isRemoved = true;
         return true;
+      case 'needsState':
+        this.#needsState = true;
+        return true;
       case 'leave':
         self.isLeaving = true;
         // An heir may have been listed since the last look.
-        this.#aloneMs = 0;
+        this.#looksOwed = this.#unlookedMs === null ? 2 : 1;
         if (this.#unlookedMs !== null) this.#unlookedMs = Number.POSITIVE_INFINITY;
         return true;
       default:
@@ -133,9 +140,11 @@ export class InstanceCore {
     self.unledMs = facts.isLed ? 0 : self.unledMs + ms;
     this.#aloneMs = facts.followers?.length === 0 ? this.#aloneMs + ms : 0;
     if (this.#unlookedMs !== null) this.#unlookedMs += ms;
+    if (self.isLeaving && this.#looksOwed === 0)
+      this.#sinceLastLookMs += Math.min(ms, TICK_MS.busy);
     self.others.pass(
       ms,
-      new Set(addressesOf([...self.boundVoters, ...facts.page.members.values()])),
+      new Set(addressesOf([...self.boundVoters, ...everybodyOn(facts.page).values()])),
     );
     return ms;
   }
@@ -159,19 +168,21 @@ export class InstanceCore {
   }
 
   /** A member waits for its removal even without a vote: the leader may be giving it one. */
-  #mayEnd({ founded, copy }: Facts): boolean {
+  #mayEnd({ founded, copy, page }: Facts): boolean {
     const self = this.#self;
     if (this.#isRemoved) return true;
-    if (copy.index > 0 && this.#areHeirsEmpty) return false;
+    if (copy.index > 0 && this.#mayHaveLastCopy) return false;
     if (self.isOutOfPatience) return true;
     if (founded === 0) return !self.boundVoters.some(voter => self.is(voter));
+    if (copy.index === 0 && !page.members.has(self.settings.id)) return !this.#isLed;
     return this.#aloneMs >= LAST_MS && !this.#expectsHeir;
   }
 
-  /** After a loss, these instances would found an empty cluster without the survivor. */
-  get #areHeirsEmpty(): boolean {
-    const heirs = this.#self.others.cards.filter(({ isLeaving }) => !isLeaving);
-    return heirs.length > 0 && heirs.every(({ pledge, copy }) => pledge === 0 && copy.index === 0);
+  /** Instances that stay, or were listed a moment ago, would found an empty cluster without this one. */
+  get #mayHaveLastCopy(): boolean {
+    if (this.#self.others.cards.some(({ isLeaving, state }) => !isLeaving && state === 'held'))
+      return false;
+    return this.#sinceLastLookMs < LAST_MS || this.#expectsHeir;
   }
 
   /** An address that is listed and has never answered may be an instance that is starting. */
@@ -204,9 +215,11 @@ export class InstanceCore {
     const { others, boundVoters, isLeaving } = this.#self;
     const voters = addressesOf(boundVoters);
     if (!this.#isLed) return this.#hearsOfLeader ? voters : [...voters, ...others.listed];
-    const members = new Set(addressesOf([...page.members.values()]));
+    const members = new Set(addressesOf([...everybodyOn(page).values()]));
     const strangers = others.list.filter(address => !members.has(address));
-    return [...strangers, ...addressesOf(this.#rivals.cards), ...(isLeaving ? voters : [])];
+    const hasWish =
+      isLeaving || (this.#card.state !== 'unwanted' && page.guests.has(this.#card.id));
+    return [...strangers, ...addressesOf(this.#rivals.cards), ...(hasWish ? voters : [])];
   }
 
   #renewCard(): void {
@@ -218,10 +231,12 @@ export class InstanceCore {
   #newCard(serial: number): Card {
     const { settings, birth, pledge, bonds, isLeaving } = this.#self;
     const { name, id, address, zone, since } = settings;
+    const wish = this.#needsState ? 'wanted' : 'unwanted';
     return {
       ...{ name, id, birth, serial, address, zone, since, isLeaving, pledge },
       ...this.#outsider.card,
       bonds: [...bonds.values()],
+      state: this.#facts?.copy.index ? 'held' : wish,
       copy: this.#facts === null || this.#isMember ? NO_COPY : this.#facts.copy,
       founded: this.#isLed ? this.#facts!.founded : 0,
       outlives: this.#rivals.outlived,

@@ -32,13 +32,13 @@ export interface Facts {
   readonly now: number;
   /** Milliseconds since 1970. */
   readonly wall: number;
-  /** The newest configuration in the log. */
+  /** The newest configuration in the log, or on a guest the one that it was told. */
   readonly page: Page;
-  /** The first index of the replica's cluster; 0 until it has that cluster's state. */
+  /** The first index of the replica's cluster; 0 until it has that cluster's state, or is its guest. */
   readonly founded: LogIndex;
   readonly isLed: boolean;
   readonly copy: Copy;
-  /** Null unless this replica leads and no change of members is under way. */
+  /** With the guests. Null unless this replica leads and no change of members is under way. */
   readonly followers: readonly Follower[] | null;
 }
 
@@ -61,6 +61,8 @@ export type Input =
   | { readonly kind: 'confirmed'; readonly rival: number }
   /** The cluster has removed the replica. */
   | { readonly kind: 'removed' }
+  /** The program has called something that looks at the state. */
+  | { readonly kind: 'needsState' }
   | { readonly kind: 'leave' };
 
 export interface Founding {

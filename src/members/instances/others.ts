@@ -14,6 +14,7 @@ class Contact {
   silentMs = 0;
   /** For how long the address has been both silent and off the list. */
   missingMs = 0;
+  leavingMs = 0;
   unaskedMs = Number.POSITIVE_INFINITY;
   isAsked = false;
   /** The serial of the own card that went with the last question. */
@@ -54,6 +55,10 @@ export class Others {
 
   lastAt(address: string): Card | null {
     return this.#contacts.get(address)?.card ?? null;
+  }
+
+  leavingMs(address: string): number {
+    return this.#contacts.get(address)?.leavingMs ?? 0;
   }
 
   problemAt(address: string): string | null {
@@ -115,6 +120,7 @@ export class Others {
     for (const [address, contact] of this.#contacts) {
       contact.silentMs += ms;
       contact.unaskedMs += ms;
+      contact.leavingMs = contact.card?.isLeaving ? contact.leavingMs + ms : 0;
       if (this.isUnlisted(address)) contact.missingMs += ms;
       const isKept = needed.has(address) || this.#listed.has(address);
       if (!isKept && contact.silentMs > this.#own.lostAfterMs) this.#contacts.delete(address);

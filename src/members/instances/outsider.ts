@@ -1,14 +1,16 @@
-// An instance without a place enters a cluster that it hears of, or founds one by promises (docs/adr/0030).
+// An instance without a place enters a cluster that it hears of, or founds one by promises (docs/adr/0031).
 //
 // All on one identical list promise one founding, and no promise times out. So two clusters need two lists without
 // a living instance in common.
 
 import { randomId } from '../../base/clock.ts';
 import { type Card, pledgedBond, votersOf } from './card.ts';
+import { TOKEN_MARGIN } from './entry.ts';
 import type { Facts, Wait } from './io.ts';
 import { byAge } from './rivals.ts';
+import { residenceOf, spread } from './seats.ts';
 import type { Self } from './self.ts';
-import { residenceOf, spread, TOKEN_MARGIN, voterCount } from './votes.ts';
+import { voterCount } from './votes.ts';
 
 type Stage =
   | { readonly kind: 'unpledged'; agreedMs: number }

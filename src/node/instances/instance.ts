@@ -15,7 +15,7 @@ import { NO_NODE } from '../../raft/types.ts';
 import { type DriverEvents, NOBODY } from '../../replica/driver/driver-types.ts';
 import { startError } from '../../replica/driver/errors.ts';
 import type {
-  NodeDriver,
+  GuestAccess,
   NodeMembership,
   NodeReplica,
   NodeReport,
@@ -23,7 +23,7 @@ import type {
 } from '../../replica/replica.ts';
 import { REQUEST_TIMEOUT_MS } from '../../replica/settings.ts';
 import { noteData } from '../machine/notes.ts';
-import { lastingDriver } from './lasting-driver.ts';
+import { type LastingDriver, lastingDriver } from './lasting-driver.ts';
 import { lastingMembership } from './lasting-membership.ts';
 import { Life, type LifeParts } from './life.ts';
 import type { Source } from './source.ts';
@@ -44,7 +44,8 @@ const REMIND_MS = 10_000;
 const UNHEARD = { ready() {}, failed() {} };
 
 export class Instance implements NodeReplica {
-  readonly driver: NodeDriver;
+  readonly driver: LastingDriver;
+  readonly guest: GuestAccess;
   readonly membership: NodeMembership;
   readonly keptAnswers = '';
   readonly #parts: InstanceParts;
@@ -70,11 +71,12 @@ export class Instance implements NodeReplica {
       this.#settleReady = { resolve, reject };
     });
     this.membership = lastingMembership(
-      () => this.#life.replica.membership,
+      () => this.#life.place,
       ready,
       () => this.#waitsFor,
     );
     this.driver = this.#createDriver();
+    this.guest = { read: this.driver.readTables, fetchState: () => this.#fetchState() };
   }
 
   async start(): Promise<void> {
@@ -89,7 +91,7 @@ export class Instance implements NodeReplica {
   }
 
   report(): NodeReport {
-    const report = this.#life.replica.report();
+    const report = this.#life.place.report();
     const alarms = [...(report.alarms ?? []), ...this.#core.rivals.slice(0, 1).map(rivalText)];
     const error = this.#end?.error ?? null;
     const ended = error === null ? 'stopped' : 'failed';
@@ -116,13 +118,13 @@ export class Instance implements NodeReplica {
     return this.#finish(null);
   }
 
-  #createDriver(): NodeDriver {
+  #createDriver(): LastingDriver {
     return lastingDriver({
       id: this.#parts.settings.id,
       closed: new Promise(resolve => {
         this.#closed = resolve;
       }),
-      current: () => this.#life.replica.driver,
+      place: () => this.#life.place,
       clock: this.#clock,
       requestTimeoutMs: this.#parts.options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS,
       afterSwitch: run => {
@@ -134,6 +136,11 @@ export class Instance implements NodeReplica {
       stop: () => this.kill(),
       kill: () => void this.kill(),
     });
+  }
+
+  #fetchState(): boolean {
+    if (this.#core.card.state === 'unwanted') this.#step({ kind: 'needsState' });
+    return this.#life.place.isGuest;
   }
 
   get #waitsFor(): string | null {
@@ -179,7 +186,7 @@ export class Instance implements NodeReplica {
       case 'lift':
         return driver.tell(noteData({ kind: 'lock', order: { do: 'lift', above: effect.above } }));
       case 'confirm':
-        return driver.read({
+        return this.#life.place.caller.read({
           ...UNHEARD,
           ready: () => this.#step({ ...effect, kind: 'confirmed' }),
         });
@@ -202,16 +209,18 @@ export class Instance implements NodeReplica {
   #tick(): void {
     this.#next = null;
     if (this.#switching !== null) return;
+    this.#life.place.tick();
     this.#life.callFirstElection();
     this.#step({ kind: 'tick', facts: this.#life.facts });
-    const isListed = this.#life.replica.membership.page().members.has(this.driver.id);
+    const { members, guests } = this.#life.place.page;
+    const isListed = members.has(this.driver.id) || guests.has(this.driver.id);
     if (this.#core.card.founded !== 0 && isListed) this.#settleReady.resolve();
     this.#remind();
     if (isListed) this.#tellOfPlace();
   }
 
   #tellOfPlace(): void {
-    const text = placeText(this.#life.replica.membership.page(), this.driver.id);
+    const text = placeText(this.#life.place.page, this.driver.id);
     if (text !== this.#toldPlace) this.#parts.log('info', text);
     this.#toldPlace = text;
   }
@@ -241,6 +250,12 @@ export class Instance implements NodeReplica {
       {
         events: this.#driverEvents(),
         card: () => this.#core.card,
+        leaderChanged: (leader, term) => {
+          this.#tickWithin(0);
+          this.#parts.events.leaderChanged(leader, term);
+        },
+        pageChanged: () => this.#tickWithin(0),
+        needsState: () => this.#fetchState(),
         heard: card => this.#step({ kind: 'heard', card }),
         removed: () => this.#step({ kind: 'removed' }),
       },
@@ -254,10 +269,6 @@ export class Instance implements NodeReplica {
     const { events } = this.#parts;
     return {
       ...events,
-      leaderChanged: (leader, term) => {
-        this.#tickWithin(0);
-        events.leaderChanged(leader, term);
-      },
       restored: meta => {
         this.#tickWithin(0);
         events.restored(meta);

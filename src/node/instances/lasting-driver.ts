@@ -2,18 +2,22 @@
 
 import type { Clock } from '../../base/clock.ts';
 import { endedError, KontikiError } from '../../base/errors.ts';
-import type { Driver } from '../../replica/driver/driver.ts';
 import type { ProposalSink, ReadSink } from '../../replica/driver/driver-types.ts';
 import type { NodeDriver } from '../../replica/replica.ts';
+import type { Place } from './guests/place.ts';
 
 interface Lives extends Pick<NodeDriver, 'id' | 'closed' | 'report' | 'stop' | 'kill'> {
   readonly clock: Clock;
   readonly requestTimeoutMs: number;
-  current(): Driver;
+  place(): Place;
   /** Calls back once the next replica runs, or the instance has ended. False unless one is being started. */
   afterSwitch(run: () => void): boolean;
   /** Null until the instance has ended. */
   end(): { readonly error: KontikiError | null } | null;
+}
+
+export interface LastingDriver extends NodeDriver {
+  readonly readTables: NodeDriver['read'];
 }
 
 const DISPLACED =
@@ -22,8 +26,9 @@ const DISPLACED =
 type Failed = ReadSink['failed'];
 type Send = (failed: Failed, timeoutMs: number | undefined) => void;
 
-export function lastingDriver(lives: Lives): NodeDriver {
-  const { current, end, clock, requestTimeoutMs, afterSwitch, ...rest } = lives;
+export function lastingDriver(lives: Lives): LastingDriver {
+  const { place, end, clock, requestTimeoutMs, afterSwitch, ...rest } = lives;
+  const current = () => place().replica.driver;
   // The end of one replica is a passing error: locks, sessions and schedules try again.
   const translated = (error: KontikiError): KontikiError => {
     if (error.code !== 'STOPPED') return error;
@@ -52,13 +57,13 @@ export function lastingDriver(lives: Lives): NodeDriver {
   return {
     ...rest,
     get leader() {
-      return current().leader;
+      return place().leader;
     },
     get isLeader() {
       return current().isLeader;
     },
     get term() {
-      return current().term;
+      return place().term;
     },
     get appliedIndex() {
       return current().appliedIndex;
@@ -66,14 +71,16 @@ export function lastingDriver(lives: Lives): NodeDriver {
     entryAt: index => current().entryAt(index),
     propose: (data, sink, timeoutMs) =>
       carry(sink, timeoutMs, (failed, ms) =>
-        current().propose(data, { ...write(sink), failed }, ms),
+        place().caller.propose(data, { ...write(sink), failed }, ms),
       ),
     proposeInSession: (id, sequence, data, sink) =>
-      current().proposeInSession(id, sequence, data, write(sink)),
-    openSession: sink => current().openSession(write(sink)),
-    closeSession: (id, sink) => current().closeSession(id, write(sink)),
+      place().caller.proposeInSession(id, sequence, data, write(sink)),
+    openSession: sink => place().caller.openSession(write(sink)),
+    closeSession: (id, sink) => place().caller.closeSession(id, write(sink)),
     read: (sink, timeoutMs) =>
       carry(sink, timeoutMs, (failed, ms) => current().read({ ...read(sink), failed }, ms)),
+    readTables: (sink, timeoutMs) =>
+      carry(sink, timeoutMs, (failed, ms) => place().caller.read({ ...read(sink), failed }, ms)),
     whenApplied: (index, sink) => current().whenApplied(index, read(sink)),
     changeMembership: (changes, data, index, sink) =>
       current().changeMembership(changes, data, index, write(sink)),

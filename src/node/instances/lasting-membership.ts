@@ -1,12 +1,13 @@
 // The members as the user of an instance sees them, whichever of its replicas runs.
 
 import { KontikiError } from '../../base/errors.ts';
-import type { Page } from '../../members/address-book.ts';
-import type { Membership } from '../../replica/members/membership.ts';
+import { everybodyOn, type Page } from '../../members/address-book.ts';
+import type { MemberInfo } from '../../replica/members/members.ts';
 import type { InstanceInfo, NodeMembership } from '../../replica/replica.ts';
+import type { Place } from './guests/place.ts';
 
 export function lastingMembership(
-  current: () => Membership,
+  current: () => Place,
   ready: Promise<void>,
   waitsFor: () => string | null,
 ): NodeMembership {
@@ -17,20 +18,20 @@ export function lastingMembership(
     compares: true,
     change: refuse,
     members: {
-      list: () => current().members.list(),
+      list: () => membersIn(current().page),
       add: refuse,
       replace: refuse,
       remove: refuse,
       move: refuse,
     },
     get cluster() {
-      return current().cluster;
+      return current().replica.membership.cluster || current().page.cluster;
     },
     get waitsFor() {
       return waitsFor();
     },
     get instances() {
-      return instancesIn(current().page());
+      return instancesIn(current().page);
     },
   };
 }
@@ -40,10 +41,27 @@ async function refuse(): Promise<never> {
   throw new KontikiError('MEMBERSHIP_INVALID', 'not-applied', text);
 }
 
-function instancesIn({ members, config }: Page): InstanceInfo[] {
-  const all = [...members].map(([id, { address, instance }]) => {
+function membersIn(page: Page): MemberInfo[] {
+  const all = instancesIn(page).map(({ id, address, votes }) => ({
+    id,
+    address,
+    votes,
+    isComing: false,
+  }));
+  return all.sort((a, b) => a.id - b.id);
+}
+
+function instancesIn(page: Page): InstanceInfo[] {
+  const all = [...everybodyOn(page)].map(([id, { address, instance }]) => {
     const { zone = '', since = 0 } = instance ?? {};
-    return { id, address, zone, since: new Date(since), votes: config.voters.includes(id) };
+    return {
+      id,
+      address,
+      zone,
+      since: new Date(since),
+      votes: page.config.voters.includes(id),
+      isGuest: page.guests.has(id),
+    };
   });
   return all.sort((a, b) => a.since.getTime() - b.since.getTime());
 }

@@ -6,15 +6,15 @@ import { type Card, parseCard } from '../../members/instances/card.ts';
 import type { Facts, Follower, Founding } from '../../members/instances/io.ts';
 import { isJoint } from '../../raft/quorum.ts';
 import { NO_NODE } from '../../raft/types.ts';
-import type { DriverEvents } from '../../replica/driver/driver-types.ts';
 import type { StorageKind, TransportKind } from '../../replica/kinds.ts';
-import { Replica, type ReplicaParts } from '../../replica/replica.ts';
+import type { Replica, ReplicaParts } from '../../replica/replica.ts';
 import { MemoryDisk } from '../../storage/memory-disk.ts';
 import { openLogStore } from '../../storage/open.ts';
 import type { Doorkeeper, PeerLink } from '../../transport/transport.ts';
 import type { Introduction } from '../../wire/introduction.ts';
 import { openReplica, type ReplicaOptions, type Surroundings } from '../open-node.ts';
-import { type KeptState, type StateView, viewOf, writeFounding } from './kept-state.ts';
+import { Place, type PlaceHost } from './guests/place.ts';
+import { type KeptState, writeFounding } from './kept-state.ts';
 
 export interface LifeParts {
   readonly options: Omit<ReplicaOptions, 'id' | 'peers' | 'storage'>;
@@ -23,9 +23,7 @@ export interface LifeParts {
   readonly log: Log;
 }
 
-interface LifeHost {
-  readonly events: DriverEvents;
-  card(): Card;
+interface LifeHost extends PlaceHost {
   heard(card: Card): void;
   removed(): void;
 }
@@ -38,10 +36,10 @@ const SILENT_TICKS_MAX = 10;
 
 export class Life {
   readonly replica: Replica;
+  readonly place: Place;
   readonly #parts: ReplicaParts;
   readonly #host: LifeHost;
   readonly #state: KeptState;
-  readonly #view: StateView;
 
   static async open(
     { options, surroundings, machine, log }: LifeParts,
@@ -72,31 +70,22 @@ export class Life {
     this.#parts = parts;
     this.#host = host;
     this.#state = state;
-    this.#view = viewOf(state);
     // An instance without a vote calls no election, so its ticks need not be on time.
     const dozes = () =>
-      this.replica.membership.page().config.learners.includes(parts.driver.raft.id);
-    this.replica = new Replica(
-      { ...parts, driver: { ...parts.driver, dozes } },
-      this.#view,
-      host.events,
-    );
+      this.place.isGuest || this.place.page.config.learners.includes(parts.driver.raft.id);
+    this.place = new Place({ ...parts, driver: { ...parts.driver, dozes } }, state, host);
+    this.replica = this.place.replica;
   }
 
   get facts(): Facts {
     const { clock, transport } = this.#parts;
-    const { driver, membership } = this.replica;
+    const { leader, founded, newestPage: page } = this.place;
     const { index } = this.#state.applied;
-    const { leader, isLeader } = driver;
+    const { isLeader } = this.replica.driver;
     return {
-      ...{
-        now: clock.now(),
-        wall: wallOf(clock),
-        page: membership.newestPage(),
-        founded: this.#view.founded,
-      },
+      ...{ now: clock.now(), wall: wallOf(clock), page, founded },
       isLed: isLeader || (leader !== NO_NODE && transport.isUp(leader)),
-      copy: { index, token: this.#state.locks.tokenAt(index) },
+      copy: { index, token: this.#state.locks.tokenAt(Math.max(index, this.#state.sharedIndex)) },
       followers: isLeader ? this.#followers() : null,
     };
   }
@@ -104,7 +93,7 @@ export class Life {
   /** A new cluster has no leader to disturb, so its founder does not wait for an election timeout. */
   callFirstElection(): void {
     const { driver } = this.replica;
-    if (driver.term === 1 && this.#view.founded !== 0) driver.campaign();
+    if (driver.term === 1 && this.place.founded !== 0) driver.campaign();
   }
 
   ask(address: string, answered: (problem: string | null) => void): void {
@@ -131,7 +120,7 @@ export class Life {
     const { id: self, config, configIndex, appliedIndex, last, progress } = raft;
     if (isJoint(config) || configIndex > appliedIndex) return null;
     const enough = last.index - driver.raft.promoteLagMax;
-    return progress
+    const members = progress
       .filter(({ id }) => id !== self)
       .map(({ id, matchIndex, ticksSinceContact }) => ({
         id,
@@ -140,6 +129,16 @@ export class Life {
         isCaughtUp:
           matchIndex >= enough && ticksSinceContact <= SILENT_TICKS_MAX && transport.isUp(id),
       }));
+    return [...members, ...this.#guests(links)];
+  }
+
+  #guests(links: readonly PeerLink[]): Follower[] {
+    return [...this.place.page.guests.keys()].map(id => ({
+      id,
+      silentMs: this.place.reception.silentMs(id),
+      unlinkedMs: this.#unlinkedMs(links.find(link => link.id === id)),
+      isCaughtUp: false,
+    }));
   }
 }
 

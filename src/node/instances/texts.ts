@@ -12,9 +12,13 @@ export const RESTARTS: Readonly<Record<RestartReason, string>> = {
   yielded: 'the cluster yields to another one, and its writes are lost',
 };
 
-export function placeText({ cluster, members, config: { voters } }: Page, id: number): string {
-  const role = voters.includes(id) ? 'votes' : 'does not vote';
-  return `cluster ${cluster}: ${voters.length} of ${members.size} instances vote; this one, node ${id}, ${role}.`;
+export function placeText(
+  { cluster, members, guests, config: { voters } }: Page,
+  id: number,
+): string {
+  const without = guests.has(id) ? 'is a guest' : 'does not vote';
+  const role = voters.includes(id) ? 'votes' : without;
+  return `cluster ${cluster}: ${voters.length} of ${members.size + guests.size} instances vote; this one, node ${id}, ${role}.`;
 }
 
 export function rivalText({ address }: Card): string {

@@ -62,6 +62,12 @@ export interface MachineSettings {
   readonly audit?: Pick<Audit, 'answered' | 'heard' | 'restored' | 'beginAfter'>;
 }
 
+/** A note that changes what guests keep as well: locks, schedules and versions. */
+export interface SharedNote extends LogId {
+  readonly note: Note;
+}
+
+const SHARED: ReadonlySet<Note['kind']> = new Set(['lock', 'schedule', 'version']);
 /** Followed by a node's id: the version of its state machine. */
 const VERSION_PREFIX = 'versions/';
 const MAPS = 'maps';
@@ -72,6 +78,10 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
   readonly user: M;
   readonly state: UserState;
   isReadyForSnapshot: () => boolean = () => true;
+  /** Hears each shared note, with the `sharedIndex` before it. */
+  onShared: ((note: SharedNote, after: LogIndex) => void) | null = null;
+  /** The index of the last shared note, or of the snapshot after it. */
+  sharedIndex: LogIndex = 0;
   /** Part of the state, and of its snapshots, that the user's machine knows nothing of. */
   readonly locks = new LockTable();
   readonly maps = new MapTable();
@@ -196,11 +206,39 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     this.maps.load(maps);
     this.schedules.load(names);
     this.#applied = last;
+    this.sharedIndex = last.index;
     this.#proof?.forget();
     this.#settings.audit?.restored(last.index);
   }
 
   async close(): Promise<void> {}
+
+  sharedImage(): Uint8Array {
+    const names = new Map(this.bookkeeping(VERSION_PREFIX));
+    const locks = this.locks.image();
+    if (locks !== null) names.set(LOCKS, encoder.encode([...locks].join('\n')));
+    this.schedules.save(names);
+    return jsonCodec.encode(names);
+  }
+
+  /** Only for a machine that has applied nothing. */
+  loadShared(index: LogIndex, image: Uint8Array): void {
+    const names = jsonCodec.decode(image) as Map<string, Uint8Array>;
+    this.#names.clear();
+    this.commit(ORIGIN, names);
+    this.sharedIndex = index;
+    this.locks.load(names);
+    this.schedules.load(names);
+  }
+
+  applyShared(shared: SharedNote): void {
+    this.#hear(shared, shared.note);
+  }
+
+  #share({ index, term }: LogId, note: Note): void {
+    this.onShared?.({ index, term, note }, this.sharedIndex);
+    this.sharedIndex = index;
+  }
 
   #read({ index, data }: Entry): Content {
     try {
@@ -210,7 +248,8 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     }
   }
 
-  #hear(entry: Entry, note: Note): Uint8Array {
+  #hear(entry: LogId, note: Note): Uint8Array {
+    if (SHARED.has(note.kind)) this.#share(entry, note);
     if (note.kind === 'lock') return orderReply(this.locks.apply(entry, note.order));
     if (note.kind === 'map') return orderReply(this.maps.apply(note.order));
     if (note.kind === 'schedule') {

@@ -94,7 +94,7 @@ async function cutOff(platform: Platform, chance: Prng): Promise<void> {
 async function totalLoss(platform: Platform, chance: Prng): Promise<void> {
   const { watch } = platform.parts;
   watch.excuse = 'loss';
-  // The writes so far reach every instance, so any survivor has to bring them along.
+  // The writes so far reach every voter, so a survivor has to bring them along.
   await platform.pass(2000);
   const { pods, voters } = platform;
   const dead = chance.chance(0.3) ? pods : chance.shuffle(voters).slice(0, majority(voters.length));

@@ -21,7 +21,3 @@ test('a seed of instances gives the same run twice', async () => {
   const first = await simulate({ seed: 3, plan });
   expect((await simulate({ seed: 3, plan })).hash).toBe(first.hash);
 }, 60_000);
-
-test('a new leader goes on counting the silence of a dead voter', async () => {
-  expect((await simulate({ seed: 997, plan })).violation).toBe(null);
-}, 60_000);

@@ -36,9 +36,11 @@ export class InstancesRun {
     const network = createNetwork(world, seed, plan);
     const listing = new Listing(world, Prng.stream(seed, 'listing'));
     const wires = new SlowWires(world, network);
+    // With three voters more instances are guests.
+    const voters = Prng.stream(seed, 'voters').pick([3, 5] as const);
     this.#options = options;
     this.#platform = new Platform(
-      { seed, plan, world, judge, listing, wires, watch: new ServiceWatch(judge) },
+      { seed, plan, voters, world, judge, listing, wires, watch: new ServiceWatch(judge) },
       network,
     );
   }
@@ -67,7 +69,7 @@ export class InstancesRun {
     const platform = this.#platform;
     platform.parts.listing.isWrong = chance.chance(0.5) && this.#strikes(0, 'wrongList');
     if (chance.chance(0.6) && this.#strikes(0, 'roughStart')) await roughStart(platform, chance);
-    else platform.start(chance.between(3, 7));
+    else platform.start(chance.between(3, 9));
     await platform.rest();
     await platform.audit();
   }

@@ -104,7 +104,7 @@ export class Platform {
       instances.length === all.length &&
       all.every(pod => instances.some(({ id }) => id === pod.id)) &&
       node.report().raft.config.outgoing.length === 0 &&
-      voters.length === (all.length >= 5 ? 5 : Math.min(all.length, 3)) &&
+      voters.length === (all.length >= 5 ? this.parts.voters : Math.min(all.length, 3)) &&
       zones(voters) === zones(all)
     );
   }

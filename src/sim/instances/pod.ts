@@ -20,6 +20,7 @@ import type { SlowWires } from './slow-wires.ts';
 export interface PodParts {
   readonly seed: number;
   readonly plan: Plan;
+  readonly voters: 3 | 5;
   readonly world: World;
   readonly wires: SlowWires;
   readonly listing: Listing;
@@ -97,11 +98,11 @@ export class Pod {
   }
 
   #open(): Promise<KontikiNode<Writes>> {
-    const { plan, listing } = this.#parts;
+    const { plan, listing, voters } = this.#parts;
     const options = {
       instances: () => listing.seenBy(this.address),
       transport: { create: (request: TransportRequest) => this.#connect(request) },
-      ...{ machine: new Writes(), zone: this.zone, lostAfterMs: LOST_AFTER_MS },
+      ...{ machine: new Writes(), zone: this.zone, voters, lostAfterMs: LOST_AFTER_MS },
       ...{
         heartbeatMs: plan.tickMs * plan.heartbeatTicks,
         electionMs: plan.tickMs * plan.electionTicks,

@@ -1,0 +1,137 @@
+// The transport of an instance. Beside the links and messages of its replica it has those between guests and voters.
+
+import type { Clock } from '../../../base/clock.ts';
+import { everybodyOn, type Page } from '../../../members/address-book.ts';
+import type { Card } from '../../../members/instances/card.ts';
+import type { Message } from '../../../raft/messages.ts';
+import { isVoter } from '../../../raft/quorum.ts';
+import type { NodeId } from '../../../raft/types.ts';
+import type {
+  Answer,
+  Doorkeeper,
+  GuardedTransport,
+  PeerLink,
+  TransportEvents,
+} from '../../../transport/transport.ts';
+import type { Introduction, PeerAddress } from '../../../wire/introduction.ts';
+import { isLetter, type Letter, opened, type Post, sealed } from './letters.ts';
+
+export interface LinksOwner {
+  readonly clock: Clock;
+  card(): Card;
+  /** The newest committed configuration that the instance knows. */
+  page(): Page;
+  hasState(): boolean;
+  received(from: NodeId, letter: Letter, data: Uint8Array): void;
+  connected(peer: NodeId): void;
+  unreachable(peer: NodeId): void;
+}
+
+export class SharedLinks implements GuardedTransport, Post {
+  readonly #inner: GuardedTransport;
+  readonly #owner: LinksOwner;
+  readonly #outbox: Message[] = [];
+  #ofReplica: readonly PeerAddress[] = [];
+
+  constructor(inner: GuardedTransport, owner: LinksOwner) {
+    this.#inner = inner;
+    this.#owner = owner;
+  }
+
+  start(events: TransportEvents): Promise<void> {
+    const both = (event: 'connected' | 'unreachable') => (peer: NodeId) => {
+      events[event]?.(peer);
+      this.#owner[event](peer);
+    };
+    const receive = (messages: readonly Message[]) => this.#receive(messages, events);
+    return this.#inner.start({
+      ...events,
+      receive,
+      connected: both('connected'),
+      unreachable: both('unreachable'),
+    });
+  }
+
+  guard(keeper: Doorkeeper): void {
+    this.#inner.guard({
+      get introduction() {
+        return keeper.introduction;
+      },
+      addressesOf: peer => [...keeper.addressesOf(peer), ...this.#addressOf(peer)],
+      refusal: (peer, theirs) =>
+        this.#isWelcome(peer, theirs) ? null : keeper.refusal(peer, theirs),
+      met: (peer, theirs, refusal) => keeper.met(peer, theirs, refusal),
+    });
+  }
+
+  setPeers(peers: readonly PeerAddress[]): void {
+    this.#ofReplica = peers;
+    this.redial();
+  }
+
+  /** Guests are linked to all voters, so a new leader reaches them at once. */
+  redial(): void {
+    const page = this.#owner.page();
+    const { id: self } = this.#owner.card();
+    const voters = [...page.members].filter(([id]) => isVoter(page.config, id));
+    const wanted = [...voters, ...(isVoter(page.config, self) ? page.guests : [])];
+    const known = new Set([self, ...this.#ofReplica.map(({ id }) => id)]);
+    const more = wanted
+      .filter(([id]) => !known.has(id))
+      .map(([id, { address }]) => ({ id, address }));
+    this.#inner.setPeers([...this.#ofReplica, ...more]);
+  }
+
+  /** The letters of a turn leave together. */
+  post(receivers: readonly NodeId[], letter: Letter, data?: Uint8Array): void {
+    if (receivers.length === 0) return;
+    const { id: from, pledge } = this.#owner.card();
+    if (this.#outbox.length === 0)
+      this.#owner.clock.endOfTurn(() => this.send(this.#outbox.splice(0)));
+    const content = sealed(pledge, letter, data);
+    for (const to of receivers) this.#outbox.push({ ...content, from, to });
+  }
+
+  send(messages: readonly Message[]): void {
+    this.#inner.send(messages);
+  }
+
+  ask(address: string, answered: (answer: Answer) => void): void {
+    this.#inner.ask(address, answered);
+  }
+
+  isUp(peer: NodeId): boolean {
+    return this.#inner.isUp(peer);
+  }
+
+  links(): PeerLink[] {
+    return this.#inner.links();
+  }
+
+  close(): Promise<void> {
+    this.#outbox.length = 0;
+    return this.#inner.close();
+  }
+
+  #receive(messages: readonly Message[], replica: TransportEvents): void {
+    if (!messages.some(isLetter)) return replica.receive(messages);
+    const rest = messages.filter(message => !isLetter(message));
+    if (rest.length > 0) replica.receive(rest);
+    for (const message of messages.filter(isLetter)) {
+      const content = opened(this.#owner.card().pledge, message);
+      if (content !== null) this.#owner.received(message.from, ...content);
+    }
+  }
+
+  #addressOf(peer: NodeId): string[] {
+    const known = everybodyOn(this.#owner.page()).get(peer);
+    return known === undefined ? [] : [known.address];
+  }
+
+  /** The member's side checks the birth of an empty replica, in both directions. */
+  #isWelcome(peer: NodeId, { cluster, birth, index }: Introduction): boolean {
+    if (!this.#owner.hasState()) return index !== 0 && cluster === this.#owner.card().pledge;
+    const { guests, members } = this.#owner.page();
+    return (guests.get(peer) ?? members.get(peer))?.birth === birth;
+  }
+}

@@ -1,0 +1,137 @@
+import { expect, test } from 'vitest';
+import { type Node, Service, Sum } from './virtual-service.ts';
+
+const THREE = { voters: 3 } as const;
+const isGuest = (node: Node) => node.instances.find(({ id }) => id === node.id)!.isGuest;
+const versioned = () => Object.assign(new Sum(), { commandVersion: 2, versionOf: () => 2 });
+
+/** Three voters and a spare that hold a 7, and a guest. */
+async function withGuest() {
+  const service = new Service();
+  const keepers = await service.start(4, THREE);
+  await service.done(keepers[0].propose(7));
+  const machine = new Sum();
+  const [guest] = await service.start(1, { ...THREE, machine });
+  expect([...keepers, guest].filter(isGuest)).toEqual([guest]);
+  return { service, keepers, guest, machine, leader: keepers.find(node => node.isLeader)! };
+}
+
+test('a guest writes, locks and runs schedules without a log or a state', async () => {
+  const { service, guest, machine, leader } = await withGuest();
+  const session = guest.session();
+  const calls = async () => [
+    await guest.propose(1),
+    await session.propose(1).finally(() => session.close()),
+    await guest.elect('e', lock => guest.propose(1, { lock })),
+    await guest.propose(1, { lock: { name: 'free', token: 1 } }).catch(error => error.code),
+    await guest
+      .map('m')
+      .set('k', 4)
+      .then(() => leader.map('m').get('k')),
+    await new Promise(resolve =>
+      guest.schedule('s', { cron: '* * * * * *' }, run => resolve(run.attempt)),
+    ),
+    (await guest.schedules.list()).length,
+  ];
+  expect(await service.done(calls())).toEqual([8, 9, 10, 'LOCK_LOST', 4, 1, 1]);
+  expect([machine.value, guest.report().raft.last.index]).toEqual([0, 0]);
+  expect(leader.report().raft.progress.map(({ id }) => id)).not.toContain(guest.id);
+  expect([guest.health().isReady, guest.leader, guest.cluster]).toEqual([
+    true,
+    leader.id,
+    leader.cluster,
+  ]);
+  expect(guest.members.list()).toEqual(leader.members.list());
+});
+
+test('the first read fetches the state; locks stay, and writes keep their order', async () => {
+  const { service, guest } = await withGuest();
+  const lock = await service.done(guest.lock('a', { ttlMs: 3000 }));
+  const read = guest.read(({ value }) => value);
+  const writes: Promise<number>[] = [];
+  while (writes.length < 100) {
+    writes.push(guest.propose(1, { lock }));
+    await service.clock.advance(5);
+  }
+  expect(await service.done(read)).toBeGreaterThanOrEqual(7);
+  expect(await service.done(Promise.all(writes))).toEqual(writes.map((_, i) => 8 + i));
+  await service.clock.advance(4000);
+  expect([lock.signal.aborted, isGuest(guest), guest.localRead(({ value }) => value)]).toEqual([
+    false,
+    false,
+    107,
+  ]);
+});
+
+test('localRead() on a guest throws in place of showing an empty state', async () => {
+  const { service, guest } = await withGuest();
+  expect(() => guest.localRead(() => 0)).toThrow('Await one read()');
+  await service.clock.advance(1000);
+  expect(guest.localRead(({ value }) => value)).toBe(7);
+});
+
+test('a guest that watches a map gets its entries', async () => {
+  const { service, guest, leader } = await withGuest();
+  await service.done(leader.map('m').set('k', 4));
+  const { value } = await service.done(guest.map('m').watch()[Symbol.asyncIterator]().next());
+  expect(value).toMatchObject({ key: 'k', value: 4 });
+});
+
+test('a guest that missed news sees who holds a lock', async () => {
+  const { service, guest, leader } = await withGuest();
+  service.network.isolate(guest.id);
+  await service.done(leader.lock('a'));
+  await service.clock.advance(500);
+  service.network.healAll();
+  await expect(service.done(guest.lock('a', { waitMs: 0 }))).rejects.toMatchObject({
+    code: 'LOCK_HELD',
+  });
+});
+
+test('a guest that is cut off tells sent calls from unsent ones, and comes back after its removal', async () => {
+  const { service, guest, leader } = await withGuest();
+  const sent = guest.propose(0);
+  service.network.isolate(guest.id);
+  await expect(service.done(sent)).rejects.toMatchObject({ outcome: 'unknown' });
+  await expect(service.done(guest.propose(1))).rejects.toMatchObject({
+    code: 'NO_LEADER',
+    outcome: 'not-applied',
+  });
+  expect(guest.health().isReady).toBe(false);
+  await service.clock.until(() => leader.instances.length === 4);
+  service.network.healAll();
+  expect(await service.done(guest.session().propose(1))).toBe(8);
+});
+
+test('a guest inherits the state when all its keepers close at once', async () => {
+  const { service, guest, keepers } = await withGuest();
+  const lock = await service.done(guest.lock('a'));
+  await service.done(Promise.all(keepers.map(node => node.close())));
+  expect(await service.done(guest.propose(1, { lock }))).toBe(8);
+});
+
+test('a guest that outlives all keepers loses its lock, and its schedule goes on in an empty cluster', async () => {
+  const { service, guest, keepers } = await withGuest();
+  guest.schedule('s', { cron: '0 3 * * *' }, () => {});
+  const lock = await service.done(guest.lock('a', { ttlMs: 600_000 }));
+  await service.done(Promise.all(keepers.map(node => node.kill())));
+  const [fresh] = await service.start(2, THREE);
+  expect(lock.signal.aborted).toBe(true);
+  expect((await service.done(fresh.lock('b'))).token).toBeGreaterThan(lock.token);
+  expect(await service.done(fresh.schedules.list())).toMatchObject([{ name: 's' }]);
+  expect(await service.done(guest.propose(1))).toBe(1);
+});
+
+test('a new version of commands waits for the last old guest', async () => {
+  const service = new Service();
+  const open = () => service.open({ ...THREE, machine: versioned() });
+  const keepers = await service.done(Promise.all([1, 2, 3, 4].map(open)));
+  await service.done(Promise.all(keepers.map(({ ready }) => ready)));
+  const [old] = await service.start(1, THREE);
+  const [guest] = await service.start(1, { ...THREE, machine: versioned() });
+  for (const node of [keepers[0]!, guest])
+    await expect(node.propose(1)).rejects.toThrow(`node ${old.id} has not`);
+  await service.done(old.close());
+  await service.clock.advance(500);
+  expect(await service.done(guest.propose(1))).toBe(1);
+});

@@ -1,0 +1,69 @@
+// Instances within one process, in virtual time.
+
+import { onTestFinished } from 'vitest';
+import { systemCalendar } from '../../src/duties/system-calendar.ts';
+import { MemoryNetwork, memoryTransport } from '../../src/node/index.ts';
+import { openInstance } from '../../src/node/instances/open-instance.ts';
+import type { InstanceOptions } from '../../src/node/instances/options.ts';
+import type { KontikiNode } from '../../src/node/node.ts';
+import { seededRandom, VirtualClock } from '../support/virtual-clock.ts';
+
+export class Sum {
+  value = 0;
+  apply = (amount: number) => (this.value += amount);
+  snapshot = () => this.value;
+  restore = (value: number) => void (this.value = value);
+}
+
+export type Node = KontikiNode<Sum>;
+
+export class Service {
+  readonly clock = new VirtualClock(1_800_000_000_000);
+  readonly network = new MemoryNetwork({
+    schedule: run => this.clock.endOfTurn(run),
+    encode: true,
+    now: () => this.clock.now(),
+  });
+  readonly listed = new Set<string>();
+  #count = 0;
+
+  async start(
+    count: number,
+    more: Partial<InstanceOptions<Sum>> = {},
+  ): Promise<[Node, Node, ...Node[]]> {
+    const nodes = await this.done(
+      Promise.all(Array.from({ length: count }, () => this.open(more))),
+    );
+    await this.done(Promise.all(nodes.map(({ ready }) => ready)));
+    await this.clock.advance(500);
+    return nodes as [Node, Node];
+  }
+
+  async open(more: Partial<InstanceOptions<Sum>>): Promise<Node> {
+    const address = `host${++this.#count}:1`;
+    this.listed.add(address);
+    const options = {
+      instances: () => [...this.listed],
+      transport: memoryTransport(this.network),
+      machine: new Sum(),
+      heartbeatMs: 250,
+      lostAfterMs: 6000,
+    };
+    const system = {
+      clock: this.clock,
+      random: seededRandom(this.#count),
+      createCalendar: systemCalendar,
+    };
+    const node = await openInstance({ ...options, ...more }, [address], system);
+    void node.closed.then(() => this.listed.delete(address));
+    onTestFinished(() => this.done(node.kill()));
+    return node;
+  }
+
+  async done<T>(work: Promise<T>): Promise<T> {
+    let isDone = false;
+    void Promise.allSettled([work]).then(() => void (isDone = true));
+    await this.clock.until(() => isDone, 60_000);
+    return work;
+  }
+}

@@ -2,7 +2,13 @@
 // peer port, questions included, goes through here, in both directions.
 
 import { isIP, Server } from 'node:net';
-import { type ConnectionOptions, connect, type TLSSocket, type TlsOptions } from 'node:tls';
+import {
+  type ConnectionOptions,
+  connect,
+  createSecureContext,
+  type TLSSocket,
+  type TlsOptions,
+} from 'node:tls';
 import type { Credentials, TlsLimits } from '../tls/credentials.ts';
 import { Handshakes } from '../tls/handshakes.ts';
 import type { Reread } from '../tls/reread.ts';
@@ -52,11 +58,14 @@ export function secretSockets(keys: () => readonly SharedKey[], tell: TellProble
     ciphers: 'ECDHE-PSK-CHACHA20-POLY1305',
     minVersion: 'TLSv1.2',
     maxVersion: 'TLSv1.2',
+    ca: [] as string[],
   } as const;
+  // One for all dials, and without the public authorities, which take memory and vouch for nobody here.
+  const secureContext = createSecureContext(common);
   const dialing = () => {
     const [{ identity, key: psk }] = keys() as [SharedKey];
     return {
-      ...common,
+      secureContext,
       pskCallback: () => ({ identity, psk }),
       checkServerIdentity: () => undefined,
     };

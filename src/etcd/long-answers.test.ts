@@ -69,7 +69,6 @@ function serviceOf(kv: KvMachine): KvService {
     },
     replies,
     config,
-    usedBytes: () => 0,
     work,
     lateWrites: new LateWrites(work, () => true),
   } as unknown as Member);

@@ -68,7 +68,7 @@ export class Alarms {
   }
 
   #fits(bytes: number): boolean {
-    return this.#member.usedBytes() + bytes < this.#member.config.quotaBackendBytes;
+    return this.#member.size.isBelow(this.#member.config.quotaBackendBytes - bytes);
   }
 
   #look(): void {

@@ -19,6 +19,7 @@ import type { Logger } from './logger.ts';
 import type { MemberTable } from './members.ts';
 import type { Replies } from './replies.ts';
 import type { StoreCheck } from './store-check.ts';
+import { StoreSize } from './store-size.ts';
 import { Sweeper } from './sweeper.ts';
 import { type Caller, type Step, TurnWork } from './turn-work.ts';
 
@@ -39,8 +40,6 @@ const BACKLOG_BYTES_MAX = Math.min(128 * 1024 * 1024, getHeapStatistics().heap_s
 /** Watches that are behind are nobody's in particular: they read the history together. */
 const HISTORY: Caller = { isHeldUp: false };
 
-/** Measuring the database costs system calls; so much may come in between. */
-const SIZE_MAX_AGE_MS = 200;
 const PING_MS = 1000;
 
 export interface MemberParts {
@@ -86,8 +85,7 @@ export class Member {
   readonly watches: WatchHub;
   /** Set while the server is leaving: it answers what is under way and takes no part in balancing. */
   stopping = false;
-  #sizeAt = Number.NEGATIVE_INFINITY;
-  #size = { totalBytes: 0, inUseBytes: 0 };
+  readonly size: StoreSize;
 
   constructor(parts: MemberParts) {
     this.id = parts.id;
@@ -104,7 +102,8 @@ export class Member {
     this.gate = parts.gate;
     this.gate.onCheck = command => this.storeCheck.reached(command);
     this.callers = new Callers({ ...parts, isUpgraded: () => this.isUpgraded });
-    this.sweeper = new Sweeper(parts.kv, parts.logger);
+    this.size = new StoreSize(parts.kv);
+    this.sweeper = new Sweeper(parts.kv, parts.logger, () => this.size.forget());
     const hasRoom = () => parts.kv.backlogBytes <= BACKLOG_BYTES_MAX;
     this.lateWrites = new LateWrites(this.work, hasRoom);
     // Called in the middle of a batch, so the reading begins in a later turn.
@@ -130,21 +129,6 @@ export class Member {
 
   readonly #readHistory: Step = () =>
     !this.kv.isClosed && this.watches.step() ? this.#readHistory : null;
-
-  /** Bytes of the database. What is not in use is used again: the file itself never shrinks. */
-  size(): { readonly totalBytes: number; readonly inUseBytes: number } {
-    const now = performance.now();
-    if (now - this.#sizeAt > SIZE_MAX_AGE_MS) {
-      this.#sizeAt = now;
-      this.#size = this.kv.size();
-    }
-    return this.#size;
-  }
-
-  /** What counts for the quota: deleting and compacting makes room. */
-  usedBytes(): number {
-    return this.size().inUseBytes;
-  }
 
   /** Whether stamps, users, roles and alarms may be written to the log. */
   get isUpgraded(): boolean {

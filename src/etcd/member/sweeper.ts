@@ -15,12 +15,14 @@ const REST_MS = 2;
 export class Sweeper {
   readonly #kv: KvMachine;
   readonly #logger: Logger;
+  readonly #madeRoom: () => void;
   readonly #timer: NodeJS.Timeout;
   #waiting: (() => void)[] = [];
   #isSweeping = false;
   #isStopped = false;
 
-  constructor(kv: KvMachine, logger: Logger) {
+  constructor(kv: KvMachine, logger: Logger, madeRoom: () => void = () => {}) {
+    this.#madeRoom = madeRoom;
     this.#kv = kv;
     this.#logger = logger;
     this.#timer = setInterval(() => this.#look(), LOOK_MS).unref();
@@ -64,6 +66,7 @@ export class Sweeper {
     this.#waiting = [];
     // A store that can no longer write stops the node by itself; nobody waits for it here.
     const settle = () => {
+      this.#madeRoom();
       for (const done of waiting) done();
     };
     this.#kv.flush().then(settle, settle);

@@ -48,7 +48,7 @@ function raftMetrics(text: Text, member: Member, report: DriverReport): void {
 }
 
 function storeMetrics(text: Text, member: Member): void {
-  const { totalBytes, inUseBytes } = member.size();
+  const { totalBytes, inUseBytes } = member.size.get();
   const { store } = member.kv;
   const gauge = (name: string, help: string, value: number) => text.one(name, 'gauge', help, value);
   // Alerts compare this with the quota. Free pages of the file don't count there, and need no defragmentation.

@@ -35,7 +35,7 @@ export class MaintenanceService {
   status(call: UnaryCall): void {
     const { driver, kv, replies, config, id, membership } = this.#member;
     const { raft } = driver.report();
-    const { totalBytes, inUseBytes } = this.#member.size();
+    const { totalBytes, inUseBytes } = this.#member.size.get();
     const response: StatusResponse = {
       header: null,
       version: API_VERSION,

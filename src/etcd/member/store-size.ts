@@ -1,0 +1,51 @@
+// The size of the database, for the quota and for reports. Asking LMDB with each write would cost too much.
+
+import type { BackendSize } from '../../kv/backend.ts';
+import type { KvMachine } from '../../kv/kv-machine.ts';
+
+const AGE_MS_MAX = 200;
+
+type Store = Pick<KvMachine, 'size' | 'flush' | 'backlogBytes'>;
+
+export class StoreSize {
+  readonly #kv: Store;
+  #size: BackendSize = { totalBytes: 0, inUseBytes: 0 };
+  #askedAt = Number.NEGATIVE_INFINITY;
+  #isFlushing = false;
+
+  constructor(kv: Store) {
+    this.#kv = kv;
+  }
+
+  /** What is not in use is used again: the file itself never shrinks. */
+  get(): BackendSize {
+    const now = performance.now();
+    if (now - this.#askedAt > AGE_MS_MAX) {
+      this.#askedAt = now;
+      this.#size = this.#kv.size();
+    }
+    return this.#size;
+  }
+
+  forget(): void {
+    this.#askedAt = Number.NEGATIVE_INFINITY;
+  }
+
+  /** Changes in memory count once they are written, so those that may reach the bound are written at once. */
+  isBelow(bytes: number): boolean {
+    const room = bytes - this.get().inUseBytes;
+    if (room > 0 && this.#kv.backlogBytes >= room) this.#flush();
+    return room > 0;
+  }
+
+  #flush(): void {
+    if (this.#isFlushing) return;
+    this.#isFlushing = true;
+    const done = (): void => {
+      this.#isFlushing = false;
+      this.forget();
+    };
+    // A store that can't write stops its node by itself.
+    this.#kv.flush().then(done, done);
+  }
+}

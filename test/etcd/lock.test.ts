@@ -134,20 +134,33 @@ test('a caller that goes away leaves the place to another call with its lease', 
   await unlock(bytes('door/c'));
 });
 
-test('a holder keeps its lock when it asks again and gives that call up', async () => {
-  const { key } = await lock(0, 'door', 10n);
+/** The call is given up while its place is being written. */
+async function lockAndCancel(lease: bigint): Promise<void> {
   const channel = GrpcChannel.connect(cluster.endpoints[1]!);
-  const request = toBytes(encodeLockRequest, { name: bytes('door'), lease: 10n });
-  await channel.request(methods.lock.lock.path, request);
-  const again = channel.stream(methods.lock.lock.path);
-  again.send(request);
-  again.halfClose();
-  await new Promise(setImmediate);
-  again.cancel();
+  const noKey = toBytes(encodeUnlockRequest, { key: bytes('no key') });
+  await channel.request(methods.lock.unlock.path, noKey);
+  const asking = channel.stream(methods.lock.lock.path);
+  for (const member of [0, 2]) cluster.members[member]!.pause();
+  asking.send(toBytes(encodeLockRequest, { name: bytes('door'), lease }));
+  asking.halfClose();
+  await channel.request(methods.maintenance.status.path, bytes(''));
+  asking.cancel();
+  await channel.request(methods.maintenance.status.path, bytes(''));
+  for (const member of [0, 2]) cluster.members[member]!.resume();
   await pendingWrites();
   channel.close();
+}
+
+test('a holder keeps its lock when it asks again and gives that call up', async () => {
+  const { key } = await lock(0, 'door', 10n);
+  await lockAndCancel(10n);
   expect(await client.getAll('door/')).toHaveLength(1);
   await unlock(key);
+});
+
+test('a sole call that is given up as the first in line leaves no lock', async () => {
+  await lockAndCancel(10n);
+  expect(await client.getAll('door/')).toEqual([]);
 });
 
 test('an election has one leader, who can proclaim and resign; an observer hears of each', async () => {

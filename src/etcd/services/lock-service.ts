@@ -7,7 +7,6 @@ import {
 } from '../../api/concurrency-codec.ts';
 import { type ErrorStatus, etcdErrors } from '../../api/errors.ts';
 import type { UnaryCall } from '../../grpc/calls.ts';
-import { EMPTY } from '../../kv/bytes.ts';
 import type { Member } from '../member/member.ts';
 import { encodeNothing, refuse } from '../member/replies.ts';
 import { withLease } from './lease-service.ts';
@@ -35,7 +34,7 @@ export class LockService {
     withLease(this.#member, call, asked, {
       failed,
       done: lease => {
-        takePlace(this.#member, call, { prefix, lease, value: EMPTY }, { done: wait, failed });
+        takePlace(this.#member, call, { prefix, lease, value: null }, { done: wait, failed });
       },
     });
   }

@@ -69,6 +69,11 @@ export function wasCreatedAt(key: Uint8Array, revision: number): Compare {
   return { key, rangeEnd: EMPTY, target: CompareTarget.CREATE, result, targetUnion };
 }
 
+export function isWrittenOnce(key: Uint8Array): Compare {
+  const targetUnion = { kind: 'version', version: 1 } as const;
+  return { ...wasCreatedAt(key, 0), target: CompareTarget.VERSION, targetUnion };
+}
+
 /** No key of this prefix was created before the revision. */
 export function hasNoneBefore(prefix: Uint8Array, revision: number): Compare {
   const rangeEnd = prefixEnd(prefix) ?? Uint8Array.of(0);
@@ -77,6 +82,11 @@ export function hasNoneBefore(prefix: Uint8Array, revision: number): Compare {
 
 export function put(key: Uint8Array, value: Uint8Array, lease: bigint): RequestOp {
   return { kind: 'put', put: { ...emptyPutRequest(), key, value, lease } };
+}
+
+/** Raises the version of a key, and keeps its value and lease. */
+export function touch(key: Uint8Array): RequestOp {
+  return { kind: 'put', put: { ...emptyPutRequest(), key, ignoreValue: true, ignoreLease: true } };
 }
 
 export function get(key: Uint8Array): RequestOp {

@@ -5,7 +5,7 @@
 
 import { decodeKeyValue } from '../../api/common-codec.ts';
 import { Code, type ErrorStatus } from '../../api/errors.ts';
-import type { TxnRequest } from '../../api/kv.ts';
+import type { RequestOp, TxnRequest } from '../../api/kv.ts';
 import type { UnaryCall } from '../../grpc/calls.ts';
 import { EMPTY } from '../../kv/bytes.ts';
 import type { Watcher } from '../../kv/watcher.ts';
@@ -17,8 +17,10 @@ import {
   DELETIONS,
   get,
   hasNoneBefore,
+  isWrittenOnce,
   put,
   remove,
+  touch,
   transact,
   wasCreatedAt,
 } from './log-requests.ts';
@@ -30,7 +32,7 @@ export interface Place {
   readonly key: Uint8Array;
   /** The revision that created the key: of two places the older one is first. */
   readonly revision: number;
-  /** What the key had when it was already there; null when it is new. */
+  /** What the key has when it was already there; null when it is new. */
   readonly value: Uint8Array | null;
 }
 
@@ -41,28 +43,33 @@ export function linePrefix(name: Uint8Array): Uint8Array {
   return prefix;
 }
 
-/** A lease has one place, however many calls name it. */
+/** A lease has one place, however many calls name it. The second call writes the key again: that marks it as shared. */
 export function takePlace(
   member: Member,
   call: UnaryCall,
-  line: { readonly prefix: Uint8Array; readonly lease: bigint; readonly value: Uint8Array },
+  line: { readonly prefix: Uint8Array; readonly lease: bigint; readonly value: Uint8Array | null },
   answered: Answered<Place>,
 ): void {
   const key = Buffer.concat([line.prefix, Buffer.from(line.lease.toString(16))]);
+  const mark = line.value === null ? touch(key) : put(key, line.value, line.lease);
   const request = {
     compare: [wasCreatedAt(key, 0)],
-    success: [put(key, line.value, line.lease)],
-    failure: [get(key)],
+    success: [put(key, line.value ?? EMPTY, line.lease)],
+    failure: [ifUnshared(key, mark), get(key)],
   };
   transact(member, call, request, {
     failed: status => answered.failed(status),
     done({ revision, responses }) {
-      const [there] = responses;
+      const [, there] = responses;
       if (there?.kind !== 'range') return answered.done({ key, revision, value: null });
       const kv = decodeKeyValue(there.range.encodedKvs[0]!);
       answered.done({ key, revision: kv.createRevision, value: kv.value });
     },
   });
+}
+
+function ifUnshared(key: Uint8Array, op: RequestOp): RequestOp {
+  return { kind: 'txn', txn: { compare: [isWrittenOnce(key)], success: [op], failure: [] } };
 }
 
 /** Waits until nobody is before this place, for as long as the caller does. */
@@ -145,15 +152,16 @@ export class Waiting {
     else this.#transact(this.#removal(), { done, failed: status => refuse(this.#call, status) });
   }
 
-  /** A place that has become the first stays: another call with its lease, at any member, may hold the lock by it. */
+  /** A shared place that is the first stays: another call with its lease, at any member, may hold the lock by it. */
   #cancelled(): void {
     this.#stopWaiting();
-    const { revision } = this.#place;
+    const { key, revision } = this.#place;
     if (this.#sharers.has(revision)) return;
     const txn = this.#removal();
     if (!this.#namesLease) return this.#transact(txn, IGNORED);
     const compare = [hasNoneBefore(this.#prefix, revision)];
-    this.#transact({ compare, success: [], failure: [{ kind: 'txn', txn }] }, IGNORED);
+    const removal: RequestOp = { kind: 'txn', txn };
+    this.#transact({ compare, success: [ifUnshared(key, removal)], failure: [removal] }, IGNORED);
   }
 
   #removal(): TxnRequest {

@@ -6,7 +6,9 @@ import type { RangeRequest, RangeResponse } from '../../../src/api/kv.ts';
 import {
   decodeRangeResponse,
   decodeRangeStreamResponse,
+  emptyPutRequest,
   emptyRangeRequest,
+  encodePutRequest,
   encodeRangeRequest,
 } from '../../../src/api/kv-codec.ts';
 import {
@@ -164,7 +166,15 @@ export class Server {
     for (const event of events) lines.push(showEvent(event, header!.revision));
   }
 
+  /** Kontiki marks a place that is asked for again, and etcd does not (docs/etcd.md). So both get the mark before. */
+  async #markPlace(key: string): Promise<void> {
+    if ((await this.#get(key))?.version !== 1) return;
+    const request = { ...emptyPutRequest(), key: latin(key), ignoreValue: true, ignoreLease: true };
+    await this.#client.call(methods.kv.put.path, toBytes(encodePutRequest, request));
+  }
+
   async #enter(key: string, call: Call): Promise<string> {
+    await this.#markPlace(key);
     let answer: string | null = null;
     const done = (raw: RawAnswer) => {
       answer = comparable(call, raw);

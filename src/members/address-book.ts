@@ -81,6 +81,11 @@ export class AddressBook {
     return committed;
   }
 
+  /** Whether every page that may still count has this replica. */
+  alwaysLists(id: NodeId, birth: number): boolean {
+    return this.#pages.every(page => lists(page, id, birth));
+  }
+
   /** A configuration entry entered the log, perhaps in the place of others that were never committed. */
   append({ index, config, data }: ConfigEntry): void {
     if (config === null || index <= this.#pages[0]!.index) return;

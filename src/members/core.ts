@@ -76,6 +76,9 @@ export class MembersCore {
         return this.#committed();
       case 'truncated':
         return this.#truncated(input.after);
+      case 'barrierEnded':
+        this.#member?.reports.barrierEnded(input.passed);
+        return this.#bookChanged();
       case 'stopped':
         this.#state = { kind: 'stopped', last: this.#state };
         return;

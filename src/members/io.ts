@@ -93,6 +93,7 @@ export type Input =
   | { readonly kind: 'applied'; readonly index: LogIndex }
   /** The log has no configuration after this index: a new leader may have overwritten some. */
   | { readonly kind: 'truncated'; readonly after: LogIndex }
+  | { readonly kind: 'barrierEnded'; readonly passed: boolean }
   | { readonly kind: 'stopped' };
 
 export type Effect =
@@ -110,6 +111,8 @@ export type Effect =
   /** While it abstains, the node neither votes nor is voted for. */
   | { readonly kind: 'abstain'; readonly abstains: boolean }
   | Proposal
+  /** Wait, as a linearizable read does, until all that is committed is applied. Comes back as `barrierEnded`. */
+  | { readonly kind: 'barrier' }
   /** Write the note to disk for the next start; null removes it. */
   | { readonly kind: 'keep'; readonly recovery: RecoveryNote | null }
   | { readonly kind: 'tell'; readonly notice: Notice }

@@ -15,6 +15,7 @@ import { type LeaderView, nextChange } from './next-change.ts';
 import type { Wait } from './notices.ts';
 import { formerMembers, RecoveredCluster } from './recovered-cluster.ts';
 import { Removal } from './removal.ts';
+import { Reports } from './reports.ts';
 
 const TICK_MS = 250;
 /** After so long without a link, a member may be replaced by an empty node that asks for its place. */
@@ -28,10 +29,9 @@ export class Member {
   readonly formatsRead = new Map<NodeId, number>();
   readonly recovered: RecoveredCluster;
   readonly removal: Removal;
+  readonly reports: Reports;
   readonly #node: Context;
   readonly #addresses: LastAddresses;
-  /** The introduction of a peer whose configuration is newer than any in this node's log. */
-  #reported: Introduction | null = null;
   /** The newest introduction of a peer that does not know this replica. */
   #unknownTo: Introduction | null = null;
   /** The founder ticks at this pace until it has called the first election. Null afterwards, and on other nodes. */
@@ -44,6 +44,7 @@ export class Member {
     this.#addresses = new LastAddresses(node);
     this.recovered = new RecoveredCluster(node);
     this.removal = new Removal(node);
+    this.reports = new Reports(node);
   }
 
   get tickMs(): number {
@@ -64,9 +65,12 @@ export class Member {
     const wasMember = listed?.birth === theirs.birth;
     // A wiped peer that still replays the log would vote in the place of the replica before it.
     if (listed !== undefined && !wasMember) return 'unknownPeer';
+    if (this.reports.isDead(theirs)) return 'removed';
     // The peer may have been added while this node was away.
     if (theirs.index > newest.index) return null;
-    return wasMember && committed.index > theirs.index ? 'removed' : 'unknownPeer';
+    // Of two configurations at one index, the committed one counts. The founding one removes no member.
+    const isOverruled = committed.index === theirs.index && theirs.index > 1;
+    return wasMember && (committed.index > theirs.index || isOverruled) ? 'removed' : 'unknownPeer';
   }
 
   waitsFor(leader: NodeId, now: number): Wait | null {
@@ -77,32 +81,33 @@ export class Member {
 
   /** A removed node whose own log does not list it is not told of its removal: to its peers it is a stranger. */
   #waitToBeAdded(): Wait | null {
+    if (!this.removal.stays) return null;
     const theirs = this.#unknownTo;
     const { newest } = this.#node.book;
     if (theirs === null || theirs.index < newest.index || this.#node.isListedIn(newest))
       return null;
-    if (this.#reported !== null && this.#node.isListedBy(this.#reported)) return null;
+    if (this.reports.newest !== null && this.#node.isListedBy(this.reports.newest)) return null;
     return { code: 'notAdded', members: idsOf(theirs.members) };
   }
 
   /** Goes by a member's introduction until the own log has caught up with it. */
   enter(by: Introduction): void {
     this.cluster = by.cluster;
-    this.#reported = by;
+    this.reports.newest = by;
     this.#node.tell({ code: 'entered', members: idsOf(by.members) });
   }
 
   bookChanged(): void {
     const { newest } = this.#node.book;
-    if (this.#reported !== null && this.#reported.index <= newest.index) this.#reported = null;
+    this.reports.bookChanged();
     // The log of a recovered cluster begins with books of the old one. A newcomer that took on the old identity
     // would be turned away before it has the rest.
-    if (newest.cluster !== 0 && this.#reported === null) this.cluster = newest.cluster;
+    if (newest.cluster !== 0 && this.reports.newest === null) this.cluster = newest.cluster;
     this.removal.bookChanged();
   }
 
   decideRemoval(): void {
-    this.removal.decide(this.#reported);
+    this.removal.decide(this.reports.newest);
   }
 
   met(peer: NodeId, theirs: Introduction, refusal: HelloRefusal | null): void {
@@ -121,7 +126,7 @@ export class Member {
     this.recovered.metMember(peer, theirs);
     this.recovered.decide(this.cluster);
     this.#addresses.heard(peer, theirs);
-    if (theirs.index > (this.#reported ?? this.#node.book.newest).index) this.#reported = theirs;
+    this.reports.heard(theirs);
     this.dial();
   }
 
@@ -136,7 +141,7 @@ export class Member {
 
   /** A new member of a recovered cluster was restarted while its log had only the books of the old one. */
   #wasCatchingUpWith(theirs: Introduction): boolean {
-    if (this.removal.wasListed || this.#reported !== null) return false;
+    if (this.removal.wasListed || this.reports.newest !== null) return false;
     if (theirs.origin === null || theirs.origin.index <= this.#node.book.newest.index) return false;
     return this.#node.isListedBy(theirs);
   }
@@ -146,7 +151,7 @@ export class Member {
     const { book, settings } = this.#node;
     const all = new Map<NodeId, Residence>([...book.committed.members, ...book.newest.members]);
     for (const id of idleInstances(book, settings.id)) all.delete(id);
-    const arrived = this.#reported?.members.filter(({ birth }) => birth !== 0) ?? [];
+    const arrived = this.reports.newest?.members.filter(({ birth }) => birth !== 0) ?? [];
     for (const member of arrived) all.set(member.id, member);
     all.delete(settings.id);
     const peers = [...all].map(([id, known]) => ({
@@ -162,6 +167,7 @@ export class Member {
     this.recovered.decide(this.cluster);
     if (this.#addresses.acceptClaims()) this.dial();
     this.#addresses.seekMissing();
+    this.reports.tick();
     for (const peer of formerMembers(node.book.newest)) node.ask(peer);
     if (node.facts.isLeader) this.#proposeNextChange();
   }

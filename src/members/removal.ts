@@ -28,6 +28,10 @@ export class Removal {
     this.#node = node;
   }
 
+  get stays(): boolean {
+    return this.#state.kind === 'stays';
+  }
+
   bookChanged(): void {
     const { leader } = this.#node.facts;
     if (leader !== NO_NODE) this.#leader = leader;
@@ -57,8 +61,18 @@ export class Removal {
 
   #isAddedAfter(index: LogIndex, reported: Introduction | null): boolean {
     const { newest } = this.#node.book;
-    if (newest.index > index && this.#node.isListedIn(newest)) return true;
+    if (newest.index > index && this.#node.isListedIn(newest) && !this.#hasMissed(index))
+      return true;
     return reported !== null && reported.index > index && this.#node.isListedBy(reported);
+  }
+
+  /** A log that adds this replica again has its removal too. One without it holds what a deposed leader appended. */
+  #hasMissed(removal: LogIndex): boolean {
+    const { book, facts, settings } = this.#node;
+    const follows = facts.leader !== NO_NODE && !facts.isLeader;
+    return (
+      !follows && book.committed.index < removal && book.alwaysLists(settings.id, settings.birth)
+    );
   }
 
   #listen(index: LogIndex, by: Source): void {

@@ -98,3 +98,29 @@ test('a removed leader that is started again says what it waits for', async () =
   await cluster.run(cluster.node(2).members.add(1, { address: cluster.address(1) }));
   expect(cluster.node(1).report().waitsFor).toBe(null);
 });
+
+test.each([
+  { proposals: 50, changes: true },
+  { proposals: 1, changes: true },
+  { proposals: 50, changes: false },
+])('a leader that was cut off and its successor both end when removed: %o', async cutOff => {
+  await cluster.found(1, 2, 3, 4);
+  const old = cluster.node(1);
+  await cluster.run(old.propose(1));
+  await cluster.clock.advance(300);
+  cluster.network.isolate(1);
+  for (let i = 0; i < cutOff.proposals; i++) old.propose(1).catch(() => {});
+  await cluster.clock.advance(2);
+  if (cutOff.changes) old.members.remove(4).catch(() => {});
+  await cluster.clock.advance(1000);
+  const next = await cluster.leader();
+  await cluster.run(next.members.remove(1));
+  cluster.network.healAll();
+  await cluster.clock.advance(2000);
+  await cluster.run(next.members.remove(next.id));
+  await cluster.clock.advance(1000);
+  for (const node of [old, next]) {
+    expect(node.report()).toMatchObject({ state: 'failed', waitsFor: null });
+    await expect(node.propose(1)).rejects.toThrow('REMOVED');
+  }
+});

@@ -108,6 +108,8 @@ export class CoreHost implements Doorkeeper {
         return;
       case 'propose':
         return this.#propose(effect);
+      case 'barrier':
+        return this.#barrier();
       case 'keep':
         return this.#keep(effect.recovery);
       case 'tell':
@@ -145,6 +147,11 @@ export class CoreHost implements Doorkeeper {
       if (what !== '') log('info', `members: ${what}, as was wished for`);
     };
     driver.changeMembership(changes, data, expectedConfigIndex, { applied, failed() {} });
+  }
+
+  #barrier(): void {
+    const ended = (passed: boolean): void => this.step({ kind: 'barrierEnded', passed });
+    this.#parts.driver.read({ ready: () => ended(true), failed: () => ended(false) });
   }
 
   #keep(recovery: RecoveryNote | null): void {

@@ -151,6 +151,8 @@ export class Actor {
         return this.#stage.elect(this);
       case 'propose':
         return this.propose(effect);
+      case 'barrier':
+        return this.step({ kind: 'barrierEnded', passed: this.#stage.isCurrent(this) });
       case 'abstain':
         this.abstains = effect.abstains;
         return;

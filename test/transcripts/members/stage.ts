@@ -88,6 +88,14 @@ export class Stage {
     candidate.say(wins ? 'is elected' : 'is not elected');
   }
 
+  /** Whether a read barrier passes: the node has all that a leader with a majority has committed. */
+  isCurrent(actor: Actor): boolean {
+    const leader = this.#linkedWith(actor).find(({ id, leader }) => id === leader);
+    if (leader === undefined || actor.disk.commitIndex < leader.disk.commitIndex) return false;
+    const reached = this.#linkedWith(leader).map(({ id }) => id);
+    return quorumHolds(leader.core.book.newest.config, id => reached.includes(id));
+  }
+
   say(name: string, text: string): void {
     this.lines.push(`  ${name.padEnd(2)} ${text}`);
   }

@@ -1,0 +1,58 @@
+// Configurations that peers report and the own log lacks. A higher index does not make one newer: a leader that was cut
+// off may have appended it, never to be committed. A read barrier tells: after it, the own log has all that was
+// committed when the report came.
+
+import { type LogIndex, NO_NODE } from '../raft/types.ts';
+import type { Introduction } from '../wire/introduction.ts';
+import type { Context } from './context.ts';
+
+export class Reports {
+  /** The introduction with the highest index, while that is beyond every configuration in this node's log. */
+  newest: Introduction | null = null;
+  readonly #node: Context;
+  /** The report for which a barrier is under way. */
+  #checking: Introduction | null = null;
+  /** Configurations that this leader knows will never be committed, by the birth of the peer that has them. */
+  readonly #dead = new Map<number, LogIndex>();
+
+  constructor(node: Context) {
+    this.#node = node;
+  }
+
+  isDead({ birth, index }: Introduction): boolean {
+    return this.#dead.get(birth) === index;
+  }
+
+  heard(theirs: Introduction): void {
+    if (this.isDead(theirs)) return;
+    if (theirs.index > (this.newest ?? this.#node.book.newest).index) this.newest = theirs;
+  }
+
+  bookChanged(): void {
+    if (this.newest !== null && this.newest.index <= this.#node.book.newest.index)
+      this.newest = null;
+  }
+
+  tick(): void {
+    const { isLeader, leader } = this.#node.facts;
+    if (!isLeader) this.#dead.clear();
+    if (this.newest === null || this.#checking !== null) return;
+    if (leader === NO_NODE || !this.#isMember) return;
+    this.#checking = this.newest;
+    this.#node.emit({ kind: 'barrier' });
+  }
+
+  /** A follower only forgets the report: the configuration may be on its way. A leader would have it. */
+  barrierEnded(passed: boolean): void {
+    const report = this.#checking;
+    this.#checking = null;
+    if (!passed || report === null || report !== this.newest || !this.#isMember) return;
+    this.newest = null;
+    if (this.#node.facts.isLeader) this.#dead.set(report.birth, report.index);
+  }
+
+  /** A node that is being added needs the report that lists it, committed or not. */
+  get #isMember(): boolean {
+    return this.#node.isListedIn(this.#node.book.committed);
+  }
+}

@@ -47,7 +47,13 @@ export class Removal {
   }
 
   heard(index: LogIndex): void {
-    if (this.#state.kind === 'stays') this.#listen(index, 'peer');
+    if (this.stays || this.#isSecondRemoval(index)) this.#listen(index, 'peer');
+  }
+
+  /** The own log has added this replica again while it listens, and `index` is later still. */
+  #isSecondRemoval(index: LogIndex): boolean {
+    if (this.#state.kind !== 'listens') return false;
+    return index > this.#node.book.newest.index && this.#isAddedAfter(this.#state.index, null);
   }
 
   /** The time to listen is over. `reported` is the newest configuration of a peer, if the own log lacks it. */

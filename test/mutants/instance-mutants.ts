@@ -83,4 +83,28 @@ export const INSTANCE_MUTANTS: readonly DirectedMutant[] = [
     ],
     scene: ['test/instances/instance.test.ts', 'two clusters that meet'],
   },
+  {
+    name: 'guest-skips-a-gap',
+    trap: 'a guest that missed news goes on with its old table of locks',
+    edits: [
+      {
+        file: 'src/node/instances/guests/guest.ts',
+        find: 'news.after > this.index',
+        replace: 'this.index === 0',
+      },
+    ],
+    scene: ['test/instances/guests.test.ts', 'missed news'],
+  },
+  {
+    name: 'guest-denies-a-sent-call',
+    trap: 'a guest reports a call that the leader may have made as not applied',
+    edits: [
+      {
+        file: 'src/node/instances/guests/guest-calls.ts',
+        find: "isHarmless ? 'not-applied' : 'unknown'",
+        replace: "'not-applied'",
+      },
+    ],
+    scene: ['test/instances/guests.test.ts', 'sent calls from unsent'],
+  },
 ];

@@ -97,7 +97,7 @@ type Changes<M extends AnyStateMachine> = ChangeStream<Change<CommandOf<M>, Resu
 
 const CHANGES_BUFFER_MAX = 1024;
 const PROPOSE_OPTIONS = ['lock', 'trace', 'timeoutMs', 'signal'];
-/** For whoever tells the time while he leads. */
+/** Keeps locks and schedules from telling the time where the replica does so itself. */
 const FOLLOWER = { isLeader: false, term: 0, tell() {} };
 
 export class KontikiNode<M extends AnyStateMachine> {

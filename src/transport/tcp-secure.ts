@@ -51,7 +51,7 @@ export function keyedSockets(
   };
 }
 
-/** Whoever knows one of the secrets is a member. */
+/** A peer that knows one of the secrets is a member. */
 export function secretSockets(keys: () => readonly SharedKey[], tell: TellProblem): SocketLayer {
   // No other suite: with one of those an impostor could answer by a certificate.
   const common = {

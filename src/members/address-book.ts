@@ -13,8 +13,8 @@ export interface Residence {
   readonly address: string;
   /** The birth of the member's replica; 0 until it has arrived. */
   readonly birth: number;
-  /** Set for interchangeable instances: their zone, and when they started. */
-  readonly instance?: { readonly zone: string; readonly since: number };
+  /** Set for interchangeable instances: their zone, when they started, and their `commandVersion`. */
+  readonly instance?: { readonly zone: string; readonly since: number; readonly version: number };
 }
 
 /** A node that the leader is to make a member. With a birth of 0, the first empty node with this id is taken. */
@@ -241,14 +241,19 @@ function parseResidence(value: unknown): [NodeId, Residence] {
 }
 
 function residenceData([id, { address, birth, instance }]: [NodeId, Residence]): unknown[] {
-  return [id, address, birth, ...(instance ? [instance.zone, instance.since] : [])];
+  return [
+    id,
+    address,
+    birth,
+    ...(instance ? [instance.zone, instance.since, instance.version] : []),
+  ];
 }
 
 function parseMember(value: unknown): [NodeId, Residence] {
   const [id, residence] = parseResidence(value);
-  const [zone, since] = (value as unknown[]).slice(3);
-  const isInstance = typeof zone === 'string' && isId(since);
-  return [id, isInstance ? { ...residence, instance: { zone, since } } : residence];
+  const [zone, since, version] = (value as unknown[]).slice(3);
+  const isInstance = typeof zone === 'string' && isId(since) && isId(version);
+  return [id, isInstance ? { ...residence, instance: { zone, since, version } } : residence];
 }
 
 function parseOrigin(value: unknown): Origin {

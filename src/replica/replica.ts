@@ -75,7 +75,7 @@ export interface NodeMembership {
 }
 
 export interface GuestAccess {
-  /** From now on the instance keeps the state. Returns whether it is still a guest. */
+  /** From now on the instance keeps the state. Returns whether it is a guest, or behind what it saw as one. */
   fetchState(): boolean;
   /** As the driver's, but it waits only for the tables of locks and schedules. */
   readonly read: Driver['read'];
@@ -87,6 +87,8 @@ export interface NodeReplica extends AnswersFile {
   readonly membership: NodeMembership;
   /** Only an instance has these, for it may be without the state. */
   readonly guest?: GuestAccess;
+  /** The `commandVersion` of each instance; null while this one is in no cluster. Named nodes tell theirs in the log. */
+  versions?(): ReadonlyMap<number, number> | null;
   /** Recovers and takes part. */
   start(): Promise<void>;
   report(): NodeReport;

@@ -3,7 +3,6 @@ import { type Node, Service, Sum } from './virtual-service.ts';
 
 const THREE = { voters: 3 } as const;
 const isGuest = (node: Node) => node.instances.find(({ id }) => id === node.id)!.isGuest;
-const versioned = () => Object.assign(new Sum(), { commandVersion: 2, versionOf: () => 2 });
 
 /** Three voters and a spare that hold a 7, and a guest. */
 async function withGuest() {
@@ -122,16 +121,45 @@ test('a guest that outlives all keepers loses its lock, and its schedule goes on
   expect(await service.done(guest.propose(1))).toBe(1);
 });
 
-test('a new version of commands waits for the last old guest', async () => {
+test('localRead() shows no state from before a write of the former guest', async () => {
+  const { service, guest } = await withGuest();
+  await service.done(guest.propose(1));
+  service.delayMs = 10;
+  const look = async () => guest.localRead(({ value }) => value);
+  while ((await look().catch(() => null)) === null) await service.clock.advance(2);
+  expect(await look()).toBe(8);
+});
+
+test('the metrics of a guest count its waiting calls', async () => {
+  const { service, guest } = await withGuest();
+  const calls = Promise.all([guest.propose(1), guest.propose(1), guest.schedules.list()]);
+  expect(guest.metrics()).toMatchObject({ pendingProposals: 2, pendingReads: 1 });
+  await service.done(calls);
+  expect(guest.metrics()).toMatchObject({ pendingProposals: 0, pendingReads: 0 });
+});
+
+test('guests that found a cluster say that the state is gone', async () => {
   const service = new Service();
-  const open = () => service.open({ ...THREE, machine: versioned() });
-  const keepers = await service.done(Promise.all([1, 2, 3, 4].map(open)));
-  await service.done(Promise.all(keepers.map(({ ready }) => ready)));
-  const [old] = await service.start(1, THREE);
-  const [guest] = await service.start(1, { ...THREE, machine: versioned() });
-  for (const node of [keepers[0]!, guest])
-    await expect(node.propose(1)).rejects.toThrow(`node ${old.id} has not`);
-  await service.done(old.close());
-  await service.clock.advance(500);
-  expect(await service.done(guest.propose(1))).toBe(1);
+  const errors: string[] = [];
+  const options = { ...THREE, logger: { error: (text: string) => errors.push(text) } };
+  const keepers = await service.start(4, options);
+  await service.start(3, options);
+  await service.done(Promise.all(keepers.map(node => node.kill())));
+  await service.clock.advance(15_000);
+  expect(errors.filter(text => text.includes('only guests'))).toHaveLength(1);
+});
+
+test('onYield() does not get the empty machine of a guest', async () => {
+  const service = new Service();
+  const states: number[] = [];
+  let isApart = true;
+  const side = (from: number, to?: number) => () =>
+    isApart ? [...service.listed].slice(from, to) : [...service.listed];
+  const [older] = await service.start(1, { instances: side(0, 1), foundersMin: 1 });
+  const onYield = ({ value }: Sum) => void states.push(value);
+  const [younger] = await service.start(5, { ...THREE, instances: side(1), onYield });
+  await service.done(younger.propose(7));
+  isApart = false;
+  await service.clock.until(() => older.instances.length === 6);
+  expect(new Set(states)).toEqual(new Set([7]));
 });

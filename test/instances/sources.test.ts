@@ -63,6 +63,7 @@ test.each([
   [{ instances: ['no-port'] }, "a list of 'host:port'"],
   [{ instances: [] }, 'no address of this machine'],
   [{ transport: undefined }, 'transport is missing'],
+  [{ machine: { apply() {}, snapshot() {}, restore() {}, commandVersion: 1.5 } }, 'whole number'],
   [{ voters: 4 }, '3 or 5'],
   [{ foundersMin: '3' }, 'must be a number'],
   [{ zones: 'a' }, 'Did you mean zone?'],

@@ -20,11 +20,14 @@ export type Node = KontikiNode<Sum>;
 export class Service {
   readonly clock = new VirtualClock(1_800_000_000_000);
   readonly network = new MemoryNetwork({
-    schedule: run => this.clock.endOfTurn(run),
+    schedule: run =>
+      this.delayMs === 0 ? this.clock.endOfTurn(run) : this.clock.after(this.delayMs, run),
     encode: true,
     now: () => this.clock.now(),
   });
   readonly listed = new Set<string>();
+  /** How long messages travel. */
+  delayMs = 0;
   #count = 0;
 
   async start(
@@ -55,7 +58,7 @@ export class Service {
       createCalendar: systemCalendar,
     };
     const node = await openInstance({ ...options, ...more }, [address], system);
-    void node.closed.then(() => this.listed.delete(address));
+    void Promise.allSettled([node.closed]).then(() => this.listed.delete(address));
     onTestFinished(() => this.done(node.kill()));
     return node;
   }

@@ -28,6 +28,8 @@ export interface Card {
   readonly zone: string;
   /** When the instance started, in milliseconds since 1970. */
   readonly since: number;
+  /** The `commandVersion` of its state machine. */
+  readonly version: number;
   readonly isLeaving: boolean;
   /** The only cluster in which this birth may take part; 0 for none yet. */
   readonly pledge: number;
@@ -70,7 +72,9 @@ function isCard(card: Card): boolean {
   const { id, birth, serial, since, pledge, founded, copy, outlives, list, bonds } = card;
   const needsBond = card.proposes || founded !== 0;
   return (
-    [id, birth, serial, since, pledge, founded, copy.index, copy.token].every(isWhole) &&
+    [id, birth, serial, since, card.version, pledge, founded, copy.index, copy.token].every(
+      isWhole,
+    ) &&
     [card.name, card.address, card.zone, card.state].every(isText) &&
     outlives.every(isWhole) &&
     list.every(isText) &&

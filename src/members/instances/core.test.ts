@@ -6,7 +6,7 @@ import { NO_COPY, parseCard } from './card.ts';
 import { InstanceCore } from './core.ts';
 import type { Effect, Facts } from './io.ts';
 
-const SETTINGS = { zone: '', since: 0, votersMax: 3, foundersMin: 3 };
+const SETTINGS = { zone: '', since: 0, version: 1, votersMax: 3, foundersMin: 3 };
 const TIMES = { quietMs: 0, patienceMs: 4000, silentMs: 5000, lostAfterMs: 30_000 };
 const WALL = 1_800_000_000_000;
 

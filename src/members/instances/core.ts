@@ -230,10 +230,10 @@ export class InstanceCore {
 
   #newCard(serial: number): Card {
     const { settings, birth, pledge, bonds, isLeaving } = this.#self;
-    const { name, id, address, zone, since } = settings;
+    const { name, id, address, zone, since, version } = settings;
     const wish = this.#needsState ? 'wanted' : 'unwanted';
     return {
-      ...{ name, id, birth, serial, address, zone, since, isLeaving, pledge },
+      ...{ name, id, birth, serial, address, zone, since, version, isLeaving, pledge },
       ...this.#outsider.card,
       bonds: [...bonds.values()],
       state: this.#facts?.copy.index ? 'held' : wish,

@@ -38,7 +38,11 @@ export function admit(
   if (token > facts.copy.token) return { kind: 'lift', above: token + TOKEN_MARGIN };
   const candidates = [...guests.filter(seat => isPresent(self, seat)), ...cards];
   const keepers = keepersOf(self, members, candidates);
-  const invited = candidates.filter(one => keepers.includes(one) || asksForState(self, one));
+  // An older release may fail on the state. It has to do so before it is ready and its platform stops the keepers.
+  const older: Candidate[] = cards.filter(({ version }) => version < self.settings.version);
+  const invited = candidates.filter(
+    one => keepers.includes(one) || older.includes(one) || asksForState(self, one),
+  );
   // A new guest is ready at once, and its platform then stops the next old instance.
   const areInPlace = keepers.every(
     one => one === self.settings || members.some(seat => seat === one && seat.isCaughtUp),

@@ -12,7 +12,8 @@ import type { Page, Residence } from '../address-book.ts';
 import type { Proposal } from '../io.ts';
 import type { Card, Copy } from './card.ts';
 
-export interface InstanceSettings extends Pick<Card, 'name' | 'id' | 'address' | 'zone' | 'since'> {
+export interface InstanceSettings
+  extends Pick<Card, 'name' | 'id' | 'address' | 'zone' | 'since' | 'version'> {
   readonly votersMax: number;
   readonly foundersMin: number;
   /** Founders agree for this long first, so that a running cluster that is off the list can find them. */
@@ -81,7 +82,7 @@ export type Effect =
   /** End the replica at once, tell the holders of locks, and start an empty one. */
   | { readonly kind: 'restart'; readonly reason: RestartReason }
   /** Start the replica anew, with the instance's state as the first snapshot. */
-  | { readonly kind: 'found'; readonly founding: Founding }
+  | { readonly kind: 'found'; readonly founding: Founding; readonly hasLostState: boolean }
   | Proposal
   | { readonly kind: 'transfer'; readonly to: NodeId }
   /** Let the present locks run out, and give only tokens above this one. */

@@ -147,17 +147,19 @@ export class Outsider {
     if (hearsOtherCluster || self.isOutOfPatience) {
       self.takePledgeBack();
       this.#stage = { kind: 'unpledged', agreedMs: 0 };
-    } else if (stage.founders.every(hasPromised)) this.#found(stage, facts.wall);
+    } else if (stage.founders.every(hasPromised)) this.#found(stage, facts);
   }
 
   /** A log grows by less than an entry a microsecond, so one that begins at the time is above all earlier ones. */
-  #found({ founders, voters }: Stage & { kind: 'proposing' }, wall: number): void {
+  #found({ founders, voters }: Stage & { kind: 'proposing' }, facts: Facts): void {
     const self = this.#self;
     const known = Math.max(...founders.map(({ copy }) => copy.token));
-    const index = Math.max(Math.floor(wall * 1000), known + TOKEN_MARGIN);
+    const index = Math.max(Math.floor(facts.wall * 1000), known + TOKEN_MARGIN);
     const residences = new Map(voters.map(card => [card.id, residenceOf(card)]));
     self.others.dropQuestions();
-    self.emit({ kind: 'found', founding: { cluster: self.pledge, index, voters: residences } });
+    const founding = { cluster: self.pledge, index, voters: residences };
+    // Only a former guest knows a token and has no state.
+    self.emit({ kind: 'found', founding, hasLostState: known > 0 && facts.copy.index === 0 });
     this.entered();
   }
 }

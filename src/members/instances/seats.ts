@@ -15,8 +15,8 @@ export interface Seat extends Placed, Follower {
   readonly goes: boolean;
 }
 
-export function residenceOf({ address, birth, zone, since }: Card): Residence {
-  return { address, birth, instance: { zone, since } };
+export function residenceOf({ address, birth, zone, since, version }: Card): Residence {
+  return { address, birth, instance: { zone, since, version } };
 }
 
 /** Fills `first` up from the zones, then the hosts, that have the fewest; of equal candidates the earlier one. */

@@ -9,7 +9,14 @@ import { Self } from './self.ts';
 import { nextStep } from './votes.ts';
 
 function settingsOf(id: number): InstanceSettings {
-  const times = { quietMs: 0, patienceMs: 4000, silentMs: 5000, lostAfterMs: 30_000, since: 0 };
+  const times = {
+    quietMs: 0,
+    patienceMs: 4000,
+    silentMs: 5000,
+    lostAfterMs: 30_000,
+    since: 0,
+    version: 1,
+  };
   return {
     ...times,
     id,

@@ -2,6 +2,7 @@
 
 import type { Clock, Timer } from '../../base/clock.ts';
 import { KontikiError, stoppedError } from '../../base/errors.ts';
+import { everybodyOn } from '../../members/address-book.ts';
 import { InstanceCore } from '../../members/instances/core.ts';
 import type {
   Effect,
@@ -11,7 +12,7 @@ import type {
   RestartReason,
 } from '../../members/instances/io.ts';
 import { unreachable } from '../../raft/assert.ts';
-import { NO_NODE } from '../../raft/types.ts';
+import { NO_NODE, type NodeId } from '../../raft/types.ts';
 import { type DriverEvents, NOBODY } from '../../replica/driver/driver-types.ts';
 import { startError } from '../../replica/driver/errors.ts';
 import type {
@@ -27,7 +28,7 @@ import { type LastingDriver, lastingDriver } from './lasting-driver.ts';
 import { lastingMembership } from './lasting-membership.ts';
 import { Life, type LifeParts } from './life.ts';
 import type { Source } from './source.ts';
-import { alarmText, placeText, RESTARTS, rivalText, waitText } from './texts.ts';
+import { alarmText, placeText, RESTARTS, rivalText, STATE_LOST, waitText } from './texts.ts';
 
 export interface InstanceParts extends LifeParts {
   readonly settings: Omit<InstanceSettings, 'address'>;
@@ -99,6 +100,13 @@ export class Instance implements NodeReplica {
     return { ...report, state, error, alarms, waitsFor: this.#waitsFor };
   }
 
+  versions(): ReadonlyMap<NodeId, number> | null {
+    const { newestPage, founded } = this.#life.place;
+    const all = everybodyOn(newestPage);
+    if (founded === 0 || this.#switching !== null || !all.has(this.driver.id)) return null;
+    return new Map([...all].map(([id, { instance }]) => [id, instance?.version ?? 1]));
+  }
+
   /** An instance has no next start to keep them for. */
   keepAnswers(): void {}
 
@@ -140,7 +148,7 @@ export class Instance implements NodeReplica {
 
   #fetchState(): boolean {
     if (this.#core.card.state === 'unwanted') this.#step({ kind: 'needsState' });
-    return this.#life.place.isGuest;
+    return this.#life.place.lacksState;
   }
 
   get #waitsFor(): string | null {
@@ -173,6 +181,7 @@ export class Instance implements NodeReplica {
       case 'restart':
         return this.#restart(effect.reason);
       case 'found':
+        if (effect.hasLostState) this.#parts.alarm(STATE_LOST);
         return this.#found(effect.founding);
       case 'propose':
         return driver.changeMembership(
@@ -295,7 +304,7 @@ export class Instance implements NodeReplica {
     if (reason === 'refused') log('info', text);
     else alarm(text);
     if (leader !== NO_NODE) events.leaderChanged(NO_NODE, term);
-    if (reason === 'yielded') yielded();
+    if (reason === 'yielded' && this.#parts.machine.applied.index !== 0) yielded();
   }
 
   /** The old replica is silent before this returns: the card says already that it has ended. */

@@ -54,6 +54,15 @@ export function lastingDriver(lives: Lives): LastingDriver {
     ready: (...values) => sink.ready(...values),
     failed: error => sink.failed(translated(error)),
   });
+  // A guest goes on writing while its first read waits. localRead() has to work after that read.
+  const readState = (sink: ReadSink, timeoutMs: number | undefined): void => {
+    const until = clock.now() + (timeoutMs ?? requestTimeoutMs);
+    const ready: ReadSink['ready'] = (...values) => {
+      if (place().lacksState) readState(sink, Math.max(1, until - clock.now()));
+      else sink.ready(...values);
+    };
+    current().read({ ...sink, ready }, timeoutMs);
+  };
   return {
     ...rest,
     get leader() {
@@ -78,7 +87,7 @@ export function lastingDriver(lives: Lives): LastingDriver {
     openSession: sink => place().caller.openSession(write(sink)),
     closeSession: (id, sink) => place().caller.closeSession(id, write(sink)),
     read: (sink, timeoutMs) =>
-      carry(sink, timeoutMs, (failed, ms) => current().read({ ...read(sink), failed }, ms)),
+      carry(sink, timeoutMs, (failed, ms) => readState({ ...read(sink), failed }, ms)),
     readTables: (sink, timeoutMs) =>
       carry(sink, timeoutMs, (failed, ms) => place().caller.read({ ...read(sink), failed }, ms)),
     whenApplied: (index, sink) => current().whenApplied(index, read(sink)),

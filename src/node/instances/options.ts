@@ -74,6 +74,7 @@ export function checkInstanceOptions<M extends AnyStateMachine>(options: Instanc
   checkNodeOptions(options, [...OWN, ...shared]);
   checkPlaces(options);
   checkNumbers(options);
+  checkVersion(options.machine);
   const { onYield = () => {} } = options;
   if (typeof onYield !== 'function') throw wrong('onYield', onYield, 'a function');
 }
@@ -104,6 +105,13 @@ function checkPlaces<M extends AnyStateMachine>({
     if (typeof text !== 'string' || text.length > NAME_LENGTH_MAX)
       throw wrong(name, text, 'a short text');
   }
+}
+
+/** Other instances would not read a card with any other version. */
+function checkVersion(machine: AnyStateMachine): void {
+  const version = machine.commandVersion ?? 1;
+  const isWhole = Number.isSafeInteger(version) && version > 0;
+  checkNumber('commandVersion', version, isWhole, 'a whole number from 1');
 }
 
 function checkNumbers<M extends AnyStateMachine>(options: InstanceOptions<M>): void {

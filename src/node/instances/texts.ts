@@ -12,6 +12,10 @@ export const RESTARTS: Readonly<Record<RestartReason, string>> = {
   yielded: 'the cluster yields to another one, and its writes are lost',
 };
 
+export const STATE_LOST =
+  'only guests have outlived the last cluster, so this one begins with an empty state machine and empty maps. ' +
+  'An instance keeps the state from its first read() on.';
+
 export function placeText(
   { cluster, members, guests, config: { voters } }: Page,
   id: number,

@@ -7,7 +7,7 @@ import type { LogIndex, NodeId } from '../../raft/types.ts';
 import { NO_NODE } from '../../raft/types.ts';
 import type { Driver } from '../../replica/driver/driver.ts';
 import { type DriverEvents, NOBODY } from '../../replica/driver/driver-types.ts';
-import type { AnswersFile } from '../../replica/replica.ts';
+import type { AnswersFile, NodeReplica } from '../../replica/replica.ts';
 import { keptAnswers, keptText } from './answers.ts';
 import { Audit, SPAN_COMMANDS_MAX } from './audit.ts';
 import { contentOf, type Note, noteData } from './notes.ts';
@@ -35,6 +35,8 @@ export interface HeraldParts {
 
 type HeraldDriver = Pick<Driver, 'leader' | 'isLeader' | 'report' | 'entryAt' | 'propose'>;
 
+type HeraldReplica = AnswersFile & Pick<NodeReplica, 'versions'>;
+
 export class Herald {
   readonly audit: Audit;
   readonly #parts: HeraldParts;
@@ -42,7 +44,7 @@ export class Herald {
   #machine: TypedMachine<AnyStateMachine> | null = null;
   #timer: Timer | null = null;
   #markedAt = 0;
-  #file: AnswersFile | null = null;
+  #replica: HeraldReplica | null = null;
   /** The audit's count of changes when the file was written, and at the last tick. */
   #keptChanges = 0;
   #seenChanges = 0;
@@ -59,25 +61,29 @@ export class Herald {
   }
 
   /** The driver runs. */
-  begin(driver: HeraldDriver, machine: TypedMachine<AnyStateMachine>, file: AnswersFile): void {
-    this.#file = file;
+  begin(
+    driver: HeraldDriver,
+    machine: TypedMachine<AnyStateMachine>,
+    replica: HeraldReplica,
+  ): void {
+    this.#replica = replica;
     this.#driver = driver;
     this.#machine = machine;
     this.#markedAt = this.#parts.clock.now();
-    this.audit.recall(driver.report().raft.last.index, keptAnswers(file.keptAnswers));
+    this.audit.recall(driver.report().raft.last.index, keptAnswers(replica.keptAnswers));
     this.#wait();
   }
 
   /** Throws VERSION_AHEAD while a member does not know such commands: it would stop at this one. */
   checkVersion(version: number): void {
     if (version === 1 || this.#driver === null) return;
-    const { voters, outgoing, learners } = this.#driver.report().raft.config;
-    const members = [...new Set([...voters, ...outgoing, ...learners])];
-    const behind = members.filter(id => this.#machine!.versionAt(id) < version);
+    const versions = this.#versions(this.#driver);
+    if (versions === null)
+      throw aheadError(version, 'this instance does not know them yet. Await node.ready first.');
+    const behind = [...versions].filter(([, known]) => known < version).map(([id]) => id);
     if (behind.length === 0) return;
-    const text = `the command needs version ${version} of the state machine on all members, and node`;
     const next = `${behind.join(', ')} has not said that it has it. Try again after the update.`;
-    throw new KontikiError('VERSION_AHEAD', 'not-applied', `${text} ${next}`);
+    throw aheadError(version, `node ${next}`);
   }
 
   /** There may be a leader now who takes what this node has to say. */
@@ -94,13 +100,21 @@ export class Herald {
   keep(): void {
     if (this.#driver === null || this.#keptChanges === this.audit.changes) return;
     this.#keptChanges = this.audit.changes;
-    this.#file?.keepAnswers(keptText(this.audit.unconfirmed()));
+    this.#replica?.keepAnswers(keptText(this.audit.unconfirmed()));
   }
 
   stop(): void {
     this.#timer?.cancel();
     this.#timer = null;
     this.#driver = null;
+  }
+
+  #versions(driver: HeraldDriver): ReadonlyMap<NodeId, number> | null {
+    if (this.#replica?.versions !== undefined) return this.#replica.versions();
+    const { voters, outgoing, learners } = driver.report().raft.config;
+    return new Map(
+      [...voters, ...outgoing, ...learners].map(id => [id, this.#machine!.versionAt(id)]),
+    );
   }
 
   #wait(): void {
@@ -130,6 +144,7 @@ export class Herald {
   }
 
   #introduce(): void {
+    if (this.#replica?.versions !== undefined) return;
     const { id: node, version } = this.#parts;
     if (this.#driver === null || this.#driver.leader === NO_NODE) return;
     if (this.#machine!.versionAt(node) !== version) this.#say({ kind: 'version', node, version });
@@ -152,4 +167,9 @@ export class Herald {
     if (content === null || content.note !== null) return `the command at index ${index}`;
     return `the command at index ${index}, ${this.#machine!.describe(content.command)},`;
   }
+}
+
+function aheadError(version: number, why: string): KontikiError {
+  const text = `the command needs version ${version} of the state machine on all members, and ${why}`;
+  return new KontikiError('VERSION_AHEAD', 'not-applied', text);
 }

@@ -62,12 +62,12 @@ export interface MachineSettings {
   readonly audit?: Pick<Audit, 'answered' | 'heard' | 'restored' | 'beginAfter'>;
 }
 
-/** A note that changes what guests keep as well: locks, schedules and versions. */
+/** A note that changes what guests keep as well: locks and schedules. */
 export interface SharedNote extends LogId {
   readonly note: Note;
 }
 
-const SHARED: ReadonlySet<Note['kind']> = new Set(['lock', 'schedule', 'version']);
+const SHARED: ReadonlySet<Note['kind']> = new Set(['lock', 'schedule']);
 /** Followed by a node's id: the version of its state machine. */
 const VERSION_PREFIX = 'versions/';
 const MAPS = 'maps';
@@ -214,7 +214,7 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
   async close(): Promise<void> {}
 
   sharedImage(): Uint8Array {
-    const names = new Map(this.bookkeeping(VERSION_PREFIX));
+    const names = new Map<string, Uint8Array>();
     const locks = this.locks.image();
     if (locks !== null) names.set(LOCKS, encoder.encode([...locks].join('\n')));
     this.schedules.save(names);
@@ -224,8 +224,6 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
   /** Only for a machine that has applied nothing. */
   loadShared(index: LogIndex, image: Uint8Array): void {
     const names = jsonCodec.decode(image) as Map<string, Uint8Array>;
-    this.#names.clear();
-    this.commit(ORIGIN, names);
     this.sharedIndex = index;
     this.locks.load(names);
     this.schedules.load(names);

@@ -7,7 +7,7 @@
 
 import type { Clock, Timer } from '../../../base/clock.ts';
 import { KontikiError, type Outcome, stoppedError } from '../../../base/errors.ts';
-import { NO_NODE, type NodeId } from '../../../raft/types.ts';
+import { type LogIndex, NO_NODE, type NodeId } from '../../../raft/types.ts';
 import type { Driver } from '../../../replica/driver/driver.ts';
 import { LIMITS } from '../../../replica/driver/driver-types.ts';
 import { refusalError } from '../../../replica/driver/errors.ts';
@@ -39,6 +39,8 @@ const TIMER_MS_MAX = 2 ** 31 - 1;
 const NEXT = 'Look at `outcome` before trying again, or use a session, which repeats safely.';
 
 export class GuestCalls {
+  /** The last entry whose result a caller got before the replica had the state. */
+  shownIndex: LogIndex = 0;
   readonly #parts: CallsParts;
   readonly #queue = callerOf(errand => this.#take(errand));
   readonly #all = new Map<string, Pending>();
@@ -57,6 +59,11 @@ export class GuestCalls {
   get caller(): Caller {
     const isDirect = this.#parts.hasState() && this.#unsent.size + this.#sent.size === 0;
     return isDirect || this.#hasStopped ? this.#parts.driver : this.#queue;
+  }
+
+  get pending(): { readonly proposals: number; readonly reads: number } {
+    const reads = [...this.#all.values()].filter(({ request }) => request.do === 'read').length;
+    return { proposals: this.#all.size - reads, reads };
   }
 
   /** Called whenever the leader, its link, the tables or the state may have changed. */
@@ -148,8 +155,10 @@ export class GuestCalls {
     if (hasState()) {
       this.#answered.delete(call);
       driver.whenApplied(Math.max(index, sharedIndex), { ready, failed() {} });
-    } else if (guest.index >= sharedIndex) ready();
-    else this.#answered.set(call, answer);
+    } else if (guest.index >= sharedIndex) {
+      this.shownIndex = Math.max(this.shownIndex, index);
+      ready();
+    } else this.#answered.set(call, answer);
   }
 
   #expire(call: Pending): void {

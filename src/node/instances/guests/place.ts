@@ -70,6 +70,11 @@ export class Place {
     return this.#guest.isServed;
   }
 
+  /** The first snapshot may be older than the guest's own writes, and than the locks that it holds. */
+  get lacksState(): boolean {
+    return this.replica.driver.appliedIndex < Math.max(this.#guest.index, this.#calls.shownIndex);
+  }
+
   /** Its read() waits for the tables of locks and schedules; on a guest not for the rest of the state. */
   get caller(): Caller {
     return this.#calls.caller;
@@ -96,9 +101,9 @@ export class Place {
     return this.#newerOf(this.replica.membership.newestPage());
   }
 
-  /** Guests count as learners: any of them may become one, so a new version of commands has to wait for them. */
+  /** Guests count as learners: any of them may become one. */
   report(): NodeReport {
-    const report = this.replica.report();
+    const report = this.#withCalls(this.replica.report());
     const { page, leader, term: currentTerm } = this;
     const { config } = page.index > report.raft.configIndex ? page : report.raft;
     const learners = [...new Set([...config.learners, ...page.guests.keys()])];
@@ -111,6 +116,12 @@ export class Place {
     this.reception.tick();
     this.#guest.sayHere();
     this.#advance();
+  }
+
+  #withCalls(report: NodeReport): NodeReport {
+    const { proposals, reads } = this.#calls.pending;
+    const pendingProposals = report.pendingProposals + proposals;
+    return { ...report, pendingProposals, pendingReads: report.pendingReads + reads };
   }
 
   /** A former guest knows a later page than its log while it catches up. */

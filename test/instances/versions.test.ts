@@ -1,0 +1,56 @@
+import { expect, test } from 'vitest';
+import { type Node, Service, Sum } from './virtual-service.ts';
+
+const THREE = { voters: 3 } as const;
+const AHEAD = { code: 'VERSION_AHEAD', outcome: 'not-applied' };
+const updated = () => ({
+  ...THREE,
+  machine: Object.assign(new Sum(), { commandVersion: 2, versionOf: () => 2 }),
+});
+
+async function startUpdated(service: Service): Promise<Node> {
+  const nodes = await service.done(Promise.all([1, 2, 3, 4].map(() => service.open(updated()))));
+  await service.done(Promise.all(nodes.map(({ ready }) => ready)));
+  await service.clock.advance(500);
+  return nodes[0]!;
+}
+
+test('a new command that is proposed before its instance has entered spares the old release', async () => {
+  const service = new Service();
+  const old = await service.start(4, THREE);
+  const early = service.open(updated()).then(node => node.propose(1));
+  const answer = await service.done(early.catch(error => error));
+  await service.clock.advance(1000);
+  expect(old.filter(node => node.health().isLive).length).toBe(4);
+  expect(answer).toMatchObject(AHEAD);
+});
+
+test('new commands go on while an instance of the same release enters', async () => {
+  const service = new Service();
+  service.delayMs = 10;
+  const node = await startUpdated(service);
+  const first = service.open(updated()).then(guest => guest.ready.then(() => guest.propose(1)));
+  await service.clock.until(() => node.instances.length === 5);
+  expect((await service.done(Promise.all([first, node.propose(1)]))).sort()).toEqual([1, 2]);
+});
+
+test('a new version of commands waits for the last old guest', async () => {
+  const service = new Service();
+  const keepers = await service.start(4, THREE);
+  const [old] = await service.start(1, THREE);
+  const node = await startUpdated(service);
+  await service.done(Promise.all(keepers.map(keeper => keeper.close())));
+  expect(node.instances).toContainEqual(expect.objectContaining({ id: old.id, isGuest: true }));
+  await expect(node.propose(1)).rejects.toThrow(`${old.id}`);
+  await service.done(old.close());
+  await service.clock.advance(500);
+  expect(await service.done(node.propose(1))).toBe(1);
+});
+
+test('an older release that could not inherit the state is never ready', async () => {
+  const service = new Service();
+  const node = await startUpdated(service);
+  await service.done(node.propose(1));
+  const old = await service.done(service.open(THREE));
+  await expect(service.done(old.ready)).rejects.toThrow('version 2');
+});

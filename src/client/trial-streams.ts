@@ -7,6 +7,7 @@ const TRIAL_MS_MIN = 500;
 const TRIAL_MS_MAX = 30_000;
 
 export class TrialStreams {
+  readonly #all = new WeakSet<WatchStream>();
   readonly #unanswered = new WeakSet<WatchStream>();
   /** Doubles with each trial, because a slow server may send the large message only after a trial has ended. */
   readonly #trialMs = new WeakMap<Subscriber, number>();
@@ -16,7 +17,12 @@ export class TrialStreams {
     this.#giveBack = giveBack;
   }
 
+  has(stream: WatchStream): boolean {
+    return this.#all.has(stream);
+  }
+
   add(stream: WatchStream): void {
+    this.#all.add(stream);
     this.#unanswered.add(stream);
   }
 

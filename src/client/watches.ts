@@ -30,6 +30,8 @@ export class Watches implements WatchHost {
   readonly #waiting = new Set<Subscriber>();
   readonly #signIns = new WeakMap<Subscriber, number>();
   readonly #trials = new TrialStreams(subscriber => this.add(subscriber));
+  /** Waiting watches that get a trial stream for each group. Mixed with others, their search would begin anew. */
+  readonly #apart: (readonly Subscriber[])[] = [];
   /** Takes new watches. A stream whose token has ended takes none, but keeps those that it has. */
   #current: WatchStream | null = null;
   #sharesStreams = true;
@@ -76,8 +78,21 @@ export class Watches implements WatchHost {
   #place(): void {
     if (this.#retry !== null || this.#isSigningIn || this.#waiting.size === 0) return;
     if (this.#connector.needsSignIn()) return void this.#signIn();
-    for (const subscriber of [...this.#waiting]) {
-      this.#waiting.delete(subscriber);
+    for (const group of this.#apart.splice(0)) this.#placeOnTrial(group);
+    this.#placeOnCurrent([...this.#waiting]);
+  }
+
+  #placeOnTrial(group: readonly Subscriber[]): void {
+    const shared = this.#current;
+    this.#current = null;
+    this.#placeOnCurrent(group);
+    if (this.#current !== null) this.#trials.add(this.#current);
+    this.#current = shared;
+  }
+
+  #placeOnCurrent(subscribers: readonly Subscriber[]): void {
+    for (const subscriber of subscribers) {
+      if (!this.#waiting.delete(subscriber)) continue;
       if (this.#current?.isOver !== false || !this.#sharesStreams) this.#current = this.#open();
       this.#places.set(subscriber, this.#current);
       this.#current.add(subscriber);
@@ -121,20 +136,17 @@ export class Watches implements WatchHost {
       return;
     }
     if (isTooLarge(error) && !stream.isSingle) return this.#split(stream.subscribers);
+    if (this.#trials.has(stream)) this.#apart.push(stream.subscribers);
     if (mayPass(error)) stream.open.leave();
     this.#failed(stream.subscribers, error);
   }
 
   /** A message that is too large ends its stream and names no watch. Halving finds that watch with few streams. */
   #split(subscribers: readonly Subscriber[]): void {
-    const shared = this.#current;
     const middle = subscribers.length >> 1;
-    for (const half of [subscribers.slice(0, middle), subscribers.slice(middle)]) {
-      this.#current = null;
-      for (const subscriber of half) this.add(subscriber);
-      if (this.#current !== null) this.#trials.add(this.#current);
-    }
-    this.#current = shared;
+    this.#apart.push(subscribers.slice(0, middle), subscribers.slice(middle));
+    for (const subscriber of subscribers) this.#enqueue(subscriber);
+    this.#place();
   }
 
   #failed(subscribers: readonly Subscriber[], error: ClientError): void {

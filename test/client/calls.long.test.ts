@@ -230,8 +230,11 @@ describe.each(SERVERS)('%s', name => {
       endpoints: [proxy.endpoint],
       channel,
       deadlineMs: 60_000,
+      // At its limit of streams the proxy may reset a put, whose outcome is then unknown.
+      repeat: 'always',
     });
-    const [large, ...others] = numbers(32).map(i => client.watch(i === 0 ? 'wide' : 'slim'));
+    // Eight halvings take more streams than the proxy lets pass without refusing one.
+    const [large, ...others] = numbers(256).map(i => client.watch(i === 0 ? 'wide' : 'slim'));
     await Promise.all([large!, ...others].map(watch => watch.ready));
     await client.put('wide', new Uint8Array(20_000));
     await expect(large!.next()).rejects.toThrow('larger than max');

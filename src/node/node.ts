@@ -33,8 +33,10 @@ import type {
   ReplicaEvents,
 } from '../replica/replica.ts';
 import { type Change, ChangeStream } from './calls/changes.ts';
+import { watchOnceFetched } from './calls/guest-watch.ts';
 import { SessionClient, type SessionOptions } from './calls/session-client.ts';
 import { encodeCommand, giveTo, TypedDriver, timeTeller } from './calls/typed-driver.ts';
+import { versionGate } from './calls/version-gate.ts';
 import { Herald } from './machine/herald.ts';
 import {
   commandData,
@@ -266,11 +268,13 @@ export class KontikiNode<M extends AnyStateMachine> {
     const encode = (value: unknown) => encodeCommand(value, jsonCodec);
     const read = <R>(query: () => R, options: CallOptions) => this.read(query, options);
     const store = logMap({ ...host, encode, read, warn: this.#warn }, name);
-    const watch: typeof store.watch = signal => {
-      this.#replica.guest?.fetchState();
-      return store.watch(signal);
-    };
-    return new SharedMap<T>({ ...store, watch }, name);
+    const { guest } = this.#replica;
+    if (guest === undefined) return new SharedMap<T>(store, name);
+    const isFetching = () => this.#end === null && guest.fetchState();
+    return new SharedMap<T>(
+      { ...store, watch: watchOnceFetched(store, this.#clock, isFetching) },
+      name,
+    );
   }
 
   /**
@@ -311,8 +315,11 @@ export class KontikiNode<M extends AnyStateMachine> {
 
   /** A client identity whose commands are applied exactly once, however often they are repeated. */
   session(options: SessionOptions = {}): SessionClient<CommandOf<M>, ResultOf<M>> {
-    const encode = (command: CommandOf<M>) => this.encode(command);
-    return new SessionClient(this.commands, this.#clock, encode, options);
+    const isGated = this.#replica.versions !== undefined;
+    const target = isGated ? versionGate(this.commands, this.#herald, this.#clock) : this.commands;
+    const encode = (command: CommandOf<M>) =>
+      isGated ? this.#dataOf(command, this.#versionOf(command)) : this.encode(command);
+    return new SessionClient(target, this.#clock, encode, options);
   }
 
   /** The commands that this node applies from now on, without refused ones, until it ends or throws READER_TOO_SLOW. */
@@ -416,8 +423,16 @@ export class KontikiNode<M extends AnyStateMachine> {
 
   /** The command as it stands in the log. Throws a KontikiError for one that can't be taken now. */
   encode(command: CommandOf<M>): Uint8Array {
-    const version = this.#machine.user.versionOf?.(command) ?? 1;
+    const version = this.#versionOf(command);
     this.#herald.checkVersion(version);
+    return this.#dataOf(command, version);
+  }
+
+  #versionOf(command: CommandOf<M>): number {
+    return this.#machine.user.versionOf?.(command) ?? 1;
+  }
+
+  #dataOf(command: CommandOf<M>, version: number): Uint8Array {
     return commandData(encodeCommand(command, this.#command), version);
   }
 
@@ -467,9 +482,10 @@ export class KontikiNode<M extends AnyStateMachine> {
 
   #publish(commands: readonly Entry[], replies: readonly unknown[]): void {
     if (this.#streams.size === 0) return;
+    const shownIndex = this.#replica.guest?.shownIndex() ?? 0;
     for (let i = 0; i < commands.length; i++) {
       const reply = replies[i] as Uint8Array;
-      if (!tookEffect(reply)) continue;
+      if (!tookEffect(reply) || commands[i]!.index <= shownIndex) continue;
       // Decoded for each: readers may change what they get.
       for (const stream of [...this.#streams]) this.#push(stream, commands[i]!, reply);
     }

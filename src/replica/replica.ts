@@ -77,6 +77,8 @@ export interface NodeMembership {
 export interface GuestAccess {
   /** From now on the instance keeps the state. Returns whether it is a guest, or behind what it saw as one. */
   fetchState(): boolean;
+  /** The last entry whose effect it saw as a guest; 0 for none. */
+  shownIndex(): LogIndex;
   /** As the driver's, but it waits only for the tables of locks and schedules. */
   readonly read: Driver['read'];
 }

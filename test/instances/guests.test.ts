@@ -163,3 +163,55 @@ test('onYield() does not get the empty machine of a guest', async () => {
   await service.clock.until(() => older.instances.length === 6);
   expect(new Set(states)).toEqual(new Set([7]));
 });
+
+/** Stops between the guest's first snapshot and the log behind it. */
+async function fetchSnapshot(service: Service, guest: Node): Promise<void> {
+  service.delayMs = 5;
+  expect(() => guest.localRead(() => 0)).toThrow('fetching');
+  while (guest.driver.appliedIndex === 0) await service.clock.advance(1);
+}
+
+test('the watch of a guest replays nothing that it has deleted', async () => {
+  const { service, guest } = await withGuest();
+  const map = guest.map('m');
+  await service.done(Promise.all([map.set('a', 1), map.delete('a'), map.set('b', 2)]));
+  service.delayMs = 5;
+  expect((await service.done(map.watch().next())).value).toEqual({ key: 'b', value: 2 });
+});
+
+test('a watch that waits for the state ends with its signal, and with its instance', async () => {
+  const { service, guest } = await withGuest();
+  service.network.isolate(guest.id);
+  const stop = new AbortController();
+  const aborted = guest.map('m').watch({ signal: stop.signal }).next();
+  const killed = guest.map('m').watch().next();
+  stop.abort();
+  expect((await service.done(aborted)).done).toBe(true);
+  await service.done(guest.kill());
+  expect((await service.done(killed)).done).toBe(true);
+});
+
+test('changes() of a former guest begins behind its own writes', async () => {
+  const { service, guest } = await withGuest();
+  await service.done(guest.propose(1));
+  await fetchSnapshot(service, guest);
+  const changes = guest.changes();
+  await service.done(guest.propose(2));
+  expect((await changes.next()).value).toMatchObject({ command: 2 });
+});
+
+test('a founder that had fetched only a part of the state says so', async () => {
+  const service = new Service();
+  const errors: string[] = [];
+  const keepers = await service.start(4, THREE);
+  const [guest] = await service.start(1, {
+    ...THREE,
+    logger: { error: (text: string) => errors.push(text) },
+  });
+  await service.done(guest.propose(7));
+  await fetchSnapshot(service, guest);
+  await service.done(Promise.all(keepers.map(node => node.kill())));
+  await service.start(2, THREE);
+  expect(await service.done(guest.read(({ value }) => value))).toBe(0);
+  expect(errors.filter(text => text.includes('all writes may be lost'))).toHaveLength(1);
+});

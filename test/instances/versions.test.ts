@@ -54,3 +54,20 @@ test('an older release that could not inherit the state is never ready', async (
   const old = await service.done(service.open(THREE));
   await expect(service.done(old.ready)).rejects.toThrow('version 2');
 });
+
+test.each([
+  ['the same release', updated, 1],
+  ['an older release', () => THREE, 'VERSION_AHEAD'],
+])('a session waits for the versions of the next cluster: %s', async (_, options, expected) => {
+  const service = new Service();
+  const nodes = await service.done(Promise.all([1, 2, 3].map(() => service.open(updated()))));
+  await service.done(Promise.all(nodes.map(({ ready }) => ready)));
+  const session = nodes[0]!.session();
+  await service.done(Promise.all(nodes.slice(1).map(node => node.kill())));
+  await service.clock.until(() => nodes[0]!.cluster === 0);
+  const answer = session.propose(1, { trace: { traceparent: 't' } }).catch(error => error.code);
+  const next = await service.done(Promise.all([1, 2].map(() => service.open(options()))));
+  expect(await service.done(answer)).toBe(expected);
+  await service.clock.advance(1000);
+  expect(next.map(node => node.health().isReady)).toEqual([true, true]);
+});

@@ -28,7 +28,15 @@ import { type LastingDriver, lastingDriver } from './lasting-driver.ts';
 import { lastingMembership } from './lasting-membership.ts';
 import { Life, type LifeParts } from './life.ts';
 import type { Source } from './source.ts';
-import { alarmText, placeText, RESTARTS, rivalText, STATE_LOST, waitText } from './texts.ts';
+import {
+  alarmText,
+  placeText,
+  RESTARTS,
+  rivalText,
+  STATE_LOST,
+  STATE_PARTIAL,
+  waitText,
+} from './texts.ts';
 
 export interface InstanceParts extends LifeParts {
   readonly settings: Omit<InstanceSettings, 'address'>;
@@ -60,6 +68,8 @@ export class Instance implements NodeReplica {
   #next: { readonly at: number; readonly timer: Timer } | null = null;
   #remindAt: number;
   #toldPlace = '';
+  /** Whether it left its last cluster with less state than it had seen as a guest. */
+  #lackedState = false;
   #end: { readonly error: KontikiError | null } | null = null;
   #settleReady!: { resolve(): void; reject(error: KontikiError): void };
   #closed!: (error: KontikiError | null) => void;
@@ -77,7 +87,11 @@ export class Instance implements NodeReplica {
       () => this.#waitsFor,
     );
     this.driver = this.#createDriver();
-    this.guest = { read: this.driver.readTables, fetchState: () => this.#fetchState() };
+    this.guest = {
+      read: this.driver.readTables,
+      fetchState: () => this.#fetchState(),
+      shownIndex: () => this.#life.place.shownIndex,
+    };
   }
 
   async start(): Promise<void> {
@@ -182,6 +196,7 @@ export class Instance implements NodeReplica {
         return this.#restart(effect.reason);
       case 'found':
         if (effect.hasLostState) this.#parts.alarm(STATE_LOST);
+        else if (this.#lackedState) this.#parts.alarm(STATE_PARTIAL);
         return this.#found(effect.founding);
       case 'propose':
         return driver.changeMembership(
@@ -298,6 +313,8 @@ export class Instance implements NodeReplica {
   #restart(reason: RestartReason): void {
     const { events, log, alarm, yielded } = this.#parts;
     const { leader, term } = this.driver;
+    const { founded, lacksState } = this.#life.place;
+    if (founded !== 0) this.#lackedState = lacksState;
     this.#switchLife(null);
     events.displaced?.(`has ended, for ${RESTARTS[reason]}`);
     const text = `${RESTARTS[reason]}. This instance gives up its locks, and seeks a new place.`;

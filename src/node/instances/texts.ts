@@ -16,6 +16,10 @@ export const STATE_LOST =
   'only guests have outlived the last cluster, so this one begins with an empty state machine and empty maps. ' +
   'An instance keeps the state from its first read() on.';
 
+export const STATE_PARTIAL =
+  'the last cluster ended while this instance was fetching the state, and no survivor has more of it. ' +
+  'This cluster begins with an old or empty state machine and maps: all writes may be lost.';
+
 export function placeText(
   { cluster, members, guests, config: { voters } }: Page,
   id: number,

@@ -74,12 +74,20 @@ export class Herald {
     this.#wait();
   }
 
+  /** True while an instance is in no cluster. */
+  get lacksVersions(): boolean {
+    return this.#replica?.versions?.() === null;
+  }
+
   /** Throws VERSION_AHEAD while a member does not know such commands: it would stop at this one. */
   checkVersion(version: number): void {
     if (version === 1 || this.#driver === null) return;
     const versions = this.#versions(this.#driver);
     if (versions === null)
-      throw aheadError(version, 'this instance does not know them yet. Await node.ready first.');
+      throw aheadError(
+        version,
+        'this instance is in no cluster now. Use a session, which waits for one.',
+      );
     const behind = [...versions].filter(([, known]) => known < version).map(([id]) => id);
     if (behind.length === 0) return;
     const next = `${behind.join(', ')} has not said that it has it. Try again after the update.`;

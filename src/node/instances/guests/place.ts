@@ -72,7 +72,11 @@ export class Place {
 
   /** The first snapshot may be older than the guest's own writes, and than the locks that it holds. */
   get lacksState(): boolean {
-    return this.replica.driver.appliedIndex < Math.max(this.#guest.index, this.#calls.shownIndex);
+    return this.replica.driver.appliedIndex < this.shownIndex;
+  }
+
+  get shownIndex(): LogIndex {
+    return Math.max(this.#guest.index, this.#calls.shownIndex);
   }
 
   /** Its read() waits for the tables of locks and schedules; on a guest not for the rest of the state. */

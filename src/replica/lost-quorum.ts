@@ -196,7 +196,7 @@ function write(parts: AloneParts, state: PersistentState): Promise<void> {
   const last = lastOf(state);
   const term = Math.max(state.hardState.currentTerm, last.term) + 1;
   // A member that comes back with an empty directory gets its former place.
-  const wishes = new Map<NodeId, Wish>();
+  const wishes = stillAwaited(parts);
   for (const other of new Set([...voters, ...outgoing, ...learners])) {
     const votes = !learners.includes(other);
     const [address = ''] = placesOf(other, parts);
@@ -220,6 +220,17 @@ function write(parts: AloneParts, state: PersistentState): Promise<void> {
     });
     store.flush();
   });
+}
+
+/** Members that an earlier recovery left behind. The new cluster keeps asking them, or it would not notice a cluster of theirs. */
+function stillAwaited({ page, settings, store }: AloneParts): Map<NodeId, Wish> {
+  const awaited = new Map<NodeId, Wish>();
+  if (page.origin === null) return awaited;
+  for (const [id, wish] of page.wishes) {
+    if (id !== store.identity.nodeId)
+      awaited.set(id, { ...wish, address: settings?.get(id) ?? wish.address, birth: 0 });
+  }
+  return awaited;
 }
 
 function wentOn(address: string): KontikiError {

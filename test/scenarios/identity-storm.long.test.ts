@@ -4,7 +4,10 @@ import { expect, test } from 'vitest';
 import { liveThrough } from '../support/identity-storm.ts';
 import { seedsIn } from '../support/storm-seeds.ts';
 
-const SEEDS = seedsIn(process.env['IDENTITY_SEEDS'] ?? '8');
+const RANGE = process.env['IDENTITY_SEEDS'];
+/** See test/BUGS.md. */
+const KEPT = [434];
+const SEEDS = RANGE === undefined ? [...seedsIn('8'), ...KEPT] : seedsIn(RANGE);
 
 test.each([3, 5])(
   '%i machines that are wiped, moved and cut off lose nothing and come together',

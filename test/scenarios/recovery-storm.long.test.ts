@@ -4,7 +4,10 @@ import { expect, test } from 'vitest';
 import { recoverAtRandom } from '../support/recovery-storm.ts';
 import { seedsIn } from '../support/storm-seeds.ts';
 
-const SEEDS = seedsIn(process.env['RECOVERY_SEEDS'] ?? '4');
+const RANGE = process.env['RECOVERY_SEEDS'];
+/** See test/BUGS.md. */
+const KEPT = [377, 1002];
+const SEEDS = RANGE === undefined ? [...seedsIn('4'), ...KEPT] : seedsIn(RANGE);
 
 test.each([3, 5])(
   'whatever is recovered of %i members, in whatever order: who waits says why, and clusters beside each other say so',

@@ -67,8 +67,11 @@ export type MemberCalls = Pick<Members, 'list' | 'add' | 'replace' | 'remove' | 
 
 export class Members {
   readonly #host: MembersHost;
+  readonly #isReplaced: (id: NodeId) => boolean;
 
-  constructor(host: MembersHost) {
+  /** @param isReplaced whether the configuration that this node has reached means an earlier replica by that id. */
+  constructor(host: MembersHost, isReplaced: (id: NodeId) => boolean = () => false) {
+    this.#isReplaced = isReplaced;
     this.#host = host;
   }
 
@@ -78,6 +81,7 @@ export class Members {
     const all = new Map([...wishes, ...members]);
     return [...all]
       .map(([id, { address }]) => {
+        if (this.#isReplaced(id)) return { id, address, votes: false, isComing: true };
         return { id, address, votes: config.voters.includes(id), isComing: wishes.has(id) };
       })
       .sort((a, b) => a.id - b.id);

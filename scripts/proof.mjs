@@ -46,7 +46,9 @@ const PARTS = {
     tsx('clients.ts', client, '--seconds', LENGTH.clientSeconds),
   ),
   differential: [
-    tsx('differential.ts', '--seeds', '1-200'),
+    ...['1-129', '131-200'].map(range => tsx('differential.ts', '--seeds', range)),
+    // In this seed etcd 3.4 leaves out a deletion at the revision where a watch starts. The newest etcd tells of it.
+    tsx('differential.ts', '--seeds', '130', '--etcd', 'newest'),
     tsx('differential.ts', '--access', '--etcd', 'newest'),
   ],
   installs: [[...vitest('test/install.long.test.ts'), { KONTIKI_INSTALLERS: 'pnpm@10,yarn@1' }]],

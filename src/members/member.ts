@@ -34,6 +34,8 @@ export class Member {
   readonly #addresses: LastAddresses;
   /** The newest introduction of a peer that does not know this replica. */
   #unknownTo: Introduction | null = null;
+  /** The cluster that this node has entered was replaced by a recovered one before it sent any log. */
+  #leftBehind: Wait | null = null;
   /** The founder ticks at this pace until it has called the first election. Null afterwards, and on other nodes. */
   #founderTickMs: number | null;
 
@@ -76,6 +78,7 @@ export class Member {
   waitsFor(leader: NodeId, now: number): Wait | null {
     const { wait } = this.recovered;
     if (wait !== null || leader !== NO_NODE) return wait;
+    if (this.#leftBehind !== null && this.#node.book.newest.cluster === 0) return this.#leftBehind;
     return this.#waitToBeAdded() ?? this.newcomers.wipedQuorum(this.#node.book.newest, now);
   }
 
@@ -135,8 +138,16 @@ export class Member {
       this.enter(theirs);
       return this.dial();
     }
+    if (this.#isSourceOfRecovery(theirs))
+      this.#leftBehind = { code: 'replaced', source: peer, toldBy: peer, isOnDisk: true };
     this.recovered.metOtherCluster(peer, theirs);
     this.recovered.decide(this.cluster);
+  }
+
+  /** A node without a log knows its cluster's members only from the introduction by which it entered. */
+  #isSourceOfRecovery({ birth, origin }: Introduction): boolean {
+    const members = this.reports.newest?.members ?? [];
+    return origin?.birth === birth && members.some(member => member.birth === birth);
   }
 
   /** A new member of a recovered cluster was restarted while its log had only the books of the old one. */

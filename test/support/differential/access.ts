@@ -14,7 +14,9 @@ const NAMES = ['a', 'a', 'b', 'b', 'root', ''];
 const OWN = /^(cluster_id|member_id|raft.*|dbSize.*|hash|token|TTL|blob|.*URLs|storageVersion)$/;
 
 function comparable(answer: Json): Json {
-  const text = JSON.stringify(answer, (name, value) =>
+  // Kontiki's empty store has the hash 0, and JSON leaves out a field that is 0.
+  const isEmpty = answer?.header?.revision === '1';
+  const text = JSON.stringify(isEmpty ? { hash: 0, ...answer } : answer, (name, value) =>
     OWN.test(name) || /^(\d{15,}|3\.\d.*)$/.test(value) ? typeof value : value,
   );
   return JSON.parse(text, (name, value) =>

@@ -114,6 +114,12 @@ export class SnapshotMaker {
 
   /** Whether a follower can go on from this snapshot: the log here continues where it ends. */
   isUseful(meta: SnapshotMeta): boolean {
+    // A file beyond this node's state may hold entries that a majority has forgotten. No mark can tell yet.
+    const reached = Math.max(this.#machine.applied.index, this.#host.compactedIndex());
+    return meta.last.index <= reached && this.#isWorthKeeping(meta);
+  }
+
+  #isWorthKeeping(meta: SnapshotMeta): boolean {
     const { last } = meta;
     if (this.#applier.lacksState || this.#isOfOtherHistory(meta)) return false;
     return last.index >= this.#host.compactedIndex() && last.index !== this.#damagedIndex;
@@ -183,7 +189,7 @@ export class SnapshotMaker {
     // A received file may be newer than the one that the log stands on.
     if (this.#standsOnFile && newest?.last.index !== this.#lastIndex) return;
     if (this.#standsOnFile && this.#isOfOtherHistory(newest!)) return;
-    const stays = newest !== null && (this.#standsOnFile || this.isUseful(newest));
+    const stays = newest !== null && (this.#standsOnFile || this.#isWorthKeeping(newest));
     await this.#store.removeSnapshotsExcept(stays ? newest.last : null);
   }
 

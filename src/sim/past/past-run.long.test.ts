@@ -34,3 +34,7 @@ test('a snapshot file of the other history is not taken for the own one, twice a
   expect(first.violation).toBe(null);
   expect(second.hash).toBe(first.hash);
 }, 60_000);
+
+test('a leader sends no snapshot file that reaches beyond its own log', async () => {
+  expect((await simulate({ seed: 4963, plan })).violation).toBe(null);
+}, 60_000);

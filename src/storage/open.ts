@@ -142,7 +142,7 @@ async function claimDirectory({
   adopts = 'nothing',
 }: OpenLogStore): Promise<StoredIdentity> {
   const names = await disk.list('');
-  const known = await readIdentity(disk, names);
+  const known = await ownerOf(disk, names);
   if (known !== null) checkIdentity(disk, known, identity, adopts);
   const stored = known === null ? null : { ...withBirth(known), heir: await readHeir(disk, names) };
   // Once a log has begun, the first identity and the directories beside it are durable. Before that, a
@@ -154,7 +154,7 @@ async function claimDirectory({
   await disk.syncDir('');
   if (stored !== null) return stored;
   // Only a directory without any log is new. A log without an identity was tampered with.
-  if ((await disk.list(LOG_DIR)).some(name => !name.startsWith(LOCK))) {
+  if (await hasLog(disk)) {
     throw new StorageError(
       'CORRUPT',
       `${disk.describe('')} has a log, but its identity file is missing. Restore the file, or ` +
@@ -164,6 +164,17 @@ async function claimDirectory({
   const fresh = { ...identity, begun: false };
   await writeIdentity(disk, fresh);
   return fresh;
+}
+
+/** A refused recovery leaves an identity without a cluster's id in an empty directory. It binds no node. */
+async function ownerOf(disk: Disk, names: readonly string[]): Promise<StoredIdentity | null> {
+  const known = await readIdentity(disk, names);
+  if (known === null || known.clusterId !== 0 || known.begun) return known;
+  return names.includes(LOG_DIR) && (await hasLog(disk)) ? known : null;
+}
+
+async function hasLog(disk: Disk): Promise<boolean> {
+  return (await disk.list(LOG_DIR)).some(name => !name.startsWith(LOCK));
 }
 
 function withBirth(known: StoredIdentity): StoredIdentity {

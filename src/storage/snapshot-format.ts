@@ -183,7 +183,9 @@ export class SnapshotParser {
     const version = reader.varint();
     if (version > VERSION) throw new NewerSnapshot(version, part.subarray(-reader.remaining));
     const clusterId = reader.varint();
-    if (clusterId !== this.#clusterId) throw new WireError(`snapshot of cluster ${clusterId}`);
+    // A member whose log was begun without a cluster's id has 0, which its links accept as well.
+    const isForeign = clusterId !== this.#clusterId && clusterId !== 0 && this.#clusterId !== 0;
+    if (isForeign) throw new WireError(`snapshot of cluster ${clusterId}`);
     this.#meta = decodeSnapshotMeta(reader);
     reader.finish();
     this.#validBytes = this.#offset;

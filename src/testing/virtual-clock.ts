@@ -13,6 +13,8 @@ interface Waiting {
 const endOfRealTurn = setImmediate;
 
 export class VirtualClock implements Clock {
+  /** settle() ends after so many turns without work. Real I/O and messages between threads need more than one. */
+  protected readonly quietTurns: number = 3;
   #now: number;
   #suspendedMs = 0;
   #order = 0;
@@ -60,7 +62,7 @@ export class VirtualClock implements Clock {
 
   /** Runs turns, and what they lead to, until all is quiet. Time stands still. */
   async settle(): Promise<void> {
-    for (let quiet = 0, turns = 0; quiet < 3; quiet++) {
+    for (let quiet = 0, turns = 0; quiet < this.quietTurns; quiet++) {
       await new Promise<void>(this.#afterPromises);
       const due = this.#turns;
       this.#turns = [];

@@ -6,7 +6,7 @@ import { seedsIn } from '../support/storm-seeds.ts';
 
 const RANGE = process.env['RECOVERY_SEEDS'];
 /** See test/BUGS.md. */
-const KEPT = [377, 1002, 1173];
+const KEPT = [377, 1002, 1173, 1310];
 const SEEDS = RANGE === undefined ? [...seedsIn('4'), ...KEPT] : seedsIn(RANGE);
 
 test.each([3, 5])(
@@ -16,9 +16,9 @@ test.each([3, 5])(
     for (const seed of SEEDS) {
       // A storm never lets the event loop turn, which the test runner needs.
       await new Promise(setImmediate);
-      const { diary, silent, unexplained } = await recoverAtRandom(seed, size);
+      const { diary, silent, unexplained, behind } = await recoverAtRandom(seed, size);
       const story = `seed ${seed}\n${diary.join('\n')}`;
-      expect([silent, unexplained], story).toEqual([[], []]);
+      expect([silent, unexplained, behind], story).toEqual([[], [], []]);
     }
   },
 );

@@ -20,6 +20,8 @@ export interface Aftermath {
   readonly silent: readonly (readonly NodeId[])[];
   /** Nodes that follow nobody, and don't say why. */
   readonly unexplained: readonly NodeId[];
+  /** Nodes that follow a leader, and can't answer a read. */
+  readonly behind: readonly NodeId[];
 }
 
 export async function recoverAtRandom(seed: number, size: number): Promise<Aftermath> {
@@ -73,9 +75,16 @@ class People {
     );
     const lost = [...nodes.values()].filter(({ leader }) => leader === 0);
     const unexplained = lost.filter(node => node.report().waitsFor === null).map(({ id }) => id);
+    const behind = await this.#behind(led.map(({ id }) => id));
     await this.#cluster.close();
     const silent = clusters.length > 1 ? clusters.filter(members => !members.some(warns)) : [];
-    return { diary: this.#diary, silent, unexplained };
+    return { diary: this.#diary, silent, unexplained, behind };
+  }
+
+  async #behind(ids: readonly NodeId[]): Promise<NodeId[]> {
+    const reads = ids.map(id => this.#cluster.node(id).read(({ value }) => value));
+    const answers = await this.#cluster.run(Promise.allSettled(reads));
+    return ids.filter((_, i) => answers[i]!.status === 'rejected');
   }
 
   async #stop(ids: readonly NodeId[]): Promise<void> {

@@ -10,7 +10,11 @@ export function seedsIn(range: string): number[] {
   return Array.from({ length }, (_, i) => Number(first) + i);
 }
 
+class StormClock extends VirtualClock {
+  protected override readonly quietTurns = 1;
+}
+
 /** For nodes without real I/O. A tick that a promise asks for comes when all promises have run. */
 export function stormClock(): VirtualClock {
-  return new VirtualClock(0, run => void Promise.resolve().then(() => process.nextTick(run)));
+  return new StormClock(0, run => void Promise.resolve().then(() => process.nextTick(run)));
 }

@@ -2,7 +2,6 @@
 // when both sides have agreed.
 
 import type { Socket } from 'node:net';
-import { performance } from 'node:perf_hooks';
 import { createServer, type Server, type TLSSocket, type TlsOptions } from 'node:tls';
 import type { Credentials } from './credentials.ts';
 import { tlsProblem } from './problems.ts';

@@ -1,7 +1,6 @@
 // What is made of files that an operator replaces while the process runs: certificates, keys, secrets.
 
 import { readFileSync } from 'node:fs';
-import { performance } from 'node:perf_hooks';
 
 /** A file can't be used; the message names it. */
 export class TlsFileError extends Error {

@@ -12,18 +12,21 @@ const FOLDED_BYTES_MIN = 5 * 1024;
 /** Table k at offset 256*k: the effect of a byte that is followed by k zero bytes. */
 const TABLE = buildTable();
 
+/** One long loop would start V8's optimizing compiler in every process, which maps 5 MB of Node.js. */
 function buildTable(): Int32Array {
   const table = new Int32Array(256 * SLICES);
-  for (let byte = 0; byte < 256; byte++) {
-    let crc = byte;
-    for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? (crc >>> 1) ^ POLYNOMIAL : crc >>> 1;
-    table[byte] = crc;
-  }
-  for (let i = 256; i < table.length; i++) {
-    const shorter = table[i - 256]!;
-    table[i] = (shorter >>> 8) ^ table[shorter & 0xff]!;
+  let slice = Int32Array.from({ length: 256 }, (_, byte) => byte);
+  for (let bit = 0; bit < 8; bit++) slice = slice.map(afterZeroBit);
+  table.set(slice);
+  for (let k = 1; k < SLICES; k++) {
+    slice = slice.map(crc => (crc >>> 8) ^ table[crc & 0xff]!);
+    table.set(slice, 256 * k);
   }
   return table;
+}
+
+function afterZeroBit(crc: number): number {
+  return crc & 1 ? (crc >>> 1) ^ POLYNOMIAL : crc >>> 1;
 }
 
 /**
@@ -71,21 +74,21 @@ function byTables(bytes: Uint8Array, from: number, to: number, previous: number)
 export const ZEROS_MAX = 511;
 
 /** What n zero bytes make of each of the 32 bits of a checksum: row n, column of the bit. */
-const ZEROS = buildZeros();
+const ZEROS = new Int32Array((ZEROS_MAX + 1) * 32);
 
-function buildZeros(): Int32Array {
-  const rows = new Int32Array((ZEROS_MAX + 1) * 32);
-  for (let bit = 0; bit < 32; bit++) rows[bit] = 1 << bit;
-  for (let i = 32; i < rows.length; i++) {
-    const shorter = rows[i - 32]!;
-    rows[i] = (shorter >>> 8) ^ TABLE[shorter & 0xff]!;
+/** A row is filled at its first use. Each bit is the next higher one after a zero bit, so no column is 0. */
+function fillZeros(count: number): void {
+  let crc = ~byTables(new Uint8Array(count), 0, count, ~(1 << 31));
+  for (let bit = 31; bit >= 0; bit--) {
+    ZEROS[count * 32 + bit] = crc;
+    crc = afterZeroBit(crc);
   }
-  return rows;
 }
 
 /** As crc32c() over `count` zero bytes, at most ZEROS_MAX, in a time that does not depend on it. */
 export function crc32cZeros(count: number, previous: number): number {
   const row = count * 32;
+  if (ZEROS[row] === 0) fillZeros(count);
   let rest = ~previous;
   let crc = 0;
   for (let bit = 0; rest !== 0; bit++) {

@@ -215,3 +215,58 @@ test('a founder that had fetched only a part of the state says so', async () => 
   expect(await service.done(guest.read(({ value }) => value))).toBe(0);
   expect(errors.filter(text => text.includes('all writes may be lost'))).toHaveLength(1);
 });
+
+/** The guest takes its cluster for lost, which goes on. Stops before the guest has entered it again. */
+async function estrange(service: Service, guest: Node): Promise<void> {
+  const keepers = [...service.listed].slice(0, -1);
+  service.network.isolate(guest.id);
+  for (const address of keepers) service.listed.delete(address);
+  await service.clock.until(() => guest.cluster === 0);
+  for (const address of keepers) service.listed.add(address);
+  service.delayMs = 5;
+  service.network.healAll();
+}
+
+test('a guest that is removed while it fetches the state gets all of it later', async () => {
+  const { service, guest, leader } = await withGuest();
+  await fetchSnapshot(service, guest);
+  service.network.isolate(guest.id);
+  await service.clock.until(() => leader.instances.length === 4);
+  service.network.healAll();
+  expect(await service.done(guest.read(({ value }) => value, { timeoutMs: 20_000 }))).toBe(7);
+});
+
+test('localRead() of a returning guest shows no state from before its write', async () => {
+  const { service, guest } = await withGuest();
+  await service.done(guest.propose(1));
+  await estrange(service, guest);
+  expect(() => guest.localRead(({ value }) => value)).toThrow('fetching');
+  await service.done(guest.read(() => null));
+  expect(guest.localRead(({ value }) => value)).toBe(8);
+});
+
+test('the watch of a returning guest replays nothing that it has deleted', async () => {
+  const { service, guest } = await withGuest();
+  const map = guest.map('m');
+  await service.done(Promise.all([map.set('a', 1), map.delete('a'), map.set('b', 2)]));
+  await estrange(service, guest);
+  expect((await service.done(map.watch().next())).value).toEqual({ key: 'b', value: 2 });
+});
+
+test('a watch that waits for the state goes on in the next cluster', async () => {
+  const { service, guest, keepers } = await withGuest();
+  await service.done(Promise.all(keepers.map(node => node.kill())));
+  const first = guest.map('m').watch().next();
+  const [fresh] = await service.start(2, THREE);
+  await service.done(fresh.map('m').set('a', 1));
+  expect((await service.done(first)).value).toEqual({ key: 'a', value: 1 });
+});
+
+test('localRead() of a guest between two clusters shows no empty state', async () => {
+  const { service, guest, keepers, leader } = await withGuest();
+  await service.done(Promise.all(keepers.filter(node => node !== leader).map(node => node.kill())));
+  await service.clock.until(() => guest.cluster === 0);
+  expect(() => guest.localRead(({ value }) => value)).toThrow('fetching');
+  await service.start(1, THREE);
+  expect(guest.localRead(({ value }) => value)).toBe(7);
+});

@@ -71,3 +71,26 @@ test.each([
   await service.clock.advance(1000);
   expect(next.map(node => node.health().isReady)).toEqual([true, true]);
 });
+
+test('a new command that waits for a leader is not carried into a cluster of an older release', async () => {
+  const service = new Service();
+  const nodes = await service.done(Promise.all([1, 2, 3].map(() => service.open(updated()))));
+  await service.done(Promise.all(nodes.map(({ ready }) => ready)));
+  await service.done(Promise.all(nodes.slice(1).map(node => node.kill())));
+  await service.clock.advance(4000);
+  const answer = nodes[0]!.propose(1, { timeoutMs: 30_000 }).catch(error => error.outcome);
+  const next = await service.done(Promise.all([1, 2].map(() => service.open(THREE))));
+  await service.clock.advance(10_000);
+  expect(next.map(node => node.health().problem)).toEqual([null, null]);
+  expect(await service.done(answer)).toBe('not-applied');
+});
+
+test('a session goes on after more refused commands than its window holds', async () => {
+  const service = new Service();
+  await service.start(3, THREE);
+  const machine = Object.assign(new Sum(), { commandVersion: 2, versionOf: Number });
+  const session = (await service.start(1, { ...THREE, machine }))[0].session();
+  const refused = Array.from({ length: 100 }, () => session.propose(2).catch(error => error.code));
+  expect(await service.done(session.propose(1))).toBe(1);
+  expect(new Set(await Promise.all(refused))).toEqual(new Set(['VERSION_AHEAD']));
+});

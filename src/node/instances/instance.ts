@@ -12,7 +12,7 @@ import type {
   RestartReason,
 } from '../../members/instances/io.ts';
 import { unreachable } from '../../raft/assert.ts';
-import { NO_NODE, type NodeId } from '../../raft/types.ts';
+import { type LogIndex, NO_NODE, type NodeId } from '../../raft/types.ts';
 import { type DriverEvents, NOBODY } from '../../replica/driver/driver-types.ts';
 import { startError } from '../../replica/driver/errors.ts';
 import type {
@@ -68,8 +68,8 @@ export class Instance implements NodeReplica {
   #next: { readonly at: number; readonly timer: Timer } | null = null;
   #remindAt: number;
   #toldPlace = '';
-  /** Whether it left its last cluster with less state than it had seen as a guest. */
-  #lackedState = false;
+  /** What it had seen as a guest, if it left its last cluster with less state than that. */
+  #unfetched: { readonly founded: LogIndex; readonly index: LogIndex } | null = null;
   #end: { readonly error: KontikiError | null } | null = null;
   #settleReady!: { resolve(): void; reject(error: KontikiError): void };
   #closed!: (error: KontikiError | null) => void;
@@ -90,7 +90,7 @@ export class Instance implements NodeReplica {
     this.guest = {
       read: this.driver.readTables,
       fetchState: () => this.#fetchState(),
-      shownIndex: () => this.#life.place.shownIndex,
+      shownIndex: () => this.#shownIndex,
     };
   }
 
@@ -162,7 +162,19 @@ export class Instance implements NodeReplica {
 
   #fetchState(): boolean {
     if (this.#core.card.state === 'unwanted') this.#step({ kind: 'needsState' });
-    return this.#life.place.lacksState;
+    return this.#lacksState;
+  }
+
+  get #lacksState(): boolean {
+    return this.driver.appliedIndex < this.#shownIndex;
+  }
+
+  /** What an earlier replica has shown counts until the instance is in another cluster. */
+  get #shownIndex(): LogIndex {
+    const { founded, shownIndex } = this.#life.place;
+    const earlier = this.#unfetched;
+    const counts = earlier !== null && (founded === 0 || founded === earlier.founded);
+    return counts ? Math.max(shownIndex, earlier.index) : shownIndex;
   }
 
   get #waitsFor(): string | null {
@@ -196,7 +208,7 @@ export class Instance implements NodeReplica {
         return this.#restart(effect.reason);
       case 'found':
         if (effect.hasLostState) this.#parts.alarm(STATE_LOST);
-        else if (this.#lackedState) this.#parts.alarm(STATE_PARTIAL);
+        else if (this.#unfetched !== null) this.#parts.alarm(STATE_PARTIAL);
         return this.#found(effect.founding);
       case 'propose':
         return driver.changeMembership(
@@ -313,8 +325,9 @@ export class Instance implements NodeReplica {
   #restart(reason: RestartReason): void {
     const { events, log, alarm, yielded } = this.#parts;
     const { leader, term } = this.driver;
-    const { founded, lacksState } = this.#life.place;
-    if (founded !== 0) this.#lackedState = lacksState;
+    const { founded } = this.#life.place;
+    if (founded !== 0)
+      this.#unfetched = this.#lacksState ? { founded, index: this.#shownIndex } : null;
     this.#switchLife(null);
     events.displaced?.(`has ended, for ${RESTARTS[reason]}`);
     const text = `${RESTARTS[reason]}. This instance gives up its locks, and seeks a new place.`;

@@ -4,6 +4,7 @@ import type { Clock } from '../../base/clock.ts';
 import { endedError, KontikiError } from '../../base/errors.ts';
 import type { ProposalSink, ReadSink } from '../../replica/driver/driver-types.ts';
 import type { NodeDriver } from '../../replica/replica.ts';
+import { isNewCommand } from '../machine/notes.ts';
 import type { Place } from './guests/place.ts';
 
 interface Lives extends Pick<NodeDriver, 'id' | 'closed' | 'report' | 'stop' | 'kill'> {
@@ -78,10 +79,13 @@ export function lastingDriver(lives: Lives): LastingDriver {
       return current().appliedIndex;
     },
     entryAt: index => current().entryAt(index),
-    propose: (data, sink, timeoutMs) =>
+    propose(data, sink, timeoutMs) {
+      // The version was checked for this cluster. Older instances of the next one would stop at the command.
+      if (isNewCommand(data)) return place().caller.propose(data, write(sink), timeoutMs);
       carry(sink, timeoutMs, (failed, ms) =>
         place().caller.propose(data, { ...write(sink), failed }, ms),
-      ),
+      );
+    },
     proposeInSession: (id, sequence, data, sink) =>
       place().caller.proposeInSession(id, sequence, data, write(sink)),
     openSession: sink => place().caller.openSession(write(sink)),

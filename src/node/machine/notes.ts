@@ -148,6 +148,11 @@ export function noteOf(data: Uint8Array): Note | null {
   return data[0] === MARK && data[1] === NOTE ? contentOf(data).note : null;
 }
 
+/** Whether it is a command of the user's with a version above 1. */
+export function isNewCommand(data: Uint8Array): boolean {
+  return data[0] === MARK && data[1] !== NOTE && (contentOf(data) as Written).version > 1;
+}
+
 function fencedContent(data: Uint8Array, reader: ByteReader): Written {
   const token = reader.varint();
   const name = jsonCodec.decode(reader.bytes()) as string;

@@ -5,6 +5,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { Trio } from './many/trio.ts';
 
 type Numbers = Record<'term' | 'commitIndex' | 'logBytes', number>;
+type Turn = Record<'ms' | 'cpuMs', number>;
 type Row = [
   title: string,
   usual: number,
@@ -25,7 +26,9 @@ if (chosen.some(name => !Object.hasOwn(ROWS, name))) {
   console.error(`The rows are ${Object.keys(ROWS).join(', ')}.`);
   process.exit(64);
 }
-console.log('| what | result | longest turn | new terms |\n|---|---|---|---|');
+console.log(
+  '| what | result | longest turn | in processor time | new terms |\n|---|---|---|---|---|',
+);
 for (const name of chosen) for (const factor of [1, 10]) await print(ROWS[name]!, factor);
 
 async function print([title, usual, measure, settings]: Row, factor: number): Promise<void> {
@@ -33,11 +36,16 @@ async function print([title, usual, measure, settings]: Row, factor: number): Pr
   await trio.ready;
   const before = await trio.atLeader<Numbers>('metrics');
   const result = await measure(trio, usual * factor);
-  const turnMs = Math.max(...(await trio.all<number>('longestTurn')));
+  const turns = await trio.all<Turn>('longestTurn');
   const terms = (await trio.atLeader<Numbers>('metrics')).term - before.term;
   console.log(
-    `| ${(usual * factor).toLocaleString('en')} ${title} | ${result} | ${turnMs} ms | ${terms} |`,
+    `| ${(usual * factor).toLocaleString('en')} ${title} | ${result} | ${longest(turns, 'ms')} | ${longest(turns, 'cpuMs')} | ${terms} |`,
   );
+}
+
+function longest(turns: readonly Turn[], measure: keyof Turn): string {
+  const ms = Math.max(...turns.map(turn => turn[measure]));
+  return ms === 0 ? 'unknown' : `${Math.round(ms)} ms`;
 }
 
 function everySecond(trio: Trio, count: number): Promise<string> {

@@ -1,8 +1,7 @@
 // One node of bench/many.ts in a process of its own. It does the tasks that its parent names.
 
-import { monitorEventLoopDelay } from 'node:perf_hooks';
-import { setTimeout as pause } from 'node:timers/promises';
 import { createNode, fileStorage, tcpTransport } from '../../dist/node/index.js';
+import { longestTurn, watchLoop } from './turns.mjs';
 
 const { directory, ...options } = JSON.parse(process.argv[2]);
 const machine = {
@@ -19,7 +18,6 @@ const node = await createNode({
   storage: fileStorage(directory),
   transport: tcpTransport(),
 });
-const delay = monitorEventLoopDelay({ resolution: 2 });
 const runs = [];
 
 async function inParallel(count, work) {
@@ -32,11 +30,8 @@ async function inParallel(count, work) {
 
 const tasks = {
   metrics: () => ({ ...node.metrics(), isLeader: node.isLeader, term: node.driver.term }),
-  async watchLoop() {
-    delay.enable();
-    await pause(20);
-  },
-  longestTurn: () => pause(20).then(() => Math.round(delay.max / 1e6)),
+  watchLoop,
+  longestTurn,
   schedule(count, cron) {
     const note = ({ due }) => runs.push([due.getTime(), Date.now() - due]);
     for (let i = 0; i < count; i++) node.schedule(`job ${i}`, { cron, missed: 'run-all' }, note);

@@ -6,6 +6,7 @@ import { Prng } from '../../../src/sim/time/prng.ts';
 import { tour } from '../gateway-tour.ts';
 import { addUser, ask, b64, type Door, type Json, must } from '../json-calls.ts';
 import { freePorts } from '../process-ports.ts';
+import { until } from '../process-wait.ts';
 import { ProcessCluster } from '../processes.ts';
 
 const FLAGS = ['--bcrypt-cost=4', '--heartbeat-interval=20', '--election-timeout=200'];
@@ -53,8 +54,15 @@ function difference(what: string, answers: Json[]): string[] {
     : [`${what}\n  Kontiki: ${JSON.stringify(ours)}\n  etcd:    ${JSON.stringify(theirs)}`];
 }
 
+/** etcd stores its version some time after it has begun to serve. Until then its snapshots name none. */
+async function untilVersioned(cluster: ProcessCluster): Promise<void> {
+  const door: Door = { way: 'gateway', endpoint: new URL(cluster.member(0).clientUrl).host };
+  await until('a stored version', async () => (await ask(door, 'maintenance/snapshot')).version);
+}
+
 export function compareRoutes(etcd: string): Promise<void> {
   return withBoth(etcd, async both => {
+    await Promise.all(both.map(untilVersioned));
     const peerUrl = `http://127.0.0.1:${(await freePorts(1))[0]}`;
     const tours = await Promise.all(both.map(one => tour(one.member(0).clientUrl, peerUrl)));
     const found = tours[0]!.flatMap(([route], i) =>

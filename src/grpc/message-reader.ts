@@ -1,6 +1,7 @@
 // Cuts the bytes of a stream into gRPC messages: one flag byte, four of length, then the message. It
 // is used only when a message does not lie whole in one DATA frame, which is rare for small calls.
 import { readU32 } from './frames.ts';
+import { newMessage } from './headroom.ts';
 import { Status, StatusError } from './status.ts';
 
 export const MESSAGE_PREFIX_BYTES = 5;
@@ -75,7 +76,7 @@ export class MessageReader {
     const need = this.#have + size;
     if (need <= this.#buffer.length) return;
     const wanted = Math.max(need * GROWTH, FIRST_ALLOCATION_BYTES);
-    const buffer = new Uint8Array(Math.min(this.#length, wanted));
+    const buffer = newMessage(Math.min(this.#length, wanted));
     buffer.set(this.#buffer.subarray(0, this.#have));
     this.#buffer = buffer;
   }

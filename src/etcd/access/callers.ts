@@ -2,6 +2,7 @@
 
 import { type ErrorStatus, etcdErrors, kontikiErrors } from '../../api/errors.ts';
 import type { ServerCall } from '../../grpc/calls.ts';
+import { taggedInPlace } from '../../grpc/headroom.ts';
 import { type CommandTag, encodeCommand } from '../../kv/command.ts';
 import type { KvMachine } from '../../kv/kv-machine.ts';
 import type { ServerConfig } from '../member/config.ts';
@@ -111,7 +112,7 @@ export class Callers {
   command(call: ServerCall, tag: number, request: Uint8Array): Uint8Array {
     const isStamped =
       this.areChecked || (this.#parts.gate.audit !== null && this.#parts.isUpgraded());
-    if (!isStamped) return encodeCommand(tag as CommandTag, request);
+    if (!isStamped) return taggedInPlace(tag, request) ?? encodeCommand(tag as CommandTag, request);
     return stampedCommand(this.#identityOf(call).stamp, tag, request);
   }
 

@@ -2,7 +2,10 @@
 // and the HTTP endpoints. Starting tells what it waits for; stopping hands over, finishes and flushes.
 
 import type { Socket } from 'node:net';
+import type { Clock } from '../base/clock.ts';
 import type { KontikiError } from '../base/errors.ts';
+import { systemClock } from '../base/system-clock.ts';
+import { FlushQueue } from '../grpc/flush-queue.ts';
 import { createGrpcServer, type GrpcServer } from '../grpc/server.ts';
 import { handOver } from '../replica/hand-over.ts';
 import { clientSocketsMax, SocketPlaces } from './descriptors.ts';
@@ -61,9 +64,10 @@ export class EtcdServer {
     checkConfig(config);
     const { clientTls } = config;
     const secure = clientTls === null ? null : new SecureSockets(config, clientTls, logger);
-    const { member, abandon } = await openMember(config, logger);
+    const flusher = new FlushQueue();
+    const { member, abandon } = await openMember(config, logger, answeringClock(flusher));
     try {
-      return new EtcdServer(await serve(member, secure), abandon);
+      return new EtcdServer(await serve(member, secure, flusher), abandon);
     } catch (error) {
       await member.driver.stop();
       throw error;
@@ -135,7 +139,16 @@ interface ServerParts {
   readonly publisher: Publisher;
 }
 
-async function serve(member: Member, secure: SecureSockets | null): Promise<ServerParts> {
+/** The answers that a turn of the replica gives leave in that turn. */
+function answeringClock(flusher: FlushQueue): Clock {
+  return { ...systemClock, endOfTurn: run => systemClock.endOfTurn(() => flusher.flushAfter(run)) };
+}
+
+async function serve(
+  member: Member,
+  secure: SecureSockets | null,
+  flusher: FlushQueue,
+): Promise<ServerParts> {
   const { config, logger, held } = member;
   const services = createServices(member);
   member.gate.accounts.onChange = () => queueMicrotask(() => services.watch.checkRights());
@@ -152,6 +165,7 @@ async function serve(member: Member, secure: SecureSockets | null): Promise<Serv
       concurrentStreamsMax: config.maxConcurrentStreams,
     },
     held,
+    flusher,
     http1: socket => clients.accept(socket),
     http2: exchange => endpoints(exchange),
     times: {

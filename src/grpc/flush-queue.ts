@@ -4,14 +4,27 @@ import type { Flusher, FrameWriter } from './frame-writer.ts';
 
 export class FlushQueue implements Flusher {
   #dirty: FrameWriter[] = [];
+  #isFlushDue = false;
   readonly #run = (): void => {
+    if (this.#dirty.length === 0) return;
     const dirty = this.#dirty;
     this.#dirty = [];
     for (let i = 0; i < dirty.length; i++) dirty[i]!.flush();
   };
 
   add(connection: FrameWriter): void {
-    if (this.#dirty.length === 0) setImmediate(this.#run);
+    if (this.#dirty.length === 0 && !this.#isFlushDue) setImmediate(this.#run);
     this.#dirty.push(connection);
+  }
+
+  /** For work that runs at the end of a turn itself: its answers would otherwise wait for the end of the next. */
+  flushAfter(work: () => void): void {
+    this.#isFlushDue = true;
+    try {
+      work();
+    } finally {
+      this.#isFlushDue = false;
+      this.#run();
+    }
   }
 }

@@ -103,9 +103,10 @@ export abstract class FrameWriter {
   flush(): void {
     this.#dirty = false;
     if (this.closed || this.out.length === 0) return;
-    this.link.cork();
+    const { isInPieces } = this.out;
+    if (isInPieces) this.link.cork();
     this.out.take(this.#writeLink);
-    this.link.uncork();
+    if (isInPieces) this.link.uncork();
     if (this.congested || this.link.pendingBytes() <= this.limits.socketBytesMax) return;
     this.congested = true;
     this.congestedWith(this.link.pendingBytes());

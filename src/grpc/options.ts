@@ -2,6 +2,7 @@
 
 import type { Duplex } from 'node:stream';
 import type { CallTimes, Handlers } from './calls.ts';
+import type { FlushQueue } from './flush-queue.ts';
 import type { HeldBytes } from './held-bytes.ts';
 import type { HttpHandler } from './http-call.ts';
 
@@ -54,6 +55,7 @@ export interface GrpcServerOptions {
   readonly limits?: Partial<ServerLimits>;
   /** The account of all that is kept for callers; others may put theirs there too. */
   readonly held?: HeldBytes;
+  readonly flusher?: FlushQueue;
   /** Takes sockets that speak HTTP/1.x, their first bytes put back. Without it they are closed. */
   readonly http1?: (socket: Duplex) => void;
   /** Takes requests over HTTP/2 that are not gRPC. Without it they are refused. */

@@ -17,6 +17,11 @@ export class OutputBuffer {
   #chunkBytes = CHUNK_BYTES_MIN;
   readonly #full: Uint8Array[] = [];
 
+  /** Whether take() may write more than once. */
+  get isInPieces(): boolean {
+    return this.#full.length > 0;
+  }
+
   /** Room for `size` bytes in a row; returns their offset in `bytes`. */
   reserve(size: number): number {
     if (this.bytes.length - this.#end < size) this.#nextChunk(size);
@@ -33,8 +38,7 @@ export class OutputBuffer {
 
   /** Hands over all that waits, in order. */
   take(write: (bytes: Uint8Array) => void): void {
-    for (const piece of this.#full) write(piece);
-    this.#full.length = 0;
+    if (this.isInPieces) for (const piece of this.#full.splice(0)) write(piece);
     if (this.#end > this.#start) write(this.bytes.subarray(this.#start, this.#end));
     this.#start = this.#end;
     this.length = 0;

@@ -54,7 +54,7 @@ class SocketServer implements GrpcServer, ServerHost {
   readonly methods: MethodTable;
   readonly http2: HttpHandler | undefined;
   readonly times: CallTimes | undefined;
-  readonly flusher = new FlushQueue();
+  readonly flusher: FlushQueue;
   readonly timer = new DeadlineTimer();
   readonly #options: GrpcServerOptions;
   readonly #connections = new Set<ServerConnection>();
@@ -71,6 +71,7 @@ class SocketServer implements GrpcServer, ServerHost {
   #drained: Promise<void> | null = null;
 
   constructor(options: GrpcServerOptions) {
+    this.flusher = options.flusher ?? new FlushQueue();
     this.#options = options;
     this.http2 = options.http2;
     this.times = options.times;

@@ -2,10 +2,11 @@
 
 import fs from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
 import { serveSettings } from '../../src/cli/serve/serve-config.ts';
 import { EtcdClient } from '../../src/client/index.ts';
 import { EtcdServer } from '../../src/etcd/server.ts';
+import { ServerConnection } from '../../src/grpc/server-connection.ts';
 import { LmdbView } from '../../src/kv/lmdb/view.ts';
 import { SendBuffer } from '../../src/transport/tcp-send-buffer.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
@@ -36,6 +37,8 @@ beforeAll(async () => {
   );
   client = new EtcdClient({ endpoints: leader.clientUrls });
 });
+
+afterEach(() => void vi.restoreAllMocks());
 
 afterAll(async () => {
   await client.close();
@@ -73,12 +76,27 @@ test('a put is one write of the log on each member, and travels once to each fol
   expect(write.mock.calls.length / PUTS).toSatisfy(writes => writes >= 2 && writes < 3.5);
 });
 
-test('a large value takes memory twice on a follower, three times on the leader, and in the client', async () => {
+test('the answer to a put waits for no further turn', async () => {
+  const immediate = vi.spyOn(globalThis, 'setImmediate');
+  const { touch } = ServerConnection.prototype;
+  let turns = 0;
+  const touched = vi.spyOn(ServerConnection.prototype, 'touch');
+  touched.mockImplementation(function (this: ServerConnection) {
+    immediate.mockClear();
+    touch.call(this);
+    turns += immediate.mock.calls.length;
+  });
+  await puts(new Uint8Array(256));
+  expect(touched.mock.calls.length).toBeGreaterThanOrEqual(PUTS);
+  expect(turns).toBeLessThan(PUTS / 4);
+});
+
+test('a large value takes memory twice on each member, and in the client', async () => {
   const value = new Uint8Array(100_000);
   await puts(value);
   const copies = (await bytesAllocatedBy(() => puts(value))) / PUTS / value.length;
   expect(copies).toBeGreaterThan(3);
-  expect(copies).toBeLessThan(8.9);
+  expect(copies).toBeLessThan(7.9);
 });
 
 test('a range that was read before looks up no record, and sees what has changed since', async () => {

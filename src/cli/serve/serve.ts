@@ -38,6 +38,8 @@ async function run(context: CliContext, settings: ServeSettings): Promise<void> 
   const signals = new StopSignals(logger);
   logUncaught(logger);
   tuneCollector();
+  // This global is a getter of Node's, and each turn reads the clock several times.
+  Object.defineProperty(globalThis, 'performance', { value: performance, writable: true });
   try {
     const server = await start(settings, logger);
     logger.info('serving clients', { urls: server.clientUrls });

@@ -2,7 +2,7 @@
 // of which cluster, and where the others are. The --initial-* flags found a cluster and nothing more.
 
 import { join } from 'node:path';
-import { randomId } from '../../base/clock.ts';
+import { type Clock, randomId } from '../../base/clock.ts';
 import type { LogLevel } from '../../base/log.ts';
 import { systemClock } from '../../base/system-clock.ts';
 import { keptAnswers, SESSIONS_MAX } from '../../kv/kept-answers.ts';
@@ -52,7 +52,11 @@ export interface OpenMember {
 const REQUEST_TIMEOUT_BASE_MS = 5000;
 
 /** Opens the data, connects to the peers, and begins to take part. */
-export async function openMember(config: ServerConfig, logger: Logger): Promise<OpenMember> {
+export async function openMember(
+  config: ServerConfig,
+  logger: Logger,
+  clock: Clock = systemClock,
+): Promise<OpenMember> {
   const initial = await startingPoint(config, logger);
   const [peerUrl] = config.listenPeerUrls as [string];
   const members = new MemberTable(initial?.members ?? [], isSecure(peerUrl) ? 'https' : 'http');
@@ -82,12 +86,20 @@ export async function openMember(config: ServerConfig, logger: Logger): Promise<
   kv.store.backend.timeCommits?.(measures.commits);
   machine.stopwatch = measures.applies;
   const storeCheck = new StoreCheck({
-    ...{ kv, nameOf, clock: systemClock },
+    ...{ kv, nameOf, clock },
     isInUse: () => membership.compares,
     raised: text => logger.error(text),
   });
   const replica: Replica = new Replica(
-    { ...replicaSettings(config, id, wordsFor(nameOf)), address, peers, store, transport, log },
+    {
+      ...replicaSettings(config, id, wordsFor(nameOf)),
+      address,
+      peers,
+      store,
+      transport,
+      log,
+      clock,
+    },
     machine,
     driverEvents({ members, measures, logger, storeCheck }),
   );
@@ -118,7 +130,7 @@ function replicaSettings(
   config: ServerConfig,
   id: number,
   words: Words,
-): Omit<ReplicaParts, 'address' | 'peers' | 'store' | 'transport' | 'log'> {
+): Omit<ReplicaParts, 'address' | 'peers' | 'store' | 'transport' | 'log' | 'clock'> {
   const settings = driverSettings(timing(config), { id, voters: [], random: Math.random });
   return {
     driver: {
@@ -133,7 +145,6 @@ function replicaSettings(
       replies: keptAnswers,
       words: { ...words, rejoining: 'start the server again' },
     },
-    clock: systemClock,
     random: Math.random,
     join: config.initialClusterState === 'existing',
     returns: true,

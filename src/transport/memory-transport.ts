@@ -9,7 +9,7 @@ import type { PeerAddress } from '../wire/introduction.ts';
 import { decodeMessages, encodeMessages } from '../wire/message.ts';
 import type { MemoryNetwork, MemoryTransportOptions } from './memory.ts';
 import { Notices } from './notices.ts';
-import { isSameClusterId, refusalInWords } from './refusals.ts';
+import { isSameClusterId, refusalInWords, sameIdAdvice } from './refusals.ts';
 import {
   type Answer,
   type Doorkeeper,
@@ -222,7 +222,7 @@ export class MemoryTransport implements GuardedTransport {
         : isSameClusterId(other.clusterId, this.clusterId);
     if (isSame) return null;
     const names = `cluster ${other.clusterId}, this node to cluster ${this.clusterId}`;
-    return `${other.address} belongs to ${names}`;
+    return `${other.address} belongs to ${names}${sameIdAdvice(other.clusterId, this.clusterId)}`;
   }
 
   /** One of another cluster, too, if both have been founded: one may have come out of the other. */

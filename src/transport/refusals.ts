@@ -23,6 +23,15 @@ export function refusalInWords(refusal: HelloRefusal, peer: NodeId, self: NodeId
   }
 }
 
+/** Follows the names of two different clusters; empty if their ids tell them apart. */
+export function sameIdAdvice(theirs: number, mine: number): string {
+  if (theirs !== mine) return '';
+  return (
+    ': two clusters with the same id, founded apart or made by a recovery or from a backup. ' +
+    'Check the address, and which data each node was started with'
+  );
+}
+
 /** A node that only asks, or looks for the place that others gave it, need not know its cluster's id. */
 export function isSameClusterId(theirs: number, mine: number): boolean {
   return theirs === mine || theirs === 0 || mine === 0;

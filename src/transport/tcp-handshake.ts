@@ -14,7 +14,7 @@ import {
   WIRE_VERSION_MIN,
 } from '../wire/handshake.ts';
 import type { Introduction } from '../wire/introduction.ts';
-import { isSameClusterId, refusalInWords } from './refusals.ts';
+import { isSameClusterId, refusalInWords, sameIdAdvice } from './refusals.ts';
 import type { Doorkeeper } from './transport.ts';
 
 export interface Self {
@@ -87,7 +87,8 @@ export function problemOf(theirs: Hello, self: Self, peer: NodeId): string | nul
     return `it speaks wire versions ${range(theirs)}, this node ${range(mine)}: upgrade the older one`;
   }
   if (!isSameCluster(theirs, self)) {
-    return `it belongs to ${clusterOf(theirs)}, this node to ${clusterOf(mine)}`;
+    const advice = sameIdAdvice(theirs.clusterId, mine.clusterId);
+    return `it belongs to ${clusterOf(theirs)}, this node to ${clusterOf(mine)}${advice}`;
   }
   if (theirs.nodeId === self.nodeId) {
     return `that address is this node itself, or another node with the same id ${self.nodeId}`;

@@ -198,7 +198,7 @@ function write(parts: AloneParts, state: PersistentState): Promise<void> {
   // A member that comes back with an empty directory gets its former place.
   const wishes = stillAwaited(parts);
   for (const other of new Set([...voters, ...outgoing, ...learners])) {
-    const votes = !learners.includes(other);
+    const votes = !learners.includes(other) || wishes.get(other)?.votes === true;
     const [address = ''] = placesOf(other, parts);
     if (other !== id) wishes.set(other, { address, birth: 0, votes });
   }
@@ -222,10 +222,12 @@ function write(parts: AloneParts, state: PersistentState): Promise<void> {
   });
 }
 
-/** Members that an earlier recovery left behind. The new cluster keeps asking them, or it would not notice a cluster of theirs. */
+/**
+ * Nodes on their way in, and members that an earlier recovery left behind. The new cluster keeps their places and asks
+ * them, or it would not notice a cluster of theirs.
+ */
 function stillAwaited({ page, settings, store }: AloneParts): Map<NodeId, Wish> {
   const awaited = new Map<NodeId, Wish>();
-  if (page.origin === null) return awaited;
   for (const [id, wish] of page.wishes) {
     if (id !== store.identity.nodeId)
       awaited.set(id, { ...wish, address: settings?.get(id) ?? wish.address, birth: 0 });

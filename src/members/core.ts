@@ -59,6 +59,7 @@ export class MembersCore {
       case 'timer':
         return input.timer === 'tick' ? this.#tick() : this.#member?.decideRemoval();
       case 'met':
+        if (input.refusal === null) this.#member?.removal.visited(input.theirs);
         return this.#met(input.peer, input.theirs, input.refusal);
       case 'answered':
         return this.#answered(input.asked, input.answer);
@@ -255,7 +256,10 @@ export class MembersCore {
     if (answer.problem !== null) return this.#admission?.silent(asked.id, answer.problem);
     // A node at the address that the settings give for it needs no other proof of its id.
     const isExpected = answer.node === asked.id;
-    if (isExpected || !answer.doubt) this.#met(answer.node, answer.introduction, null);
+    if (isExpected || !answer.doubt) {
+      this.#met(answer.node, answer.introduction, null);
+      this.#member?.answered(answer.introduction);
+    }
     if (!isExpected) this.#admission?.silent(asked.id, answer.node);
   }
 

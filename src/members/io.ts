@@ -29,6 +29,8 @@ export interface MembersSettings {
   readonly requestTimeoutMs: number;
   /** The leader finishes an upgrade once all members run the new release; else the operator does. */
   readonly finishesUpgrades: boolean;
+  /** False for a node that can't ask its peers, or is never added again with the same data. */
+  readonly confirmsRemoval: boolean;
   readonly random: Random;
 }
 

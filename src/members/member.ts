@@ -10,6 +10,7 @@ import { type AddressBook, bookData, knownMembers, lists, type Residence } from 
 import { type Context, idsOf } from './context.ts';
 import { upgradeState } from './formats.ts';
 import { LastAddresses } from './last-addresses.ts';
+import { LeftOut } from './left-out.ts';
 import { Newcomers } from './newcomers.ts';
 import { type LeaderView, nextChange } from './next-change.ts';
 import type { Wait } from './notices.ts';
@@ -32,9 +33,10 @@ export class Member {
   readonly reports: Reports;
   readonly #node: Context;
   readonly #addresses: LastAddresses;
+  readonly #leftOut: LeftOut;
   /** The newest introduction of a peer that does not know this replica. */
   #unknownTo: Introduction | null = null;
-  /** The cluster that this node has entered was replaced by a recovered one before it sent any log. */
+  /** The cluster that this node has entered was replaced by a recovered one before the node had caught up. */
   #leftBehind: Wait | null = null;
   /** The founder ticks at this pace until it has called the first election. Null afterwards, and on other nodes. */
   #founderTickMs: number | null;
@@ -44,6 +46,7 @@ export class Member {
     this.cluster = cluster;
     this.#founderTickMs = founderTickMs;
     this.#addresses = new LastAddresses(node);
+    this.#leftOut = new LeftOut(node);
     this.recovered = new RecoveredCluster(node);
     this.removal = new Removal(node);
     this.reports = new Reports(node);
@@ -78,8 +81,17 @@ export class Member {
   waitsFor(leader: NodeId, now: number): Wait | null {
     const { wait } = this.recovered;
     if (wait !== null || leader !== NO_NODE) return wait;
-    if (this.#leftBehind !== null && this.#node.book.newest.cluster === 0) return this.#leftBehind;
-    return this.#waitToBeAdded() ?? this.newcomers.wipedQuorum(this.#node.book.newest, now);
+    if (this.#leftBehind !== null && !this.removal.wasListed) return this.#leftBehind;
+    return (
+      this.#waitToBeAdded() ??
+      this.#waitAsRemoved() ??
+      this.newcomers.wipedQuorum(this.#node.book.newest, now)
+    );
+  }
+
+  #waitAsRemoved(): Wait | null {
+    const isOut = this.removal.stays ? this.#leftOut.isSo : this.removal.isUnconfirmed;
+    return isOut ? { code: 'leftOut' } : null;
   }
 
   /** A removed node whose own log does not list it is not told of its removal: to its peers it is a stranger. */
@@ -122,6 +134,12 @@ export class Member {
     else this.#metMember(peer, theirs);
   }
 
+  answered(theirs: Introduction): void {
+    if (theirs.cluster !== this.cluster) return;
+    this.removal.poll.answered(theirs);
+    this.#leftOut.poll.answered(theirs);
+  }
+
   #metMember(peer: NodeId, theirs: Introduction): void {
     this.formatsRead.set(peer, theirs.reads);
     if (theirs.index > (this.#unknownTo?.index ?? 0) && !this.#node.isListedBy(theirs))
@@ -144,7 +162,7 @@ export class Member {
     this.recovered.decide(this.cluster);
   }
 
-  /** A node without a log knows its cluster's members only from the introduction by which it entered. */
+  /** A node that catches up knows its cluster's members only from the introduction by which it entered. */
   #isSourceOfRecovery({ birth, origin }: Introduction): boolean {
     const members = this.reports.newest?.members ?? [];
     return origin?.birth === birth && members.some(member => member.birth === birth);
@@ -179,6 +197,7 @@ export class Member {
     if (this.#addresses.acceptClaims()) this.dial();
     this.#addresses.seekMissing();
     this.reports.tick();
+    if (node.settings.confirmsRemoval) this.#leftOut.tick();
     for (const peer of formerMembers(node.book.newest)) node.ask(peer);
     if (node.facts.isLeader) this.#proposeNextChange();
   }

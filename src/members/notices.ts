@@ -10,6 +10,8 @@ export type Wait =
   /** The cluster has a place for this node, and needs a leader to let it in. */
   | { readonly code: 'expected'; readonly members: Ids }
   | { readonly code: 'notAdded'; readonly members: Ids }
+  /** This node seems to be removed, but that is not certain enough for it to end. */
+  | { readonly code: 'leftOut' }
   /** This node was a member and has lost its data; the operator has to replace it. */
   | { readonly code: 'notReplaced'; readonly members: Ids }
   /** The same, but nothing can be done before a majority runs, or the leader takes it back by itself. */

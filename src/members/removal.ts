@@ -1,35 +1,64 @@
 // How a node learns that it was removed: a leader from its own log, any other node from a peer that turns it away. A
 // node that was paused gets the oldest news first and may have been added again, so it listens a moment before it ends.
+// Its end is final, so it then asks its peers, and goes on until one with a leader confirms that it is not being added.
 
 import { type LogIndex, NO_NODE, type NodeId } from '../raft/types.ts';
 import type { Introduction } from '../wire/introduction.ts';
 import type { Context } from './context.ts';
+import { Poll } from './poll.ts';
 
 /** A leader that has applied its own removal also needs this time, to tell its followers of the commit. */
 const LISTEN_MS = { log: 300, peer: 250 };
+/** The time for answers: short at first, because they usually confirm. */
+const POLL_MS = { first: 50, later: 250 };
+/** add() asks a node for its birth first. Its entry follows within this time, unless the cluster is in trouble. */
+const VISIT_MS = 1000;
+/** A visit may have another reason, and an expected node may be another replica: such hints delay the end this often. */
+const DELAYS_MAX = 8;
 
 type Source = keyof typeof LISTEN_MS;
 
-type State =
-  | { readonly kind: 'stays' }
+interface Listening {
+  readonly kind: 'listens';
   /** The configuration at this index is without this replica. */
-  | { readonly kind: 'listens'; readonly index: LogIndex; readonly by: Source }
-  | { readonly kind: 'removed' };
+  readonly index: LogIndex;
+  readonly by: Source;
+  polls: number;
+  delays: number;
+}
+
+type State = { readonly kind: 'stays' } | Listening | { readonly kind: 'removed' };
 
 export class Removal {
   /** The own log has listed this replica. Until then it replays configurations from before it was added. */
   wasListed = false;
+  readonly poll: Poll;
   readonly #node: Context;
   #state: State = { kind: 'stays' };
   /** The last leader under which the address book changed. */
   #leader: NodeId = NO_NODE;
+  #visitedAt = Number.NEGATIVE_INFINITY;
 
   constructor(node: Context) {
     this.#node = node;
+    this.poll = new Poll(node);
   }
 
   get stays(): boolean {
     return this.#state.kind === 'stays';
+  }
+
+  /** The first questions have not confirmed the removal. */
+  get isUnconfirmed(): boolean {
+    return this.#state.kind === 'listens' && this.#state.polls > 1;
+  }
+
+  /** A member that does not list this replica, and contacts it all the same, may be about to add it. */
+  visited(by: Introduction): void {
+    const node = this.#node;
+    // A peer with a lower index dials this node because of the configuration that this node reports.
+    if (by.index >= node.book.newest.index && !node.isListedBy(by))
+      this.#visitedAt = node.facts.now;
   }
 
   bookChanged(): void {
@@ -58,11 +87,34 @@ export class Removal {
 
   /** The time to listen is over. `reported` is the newest configuration of a peer, if the own log lacks it. */
   decide(reported: Introduction | null): void {
-    if (this.#state.kind !== 'listens') return;
-    const { index, by } = this.#state;
-    const stays = this.#isAddedAfter(index, reported);
-    this.#state = { kind: stays ? 'stays' : 'removed' };
-    if (!stays) this.#node.emit({ kind: 'removed', by });
+    const state = this.#state;
+    if (state.kind !== 'listens') return;
+    if (this.#isAddedAfter(state.index, reported)) this.#state = { kind: 'stays' };
+    else if (this.#node.settings.confirmsRemoval) this.#confirm(state);
+    else this.#end(state);
+  }
+
+  #confirm(state: Listening): void {
+    const answer = state.polls === 0 ? null : this.poll.newest;
+    if (answer !== null && answer.index >= state.index && !this.#node.isListedBy(answer)) {
+      if (!this.#mayBeAdded(answer) || state.delays === DELAYS_MAX) return this.#end(state);
+      state.delays += 1;
+    }
+    const ms = state.polls === 0 ? POLL_MS.first : POLL_MS.later;
+    state.polls += 1;
+    this.poll.ask();
+    this.#node.emit({ kind: 'setTimer', timer: 'removal', ms });
+  }
+
+  #mayBeAdded({ members }: Introduction): boolean {
+    const { facts, settings } = this.#node;
+    const isExpected = members.some(({ id, birth }) => id === settings.id && birth === 0);
+    return isExpected || facts.now - this.#visitedAt < VISIT_MS;
+  }
+
+  #end({ by }: Listening): void {
+    this.#state = { kind: 'removed' };
+    this.#node.emit({ kind: 'removed', by });
   }
 
   #isAddedAfter(index: LogIndex, reported: Introduction | null): boolean {
@@ -83,7 +135,7 @@ export class Removal {
 
   #listen(index: LogIndex, by: Source): void {
     if (this.#state.kind === 'removed') return;
-    this.#state = { kind: 'listens', index, by };
+    this.#state = { kind: 'listens', index, by, polls: 0, delays: 0 };
     this.#node.emit({ kind: 'setTimer', timer: 'removal', ms: LISTEN_MS[by] });
   }
 }

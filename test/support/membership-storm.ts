@@ -17,11 +17,21 @@ const EVENTS = [
   'wipe',
   'restartLeader',
 ] as const;
+/** A leader that is cut off appends a change that is never committed, and the next leader may remove it. */
+const PARTITIONS = [
+  ...EVENTS,
+  'strand',
+  'strand',
+  'strand',
+  'removeStranded',
+  'removeStranded',
+] as const;
 /** From within one round trip, over the time that a removed node listens, to several elections. */
 const PAUSES_MS = [1, 2, 3, 5, 8, 30, 260, 700];
 const STEPS = 7;
 const CALM_MS = 4000;
 
+type Event = (typeof PARTITIONS)[number];
 type Node = KontikiNode<Counter>;
 
 const ignore = (): void => {};
@@ -34,12 +44,15 @@ export class MembershipStorm {
   readonly #start: Start;
   /** The nodes whose removal was asked for, whatever came of it. */
   readonly #dismissed = new Set<NodeId>();
+  readonly #events: readonly Event[];
+  #stranded: NodeId | null = null;
   #acknowledged = 0;
 
-  constructor(seed: number) {
+  constructor(seed: number, kind: 'changes' | 'partitions') {
+    this.#events = kind === 'changes' ? EVENTS : PARTITIONS;
     this.#random = seededRandom(seed * 7919);
     this.cluster = new NodeCluster({ clock: stormClock() }, seed);
-    this.#ids = [1, 2, 3, 4].slice(0, this.#pick([2, 3, 3, 4]));
+    this.#ids = [1, 2, 3, 4, 5].slice(0, this.#pick(kind === 'changes' ? [2, 3, 3, 4] : [4, 5]));
     const options = this.#pick([{}, { snapshotCount: 1000, trailingEntries: 1000 }]);
     this.#start = { with: this.#ids, options };
   }
@@ -65,7 +78,11 @@ export class MembershipStorm {
   }
 
   async #step(): Promise<void> {
-    const [id, event, ms] = [this.#pick(this.#ids), this.#pick(EVENTS), this.#pick(PAUSES_MS)];
+    const [id, event, ms] = [
+      this.#pick(this.#ids),
+      this.#pick(this.#events),
+      this.#pick(PAUSES_MS),
+    ];
     const [leader] = this.#leaders;
     for (let i = 0; i < 5; i++) leader?.propose(1).then(() => this.#acknowledged++, ignore);
     await this.#perform(event, id, leader);
@@ -73,7 +90,7 @@ export class MembershipStorm {
     await this.cluster.clock.advance(ms);
   }
 
-  async #perform(event: (typeof EVENTS)[number], id: NodeId, leader?: Node): Promise<void> {
+  async #perform(event: Event, id: NodeId, leader?: Node): Promise<void> {
     switch (event) {
       case 'remove':
         this.#dismissed.add(id);
@@ -88,9 +105,23 @@ export class MembershipStorm {
         return this.cluster.network.isolate(id);
       case 'heal':
         return this.cluster.network.healAll();
+      case 'strand':
+        return leader && this.#strand(leader, id);
+      case 'removeStranded':
+        return this.#perform('remove', this.#stranded ?? id, leader);
       case 'wipe':
         if (this.#bearsWipe) await this.#wipe(id);
     }
+  }
+
+  async #strand(leader: Node, removed: NodeId): Promise<void> {
+    const { network, clock } = this.cluster;
+    this.#stranded = leader.id;
+    network.isolate(leader.id);
+    for (let i = this.#pick([0, 50]); i > 0; i--) leader.propose(1).catch(ignore);
+    await clock.advance(2);
+    await this.#perform('remove', removed, leader);
+    await clock.advance(500);
   }
 
   /** The data of a node that has ended as removed is not opened again. */
@@ -103,7 +134,7 @@ export class MembershipStorm {
 
   /** Only a whole cluster is sure to keep a majority with data. */
   get #bearsWipe(): boolean {
-    const isWhole = !this.diary.some(line => /^(remove|cut|wipe)/.test(line));
+    const isWhole = !this.diary.some(line => /^(remove|cut|wipe|strand)/.test(line));
     return isWhole && this.#ids.length > 2 && this.diary.length < 2;
   }
 
@@ -125,12 +156,16 @@ export class MembershipStorm {
 
   #problemOf(node: Node, leader: Node): string | null {
     const { state, waitsFor, raft } = node.report();
+    const isListed = leader.members.list().some(({ id }) => id === node.id);
     if (state === 'running') {
+      if (!isListed && !/is not in it|is no member/.test(waitsFor ?? ''))
+        return `node ${node.id} was removed, and neither ends nor says so`;
+      if (isListed && waitsFor?.includes('is no member'))
+        return `node ${node.id} is listed, and denies it`;
       const isSilent = waitsFor === null && raft.leader !== leader.id;
       return isSilent ? `node ${node.id} has no leader, and does not say why` : null;
     }
     if (!this.#dismissed.has(node.id)) return `node ${node.id} has ended without a removal`;
-    const isListed = leader.members.list().some(({ id }) => id === node.id);
     return isListed ? `node ${node.id} has ended, and is listed` : null;
   }
 }

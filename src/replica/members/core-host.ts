@@ -22,7 +22,7 @@ import type { Introduction, PeerAddress } from '../../wire/introduction.ts';
 import type { Driver } from '../driver/driver.ts';
 import { noticeText, type Words } from './texts.ts';
 
-export interface MembershipParts extends MembersSettings {
+export interface MembershipParts extends Omit<MembersSettings, 'confirmsRemoval'> {
   readonly driver: Driver;
   readonly store: LogStore;
   readonly transport: GuardedTransport;
@@ -48,7 +48,8 @@ export class CoreHost implements Doorkeeper {
   constructor(parts: MembershipParts, onRemoved: () => void) {
     this.#parts = parts;
     this.#onRemoved = onRemoved;
-    this.core = new MembersCore(parts);
+    const confirmsRemoval = parts.birthOf === undefined && parts.owner === undefined;
+    this.core = new MembersCore({ ...parts, confirmsRemoval });
     parts.transport.guard(parts.owner?.door(this) ?? this);
   }
 

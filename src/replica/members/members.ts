@@ -5,9 +5,9 @@ import type { Signal } from '../../base/abort.ts';
 import { checkId, checkNames, invalid } from '../../base/check-options.ts';
 import { type Clock, pause } from '../../base/clock.ts';
 import { type ErrorCode, KontikiError } from '../../base/errors.ts';
-import type { Page, Residence, Wish } from '../../members/address-book.ts';
+import { lists, type Page, type Residence, type Wish } from '../../members/address-book.ts';
 import { isMember } from '../../raft/quorum.ts';
-import type { Configuration, NodeId } from '../../raft/types.ts';
+import { type Configuration, NO_NODE, type NodeId } from '../../raft/types.ts';
 
 export interface MemberInfo {
   readonly id: NodeId;
@@ -65,26 +65,35 @@ const TRIES_MAX = 100;
 /** The members as a node's user changes them. */
 export type MemberCalls = Pick<Members, 'list' | 'add' | 'replace' | 'remove' | 'move'>;
 
+interface Self {
+  readonly id: NodeId;
+  readonly birth: number;
+}
+
+export function listOf(page: Page, self: Self): MemberInfo[] {
+  const { config, members, wishes } = page;
+  // A wiped node replays configurations in which its id means the replica before it.
+  const isOnItsWay = !lists(page, self.id, self.birth);
+  return [...new Map([...wishes, ...members])]
+    .map(([id, { address }]) => {
+      if (id === self.id && isOnItsWay) return { id, address, votes: false, isComing: true };
+      return { id, address, votes: config.voters.includes(id), isComing: wishes.has(id) };
+    })
+    .sort((a, b) => a.id - b.id);
+}
+
 export class Members {
   readonly #host: MembersHost;
-  readonly #isReplaced: (id: NodeId) => boolean;
+  readonly #self: Self;
 
-  /** @param isReplaced whether the configuration that this node has reached means an earlier replica by that id. */
-  constructor(host: MembersHost, isReplaced: (id: NodeId) => boolean = () => false) {
-    this.#isReplaced = isReplaced;
+  constructor(host: MembersHost, self: Self = { id: NO_NODE, birth: 0 }) {
     this.#host = host;
+    this.#self = self;
   }
 
   /** The members as this node knows them. */
   list(): MemberInfo[] {
-    const { config, members, wishes } = this.#host.page();
-    const all = new Map([...wishes, ...members]);
-    return [...all]
-      .map(([id, { address }]) => {
-        if (this.#isReplaced(id)) return { id, address, votes: false, isComing: true };
-        return { id, address, votes: config.voters.includes(id), isComing: wishes.has(id) };
-      })
-      .sort((a, b) => a.id - b.id);
+    return listOf(this.#host.page(), this.#self);
   }
 
   /** The node gets the log as a learner, and votes once it has caught up. A learner gets a vote this way too. */

@@ -37,10 +37,7 @@ export class Membership {
     this.#machine = machine;
     this.#host = new CoreHost(parts, () => this.#changes.removed());
     this.#changes = new Changes(parts, this.#host);
-    this.members = new Members(
-      this.#changes,
-      id => id === parts.id && !lists(this.#changes.page(), id, parts.birth),
-    );
+    this.members = new Members(this.#changes, parts);
     this.ready = new Promise((resolve, reject) => {
       this.#settleReady = { resolve, reject };
     });

@@ -65,6 +65,8 @@ export function waitText(wait: Wait, self: NodeId, words: Words): string {
       return `${name} is expected by its cluster (${names(wait.members, words)}), which lets it in once a majority runs`;
     case 'notAdded':
       return `there is a cluster of ${names(wait.members, words)}, and ${name} is not in it. ${words.add(self)}`;
+    case 'leftOut':
+      return `${name} is no member any more, by the last word of its cluster. Stop it if the others have a leader and do not list it`;
     case 'notReplaced':
       return `${dataGone(name, wait.members, words)}. ${words.replace(self)}`;
     case 'dataGone':

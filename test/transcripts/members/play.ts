@@ -2,6 +2,7 @@
 // seconds pass after each line, and below it stands what each node did. `>>` sets the scene without showing that.
 
 import { bookData } from '../../../src/members/address-book.ts';
+import { listOf } from '../../../src/replica/members/members.ts';
 import type { Actor } from './actor.ts';
 import { describePage, homeOf } from './describe.ts';
 import { recover } from './recover.ts';
@@ -26,6 +27,9 @@ const COMMANDS: Readonly<Record<string, Command>> = {
   resume: each((stage, name) => resume(stage.actor(name))),
   wait: (stage, [seconds]) => stage.pass(1000 * Number(seconds)),
   show: each((stage, name) => show(stage.actor(name))),
+  list: each((stage, name) => list(stage.actor(name))),
+  cut: each((stage, name) => stage.network.isolate(Number(name))),
+  heal: stage => stage.network.healAll(),
   // Disks.
   wipe: each((stage, name) => stage.disks.delete(name)),
   'copy-disk': (stage, [from, to]) => stage.disks.set(to!, structuredClone(stage.disk(from!))),
@@ -39,6 +43,15 @@ const COMMANDS: Readonly<Record<string, Command>> = {
   'restore-snapshot': each((stage, name, options) => {
     const entry = stage.disk(name).log[Number(options.get('entry')) - 1]!;
     stage.actor(name).step({ kind: 'restored', entry });
+  }),
+  // The question with which members.add() begins.
+  visit: (stage, [leader, name]) =>
+    stage.actor(leader!).transport.ask(homeOf(Number(name)), () => {}),
+  // A new leader overwrites what follows this entry.
+  truncate: each((stage, name, options) => {
+    const after = Number(options.get('entry'));
+    stage.disk(name).log.length = after;
+    stage.actor(name).step({ kind: 'truncated', after });
   }),
   add: (stage, [leader, name]) => {
     const wish = {
@@ -109,6 +122,15 @@ function resume(actor: Actor): void {
   const backlog = actor.backlog ?? [];
   actor.backlog = null;
   for (const input of backlog) actor.step(input);
+}
+
+function list(actor: Actor): void {
+  const members = listOf(actor.core.book.committed, { id: actor.id, birth: actor.disk.birth });
+  const roles = members.map(
+    ({ id, votes, isComing }) =>
+      `${id} ${votes ? 'votes' : 'has no vote'}${isComing ? ' and is coming' : ''}`,
+  );
+  actor.say(`lists: ${roles.join(', ')}`);
 }
 
 function show(actor: Actor): void {

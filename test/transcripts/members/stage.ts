@@ -65,7 +65,7 @@ export class Stage {
     return {
       ...{ id, address, peers, birth: this.disk(name).birth, clusterId: 1, random: this.random },
       ...{ join: options.has('join'), returns: options.has('rejoin') },
-      ...{ requestTimeoutMs: 5000, finishesUpgrades: false },
+      ...{ requestTimeoutMs: 5000, finishesUpgrades: false, confirmsRemoval: true },
     };
   }
 

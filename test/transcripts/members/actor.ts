@@ -23,6 +23,8 @@ export interface Disk {
   commitIndex: number;
   /** The configuration in the state machine, if it is not the last committed one. */
   state?: 'lost' | ConfigEntry;
+  /** The committed entries are gone from the log: only the state has their address book. */
+  isCompacted?: boolean;
   recovery: RecoveryNote | null;
 }
 
@@ -70,10 +72,10 @@ export class Actor {
   }
 
   readDisk(): void {
-    const { log, commitIndex, state, recovery } = this.disk;
+    const { log, commitIndex, state, isCompacted, recovery } = this.disk;
     const lacksState = state === 'lost';
     const ofState = lacksState ? NO_ENTRY : (state ?? log[commitIndex - 1] ?? NO_ENTRY);
-    const configs = [ofState, ...log.slice(state === undefined ? commitIndex : 0)];
+    const configs = [ofState, ...log.slice(state === undefined || isCompacted ? commitIndex : 0)];
     const appliedIndex = lacksState ? 0 : commitIndex;
     this.step({
       kind: 'started',

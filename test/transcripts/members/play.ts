@@ -35,6 +35,7 @@ const COMMANDS: Readonly<Record<string, Command>> = {
   'copy-disk': (stage, [from, to]) => stage.disks.set(to!, structuredClone(stage.disk(from!))),
   'copy-state': (stage, [from, to]) => (stage.disk(to!).state = stage.disk(from!).log.at(-1)!),
   'lose-state': each((stage, name) => (stage.disk(name).state = 'lost')),
+  compact: each((stage, name) => (stage.disk(name).isCompacted = true)),
   recover: (stage, [name]) => recover(stage, name!),
   // Raft. The first name of `add`, `add-learner` and `remove` is the leader.
   elect: each((stage, name) => stage.elect(stage.actor(name))),

@@ -19,10 +19,12 @@ export class LastAddresses {
     this.#node = node;
   }
 
-  heard(member: NodeId, { birth, address }: Introduction): void {
-    const known = this.#node.book.newest.members.get(member);
-    if (known?.address === address) this.#moved.delete(member);
-    else if (known?.birth === birth) {
+  /** @param report a node that catches up dials its members by that introduction, and not by its own log. */
+  heard(member: NodeId, { birth, address }: Introduction, report: Introduction | null): void {
+    const reported = report?.members.find(known => known.id === member && known.birth !== 0);
+    const listed = [this.#node.book.newest.members.get(member) ?? [], reported ?? []].flat();
+    if (listed.every(known => known.address === address)) this.#moved.delete(member);
+    else if (listed.some(known => known.birth === birth)) {
       // While the old link is up, the new address may be that of a copy.
       const places = this.#node.isConnected(member) ? this.#claims : this.#moved;
       places.set(member, { birth, address });

@@ -85,7 +85,8 @@ export class Member {
     return (
       this.#waitToBeAdded() ??
       this.#waitAsRemoved() ??
-      this.newcomers.wipedQuorum(this.#node.book.newest, now)
+      this.newcomers.wipedQuorum(this.#node.book.newest, now) ??
+      this.recovered.awaitedElsewhere(now)
     );
   }
 
@@ -146,8 +147,8 @@ export class Member {
       this.#unknownTo = theirs;
     this.recovered.metMember(peer, theirs);
     this.recovered.decide(this.cluster);
-    this.#addresses.heard(peer, theirs);
     this.reports.heard(theirs);
+    this.#addresses.heard(peer, theirs, this.reports.newest);
     this.dial();
   }
 

@@ -28,6 +28,8 @@ export type Wait =
     }
   | { readonly code: 'founding'; readonly founder: NodeId }
   | { readonly code: 'quorumWiped'; readonly wiped: Ids }
+  /** `peer` works in a recovered cluster, which expects this node back without data. */
+  | { readonly code: 'awaitedElsewhere'; readonly peer: NodeId }
   /** A cluster that was recovered from the data of `source` has replaced this one. */
   | {
       readonly code: 'replaced';

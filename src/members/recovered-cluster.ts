@@ -20,6 +20,8 @@ interface News {
 }
 
 const WARN_EVERY_MS = 60_000;
+/** A recovered cluster asks its former members several times a second. */
+const AWAITED_MS = 5000;
 const NEVER = Number.NEGATIVE_INFINITY;
 
 export class RecoveredCluster {
@@ -31,6 +33,7 @@ export class RecoveredCluster {
   /** When this node last met a member of another cluster with the same past. */
   #otherSeenAt = NEVER;
   #warnedAt = NEVER;
+  #awaited = { peer: NO_NODE, at: NEVER };
 
   constructor(node: Context) {
     this.#node = node;
@@ -47,22 +50,36 @@ export class RecoveredCluster {
     return { code: 'replaced', source, toldBy, isOnDisk: this.#isOnDisk };
   }
 
+  /** A recovered cluster expects this node, but its source is unknown here. That is too little for the node to abstain. */
+  awaitedElsewhere(now: number): Wait | null {
+    const { peer, at } = this.#awaited;
+    return now - at < AWAITED_MS ? { code: 'awaitedElsewhere', peer } : null;
+  }
+
   /** Takes the note from the disk: the recovered cluster may be out of reach at this start. */
   recall(origin: Origin): void {
     this.#learn(origin, null);
     this.#isOnDisk = true;
   }
 
-  metOtherCluster(peer: NodeId, { origin, isLed, members }: Introduction): void {
+  metOtherCluster(peer: NodeId, theirs: Introduction): void {
+    const { origin, isLed } = theirs;
     const page = this.#node.book.newest;
     const replacesThis = origin !== null && this.#learn(origin, peer);
-    const source = members.find(({ birth }) => birth === page.origin?.birth);
+    if (!replacesThis && this.#isAwaitedBy(theirs))
+      this.#awaited = { peer, at: this.#node.facts.now };
+    const source = sourceAmong(peer, theirs, page);
     const isOld = isLed && source !== undefined;
     // This recovered cluster expects the peer to come back empty, but the peer works in another recovered cluster.
     const isSecond = !replacesThis && isLed && origin !== null && isFormerMember(peer, page);
     if (replacesThis || isOld || isSecond) this.#otherSeenAt = this.#node.facts.now;
-    if (isOld) this.#warn({ code: 'oldClusterRuns', source: source.id, peer });
+    if (isOld) this.#warn({ code: 'oldClusterRuns', source, peer });
     else if (isSecond) this.#warn({ code: 'recoveredTwice', peer });
+  }
+
+  #isAwaitedBy({ origin, isLed, members }: Introduction): boolean {
+    const self = this.#node.settings.id;
+    return isLed && origin !== null && members.some(({ id, birth }) => id === self && birth === 0);
   }
 
   /** A member of the own cluster passes the news on. A node that has seen a leader knows that the cluster works. */
@@ -117,6 +134,16 @@ export class RecoveredCluster {
     this.#warnedAt = now;
     this.#node.tell(notice);
   }
+}
+
+/** The member from whose data the own cluster was recovered, if the peer is in the old cluster. */
+function sourceAmong(peer: NodeId, theirs: Introduction, page: Page): NodeId | undefined {
+  const isSource = ({ birth }: { birth: number }) => birth === page.origin?.birth;
+  const listed = theirs.members.find(isSource);
+  if (listed !== undefined || theirs.origin !== null || !isFormerMember(peer, page))
+    return listed?.id;
+  // The old members may have stopped before the source was added, or before it got its disk.
+  return [...page.members].find(([, known]) => isSource(known))?.[0];
 }
 
 function isFormerMember(id: NodeId, { origin, wishes }: Page): boolean {

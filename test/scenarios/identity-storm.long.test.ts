@@ -6,7 +6,7 @@ import { seedsIn } from '../support/storm-seeds.ts';
 
 const RANGE = process.env['IDENTITY_SEEDS'];
 /** See test/BUGS.md. */
-const KEPT = [434];
+const KEPT = [434, 560];
 const SEEDS = RANGE === undefined ? [...seedsIn('8'), ...KEPT] : seedsIn(RANGE);
 
 test.each([3, 5])(

@@ -6,7 +6,7 @@ import { seedsIn } from '../support/storm-seeds.ts';
 
 const RANGE = process.env['RECOVERY_SEEDS'];
 /** See test/BUGS.md. */
-const KEPT = [377, 1002, 1173, 1310];
+const KEPT = [377, 782, 1002, 1173, 1310];
 const SEEDS = RANGE === undefined ? [...seedsIn('4'), ...KEPT] : seedsIn(RANGE);
 
 test.each([3, 5])(

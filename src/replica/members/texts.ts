@@ -83,6 +83,8 @@ export function waitText(wait: Wait, self: NodeId, words: Words): string {
       return `${words.nameOf(wait.founder)} is about to found the cluster`;
     case 'quorumWiped':
       return quorumWiped(wait.wiped, words);
+    case 'awaitedElsewhere':
+      return awaitedElsewhere(wait.peer, name, words);
     case 'replaced':
       return replaced(wait, name, words);
     default:
@@ -148,6 +150,14 @@ function quorumWiped(wiped: readonly NodeId[], words: Words): string {
   return (
     `${names(wiped, words)} came back without data, and nobody can lead without them. Look for their ` +
     `disks. If those are lost for good, go on from one member that has the data: ${words.recovery}`
+  );
+}
+
+function awaitedElsewhere(peer: NodeId, name: string, { nameOf, recovery }: Words): string {
+  return (
+    `${name} has no leader, and ${nameOf(peer)} works in another cluster, made by ${recovery}, which expects ` +
+    `${name} without data. If that one shall go on, stop this node, empty its data directory, and start it ` +
+    'again. If not, stop all members of that one before you start more of this one'
   );
 }
 

@@ -38,7 +38,11 @@ const PARTS = {
   client: [tsx('client.ts')],
   snapshots: [tsx('round-trip.ts', '--etcd', 'newest')],
   audit: [tsx('audit.ts', '--minutes', LENGTH.minutes)],
-  storms: [storms(3, '1-1000'), storms(5, '1001-2000')],
+  storms: [
+    storms(3, '1-1000'),
+    storms(5, '1001-2000'),
+    [...vitest('test/scenarios/membership-storm.long.test.ts'), { MEMBERSHIP_SEEDS: '500' }],
+  ],
   chaos: Array.from({ length: LENGTH.chaosRounds }, () =>
     vitest('test/chaos', '--maxWorkers', '1'),
   ),

@@ -118,6 +118,8 @@ export type Effect =
   /** Write the note to disk for the next start; null removes it. */
   | { readonly kind: 'keep'; readonly recovery: RecoveryNote | null }
   | { readonly kind: 'tell'; readonly notice: Notice }
+  /** The node is removed, but does not end yet: answer the calls that asked for its removal. */
+  | { readonly kind: 'endDelayed' }
   /** End the node: its own log, or a peer, says that it is no member any more. */
   | { readonly kind: 'removed'; readonly by: 'log' | 'peer' }
   /** End the node: its state machine is of another cluster than its log. */

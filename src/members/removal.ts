@@ -100,6 +100,7 @@ export class Removal {
       if (!this.#mayBeAdded(answer) || state.delays === DELAYS_MAX) return this.#end(state);
       state.delays += 1;
     }
+    if (state.polls === 1) this.#node.emit({ kind: 'endDelayed' });
     const ms = state.polls === 0 ? POLL_MS.first : POLL_MS.later;
     state.polls += 1;
     this.poll.ask();

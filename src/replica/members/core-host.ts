@@ -116,6 +116,8 @@ export class CoreHost implements Doorkeeper {
       case 'tell':
         if (owner !== undefined) return;
         return log(...noticeText(effect.notice, id, words));
+      case 'endDelayed':
+        return this.#onRemoved();
       case 'removed':
         if (owner !== undefined) return owner.removed();
         return this.#endAsRemoved();

@@ -164,6 +164,7 @@ export class Actor {
       case 'removed':
       case 'foreignState':
         return this.#stage.stop(this.name);
+      case 'endDelayed':
       case 'tell':
         return;
     }

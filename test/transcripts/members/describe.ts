@@ -22,6 +22,8 @@ export function describeEffect(effect: Effect): string | null {
       return effect.recovery === null ? 'removes its note' : 'notes the recovery on its disk';
     case 'tell':
       return effect.notice.code === 'waits' ? null : `logs: ${describeFacts(effect.notice)}`;
+    case 'endDelayed':
+      return 'is removed, and does not end yet';
     case 'removed':
       return `ends: removed, says its ${effect.by}`;
     case 'foreignState':

@@ -1,0 +1,31 @@
+// A follower removes itself. Its call is answered although its end has to wait for a confirmation.
+
+import { expect, test } from 'vitest';
+import { NodeCluster } from '../support/node-cluster.ts';
+
+const options = { heartbeatMs: 100, electionMs: 1000, requestTimeoutMs: 2000 };
+
+async function founded(...ids: number[]) {
+  const cluster = new NodeCluster();
+  for (const id of ids) await cluster.start(id, { with: ids, options });
+  const leader = await cluster.leader();
+  await cluster.clock.advance(1000);
+  const followers = [...cluster.nodes.values()].filter(node => node !== leader);
+  return { cluster, leader, followers };
+}
+
+test('remove() resolves when the others stop right after the commit', async () => {
+  const { cluster, leader, followers } = await founded(1, 2, 3);
+  const removal = followers[0]!.members.remove(followers[0]!.id);
+  await cluster.clock.advance(100);
+  await cluster.stop(followers[1]!.id, leader.id);
+  await expect(cluster.run(removal)).resolves.toBeUndefined();
+  await cluster.close();
+});
+
+test('three followers remove themselves at once', async () => {
+  const { cluster, leader, followers } = await founded(1, 2, 3, 4, 5);
+  await cluster.run(Promise.all(followers.slice(1).map(node => node.members.remove(node.id))));
+  expect(leader.members.list()).toHaveLength(2);
+  await cluster.close();
+});

@@ -58,4 +58,6 @@ export type Notice =
 export type SplitNotice =
   | { readonly code: 'recoveredClusterRuns'; readonly source: NodeId }
   | { readonly code: 'oldClusterRuns'; readonly source: NodeId; readonly peer: NodeId }
+  /** The cluster of this former member does not list the source: it is an old one, or an unrelated one. */
+  | { readonly code: 'worksElsewhere'; readonly peer: NodeId }
   | { readonly code: 'recoveredTwice'; readonly peer: NodeId };

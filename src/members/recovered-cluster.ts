@@ -68,13 +68,14 @@ export class RecoveredCluster {
     const replacesThis = origin !== null && this.#learn(origin, peer);
     if (!replacesThis && this.#isAwaitedBy(theirs))
       this.#awaited = { peer, at: this.#node.facts.now };
-    const source = sourceAmong(peer, theirs, page);
+    const source = theirs.members.find(({ birth }) => birth === page.origin?.birth);
     const isOld = isLed && source !== undefined;
-    // This recovered cluster expects the peer to come back empty, but the peer works in another recovered cluster.
-    const isSecond = !replacesThis && isLed && origin !== null && isFormerMember(peer, page);
+    // This recovered cluster expects the peer to come back empty, but the peer works in another cluster.
+    const isSecond = !replacesThis && isLed && isFormerMember(peer, page);
     if (replacesThis || isOld || isSecond) this.#otherSeenAt = this.#node.facts.now;
-    if (isOld) this.#warn({ code: 'oldClusterRuns', source, peer });
-    else if (isSecond) this.#warn({ code: 'recoveredTwice', peer });
+    if (isOld) this.#warn({ code: 'oldClusterRuns', source: source.id, peer });
+    else if (isSecond)
+      this.#warn({ code: origin === null ? 'worksElsewhere' : 'recoveredTwice', peer });
   }
 
   #isAwaitedBy({ origin, isLed, members }: Introduction): boolean {
@@ -134,16 +135,6 @@ export class RecoveredCluster {
     this.#warnedAt = now;
     this.#node.tell(notice);
   }
-}
-
-/** The member from whose data the own cluster was recovered, if the peer is in the old cluster. */
-function sourceAmong(peer: NodeId, theirs: Introduction, page: Page): NodeId | undefined {
-  const isSource = ({ birth }: { birth: number }) => birth === page.origin?.birth;
-  const listed = theirs.members.find(isSource);
-  if (listed !== undefined || theirs.origin !== null || !isFormerMember(peer, page))
-    return listed?.id;
-  // The old members may have stopped before the source was added, or before it got its disk.
-  return [...page.members].find(([, known]) => isSource(known))?.[0];
 }
 
 function isFormerMember(id: NodeId, { origin, wishes }: Page): boolean {

@@ -48,6 +48,8 @@ export function noticeText(notice: Notice, self: NodeId, words: Words): [LogLeve
       ];
     case 'clusterLost':
       return ['error', clusterLost(notice.members, words)];
+    case 'worksElsewhere':
+      return ['error', worksElsewhere(words.nameOf(notice.peer), words)];
     case 'recoveredClusterRuns':
     case 'oldClusterRuns':
     case 'recoveredTwice':
@@ -156,8 +158,8 @@ function quorumWiped(wiped: readonly NodeId[], words: Words): string {
 function awaitedElsewhere(peer: NodeId, name: string, { nameOf, recovery }: Words): string {
   return (
     `${name} has no leader, and ${nameOf(peer)} works in another cluster, made by ${recovery}, which expects ` +
-    `${name} without data. If that one shall go on, stop this node, empty its data directory, and start it ` +
-    'again. If not, stop all members of that one before you start more of this one'
+    `${name} without data. If that one has replaced this one, stop this node, empty its data directory, and start ` +
+    `it again. If the two are unrelated, keep the data, and remove ${name} from that one`
   );
 }
 
@@ -186,14 +188,24 @@ function clusterLost(members: readonly NodeId[], words: Words): string {
   );
 }
 
-function twoClusters(notice: SplitNotice, words: Words): string {
+function worksElsewhere(peer: string, { recovery }: Words): string {
+  return (
+    `there are two clusters, and both accept writes: this one, made by ${recovery}, expects ${peer} back, which ` +
+    'works in the other. If that is the old cluster, decide for one of them, stop all members of the other, and let ' +
+    `them come back with empty data directories. If the two are unrelated, remove ${peer} from this one.`
+  );
+}
+
+type KnownSplit = Exclude<SplitNotice, { code: 'worksElsewhere' }>;
+
+function twoClusters(notice: KnownSplit, words: Words): string {
   return (
     `there are two clusters with the same past, and both accept writes: ${howSplit(notice, words)}. Decide for ` +
     'one of them, stop all members of the other, and let them come back with empty data directories.'
   );
 }
 
-function howSplit(notice: SplitNotice, { nameOf, recovery }: Words): string {
+function howSplit(notice: KnownSplit, { nameOf, recovery }: Words): string {
   if (notice.code === 'recoveredTwice') {
     return `${recovery} made both, and ${nameOf(notice.peer)} is in the other one`;
   }

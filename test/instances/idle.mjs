@@ -5,6 +5,8 @@ import { setTimeout as pause } from 'node:timers/promises';
 
 const [folder] = process.argv.slice(2);
 const SECONDS = 60;
+/** The last one is measured. Memory grows for ten minutes or more, while V8 optimizes the code. */
+const MINUTES = Number(process.env.KONTIKI_IDLE_MINUTES ?? 2);
 let node = null;
 if (folder) {
   const { createNode, localInstances, tcpTransport } = await import('kontiki');
@@ -13,7 +15,7 @@ if (folder) {
   node.schedule('nightly', { cron: '0 3 * * *' }, () => {});
   await node.ready;
 }
-await pause(SECONDS * 1000);
+await pause((MINUTES * 60 - SECONDS) * 1000);
 const before = process.cpuUsage();
 await pause(SECONDS * 1000);
 const { user, system } = process.cpuUsage(before);

@@ -5,6 +5,7 @@ import { wrong } from '../base/check-options.ts';
 import type { Disk } from '../storage/disk.ts';
 import { type Identity, StorageError } from '../storage/log-store.ts';
 import { MemoryDisk } from '../storage/memory-disk.ts';
+import { NodeDisk } from '../storage/node-disk.ts';
 import { type FileLogStore, type LogStoreOptions, openLogStore } from '../storage/open.ts';
 import type { StorageKind, StorageRequest } from './kinds.ts';
 
@@ -13,11 +14,8 @@ export { givenCluster } from '../wire/given-identity.ts';
 /** A directory of this node alone. Created when absent; locked while the node runs. */
 export function fileStorage(dir: string): StorageKind {
   if (typeof dir !== 'string' || dir === '') throw wrong('dir', dir, "a directory's path");
-  const open: StorageKind['open'] = async (identity, request) => {
-    // Loaded here: instances have no disk.
-    const { NodeDisk } = await import('../storage/node-disk.ts');
-    return whenUnlocked(() => openOn(new NodeDisk(dir), identity, request), dir, request);
-  };
+  const open: StorageKind['open'] = (identity, request) =>
+    whenUnlocked(() => openOn(new NodeDisk(dir), identity, request), dir, request);
   return { open, recipe: dir };
 }
 

@@ -11,7 +11,8 @@ const PARTS: Record<string, () => Promise<unknown>> = {
   deployment: () => liveOn(deployment),
   cluster: () => liveOn(nodeCluster),
   pm2: () => liveOn(pm2),
-  idle,
+  idle: () => idle('bare'),
+  serving: () => idle('serving'),
 };
 
 for (const name of process.argv.length > 2 ? process.argv.slice(2) : Object.keys(PARTS)) {
@@ -21,10 +22,10 @@ for (const name of process.argv.length > 2 ? process.argv.slice(2) : Object.keys
 }
 
 /** A process without Kontiki, and seven instances. */
-async function idle(): Promise<unknown[]> {
+async function idle(kind: 'bare' | 'serving'): Promise<unknown[]> {
   const folder = temporaryDirectory();
   const runs = ['', ...Array<string>(7).fill(folder)].map(dir =>
-    promisify(execFile)(process.execPath, ['test/instances/idle.mjs', dir]),
+    promisify(execFile)(process.execPath, ['test/instances/idle.mjs', dir, kind]),
   );
   const results = await Promise.all(runs).finally(() => removeDirectory(folder));
   return results.map(({ stdout }) => JSON.parse(stdout));

@@ -33,7 +33,7 @@ const PARTS = {
   yesterday: [node('sim.mjs', '--plan', 'yesterday', '--seeds', '1-5000', '--workers', '2')],
   instances: [
     node('sim.mjs', '--plan', 'instances', '--seeds', '1-2000', '--workers', '2'),
-    tsx('instances.ts'),
+    tsx('instances.ts', 'deployment', 'cluster', 'pm2'),
   ],
   client: [tsx('client.ts')],
   snapshots: [tsx('round-trip.ts', '--etcd', 'newest')],

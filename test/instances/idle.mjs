@@ -3,10 +3,11 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 
-const [folder] = process.argv.slice(2);
+const [folder, kind] = process.argv.slice(2);
 const SECONDS = 60;
 /** The last one is measured. Memory grows for ten minutes or more, while V8 optimizes the code. */
 const MINUTES = Number(process.env.KONTIKI_IDLE_MINUTES ?? 2);
+const stopServing = kind === 'serving' ? await serve() : null;
 let node = null;
 if (folder) {
   const { createNode, localInstances, tcpTransport } = await import('kontiki');
@@ -37,3 +38,18 @@ console.log(
 // The others are still measuring.
 await pause(15_000);
 await node?.close();
+await stopServing?.();
+
+/** A small web service that is asked five times a second, and makes no call to its node. */
+async function serve() {
+  const { default: fastify } = await import('fastify');
+  const { get } = await import('node:http');
+  const app = fastify().get('/', () => ({ at: Date.now() }));
+  const url = await app.listen({ host: '127.0.0.1', port: 0 });
+  const asking = setInterval(() => get(url, answer => answer.resume()), 200);
+  return async () => {
+    clearInterval(asking);
+    await pause(1000);
+    await app.close();
+  };
+}

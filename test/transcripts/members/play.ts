@@ -75,7 +75,9 @@ const COMMANDS: Readonly<Record<string, Command>> = {
     const actor = stage.actor(leader!);
     const changes = names.map(name => ({ kind: 'remove', node: Number(name) }) as const);
     const gone = new Map(changes.map(({ node }) => [node, null]));
-    actor.propose({ changes, data: bookData(actor.core.book.newest, gone, gone) });
+    const { newest } = actor.core.book;
+    const ofMembers = changes.filter(({ node }) => newest.members.has(node));
+    actor.propose({ changes: ofMembers, data: bookData(newest, gone, gone) });
   },
 };
 

@@ -52,7 +52,7 @@ export function checkNames(options: unknown, known: readonly string[]): void {
   }
 }
 
-/** One is the beginning of the other, or has a letter too many, too few or a wrong one. */
+/** One name is the beginning of the other, or has a letter too many, too few or a wrong one. */
 function isNear(a: string, b: string): boolean {
   if (Math.min(a.length, b.length) < 3) return false;
   if (a.startsWith(b) || b.startsWith(a)) return true;

@@ -91,7 +91,7 @@ export interface NodeParts<M extends AnyStateMachine> {
   readonly log: NonNullable<DriverEvents['log']>;
   readonly createCalendar: CreateCalendar;
   readonly meter: Meter;
-  /** Tells of what the user's own functions throw, and nobody else hears. */
+  /** Logs errors of the user's functions that no caller receives. */
   readonly failed: (text: string) => void;
 }
 
@@ -392,7 +392,7 @@ export class KontikiNode<M extends AnyStateMachine> {
    */
   async close(): Promise<void> {
     this.#closing ??= this.#locks.close().then(() => {
-      // A thread has closed its files by the time that this one hears of the end.
+      // A replica's thread has closed its files before the service's thread hears of the end.
       this.#herald.keep();
       return this.#replica.close();
     });
@@ -486,7 +486,7 @@ export class KontikiNode<M extends AnyStateMachine> {
     for (let i = 0; i < commands.length; i++) {
       const reply = replies[i] as Uint8Array;
       if (!tookEffect(reply) || commands[i]!.index <= shownIndex) continue;
-      // Decoded for each: readers may change what they get.
+      // Each reader gets its own decoded command, because it may change it.
       for (const stream of [...this.#streams]) this.#push(stream, commands[i]!, reply);
     }
   }

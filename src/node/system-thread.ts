@@ -85,7 +85,7 @@ class ReplicaWorker implements ReplicaThread {
     const { port1, port2 } = this.#questions;
     const workerData: ThreadData = { options, memory: this.glance.memory, questions: port2 };
     this.#worker = new Worker(file, { workerData, transferList: [port2], ...ownFlags(file) });
-    // It is looked at when something was asked, and keeps no process alive.
+    // The port is read only after a question, and must not keep the process alive.
     port1.unref();
     this.line = new Line(messages => this.#worker.postMessage(messages), systemClock.endOfTurn);
     this.#worker.on('message', messages => this.line.receive(messages));
@@ -115,7 +115,7 @@ class ReplicaWorker implements ReplicaThread {
         this.glance.awaitAnswer(answers, leftMs);
         continue;
       }
-      // Others may have come too late for those who asked.
+      // Other answers may lie in the port, from questions that timed out.
       const [answered, answer] = next.message as [number, never];
       if (answered === number) return answer;
     }

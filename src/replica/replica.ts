@@ -57,7 +57,7 @@ export interface InstanceInfo {
   /** When the instance started. */
   readonly since: Date;
   readonly votes: boolean;
-  /** It holds no state, and calls through the leader. */
+  /** The instance holds no state, and calls through the leader. */
   readonly isGuest: boolean;
 }
 

@@ -76,7 +76,7 @@ export class LockTable {
     return this.#lines.size === 0;
   }
 
-  /** Whose claim is the first; undefined while the lock is free. */
+  /** The first claim in the line; undefined while the lock is free. */
   holder(name: string): Readonly<Claim> | undefined {
     return this.#lines.get(name)?.[0];
   }
@@ -90,7 +90,7 @@ export class LockTable {
     return index + this.#lift.offset;
   }
 
-  /** Those that wait lose their places. A holder may not hear of it, so its claim stays until it runs out. */
+  /** Waiting claims lose their places. A holder may not hear of this order, so its claim stays until it runs out. */
   lift({ index, above }: { readonly index: LogIndex; readonly above: number }): void {
     this.#lift = { floor: above, offset: above - index };
     for (const [name, [first]] of this.#lines) this.#keep(name, claim => claim === first);

@@ -34,7 +34,7 @@ const OPTIONS = ['ttlMs', 'waitMs', 'signal'];
 /** Elections, runs and the node itself have their locks under names that begin so. */
 const TAKEN = /^(?:elections|schedules|locks)\//;
 
-/** A lock that a user calls like that of an election is another one. */
+/** A user's lock never collides with an election's, even under the same name. */
 export function userLockName(name: string): string {
   return typeof name === 'string' && TAKEN.test(name) ? `locks/${name}` : name;
 }
@@ -115,7 +115,7 @@ export class Locks {
     if (released !== null) await released;
   }
 
-  /** Called when the node has ended; null: because it was told to. */
+  /** Called when the node has ended; the error is null after close(). */
   stop(error: KontikiError | null): void {
     this.#time.stop();
     this.#endWith(endedError(error, 'not-applied'));

@@ -1,4 +1,4 @@
-// What becomes of a schedule as time passes. The leader of a cluster says it, or the client that is elected for
+// Makes the order that advances a schedule as time passes. It is proposed by the leader, or by the client elected for
 // the schedule.
 
 import type { Calendar } from './calendar.ts';

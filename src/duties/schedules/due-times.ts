@@ -17,13 +17,13 @@ export interface DueParts {
   readonly log: Log;
 }
 
-/** What follows from the state of a schedule, so that it is found once. */
+/** The calendar and next due time of a schedule, kept until its state changes: both are costly to find. */
 interface Sight {
   readonly from: number | null;
   readonly definition: Definition;
   readonly calendar: Calendar | null;
   readonly next: number;
-  /** When, and in which term, this node told the others of it. */
+  /** When, and in which term, this node proposed the due time. */
   term: number;
   toldAt: number;
 }
@@ -122,7 +122,7 @@ export class DueTimes {
     return fresh;
   }
 
-  /** Null when this node can't read it: its library is older than that of the node which could. */
+  /** Null when this node can't parse the schedule, which a node with a newer release has stored. */
   #calendarOf({ definition: { cron, timeZone } }: Readonly<Schedule>): Calendar | null {
     const key = `${timeZone} ${cron}`;
     try {

@@ -134,7 +134,7 @@ export class Schedules {
     return { name, stop, [Symbol.asyncDispose]: stop };
   }
 
-  /** The node's next cluster may never have heard of its schedules. One that was removed stays removed. */
+  /** The node's next cluster may never have heard of its schedules. A removed schedule stays removed. */
   carryOver(): void {
     for (const work of this.#work.values()) {
       const known = this.#parts.table.get(work.name);

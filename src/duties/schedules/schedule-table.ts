@@ -42,7 +42,7 @@ interface DueOrder {
   /** Up to where the leader knew the due times to be seen to; the order counts only if that still holds. */
   readonly from: number | null;
   readonly until: number;
-  /** The newest of those between, oldest first. */
+  /** The newest due times between `from` and `until`, oldest first. */
   readonly times: readonly number[];
 }
 
@@ -74,7 +74,7 @@ export interface Run {
 export interface Schedule {
   definition: Definition;
   isPaused: boolean;
-  /** Due times up to here are seen to; null: it begins when a leader looks at it. */
+  /** Due times up to here are handled; null until a leader first looks at the schedule. */
   until: number | null;
   /** Oldest first; only the first one may run. */
   runs: Run[];
@@ -125,7 +125,7 @@ export class ScheduleTable {
     return this.#schedules.get(name)?.runs.find(run => run.token === token);
   }
 
-  /** Whether a run was taken under this token, also when the lock is somebody else's by now. */
+  /** Whether a run was taken under this token, also when another node holds the lock by now. */
   wasTaken({ name, token }: Held): boolean {
     const [run] = this.#schedules.get(name)?.runs ?? [];
     return run !== undefined && (run.token === token || run.lost.includes(token));
@@ -231,7 +231,7 @@ function waitingRun(due: number): Run {
 function begin(schedule: Schedule, { token, node }: Held & { readonly node: NodeId }): boolean {
   for (let run = schedule.runs[0]; run !== undefined; run = schedule.runs[0]) {
     if (run.token === token) return true;
-    // The lock is somebody else's now, and the run has no end: its node was lost.
+    // Another node holds the lock, and the run never ended: the node that ran it was lost.
     if (run.token !== 0) run.lost = [...run.lost, run.token];
     const isOver = run.token !== 0 && schedule.definition.crashed === 'skip';
     if (!isOver && run.lost.length < LOST_MAX) {

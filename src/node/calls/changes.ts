@@ -41,7 +41,7 @@ export class ChangeStream<T> implements AsyncIterableIterator<T, undefined> {
     this.#buffer.push(change);
   }
 
-  /** What is buffered is still delivered, then the error. */
+  /** The reader gets the buffered changes first, then the error. */
   fail(error: KontikiError): void {
     if (this.#ended) return;
     this.#error = error;
@@ -72,7 +72,7 @@ export class ChangeStream<T> implements AsyncIterableIterator<T, undefined> {
     for (const waiter of waiters) waiter.resolve({ done: true, value: undefined });
   }
 
-  /** Its node has ended, by itself or because it was told to. */
+  /** The node has failed or was closed. */
   endWith(error: KontikiError | null): void {
     if (error === null) this.finish();
     else this.fail(error);

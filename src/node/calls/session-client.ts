@@ -53,7 +53,7 @@ export class SessionClient<Command, Result> {
   #isOpening = false;
   /** Commands without an answer, in the order of their deadlines. */
   readonly #calls = new Set<SessionCall<Result>>();
-  /** Those of them that have no number yet. */
+  /** The commands in `#calls` that have no sequence number yet. */
   #waiting: SessionCall<Result>[] = [];
   #timer: Timer | null = null;
   #isClosed = false;
@@ -108,7 +108,7 @@ export class SessionClient<Command, Result> {
     await this.close().catch(() => {});
   }
 
-  /** Sends what there is room for. */
+  /** Sends waiting commands while the session has room for more. */
   #begin(): void {
     for (let next = this.#waiting[0]; next !== undefined; next = this.#waiting[0]) {
       if (this.#numbers === null) return this.#open();

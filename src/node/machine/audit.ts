@@ -213,7 +213,7 @@ export class Audit {
     this.#report(span);
   }
 
-  /** Tells that another node answers differently. That one stops by itself, or nobody does. */
+  /** Logs that another node answers differently. That node stops itself if a majority contradicts it. */
   #report(span: Span): void {
     const [first] = span.dissents;
     if (first === undefined || span.isReported) return;

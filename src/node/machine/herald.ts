@@ -1,4 +1,4 @@
-// Speaks for a node in the log, and listens there: which versions the state machines of the members
+// Writes this node's notes into the log and reads the other nodes': which versions the state machines of the members
 // have, and whether all answer alike (audit.ts).
 
 import type { Clock, Timer } from '../../base/clock.ts';
@@ -14,9 +14,9 @@ import { contentOf, type Note, noteData } from './notes.ts';
 import type { AnyStateMachine } from './state-machine.ts';
 import type { TypedMachine } from './typed-machine.ts';
 
-/** What was said and got lost is said again after this long. */
+/** A note that may not have reached the log is proposed again after this long. */
 const REPEAT_MS = 1000;
-/** A mark on its way is not followed by another one. */
+/** The least time between two marks, so that a leader proposes no second mark while one is on its way. */
 const MARK_MS_MIN = 100;
 /** Statements of the audit that wait for another try; older ones are dropped. */
 const UNSAID_MAX = 8;
@@ -143,7 +143,7 @@ export class Herald {
     this.#seenChanges = audit.changes;
   }
 
-  /** Says it again at the next tick if it may be lost; to hear it twice does no harm. */
+  /** Proposes the note again at the next tick if it may be lost; a duplicate does no harm. */
   #insist(note: Note): void {
     const failed = () => {
       this.#unsaid = [...this.#unsaid, note].slice(-UNSAID_MAX);

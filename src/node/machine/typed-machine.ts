@@ -50,7 +50,7 @@ const decoder = new TextDecoder();
 
 /** What a machine needs of its node. */
 export interface MachineSettings {
-  /** How it finds out that it holds everybody up. */
+  /** Times the user's methods, to warn when they block the event loop. */
   now(): number;
   /** Lets the event loop turn during long work. */
   readonly endOfTurn?: (run: () => void) => void;
@@ -94,7 +94,7 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
   readonly #names = new Map<string, Uint8Array>();
   /** The state before the first command; null when it could not be kept. */
   readonly #initial: readonly Frame[] | null;
-  /** What commands are refused with on which apply() broke. */
+  /** The reply for each command on which apply() broke, by its index. */
   readonly #broken = new Map<LogIndex, Uint8Array>();
   #applied: LogId = ORIGIN;
 
@@ -289,7 +289,7 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
       return refusalReply(error);
     }
     if (!isPromise(result)) return resultReply(result, this.#result);
-    // What it comes to is of no use to anybody; unheard, a rejection would end the process.
+    // The promise's value is not used, but an unhandled rejection would end the process.
     result.then(undefined, () => {});
     throw promiseError(index, command);
   }
@@ -327,7 +327,7 @@ function isPromise(result: unknown): result is PromiseLike<unknown> {
   try {
     return typeof (result as { then?: unknown } | null | undefined)?.then === 'function';
   } catch {
-    // Whatever does not say what it is will not be kept either.
+    // A result whose `then` getter throws is no promise.
     return false;
   }
 }

@@ -35,7 +35,7 @@ export function metricsOf(report: NodeReport, meter: Meter): Metrics {
   const { leaderChanges, proposals, proposalsFailed, proposalSeconds } = meter;
   const sum = (bytes: 'sentBytes' | 'receivedBytes') =>
     links.reduce((total, link) => total + link[bytes], 0);
-  // What a node knew when it ended is not so any more.
+  // An ended node's last view of the cluster is out of date.
   const runs = report.state === 'running';
   return {
     hasLeader: runs && raft.leader !== 0 ? 1 : 0,

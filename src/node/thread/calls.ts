@@ -11,7 +11,7 @@ import type { ForwardedCalls } from './forwarded.ts';
 import type { ContentCalls } from './lent-content.ts';
 
 export type Names = ReadonlyMap<string, Uint8Array>;
-/** What the machine's side answers. */
+/** The calls that the state machine answers, in the service's thread. */
 export interface MachineCalls extends ContentCalls {
   /** Gives the replies. */
   apply(commands: readonly Entry[]): Promise<readonly Uint8Array[]>;
@@ -23,7 +23,7 @@ export interface MachineCalls extends ContentCalls {
   snapshot(): number;
 }
 
-/** What the node's side is told besides. */
+/** All calls from the replica's thread to the service's thread. */
 export interface NodeCalls extends MachineCalls {
   leaderChanged(leader: NodeId, term: Term): void;
   joined(index: LogIndex): void;
@@ -34,7 +34,7 @@ export interface NodeCalls extends MachineCalls {
   ended(error: KontikiError | null): void;
 }
 
-/** What the replica's side answers. */
+/** The calls that the replica's thread answers. */
 export type ReplicaCalls = LifeCalls & ForwardedCalls;
 
 /** The calls at which the replica's thread has work of its own. */

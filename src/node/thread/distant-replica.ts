@@ -41,7 +41,7 @@ interface DistantOptions {
   readonly requestTimeoutMs: number;
 }
 
-/** What the other thread tells of itself; the rest is the machine's. */
+/** The calls by which the replica's thread reports its own state; the state machine answers the others. */
 type News = Omit<NodeCalls, keyof MachineCalls | 'log'>;
 
 export class DistantReplica implements NodeReplica, NodeMembership, News {
@@ -59,7 +59,7 @@ export class DistantReplica implements NodeReplica, NodeMembership, News {
   readonly #watch: Watch;
   #resolveClosed: (error: KontikiError | null) => void = () => {};
   #isOver = false;
-  /** What has ended it. */
+  /** The error that ended the replica. */
   #error: KontikiError | null = null;
   #lastReport: NodeReport | null = null;
 
@@ -118,7 +118,7 @@ export class DistantReplica implements NodeReplica, NodeMembership, News {
     return this.#ended(this.#line.ask('kill'));
   }
 
-  /** Waits until the replica has ended. One that has ended already may give no answer. */
+  /** Waits until the replica has ended. A replica that has ended already may give no answer. */
   async #ended(answer: Promise<void>): Promise<void> {
     await answer.catch(() => {});
     await this.closed;

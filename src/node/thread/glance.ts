@@ -16,7 +16,7 @@ export interface Sight {
   readonly term: Term;
   readonly hasPlace: boolean;
   readonly compares?: boolean;
-  /** Nobody else can lead before that; 0 for a node that does not lead. */
+  /** No other node can lead within this time; 0 for a node that does not lead. */
   readonly leadsForMs: number;
 }
 

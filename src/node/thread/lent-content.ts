@@ -3,7 +3,7 @@
 
 import type { Line } from './line.ts';
 
-/** What the side answers that has the content. */
+/** The calls that the thread which holds the content answers. */
 export interface ContentCalls {
   /** Null at the end. */
   nextPiece(content: number): Promise<Uint8Array | null>;
@@ -37,7 +37,7 @@ export class LentContent implements ContentCalls {
     this.#contents.delete(content);
   }
 
-  /** What kept it from being read to its end, with its class; undefined when nothing did. */
+  /** The error that ended the reading of this content, with its class intact; undefined if there was none. */
   takeError(content: number): unknown {
     const error = this.#errors.get(content);
     this.#errors.delete(content);

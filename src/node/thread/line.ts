@@ -1,4 +1,4 @@
-// Calls from one thread to the other and back. What is said in a turn of the event loop goes as one
+// Calls from one thread to the other and back. All calls of one turn of the event loop go as one
 // message, in order; answers come when they are there.
 
 import { KontikiError, messageOf, type Outcome } from '../../base/errors.ts';
@@ -10,7 +10,7 @@ type Answer<Call> = Call extends (...args: never[]) => infer Result ? Awaited<Re
 
 const UNLIMITED: Limit = { until: Number.POSITIVE_INFINITY, outcome: 'unknown' };
 
-/** As one side says it: a call, with 0 in place of a number if nobody waits; or an answer to a call. */
+/** A call, with the number 0 if the caller needs no answer; or the answer to a call. */
 type Message =
   | readonly [number: number, name: string, args: readonly unknown[]]
   | readonly [number: number, isError: boolean, value: unknown];
@@ -18,7 +18,7 @@ type Message =
 export interface Limit {
   /** By when the other side answers, if it does not stand still. */
   readonly until: number;
-  /** Of a call that has no answer. */
+  /** The outcome of the call if no answer comes in time. */
   readonly outcome: Outcome;
 }
 
@@ -110,7 +110,7 @@ export class Line<Theirs> {
   async #answer(number: number, name: string, args: unknown): Promise<void> {
     try {
       const target = this.#ours.find(one => name in one) as Record<string, Call>;
-      // Not awaited where nobody waits: what is told takes effect in order, within this turn.
+      // A call that needs no answer is not awaited, so such calls take effect in order, within this turn.
       const result = target[name]!(...(args as unknown[]).map(unpacked));
       if (number !== 0) this.#say([number, false, packed(await result)]);
     } catch (error) {

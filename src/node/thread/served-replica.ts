@@ -94,7 +94,7 @@ export class ServedReplica extends LentContent implements LifeCalls {
     try {
       return this.questions.report();
     } catch {
-      // It never ran.
+      // A replica that never started has no report.
       return null;
     }
   }

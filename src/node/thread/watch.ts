@@ -1,15 +1,15 @@
-// Whether the thread of a replica goes on. One that stands still answers nothing, and can't say so.
+// Watches the thread of a replica from outside: a thread that hangs can't report it.
 
 import type { Clock, Timer } from '../../base/clock.ts';
 import type { Glance } from './glance.ts';
 
-/** After this long nobody expects it to go on. */
+/** A thread that is silent for this long counts as lost. */
 const DEAD_MS = 15_000;
-/** So many looks without a sign mean that it stands still. */
+/** A thread counts as silent after this many looks without a sign of life. */
 const LOOKS = 10;
 
 export interface WatchEvents {
-  /** It stands still: told again and again, for as long as it does. */
+  /** Called at each look while the thread is silent. */
   silent(now: number): void;
   lost(why: string): void;
 }

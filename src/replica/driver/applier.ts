@@ -45,7 +45,7 @@ interface Underway {
 
 /** What the applier is busy with. Each phase begins and ends at `idle`; `resting` interrupts `midway`. */
 type Phase =
-  /** It takes the next batch from the queue. */
+  /** The applier takes the next batch from the queue. */
   | { readonly kind: 'idle' }
   /** The machine needs more turns for a batch. */
   | { readonly kind: 'midway'; readonly batch: Underway }
@@ -144,12 +144,12 @@ export class Applier {
     return this.#phase.kind === 'restoring';
   }
 
-  /** What the machine holds is older than the log, until a leader's snapshot is here (docs/adr/0020). */
+  /** The machine's state is older than the log, until a leader's snapshot is here (docs/adr/0020). */
   get lacksState(): boolean {
     return this.#content === 'lost';
   }
 
-  /** Whether the state is being built anew, and behind what it was before: nobody may read it. */
+  /** Whether the state is being rebuilt and has not reached its former index. No read may see it meanwhile. */
   get isRebuilding(): boolean {
     return this.#content === 'halfApplied';
   }

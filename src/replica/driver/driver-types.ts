@@ -152,7 +152,7 @@ export interface DriverOptions {
   readonly replies?: ReplyCodec;
   readonly events?: DriverEvents;
   readonly createCore?: CreateCore;
-  /** Those of the embedding API when left out. */
+  /** The library's words when left out. */
   readonly words?: DriverWords;
 }
 

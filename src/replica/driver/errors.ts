@@ -80,7 +80,7 @@ function fileCode(error: unknown): ErrorCode | null {
   return isDenied ? 'STORAGE_DENIED' : 'STORAGE_FAILED';
 }
 
-/** An exception that nobody expected: a broken assumption, or a caller's callback that threw. */
+/** An unexpected exception: a broken assumption, or a caller's callback that threw. */
 export function internalError(error: unknown): KontikiError {
   if (error instanceof KontikiError) return error;
   // A read's callback runs within the driver's turn, and may meet a failure of the machine's disk.

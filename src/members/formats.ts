@@ -18,16 +18,17 @@ export interface UpgradeState {
   readonly behind: readonly NodeId[];
 }
 
-/** A member that is not connected counts as behind: it may come back with another release. */
+/** A member that is not connected counts as behind, as does one that is expected: it may come with another release. */
 export function upgradeState(
   { book, settings }: Context,
   links: readonly Link[],
   formatsRead: ReadonlyMap<NodeId, number>,
 ): UpgradeState {
-  const { formats, members } = book.newest;
+  const { formats, members, wishes } = book.newest;
   const isUpdated = (id: NodeId): boolean =>
     isConnected(links, id) && (formatsRead.get(id) ?? 0) >= WIRE_VERSION;
-  const behind = [...members.keys()].filter(id => id !== settings.id && !isUpdated(id));
+  const all = new Set([...members.keys(), ...wishes.keys()]);
+  const behind = [...all].filter(id => id !== settings.id && !isUpdated(id));
   return { formats, newest: WIRE_VERSION, behind };
 }
 

@@ -21,6 +21,8 @@ import { Reports } from './reports.ts';
 const TICK_MS = 250;
 /** After so long without a link, a member may be replaced by an empty node that asks for its place. */
 const GONE_MS = 2000;
+/** A removed node of the release before has this long to hear of its removal: a finished upgrade locks it out. */
+const FAREWELL_MS = 5000;
 
 export class Member {
   /** The identity of the cluster. */
@@ -40,6 +42,8 @@ export class Member {
   #leftBehind: Wait | null = null;
   /** The founder ticks at this pace until it has called the first election. Null afterwards, and on other nodes. */
   #founderTickMs: number | null;
+  /** When this node last saw a removal under way. */
+  #removalAt = Number.NEGATIVE_INFINITY;
 
   constructor(node: Context, cluster: number, founderTickMs: number | null = null) {
     this.#node = node;
@@ -120,6 +124,12 @@ export class Member {
     // would be turned away before it has the rest.
     if (newest.cluster !== 0 && this.reports.newest === null) this.cluster = newest.cluster;
     this.removal.bookChanged();
+    if (this.#isRemoving) this.#removalAt = this.#node.facts.now;
+  }
+
+  get #isRemoving(): boolean {
+    const { newest, committed } = this.#node.book;
+    return [...committed.members.keys()].some(id => !newest.members.has(id));
   }
 
   decideRemoval(): void {
@@ -226,14 +236,20 @@ export class Member {
 
   #leaderView(): LeaderView {
     const node = this.#node;
-    const { formats, newest, behind } = upgradeState(node, node.facts.links, this.formatsRead);
     return {
       residenceOf: (id, known) => this.#addresses.of(id, known),
       newcomers: this.newcomers.present(node.facts.now),
       isConnected: id => node.isConnected(id),
       isGone: id => this.#isGone(id),
-      formats: node.settings.finishesUpgrades && behind.length === 0 ? newest : formats,
+      formats: this.#formatsToUse(),
     };
+  }
+
+  #formatsToUse(): number {
+    const node = this.#node;
+    const { formats, newest, behind } = upgradeState(node, node.facts.links, this.formatsRead);
+    const isDue = behind.length === 0 && node.facts.now - this.#removalAt >= FAREWELL_MS;
+    return node.settings.finishesUpgrades && isDue ? newest : formats;
   }
 
   #isGone(member: NodeId): boolean {

@@ -118,12 +118,13 @@ export class Member {
   }
 
   bookChanged(): void {
-    const { newest } = this.#node.book;
+    const { newest, committed } = this.#node.book;
     this.reports.bookChanged();
     // The log of a recovered cluster begins with books of the old one. A newcomer that took on the old identity
     // would be turned away before it has the rest.
     if (newest.cluster !== 0 && this.reports.newest === null) this.cluster = newest.cluster;
     this.removal.bookChanged();
+    this.newcomers.bookChanged(committed);
     if (this.#isRemoving) this.#removalAt = this.#node.facts.now;
   }
 

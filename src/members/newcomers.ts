@@ -3,7 +3,7 @@
 import { majority } from '../raft/quorum.ts';
 import type { NodeId } from '../raft/types.ts';
 import type { Introduction } from '../wire/introduction.ts';
-import type { Page } from './address-book.ts';
+import { lists, type Page } from './address-book.ts';
 import type { Wait } from './notices.ts';
 
 const NEWCOMERS_MAX = 64;
@@ -24,6 +24,14 @@ export class Newcomers {
     if (this.#asked.size <= NEWCOMERS_MAX) return;
     const [oldest] = this.#asked.keys();
     this.#asked.delete(oldest!);
+  }
+
+  /** A node that has its place waits no longer, or a later wish for its id or address would go to that replica. */
+  bookChanged(committed: Page): void {
+    for (const [id, { theirs }] of this.#asked) {
+      if (lists(committed, id, theirs.birth))
+        this.#asked.set(id, { theirs, at: Number.NEGATIVE_INFINITY });
+    }
   }
 
   /** The nodes that have asked within LEFT_MS. */

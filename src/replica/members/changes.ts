@@ -7,7 +7,7 @@ import { type Clock, pause } from '../../base/clock.ts';
 import { endedError, KontikiError, stoppedError } from '../../base/errors.ts';
 import { bookData, type Page, type Residence } from '../../members/address-book.ts';
 import { isJoint, isMember } from '../../raft/quorum.ts';
-import type { ConfigChange, Configuration, NodeId } from '../../raft/types.ts';
+import { type ConfigChange, type Configuration, NO_NODE, type NodeId } from '../../raft/types.ts';
 import type { Answer } from '../../transport/transport.ts';
 import { refusalError } from '../driver/errors.ts';
 import type { CoreHost, MembershipParts } from './core-host.ts';
@@ -92,6 +92,14 @@ export class Changes implements MembersHost {
 
   page(): Page {
     return this.#host.core.book.committed;
+  }
+
+  catchUp(): Promise<boolean> {
+    const { driver } = this.#parts;
+    return new Promise(resolve => {
+      if (driver.leader === NO_NODE) return resolve(false);
+      driver.read({ ready: () => resolve(true), failed: () => resolve(false) });
+    });
   }
 
   async write(asked: MembersChange): Promise<Configuration> {

@@ -45,6 +45,8 @@ export interface MembersHost {
   readonly clock: Clock;
   /** The newest committed configuration. */
   page(): Page;
+  /** Resolves to whether page() has all that was committed before this call; false without a leader. */
+  catchUp(): Promise<boolean>;
   /** Asks the node for its birth, at the given address or at the one that it has reported. */
   visit(id: NodeId, address: string | undefined): Promise<Residence>;
   write(change: MembersChange): Promise<Configuration>;
@@ -100,8 +102,13 @@ export class Members {
   async add(id: NodeId, options: AddOptions = {}): Promise<void> {
     checkId('id', id);
     checkNames(options, ['address', 'votes', 'force', 'signal']);
-    const { address, votes = true, force = false, signal } = options;
-    if (force && address === undefined) throw invalid('with `force`, add() needs the address.');
+    if (options.force && options.address === undefined)
+      throw invalid('with `force`, add() needs the address.');
+    await this.#byCurrentMembers(() => this.#wishToAdd(id, options));
+    await this.#fulfilled(id, options.signal);
+  }
+
+  async #wishToAdd(id: NodeId, { address, votes = true, force }: AddOptions): Promise<void> {
     const { config, members } = this.#host.page();
     const learner = votes && config.learners.includes(id) ? members.get(id) : undefined;
     const residence = force
@@ -113,15 +120,19 @@ export class Members {
       }
       return { wishes: new Map([[id, { ...residence, votes }]]) };
     });
-    await this.#fulfilled(id, signal);
   }
 
   /** For a member whose data is gone: it must run again, with an empty directory and its old id. */
   async replace(id: NodeId, options: Pick<AddOptions, 'address' | 'signal'> = {}): Promise<void> {
     checkId('id', id);
     checkNames(options, ['address', 'signal']);
+    await this.#byCurrentMembers(() => this.#wishToReplace(id, options.address));
+    await this.#fulfilled(id, options.signal);
+  }
+
+  async #wishToReplace(id: NodeId, address: string | undefined): Promise<void> {
     const known = this.#host.page().members.get(id);
-    const residence = await this.#host.visit(id, options.address ?? known?.address);
+    const residence = await this.#host.visit(id, address ?? known?.address);
     await this.edit(() => {
       const { config, members } = this.#host.page();
       if (members.get(id)?.birth === residence.birth) {
@@ -130,7 +141,6 @@ export class Members {
       const votes = !config.learners.includes(id);
       return { wishes: new Map([[id, { ...residence, votes }]]) };
     });
-    await this.#fulfilled(id, options.signal);
   }
 
   /** Resolves once the removal is committed. The node is told, and ends. */
@@ -142,6 +152,10 @@ export class Members {
   /** A member that has moved reports its address when it starts; this is for one that can't reach any other member. */
   async move(id: NodeId, address: string): Promise<void> {
     checkId('id', id);
+    await this.#byCurrentMembers(() => this.#move(id, address));
+  }
+
+  async #move(id: NodeId, address: string): Promise<void> {
     const { birth } = await this.#host.visit(id, address);
     await this.edit(() => {
       if (this.#host.page().members.get(id)?.birth !== birth) {
@@ -165,6 +179,17 @@ export class Members {
         if (!isPassing || tries === TRIES_MAX) throw error;
         await pause(this.#host.clock, RETRY_MS);
       }
+    }
+  }
+
+  /** A refusal may rest on members that another node's call has just changed, so it counts only once they are current. */
+  async #byCurrentMembers(call: () => Promise<void>): Promise<void> {
+    try {
+      await call();
+    } catch (error) {
+      const isRefusal = error instanceof KontikiError && error.code === 'INVALID_OPTION';
+      if (!isRefusal || !(await this.#host.catchUp())) throw error;
+      await call();
     }
   }
 

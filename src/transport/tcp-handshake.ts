@@ -57,7 +57,8 @@ export function refusalOf(
   isPeer: (node: NodeId) => boolean,
 ): HelloRefusal | null {
   const { introduction = null } = self.doorkeeper ?? {};
-  if (agreeOnVersion(theirs, versionsOf(introduction)) === null) return 'version';
+  if (agreeOnVersion(theirs, versionsOf(introduction)) === null)
+    return isRemoved(theirs, self) ? 'removed' : 'version';
   if (!isSameCluster(theirs, self)) return 'cluster';
   if (theirs.purpose === 'question') return null;
   if (theirs.expected !== self.nodeId) return 'notMe';
@@ -67,6 +68,12 @@ export function refusalOf(
     return doorkeeper.refusal(theirs.nodeId, theirs.introduction);
   }
   return isPeer(theirs.nodeId) ? null : 'unknownPeer';
+}
+
+/** A removed node of an older release is told of its removal, which ends it, and is not asked to upgrade. */
+function isRemoved(theirs: Hello, self: Self): boolean {
+  const isLink = theirs.purpose !== 'question' && theirs.expected === self.nodeId;
+  return isLink && isSameCluster(theirs, self) && ownRefusal(theirs, self) === 'removed';
 }
 
 /** Once there is data, the random identity in it counts, and not what people have chosen. */

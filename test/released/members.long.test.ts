@@ -73,6 +73,15 @@ describe.skipIf(!hasHistory())('in the middle of an upgrade', { timeout: 60_000 
     await expect.poll(isFinished, PATIENT).toBe(true);
   });
 
+  test('an older node that was down hears of its removal after the upgrade is finished', async () => {
+    await update(1, 2);
+    await node(3).close();
+    await node(1).members.remove(3);
+    await expect.poll(isFinished, PATIENT).toBe(true);
+    await start(older, 3);
+    await expect(node(3).closed).rejects.toMatchObject({ code: 'REMOVED' });
+  });
+
   test('older nodes get their places back after a recovery', async () => {
     await update(1);
     await stopAll();

@@ -43,6 +43,7 @@ test('with --peer-auto-tls a member keeps its key, and a new key gets in only by
     await cluster.restart(0);
     await first.waitForOutput('has another key than n3');
     await lost.waitForOutput('serving clients');
+    await lost.waitForOutput('Its key for --peer-auto-tls is gone too: `member remove`', 30_000);
     expect((await cluster.status(2, 30_000)).raftIndex).toBe(0);
 
     await lost.kill();

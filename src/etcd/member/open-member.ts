@@ -92,7 +92,7 @@ export async function openMember(
   });
   const replica: Replica = new Replica(
     {
-      ...replicaSettings(config, id, wordsFor(nameOf)),
+      ...replicaSettings(config, id, wordsFor(config, nameOf)),
       address,
       peers,
       store,
@@ -206,8 +206,13 @@ async function openKeys(
   }
 }
 
-function wordsFor(nameOf: (member: number) => string): Words {
+const NEW_KEY =
+  'Its key for --peer-auto-tls is gone too: `member remove` and `member add` it, and start it again with ' +
+  '--initial-cluster-state existing. That works';
+
+function wordsFor(config: ServerConfig, nameOf: (member: number) => string): Words {
   return {
+    ...(config.peerAutoTls !== null && { takeBack: NEW_KEY }),
     nameOf,
     list: '--initial-cluster',
     add: id => `Its members have to add ${nameOf(id)} first. Was it started with the right flags?`,

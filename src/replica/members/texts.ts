@@ -14,6 +14,8 @@ export interface Words {
   add(id: NodeId): string;
   /** What to do for a node that has lost its data and does not ask to be taken back. */
   replace(id: NodeId): string;
+  /** What to do for a node without data that the others can't take back by themselves, although it asks. */
+  readonly takeBack?: string;
   /** How a removed node comes back. */
   readonly afterRemoval: string;
   /** The call or command that makes one member's data a new cluster. */
@@ -107,8 +109,9 @@ function dataGone(name: string, members: readonly NodeId[], words: Words): strin
   return `${name} is a member of its cluster (${cluster}), but its data is gone, and with it what it has promised`;
 }
 
-function wayBack(returns: boolean, { recovery }: Words): string {
-  const back = returns ? 'The others take it back as a new replica' : 'It can be replaced';
+function wayBack(returns: boolean, { recovery, takeBack }: Words): string {
+  const back =
+    takeBack ?? (returns ? 'The others take it back as a new replica' : 'It can be replaced');
   return (
     `${back} once a majority runs with its data. If that is lost for good, go on from one ` +
     `member that has it: ${recovery}`

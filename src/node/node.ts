@@ -33,7 +33,6 @@ import type {
   ReplicaEvents,
 } from '../replica/replica.ts';
 import { type Change, ChangeStream } from './calls/changes.ts';
-import { watchOnceFetched } from './calls/guest-watch.ts';
 import { SessionClient, type SessionOptions } from './calls/session-client.ts';
 import { encodeCommand, giveTo, TypedDriver, timeTeller } from './calls/typed-driver.ts';
 import { versionGate } from './calls/version-gate.ts';
@@ -267,14 +266,9 @@ export class KontikiNode<M extends AnyStateMachine> {
     const host = { table: this.#machine.maps, give: giveTo(this.commands), clock: this.#clock };
     const encode = (value: unknown) => encodeCommand(value, jsonCodec);
     const read = <R>(query: () => R, options: CallOptions) => this.read(query, options);
-    const store = logMap({ ...host, encode, read, warn: this.#warn }, name);
-    const { guest } = this.#replica;
-    if (guest === undefined) return new SharedMap<T>(store, name);
-    const isFetching = () => this.#end === null && guest.fetchState();
-    return new SharedMap<T>(
-      { ...store, watch: watchOnceFetched(store, this.#clock, isFetching) },
-      name,
-    );
+    const isFetching = () => this.#end === null && this.#replica.guest?.fetchState() === true;
+    const store = logMap({ ...host, encode, read, isFetching, warn: this.#warn }, name);
+    return new SharedMap<T>(store, name);
   }
 
   /**
@@ -306,7 +300,7 @@ export class KontikiNode<M extends AnyStateMachine> {
 
   /**
    * What this node has applied so far: at once, without the others, perhaps out of date. An instance needs one
-   * read() first: it throws NO_LEADER while it is a guest.
+   * read() first: it throws NO_LEADER while it is a guest, or fetches the state.
    */
   localRead<T>(query: (machine: M) => T): T {
     if (this.#replica.guest?.fetchState()) throw guestError();

@@ -75,7 +75,7 @@ export interface NodeMembership {
 }
 
 export interface GuestAccess {
-  /** From now on the instance keeps the state. Returns whether it is a guest, or behind what it saw as one. */
+  /** From now on the instance keeps the state. Returns whether it has none yet, or passes through its past. */
   fetchState(): boolean;
   /** The last entry whose effect it saw as a guest; 0 for none. */
   shownIndex(): LogIndex;

@@ -130,6 +130,18 @@ test('a survivor of a total loss brings its state; its holder is told, and its w
   expect(await service.done(fresh.read(({ value }) => value))).toBe(7);
 });
 
+test('the lock of a holder that was lost with its cluster is free after its ttlMs', async () => {
+  const service = new Service();
+  const [survivor, ...others] = await service.start(3);
+  await service.done(others[0].lock('a', { ttlMs: 30_000 }));
+  await service.clock.advance(500);
+  await service.done(Promise.all(others.map(node => node.kill())));
+  await service.start(2);
+  const early = survivor.lock('a', { waitMs: 0 });
+  await expect(service.done(early)).rejects.toMatchObject({ code: 'LOCK_HELD' });
+  await service.done(survivor.lock('a', { waitMs: 32_000 }));
+});
+
 test('two clusters that meet both say so, end their locks, and go on as the older with higher tokens', async () => {
   const service = new Service();
   const heard: unknown[] = [];

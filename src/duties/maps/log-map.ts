@@ -3,6 +3,7 @@
 import { onAbort, type Signal } from '../../base/abort.ts';
 import type { CallOptions } from '../../base/call.ts';
 import { invalid } from '../../base/check-options.ts';
+import { pause } from '../../base/clock.ts';
 import type { Give } from '../host.ts';
 import { MapNews } from './map-news.ts';
 import type { MapOrder, MapTable } from './map-table.ts';
@@ -12,8 +13,11 @@ interface LogMapParts extends Required<Pick<MapStore, 'clock' | 'encode' | 'warn
   readonly table: MapTable;
   readonly give: Give;
   read<R>(query: () => R, options: CallOptions): Promise<R>;
+  /** Whether the table passes through its past, as on an instance that fetches the state. */
+  isFetching(): boolean;
 }
 
+const RETRY_MS = 50;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
@@ -31,25 +35,37 @@ export function logMap(parts: LogMapParts, map: string): MapStore {
     write: (key, value, options) => write({ map, key, ...textOf(value) }, options),
     writeIf: (key, expected, value, options) =>
       write({ map, key, ...textOf(value), expected: textOf(expected).text ?? null }, options),
-    watch: signal => watch(table, map, signal),
+    watch: signal => watch(parts, map, signal),
   };
 }
 
 async function* watch(
-  table: MapTable,
+  parts: LogMapParts,
   map: string,
   signal: Signal | undefined,
 ): AsyncIterable<StoredEntry> {
+  const { table, isFetching } = parts;
+  if (isFetching()) await fetched(parts, signal);
   const news = new MapNews(table, map);
   const forget = onAbort(signal, () => news.ended(null));
   try {
     for (let key = await news.next(); key !== null; key = await news.next()) {
-      yield [key, storedOf(table.get(map, key))];
+      if (isFetching()) await fetched(parts, signal);
+      if (!news.hasEnded) yield [key, storedOf(table.get(map, key))];
     }
   } finally {
     forget();
     news.close();
   }
+}
+
+/** A read waits for the present state. A watch has no time limit, so it outlasts failed reads. */
+async function fetched(
+  { read, clock, isFetching }: LogMapParts,
+  signal: Signal | undefined,
+): Promise<void> {
+  while (isFetching() && !signal?.aborted)
+    await read(() => null, signal ? { signal } : {}).catch(() => pause(clock, RETRY_MS));
 }
 
 function* entriesOf(keys: readonly string[], texts: readonly string[]): Iterable<StoredEntry> {

@@ -22,6 +22,10 @@ export class MapNews {
     this.close = table.listen(this);
   }
 
+  get hasEnded(): boolean {
+    return this.#end !== null;
+  }
+
   changed(map: string | null, key: string): void {
     if (map === this.#map) this.#changed.add(key);
     else if (map === null) this.#beginAnew();

@@ -70,6 +70,8 @@ export class Instance implements NodeReplica {
   #toldPlace = '';
   /** What it had seen as a guest, if it left its last cluster with less state than that. */
   #unfetched: { readonly founded: LogIndex; readonly index: LogIndex } | null = null;
+  /** Whether the earlier replicas have left a state that a program may see. */
+  #keptState = false;
   #end: { readonly error: KontikiError | null } | null = null;
   #settleReady!: { resolve(): void; reject(error: KontikiError): void };
   #closed!: (error: KontikiError | null) => void;
@@ -166,7 +168,9 @@ export class Instance implements NodeReplica {
   }
 
   get #lacksState(): boolean {
-    return this.driver.appliedIndex < this.#shownIndex;
+    const { hasArrived, hasRestored } = this.#life.place;
+    const isWhole = hasArrived || (this.#keptState && !hasRestored);
+    return !isWhole || this.driver.appliedIndex < this.#shownIndex;
   }
 
   /** What an earlier replica has shown counts until the instance is in another cluster. */
@@ -208,7 +212,8 @@ export class Instance implements NodeReplica {
         return this.#restart(effect.reason);
       case 'found':
         if (effect.hasLostState) this.#parts.alarm(STATE_LOST);
-        else if (this.#unfetched !== null) this.#parts.alarm(STATE_PARTIAL);
+        else if (this.#lacksState && this.#parts.machine.applied.index !== 0)
+          this.#parts.alarm(STATE_PARTIAL);
         return this.#found(effect.founding);
       case 'propose':
         return driver.changeMembership(
@@ -326,22 +331,25 @@ export class Instance implements NodeReplica {
     const { events, log, alarm, yielded } = this.#parts;
     const { leader, term } = this.driver;
     const { founded } = this.#life.place;
-    if (founded !== 0)
-      this.#unfetched = this.#lacksState ? { founded, index: this.#shownIndex } : null;
+    const lacksState = this.#lacksState;
+    if (founded !== 0) this.#unfetched = lacksState ? { founded, index: this.#shownIndex } : null;
     this.#switchLife(null);
     events.displaced?.(`has ended, for ${RESTARTS[reason]}`);
     const text = `${RESTARTS[reason]}. This instance gives up its locks, and seeks a new place.`;
     if (reason === 'refused') log('info', text);
     else alarm(text);
     if (leader !== NO_NODE) events.leaderChanged(NO_NODE, term);
-    if (reason === 'yielded' && this.#parts.machine.applied.index !== 0) yielded();
+    if (reason === 'yielded' && !lacksState) yielded();
   }
 
   /** The old replica is silent before this returns: the card says already that it has ended. */
   #switchLife(founding: Founding | null): void {
     const { driver } = this.#life.replica;
     this.#switching = driver.closed
-      .then(() => this.#beginLife(founding))
+      .then(() => {
+        this.#keptState = !this.#lacksState;
+        return this.#beginLife(founding);
+      })
       .then(
         () => this.#switched(),
         error => this.#fail(startError(error)),

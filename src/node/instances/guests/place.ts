@@ -1,6 +1,6 @@
 // Where an instance stands in its cluster, as a guest or by its replica. Joins both to the same links.
 
-import type { Page } from '../../../members/address-book.ts';
+import { lists, type Page } from '../../../members/address-book.ts';
 import type { Card } from '../../../members/instances/card.ts';
 import { type LogIndex, NO_NODE, type NodeId, type Term } from '../../../raft/types.ts';
 import type { DriverEvents } from '../../../replica/driver/driver-types.ts';
@@ -26,12 +26,15 @@ export class Place {
   readonly replica: Replica;
   readonly reception: Reception;
   readonly #host: PlaceHost;
+  readonly #own: Pick<Card, 'id' | 'birth'>;
   readonly #view: StateView;
   readonly #links: SharedLinks;
   readonly #guest: Guest;
   readonly #calls: GuestCalls;
   readonly #hasState = (): boolean => this.#view.founded !== 0;
   #told = { leader: NO_NODE, term: 0 };
+  /** The state stays whole when the instance is removed. */
+  #wasListed = false;
   #hasStopped = false;
 
   constructor(parts: ReplicaParts, state: KeptState, host: PlaceHost) {
@@ -41,6 +44,7 @@ export class Place {
       driver: { raft, tickMs },
     } = parts;
     this.#host = host;
+    this.#own = host.card();
     this.#view = viewOf(state);
     this.#links = this.#createLinks(parts);
     this.replica = new Replica(
@@ -61,7 +65,7 @@ export class Place {
       ...common,
       ...limits,
       guest: this.#guest,
-      birth: host.card().birth,
+      birth: this.#own.birth,
       hasState: this.#hasState,
     });
   }
@@ -73,6 +77,16 @@ export class Place {
   /** The first snapshot may be older than the guest's own writes, and than the locks that it holds. */
   get lacksState(): boolean {
     return this.replica.driver.appliedIndex < this.shownIndex;
+  }
+
+  /** Whether the replica has applied its own admission. Up to there it replays what happened before. */
+  get hasArrived(): boolean {
+    return this.#wasListed || lists(this.replica.membership.page(), this.#own.id, this.#own.birth);
+  }
+
+  /** Whether the replica's first snapshot has replaced the state that the instance had. */
+  get hasRestored(): boolean {
+    return this.#hasState();
   }
 
   get shownIndex(): LogIndex {
@@ -117,6 +131,7 @@ export class Place {
   }
 
   tick(): void {
+    this.#wasListed = this.hasArrived;
     this.reception.tick();
     this.#guest.sayHere();
     this.#advance();

@@ -33,9 +33,9 @@ test('all voters close at once, and the last waits for an instance that is start
   service.listed.add('host4:1');
   const closed = Promise.all(old.map(node => node.close()));
   await service.clock.advance(5000);
-  const [heir] = await service.start(1);
+  const [successor] = await service.start(1);
   await service.done(closed);
-  expect(await service.done(heir.propose(1))).toBe(8);
+  expect(await service.done(successor.propose(1))).toBe(8);
   await expect(old[0].propose(1)).rejects.toMatchObject({ code: 'STOPPED' });
 });
 
@@ -46,7 +46,7 @@ test('calls before the founding are answered in their order, also on the founder
   expect(await service.done(Promise.all(calls))).toEqual([1, 3, 'read']);
 });
 
-test('a lone instance waits for an heir that was listed just before close()', async () => {
+test('a lone instance waits for a successor that was listed just before close()', async () => {
   const service = new Service();
   const [old] = await service.start(1, { foundersMin: 1 });
   await service.done(old.propose(7));
@@ -54,8 +54,8 @@ test('a lone instance waits for an heir that was listed just before close()', as
   service.listed.add('host2:1');
   void old.close();
   await service.clock.advance(2000);
-  const [heir] = await service.start(1, { foundersMin: 1 });
-  expect(await service.done(heir.propose(1))).toBe(8);
+  const [successor] = await service.start(1, { foundersMin: 1 });
+  expect(await service.done(successor.propose(1))).toBe(8);
 });
 
 test('a survivor that closes hands its state to new instances first', async () => {
@@ -64,10 +64,10 @@ test('a survivor that closes hands its state to new instances first', async () =
   await service.done(survivor.propose(7));
   await service.done(Promise.all(others.map(node => node.kill())));
   await service.clock.advance(9000);
-  const [heir] = await service.done(Promise.all([1, 2, 3].map(() => service.open({}))));
+  const [successor] = await service.done(Promise.all([1, 2, 3].map(() => service.open({}))));
   await service.clock.advance(500);
   await service.done(survivor.close());
-  expect(await service.done(heir!.propose(1))).toBe(8);
+  expect(await service.done(successor!.propose(1))).toBe(8);
 });
 
 test('a survivor that closes looks at its source once more, and waits for newcomers', async () => {
@@ -79,8 +79,8 @@ test('a survivor that closes looks at its source once more, and waits for newcom
   service.listed.add('host4:1');
   void survivor.close();
   await service.clock.advance(2000);
-  const [heir] = await service.start(3);
-  expect(await service.done(heir.propose(1))).toBe(8);
+  const [successor] = await service.start(3);
+  expect(await service.done(successor.propose(1))).toBe(8);
 });
 
 test('an instance that yields brings the schedules that the older cluster lacks', async () => {
@@ -102,7 +102,7 @@ test('an instance that yields brings the schedules that the older cluster lacks'
   ]);
 });
 
-test('close() ends after handOverMs when no heir comes', async () => {
+test('close() ends after handOverMs when no successor comes', async () => {
   const service = new Service();
   const warnings: string[] = [];
   const [node] = await service.start(1, {

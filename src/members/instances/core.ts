@@ -16,7 +16,7 @@ const TICK_MS = { news: 5, busy: 200, idle: 1000 };
 const LOOK_MS = { unled: 500, voter: 900, other: 5000 };
 /** A process that stood still has not listened, so that time does not count as the silence of others. */
 const PASSED_MS_MAX = 1500;
-/** The last instance stays this long, to tell the others of their removal and to look for an heir. */
+/** The last instance stays this long, to tell the others of their removal and to look for a successor. */
 const LAST_MS = 600;
 
 export class InstanceCore {
@@ -109,7 +109,7 @@ export class InstanceCore {
         return true;
       case 'leave':
         self.isLeaving = true;
-        // An heir may have been listed since the last look.
+        // A successor may have been listed since the last look.
         this.#looksOwed = this.#unlookedMs === null ? 2 : 1;
         if (this.#unlookedMs !== null) this.#unlookedMs = Number.POSITIVE_INFINITY;
         return true;
@@ -175,18 +175,18 @@ export class InstanceCore {
     if (self.isOutOfPatience) return true;
     if (founded === 0) return !self.boundVoters.some(voter => self.is(voter));
     if (copy.index === 0 && !page.members.has(self.settings.id)) return !this.#isLed;
-    return this.#aloneMs >= LAST_MS && !this.#expectsHeir;
+    return this.#aloneMs >= LAST_MS && !this.#expectsSuccessor;
   }
 
   /** Instances that stay, or were listed a moment ago, would found an empty cluster without this one. */
   get #mayHaveLastCopy(): boolean {
     if (this.#self.others.cards.some(({ isLeaving, state }) => !isLeaving && state === 'held'))
       return false;
-    return this.#sinceLastLookMs < LAST_MS || this.#expectsHeir;
+    return this.#sinceLastLookMs < LAST_MS || this.#expectsSuccessor;
   }
 
   /** An address that is listed and has never answered may be an instance that is starting. */
-  get #expectsHeir(): boolean {
+  get #expectsSuccessor(): boolean {
     const { others, settings } = this.#self;
     const isStarting = (address: string) =>
       address !== settings.address && others.lastAt(address) === null;

@@ -53,7 +53,7 @@ export function seatOf({ others, settings }: Self, page: Page, follower: Followe
   return { ...follower, ...instance, address, goes, votes: page.config.voters.includes(id) };
 }
 
-/** An instance that stays and answers. Half of the time to the loss of a vote is left for an heir to catch up. */
+/** An instance that stays and answers. Half of the time to the loss of a vote is left for a successor to catch up. */
 export function isPresent({ settings }: Self, { goes, silentMs, unlinkedMs }: Seat): boolean {
   return !goes && Math.max(silentMs, unlinkedMs) < settings.silentMs / 2;
 }

@@ -75,7 +75,7 @@ test('a new leader goes on counting the silence of a dead voter', () => {
   expect(changesFor({ 2: DEAD, 5: DEAD })).toEqual(['addLearner 2', 'addVoter 4']);
 });
 
-test('a leaving voter keeps its vote while its heir catches up, but not for long', () => {
+test('a leaving voter keeps its vote while its successor catches up, but not for long', () => {
   const after = (ms: number) => changesFor({ 4: BEHIND, 5: DEAD }, { 2: { isLeaving: true } }, ms);
   expect([after(0), after(1000)]).toEqual([null, ['remove 2']]);
 });

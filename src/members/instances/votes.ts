@@ -7,7 +7,7 @@ import { byFitness, isPresent, type Placed, proposal, type Seat, seatOf, spread 
 import type { Self } from './self.ts';
 
 /** Short, for platforms kill a leaving instance whether it votes or not: PM2 after 1.6 s by default. */
-const HEIR_MS = 1000;
+const SUCCESSOR_MS = 1000;
 
 /** A fourth voter bears no more failures than three. A second one keeps each write on two machines. */
 export function voterCount(instances: number, votersMax: number): number {
@@ -21,11 +21,13 @@ export function nextStep(self: Self, facts: Facts, followers: readonly Follower[
     followers.filter(({ id }) => some.has(id)).map(one => seatOf(self, page, one));
   const seats = seatsOf(page.members);
   const entry = admit(self, facts, seats, seatsOf(page.guests));
-  if (entry !== null || awaitsHeirs(self, seats)) return entry;
-  const heir = seats.find(seat => seat.votes && seat.isCaughtUp && !seat.goes);
+  if (entry !== null || awaitsSuccessors(self, seats)) return entry;
+  const nextLeader = seats.find(seat => seat.votes && seat.isCaughtUp && !seat.goes);
   const changes = moveVotes(self, seats);
   if (changes.length > 0) return proposal(page, changes);
-  return self.isLeaving && heir !== undefined ? { kind: 'transfer', to: heir.id } : null;
+  return self.isLeaving && nextLeader !== undefined
+    ? { kind: 'transfer', to: nextLeader.id }
+    : null;
 }
 
 function moveVotes(self: Self, seats: readonly Seat[]): ConfigChange[] {
@@ -56,15 +58,15 @@ function nextVoters({ settings, isLeaving }: Self, seats: readonly Seat[]): Plac
   return 2 * answering > chosen.length ? chosen : present;
 }
 
-/** Leaving voters stay a moment while their heirs catch up. After that the cluster goes on with fewer. */
-function awaitsHeirs(self: Self, seats: readonly Seat[]): boolean {
+/** Leaving voters stay a moment while their successors catch up. After that the cluster goes on with fewer. */
+function awaitsSuccessors(self: Self, seats: readonly Seat[]): boolean {
   const voters = seats.filter(({ votes }) => votes);
-  const heirs = seats.filter(seat => !seat.votes && isPresent(self, seat));
-  const readyHeirs = heirs.filter(({ isCaughtUp }) => isCaughtUp).length;
+  const successors = seats.filter(seat => !seat.votes && isPresent(self, seat));
+  const ready = successors.filter(({ isCaughtUp }) => isCaughtUp).length;
   const canWait = ({ isCaughtUp, address }: Seat) =>
-    isCaughtUp && self.others.leavingMs(address) < HEIR_MS;
+    isCaughtUp && self.others.leavingMs(address) < SUCCESSOR_MS;
   return (
-    readyHeirs < Math.min(heirs.length, voters.filter(({ goes }) => goes).length) &&
+    ready < Math.min(successors.length, voters.filter(({ goes }) => goes).length) &&
     voters.every(canWait)
   );
 }

@@ -476,10 +476,10 @@ export class KontikiNode<M extends AnyStateMachine> {
 
   #publish(commands: readonly Entry[], replies: readonly unknown[]): void {
     if (this.#streams.size === 0) return;
-    const shownIndex = this.#replica.guest?.shownIndex() ?? 0;
+    const pastIndex = this.#replica.guest?.pastIndex() ?? 0;
     for (let i = 0; i < commands.length; i++) {
       const reply = replies[i] as Uint8Array;
-      if (!tookEffect(reply) || commands[i]!.index <= shownIndex) continue;
+      if (!tookEffect(reply) || commands[i]!.index <= pastIndex) continue;
       // Each reader gets its own decoded command, because it may change it.
       for (const stream of [...this.#streams]) this.#push(stream, commands[i]!, reply);
     }

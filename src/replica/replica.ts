@@ -77,8 +77,8 @@ export interface NodeMembership {
 export interface GuestAccess {
   /** From now on the instance keeps the state. Returns whether it has none yet, or passes through its past. */
   fetchState(): boolean;
-  /** The last entry whose effect it saw as a guest; 0 for none. */
-  shownIndex(): LogIndex;
+  /** Entries up to here are no news: they lie before its admission, or it saw their effect as a guest. */
+  pastIndex(): LogIndex;
   /** As the driver's, but it waits only for the tables of locks and schedules. */
   readonly read: Driver['read'];
 }

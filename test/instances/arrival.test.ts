@@ -1,7 +1,7 @@
 // An instance gets the state as an old snapshot and the log behind it. Its program must not see that past.
 
 import { expect, test } from 'vitest';
-import { type Node, Service } from './virtual-service.ts';
+import { type Node, Service, type Sum } from './virtual-service.ts';
 
 const THREE = { voters: 3 } as const;
 
@@ -97,4 +97,50 @@ test('a newcomer that founds with a part of the state says so', async () => {
   await service.start(2, THREE);
   expect(await service.done(node.read(({ value }) => value))).toBe(0);
   expect(errors.filter(text => text.includes('all writes may be lost'))).toHaveLength(1);
+});
+
+test('localRead() works after a read that the leader took before it had committed the admission', async () => {
+  const service = new Service();
+  const keepers = await service.start(4, THREE);
+  await service.done(keepers[0].propose(7));
+  const [guest] = await service.start(1, THREE);
+  service.delayMs = 1;
+  const leader = keepers.find(node => node.isLeader)!;
+  for (const { id } of keepers) service.network.stall(leader.id, id, 'messages');
+  const shown = guest.read(() => null).then(() => guest.localRead(({ value }) => value));
+  await service.clock.advance(500);
+  for (const { id } of keepers) service.network.resume(leader.id, id, 'messages');
+  expect(await service.done(shown)).toBe(7);
+});
+
+test('changes() of a keeper that enters again repeats no command', async () => {
+  const { service, keepers } = await withPast(4);
+  const node = keepers[3]!;
+  await service.done(node.read(() => null));
+  await estrange(service, node);
+  await expect(service.done(node.changes().next())).rejects.toThrow('READER_TOO_SLOW');
+  const changes = node.changes();
+  await service.done(node.propose(1));
+  expect((await changes.next()).value).toMatchObject({ command: 1, result: 8 });
+});
+
+test('onYield() gets every whole state, and no part of one', async () => {
+  const service = new Service();
+  const states: number[] = [];
+  let isApart = true;
+  const side = (from: number, to?: number) => () =>
+    isApart ? [...service.listed].slice(from, to) : [...service.listed];
+  const [older] = await service.start(1, { instances: side(0, 1), foundersMin: 1 });
+  const onYield = ({ value }: Sum) => void states.push(value);
+  const options = { ...THREE, instances: side(1), onYield };
+  const [younger] = await service.start(4, options);
+  await service.done(younger.propose(7));
+  const [guest] = await service.start(1, options);
+  service.delayMs = 5;
+  expect(() => guest.localRead(() => 0)).toThrow('fetching');
+  await untilSnapshot(service, guest);
+  service.network.stall(guest.leader, guest.id, 'messages');
+  isApart = false;
+  await service.clock.until(() => older.instances.length === 6);
+  expect(states).toEqual([7, 7, 7, 7]);
 });

@@ -49,9 +49,9 @@ async function* watch(
   const news = new MapNews(table, map);
   const forget = onAbort(signal, () => news.ended(null));
   try {
-    for (let key = await news.next(); key !== null; key = await news.next()) {
-      if (isFetching()) await fetched(parts, signal);
-      if (!news.hasEnded) yield [key, storedOf(table.get(map, key))];
+    while (await news.goesOn()) {
+      const key = isFetching() ? await fetched(parts, signal) : news.take();
+      if (key !== undefined) yield [key, storedOf(table.get(map, key))];
     }
   } finally {
     forget();
@@ -63,7 +63,7 @@ async function* watch(
 async function fetched(
   { read, clock, isFetching }: LogMapParts,
   signal: Signal | undefined,
-): Promise<void> {
+): Promise<undefined> {
   while (isFetching() && !signal?.aborted)
     await read(() => null, signal ? { signal } : {}).catch(() => pause(clock, RETRY_MS));
 }

@@ -22,10 +22,6 @@ export class MapNews {
     this.close = table.listen(this);
   }
 
-  get hasEnded(): boolean {
-    return this.#end !== null;
-  }
-
   changed(map: string | null, key: string): void {
     if (map === this.#map) this.#changed.add(key);
     else if (map === null) this.#beginAnew();
@@ -38,21 +34,23 @@ export class MapNews {
     this.#wake();
   }
 
-  /** Null at the end. */
-  async next(): Promise<string | null> {
+  /** Waits for news; false at the end. */
+  async goesOn(): Promise<boolean> {
     while (this.#end === null) {
-      if (this.#round.length === 0) this.#round = [...this.#changed].reverse();
-      if (this.#round.length > 0) return this.#take();
+      if (this.#round.length + this.#changed.size > 0) return true;
       await new Promise<void>(resolve => {
         this.#wake = resolve;
       });
     }
     if (this.#end.error !== null) throw this.#end.error;
-    return null;
+    return false;
   }
 
-  #take(): string {
-    const key = this.#round.pop()!;
+  /** The reader must get the value that the key has now. A new state may have left no news. */
+  take(): string | undefined {
+    if (this.#round.length === 0) this.#round = [...this.#changed].reverse();
+    const key = this.#round.pop();
+    if (key === undefined) return undefined;
     this.#changed.delete(key);
     if (this.#has(key)) this.#known.add(key);
     else this.#known.delete(key);

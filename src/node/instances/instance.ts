@@ -92,7 +92,7 @@ export class Instance implements NodeReplica {
     this.guest = {
       read: this.driver.readTables,
       fetchState: () => this.#fetchState(),
-      shownIndex: () => this.#shownIndex,
+      pastIndex: () => this.#pastIndex,
     };
   }
 
@@ -149,6 +149,7 @@ export class Instance implements NodeReplica {
         this.#closed = resolve;
       }),
       place: () => this.#life.place,
+      lacksState: () => this.#lacksState,
       clock: this.#clock,
       requestTimeoutMs: this.#parts.options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS,
       afterSwitch: run => {
@@ -168,9 +169,14 @@ export class Instance implements NodeReplica {
   }
 
   get #lacksState(): boolean {
-    const { hasArrived, hasRestored } = this.#life.place;
-    const isWhole = hasArrived || (this.#keptState && !hasRestored);
+    const { admission, hasRestored } = this.#life.place;
+    const isWhole = admission !== 0 || (this.#keptState && !hasRestored);
     return !isWhole || this.driver.appliedIndex < this.#shownIndex;
+  }
+
+  get #pastIndex(): LogIndex {
+    const { admission } = this.#life.place;
+    return admission === 0 ? Number.POSITIVE_INFINITY : Math.max(admission, this.#shownIndex);
   }
 
   /** What an earlier replica has shown counts until the instance is in another cluster. */

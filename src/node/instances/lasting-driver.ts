@@ -11,6 +11,7 @@ interface Lives extends Pick<NodeDriver, 'id' | 'closed' | 'report' | 'stop' | '
   readonly clock: Clock;
   readonly requestTimeoutMs: number;
   place(): Place;
+  lacksState(): boolean;
   /** Calls back once the next replica runs, or the instance has ended. False unless one is being started. */
   afterSwitch(run: () => void): boolean;
   /** Null until the instance has ended. */
@@ -28,7 +29,7 @@ type Failed = ReadSink['failed'];
 type Send = (failed: Failed, timeoutMs: number | undefined) => void;
 
 export function lastingDriver(lives: Lives): LastingDriver {
-  const { place, end, clock, requestTimeoutMs, afterSwitch, ...rest } = lives;
+  const { place, lacksState, end, clock, requestTimeoutMs, afterSwitch, ...rest } = lives;
   const current = () => place().replica.driver;
   // The end of one replica is a passing error: locks, sessions and schedules try again.
   const translated = (error: KontikiError): KontikiError => {
@@ -55,11 +56,11 @@ export function lastingDriver(lives: Lives): LastingDriver {
     ready: (...values) => sink.ready(...values),
     failed: error => sink.failed(translated(error)),
   });
-  // A guest goes on writing while its first read waits. localRead() has to work after that read.
+  // localRead() has to work after a read, whose index may lie before the admission or a guest's later writes.
   const readState = (sink: ReadSink, timeoutMs: number | undefined): void => {
     const until = clock.now() + (timeoutMs ?? requestTimeoutMs);
     const ready: ReadSink['ready'] = (...values) => {
-      if (place().lacksState) readState(sink, Math.max(1, until - clock.now()));
+      if (lacksState()) readState(sink, Math.max(1, until - clock.now()));
       else sink.ready(...values);
     };
     current().read({ ...sink, ready }, timeoutMs);

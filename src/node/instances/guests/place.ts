@@ -33,8 +33,8 @@ export class Place {
   readonly #calls: GuestCalls;
   readonly #hasState = (): boolean => this.#view.founded !== 0;
   #told = { leader: NO_NODE, term: 0 };
-  /** The state stays whole when the instance is removed. */
-  #wasListed = false;
+  /** The index of the first applied page that lists this birth. The state stays whole when the instance is removed. */
+  #admission: LogIndex = 0;
   #hasStopped = false;
 
   constructor(parts: ReplicaParts, state: KeptState, host: PlaceHost) {
@@ -74,14 +74,11 @@ export class Place {
     return this.#guest.isServed;
   }
 
-  /** The first snapshot may be older than the guest's own writes, and than the locks that it holds. */
-  get lacksState(): boolean {
-    return this.replica.driver.appliedIndex < this.shownIndex;
-  }
-
-  /** Whether the replica has applied its own admission. Up to there it replays what happened before. */
-  get hasArrived(): boolean {
-    return this.#wasListed || lists(this.replica.membership.page(), this.#own.id, this.#own.birth);
+  /** Up to its own admission the replica replays what happened before; 0 until it has applied that. */
+  get admission(): LogIndex {
+    if (this.#admission !== 0) return this.#admission;
+    const page = this.replica.membership.page();
+    return lists(page, this.#own.id, this.#own.birth) ? page.index : 0;
   }
 
   /** Whether the replica's first snapshot has replaced the state that the instance had. */
@@ -89,6 +86,7 @@ export class Place {
     return this.#hasState();
   }
 
+  /** The first snapshot may be older than the guest's own writes, and than the locks that it holds. */
   get shownIndex(): LogIndex {
     return Math.max(this.#guest.index, this.#calls.shownIndex);
   }
@@ -131,7 +129,7 @@ export class Place {
   }
 
   tick(): void {
-    this.#wasListed = this.hasArrived;
+    this.#admission = this.admission;
     this.reception.tick();
     this.#guest.sayHere();
     this.#advance();
@@ -213,6 +211,14 @@ export class Place {
     return {
       ...events,
       leaderChanged: () => this.#tellOfLeader(),
+      configApplied: entry => {
+        this.#admission = this.admission;
+        events.configApplied?.(entry);
+      },
+      restored: meta => {
+        this.#admission = this.admission;
+        events.restored?.(meta);
+      },
       stopped: error => {
         this.#hasStopped = true;
         events.stopped?.(error);

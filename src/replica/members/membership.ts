@@ -101,9 +101,10 @@ export class Membership {
 
   /**
    * From now on the cluster uses what is new in this release, and no member can go back to the one before.
-   * Resolves once that is committed; rejects while some member is behind.
+   * Resolves once that is committed; rejects while some member is behind, unless it is finished already.
    */
   async finishUpgrade(): Promise<void> {
+    if (this.page().formats >= this.upgrade.newest) return;
     await this.members.edit(() => {
       const { newest, behind } = this.upgrade;
       if (behind.length > 0) throw behindError(behind, this.#parts.words);

@@ -1,6 +1,6 @@
 // A change of the members has resolved on one node, and the next call goes to a node that has not heard of it yet.
 
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { NodeCluster } from '../support/node-cluster.ts';
 
 async function founded() {
@@ -35,3 +35,20 @@ test('a refusal that is true stays', async () => {
   await expect(cluster.run(adding)).rejects.toThrow('is a member already');
   await cluster.close();
 });
+
+test.each(['add', 'replace'] as const)(
+  'a signal ends the wait of %s() for current members',
+  async call => {
+    const { cluster, follower } = await founded();
+    await cluster.stop(...[1, 2, 3].filter(id => id !== follower.id));
+    const controller = new AbortController();
+    const options = { address: cluster.address(follower.id), signal: controller.signal };
+    const failed = vi.fn();
+    follower.members[call](follower.id, options).catch(failed);
+    await cluster.clock.advance(100);
+    controller.abort();
+    await cluster.clock.advance(1);
+    expect(failed).toHaveBeenCalledWith(expect.objectContaining({ code: 'INVALID_OPTION' }));
+    await cluster.close();
+  },
+);

@@ -94,12 +94,14 @@ export class Changes implements MembersHost {
     return this.#host.core.book.committed;
   }
 
-  catchUp(): Promise<boolean> {
+  catchUp(signal?: Signal): Promise<boolean> {
     const { driver } = this.#parts;
-    return new Promise(resolve => {
+    let forget = (): void => {};
+    return new Promise<boolean>(resolve => {
       if (driver.leader === NO_NODE) return resolve(false);
+      forget = onAbort(signal, () => resolve(false));
       driver.read({ ready: () => resolve(true), failed: () => resolve(false) });
-    });
+    }).finally(() => forget());
   }
 
   async write(asked: MembersChange): Promise<Configuration> {

@@ -45,8 +45,8 @@ export interface MembersHost {
   readonly clock: Clock;
   /** The newest committed configuration. */
   page(): Page;
-  /** Resolves to whether page() has all that was committed before this call; false without a leader. */
-  catchUp(): Promise<boolean>;
+  /** Resolves to whether page() has all that was committed before this call; false without a leader, or once aborted. */
+  catchUp(signal?: Signal): Promise<boolean>;
   /** Asks the node for its birth, at the given address or at the one that it has reported. */
   visit(id: NodeId, address: string | undefined): Promise<Residence>;
   write(change: MembersChange): Promise<Configuration>;
@@ -104,7 +104,7 @@ export class Members {
     checkNames(options, ['address', 'votes', 'force', 'signal']);
     if (options.force && options.address === undefined)
       throw invalid('with `force`, add() needs the address.');
-    await this.#byCurrentMembers(() => this.#wishToAdd(id, options));
+    await this.#byCurrentMembers(() => this.#wishToAdd(id, options), options.signal);
     await this.#fulfilled(id, options.signal);
   }
 
@@ -126,7 +126,7 @@ export class Members {
   async replace(id: NodeId, options: Pick<AddOptions, 'address' | 'signal'> = {}): Promise<void> {
     checkId('id', id);
     checkNames(options, ['address', 'signal']);
-    await this.#byCurrentMembers(() => this.#wishToReplace(id, options.address));
+    await this.#byCurrentMembers(() => this.#wishToReplace(id, options.address), options.signal);
     await this.#fulfilled(id, options.signal);
   }
 
@@ -183,12 +183,12 @@ export class Members {
   }
 
   /** A refusal may rest on members that another node's call has just changed, so it counts only once they are current. */
-  async #byCurrentMembers(call: () => Promise<void>): Promise<void> {
+  async #byCurrentMembers(call: () => Promise<void>, signal?: Signal): Promise<void> {
     try {
       await call();
     } catch (error) {
       const isRefusal = error instanceof KontikiError && error.code === 'INVALID_OPTION';
-      if (!isRefusal || !(await this.#host.catchUp())) throw error;
+      if (!isRefusal || !(await this.#host.catchUp(signal))) throw error;
       await call();
     }
   }

@@ -44,6 +44,7 @@ test('with --peer-auto-tls a member keeps its key, and a new key gets in only by
     await first.waitForOutput('has another key than n3');
     await lost.waitForOutput('serving clients');
     await lost.waitForOutput('Its key for --peer-auto-tls is gone too: `member remove`', 30_000);
+    await lost.waitForOutput('empty its --data-dir');
     expect((await cluster.status(2, 30_000)).raftIndex).toBe(0);
 
     await lost.kill();
@@ -60,6 +61,23 @@ test('with --peer-auto-tls a member keeps its key, and a new key gets in only by
     await using back = clientOf([lost.endpoint]);
     expect(await back.get('k')).not.toBeNull();
   });
+});
+
+test('with --peer-auto-tls a member that is expected after a recovery says that its key is new', async () => {
+  await using cluster = await ProcessCluster.start({
+    size: 2,
+    peerScheme: 'https',
+    flags: ['--peer-auto-tls'],
+  });
+  const [first, lost] = [cluster.member(0), cluster.member(1)];
+  await lost.waitForOutput('ready to serve');
+  await cluster.killAll();
+  await runHere(['recover', '--data-dir', first.dataDir, '--peer-auto-tls', '--accept-data-loss']);
+  rmSync(lost.dataDir, { recursive: true });
+  await cluster.restart(0);
+  lost.spawn();
+  await lost.waitForOutput('is expected by its cluster', 30_000);
+  await lost.waitForOutput('If it was a member before, its key');
 });
 
 test('a first contact is remembered across a restart, and a damaged list stops the start', async () => {

@@ -206,13 +206,19 @@ async function openKeys(
   }
 }
 
+/** The directory has to be emptied again: it holds the old id by now, for which the others know another key. */
 const NEW_KEY =
-  'Its key for --peer-auto-tls is gone too: `member remove` and `member add` it, and start it again with ' +
-  '--initial-cluster-state existing. That works';
+  '`member remove` it and all other lost members, `member add` it, stop it, empty its --data-dir, and start it ' +
+  'again with --initial-cluster-state existing';
+
+const AUTO_TLS_WORDS = {
+  takeBack: `Its key for --peer-auto-tls is gone too: ${NEW_KEY}. That works`,
+  ifExpected: `If it was a member before, its key for --peer-auto-tls is new, and is refused: ${NEW_KEY}`,
+};
 
 function wordsFor(config: ServerConfig, nameOf: (member: number) => string): Words {
   return {
-    ...(config.peerAutoTls !== null && { takeBack: NEW_KEY }),
+    ...(config.peerAutoTls !== null && AUTO_TLS_WORDS),
     nameOf,
     list: '--initial-cluster',
     add: id => `Its members have to add ${nameOf(id)} first. Was it started with the right flags?`,

@@ -16,6 +16,8 @@ export interface Words {
   replace(id: NodeId): string;
   /** What to do for a node without data that the others can't take back by themselves, although it asks. */
   readonly takeBack?: string;
+  /** What else an expected node may need in order to get in. */
+  readonly ifExpected?: string;
   /** How a removed node comes back. */
   readonly afterRemoval: string;
   /** The call or command that makes one member's data a new cluster. */
@@ -66,7 +68,7 @@ export function waitText(wait: Wait, self: NodeId, words: Words): string {
   const name = words.nameOf(self);
   switch (wait.code) {
     case 'expected':
-      return `${name} is expected by its cluster (${names(wait.members, words)}), which lets it in once a majority runs`;
+      return expected(name, wait.members, words);
     case 'notAdded':
       return `there is a cluster of ${names(wait.members, words)}, and ${name} is not in it. ${words.add(self)}`;
     case 'leftOut':
@@ -102,6 +104,11 @@ const ALL_LACK_STATE =
 
 function names(ids: readonly NodeId[], words: Words): string {
   return ids.map(id => words.nameOf(id)).join(', ');
+}
+
+function expected(name: string, members: readonly NodeId[], words: Words): string {
+  const text = `${name} is expected by its cluster (${names(members, words)}), which lets it in once a majority runs`;
+  return words.ifExpected === undefined ? text : `${text}. ${words.ifExpected}`;
 }
 
 function dataGone(name: string, members: readonly NodeId[], words: Words): string {

@@ -25,7 +25,7 @@ export interface AddOptions {
   readonly votes?: boolean;
   /** Don't ask who lives at the address: the node comes later. Default false. */
   readonly force?: boolean;
-  /** Ends the waiting, not the change. */
+  /** Ends the waiting, not the change. A write that is under way may still take `requestTimeoutMs`. */
   readonly signal?: Signal;
 }
 

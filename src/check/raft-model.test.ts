@@ -96,6 +96,10 @@ class Cluster {
     this.model.receive(m.to, m, now, appended);
   }
 
+  found(id: number, first: SpecEntry): void {
+    this.model.found(id, this.says(id, { term: 1, last: first }), [first]);
+  }
+
   /** The message leaves and arrives. */
   deliver(m: SpecMessage, change: Partial<SpecState> = {}, appended: SpecEntry[] = []): void {
     this.model.send(m);
@@ -636,5 +640,26 @@ describe('configurations', () => {
     expect(c.rules).toEqual([]);
     c.step(3, { role: 'candidate', term: 2, votedFor: 3 });
     expect(c.rules).toEqual(['Timeout']);
+  });
+});
+
+describe('a founding', () => {
+  const empty = { config: config([1, 2, 3]) };
+
+  test('may differ from one that no server has kept', () => {
+    const c = new Cluster();
+    c.found(1, entry(1, 1, 7));
+    c.restart(1, empty);
+    c.found(1, entry(1, 1, 8));
+    c.found(2, entry(1, 1, 8));
+    expect(c.rules).toEqual([]);
+  });
+
+  test('must not differ from one that a server holds', () => {
+    const c = new Cluster();
+    for (const id of [1, 2]) c.found(id, entry(1, 1, 7));
+    c.restart(1, empty);
+    c.found(1, entry(1, 1, 8));
+    expect(c.rules).toEqual(['Found']);
   });
 });

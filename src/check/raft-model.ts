@@ -142,6 +142,8 @@ export class RaftModel {
   found(id: ServerId, now: SpecState, appended: readonly SpecEntry[]): void {
     const s = this.#servers.get(id);
     for (const entry of appended) {
+      // A first entry that was lost before it was committed has founded nothing.
+      if (this.#committed.length === 0 && this.#servers.areEmpty) this.#founding = entry;
       this.#founding ??= entry;
       const isFirst = s.log.lastIndex === 0 && entry.term === 1;
       if (!isFirst) this.#forbid(s, 'Found', `founds at ${s.log.lastIndex + 1}/${entry.term}`);

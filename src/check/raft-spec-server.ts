@@ -110,6 +110,11 @@ export class Servers {
     return server;
   }
 
+  /** A server that is down counts with the log that it had, which its disk may still hold. */
+  get areEmpty(): boolean {
+    return [...this.#servers.values()].every(({ log }) => log.lastIndex === 0);
+  }
+
   /** The disk loses what came after `last`; null: all that it had, its term and votes as well. */
   lose(id: ServerId, last: number | null): void {
     if (last === null) this.#servers.delete(id);

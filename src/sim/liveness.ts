@@ -96,7 +96,8 @@ export class Liveness implements ProposalSink {
     this.#parts.clients.stop();
     await this.#until('A-48', convergeUs, () => this.#converged(), 'does not converge');
     await this.#restart(boundUs);
-    await this.#until('A-40', convergeUs, () => this.#isTold(), 'leaves its watchers waiting');
+    const tellUs = convergeUs + (this.#parts.workload.catchUpUs?.() ?? 0);
+    await this.#until('A-40', tellUs, () => this.#isTold(), 'leaves its watchers waiting');
   }
 
   /** The longest election timeout of the quorum: somebody may be changing the setting. */

@@ -39,7 +39,7 @@ describe('seeds that once failed', () => {
     test(`${name} or one soon after it fails again without the fix`, {
       timeout: 60_000,
     }, async () => {
-      const file = join(dir, `${bug}.mjs`);
+      const file = join(dir, `${bug}-${options.seed}.mjs`);
       await plant(undo, 'src/sim/index.ts', file);
       const unfixed: { simulate: typeof simulate } = await import(pathToFileURL(file).href);
       expect(await firstToBreak(broken, unfixed.simulate, options)).not.toBe(null);

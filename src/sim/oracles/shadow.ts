@@ -94,6 +94,12 @@ export class Shadow {
     this.#entries += 1;
   }
 
+  /** A first entry that was lost before it was committed has founded nothing: the next founding may differ. */
+  #forgetLostFounding(): void {
+    const areEmpty = [...this.nodes].every(({ handed }) => handed.lastIndex === 0);
+    if (areEmpty && this.commitIndex === 0) this.#chains.clear();
+  }
+
   /** A-11: this node says that its log up to `index` is committed. */
   noteCommit(node: NodeShadow, to: LogIndex): void {
     const { committed } = this;
@@ -136,6 +142,7 @@ export class Shadow {
       judge.fail('A-02', id, `node ${id} went from term ${before} back to ${now.term}`);
     }
     if (now.term > was.term) this.#termRose(event);
+    if (input.kind === 'found') this.#forgetLostFounding();
     if (now.stableIndex >= node.firstUnderWay) {
       const text = `node ${id} takes entry ${now.stableIndex} for durable`;
       judge.fail('A-27', id, `${text}, while ${node.firstUnderWay} and on are being written`);

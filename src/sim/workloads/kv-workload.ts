@@ -128,6 +128,10 @@ export class KvWorkload implements Workload {
     return this.#watches?.caughtUp(nodes) ?? true;
   }
 
+  catchUpUs(): number {
+    return this.#watches?.replayUs(this.#watching) ?? 0;
+  }
+
   next(number: number, _client: number, chance: Prng): Operation {
     const { readShare, leaseShare } = this.#parts;
     if (leaseShare > 0) {

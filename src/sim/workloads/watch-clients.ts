@@ -56,8 +56,10 @@ export function drawSettings(seed: number): WatchSettings {
 
 export class WatchClients {
   readonly #clients: WatchClient[];
+  readonly #truth: KvTruth;
 
   constructor(parts: WatchParts) {
+    this.#truth = parts.truth;
     const count = Prng.stream(parts.seed, 'watches').between(1, 4);
     this.#clients = Array.from({ length: count }, (_, id) => new WatchClient(parts, id + 1));
   }
@@ -69,6 +71,11 @@ export class WatchClients {
   /** From now on they use these nodes only, and lose no time. */
   caughtUp(nodes: ReadonlySet<NodeId>): boolean {
     return this.#clients.filter(client => !client.isDone(nodes)).length === 0;
+  }
+
+  /** A restarted node replays every revision to its watchers, and tells only `toldMax` of them in a step. */
+  replayUs({ stepUs, toldMax }: WatchSettings): number {
+    return Math.ceil((this.#truth.revision * (this.#clients.length + 1)) / toldMax) * stepUs;
   }
 
   /** Judges the watches that are still open. */

@@ -89,6 +89,8 @@ export interface Workload {
   begin?(surroundings: Surroundings): void;
   /** Whether everything has arrived that these nodes owe, from now on the only ones that count. */
   caughtUp?(nodes: ReadonlySet<NodeId>): boolean;
+  /** How long that may take beyond the cluster's own time, because the run has slowed the nodes down. */
+  catchUpUs?(): number;
   /** Judges the history, at the end of a run. */
   finish(): void;
 }

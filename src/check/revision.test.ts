@@ -339,6 +339,23 @@ describe('rules', () => {
     expect(checkRevisions([...history, get(6, 3, ['a', 'x', 2, 2, 1])]).verdict).toBe('illegal');
   });
 
+  test('any of the revokes that name a revision may have made it', () => {
+    const revoke = (call: number, end: number, lease: number): KvOperation => ({
+      ...op(call, { kind: 'revoke', lease }, { revision: 3, response: { kind: 'revoke' } }),
+      process: 10 + call,
+      returnTime: end,
+    });
+    const leased: KvRequest = { kind: 'put', key: 'a', value: 'x', lease: 7 };
+    const written = op(0, leased, { revision: 2, response: { kind: 'put' } });
+    const verdict = (...revokes: KvOperation[]) =>
+      checkRevisions([written, ...revokes, get(10, 3, null)]).verdict;
+    expect(verdict(revoke(2, 9, 8), revoke(4, 5, 7))).toBe('legal');
+    expect(verdict(revoke(6, 7, 7), revoke(2, 3, 7))).toBe('legal');
+    // The revoke that deleted nothing has answered with the revision before it was made.
+    expect(verdict(revoke(2, 3, 8), revoke(4, 5, 7))).toBe('illegal');
+    expect(verdict(revoke(2, 9, 8), revoke(4, 5, 9))).toBe('illegal');
+  });
+
   test('a revoke that names the revision of a lost write does not hide whose value was seen', () => {
     const revoked = op(
       4,

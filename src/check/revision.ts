@@ -126,6 +126,7 @@ class RevisionReplay {
     const { item, revision } = this.#cursor;
     const role = this.#plan.itemRoles[item]!;
     const at = this.#plan.itemRevisions[item]!;
+    if (role === Role.revoke && at === revision + 1) this.#putMakerFirst(item);
     const op = this.#plan.itemOps[item]!;
     const isWrite = role === Role.revoke ? this.#revokes(op) : role === Role.write;
     if (at > (isWrite ? revision + 1 : revision)) return this.#fillHole(revision + 1);
@@ -137,6 +138,18 @@ class RevisionReplay {
     const failure = isWrite ? this.#write(op, at) : this.#read(op, at, role);
     if (failure === undefined) this.#cursor.item += 1;
     return failure;
+  }
+
+  /**
+   * Of several revokes that answer with one revision, only one that deletes keys can have made it. Among those of one
+   * lease, the one called first fits wherever a later one does.
+   */
+  #putMakerFirst(first: number): void {
+    const { itemOps: ops, itemRoles: roles, itemRevisions: revisions } = this.#plan;
+    const rank = (op: number) => (this.#revokes(op) ? this.#history[op]!.callTime : Infinity);
+    for (let i = first + 1; roles[i] === Role.revoke && revisions[i] === revisions[first]; i++) {
+      if (rank(ops[i]!) < rank(ops[first]!)) [ops[first], ops[i]] = [ops[i]!, ops[first]!];
+    }
   }
 
   #revokes(op: number): boolean {

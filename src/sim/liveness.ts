@@ -124,8 +124,9 @@ export class Liveness implements ProposalSink {
   /** Whether all nodes of the quorum run, and their disks write. */
   #isAtWork(): boolean {
     return [...this.#core].every(id => {
-      const { driver } = this.#parts.cluster.member(id)!;
-      return driver !== null && driver.report().persistOldestMs < WRITE_MS_MAX;
+      const report = this.#parts.cluster.member(id)!.driver?.report();
+      // A node that has failed closes its files before it is started again, which a slow disk holds up.
+      return report?.state === 'running' && report.persistOldestMs < WRITE_MS_MAX;
     });
   }
 

@@ -22,9 +22,9 @@ export function excuseOf(member: Member, error: unknown): string | null {
   }
   const isCondemned = code === 'LOST' || code === 'STORAGE_LOST';
   // The data of a removed node says so as well when the node is started again.
-  // A crash may have left the mark without its reason; then the node's last error has it.
+  // A crash may have left the mark without its reason.
   const isRemoved =
-    isCondemned && [error as Error, member.error].some(one => REMOVED.test(one?.message ?? ''));
+    isCondemned && REMOVED.test(`${(error as Error).message} ${shadow.condemnedFor}`);
   if (code === 'REMOVED' || isRemoved) return 'stoppedByRemoval';
   if (isCondemned && shadow.halted) return 'refusedCondemned';
   if (disk.syncFailed) return 'stoppedBySyncError';

@@ -64,6 +64,8 @@ export class NodeShadow {
   lostUpTo: LogIndex = 0;
   /** The node has found out that its disk lost something, and must do nothing any more. */
   halted = false;
+  /** Why the node began to condemn its data since it last opened it; empty if it did not. */
+  condemnedFor = '';
   #condemned = false;
   /** The hash of the log up to `lostUpTo`. */
   #lost = 0;
@@ -263,6 +265,7 @@ export class NodeShadow {
     this.syncFailed = false;
     this.#reached.clear();
     this.beginsAt = state?.snapshot.last.index ?? 0;
+    this.condemnedFor = '';
     judge.check('loss', this.id, !this.#condemned, () => {
       return `node ${this.id} opens its data again, which it has condemned`;
     });

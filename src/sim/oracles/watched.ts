@@ -240,6 +240,7 @@ export class WatchedStore implements LogStore {
   }
 
   condemn(reason: string): Promise<void> {
+    this.#shadow.condemnedFor = reason;
     const done = this.#store.condemn(reason).then(() => this.#shadow.didCondemn());
     return this.#tracked(done);
   }

@@ -128,9 +128,7 @@ export class InboundLink {
     if (nodeOfFirstRelease !== null) return this.#turnAway(nodeOfFirstRelease);
     if (read === null) return;
     const theirs = decodeHello(read.hello);
-    const doubt =
-      this.#host.keyDoubt(this.#socket, theirs, 'accepted') ??
-      this.#host.doubt(this.#socket, theirs);
+    const doubt = this.#identityProblem(theirs);
     if (doubt !== null) return this.#unmask(doubt);
     const refusal = this.#host.refusalOf(theirs);
     this.#socket.write(this.#answer(theirs, refusal));
@@ -147,6 +145,18 @@ export class InboundLink {
     this.run = theirs.introduction?.run ?? 0;
     this.#events.accepted(this);
     this.#splitter.push(read.rest, this.#onFrame);
+  }
+
+  /**
+   * A joining member and `kontiki recover` ask who is here before they have an id or an address to prove. Such a
+   * question claims no identity and changes nothing on this node, so passing the TLS handshake is enough.
+   */
+  #identityProblem(theirs: Hello): string | null {
+    if (theirs.purpose === 'question' && theirs.introduction === null) return null;
+    return (
+      this.#host.keyDoubt(this.#socket, theirs, 'accepted') ??
+      this.#host.doubt(this.#socket, theirs)
+    );
   }
 
   #turnAway(peer: NodeId): void {

@@ -329,13 +329,7 @@ export class TcpTransport implements GuardedTransport {
     return `claims to be node ${nodeId} at ${where}, but its certificate does not name that host`;
   }
 
-  #keyDoubt(
-    socket: Socket,
-    { nodeId, purpose, introduction }: Hello,
-    isDialed: boolean,
-  ): string | null {
-    // A member that was just added asks for its id. A question without an introduction changes nothing here.
-    if (!isDialed && purpose === 'question' && introduction === null) return null;
+  #keyDoubt(socket: Socket, { nodeId }: Hello, isDialed: boolean): string | null {
     const claim = { nodeId, isDialed, isPeer: this.#peers.has(nodeId) };
     return this.#host.sockets.keyDoubt?.(socket, claim) ?? null;
   }

@@ -269,6 +269,20 @@ describe.skipIf(!hasOpenssl())('certificates', () => {
     expect(member.met).toContain(2);
   });
 
+  test('let a joining member, which has no id yet, ask who is there', async () => {
+    const member = await end(1, proofOf('member', ['127.0.0.1']), {});
+    const problemFor = (proof: MemberProof) => {
+      const request = { clusterId: 0, nodeId: 0, address: '127.0.0.1:0', log() {} };
+      const transport = tcpTransport(proof).create(request);
+      closing.push(() => transport.close());
+      return new Promise(resolve => transport.ask(member.address, one => resolve(one.problem)));
+    };
+    expect(await problemFor(proofOf('joining', ['joining.example']))).toBeNull();
+    const foreign = new Authority(dir, 'other').issue('foreign', ['127.0.0.1']);
+    expect(await problemFor({ tls: { ...foreign, caFile: authority.certFile } })).not.toBeNull();
+    expect(member.met).toEqual([]);
+  });
+
   test('that are made for servers alone are told of in words: members are clients, too', async () => {
     const member = await end(1, proofOf('member', ['127.0.0.1']), {});
     const files = authority.issue('server', ['127.0.0.1'], ['extendedKeyUsage = serverAuth']);

@@ -2,7 +2,7 @@
 // openssl is not installed the tests of TLS are skipped with a warning; in CI that is a failure.
 
 import { execFileSync, spawnSync } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
 
@@ -24,7 +24,8 @@ export class Authority {
   readonly #dir: string;
   readonly #name: string;
 
-  constructor(dir: string, name = 'ca') {
+  /** A root CA, or with `parent` an intermediate CA. */
+  constructor(dir: string, name = 'ca', parent?: Authority, extensions: readonly string[] = []) {
     this.#dir = dir;
     this.#name = name;
     this.certFile = this.#path('pem');
@@ -33,17 +34,38 @@ export class Authority {
       ...[`database = ${this.#write('index', [])}`, 'default_md = sha256'],
       ...['default_crl_days = 2', '[authority]', 'basicConstraints = critical, CA:TRUE'],
     ]);
+    if (parent !== undefined) {
+      const usage = 'keyUsage = keyCertSign, cRLSign';
+      parent.#sign(name, ['basicConstraints = critical, CA:TRUE', usage, ...extensions]);
+      return;
+    }
     const subject = ['-subj', `/CN=${name}`, '-config', config, '-extensions', 'authority'];
     this.#openssl('req', '-x509', ...newKey(this.#path('key')), ...subject, '-out', this.certFile);
   }
 
+  /** A CA that this one signs. Its `certFile` holds its own certificate only. */
+  intermediate(name: string, extensions: readonly string[] = []): Authority {
+    return new Authority(this.#dir, name, this, extensions);
+  }
+
   /** A certificate for these host names and addresses. */
   issue(name: string, hosts: readonly string[] = [], extensions: readonly string[] = []): Issued {
-    const path = (ending: string) => join(this.#dir, `${name}.${ending}`);
-    const files = { certFile: path('pem'), keyFile: path('key') };
     const names = hosts.map(host => `${isIP(host) === 0 ? 'DNS' : 'IP'}:${host}`);
     const lines = names.length === 0 ? [] : [`subjectAltName = ${names.join(',')}`];
-    writeFileSync(path('ext'), ['basicConstraints = CA:FALSE', ...extensions, ...lines].join('\n'));
+    return this.#sign(name, ['basicConstraints = CA:FALSE', ...extensions, ...lines]);
+  }
+
+  /** Like `issue()`, with this CA's certificate appended to the file. */
+  issueWithChain(name: string, hosts: readonly string[] = []): Issued {
+    const files = this.issue(name, hosts);
+    concatenate(files.certFile, files.certFile, this.certFile);
+    return files;
+  }
+
+  #sign(name: string, extensions: readonly string[]): Issued {
+    const path = (ending: string) => join(this.#dir, `${name}.${ending}`);
+    const files = { certFile: path('pem'), keyFile: path('key') };
+    writeFileSync(path('ext'), extensions.join('\n'));
     const subject = ['-subj', `/CN=${name}`, '-config', this.#path('cnf')];
     this.#openssl('req', '-new', ...newKey(files.keyFile), ...subject, '-out', path('csr'));
     const serial = ['-set_serial', String(Math.floor(Math.random() * 1e12))];
@@ -53,13 +75,21 @@ export class Authority {
     return files;
   }
 
-  /** The list of all that are revoked, with this one. */
-  revoke({ certFile }: Issued): string {
-    const authority = ['-config', this.#path('cnf'), '-cert', this.certFile];
-    const whole = [...authority, '-keyfile', this.#path('key')];
-    this.#openssl('ca', ...whole, '-revoke', certFile);
-    this.#openssl('ca', ...whole, '-gencrl', '-out', this.#path('crl'));
+  /** Revokes a certificate and returns the path of the new revocation list. */
+  revoke({ certFile }: { readonly certFile: string }): string {
+    this.#ca('-revoke', certFile);
+    return this.revocationList();
+  }
+
+  /** Writes the revocation list and returns its path. `options` go to `openssl ca -gencrl`. */
+  revocationList(...options: readonly string[]): string {
+    this.#ca('-gencrl', '-out', this.#path('crl'), ...options);
     return this.#path('crl');
+  }
+
+  #ca(...args: readonly string[]): void {
+    const authority = ['-config', this.#path('cnf'), '-cert', this.certFile];
+    this.#openssl('ca', ...authority, '-keyfile', this.#path('key'), ...args);
   }
 
   #path(ending: string): string {
@@ -74,6 +104,12 @@ export class Authority {
   #openssl(...args: readonly string[]): void {
     execFileSync('openssl', args, { stdio: 'pipe' });
   }
+}
+
+/** Writes the content of `files` to `target` and returns that path. */
+export function concatenate(target: string, ...files: readonly string[]): string {
+  writeFileSync(target, Buffer.concat(files.map(file => readFileSync(file))));
+  return target;
 }
 
 function newKey(file: string): string[] {

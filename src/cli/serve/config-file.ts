@@ -1,11 +1,12 @@
 // --config-file: etcd's YAML. Its keys are the names of flags, except for a few in sections.
 
-import { readFileSync } from 'node:fs';
-import { parse } from 'yaml';
 import { usageError } from '../terminal/report.ts';
+import { printable } from '../terminal/table.ts';
+import { flagText } from './config-values.ts';
+import { isMapping, readDocuments } from './config-yaml.ts';
 import type { GivenSettings } from './given-settings.ts';
 import type { GivenValue } from './go-flags.ts';
-import { SERVE_FLAGS } from './serve-flags.ts';
+import { type Given, SERVE_FLAGS } from './serve-flags.ts';
 
 /** The flag for a key of each section. */
 const SECTIONS = new Map<string, (key: string) => string>([
@@ -16,6 +17,12 @@ const SECTIONS = new Map<string, (key: string) => string>([
 ]);
 /** A key without a value. */
 const NOTHING = /^(|~|null)$/i;
+/** Keys from the sample file of etcd 3.3 that are still copied around, with the key that has their meaning. */
+const OUTDATED_KEYS = new Map([
+  ['client-transport-security.ca-file', 'trusted-ca-file'],
+  ['peer-transport-security.ca-file', 'trusted-ca-file'],
+  ['peer-transport-security.peer-client-cert-auth', 'client-cert-auth'],
+]);
 
 interface Setting {
   /** As it stands in the file. */
@@ -24,68 +31,75 @@ interface Setting {
   readonly value: unknown;
 }
 
+export interface FileSettings extends GivenSettings {
+  /** The settings whose keys are in lower case. An earlier release ignored the others. */
+  readonly inLowerCase: Given;
+}
+
 /** Throws a CliError. */
-export function readConfigFile(file: GivenValue): GivenSettings {
-  const given = new Map<string, GivenValue>();
+export function readConfigFile(file: GivenValue): FileSettings {
+  const [first = {}, ...later] = readDocuments(file);
+  const [inLowerCase, others] = [new Map<string, GivenValue>(), new Map<string, GivenValue>()];
   const warnings: string[] = [];
-  for (const setting of Object.entries(parsed(file)).flatMap(settingsOf)) {
-    const source = `${setting.key} in ${file.text}`;
-    if (NOTHING.test(String(setting.value))) continue;
-    if (SERVE_FLAGS.names.has(setting.flag))
-      given.set(setting.flag, { text: textOf(setting, source), source });
-    // Passed over, it could leave the server open.
-    else if (setting.key.includes('-security'))
-      throw usageError(`${source} is no setting that Kontiki has.`);
-    else warnings.push(`unrecognized setting ${source}`);
+  const settings = settingsIn(first);
+  if (settings.length === 0)
+    warnings.push(`${file.text} has no settings, so the defaults are used`);
+  for (const { key, flag, value } of settings) {
+    const source = `${key} in ${file.text}`;
+    const currentKey = OUTDATED_KEYS.get(key.toLowerCase());
+    if (currentKey !== undefined) {
+      warnings.push(`${source} is outdated: use ${currentKey}`);
+      // The file asks for an authority. Ignoring that could leave the server open.
+      const trusted = flag.replace('ca-file', currentKey);
+      if (trusted !== flag && !others.has(trusted))
+        others.set(trusted, givenValue(flag, value, source));
+    } else if (SERVE_FLAGS.names.has(flag)) {
+      const given = givenValue(flag, value, source);
+      (key === key.toLowerCase() ? inLowerCase : others).set(flag, given);
+      if (given.text.includes('\ufffd')) warnings.push(`${source} is not valid UTF-8`);
+    } else {
+      refuseIfSecurity(key, `${source} is no setting that Kontiki has.`);
+      warnings.push(`unrecognized setting ${source}`);
+    }
   }
-  return { given, warnings };
-}
-
-function parsed({ text: path, source }: GivenValue): object {
-  try {
-    // Every value stays text: a member named 01 is not the number 1.
-    const options = {
-      schema: 'failsafe',
-      merge: true,
-      uniqueKeys: false,
-      logLevel: 'error',
-    } as const;
-    const content: unknown = parse(decoded(readFileSync(path)), options) || {};
-    if (isMapping(content)) return content;
-    throw new Error('it has no lines of the form `name: value`');
-  } catch (error) {
-    const why = (error as Error).message.replace(/:?\n.*/s, '');
-    throw usageError(`${source}: can't read ${path}: ${why}.`);
+  for (const { key } of later.flatMap(settingsIn)) {
+    const text = `${key} in ${file.text} follows a \`---\` line, and only the first document is read`;
+    refuseIfSecurity(key, `${text}.`);
+    warnings.push(text);
   }
+  return { given: new Map([...others, ...inLowerCase]), inLowerCase, warnings };
 }
 
-function decoded(bytes: Buffer): string {
-  const encoding = { fffe: 'utf-16le', feff: 'utf-16be' }[bytes.toString('hex', 0, 2)];
-  return new TextDecoder(encoding).decode(bytes);
+function givenValue(flag: string, value: unknown, source: string): GivenValue {
+  return { text: flagText(flag, value, source), source };
 }
 
+/** Ignoring such a key could leave the server open. */
+function refuseIfSecurity(key: string, message: string): void {
+  if (/-security/i.test(key)) throw usageError(message);
+}
+
+function settingsIn(document: object): Setting[] {
+  return Object.entries(document)
+    .flatMap(settingsOf)
+    .filter(({ value }) => !isEmpty(value));
+}
+
+function isEmpty(value: unknown): boolean {
+  const [first = null, ...rest] = [value].flat();
+  return (
+    rest.length === 0 && (first === null || (typeof first === 'string' && NOTHING.test(first)))
+  );
+}
+
+/** As in etcd, keys match in any case. */
 function settingsOf([key, value]: [string, unknown]): Setting[] {
-  const flagOf = SECTIONS.get(key);
+  const flagOf = SECTIONS.get(key.toLowerCase());
   if (flagOf === undefined || !isMapping(value))
-    return [{ key, flag: key.replace('catch-up', 'catchup'), value }];
+    return [{ key: printable(key), flag: key.toLowerCase().replace('catch-up', 'catchup'), value }];
   return Object.entries(value).map(([inner, item]) => ({
-    key: `${key}.${inner}`,
-    flag: flagOf(inner),
+    key: `${key}.${printable(inner)}`,
+    flag: flagOf(inner.toLowerCase()),
     value: item,
   }));
-}
-
-/** As it would be written behind the flag. */
-function textOf({ flag, value }: Setting, source: string): string {
-  if ([value].flat().some(isMapping))
-    throw usageError(`${source} must be a value or a list of values.`);
-  const text = String(value).trim();
-  if (SERVE_FLAGS.booleans.has(flag))
-    return text.replace(/^(y|yes|on)$/i, 'true').replace(/^(n|no|off)$/i, 'false');
-  const isNanoseconds = flag.endsWith('notify-interval') && /^\d+$/.test(text);
-  return isNanoseconds ? `${Math.ceil(Number(text) / 1e6)}ms` : text;
-}
-
-function isMapping(value: unknown): value is object {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

@@ -1,5 +1,6 @@
 // What `serve` was told, by the names that flags have today: from a file, or else from flags and variables.
 
+import { resolve } from 'node:path';
 import { hasMember } from '../../etcd/member/data-dir.ts';
 import type { Environment } from '../terminal/context.ts';
 import { readConfigFile } from './config-file.ts';
@@ -22,9 +23,10 @@ export function givenSettings(args: readonly string[], env: Environment): GivenS
   const raw = new Map([...variables, ...flags]);
   const plain = unquoted(raw);
   const file = plain.get('config-file');
-  const { given, warnings } = file?.text
-    ? withFile(readConfigFile(file), plain)
-    : withOldDirectory(plain, raw);
+  const fromFile = file?.text ? readConfigFile(file) : null;
+  const { given, warnings } = fromFile
+    ? withFormerDirectory(withFile(fromFile, plain), dataDirOf(fromFile.inLowerCase))
+    : withFormerDirectory(withOldDirectory(plain, raw), emptyFlagDirectory(raw));
   const unknown = environment.unknown.map(name => `unrecognized environment variable ${name}`);
   return { given, warnings: [...unknown, ...shadowed(variables, flags), ...warnings] };
 }
@@ -65,6 +67,27 @@ function withOldDirectory(given: Given, raw: Given): GivenSettings {
     warnings: [
       `the data is in ${JSON.stringify(literal)}, and is used there: stop the server and move it to ${meant}`,
     ],
+  };
+}
+
+/** An earlier release took `--data-dir ""` for the working directory. */
+function emptyFlagDirectory(raw: Given): string | null {
+  return raw.get('data-dir')?.text === '' ? '.' : null;
+}
+
+/** Keeps a member in the directory that an earlier release chose for the same settings, unless today's has one too. */
+function withFormerDirectory(settings: GivenSettings, former: string | null): GivenSettings {
+  const current = dataDirOf(settings.given);
+  if (former === null || resolve(former) === resolve(current) || !hasMember(former))
+    return settings;
+  const [unused, used] = hasMember(current) ? [former, current] : [null, former];
+  const warning =
+    unused === null
+      ? `the data is in ${resolve(used)}, not in ${current}, and is used there: name it with --data-dir`
+      : `both ${resolve(unused)} and ${resolve(used)} hold a member, and the second is used: name one with --data-dir`;
+  return {
+    given: new Map(settings.given).set('data-dir', { text: used, source: '--data-dir' }),
+    warnings: [...settings.warnings, warning],
   };
 }
 

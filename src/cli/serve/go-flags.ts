@@ -83,6 +83,10 @@ export function environmentFlags(
   return { given, unknown };
 }
 
+export function isVariable({ source }: GivenValue): boolean {
+  return /^(ETCD|KONTIKI)_\S+$/.test(source);
+}
+
 const TRUE = new Set(['1', 't', 'T', 'true', 'TRUE', 'True']);
 const FALSE = new Set(['0', 'f', 'F', 'false', 'FALSE', 'False']);
 

@@ -1,5 +1,8 @@
 // The flags of etcd that have another name, no effect, or are refused. docs/etcd.md has the same table.
 
+import { usageError } from '../terminal/report.ts';
+import type { GivenValue } from './go-flags.ts';
+
 function because(why: string, ...names: string[]): Record<string, string> {
   return Object.fromEntries(names.map(name => [name, why]));
 }
@@ -201,3 +204,10 @@ export const REFUSED_FLAGS: Readonly<Record<string, RefusedFlag>> = Object.fromE
   ...refuse('there is no v2 API', NOTHING, 'experimental-enable-v2v3'),
   ...refuse('there is no proxy mode', new Set(['', 'off']), 'proxy'),
 ]);
+
+/** Throws a CliError if the value asks for something that is refused. */
+export function checkSupported(name: string, { text, source }: GivenValue): void {
+  const refused = REFUSED_FLAGS[name];
+  if (refused === undefined || refused.harmless.has(text)) return;
+  throw usageError(`${source}: ${refused.why}.`);
+}

@@ -8,27 +8,24 @@ import {
   initialCluster,
   listedUrls,
   parseUrl,
-  type Retention,
   type ServerConfig,
   socketFileOf,
 } from '../../etcd/member/config.ts';
 import { hasMember, isFile, isOfEtcd, unfinishedRestore } from '../../etcd/member/data-dir.ts';
 import { openPeersWarnings } from '../../etcd/member/open-peers.ts';
-import { CliError, usageError } from '../terminal/report.ts';
+import { usageError } from '../terminal/report.ts';
+import { progressInterval, retention } from './compaction-settings.ts';
 import { type Discovery, discoveryOf } from './discovery.ts';
-import { dataDirOf, type GivenSettings, givenSettings } from './given-settings.ts';
+import { dataDirOf, givenSettings } from './given-settings.ts';
 import { booleanOf, durationOf, type GivenValue, integerOf, isOn, listOf } from './go-flags.ts';
-import { formatOf, type LogSettings, logSettings, logWarnings } from './log-settings.ts';
-import { IGNORED_FLAGS, REFUSED_FLAGS } from './other-flags.ts';
+import { type LogSettings, logSettings, logWarnings } from './log-settings.ts';
+import { checkSupported, IGNORED_FLAGS } from './other-flags.ts';
+import { withoutUnusable } from './released-settings.ts';
 import { auditConfig, bcryptCost, httpConfig } from './serve-access.ts';
 import type { Given } from './serve-flags.ts';
 import { clientTls, memberProof, peerAutoTls, tlsWarnings } from './serve-tls.ts';
-import { jwtConfig, tokenConfig } from './serve-tokens.ts';
+import { tokenConfig } from './serve-tokens.ts';
 import { systemdWarnings } from './systemd.ts';
-
-const ZERO = /^(0+[a-z]*)?$/;
-/** Ten years. */
-const RETENTION_HOURS_MAX = 87_600;
 
 export interface ServeSettings {
   readonly config: ServerConfig;
@@ -45,7 +42,7 @@ export function serveSettings(
 ): ServeSettings {
   const { given, warnings } = withoutUnusable(givenSettings(args, env));
   const log = logSettings(given);
-  refuseUnsupported(given);
+  for (const [name, value] of given) checkSupported(name, value);
   const config = serverConfig(given);
   check(config);
   return {
@@ -61,43 +58,6 @@ export function serveSettings(
       ...openPeersWarnings(config),
     ],
   };
-}
-
-const ONCE_IGNORED: Readonly<Record<string, (value: GivenValue) => unknown>> = {
-  'max-learners': integerOf,
-  'auth-token': jwtConfig,
-  'auth-token-ttl': integerOf,
-  'bcrypt-cost': bcryptCost,
-  'enable-grpc-gateway': booleanOf,
-  'strict-reconfig-check': booleanOf,
-  'warning-unary-request-duration': durationOf,
-  'warning-apply-duration': durationOf,
-  'log-format': formatOf,
-};
-
-/** Earlier releases start with any value of these flags, so a bad one is only a warning. */
-function withoutUnusable(settings: GivenSettings): GivenSettings {
-  const [given, warnings] = [new Map(settings.given), [...settings.warnings]];
-  for (const [name, value] of settings.given) {
-    try {
-      ONCE_IGNORED[name]?.(value);
-      if (/experimental.watch.progress/i.test(value.source) && name.startsWith('watch-'))
-        progressInterval(value);
-    } catch (error) {
-      if (!(error instanceof CliError)) throw error;
-      given.delete(name);
-      warnings.push(`${error.message} The default is used`);
-    }
-  }
-  return { given, warnings };
-}
-
-function refuseUnsupported(given: Given): void {
-  for (const [name, { text, source }] of given) {
-    const refused = REFUSED_FLAGS[name];
-    if (refused === undefined || refused.harmless.has(text)) continue;
-    throw usageError(`${source}: ${refused.why}.`);
-  }
 }
 
 function ignored(given: Given): string[] {
@@ -165,35 +125,10 @@ function mapped<T>(value: GivenValue | undefined, map: (value: GivenValue) => T,
   return value === undefined ? otherwise : map(value);
 }
 
-/** As in etcd, 0 is the default. */
-function progressInterval(value: GivenValue): number {
-  return ZERO.test(value.text) ? CONFIG_DEFAULTS.watchProgressNotifyIntervalMs : durationOf(value);
-}
-
 /** etcd's meanings: 0 is the default, less than 0 no quota. */
 function quota(bytes: number): number {
   if (bytes < 0) return Number.MAX_SAFE_INTEGER;
   return bytes === 0 ? CONFIG_DEFAULTS.quotaBackendBytes : bytes;
-}
-
-/** etcd's meanings: a plain number is one of hours, or of revisions. */
-function retention(given: Given): Retention | null {
-  const mode = given.get('auto-compaction-mode');
-  const isCounted = mode?.text === 'revision';
-  if (mode?.text && !isCounted && mode.text !== 'periodic') {
-    throw usageError(
-      `${mode.source}: ${JSON.stringify(mode.text)} is neither periodic nor revision.`,
-    );
-  }
-  const value = given.get('auto-compaction-retention');
-  if (value === undefined || ZERO.test(value.text)) return null;
-  if (value.text.startsWith('-')) {
-    throw usageError(`${value.source}: ${value.text} is less than 0.`);
-  }
-  if (isCounted) return { kind: 'revisions', count: integerOf(value) };
-  const isPlain = /^\d+$/.test(value.text);
-  const time = { ...value, text: isPlain ? `${value.text}h` : value.text };
-  return { kind: 'time', ms: durationOf(time, RETENTION_HOURS_MAX) };
 }
 
 function clusterState(value: GivenValue | undefined): 'new' | 'existing' {

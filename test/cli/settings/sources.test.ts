@@ -1,13 +1,15 @@
 // Settings in the spellings that files, variables and older manifests have.
 
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { readConfigFile } from '../../../src/cli/serve/config-file.ts';
 import { serveSettings } from '../../../src/cli/serve/serve-config.ts';
 import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 
 const directory = temporaryDirectory();
 const file = join(directory, 'etcd.yml');
+const DEFAULTS = serveSettings([], {});
 afterAll(() => removeDirectory(directory));
 
 function fromFile(content: string | Buffer, ...flags: string[]) {
@@ -70,4 +72,120 @@ test('quotes and a line end are no part of a directory, unless a member already 
   mkdirSync(`${meant}\r/member`, { recursive: true });
   writeFileSync(`${meant}\r/member/identity`, '');
   expect(dataDir(`${meant}\r`)).toBe(`${meant}\r`);
+});
+
+function addMember(dataDir: string): void {
+  mkdirSync(join(dataDir, 'member'), { recursive: true });
+  writeFileSync(join(dataDir, 'member/identity'), '');
+}
+
+/** Runs the rest of the test in an empty working directory. */
+function enterEmptyDirectory(): void {
+  const before = process.cwd();
+  process.chdir(mkdtempSync(join(directory, 'cwd-')));
+  onTestFinished(() => process.chdir(before));
+}
+
+test('an empty --data-dir finds the member of either release', () => {
+  enterEmptyDirectory();
+  const chosen = () => {
+    const { config, warnings } = serveSettings(['--data-dir', ''], {});
+    return [config.dataDir, ...warnings];
+  };
+  expect(chosen()).toEqual(['default.etcd']);
+  addMember('.');
+  expect(chosen()).toEqual(['.', expect.stringContaining('is used there')]);
+  expect(serveSettings([], {}).config.dataDir).toBe('default.etcd');
+  addMember('default.etcd');
+  expect(chosen()).toEqual(['default.etcd', expect.stringMatching(/^both /)]);
+});
+
+test('a key in upper case does not move a member away from its data', () => {
+  enterEmptyDirectory();
+  expect(fromFile('Data-Dir: data').config.dataDir).toBe('data');
+  addMember('default.etcd');
+  expect(fromFile('Data-Dir: data').config.dataDir).toBe('default.etcd');
+});
+
+test.each([
+  ['ETCD_DEBUG', '*'],
+  ['KONTIKI_DEBUG', 'x'],
+  ['ETCD_MEMORY_MLOCK', 'true'],
+  ['ETCD_EXPERIMENTAL_ENABLE_V2V3', 'x'],
+  ['ETCD_EXPERIMENTAL_SNAPSHOT_CATCHUP_ENTRIES', 'x'],
+  ['ETCD_ALLOW_INSECURE_PEERS', 'x'],
+])('%s=%s, which an earlier release ignored, is a warning; the flag is refused', (name, value) => {
+  const { config, log, warnings } = serveSettings([], { [name]: value });
+  expect({ config, log }).toEqual({ config: DEFAULTS.config, log: DEFAULTS.log });
+  expect(warnings).toEqual([expect.stringMatching(`^${name}: .* The default is used`)]);
+  const flag = name
+    .replace(/^[A-Z]+_/, '--')
+    .toLowerCase()
+    .replaceAll('_', '-');
+  expect(() => serveSettings([`${flag}=${value}`], {})).toThrow(flag);
+});
+
+test('a TLS switch with an empty value is off', () => {
+  expect(serveSettings(['--peer-auto-tls=', '--client-cert-auth='], {})).toEqual(DEFAULTS);
+});
+
+test('invalid compaction flags stop a new member, but not one that may date from the first release', () => {
+  enterEmptyDirectory();
+  const flags = ['--auto-compaction-mode=revisions', '--auto-compaction-retention=1000'];
+  expect(() => serveSettings(flags, {})).toThrow('neither periodic nor revision');
+  addMember('default.etcd');
+  expect(serveSettings(flags, {})).toMatchObject({
+    config: { retention: null },
+    warnings: [expect.stringContaining('neither periodic nor revision')],
+  });
+});
+
+test.each([
+  ['quota-backend-bytes: 8.589934592e+09', { quotaBackendBytes: 2 ** 33 }],
+  ['snapshot-count: 10_000\nmax-txn-ops: 0x400', { snapshotCount: 10_000, maxTxnOps: 1024 }],
+  ['name: 1e3', { name: '1e3' }],
+  ['warning-apply-duration: 250000000', { slowApplyMs: 250 }],
+  ['experimental-warning-unary-request-duration: 5e+08', { slowCallMs: 500 }],
+  ['warning-apply-duration: 2', { slowApplyMs: 2000 }],
+  ['watch-progress-notify-interval: 6e+11', { watchProgressNotifyIntervalMs: 600_000 }],
+  ['watch-progress-notify-interval: 5.0', { watchProgressNotifyIntervalMs: 5000 }],
+  ['---\nname: a\n---\n# end\n', { name: 'a' }],
+  ['NAME: a\nMax-Txn-Ops: 5', { name: 'a', maxTxnOps: 5 }],
+  ['name: a\nName: b', { name: 'a' }],
+])('a file with %j is read as etcd reads it', (content, config) => {
+  expect(fromFile(content)).toMatchObject({ config, warnings: [] });
+});
+
+test.each([
+  ['', 'has no settings'],
+  ['# name: a\n---\n', 'has no settings'],
+  ['name: a\n---\nname: b', 'only the first document is read'],
+  ['peer-transport-security: {peer-client-cert-auth: true}', 'is outdated: use client-cert-auth'],
+  [Buffer.from('name: caf\xe9', 'latin1'), 'is not valid UTF-8'],
+])('a file with %j starts with a warning', (content, words) => {
+  expect(fromFile(content).warnings).toEqual([expect.stringContaining(words)]);
+});
+
+test('ca-file names the authority unless trusted-ca-file does', () => {
+  const authority = (keys: string) => {
+    writeFileSync(file, `Peer-Transport-Security: {${keys}}`);
+    return readConfigFile({ text: file, source: '' }).given.get('peer-trusted-ca-file')?.text;
+  };
+  expect(authority('ca-file: old')).toBe('old');
+  expect(authority('trusted-ca-file: new, ca-file: old')).toBe('new');
+});
+
+test.each([
+  ['a fraction', 'max-txn-ops: 1.5', 'not a whole number'],
+  [
+    'security in a second document',
+    'name: a\n---\nclient-transport-security: {auto-tls: y}',
+    '---',
+  ],
+  ['more than 1 MiB', `# ${'x'.repeat(2 ** 20)}`, 'larger than 1 MiB'],
+  ['deep nesting', `name: ${'['.repeat(100_000)}`, 'nested more than 64 deep'],
+  ['UTF-16 without a byte-order mark', Buffer.from('name: a', 'utf16le'), 'Save it as UTF-8'],
+  ['a mapping that hides toString', 'name: {toString: x}', 'must be a value'],
+])('a file with %s is refused', (_, content, words) => {
+  expect(() => fromFile(content)).toThrow(words);
 });

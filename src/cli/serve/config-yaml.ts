@@ -1,0 +1,54 @@
+// Reads the YAML documents of --config-file, with limits on their size and depth.
+
+import { Lexer, parseAllDocuments } from 'yaml';
+import { usageError } from '../terminal/report.ts';
+import { decodeText, readSmallFile } from '../terminal/text-input.ts';
+import type { GivenValue } from './go-flags.ts';
+
+const FILE_BYTES_MAX = 1024 * 1024;
+/** Of brackets and braces. The parser needs far more memory for a level than for a setting. */
+const DEPTH_MAX = 64;
+/** Every value stays a string: a member named 01 is not the number 1. */
+const YAML_OPTIONS = {
+  schema: 'failsafe',
+  merge: true,
+  uniqueKeys: false,
+  logLevel: 'error',
+} as const;
+
+/** Returns the documents that have content. Throws a CliError. */
+export function readDocuments({ text: path, source }: GivenValue): object[] {
+  try {
+    const text = decodeText(readSmallFile(path, FILE_BYTES_MAX), { fatal: false });
+    if (text.includes('\0')) throw new Error('it contains NUL characters. Save it as UTF-8 text');
+    return parseDocuments(text);
+  } catch (error) {
+    const why = (error as Error).message.replace(/:?\n.*/s, '');
+    throw usageError(`${source}: can't read ${path}: ${why}.`);
+  }
+}
+
+export function isMapping(value: unknown): value is object {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
+
+function parseDocuments(text: string): object[] {
+  checkDepth(text);
+  const documents = parseAllDocuments(text, YAML_OPTIONS);
+  if ('empty' in documents && documents.errors.length > 0) throw documents.errors[0];
+  return documents.flatMap(document => {
+    if (document.errors.length > 0) throw document.errors[0];
+    const content: unknown = document.toJS() || {};
+    if (!isMapping(content)) throw new Error('it has no lines of the form `name: value`');
+    return Object.keys(content).length > 0 ? [content] : [];
+  });
+}
+
+function checkDepth(text: string): void {
+  let depth = 0;
+  for (const token of new Lexer().lex(text)) {
+    if (token === '[' || token === '{') depth += 1;
+    else if (token === ']' || token === '}') depth = Math.max(0, depth - 1);
+    if (depth > DEPTH_MAX) throw new Error(`it is nested more than ${DEPTH_MAX} deep`);
+  }
+}

@@ -153,3 +153,8 @@ function longHistory(clients: number, operations: number): RegisterOperation[] {
     },
   });
 }
+
+test('the text of an explanation escapes control characters', () => {
+  const text = explanationText({ title: 'key a\nb', reasons: ['\x1b[2J'], operations: [] });
+  expect(text).toBe('key a\\nb\n\n  \\u001b[2J\n\n');
+});

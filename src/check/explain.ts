@@ -97,7 +97,14 @@ export function explanationText(explanation: Explanation): string {
     const end = op.returnTime === Infinity ? '?' : String(op.returnTime);
     lines.push(`${mark} #${op.index} process ${op.process} [${op.callTime}, ${end}] ${op.text}`);
   }
-  return `${lines.join('\n')}\n`;
+  return `${lines.map(escapeControls).join('\n')}\n`;
+}
+
+/** Keys and values come from users. They must not start a new line or send commands to a terminal. */
+function escapeControls(line: string): string {
+  return line.replace(/[\p{Cc}\u2028\u2029\u202a-\u202e\u2066-\u2069]/gu, char =>
+    char === '\n' ? '\\n' : `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
 }
 
 // Which of the culprits real time puts before which: neighbours only, the rest follows.

@@ -1,5 +1,5 @@
-// Jepsen histories: as EDN, one map an event, or as lines of the log Jepsen writes while it runs, the
-// form in which its etcd histories were published. Of one register, or of texts by key.
+// Jepsen histories: as EDN, one map an event, or as lines of text (jepsen-log.ts).
+// Of one register, or of texts by key.
 //
 //   {:process 4, :type :invoke, :f :write, :value 2}
 //   {:process 4, :type :invoke, :f :append, :key "a", :value "x"}
@@ -16,17 +16,8 @@ import type {
   RegisterValue,
 } from '../models.ts';
 import { type EdnValue, readEdn } from './edn.ts';
-
-interface JepsenEvent {
-  readonly process: number;
-  readonly type: string;
-  readonly f: string;
-  /** Undefined in histories of one register. */
-  readonly key?: EdnValue | undefined;
-  readonly value: EdnValue;
-  /** Something went wrong, beyond what the type says. */
-  readonly hasError: boolean;
-}
+import { historyText, nonEmpty } from './history-text.ts';
+import { type JepsenEvent, logEvents } from './jepsen-log.ts';
 
 /** What the events of one kind of object mean. */
 interface Meaning<In, Out> {
@@ -36,7 +27,10 @@ interface Meaning<In, Out> {
   refusal(input: In, event: JepsenEvent): Out | undefined;
 }
 
-/** Reads EDN maps or a log; a log may hold any other lines. Times are ordinals of the events. */
+/**
+ * Reads EDN maps or a log; a log may hold any other lines. Times are ordinals of the events. Throws a
+ * HistoryError if the text has no operation.
+ */
 export function readJepsenRegister(text: string): Operation<RegisterInput, RegisterOutput>[] {
   return assemble(eventsOf(text), REGISTER);
 }
@@ -46,36 +40,11 @@ export function readJepsenAppend(text: string): Operation<AppendInput, AppendOut
   return assemble(eventsOf(text), TEXTS);
 }
 
-function eventsOf(text: string): JepsenEvent[] {
-  const events = logEvents(text);
-  return events.length > 0 || !/^\s*[[{(;#]/.test(text) ? events : ednEvents(text);
-}
-
-const LOG_LINE = /^INFO\s+jepsen\.util\s+-\s+(\d+)\s+:(invoke|ok|fail|info)\s+:([\w-]+)\s*(.*)$/;
-
-function logEvents(text: string): JepsenEvent[] {
-  const events: JepsenEvent[] = [];
-  for (const line of text.split('\n')) {
-    const match = LOG_LINE.exec(line.trimEnd());
-    if (match === null) continue;
-    const values = valuesOf(match[4]!);
-    events.push({
-      process: Number(match[1]),
-      type: match[2]!,
-      f: match[3]!,
-      value: values[0] ?? null,
-      hasError: values.length > 1,
-    });
-  }
-  return events;
-}
-
-function valuesOf(text: string): EdnValue[] {
-  try {
-    return readEdn(text);
-  } catch {
-    return [{ keyword: 'unreadable' }];
-  }
+function eventsOf(file: string): JepsenEvent[] {
+  const text = historyText(file);
+  const logged = logEvents(text);
+  const events = logged.length > 0 || !/^\s*[[{(;#]/.test(text) ? logged : ednEvents(text);
+  return nonEmpty(events, 'the history.edn, history.txt or jepsen.log of a Jepsen test');
 }
 
 function ednEvents(text: string): JepsenEvent[] {
@@ -90,6 +59,8 @@ function ednEvents(text: string): JepsenEvent[] {
       if (name !== undefined) fields.set(name, field);
     }
     const process = fields.get('process');
+    if (process === undefined && fields.has('f'))
+      throw new HistoryError('an event has no :process');
     // The nemesis breaks things; it is no client.
     if (typeof process !== 'number') continue;
     const type = keywordOf(fields.get('type')) ?? '';
@@ -119,6 +90,8 @@ function assemble<In, Out>(
       continue;
     }
     if (at === undefined) throw new HistoryError(`process ${process} returns nothing at ${time}`);
+    if (event.f !== events[history[at]!.callTime]!.f)
+      throw new HistoryError(`process ${process} returns from another operation at ${time}`);
     // After :info the process stays open for ever, which is what its unknown outcome means.
     if (event.type === 'info') continue;
     open.delete(process);

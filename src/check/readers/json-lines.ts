@@ -2,17 +2,18 @@
 // not know, is written as null.
 
 import { HistoryError, type Operation, type Outcome } from '../history.ts';
+import { historyText, nonEmpty } from './history-text.ts';
 
 const OUTCOMES: readonly string[] = ['ok', 'failed', 'unknown'] satisfies Outcome[];
 
-/** Inputs and outputs are taken as they are: `In` and `Out` are the caller's claim. */
+/** Inputs and outputs are taken as they are: `In` and `Out` are the caller's claim. Throws a HistoryError. */
 export function readJsonLines<In, Out>(text: string): Operation<In, Out>[] {
   const history: Operation<In, Out>[] = [];
-  const lines = text.split('\n');
+  const lines = historyText(text).split('\n');
   for (let i = 0; i < lines.length; i++) {
     if (lines[i]!.trim() !== '') history.push(readLine<In, Out>(lines[i]!, i + 1));
   }
-  return history;
+  return nonEmpty(history, 'one JSON object on each line');
 }
 
 export function writeJsonLines(history: readonly Operation[]): string {

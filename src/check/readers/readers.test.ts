@@ -124,3 +124,62 @@ describe('JSON lines', () => {
     expect(() => readJsonLines(line)).toThrow(HistoryError);
   });
 });
+
+describe('files as people have them', () => {
+  const STALE_READ = [
+    ...['0\t:invoke\t:write\t1', '0\t:ok\t:write\t1', '1\t:invoke\t:write\t2', '1\t:ok\t:write\t2'],
+    ...[':nemesis\t:info\t:start\tnil', '2\t:invoke\t:read\tnil', '2\t:ok\t:read\t1'],
+  ];
+  const JSON_LINE =
+    '{"process":1,"callTime":0,"returnTime":null,"outcome":"unknown","input":1}\r\n';
+
+  test.each([
+    '',
+    'INFO  jepsen.util - ',
+    'INFO [2024-03-01 10:00:00,123] jepsen worker 0 - jepsen.util ',
+    '2024-03-01 10:00:00,123{GMT}\tINFO\t[jepsen worker 0] jepsen.util: ',
+    '2024-03-01 10:00:00,123{GMT}\tINFO\t[jepsen worker 0] jepsen.print: ',
+  ])('a stale read is found in lines that begin with %j', prefix => {
+    for (const end of ['\n', '\r\n', '\r']) {
+      const history = readJepsenRegister(
+        `\ufeff${STALE_READ.map(line => prefix + line).join(end)}`,
+      );
+      expect(history).toHaveLength(3);
+      expect(checkLinearizable(history, registerModel()).verdict).toBe('illegal');
+    }
+  });
+
+  test('JSON lines may begin with a byte-order mark', () => {
+    expect(readJsonLines(`\ufeff${JSON_LINE}`)).toHaveLength(1);
+  });
+
+  test.each(['', '\ufeff\n', '[]', 'hello', '{:process :nemesis, :type :info, :f :start}'])(
+    '%j is refused, because an empty history would be legal',
+    text => {
+      for (const read of [readJepsenRegister, readJepsenAppend, readJsonLines])
+        expect(() => read(text)).toThrow(HistoryError);
+    },
+  );
+
+  test('UTF-16 that was read as UTF-8 is named', () => {
+    const misread = (text: string) => `\ufffd\ufffd${[...text].join('\0')}\0`;
+    expect(() => readJepsenRegister(misread(STALE_READ.join('\n')))).toThrow('UTF-16');
+    expect(() => readJsonLines(misread(JSON_LINE))).toThrow('UTF-16');
+  });
+
+  test.each([
+    '0 :invoke :read nil\n0 :ok :read',
+    '0 :invoke :read nil\n0 :okay :read 1',
+    '0 :invoke :write 1\n0 :ok :read 2',
+    '{:process 0, :type :invoke, :f :read} {:proces 0, :type :ok, :f :read, :value 1}',
+  ])('the damaged event in %j is refused', text => {
+    expect(() => readJepsenRegister(text)).toThrow(HistoryError);
+  });
+
+  // With quadratic time, each of these would take minutes.
+  test.each([' ', '1', '1 ', 'a', 'jepsen.util '])('a long run of %j is read', unit => {
+    const run = unit.repeat(200_000 / unit.length);
+    const lines = [run, `jepsen.util${run}x`, `INFO jepsen.util - 0 :invoke :read ${run}x\rx`];
+    expect(readJepsenRegister(lines.join('\n'))).toHaveLength(1);
+  });
+});

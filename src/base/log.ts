@@ -1,5 +1,7 @@
 // Where a node writes its messages for the operator.
 
+import { escapeControls } from './escape.ts';
+
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
 
 export type Log = (level: LogLevel, message: string) => void;
@@ -7,10 +9,11 @@ export type Log = (level: LogLevel, message: string) => void;
 /** `console` is one. */
 export type Logger = { readonly [level in LogLevel]?: (message: string) => void };
 
+/** Each message reaches the logger as one line, whatever names and error texts it quotes. */
 export function logTo(logger: Logger | undefined): Log {
   return (level, message) => {
     try {
-      logger?.[level]?.(message);
+      logger?.[level]?.(escapeControls(message));
     } catch {
       // A logger that fails, or was closed before the node, is no reason to end the node.
     }

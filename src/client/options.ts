@@ -1,5 +1,6 @@
 // The options of a client, and what it says of those that it can't use.
 
+import { escapeControls } from '../base/escape.ts';
 import type { ChannelOptions } from '../grpc/options.ts';
 import type { Repeat } from './caller.ts';
 import { invalid } from './endpoints.ts';
@@ -116,5 +117,5 @@ function warnOfUnknown(path: string, options: object | undefined, known: readonl
 }
 
 export function warn(text: string): void {
-  process.emitWarning(text, 'KontikiWarning');
+  process.emitWarning(escapeControls(text), 'KontikiWarning');
 }

@@ -1,6 +1,7 @@
 // What the nodes of this process take from it.
 
 import { channel } from 'node:diagnostics_channel';
+import { escapeControls } from '../base/escape.ts';
 import { systemClock } from '../base/system-clock.ts';
 import { systemCalendar } from '../duties/system-calendar.ts';
 import type { Surroundings } from './open-node.ts';
@@ -10,5 +11,5 @@ export const systemSurroundings: Surroundings = {
   random: Math.random,
   createCalendar: systemCalendar,
   channel,
-  warn: text => process.emitWarning(text, 'KontikiWarning'),
+  warn: text => process.emitWarning(escapeControls(text), 'KontikiWarning'),
 };

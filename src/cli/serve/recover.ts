@@ -1,6 +1,7 @@
 // `kontiki recover`: says what would be lost, and does it only with an explicit yes.
 
 import { KontikiError } from '../../base/errors.ts';
+import { escapeControls } from '../../base/escape.ts';
 import { ConfigError } from '../../etcd/member/config.ts';
 import { type NamedLoss, recoverData } from '../../etcd/member/recover.ts';
 import type { MemberProof } from '../../replica/system-transport.ts';
@@ -79,7 +80,7 @@ Nothing was changed. Members were told that another cluster has followed this on
 `;
 
 function describeLoss({ last, commitIndex, others, nameOf }: NamedLoss): string {
-  const lines = others.map(other => `  ${nameOf(other.id)}: ${stateOf(other)}`);
+  const lines = others.map(other => escapeControls(`  ${nameOf(other.id)}: ${stateOf(other)}`));
   return [
     `The last entry here is ${last.index}, of term ${last.term}.`,
     `Acknowledged writes after it would be lost. Entries after ${commitIndex} may never have been`,

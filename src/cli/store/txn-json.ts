@@ -42,8 +42,9 @@ function compareAt(place: string, json: unknown): Compare {
   if (typeof value !== 'string' && typeof value !== 'number') {
     throw new Error(`${place}.value: expected a string or a number`);
   }
+  const operand = textAt(`${place}.value`, String(value));
   try {
-    return comparison(known, textAt(`${place}.key`, key), result as Relation, String(value));
+    return comparison(known, textAt(`${place}.key`, key), result as Relation, operand);
   } catch (error) {
     throw new Error(`${place}: ${(error as Error).message}`);
   }
@@ -81,8 +82,10 @@ function listAt(place: string, value: unknown): readonly unknown[] {
 }
 
 function textAt(place: string, value: unknown): string {
-  if (typeof value === 'string') return value;
-  throw new Error(`${place}: expected a string`);
+  if (typeof value !== 'string') throw new Error(`${place}: expected a string`);
+  // Encoding it as UTF-8 would store U+FFFD in its place.
+  if (/\p{Surrogate}/u.test(value)) throw new Error(`${place}: has half of a surrogate pair`);
+  return value;
 }
 
 /** A misspelt field must not be passed over: it may be the condition. */

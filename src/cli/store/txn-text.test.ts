@@ -30,6 +30,25 @@ del lock
     });
   });
 
+  test.each([
+    [String.raw`caf\u00e9 é`, 'café é'],
+    [String.raw`\x01\xFF\000\377`, Uint8Array.of(1, 255, 0, 255)],
+    [String.raw`\U0001F600\ud83d\ude00`, '😀😀'],
+    [String.raw`\a\b\f\v\\n\/\$`, '\x07\b\f\v\\n/$'],
+  ])('the escapes in "%s" are decoded in keys and values', (word, meant) => {
+    expect(parseTxnText(`value("${word}") = "${word}"\n\nput "${word}" "${word}"`)).toMatchObject({
+      compare: [when.value(meant, '=', meant)],
+      success: [op.put(meant, meant)],
+    });
+  });
+
+  test.each(['C:\\dir', '\\x1', '\\u12', '\\400', '\\ud800', '\\U00110000'])(
+    'the escape in "%s" is refused',
+    word => {
+      expect(() => parseTxnText(`\nput a "${word}"`)).toThrow(/^line 2: \\\w+ is not a /);
+    },
+  );
+
   test('no conditions are an empty first section', () => {
     expect(parseTxnText('\nput a 1')).toEqual({
       compare: [],

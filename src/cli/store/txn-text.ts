@@ -10,8 +10,17 @@
 //     get lock
 
 import type { Compare, RequestOp, TxnRequest } from '../../api/kv.ts';
-import { op, prefixRange, type Relation, when } from '../../client/operations.ts';
+import {
+  type Bytes,
+  op,
+  prefixRange,
+  type Relation,
+  textOf,
+  when,
+} from '../../client/operations.ts';
+import { printable } from '../terminal/table.ts';
 import { parseCount } from '../terminal/values.ts';
+import { unescapeWord } from './txn-escapes.ts';
 
 /** Says in which line what was expected. */
 export class TxnTextError extends Error {
@@ -39,13 +48,14 @@ export function targetOf(name: string): Target | null {
   return Object.hasOwn(TARGETS, name) ? TARGETS[name]! : null;
 }
 
-/** `value` as text; numbers are whole and of 0 or more, leases hexadecimal. Throws an Error. */
+/** Numbers are whole and of 0 or more, leases hexadecimal. Throws an Error. */
 export function comparison(
   target: Target,
-  key: string,
+  key: Bytes,
   relation: Relation,
-  value: string,
+  operand: Bytes,
 ): Compare {
+  const value = asText(operand);
   switch (target) {
     case 'version':
       return when.version(key, relation, parseCount(value));
@@ -54,7 +64,7 @@ export function comparison(
     case 'mod':
       return when.modRevision(key, relation, parseCount(value));
     case 'value':
-      return when.value(key, relation, value);
+      return when.value(key, relation, operand);
     case 'lease':
       if (!/^[0-9a-f]{1,16}$/i.test(value)) throw new Error('a lease is a hexadecimal number');
       return when.lease(key, relation, BigInt.asIntN(64, BigInt(`0x${value}`)));
@@ -82,11 +92,15 @@ export function parseTxnText(text: string): TxnRequest {
   };
 }
 
-const COMPARE = /^(\w+)\s*\(\s*("(?:[^"\\]|\\.)*"|[^"\s)]+)\s*\)\s*(=|!=|<|>)\s*(.+)$/;
+const BEFORE_KEY = /^(\w+)\s*\(\s*/;
+const AFTER_KEY = /^\s*\)\s*(=|!=|<|>)(.+)$/s;
 
 function parseCompare(line: number, text: string): Compare {
-  const [, name, key, relation, value] = COMPARE.exec(text) ?? [];
-  if (name === undefined) {
+  const [head = '', name] = BEFORE_KEY.exec(text) ?? [];
+  const rest = text.slice(head.length);
+  const key = rest.slice(0, rest.startsWith('"') ? wordEnd(rest) : rest.search(/["\s)]|$/));
+  const [, relation, value] = AFTER_KEY.exec(rest.slice(key.length)) ?? [];
+  if (name === undefined || key === '' || relation === undefined) {
     throw new TxnTextError(line, 'a condition looks like version("key") = 1');
   }
   const target = targetOf(name);
@@ -95,15 +109,17 @@ function parseCompare(line: number, text: string): Compare {
   }
   const values = words(line, value!);
   if (values.length !== 1) throw new TxnTextError(line, 'one value is expected');
+  const [keyWord] = words(line, key);
   try {
-    return comparison(target, words(line, key!)[0]!, relation as Relation, values[0]!);
+    return comparison(target, keyWord!, relation as Relation, values[0]!);
   } catch (error) {
     throw new TxnTextError(line, (error as Error).message);
   }
 }
 
 function parseOp(line: number, text: string): RequestOp {
-  const [name, ...args] = words(line, text);
+  const [first, ...args] = words(line, text);
+  const name = asText(first!);
   const prefix = args.includes('--prefix');
   const operands = args.filter(arg => arg !== '--prefix');
   const [key, value] = operands;
@@ -122,25 +138,42 @@ function parseOp(line: number, text: string): RequestOp {
       expect(1, 'del KEY [--prefix]');
       return op.delete(prefix ? prefixRange(key!) : key!);
     default:
-      throw new TxnTextError(line, `${name} is not one of put, get, del`);
+      throw new TxnTextError(line, `${printable(name)} is not one of put, get, del`);
   }
 }
 
-const WORD = /\s*(?:"((?:[^"\\]|\\.)*)"|'([^']*)'|([^\s"']+))(?=\s|$)/y;
-const ESCAPES: Readonly<Record<string, string>> = { n: '\n', t: '\t', r: '\r' };
-
-/** As a shell splits them: bare, or in quotes; in double quotes \n, \t, \r, \" and \\ are known. */
-function words(line: number, text: string): string[] {
-  const found: string[] = [];
-  const trimmed = text.trim();
-  WORD.lastIndex = 0;
-  while (WORD.lastIndex < trimmed.length) {
-    const match = WORD.exec(trimmed);
-    if (match === null) throw new TxnTextError(line, 'a quote is not closed, or text follows it');
-    const [, double, single, bare] = match;
-    found.push(
-      double?.replace(/\\(.)/g, (_, char: string) => ESCAPES[char] ?? char) ?? single ?? bare!,
-    );
+/** Splits as a shell does. Only double quotes have escapes, and a word with escapes is returned as bytes. */
+function words(line: number, text: string): Bytes[] {
+  const found: Bytes[] = [];
+  for (let rest = text.trim(); rest !== ''; ) {
+    const end = wordEnd(rest);
+    if (end === 0 || /\S/.test(rest.charAt(end)))
+      throw new TxnTextError(line, 'a quote is not closed, or text follows it');
+    found.push(unquoted(line, rest.slice(0, end)));
+    rest = rest.slice(end).trimStart();
   }
   return found;
+}
+
+/** The length of the first word, or 0 if its quote is not closed. */
+function wordEnd(text: string): number {
+  if (text.startsWith("'")) return text.indexOf("'", 1) + 1;
+  if (!text.startsWith('"')) return text.search(/[\s"']|$/);
+  for (let at = 1; at < text.length; at += text[at] === '\\' ? 2 : 1)
+    if (text[at] === '"') return at + 1;
+  return 0;
+}
+
+function unquoted(line: number, word: string): Bytes {
+  if (word.startsWith("'")) return word.slice(1, -1);
+  if (!word.startsWith('"')) return word;
+  try {
+    return word.includes('\\') ? unescapeWord(word.slice(1, -1)) : word.slice(1, -1);
+  } catch (error) {
+    throw new TxnTextError(line, (error as Error).message);
+  }
+}
+
+function asText(word: Bytes): string {
+  return typeof word === 'string' ? word : textOf(word);
 }

@@ -2,6 +2,7 @@
 
 import { buildCommand } from '@stricli/core';
 import type { ResponseOp, TxnRequest, TxnResponse } from '../../api/kv.ts';
+import { escapeControls } from '../../base/escape.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { jsonKeyValue, jsonRange, kvTable, plainKeyValues } from '../terminal/kv-output.ts';
@@ -15,7 +16,7 @@ import {
   type Session,
 } from '../terminal/session.ts';
 import { readInput } from '../terminal/stdin.ts';
-import { utf8OrNull } from '../terminal/values.ts';
+import { decodeText } from '../terminal/text-input.ts';
 import { parseTxnJson } from './txn-json.ts';
 import { parseTxnText } from './txn-text.ts';
 
@@ -43,15 +44,22 @@ const TYPING_HINT =
 
 function parse(input: Uint8Array): TxnRequest {
   try {
-    const text = utf8OrNull(input);
-    if (text === null) throw new Error('it is not UTF-8 text');
+    const text = textOf(input);
     return text.trimStart().startsWith('{') ? parseTxnJson(text) : parseTxnText(text);
   } catch (error) {
     throw new CliError({
-      headline: `The transaction on standard input can't be read: ${(error as Error).message}.`,
+      headline: `The transaction on standard input can't be read: ${escapeControls((error as Error).message)}.`,
       details: [['next', ['kontiki txn --help     shows both forms']]],
       exitCode: ExitCode.USAGE,
     });
+  }
+}
+
+function textOf(input: Uint8Array): string {
+  try {
+    return decodeText(input, { fatal: true });
+  } catch {
+    throw new Error('it is not UTF-8 text');
   }
 }
 
@@ -111,6 +119,8 @@ what is done if all hold, an empty line, what is done if not. Lines that begin w
   get config/ --prefix                 operations are put KEY VALUE, get KEY, del KEY
 
   get lock
+
+Double quotes take Go's escapes, such as \\n, \\\\, \\x01 and \\u00e9. Single quotes take none.
 
 As JSON:
 

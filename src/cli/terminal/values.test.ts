@@ -70,6 +70,10 @@ test('a word is quoted only if the shell would change it', () => {
   expect(shellWord('')).toBe("''");
 });
 
+test('a word with control characters is shown with escapes that the shell reads', () => {
+  expect(shellWord("é's\\\n\x1b[2J\u202e")).toBe(String.raw`$'é\'s\\\x0a\x1b[2J\xe2\x80\xae'`);
+});
+
 describe('closest', () => {
   const names = ['data-dir', 'listen-client-urls', 'listen-peer-urls', 'name'];
 

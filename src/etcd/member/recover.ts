@@ -1,6 +1,7 @@
 // `kontiki recover`: a member's data directory goes on alone when most of its cluster is lost for good.
 
 import { join } from 'node:path';
+import { escapeControls } from '../../base/escape.ts';
 import { KvMachine } from '../../kv/kv-machine.ts';
 import { openDatabase } from '../../kv/lmdb/open.ts';
 import { startError } from '../../replica/driver/errors.ts';
@@ -53,7 +54,7 @@ export async function recoverData(
     await store.close();
     throw new ConfigError(`the database in ${dataDir} is not whole: choose another member`);
   }
-  const nameOf = (id: number) => names.get(id) || id.toString(16);
+  const nameOf = (id: number) => escapeControls(names.get(id) || id.toString(16));
   const identity = { ...store.identity, address: '127.0.0.1:0', log };
   const transport = links.create(identity);
   const words = { nameOf, force: '--accept-second-cluster' };

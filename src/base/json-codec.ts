@@ -28,7 +28,7 @@ const NOT_A_MARK = new TypeError('this is plain JSON');
 export const jsonCodec: Codec<unknown> = {
   encode(value) {
     if (value === undefined) return NO_BYTES;
-    return utf8Of(JSON.stringify(toJson(value, [])));
+    return utf8Of(JSON.stringify(toJson(value, new Walk(Number.POSITIVE_INFINITY))));
   },
   decode(bytes) {
     if (bytes.length === 0) return undefined;
@@ -45,47 +45,87 @@ export const jsonCodec: Codec<unknown> = {
   },
 };
 
-/** As jsonCodec.encode(), in a buffer that is shared with other results. */
-export function packedJsonOf(value: unknown): Uint8Array {
-  return value === undefined ? NO_BYTES : packedUtf8Of(JSON.stringify(toJson(value, [])));
+/**
+ * As jsonCodec.encode(), in a buffer that is shared with other results. Throws a TooLargeError, before any JSON is
+ * built, for a value that is certain to exceed `bytesMax`. The result itself may still exceed it.
+ */
+export function packedJsonOf(value: unknown, bytesMax: number): Uint8Array {
+  if (value === undefined) return NO_BYTES;
+  return packedUtf8Of(JSON.stringify(toJson(value, new Walk(bytesMax))));
 }
 
-/** The value itself if JSON preserves it, else a marked copy. `within` lists the objects that contain the value. */
-function toJson(value: unknown, within: object[]): unknown {
-  switch (typeof value) {
-    case 'string':
-    case 'boolean':
-      return value;
-    case 'number':
-      if (Number.isFinite(value) && !Object.is(value, -0)) return value;
-      return { $number: Object.is(value, -0) ? '-0' : String(value) };
-    case 'undefined':
-      return { $undefined: true };
-    case 'bigint':
-      return { $bigint: String(value) };
-    case 'object':
-      return value === null ? null : objectToJson(value, within);
-    default:
-      throw refusal(value, within, `a ${typeof value}`);
+export class TooLargeError extends RangeError {}
+
+/** The state of one encoding. */
+class Walk {
+  /** The objects that contain the current value. */
+  readonly within: object[] = [];
+  /** A lower bound of the size of the JSON so far. */
+  bytes = 0;
+  readonly #bytesMax: number;
+
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax;
+  }
+
+  count(bytes: number): void {
+    this.bytes += bytes;
+    if (this.bytes > this.#bytesMax) throw new TooLargeError();
+  }
+
+  /** Counting digits is slow, so it is done only for large values that have a limit. */
+  countNumber(value: number): void {
+    const isExact = this.bytes > this.#bytesMax / 16;
+    this.count(isExact ? String(value).length : 1);
   }
 }
 
-function objectToJson(value: object, within: object[]): unknown {
-  if (within.includes(value)) throw refusal(value, within, 'a part of itself');
-  if (within.length === DEPTH_MAX) throw new TypeError(`it is nested more than ${DEPTH_MAX} deep`);
-  within.push(value);
+/** The value itself if JSON preserves it, else a marked copy. */
+function toJson(value: unknown, walk: Walk): unknown {
+  switch (typeof value) {
+    case 'string':
+      walk.count(value.length + 2);
+      return value;
+    case 'boolean':
+      walk.count('true'.length);
+      return value;
+    case 'number':
+      walk.countNumber(value);
+      if (Number.isFinite(value) && !Object.is(value, -0)) return value;
+      walk.count('{"$number":""}'.length);
+      return { $number: Object.is(value, -0) ? '-0' : String(value) };
+    case 'undefined':
+      walk.count('{"$undefined":true}'.length);
+      return { $undefined: true };
+    case 'bigint':
+      walk.count('{"$bigint":"0"}'.length);
+      return { $bigint: String(value) };
+    case 'object':
+      walk.count(1);
+      return value === null ? null : objectToJson(value, walk);
+    default:
+      throw refusal(value, walk.within, `a ${typeof value}`);
+  }
+}
+
+function objectToJson(value: object, walk: Walk): unknown {
+  if (walk.within.includes(value)) throw refusal(value, walk.within, 'a part of itself');
+  if (walk.within.length === DEPTH_MAX)
+    throw new TypeError(`it is nested more than ${DEPTH_MAX} deep`);
+  walk.within.push(value);
   let json: unknown;
-  if (Array.isArray(value)) json = listToJson(value, within);
-  else if (isPlain(value)) json = fieldsToJson(value as Fields, within);
-  else json = kindToJson(value, within);
-  within.pop();
+  if (Array.isArray(value)) json = listToJson(value, walk);
+  else if (isPlain(value)) json = fieldsToJson(value as Fields, walk);
+  else json = kindToJson(value, walk);
+  walk.within.pop();
   return json;
 }
 
-function listToJson(list: unknown[], within: object[]): unknown[] {
+function listToJson(list: unknown[], walk: Walk): unknown[] {
+  walk.count(list.length);
   let copy: unknown[] | null = null;
   for (let i = 0; i < list.length; i++) {
-    const json = toJson(list[i], within);
+    const json = toJson(list[i], walk);
     if (json === list[i]) continue;
     copy ??= list.slice();
     copy[i] = json;
@@ -93,19 +133,21 @@ function listToJson(list: unknown[], within: object[]): unknown[] {
   return copy ?? list;
 }
 
-function pairsToJson(map: Map<unknown, unknown>, within: object[]): unknown[] {
+function pairsToJson(map: Map<unknown, unknown>, walk: Walk): unknown[] {
+  walk.count('[,],'.length * map.size);
   const pairs: unknown[] = [];
-  for (const [key, value] of map) pairs.push([toJson(key, within), toJson(value, within)]);
+  for (const [key, value] of map) pairs.push([toJson(key, walk), toJson(value, walk)]);
   return pairs;
 }
 
-function fieldsToJson(fields: Fields, within: object[]): Fields {
+function fieldsToJson(fields: Fields, walk: Walk): Fields {
   const keys = Object.keys(fields);
   let copy: Fields | null = null;
   for (let i = 0; i < keys.length; i++) {
     const key = keys[i]!;
+    walk.count(key.length + '"":,'.length);
     const value = fields[key];
-    const json = toJson(value, within);
+    const json = toJson(value, walk);
     if (json === value) continue;
     copy ??= { ...fields };
     setField(copy, key, json);
@@ -115,25 +157,26 @@ function fieldsToJson(fields: Fields, within: object[]): Fields {
   return isMarked(keys) ? { $plain: json } : json;
 }
 
-function kindToJson(value: object, within: object[]): Fields {
+function kindToJson(value: object, walk: Walk): Fields {
   switch (kindOf(value)) {
     case 'Map':
-      return { $map: pairsToJson(value as Map<unknown, unknown>, within) };
+      return { $map: pairsToJson(value as Map<unknown, unknown>, walk) };
     case 'Set':
-      return { $set: listToJson([...(value as Set<unknown>)], within) };
+      return { $set: listToJson([...(value as Set<unknown>)], walk) };
     case 'Date': {
+      walk.count('"$date":null}'.length);
       const isValid = !Number.isNaN((value as Date).getTime());
       return { $date: isValid ? (value as Date).toISOString() : null };
     }
     case 'Uint8Array':
-      return { $bytes: toBase64(value as Uint8Array) };
+      return { $bytes: toBase64(value as Uint8Array, walk) };
     case 'Buffer':
-      return { $buffer: toBase64(value as Uint8Array) };
+      return { $buffer: toBase64(value as Uint8Array, walk) };
     case 'null':
-      return { $dictionary: fieldsToJson({ ...value }, within) };
+      return { $dictionary: fieldsToJson({ ...value }, walk) };
     default:
-      within.pop();
-      throw refusal(value, within, `an instance of ${kindOf(value)}`);
+      walk.within.pop();
+      throw refusal(value, walk.within, `an instance of ${kindOf(value)}`);
   }
 }
 
@@ -274,7 +317,8 @@ function stepTo(parent: object, child: unknown): string {
   return `.${Object.keys(parent).find(key => (parent as Fields)[key] === child)}`;
 }
 
-function toBase64(bytes: Uint8Array): string {
+function toBase64(bytes: Uint8Array, walk: Walk): string {
+  walk.count('{"$bytes":""'.length + (bytes.length * 4) / 3);
   let text = '';
   for (let at = 0; at < bytes.length; at += BASE64_BYTES_AT_ONCE) {
     // Not spread: that takes the bytes one by one through an iterator.

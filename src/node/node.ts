@@ -152,7 +152,7 @@ export class KontikiNode<M extends AnyStateMachine> {
     this.#machine = new TypedMachine(machine, codecs, settings);
     this.#replica = parts.createReplica(this.#machine, this.#replicaEvents(log));
     this.driver = this.#replica.driver;
-    this.commands = new TypedDriver(this.driver, this.#result);
+    this.commands = new TypedDriver(this.driver, this.#result, clock);
     const give = giveTo(this.commands);
     const isUpgraded = () => this.#replica.membership.compares;
     this.#locks = new Locks({ ...parts, give, isUpgraded, table: this.#machine.locks });
@@ -313,7 +313,7 @@ export class KontikiNode<M extends AnyStateMachine> {
     const target = isGated ? versionGate(this.commands, this.#herald, this.#clock) : this.commands;
     const encode = (command: CommandOf<M>) =>
       isGated ? this.#dataOf(command, this.#versionOf(command)) : this.encode(command);
-    return new SessionClient(target, this.#clock, encode, options);
+    return new SessionClient(target, this.#clock, encode, options, this.commands.pending);
   }
 
   /** The commands that this node applies from now on, without refused ones, until it ends or throws READER_TOO_SLOW. */

@@ -13,6 +13,7 @@ import type { SessionId } from '../../raft/types.ts';
 import { NOBODY, type ProposalSink } from '../../replica/driver/driver-types.ts';
 import { SESSION_WINDOW } from '../../replica/driver/sessions.ts';
 import { type TraceContext, tracedData } from '../machine/notes.ts';
+import { noRoomError, PendingBytes } from './pending-bytes.ts';
 import { SessionCall } from './session-call.ts';
 
 export interface SessionOptions {
@@ -43,11 +44,14 @@ const SESSION_CALL_OPTIONS = ['trace'];
 const TIMEOUT_MS = 30_000;
 const RETRY_MS = 50;
 const WAITING_MAX = 10_000;
+
 export class SessionClient<Command, Result> {
   readonly #target: SessionTarget;
   readonly #clock: Clock;
   readonly #encode: (command: Command) => Uint8Array;
   readonly #timeoutMs: number;
+  /** Shared by all sessions of the node. */
+  readonly #pending: PendingBytes;
   /** Null before the first command, and after the cluster has forgotten it. */
   #numbers: SessionNumbers | null = null;
   #isOpening = false;
@@ -63,7 +67,9 @@ export class SessionClient<Command, Result> {
     clock: Clock,
     encode: (command: Command) => Uint8Array,
     options: SessionOptions = {},
+    pending = new PendingBytes(),
   ) {
+    this.#pending = pending;
     this.#target = target;
     this.#clock = clock;
     this.#encode = encode;
@@ -81,6 +87,8 @@ export class SessionClient<Command, Result> {
     if (this.#isClosed) throw closedError();
     if (this.#waiting.length >= WAITING_MAX) throw waitingError();
     const data = tracedData(this.#encode(command), options.trace);
+    if (!this.#pending.hasRoomInSessions(data.length)) throw noRoomError();
+    this.#pending.inSessions += data.length;
     const deadline = this.#clock.now() + this.#timeoutMs;
     return new Promise((resolve, reject) => {
       const call = new SessionCall(data, deadline, { resolve, reject });
@@ -220,6 +228,7 @@ export class SessionClient<Command, Result> {
   /** Ends the wait for a command; false when it had ended before. */
   #end(call: SessionCall<Result>): boolean {
     if (!this.#calls.delete(call)) return false;
+    this.#pending.inSessions -= call.data.length;
     // A timer that nobody needs would keep the process alive.
     if (this.#calls.size === 0) {
       this.#timer?.cancel();

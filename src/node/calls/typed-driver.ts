@@ -2,35 +2,53 @@
 // the waiting caller. A refusal by apply() becomes an error of the caller's.
 
 import { call } from '../../base/call.ts';
+import type { Clock } from '../../base/clock.ts';
 import { KontikiError, messageOf } from '../../base/errors.ts';
-import { type Codec, packedJsonOf } from '../../base/json-codec.ts';
+import { type Codec, packedJsonOf, TooLargeError } from '../../base/json-codec.ts';
 import type { Give, TimeTeller } from '../../duties/host.ts';
+import { DEFAULTS } from '../../raft/config.ts';
 import type { LogIndex, SessionId, Term } from '../../raft/types.ts';
 import type { Driver } from '../../replica/driver/driver.ts';
 import type { ProposalSink } from '../../replica/driver/driver-types.ts';
 import { NOBODY } from '../../replica/driver/driver-types.ts';
-import { noteData } from '../machine/notes.ts';
+import { encodedNoteData, noteData } from '../machine/notes.ts';
 import { readReply } from '../machine/reply.ts';
 import { jsonCodec } from '../machine/state-machine.ts';
+import { noRoomError, PendingBytes } from './pending-bytes.ts';
 import type { SessionTarget } from './session-client.ts';
 
 type CommandTaker = Pick<Driver, 'propose' | 'proposeInSession' | 'openSession' | 'closeSession'>;
 
 export class TypedDriver implements SessionTarget {
+  readonly pending = new PendingBytes();
   readonly #driver: CommandTaker;
   readonly #result: Codec<unknown>;
+  readonly #clock: Clock;
 
-  constructor(driver: CommandTaker, result: Codec<unknown>) {
+  constructor(driver: CommandTaker, result: Codec<unknown>, clock: Clock) {
     this.#driver = driver;
     this.#result = result;
+    this.#clock = clock;
   }
 
   propose(data: Uint8Array, sink: ProposalSink, timeoutMs?: number): void {
-    this.#driver.propose(data, new ReplySink(sink, this.#result), timeoutMs);
+    const { pending } = this;
+    if (pending.inSessions > 0 && !pending.hasRoomFor(data.length)) {
+      // In a later turn, so that a caller who retries at once can't block the event loop.
+      this.#clock.after(0, () => sink.failed(noRoomError()));
+      return;
+    }
+    pending.direct += data.length;
+    this.#driver.propose(data, new ReplySink(sink, this.#result, pending, data.length), timeoutMs);
   }
 
   proposeInSession(id: SessionId, sequence: number, data: Uint8Array, sink: ProposalSink): void {
-    this.#driver.proposeInSession(id, sequence, data, new ReplySink(sink, this.#result));
+    this.#driver.proposeInSession(
+      id,
+      sequence,
+      data,
+      new ReplySink(sink, this.#result, this.pending, 0),
+    );
   }
 
   openSession(sink: ProposalSink): void {
@@ -43,10 +61,11 @@ export class TypedDriver implements SessionTarget {
 }
 
 export function giveTo(driver: TypedDriver): Give {
-  return (order, options) => {
-    const data = noteData(order);
-    return call(options, 'unknown', sink => driver.propose(data, sink, options.timeoutMs));
-  };
+  return (order, options) =>
+    call(options, 'unknown', sink => {
+      const data = encodedNoteData(encodeCommand(order, jsonCodec));
+      driver.propose(data, sink, options.timeoutMs);
+    });
 }
 
 export type Leading = Pick<Driver, 'isLeader' | 'term' | 'propose'>;
@@ -66,13 +85,23 @@ export function timeTeller(driver: Leading): TimeTeller {
 class ReplySink implements ProposalSink {
   readonly #sink: ProposalSink;
   readonly #codec: Codec<unknown>;
+  readonly #pending: PendingBytes;
+  #directBytes: number;
 
-  constructor(sink: ProposalSink, codec: Codec<unknown>) {
+  constructor(
+    sink: ProposalSink,
+    codec: Codec<unknown>,
+    pending: PendingBytes,
+    directBytes: number,
+  ) {
     this.#sink = sink;
     this.#codec = codec;
+    this.#pending = pending;
+    this.#directBytes = directBytes;
   }
 
   applied(reply: unknown, index: LogIndex, term: Term): void {
+    this.#release();
     let result: unknown;
     try {
       result = readReply(reply as Uint8Array, this.#codec);
@@ -83,7 +112,13 @@ class ReplySink implements ProposalSink {
   }
 
   failed(error: KontikiError): void {
+    this.#release();
     this.#sink.failed(error);
+  }
+
+  #release(): void {
+    this.#pending.direct -= this.#directBytes;
+    this.#directBytes = 0;
   }
 }
 
@@ -93,14 +128,23 @@ function unread(error: unknown): KontikiError {
   return new KontikiError('INVALID_RESULT', 'unknown', text, { cause: error });
 }
 
-/** Throws INVALID_COMMAND: what can't be read again must not get into the log, where all would stop. */
+/**
+ * Throws TOO_LARGE, or INVALID_COMMAND: what can't be read again must not get into the log, where all would stop.
+ * The driver checks the exact size. The check here keeps an oversized value from exhausting the heap first.
+ */
 export function encodeCommand(command: unknown, codec: Codec<unknown>): Uint8Array {
+  const { entryBytesMax } = DEFAULTS;
   try {
-    if (codec === jsonCodec) return packedJsonOf(command);
+    if (codec === jsonCodec) return packedJsonOf(command, entryBytesMax);
     const data = codec.encode(command);
+    if (data.length > entryBytesMax) throw new TooLargeError();
     codec.decode(data);
     return data;
   } catch (error) {
+    if (error instanceof TooLargeError) {
+      const text = `the command has more than ${entryBytesMax} bytes, the most that it may have. Split it.`;
+      throw new KontikiError('TOO_LARGE', 'not-applied', text);
+    }
     const text = `the command can't be encoded: ${messageOf(error)}.`;
     throw new KontikiError('INVALID_COMMAND', 'not-applied', text, { cause: error });
   }

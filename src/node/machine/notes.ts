@@ -80,7 +80,11 @@ export interface Written {
 export type Content = Written | { readonly note: Note };
 
 export function noteData(note: Note): Uint8Array {
-  return framed(jsonCodec.encode(note), writer => writer.u8(NOTE));
+  return encodedNoteData(jsonCodec.encode(note));
+}
+
+export function encodedNoteData(json: Uint8Array): Uint8Array {
+  return framed(json, writer => writer.u8(NOTE));
 }
 
 /** Version 1 is what every state machine knows. */

@@ -1,0 +1,28 @@
+// The bytes of a node's unanswered commands, including those that still queue in its sessions. The driver has the
+// same limit, but sees only the eight commands that a session has in flight.
+
+import { KontikiError } from '../../base/errors.ts';
+import { LIMITS } from '../../replica/driver/driver-types.ts';
+
+/** Sessions leave this much free, so that a full queue does not keep locks from being renewed. */
+const RESERVE_BYTES = 1024 * 1024;
+
+export class PendingBytes {
+  /** Of the commands of all sessions, queued or in flight. */
+  inSessions = 0;
+  /** Of all other commands. */
+  direct = 0;
+
+  hasRoomFor(bytes: number): boolean {
+    return this.inSessions + this.direct + bytes <= LIMITS.pendingBytesMax;
+  }
+
+  hasRoomInSessions(bytes: number): boolean {
+    return this.hasRoomFor(bytes + RESERVE_BYTES);
+  }
+}
+
+export function noRoomError(): KontikiError {
+  const text = `the commands that wait in this node have reached the limit of ${LIMITS.pendingBytesMax} bytes. Wait for answers first.`;
+  return new KontikiError('OVERLOADED', 'not-applied', text);
+}

@@ -8,6 +8,7 @@
 import { readdirSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
+import { builtFor, cLibrary } from './c-library.mjs';
 
 const require = createRequire(import.meta.url);
 
@@ -17,10 +18,10 @@ export default function loadBinary() {
   const directory = directoryOf(name);
   checkVersion(name, directory);
   const mine = [`.abi${process.versions.modules}.`, '.napi.'];
-  const files = readdirSync(directory).filter(file => file.endsWith('.node'));
+  const all = readdirSync(directory).filter(file => file.endsWith('.node'));
+  const files = process.platform === 'linux' ? builtFor(cLibrary(), all) : all;
   const fitting = mine.flatMap(kind => files.filter(file => file.includes(kind)));
   const reasons = [];
-  // Those for another C library are there as well, and can't be loaded.
   for (const file of fitting) {
     try {
       return require(join(directory, file));

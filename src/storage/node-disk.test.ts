@@ -205,3 +205,12 @@ describe('D09: a system that transfers fewer bytes than it was asked to', () => 
     await file.close();
   });
 });
+
+test('a file system that reports no size has room for a snapshot', async () => {
+  vi.spyOn(fs.promises, 'statfs').mockResolvedValue({
+    ...fs.statfsSync(root),
+    blocks: 0,
+    bavail: 0,
+  });
+  expect(await new NodeDisk(root).spareBytes()).toBe(Number.POSITIVE_INFINITY);
+});

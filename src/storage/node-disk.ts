@@ -103,6 +103,8 @@ export class NodeDisk implements Disk {
 
   async spareBytes(): Promise<number> {
     const { bsize, bavail, blocks } = await guard(this.#root, () => fs.promises.statfs(this.#root));
+    // ramfs, tmpfs without a limit and some FUSE file systems report no size.
+    if (blocks === 0) return Number.POSITIVE_INFINITY;
     return bsize * bavail - Math.min(RESERVE_BYTES_MAX, (bsize * blocks) / RESERVE_SHARE);
   }
 

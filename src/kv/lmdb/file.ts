@@ -115,8 +115,9 @@ export function newerDatabase(
 
 /** LMDB reports a full disk in several ways, so the disk itself is asked. */
 export function writeFailure(directory: string, cause: unknown): BackendError {
-  const { bavail, bsize } = statfsSync(directory);
-  if (bavail * bsize < FULL_BYTES) {
+  const { bavail, bsize, blocks } = statfsSync(directory);
+  // A file system that reports no size is not known to be full.
+  if (blocks > 0 && bavail * bsize < FULL_BYTES) {
     const text = `the database in ${directory} could not be written: no space left on the disk`;
     return new BackendError(text, { cause, diskProblem: 'full' });
   }

@@ -15,7 +15,7 @@ const table = {
   replica: ['base', 'raft', 'members', 'wire', 'storage', 'transport', 'tls'],
   node: ['base', 'replica', 'duties', 'raft', 'members', 'wire', 'storage', 'transport'],
   etcd: ['base', 'replica', 'members', 'kv', 'grpc', 'api', 'raft', 'tls'],
-  client: ['base', 'duties', 'grpc', 'api'],
+  client: ['base', 'duties', 'grpc', 'api', 'tls'],
   sim: [
     'base',
     'raft',

@@ -7,8 +7,10 @@ import type { HeldBytes } from '../grpc/held-bytes.ts';
 import type { HttpClient, HttpHandler } from '../grpc/http-call.ts';
 import { clientOf } from '../grpc/server.ts';
 import { listenAt, portOf } from '../replica/system-transport.ts';
+import type { SocketPlaces } from './descriptors.ts';
 import { Http1Exchange } from './http1-exchange.ts';
-import { ConfigError, parseUrl, socketFileOf } from './member/config.ts';
+import { ConfigError, isSecure, parseUrl, socketFileOf } from './member/config.ts';
+import { SharedPort, sharePort } from './shared-port.ts';
 import { listenOnFile } from './unix-socket.ts';
 
 /** Connections that the kernel keeps for us while we are busy. */
@@ -27,12 +29,38 @@ export interface Listener {
   close(): Promise<void>;
 }
 
-/** Rejects with a ConfigError that names the flag when the address can't be had. */
-export async function listen(
+type Accept = (socket: net.Socket) => void;
+
+/**
+ * Yields a listener for each URL of a flag, in their order. The http and https URLs of one address share a port.
+ * Throws a ConfigError that names the flag when an address can't be had.
+ */
+export async function* listenAtUrls(
   flag: string,
-  url: string,
-  accept: (socket: net.Socket) => void,
-): Promise<Listener> {
+  urls: readonly string[],
+  places: SocketPlaces,
+  acceptorOf: (url: string) => Accept,
+): AsyncGenerator<Listener> {
+  for (const [i, url] of urls.entries()) {
+    const twin = urls.find(other => sharePort(url, other));
+    if (twin === undefined) yield await listen(flag, url, places.admit(acceptorOf(url)));
+    else if (urls.indexOf(twin) < i) yield { url, close: async () => {} };
+    else {
+      const [plain, secure] = isSecure(url) ? [twin, url] : [url, twin];
+      const port = new SharedPort(acceptorOf(plain), acceptorOf(secure));
+      const accept: Accept = socket => port.accept(socket);
+      const listener = await listen(flag, url, places.admit(accept));
+      const close = () => {
+        port.close();
+        return listener.close();
+      };
+      yield { url, close };
+    }
+  }
+}
+
+/** Rejects with a ConfigError that names the flag when the address can't be had. */
+export async function listen(flag: string, url: string, accept: Accept): Promise<Listener> {
   const create = () => net.createServer({ noDelay: true }, accept);
   const file = socketFileOf(url);
   try {

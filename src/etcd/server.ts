@@ -11,7 +11,7 @@ import { handOver } from '../replica/hand-over.ts';
 import { clientSocketsMax, SocketPlaces } from './descriptors.ts';
 import { Gateway } from './gateway/gateway.ts';
 import { clientHttpHandler, httpHandler } from './http.ts';
-import { httpSockets, type Listener, listen } from './listen.ts';
+import { httpSockets, type Listener, listenAtUrls } from './listen.ts';
 import { limitHistory } from './member/auto-compaction.ts';
 import { checkConfig, GRPC_OVERHEAD_BYTES, isSecure, type ServerConfig } from './member/config.ts';
 import type { Logger } from './member/logger.ts';
@@ -181,15 +181,20 @@ async function serve(
   const probes = httpSockets(httpHandler({ member, clientMetrics }), held);
   const listeners: Listener[] = [];
   try {
-    for (const url of config.listenClientUrls) {
-      const door = places.admit(clientDoor(url, grpc, secure));
-      listeners.push(await listen('listen-client-urls', url, door));
-    }
-    for (const url of config.listenMetricsUrls) {
-      const { accept } = config.http.gatewayUrls.includes(url) ? clients : probes;
-      const door = places.admit(metricsDoor(url, accept, secure));
-      listeners.push(await listen('listen-metrics-urls', url, door));
-    }
+    const forClients = listenAtUrls('listen-client-urls', config.listenClientUrls, places, url =>
+      clientDoor(url, grpc, secure),
+    );
+    for await (const listener of forClients) listeners.push(listener);
+    const forMetrics = listenAtUrls(
+      'listen-metrics-urls',
+      config.listenMetricsUrls,
+      places,
+      url => {
+        const { accept } = config.http.gatewayUrls.includes(url) ? clients : probes;
+        return metricsDoor(url, accept, secure);
+      },
+    );
+    for await (const listener of forMetrics) listeners.push(listener);
   } catch (error) {
     await Promise.all(listeners.map(listener => listener.close()));
     throw error;

@@ -49,6 +49,8 @@ const TLS_FILES = {
   keyFile: 'holds the key of the certificate',
 };
 
+const ALLOWED_NAMES = ['allowedCommonNames', 'allowedHostnames'] as const;
+
 /**
  * Links over TCP, encrypted with `tls` or `secret`. With neither, anybody who reaches the port can speak for
  * a node: keep it on a private network. Throws a KontikiError when a file or the secret can't be used.
@@ -127,14 +129,27 @@ function socketsFor({ tls, secret }: MemberProof, tell: (problem: string) => voi
 
 function credentialsOf(tls: MemberTls, tell: (problem: string) => void) {
   // A misspelled `crlFile` would let revoked certificates in.
-  checkNames(tls, [...Object.keys(TLS_FILES), 'crlFile', 'ciphers', 'minVersion', 'maxVersion']);
-  const { certFile, keyFile, caFile, crlFile, ...limits } = tls;
+  const optional = ['crlFile', 'ciphers', 'minVersion', 'maxVersion', ...ALLOWED_NAMES];
+  checkNames(tls, [...Object.keys(TLS_FILES), ...optional]);
+  const { certFile, keyFile, caFile, crlFile, allowedCommonNames, allowedHostnames, ...limits } =
+    tls;
+  for (const name of ALLOWED_NAMES) {
+    const names = tls[name];
+    if (names === undefined || isListOfNames(names)) continue;
+    throw invalid(`\`tls.${name}\` must be an array of one or more non-empty strings.`);
+  }
   for (const [name, purpose] of Object.entries(TLS_FILES)) {
     if (!tls[name as keyof typeof TLS_FILES]) {
       throw invalid(`\`tls.${name}\` is missing: it ${purpose}.`);
     }
   }
-  return credentialsIn({ certFile, keyFile, caFile, crlFile }, limits, tell);
+  const files = { certFile, keyFile, caFile, crlFile, allowedCommonNames, allowedHostnames };
+  return credentialsIn(files, limits, tell);
+}
+
+function isListOfNames(names: unknown): boolean {
+  const isName = (name: unknown) => typeof name === 'string' && name !== '';
+  return Array.isArray(names) && names.length > 0 && names.every(isName);
 }
 
 /** Links within this process. All nodes of the cluster hang on the same network. */

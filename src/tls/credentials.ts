@@ -1,16 +1,27 @@
 // Certificates, keys and revocation lists from files, ready for connections.
 
-import { X509Certificate } from 'node:crypto';
-import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
+import { constants, createPrivateKey, type X509Certificate } from 'node:crypto';
+import {
+  createSecureContext,
+  type SecureContext,
+  type SecureContextOptions,
+  type TLSSocket,
+} from 'node:tls';
+import { type AllowedNames, nameRefusal } from './allowed-names.ts';
+import { normalizePem } from './pem.ts';
+import { presentedCertificates } from './presented.ts';
 import { Reread, TlsFileError } from './reread.ts';
+import { parseRevocationLists } from './revocation-list.ts';
+import { CHAIN_LENGTH_MAX, oneLine, Revocations } from './revocations.ts';
+import { certificatesIn, isValidNow, nextValidityChangeMs, trustedAuthorities } from './trust.ts';
 
-export interface TlsFiles {
+export interface TlsFiles extends AllowedNames {
   /** PEM: the certificate, and those between it and the authority. */
   readonly certFile: string;
   readonly keyFile: string;
-  /** PEM: the authorities by which the other side's certificate is checked. */
+  /** PEM: the root or intermediate CAs by which the other side's certificate is checked. */
   readonly caFile?: string | undefined;
-  /** PEM or DER: certificates that are not valid any more. */
+  /** PEM or DER: one or more certificate revocation lists. */
   readonly crlFile?: string | undefined;
 }
 
@@ -21,60 +32,84 @@ export interface Credentials {
   readonly options: SecureContextOptions;
   /** The same, ready for use. */
   readonly context: SecureContext;
+  /** At this time a CA becomes valid or expires, which changes `options`. */
+  readonly staleAtMs: number;
+  /** Checks revocations and allowed names once OpenSSL has verified the chain. Returns why it refuses, or null. */
+  refusal(socket: TLSSocket): string | null;
 }
 
-/** `log` is told of what an operator should mend. Throws a TlsFileError. */
-export function credentialsIn(
-  files: TlsFiles,
-  limits: TlsLimits,
-  log: (problem: string) => void,
-): Reread<Credentials> {
+type Warn = (problem: string) => void;
+
+/** `warn` gets the problems that an operator should fix. Throws a TlsFileError. */
+export function credentialsIn(files: TlsFiles, limits: TlsLimits, warn: Warn): Reread<Credentials> {
   const { certFile, keyFile, caFile, crlFile } = files;
   const make = (content: readonly Buffer[]): Credentials => {
-    const [cert, key, ca, crl] = content as [Buffer, Buffer, Buffer, Buffer];
+    const [cert, key, ca] = content.slice(0, 3).map(normalizePem) as [string, string, string];
+    const [own] = readCertificates(certFile, cert);
+    const authorities = caFile === undefined ? [] : readCertificates(caFile, ca);
+    const revocations =
+      crlFile === undefined ? null : readRevocations(crlFile, content[3]!, authorities, warn);
     const options = {
       ...limits,
       ...{ cert, key },
-      ...(caFile === undefined ? {} : { ca }),
-      ...(crlFile === undefined ? {} : { crl: pemOfList(crl) }),
+      ...(caFile !== undefined && { ca: trustedAuthorities([ca]) }),
+      // A resumed session has lost the chain that the revocation check needs.
+      ...(revocations !== null && { secureOptions: constants.SSL_OP_NO_TICKET }),
     };
-    const context = contextOf(options, files);
-    const { validTo } = new X509Certificate(cert);
-    if (Date.parse(validTo) < Date.now()) log(`${certFile} is not valid since ${validTo}`);
-    return { options, context };
-  };
-  return new Reread([certFile, keyFile, caFile, crlFile], make, log);
-}
-
-/** Finds out which file it is that OpenSSL does not like. */
-function contextOf(options: SecureContextOptions, files: TlsFiles): SecureContext {
-  const { cert, key, ca, crl } = options;
-  const parts = [
-    [{ cert }, `${files.certFile} holds no certificate in PEM`],
-    [{ key }, `${files.keyFile} holds no private key in PEM without a passphrase`],
-    [{ ca }, `${files.caFile} holds no certificate in PEM`],
-    [{ crl }, `${files.crlFile} holds no revocation list`],
-    [
-      options,
-      `the key in ${files.keyFile} does not belong to the certificate in ${files.certFile}`,
-    ],
-  ] as const;
-  // An authority without any certificate in it is no error for OpenSSL: it would trust nobody.
-  if (ca !== undefined && !`${ca}`.includes('-----BEGIN')) throw new TlsFileError(parts[2][1]);
-  let context: SecureContext | undefined;
-  for (const [part, problem] of parts) {
-    try {
-      context = createSecureContext(part as SecureContextOptions);
-    } catch (error) {
-      throw new TlsFileError(`${problem} (${(error as Error).message})`);
+    checkKey(files, own!, key);
+    const context = attempt(`${certFile} can't be used`, () => createSecureContext(options));
+    if (Date.parse(own!.validTo) < Date.now())
+      warn(`${certFile} is not valid since ${own!.validTo}`);
+    for (const { subject, validFrom, validTo } of authorities.filter(one => !isValidNow(one))) {
+      warn(`the CA ${oneLine(subject)} in ${caFile} is valid only from ${validFrom} to ${validTo}`);
     }
-  }
-  return context!;
+    const refusal = (socket: TLSSocket) => refusalOf(socket, files, revocations);
+    return { options, context, staleAtMs: nextValidityChangeMs(authorities), refusal };
+  };
+  const isStale = ({ staleAtMs }: Credentials) => Date.now() >= staleAtMs;
+  return new Reread([certFile, keyFile, caFile, crlFile], make, warn, isStale);
 }
 
-function pemOfList(list: Buffer): Buffer {
-  const DER_SEQUENCE = 0x30;
-  if (list[0] !== DER_SEQUENCE) return list;
-  const lines = list.toString('base64').replace(/.{1,64}/g, '$&\n');
-  return Buffer.from(`-----BEGIN X509 CRL-----\n${lines}-----END X509 CRL-----\n`);
+function refusalOf(socket: TLSSocket, allowed: AllowedNames, revocations: Revocations | null) {
+  if (!revocations && !allowed.allowedCommonNames && !allowed.allowedHostnames) return null;
+  try {
+    const presented = presentedCertificates(socket, revocations ? CHAIN_LENGTH_MAX : 1);
+    if (presented[0] === undefined) return 'it shows no certificate';
+    return nameRefusal(presented[0], allowed) ?? revocations?.refusal(presented) ?? null;
+  } catch (error) {
+    return `its certificate can't be checked: ${(error as Error).message}`;
+  }
+}
+
+/** OpenSSL takes a CA file without certificates, and would then trust nobody. */
+function readCertificates(file: string, pem: string): X509Certificate[] {
+  const certificates = certificatesIn(pem);
+  if (certificates.length === 0) throw new TlsFileError(`${file} holds no certificate in PEM`);
+  return certificates;
+}
+
+function readRevocations(
+  file: string,
+  content: Buffer,
+  authorities: readonly X509Certificate[],
+  warn: Warn,
+): Revocations {
+  const lists = attempt(`${file} holds no revocation list`, () => parseRevocationLists(content));
+  return new Revocations(lists, authorities, problem => warn(`${file} ${problem}`));
+}
+
+function checkKey({ certFile, keyFile }: TlsFiles, cert: X509Certificate, pem: string): void {
+  const key = attempt(`${keyFile} holds no private key in PEM without a passphrase`, () =>
+    createPrivateKey({ key: pem, passphrase: '' }),
+  );
+  if (cert.checkPrivateKey(key)) return;
+  throw new TlsFileError(`the key in ${keyFile} does not belong to the certificate in ${certFile}`);
+}
+
+function attempt<T>(problem: string, run: () => T): T {
+  try {
+    return run();
+  } catch (error) {
+    throw new TlsFileError(`${problem} (${(error as Error).message})`);
+  }
 }

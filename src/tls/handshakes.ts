@@ -38,7 +38,11 @@ export class Handshakes {
     this.#server = createServer({ ...this.#used?.options, ...options });
     this.#server.on('secureConnection', socket => {
       this.#pending.delete(nameOf(socket));
-      events.agreed(socket);
+      const refusal = this.#used?.refusal(socket) ?? null;
+      if (refusal === null) return events.agreed(socket);
+      const remote = socket.remoteAddress;
+      socket.destroy();
+      this.#failed(refusal, remote);
     });
     this.#server.on('tlsClientError', (error: NodeJS.ErrnoException, socket) => {
       const remote = socket.remoteAddress;

@@ -2,21 +2,32 @@
 // its own instead.
 
 const OTHER_AUTHORITY = 'its certificate is not of the authority that this side trusts';
+const UNKNOWN_ISSUER =
+  'its certificate is not of the authority that this side trusts, or it did not send an intermediate CA of its chain';
+const OTHER_VERSION = 'the two sides have no TLS version in common';
 const NO_CIPHER = 'both know no common cipher. Has one a secret, and the other a certificate?';
 
 /** By the code of an error: what this side finds wrong about the other's certificate. */
 const CODES: Readonly<Record<string, string>> = {
-  UNABLE_TO_GET_ISSUER_CERT: 'it shows no certificate',
-  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: OTHER_AUTHORITY,
-  UNABLE_TO_VERIFY_LEAF_SIGNATURE: OTHER_AUTHORITY,
+  UNABLE_TO_GET_ISSUER_CERT:
+    'its certificate chain ends at a CA that is not trusted. Has an intermediate CA in the CA file expired?',
+  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: UNKNOWN_ISSUER,
+  UNABLE_TO_VERIFY_LEAF_SIGNATURE: UNKNOWN_ISSUER,
   SELF_SIGNED_CERT_IN_CHAIN: OTHER_AUTHORITY,
   DEPTH_ZERO_SELF_SIGNED_CERT: OTHER_AUTHORITY,
-  CERT_HAS_EXPIRED: 'its certificate has expired',
+  CERT_HAS_EXPIRED: 'its certificate has expired, or that of one of its CAs',
   CERT_NOT_YET_VALID: 'its certificate is not valid yet. Is a clock wrong?',
   INVALID_PURPOSE:
     'its certificate is made for another purpose: servers need the usage serverAuth, clients clientAuth, and members both',
-  CERT_REVOKED: 'its certificate is revoked',
-  CRL_HAS_EXPIRED: 'the list of revoked certificates has expired',
+  CERT_SIGNATURE_FAILURE:
+    'its certificate is signed by another CA that has the same name as the trusted one',
+  CERT_REJECTED: 'the certificate of its CA does not allow this use: see its extended key usages',
+  INVALID_CA: 'its certificate is signed by a certificate that is not a CA',
+  PATH_LENGTH_EXCEEDED: 'its certificate chain is longer than one of its CAs allows',
+  // Node has no code for the other results of OpenSSL's verification.
+  UNSPECIFIED:
+    'its certificate chain breaks a rule such as a name constraint or the minimum key size: "openssl verify" says which',
+  ERR_TLS_HANDSHAKE_TIMEOUT: 'it did not finish the TLS handshake in time',
 };
 
 /** By words of its message. An alert is what the other side says of this one. */
@@ -33,6 +44,10 @@ const MESSAGES: readonly (readonly [said: string, meant: string])[] = [
     'before secure TLS connection',
     'it hung up before both had agreed on TLS. Has it neither a secret nor certificates? Its log says why',
   ],
+  ['packet length too long', 'it does not speak TLS'],
+  ['peer did not return a certificate', 'it shows no certificate'],
+  ['unsupported protocol', OTHER_VERSION],
+  ['alert protocol version', OTHER_VERSION],
   ['no shared cipher', NO_CIPHER],
   ['alert handshake failure', NO_CIPHER],
   ['alert unknown ca', 'it does not trust the authority of the certificate of this side'],
@@ -42,8 +57,12 @@ const MESSAGES: readonly (readonly [said: string, meant: string])[] = [
   ['alert certificate required', 'it wants a certificate of this side'],
 ];
 
+/** This side refuses the other one after the handshake. The message says why. */
+export class TlsRefusal extends Error {}
+
 /** Null for an error that has nothing to do with TLS, or says enough by itself. */
 export function tlsProblem(error: unknown): string | null {
+  if (error instanceof TlsRefusal) return error.message;
   const { code = '', message = '' } = (error ?? {}) as { code?: string; message?: string };
   const known = MESSAGES.find(([said]) => message.includes(said));
   return CODES[code] ?? known?.[1] ?? null;

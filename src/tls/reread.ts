@@ -14,6 +14,7 @@ export class Reread<T> {
   readonly #files: readonly (string | undefined)[];
   readonly #make: (content: readonly Buffer[]) => T;
   readonly #log: (problem: string) => void;
+  readonly #isStale: (value: T) => boolean;
   #value: T;
   #content: readonly Buffer[];
   #readAtMs = performance.now();
@@ -21,13 +22,16 @@ export class Reread<T> {
 
   /**
    * `make` gets the content of the files in their order, and throws a TlsFileError if they are no good:
-   * here it is thrown on, later it is logged once and the old value stays.
+   * here it is thrown on, later it is logged once and the old value stays. A value that `isStale` is made again
+   * even if no file has changed.
    */
   constructor(
     files: readonly (string | undefined)[],
     make: (content: readonly Buffer[]) => T,
     log: (problem: string) => void,
+    isStale: (value: T) => boolean = () => false,
   ) {
+    this.#isStale = isStale;
     this.#files = files;
     this.#make = make;
     this.#log = log;
@@ -53,7 +57,8 @@ export class Reread<T> {
 
   #readAgain(): void {
     const content = this.#files.map(contentOf);
-    if (content.every((bytes, i) => bytes.equals(this.#content[i]!))) return;
+    const isSame = content.every((bytes, i) => bytes.equals(this.#content[i]!));
+    if (isSame && !this.#isStale(this.#value)) return;
     this.#value = this.#make(content);
     this.#content = content;
   }

@@ -11,6 +11,8 @@ import {
 } from 'node:tls';
 import type { Credentials, TlsLimits } from '../tls/credentials.ts';
 import { Handshakes } from '../tls/handshakes.ts';
+import { presentedCertificates } from '../tls/presented.ts';
+import { TlsRefusal } from '../tls/problems.ts';
 import type { Reread } from '../tls/reread.ts';
 import type { SharedKey } from '../tls/secrets.ts';
 import { KEEP_ALIVE_MS, type KeyClaim, names, type SocketLayer } from './tcp-sockets.ts';
@@ -91,7 +93,11 @@ function secureSockets(
         socket.setNoDelay(true);
         socket.setKeepAlive(true, KEEP_ALIVE_MS);
       });
-      socket.once('secureConnect', ready);
+      socket.once('secureConnect', () => {
+        const refusal = credentials?.current.refusal(socket) ?? null;
+        if (refusal === null) ready();
+        else socket.destroy(new TlsRefusal(refusal));
+      });
       return socket;
     },
     createServer(agreed) {
@@ -121,7 +127,7 @@ class SecureServer extends Server {
 }
 
 function isNamed(socket: TLSSocket, host: string): boolean {
-  const certificate = socket.getPeerX509Certificate();
+  const [certificate] = presentedCertificates(socket, 1);
   const name = isIP(host) === 0 ? certificate?.checkHost(host) : certificate?.checkIP(host);
   return name !== undefined;
 }

@@ -17,7 +17,7 @@ import { silentLogger } from '../../src/etcd/member/logger.ts';
 import { EtcdServer } from '../../src/etcd/server.ts';
 import { Authority, hasOpenssl, type Issued } from '../support/certificates.ts';
 import { Etcdctl, hasEtcdctl } from '../support/process-etcdctl.ts';
-import { removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
+import { freePorts, removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
 
 let dir: string;
 let authority: Authority;
@@ -38,13 +38,17 @@ afterEach(async () => {
 });
 
 /** A server with one https URL and, before it, a plain one. */
-async function serve(files: TlsConfig['files'], more: Partial<TlsConfig> = {}) {
+async function serve(
+  files: TlsConfig['files'],
+  more: Partial<TlsConfig> = {},
+  listenClientUrls = ['http://127.0.0.1:0', 'https://127.0.0.1:0'],
+) {
   const peer = 'http://127.0.0.1:0';
   const server = await EtcdServer.start(
     {
       ...CONFIG_DEFAULTS,
       dataDir: join(dir, 'data'),
-      listenClientUrls: ['http://127.0.0.1:0', 'https://127.0.0.1:0'],
+      listenClientUrls,
       listenPeerUrls: [peer],
       initialAdvertisePeerUrls: [peer],
       clientTls: { files, selfSignedYears: 1, minVersion: 'TLSv1.2', ...more },
@@ -96,6 +100,19 @@ describe.skipIf(!hasOpenssl())('clients over TLS', () => {
     await expect(elsewhere).rejects.toThrow("the server's certificate does not name this host");
     await expect(clientOf(plain.replace('http:', 'https:'), { ca }).get('k')).rejects.toThrow();
     await expect(clientOf(secure.replace('https:', 'http:')).get('k')).rejects.toThrow();
+  });
+
+  test('http and https share a port, and a silent connection does not delay the stop', async () => {
+    const [port] = await freePorts(1);
+    const urls = [`https://127.0.0.1:${port}`, `http://127.0.0.1:${port}`];
+    const { plain: secure, secure: plain } = await serve(served, {}, urls);
+    expect([secure, plain]).toEqual(urls);
+    net.connect(port!, '127.0.0.1').on('error', () => {});
+    await clientOf(secure, { ca }).put('k', 'v');
+    expect((await clientOf(plain).get('k'))?.value).toEqual(new Uint8Array([118]));
+    expect((await fetch(`${plain}/health`)).status).toBe(200);
+    const [answer] = await once(https.get(`${secure}/health`, { ca }), 'response');
+    expect(await text(answer)).toContain('"health":"true"');
   });
 
   test('a client that can speak h2 gets it, and others HTTP/1.1', async () => {

@@ -169,11 +169,6 @@ const NO_DISCOVERY =
 
 export const REFUSED_FLAGS: Readonly<Record<string, RefusedFlag>> = Object.fromEntries([
   ...refuse(
-    "each member's certificate must name the host of its peer URL, and nothing else is checked",
-    NOTHING,
-    ...['peer-cert-allowed-cn', 'peer-cert-allowed-hostname'],
-  ),
-  ...refuse(
     "the names in members' certificates are always checked: one that is stolen would speak for all",
     OFF,
     'peer-skip-client-san-verification',
@@ -185,11 +180,6 @@ export const REFUSED_FLAGS: Readonly<Record<string, RefusedFlag>> = Object.fromE
   ),
   ...refuse('it is --peer-trusted-ca-file now', NOTHING, 'peer-ca-file'),
   ...refuse('it is --trusted-ca-file now', NOTHING, 'ca-file'),
-  ...refuse(
-    'names in the certificates of clients are not checked; --trusted-ca-file checks who issued them',
-    NOTHING,
-    'client-cert-allowed-hostname',
-  ),
   ...refuse(
     'a new cluster is never forced from old data: kontiki recover does it, and says first what is lost',
     OFF,

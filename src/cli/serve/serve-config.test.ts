@@ -127,14 +127,41 @@ describe('sources', () => {
   });
 });
 
+describe('TLS', () => {
+  const client = ['--cert-file=c', '--key-file=k', '--trusted-ca-file=ca'];
+  const peer = ['--peer-cert-file=c', '--peer-key-file=k', '--peer-trusted-ca-file=ca'];
+
+  test('allowed names are lists, and the two kinds for peers exclude each other', () => {
+    const urls = [
+      '--listen-client-urls=https://127.0.0.1:1',
+      '--listen-peer-urls=https://127.0.0.1:2',
+    ];
+    const args = [...client, ...peer, ...urls, '--client-cert-allowed-hostname=a,b'];
+    const { config } = settings([...args, '--peer-cert-allowed-cn=c,d']);
+    expect(config.clientTls?.files?.allowedHostnames).toEqual(['a', 'b']);
+    expect(config.memberProof.tls?.allowedCommonNames).toEqual(['c', 'd']);
+    const byHost = [...args, '--peer-cert-allowed-hostname=e'];
+    expect(settings(byHost).config.memberProof.tls?.allowedHostnames).toEqual(['e']);
+    expect(refusal([...byHost, '--peer-cert-allowed-cn=c']).headline).toContain('exclude');
+    expect(refusal(['--peer-auto-tls', '--peer-cert-allowed-cn=c']).headline).toContain('needs');
+  });
+
+  test('a client port may be listed once with http and once with https', () => {
+    const both = '--listen-client-urls=http://127.0.0.1:1,https://127.0.0.1:1';
+    expect(settings([...client, both]).config.listenClientUrls).toHaveLength(2);
+    expect(refusal([...client, `${both},http://127.0.0.1:1`]).headline).toContain('both name');
+  });
+});
+
 describe('what would make the server less safe than it looks is refused', () => {
   test.each([
     ['--cert-file=x', 'needs both --cert-file and --key-file'],
     ['--trusted-ca-file=x', 'needs both'],
     ['--client-cert-auth', 'needs --trusted-ca-file'],
     ['--client-crl-file=x', 'needs --trusted-ca-file'],
-    ['--client-cert-allowed-hostname=x', 'are not checked'],
-    ['--peer-cert-allowed-cn=x', 'must name the host of its peer URL'],
+    ['--client-cert-allowed-hostname=x', 'needs --trusted-ca-file'],
+    ['--peer-cert-allowed-cn=x', 'needs --peer-cert-file'],
+    ['--peer-cert-allowed-hostname=x', 'needs --peer-cert-file'],
     ['--peer-skip-client-san-verification', 'would speak for all'],
     ['--listen-peer-urls=https://127.0.0.1:1', 'or --peer-secret-file'],
     ['--force-new-cluster', 'never forced'],
@@ -150,8 +177,8 @@ describe('what would make the server less safe than it looks is refused', () => 
   });
 
   test('a refused setting is named by the variable that it came from', () => {
-    const { headline } = refusal([], { ETCD_CLIENT_CERT_ALLOWED_HOSTNAME: 'x' });
-    expect(headline).toContain('ETCD_CLIENT_CERT_ALLOWED_HOSTNAME: names');
+    const { headline } = refusal([], { ETCD_PEER_CA_FILE: 'x' });
+    expect(headline).toContain('ETCD_PEER_CA_FILE: it is');
   });
 
   test('turning such a thing off is no reason to refuse', () => {

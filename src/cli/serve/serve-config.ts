@@ -13,6 +13,7 @@ import {
 } from '../../etcd/member/config.ts';
 import { hasMember, isFile, isOfEtcd, unfinishedRestore } from '../../etcd/member/data-dir.ts';
 import { openPeersWarnings } from '../../etcd/member/open-peers.ts';
+import { sharePort } from '../../etcd/shared-port.ts';
 import { usageError } from '../terminal/report.ts';
 import { progressInterval, retention } from './compaction-settings.ts';
 import { type Discovery, discoveryOf } from './discovery.ts';
@@ -207,14 +208,16 @@ function check(config: ServerConfig): void {
     ...config.listenPeerUrls.map(url => ['listen-peer-urls', url] as const),
     ...config.listenMetricsUrls.map(url => ['listen-metrics-urls', url] as const),
   ];
-  const taken = new Map<string, string>();
+  const taken = new Map<string, (typeof listeners)[number][]>();
   for (const [flag, url] of listeners.filter(([, url]) => socketFileOf(url) === null)) {
     const { host, port } = parseUrl(flag, url);
-    const other = taken.get(`${host}:${port}`);
+    const others = taken.get(`${host}:${port}`) ?? [];
+    const canShare = flag !== 'listen-peer-urls';
+    const other = others.find(one => !(canShare && one[0] === flag && sharePort(one[1], url)));
     if (other !== undefined && port !== 0) {
-      throw usageError(`--${other} and --${flag} both name ${host}:${port}.`);
+      throw usageError(`--${other[0]} and --${flag} both name ${host}:${port}.`);
     }
-    taken.set(`${host}:${port}`, flag);
+    taken.set(`${host}:${port}`, [...others, [flag, url]]);
   }
 }
 

@@ -95,6 +95,11 @@ export const USED_FLAGS: readonly UsedFlag[] = [
   },
   { name: 'client-cert-auth', placeholder: '', brief: 'Its common name is the user [false]' },
   { name: 'client-crl-file', placeholder: 'FILE', brief: 'Certificates that are revoked' },
+  {
+    name: 'client-cert-allowed-hostname',
+    placeholder: 'NAMES',
+    brief: 'Serve only certificates that are valid for one of these hosts',
+  },
   { name: 'auto-tls', placeholder: '', brief: 'Make a certificate for https URLs [false]' },
   { name: 'self-signed-cert-validity', placeholder: 'YEARS', brief: 'How long it is valid [1]' },
   { name: 'cipher-suites', placeholder: 'NAMES', brief: 'For TLS 1.2 [those of Node.js]' },
@@ -115,6 +120,16 @@ export const USED_FLAGS: readonly UsedFlag[] = [
     brief: 'Members make keys, and know each other from first contact [false]',
   },
   { name: 'peer-crl-file', placeholder: 'FILE', brief: 'Certificates that are revoked' },
+  {
+    name: 'peer-cert-allowed-cn',
+    placeholder: 'NAMES',
+    brief: 'Accept only members with one of these common names',
+  },
+  {
+    name: 'peer-cert-allowed-hostname',
+    placeholder: 'NAMES',
+    brief: 'Accept only members with a certificate for one of these hosts',
+  },
   {
     name: 'allow-insecure-peers',
     placeholder: '',

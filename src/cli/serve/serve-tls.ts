@@ -3,6 +3,7 @@
 
 import { isSecure, type ServerConfig, type TlsConfig } from '../../etcd/member/config.ts';
 import type { MemberProof } from '../../replica/system-transport.ts';
+import type { AllowedNames } from '../../tls/allowed-names.ts';
 import type { TlsFiles, TlsLimits } from '../../tls/credentials.ts';
 import { ciphersOf, versionOf } from '../../tls/suites.ts';
 import { usageError } from '../terminal/report.ts';
@@ -35,8 +36,14 @@ function clientFiles(given: Given): TlsFiles | null {
   if (crlFile !== undefined && caFile === undefined) {
     throw usageError('--client-crl-file needs --trusted-ca-file, whose certificates it revokes.');
   }
+  const allowedHostnames = namesOf(given, 'client-cert-allowed-hostname');
+  if (allowedHostnames !== undefined && caFile === undefined) {
+    throw usageError(
+      '--client-cert-allowed-hostname needs --trusted-ca-file: without it clients show no certificate.',
+    );
+  }
   if (certFile !== undefined && keyFile !== undefined)
-    return { certFile, keyFile, caFile, crlFile };
+    return { certFile, keyFile, caFile, crlFile, ...(allowedHostnames && { allowedHostnames }) };
   if (certFile === undefined && keyFile === undefined && caFile === undefined) return null;
   const [flag] = ['cert-file', 'key-file', 'trusted-ca-file'].filter(name => fileOf(given, name));
   throw usageError(`--${flag}: TLS for clients needs both --cert-file and --key-file.`);
@@ -52,6 +59,7 @@ export function peerAutoTls(given: Given): TlsLimits | null {
 
 /** Throws a CliError. */
 export function memberProof(given: Given): MemberProof {
+  const allowed = allowedPeerNames(given);
   if (peerAutoTls(given) !== null) return {};
   const secretFile = fileOf(given, 'peer-secret-file');
   const flags = ['peer-cert-file', 'peer-key-file', 'peer-trusted-ca-file'] as const;
@@ -68,10 +76,33 @@ export function memberProof(given: Given): MemberProof {
     throw usageError('--peer-secret-file and --peer-cert-file exclude each other.');
   }
   if (certFile !== undefined && keyFile !== undefined && caFile !== undefined) {
-    return { tls: { certFile, keyFile, caFile, crlFile, ...limits } };
+    return { tls: { certFile, keyFile, caFile, crlFile, ...allowed, ...limits } };
   }
   const missing = flags.filter(name => fileOf(given, name) === undefined);
   throw usageError(`TLS between members needs --${missing.join(' and --')}, too.`);
+}
+
+function allowedPeerNames(given: Given): AllowedNames {
+  const allowedCommonNames = namesOf(given, 'peer-cert-allowed-cn');
+  const allowedHostnames = namesOf(given, 'peer-cert-allowed-hostname');
+  if (allowedCommonNames && allowedHostnames) {
+    throw usageError('--peer-cert-allowed-cn and --peer-cert-allowed-hostname exclude each other.');
+  }
+  if ((allowedCommonNames || allowedHostnames) && fileOf(given, 'peer-cert-file') === undefined) {
+    const flag = allowedCommonNames ? 'peer-cert-allowed-cn' : 'peer-cert-allowed-hostname';
+    throw usageError(`--${flag} needs --peer-cert-file: only a CA can vouch for a name.`);
+  }
+  return {
+    ...(allowedCommonNames && { allowedCommonNames }),
+    ...(allowedHostnames && { allowedHostnames }),
+  };
+}
+
+/** Undefined for a flag that is missing or empty. */
+function namesOf(given: Given, flag: string): readonly string[] | undefined {
+  const value = given.get(flag);
+  const names = value === undefined ? [] : listOf(value);
+  return names.length === 0 ? undefined : names;
 }
 
 function tlsLimits(given: Given): TlsLimits {

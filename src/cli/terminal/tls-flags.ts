@@ -3,6 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { createSecureContext } from 'node:tls';
 import type { ClientTls } from '../../client/tls.ts';
+import { normalizePem } from '../../tls/pem.ts';
 import type { Environment } from './context.ts';
 import { usageError } from './report.ts';
 
@@ -63,7 +64,7 @@ export function tlsWords(flags: TlsFlags): string {
 
 function read(source: string, path: string): Buffer {
   try {
-    const content = readFileSync(path);
+    const content = Buffer.from(normalizePem(readFileSync(path)));
     if (content.includes('-----BEGIN')) return content;
   } catch (error) {
     throw usageError(`${source}: can't read ${path}: ${(error as Error).message}.`);

@@ -44,7 +44,7 @@ test.each([
   ['name: {a: b}', 'must be a value'],
   ['max-txn-ops: many', `max-txn-ops in ${file}: "many"`],
   ['client-transport-security: {trusted-ca: x}', 'is no setting'],
-  ['peer-transport-security: {allowed-cn: [x]}', 'nothing else is checked'],
+  ['peer-transport-security: {allowed-cn: [x]}', 'needs --peer-cert-file'],
 ])('a file with %j is refused', (content, words) => {
   expect(() => fromFile(content)).toThrow(words);
 });

@@ -1,0 +1,29 @@
+// Restrictions on the names in the other side's certificate, for a CA that also signs for other services.
+
+import type { X509Certificate } from 'node:crypto';
+import { isIP } from 'node:net';
+
+export interface AllowedNames {
+  /** The other side's certificate must have one of these common names. Default: any. */
+  readonly allowedCommonNames?: readonly string[] | undefined;
+  /** The other side's certificate must be valid for one of these host names or IP addresses. Default: any. */
+  readonly allowedHostnames?: readonly string[] | undefined;
+}
+
+/** As in Go: the common name is no host name, and a wildcard stands for a whole label. */
+const HOST_RULES = { subject: 'never', partialWildcards: false } as const;
+
+/** Why the certificate is refused, or null. */
+export function nameRefusal(cert: X509Certificate, allowed: AllowedNames): string | null {
+  const { allowedCommonNames: names, allowedHostnames: hosts } = allowed;
+  if (names !== undefined) {
+    const name = [cert.toLegacyObject().subject?.CN].flat().at(-1) ?? '';
+    if (!names.includes(name)) {
+      return `its certificate has the common name ${JSON.stringify(name)}, which is not allowed`;
+    }
+  }
+  const isFor = (host: string) =>
+    (isIP(host) === 0 ? cert.checkHost(host, HOST_RULES) : cert.checkIP(host)) !== undefined;
+  if (hosts === undefined || hosts.some(isFor)) return null;
+  return `its certificate is not valid for an allowed host name (${hosts.join(', ')})`;
+}

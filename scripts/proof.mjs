@@ -8,8 +8,8 @@ import { bin, ensureBuilt, ensureInstalled, root } from './lib.mjs';
 
 const words = process.argv.slice(2);
 const LENGTH = words.includes('--night')
-  ? { minutes: '60', clientSeconds: '600', chaosRounds: 20 }
-  : { minutes: '1', clientSeconds: '30', chaosRounds: 1 };
+  ? { minutes: '60', clientSeconds: '600', chaosRounds: 20, fuzzRounds: '500' }
+  : { minutes: '1', clientSeconds: '30', chaosRounds: 1, fuzzRounds: '20' };
 const STORMS = ['identity', 'recovery'].map(name => `test/scenarios/${name}-storm.long.test.ts`);
 
 const node = (script, ...args) => [process.execPath, [join(root, 'scripts', script), ...args]];
@@ -54,6 +54,12 @@ const PARTS = {
     // In this seed etcd 3.4 leaves out a deletion at the revision where a watch starts. The newest etcd tells of it.
     tsx('differential.ts', '--seeds', '130', '--etcd', 'newest'),
     tsx('differential.ts', '--access', '--etcd', 'newest'),
+  ],
+  fuzz: [
+    [
+      ...vitest('test/fuzz'),
+      { KONTIKI_FUZZ_ROUNDS: LENGTH.fuzzRounds, NODE_OPTIONS: '--max-old-space-size=512' },
+    ],
   ],
   installs: [[...vitest('test/install.long.test.ts'), { KONTIKI_INSTALLERS: 'pnpm@10,yarn@1' }]],
   releases: [node('releases.mjs')],

@@ -6,6 +6,7 @@ import { badRequest } from './from-json.ts';
 const DEPTH_MAX = 256;
 /** Parsing so many takes some milliseconds. */
 const VALUES_MAX = 100_000;
+const BYTE_ORDER_MARK = [0xef, 0xbb, 0xbf];
 const [QUOTE, BACKSLASH, COMMA, SPACE, OPEN, CLOSE, OPEN_LIST, CLOSE_LIST] =
   Buffer.from('"\\, {}[]');
 
@@ -14,6 +15,7 @@ export class JsonObjects {
   bytes = 0;
   readonly #bytesMax: number;
   #buffer = Buffer.alloc(0);
+  #expectedMark: readonly number[] = BYTE_ORDER_MARK;
   #depth = 0;
   #values = 0;
   #place: 'outside' | 'string' | 'escape' = 'outside';
@@ -24,8 +26,8 @@ export class JsonObjects {
 
   /** The objects that end in this chunk. Throws a StatusError. */
   *take(chunk: Uint8Array): Generator<string, void> {
-    let start = 0;
-    for (let at = 0; at < chunk.length; at++) {
+    let start = this.#skipMark(chunk);
+    for (let at = start; at < chunk.length; at++) {
       if (!this.#isLast(chunk[at]!)) continue;
       this.#keep(chunk.subarray(start, at + 1));
       const text = this.#buffer.toString('utf8', 0, this.bytes);
@@ -33,6 +35,14 @@ export class JsonObjects {
       yield text;
     }
     if (this.#depth > 0) this.#keep(chunk.subarray(start));
+  }
+
+  /** Returns how many bytes of the chunk belong to a byte-order mark at the start of the body. */
+  #skipMark(chunk: Uint8Array): number {
+    let at = 0;
+    while (at < chunk.length && chunk[at] === this.#expectedMark[at]) at += 1;
+    this.#expectedMark = at < chunk.length ? [] : this.#expectedMark.slice(at);
+    return at;
   }
 
   #keep(part: Uint8Array): void {

@@ -7,6 +7,7 @@ import type { Page } from '../../../members/address-book.ts';
 import type { ForwardProposals, Message } from '../../../raft/messages.ts';
 import { type LogIndex, NO_DATA, type NodeId, type Term } from '../../../raft/types.ts';
 import type { SharedNote } from '../../machine/typed-machine.ts';
+import { hasLetterShape } from './letter-shape.ts';
 import type { Request } from './requests.ts';
 
 /** Half of what a link queues. A guest that needs more in one letter fetches the state. */
@@ -91,14 +92,14 @@ export function sealed(
   };
 }
 
-/** Null for a letter of another cluster, or one that can't be read. */
+/** Null for a letter of another cluster, a malformed one, or one of a kind that only a later release knows. */
 export function opened(
   cluster: number,
   { batch, proposals: [head, body] }: ForwardProposals,
 ): [Letter, Uint8Array] | null {
   try {
     const letter = jsonCodec.decode(head!.data) as Letter;
-    return batch === cluster && typeof letter.kind === 'string' ? [letter, body!.data] : null;
+    return batch === cluster && hasLetterShape(letter) ? [letter, body!.data] : null;
   } catch {
     return null;
   }

@@ -170,7 +170,6 @@ export class Place {
     this.#advance();
   }
 
-  /** Letters of later releases are passed over. */
   #received(from: NodeId, letter: Letter, data: Uint8Array): void {
     if (this.#hasStopped) return;
     switch (letter.kind) {

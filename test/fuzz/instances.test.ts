@@ -1,0 +1,99 @@
+// The messages of instances: the status in each handshake, and the messages between a guest and its leader.
+
+import { expect, test } from 'vitest';
+import { KontikiError } from '../../src/base/errors.ts';
+import { everybodyOn, NOBODY } from '../../src/members/address-book.ts';
+import { type Card, parseCard, pledgedBond, votersOf } from '../../src/members/instances/card.ts';
+import { type Letter, opened, sealed } from '../../src/node/instances/guests/letters.ts';
+import { callerOf, perform } from '../../src/node/instances/guests/requests.ts';
+import { isVoter } from '../../src/raft/quorum.ts';
+import { NO_DATA } from '../../src/raft/types.ts';
+import { fuzz } from './fuzz.ts';
+
+const CLUSTER = 7;
+const CARD: Card = {
+  ...{ name: 'shop', id: 1, birth: 2, serial: 3, address: 'a:1', zone: '', since: 4, version: 1 },
+  ...{
+    isLeaving: false,
+    pledge: CLUSTER,
+    list: ['a:1'],
+    proposes: true,
+    founded: 5,
+    outlives: [6],
+  },
+  bonds: [{ cluster: CLUSTER, halves: [[{ id: 1, birth: 2, address: 'a:1' }]] }],
+  state: 'held',
+  copy: { index: 0, token: 0 },
+};
+
+fuzz('status of an instance', {
+  inputs: 1000,
+  make: mutator =>
+    mutator.below(3) === 0
+      ? mutator.text(JSON.stringify(CARD))
+      : String(JSON.stringify(mutator.value(CARD))),
+  parse(text) {
+    const card = parseCard(text);
+    return card && votersOf(pledgedBond(card)).map(({ address }) => address.length);
+  },
+});
+
+const MEMBERS = new Map([
+  [1, { address: 'a:1', birth: 2, instance: { zone: '', since: 4, version: 1 } }],
+]);
+const LETTERS: readonly Letter[] = [
+  { kind: 'here', pageIndex: 1, lacksTables: true },
+  { kind: 'call', id: '1/1', request: { do: 'closeSession', session: 1 }, timeoutMs: 0.5 },
+  { kind: 'tables', index: 1 },
+  { kind: 'applied', id: '1/1', index: 2, term: 1, sharedIndex: 0, result: null },
+  { kind: 'failed', id: '1/1', code: 'TIMEOUT', outcome: 'unknown', text: 'late.' },
+  { kind: 'tooLarge' },
+  {
+    ...{ kind: 'news', term: 1, founded: 1, after: 1 },
+    notes: [{ index: 2, term: 1, note: { kind: 'lock', order: { do: 'lift', above: 1 } } }],
+    page: {
+      ...{ index: 1, cluster: CLUSTER, origin: null, formats: 1, isGiven: false },
+      ...{ config: { ...NOBODY, voters: [1] }, members: MEMBERS, guests: MEMBERS },
+      wishes: new Map(),
+    },
+  },
+];
+
+const messageOf = (letter: unknown) => ({ ...sealed(CLUSTER, letter as Letter), from: 1, to: 2 });
+
+/** Uses the fields as a receiver does. */
+function receive(letter: Letter): unknown {
+  if (letter.kind === 'failed') return new KontikiError(letter.code, letter.outcome, letter.text);
+  if (letter.kind === 'call') {
+    const sink = { applied() {}, failed() {} };
+    return perform(callerOf(sink.applied), { ...letter, data: NO_DATA, sink });
+  }
+  if (letter.kind !== 'news') return letter;
+  const { page, notes } = letter;
+  const members = page === null ? [] : [...everybodyOn(page)];
+  return [
+    notes.map(({ note }) => note.kind),
+    members.map(([id, { address }]) => [isVoter(page!.config, id), address.length]),
+  ];
+}
+
+test('valid messages of guests and leaders are read, also with fields of a later release', () => {
+  for (const letter of LETTERS.map(known => ({ ...known, later: 1 })))
+    expect(opened(CLUSTER, messageOf(letter))?.[0]).toEqual(letter);
+});
+
+fuzz('message between a guest and its leader', {
+  inputs: 1500,
+  make(mutator) {
+    const letter = mutator.pick([...LETTERS, LETTERS.at(-1)!, LETTERS.at(-1)!]);
+    if (mutator.below(3) > 0) return messageOf(mutator.value(letter));
+    const message = messageOf(letter);
+    const [head, body] = message.proposals;
+    const data = Buffer.from(mutator.text(Buffer.from(head!.data).toString(), ['{"$map":']));
+    return { ...message, proposals: [{ ...head!, data }, body!] };
+  },
+  parse(message) {
+    const content = opened(CLUSTER, message);
+    return content && receive(content[0]);
+  },
+});

@@ -27,7 +27,7 @@ const TOKENS = [
     '\\x',
   ],
 ];
-const VALUES = [
+const VALUES: readonly unknown[] = [
   ...[null, undefined, true, -1, 0, 0.5, 2 ** 53, Number.NaN, '', 'constructor', '1e3', 'AQ=='],
   ...[[], [null], [[]], {}, { toString: 1 }, { length: 1e9 }, new Map([[null, null]])],
 ];
@@ -69,7 +69,7 @@ export class Mutator {
   /** Returns a copy in which one value, at any depth, is replaced. */
   value(sample: unknown): unknown {
     if (typeof sample !== 'object' || sample === null || this.below(8) === 0)
-      return this.pick<unknown>(VALUES);
+      return this.pick(VALUES);
     if (sample instanceof Map) {
       const key = this.pick([...sample.keys()]);
       return new Map(sample).set(key, this.value(sample.get(key)));

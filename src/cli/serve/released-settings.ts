@@ -24,8 +24,8 @@ const ONCE_IGNORED: Checks = {
   'bcrypt-cost': bcryptCost,
   'enable-grpc-gateway': booleanOf,
   'strict-reconfig-check': booleanOf,
-  'warning-unary-request-duration': durationOf,
-  'warning-apply-duration': durationOf,
+  'warning-unary-request-duration': value => durationOf(value),
+  'warning-apply-duration': value => durationOf(value),
   'log-format': formatOf,
   'watch-progress-notify-interval': value => hasOldName(value) && progressInterval(value),
 };

@@ -57,6 +57,7 @@ test("an old name works, and today's wins", () => {
 
 test.each([
   ['--experimental-watch-progress-notify-interval', '48h'],
+  ['--warning-apply-duration', '48h'],
   ['--max-learners', ''],
   ['--experimental-max-learners', 'two'],
 ])('%s=%s, with which earlier releases start, is a warning', (flag, value) => {

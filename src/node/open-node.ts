@@ -96,7 +96,7 @@ export interface Surroundings {
   readonly createCalendar: CreateCalendar;
   /** Gives the diagnostics channel of a name; nobody listens when left out. */
   readonly channel?: (name: string) => Channel;
-  /** Tells of errors in the user's own functions, where no logger does. */
+  /** Reports security warnings and errors in the user's own functions when there is no logger. */
   readonly warn?: (text: string) => void;
 }
 
@@ -135,8 +135,13 @@ export function checkOpenOptions(options: object): void {
 
 /** Opens the storage; the transport waits for start(). */
 export async function openReplica(
-  options: ReplicaOptions,
-  { clock, random, createCore }: Pick<Surroundings, 'clock' | 'random' | 'createCore'>,
+  options: ReplicaOptions & Pick<OpenOptions<AnyStateMachine>, 'logger'>,
+  {
+    clock,
+    random,
+    createCore,
+    warn,
+  }: Pick<Surroundings, 'clock' | 'random' | 'createCore' | 'warn'>,
   log: Log,
   birth?: number,
 ): Promise<ReplicaParts> {
@@ -153,7 +158,8 @@ export async function openReplica(
   const identity = { clusterId, nodeId: id, birth: birth ?? randomId(random) };
   const store = await options.storage.open(identity, { trailingEntries, log, lockWaitMs });
   return closingOnError(store, () => {
-    const transport = options.transport.create({ ...store.identity, address, log });
+    const unlogged = options.logger?.warn === undefined && warn !== undefined && { warn };
+    const transport = options.transport.create({ ...store.identity, address, log, ...unlogged });
     const place = { peers, address, join, returns, words: API_WORDS, finishesUpgrades: true };
     const system = { clock, random, store, transport, log };
     return fittedToTransport({ ...place, ...system, driver, requestTimeoutMs });

@@ -8,6 +8,8 @@ import type { SharedClocks } from './thread/glance.ts';
 export interface ThreadOptions extends Omit<ReplicaOptions, 'storage' | 'transport'> {
   readonly directory: string;
   readonly links: TcpTransportOptions;
+  /** The node has a logger that takes warnings. */
+  readonly logsWarnings: boolean;
 }
 
 export interface ThreadData {

@@ -42,6 +42,7 @@ export async function openNodeInThread<M extends AnyStateMachine>(
     ...plain,
     directory: recipeOf('storage', storage, 'fileStorage()') as string,
     links: recipeOf('transport', transport, 'tcpTransport()') as ThreadOptions['links'],
+    logsWarnings: logger?.warn !== undefined,
   };
   const log = logTo(logger);
   const { electionMs = ELECTION_MS, requestTimeoutMs = REQUEST_TIMEOUT_MS } = options;

@@ -25,10 +25,11 @@ const keep = (messages: unknown) => void waiting.push(messages);
 port.on('message', keep);
 
 async function open(): Promise<void> {
-  const { directory, links, ...settings } = options;
+  const { directory, links, logsWarnings, ...settings } = options;
   const log: Log = (level, message) => line.tell('log', level, message);
   const kinds = { storage: fileStorage(directory), transport: tcpTransport(links) };
-  const parts = await openReplica({ ...settings, ...kinds }, systemSurroundings, log);
+  const logger = logsWarnings ? { warn: (message: string) => log('warn', message) } : {};
+  const parts = await openReplica({ ...settings, ...kinds, logger }, systemSurroundings, log);
   const replica = new ServedReplica(line, glance, parts, systemSurroundings.createCalendar);
   questions.on('message', ([number, name, args]: [number, keyof Questions, never[]]) => {
     const ask = replica.questions[name] as (...args: never[]) => unknown;

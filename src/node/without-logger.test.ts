@@ -1,7 +1,8 @@
 import { once } from 'node:events';
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import type { TransportKind } from '../replica/kinds.ts';
 import { memoryStorage } from '../replica/system-storage.ts';
-import { memoryTransport } from '../replica/system-transport.ts';
+import { memoryTransport, tcpTransport } from '../replica/system-transport.ts';
 import { MemoryNetwork } from '../transport/memory.ts';
 import { createNode } from './create-node.ts';
 
@@ -33,4 +34,27 @@ test('and, after a while, why it is not ready', async () => {
   } finally {
     vi.useRealTimers();
   }
+});
+
+test.each([
+  ['a named node', { id: 1, peers: { 1: '127.0.0.1:1' }, storage: memoryStorage() }],
+  ['an instance', { instances: ['127.0.0.1:1'], address: '127.0.0.1:1', foundersMin: 1 }],
+])('%s warns of an unprotected peer port, through its logger if it has one', async (_, place) => {
+  const emitted = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  onTestFinished(() => emitted.mockRestore());
+  // The TCP transport is created, which is when it warns, but it never listens.
+  const transport: TransportKind = {
+    create(request) {
+      tcpTransport({ listen: '0.0.0.0:1' }).create(request);
+      return kinds().transport.create(request);
+    },
+  };
+  const warning = expect.stringContaining('whoever reaches 0.0.0.0:1 can read');
+  const warn = vi.fn();
+  await (await createNode({ ...place, transport, logger: { warn } } as never)).close();
+  expect(warn).toHaveBeenCalledWith(warning);
+  expect(emitted).not.toHaveBeenCalled();
+  const fresh = 'storage' in place && { storage: memoryStorage() };
+  await (await createNode({ ...place, ...fresh, transport } as never)).close();
+  expect(emitted).toHaveBeenCalledWith(warning, 'KontikiWarning');
 });

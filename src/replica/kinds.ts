@@ -35,6 +35,8 @@ export interface TransportRequest {
   /** How log lines call a node; its id when left out. */
   readonly nameOf?: (node: NodeId) => string;
   readonly log: (level: LogLevel, message: string) => void;
+  /** Takes security warnings at the start, when no logger would show them. */
+  readonly warn?: (message: string) => void;
 }
 
 export interface TransportKind {

@@ -3,7 +3,7 @@
 import { checkNames, invalid } from '../base/check-options.ts';
 import { credentialsIn, type TlsFiles, type TlsLimits } from '../tls/credentials.ts';
 import { TlsFileError } from '../tls/reread.ts';
-import { secretsIn, sharedKeys } from '../tls/secrets.ts';
+import { parseSecrets, secretsIn } from '../tls/secrets.ts';
 import { hostOf, isLoopback } from '../transport/address.ts';
 import type { MemoryNetwork } from '../transport/memory.ts';
 import { type TcpOptions, TcpTransport } from '../transport/tcp.ts';
@@ -31,6 +31,7 @@ export interface MemberProof {
   /**
    * By a secret of 16 characters or more, as `openssl rand -hex 32` makes them. In a file there may be
    * several, one a line: the first is used and all are accepted, so that they can be changed node by node.
+   * Lines that begin with `#` are comments.
    */
   readonly secret?: string | { readonly file: string };
 }
@@ -64,14 +65,18 @@ export function tcpLinks(options: TcpTransportOptions, more: Partial<TcpOptions>
   // A misspelled `secret` would leave the links unprotected.
   checkNames(options, ['listen', 'allowInsecurePeers', 'tls', 'secret']);
   checkProof(options);
-  let tell: (problem: string) => void = () => {};
+  // The files are read before there is a log.
+  const startWarnings: string[] = [];
+  let tell = (problem: string) => void startWarnings.push(problem);
   const sockets = socketsFor(options, problem => tell(problem));
   return {
     recipe: options,
-    create({ clusterId, nodeId, address, log, pingMs, nameOf = String }) {
-      tell = problem => log('warn', problem);
+    create({ clusterId, nodeId, address, log, pingMs, nameOf = String, warn }) {
+      tell = problem => void log('warn', problem);
+      const alert = warn ?? tell;
+      for (const problem of startWarnings.splice(0)) alert(problem);
       const listen = options.listen ?? address;
-      if (isOpen(options) && !isLoopback(hostOf(listen))) log('warn', openText(listen));
+      if (isOpen(options) && !isLoopback(hostOf(listen))) alert(openText(listen));
       return new TcpTransport({
         clusterId,
         nodeId,
@@ -103,8 +108,7 @@ function isOpen({ tls, secret, allowInsecurePeers = false }: TcpTransportOptions
 }
 
 function openText(address: string): string {
-  const text = `whoever reaches ${address} can read what the nodes say, and speak for one of them.`;
-  return `${text} Give all nodes the same secret, or certificates, or say that only they can: allowInsecurePeers.`;
+  return `whoever reaches ${address} can read and change all state of the cluster. Give all nodes the same secret or certificates, or set allowInsecurePeers if only they can reach that port.`;
 }
 
 function socketsFor({ tls, secret }: MemberProof, tell: (problem: string) => void): SocketLayer {
@@ -119,7 +123,7 @@ function socketsFor({ tls, secret }: MemberProof, tell: (problem: string) => voi
       const keys = secretsIn(secret.file, tell);
       return secretSockets(() => keys.current, tell);
     }
-    const keys = sharedKeys(secret, '`secret`');
+    const keys = parseSecrets(Buffer.from(secret), '`secret`', tell);
     return secretSockets(() => keys, tell);
   } catch (error) {
     if (!(error instanceof TlsFileError)) throw error;

@@ -2,6 +2,7 @@
 // time, so that they can be changed one machine after the other.
 
 import { createHash, scryptSync } from 'node:crypto';
+import { decodeText } from './pem.ts';
 import { Reread, TlsFileError } from './reread.ts';
 
 export interface SharedKey {
@@ -10,26 +11,59 @@ export interface SharedKey {
   readonly key: Buffer;
 }
 
+export interface Secrets {
+  /** The first is used, all are accepted. Never empty. */
+  readonly keys: readonly SharedKey[];
+  /** Lines that earlier releases took for secrets and this one does not: comments, and UTF-16 read as UTF-8. */
+  readonly legacyKeys: readonly SharedKey[];
+}
+
+type Warn = (problem: string) => void;
+
 /** A shorter secret can be guessed, and protects nothing. */
 const SECRET_CHARS_MIN = 16;
 const KEY_BYTES = 32;
 const IDENTITY_CHARS = 4;
 
-/** One secret a line: the first is used, all are accepted. Throws a TlsFileError. */
-export function secretsIn(file: string, log: (problem: string) => void): Reread<SharedKey[]> {
-  return new Reread([file], ([content]) => sharedKeys(`${content}`, file), log);
+/** One secret a line; lines that begin with `#` are comments. Throws a TlsFileError. */
+export function secretsIn(file: string, warn: Warn): Reread<Secrets> {
+  return new Reread([file], ([content]) => parseSecrets(content!, file, warn), warn);
 }
 
-/** `where` is for the error, which never has the secret in it. */
-export function sharedKeys(text: string, where: string): SharedKey[] {
-  const secrets = text.split('\n').map(line => line.trim());
-  const keys = secrets.filter(secret => secret !== '').map(secret => keyOf(secret, where));
-  if (keys.length === 0) throw new TlsFileError(`${where} is empty`);
-  const kinds = (part: (key: SharedKey) => string) => new Set(keys.map(part)).size;
-  if (kinds(({ identity }) => identity) < kinds(({ key }) => key.toString('hex'))) {
+/** `where` names the source in messages, which never contain a secret. Throws a TlsFileError. */
+export function parseSecrets(content: Buffer, where: string, warn: Warn): Secrets {
+  const lines = linesOf(decodeText(content));
+  if (lines.length === 0) throw new TlsFileError(`${where} is empty`);
+  const plain = lines.filter(line => !line.startsWith('#'));
+  // A generated password may begin with `#`.
+  const secrets = plain.length > 0 ? plain : lines;
+  const keys = secrets.map(secret => keyOf(secret, where));
+  if (new Set(keys.map(({ identity }) => identity)).size < keys.length) {
     throw new TlsFileError(`${where} has two secrets that members can't tell apart: make another`);
   }
-  return keys;
+  if (plain.length === 0) {
+    warn(
+      `every line of ${where} begins with "#" like a comment, and is used as a secret because there is no other. Add a secret from "openssl rand -hex 32"`,
+    );
+  }
+  const legacyKeys = legacyLines(content, secrets).map(line => keyOf(line, where));
+  if (legacyKeys.length > 0) {
+    warn(
+      `${where} has a comment line or is UTF-16, from which earlier releases derived another secret. That one is accepted only while a member needs it. Once all members run this release with the same secret, remove the comments and save the file as UTF-8`,
+    );
+  }
+  return { keys, legacyKeys };
+}
+
+function legacyLines(content: Buffer, secrets: readonly string[]): string[] {
+  const lines = linesOf(content.toString());
+  // Earlier releases refused a file with a short line, so no cluster runs with one.
+  if (lines.some(line => line.length < SECRET_CHARS_MIN)) return [];
+  return lines.filter(line => !secrets.includes(line));
+}
+
+function linesOf(text: string): string[] {
+  return [...new Set(text.split('\n').map(line => line.trim()))].filter(line => line !== '');
 }
 
 function keyOf(secret: string, where: string): SharedKey {

@@ -40,6 +40,10 @@ export function hello(
   };
 }
 
+export function hasCluster({ doorkeeper }: Self): boolean {
+  return (doorkeeper?.introduction.cluster ?? 0) !== 0;
+}
+
 /** A node that can't read what the cluster writes has no place in it. */
 function versionsOf(introduction: Introduction | null) {
   return { versionMin: introduction?.formats ?? WIRE_VERSION_MIN, versionMax: WIRE_VERSION_MAX };

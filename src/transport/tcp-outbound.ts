@@ -14,7 +14,7 @@ import { FrameSplitter } from '../wire/frame.ts';
 import { decodeHello, encodeHello, type LinkPurpose } from '../wire/handshake.ts';
 import { type HostPort, parseAddress } from './address.ts';
 import { Backoff } from './backoff.ts';
-import { HelloReader, hello, problemOf, versionOfLink } from './tcp-handshake.ts';
+import { HelloReader, hasCluster, hello, problemOf, versionOfLink } from './tcp-handshake.ts';
 import type { LinkHost } from './tcp-host.ts';
 import {
   FIRST_RELEASE,
@@ -117,7 +117,8 @@ export class OutboundLink {
     this.#timer?.cancel();
     this.#phase = 'dialing';
     this.#dialedAtMs = this.#host.clock.now();
-    const target = { ...this.#target, peer: this.peer, purpose: this.purpose };
+    const { peer, purpose } = this;
+    const target = { ...this.#target, peer, purpose, hasCluster: hasCluster(this.#host.self) };
     const socket = this.#host.sockets.dial(target, () => {
       if (socket === this.#socket) socket.write(this.#hello());
     });

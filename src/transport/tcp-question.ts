@@ -6,7 +6,7 @@ import { NO_NODE } from '../raft/types.ts';
 import { WireError } from '../wire/bytes.ts';
 import { decodeHello, encodeHello } from '../wire/handshake.ts';
 import { parseAddress } from './address.ts';
-import { HelloReader, hello, problemOf } from './tcp-handshake.ts';
+import { HelloReader, hasCluster, hello, problemOf } from './tcp-handshake.ts';
 import type { LinkHost } from './tcp-host.ts';
 import { formatProblem, HUNG_UP, socketProblem } from './tcp-problems.ts';
 import type { Answer } from './transport.ts';
@@ -34,7 +34,8 @@ function askAt(host: LinkHost, address: string, answered: (answer: Answer) => vo
     queueMicrotask(() => answered({ problem: (error as Error).message }));
     return;
   }
-  const socket = host.sockets.dial({ ...target, peer: NO_NODE, purpose: 'question' }, () => {
+  const dial = { ...target, peer: NO_NODE, hasCluster: hasCluster(host.self) };
+  const socket = host.sockets.dial({ ...dial, purpose: 'question' }, () => {
     const question = { expected: NO_NODE, purpose: 'question', refusal: null } as const;
     socket.write(encodeHello(hello(host.self, question)));
   });

@@ -14,8 +14,16 @@ import { Handshakes } from '../tls/handshakes.ts';
 import { presentedCertificates } from '../tls/presented.ts';
 import { TlsRefusal } from '../tls/problems.ts';
 import type { Reread } from '../tls/reread.ts';
-import type { SharedKey } from '../tls/secrets.ts';
-import { KEEP_ALIVE_MS, type KeyClaim, names, type SocketLayer } from './tcp-sockets.ts';
+import type { Secrets } from '../tls/secrets.ts';
+import { formatAddress } from './address.ts';
+import { LegacySecrets, SKIPS_COMMENTS } from './legacy-secrets.ts';
+import {
+  type DialTarget,
+  KEEP_ALIVE_MS,
+  type KeyClaim,
+  names,
+  type SocketLayer,
+} from './tcp-sockets.ts';
 
 /** Both sides of a link give up after as long. */
 const HANDSHAKE_MS = 3000;
@@ -27,7 +35,7 @@ export type TellProblem = (problem: string) => void;
 /** Certificates of one authority. Their names say at which address a member is. */
 export function certifiedSockets(credentials: Reread<Credentials>, tell: TellProblem): SocketLayer {
   const answering = { requestCert: true, rejectUnauthorized: true };
-  const dialing = (host: string) => ({
+  const dialing = ({ host }: DialTarget) => ({
     secureContext: credentials.current.context,
     // The default is what NODE_TLS_REJECT_UNAUTHORIZED says, and that is meant for other connections.
     rejectUnauthorized: true,
@@ -54,7 +62,7 @@ export function keyedSockets(
 }
 
 /** A peer that knows one of the secrets is a member. */
-export function secretSockets(keys: () => readonly SharedKey[], tell: TellProblem): SocketLayer {
+export function secretSockets(secrets: () => Secrets, tell: TellProblem): SocketLayer {
   // No other suite: with one of those an impostor could answer by a certificate.
   const common = {
     ciphers: 'ECDHE-PSK-CHACHA20-POLY1305',
@@ -64,31 +72,36 @@ export function secretSockets(keys: () => readonly SharedKey[], tell: TellProble
   } as const;
   // One for all dials, and without the public authorities, which take memory and vouch for nobody here.
   const secureContext = createSecureContext(common);
-  const dialing = () => {
-    const [{ identity, key: psk }] = keys() as [SharedKey];
-    return {
-      secureContext,
-      pskCallback: () => ({ identity, psk }),
-      checkServerIdentity: () => undefined,
+  const legacy = new LegacySecrets(secrets, tell);
+  const dialing = ({ host, port, hasCluster = false }: DialTarget) => {
+    const { keyFor, watch } = legacy.dial(formatAddress({ host, port }), hasCluster);
+    const pskCallback = (hint: string | null) => {
+      const { identity, key: psk } = keyFor(hint);
+      return { identity, psk };
     };
+    return { secureContext, pskCallback, checkServerIdentity: () => undefined, watch };
   };
   const answering = {
     ...common,
+    pskIdentityHint: SKIPS_COMMENTS,
     pskCallback: (_: TLSSocket, identity: string) =>
-      keys().find(key => key.identity === identity)?.key ?? null,
+      legacy.accepted().find(key => key.identity === identity)?.key ?? null,
   };
   return secureSockets(dialing, answering, null, tell);
 }
 
 function secureSockets(
-  dialing: (host: string) => ConnectionOptions,
+  dialing: (target: DialTarget) => ConnectionOptions & { watch?: (socket: TLSSocket) => void },
   answering: TlsOptions,
   credentials: Reread<Credentials> | null,
   tell: TellProblem,
 ): SocketLayer {
   return {
-    dial({ host, port }, ready) {
-      const socket = connect({ host, port, lookup: names.lookup, ...dialing(host) });
+    dial(target, ready) {
+      const { watch, ...options } = dialing(target);
+      const { host, port } = target;
+      const socket = connect({ host, port, lookup: names.lookup, ...options });
+      watch?.(socket);
       socket.once('connect', () => {
         socket.setNoDelay(true);
         socket.setKeepAlive(true, KEEP_ALIVE_MS);

@@ -11,6 +11,8 @@ export interface DialTarget {
   readonly port: number;
   readonly peer: NodeId;
   readonly purpose: HelloPurpose;
+  /** The dialing node has joined a cluster. */
+  readonly hasCluster?: boolean;
 }
 
 /** A node says who it is, and has shown that it holds a key. */

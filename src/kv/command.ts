@@ -172,6 +172,7 @@ function applyTxn(
   keysMax: number,
   room: AnswerRoom,
 ): TxnResult | ErrorStatus | LongCommand {
+  store.counts.txns++;
   const job = new TxnJob(store, store, request, room);
   const isLong = keysMax !== Infinity && isLongTxn(store, request, keysMax, room);
   return isLong ? new LongCommand(store, job, room) : job.step(Infinity)!;
@@ -183,6 +184,7 @@ function applyLeaseRevoke(
   keysMax: number,
 ): RevisionResult | ErrorStatus | LongCommand {
   if (!store.leases.has(lease)) return etcdErrors.leaseNotFound;
+  store.counts.leasesRevoked++;
   return atOnce(store, new RevokeJob(store, lease), keysMax, NO_ROOM);
 }
 
@@ -199,7 +201,9 @@ function atOnce<T extends CommandResult>(
 function applyLeaseGrant(store: Store, bytes: Uint8Array): LeaseGrantResult | ErrorStatus {
   const { id, ttl } = decodeLeaseGrantRequest(bytes);
   if (id === 0n) return MALFORMED;
-  return store.leases.grant(id, ttl) ?? { revision: store.revision, id, ttl };
+  const refusal = store.leases.grant(id, ttl);
+  if (refusal === null) store.counts.leasesGranted++;
+  return refusal ?? { revision: store.revision, id, ttl };
 }
 
 function applyLeaseTime(
@@ -213,5 +217,6 @@ function applyLeaseTime(
   if (tag === CommandTag.LEASE_RENEW) return applyRenewal(store, items);
   if (tag === CommandTag.LEASE_CLOCK) return applyClock(store, items[0]);
   if (!store.leases.isOver(items[0], items[1])) return { revision: store.revision };
+  store.counts.leasesExpired++;
   return applyLeaseRevoke(store, items[0], keysMax);
 }

@@ -231,6 +231,7 @@ export class KvMachine {
    * while commands go on being applied.
    */
   startReadTxn(request: TxnRequest, room = new AnswerRoom(Infinity)): ReadTxnJob {
+    this.store.counts.txns++;
     return new ReadTxnJob(request, this.#reads, room, () => this.#backend.isCrowded);
   }
 

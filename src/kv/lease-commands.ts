@@ -33,7 +33,9 @@ export function encodePromptExpiry({ id, expiresAt }: Lease): Uint8Array {
 }
 
 export function applyRenewal(store: Store, ids: readonly bigint[]): RenewResult {
-  return { revision: store.revision, ttls: ids.map(id => store.leases.renew(id)) };
+  const ttls = ids.map(id => store.leases.renew(id));
+  for (const ttl of ttls) if (ttl > 0) store.counts.leasesRenewed++;
+  return { revision: store.revision, ttls };
 }
 
 export function applyClock(store: Store, clock: bigint): { readonly revision: number } {

@@ -32,6 +32,7 @@ export class DeleteJob implements Job<DeleteRangeResult> {
   #deleted = 0;
 
   constructor(store: Store, request: DeleteRangeRequest, room: AnswerRoom) {
+    store.counts.deletes++;
     this.#store = store;
     this.#request = request;
     this.#room = room;
@@ -110,6 +111,7 @@ export function deleteOne(
   { key, prevKv }: DeleteRangeRequest,
   room: AnswerRoom,
 ): DeleteRangeResult {
+  store.counts.deletes++;
   const encodedPrevKvs: Uint8Array[] = [];
   const isThere = store.view.peek(Table.LIVE, key) !== undefined;
   if (isThere && prevKv) keepPrevious(store, key, room, encodedPrevKvs);

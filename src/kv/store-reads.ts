@@ -5,6 +5,7 @@ import type { RangeRequest } from '../api/kv.ts';
 import type { RangeResult } from '../api/results.ts';
 import { AnswerRoom } from './answer-room.ts';
 import type { Snapshot, View } from './backend.ts';
+import type { OperationCounts } from './operation-counts.ts';
 import { RangeJob, type RangePlan, rangeOne } from './range.ts';
 import { SharedSnapshot } from './shared-snapshot.ts';
 
@@ -14,6 +15,7 @@ export abstract class StoreReads {
   abstract readonly readRevision: number;
   /** -1 before the first compaction. */
   abstract readonly compactRevision: number;
+  abstract readonly counts: OperationCounts;
   /** A view that stays as it is now. */
   abstract pin(): Snapshot;
 
@@ -42,6 +44,7 @@ export abstract class StoreReads {
   }
 
   #plan(request: RangeRequest): RangePlan | ErrorStatus {
+    this.counts.ranges++;
     const current = this.readRevision;
     const revision = request.revision > 0 ? request.revision : current;
     const error = this.#checkReadable(revision);
@@ -65,6 +68,7 @@ export class FrozenStore extends StoreReads {
   override readonly view: Snapshot;
   override readonly readRevision: number;
   override readonly compactRevision: number;
+  override readonly counts: OperationCounts;
   readonly #snapshot: SharedSnapshot;
 
   constructor(store: StoreReads) {
@@ -73,6 +77,7 @@ export class FrozenStore extends StoreReads {
     this.view = this.#snapshot.share();
     this.readRevision = store.readRevision;
     this.compactRevision = store.compactRevision;
+    this.counts = store.counts;
   }
 
   override pin(): Snapshot {

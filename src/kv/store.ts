@@ -15,6 +15,7 @@ import { type Backend, type Snapshot, Table } from './backend.ts';
 import { EMPTY, RecordWriter } from './bytes.ts';
 import { Change, type ChangeListener } from './changes.ts';
 import { LeaseTable } from './lease-table.ts';
+import { OperationCounts } from './operation-counts.ts';
 import { advance, decodeEntry, encodeEntry, IndexEntry, writeRecord } from './record.ts';
 import { StoreReads } from './store-reads.ts';
 import {
@@ -41,11 +42,14 @@ export function isRefusal(result: object): result is ErrorStatus {
 export class Store extends StoreReads {
   readonly backend: Backend;
   readonly leases: LeaseTable;
+  override readonly counts = new OperationCounts();
   /** Hears of each change as it is made, however many a command makes. */
   onChange: ((change: Change) => void) | null = null;
   #state: StoreState;
   /** Changes made by the command that is being applied; they get one revision together. */
   #changesMade = 0;
+  /** Keys created minus keys deleted by that command. */
+  #keysGained = 0;
   #batchChanges = 0;
   #stateChanged = false;
   #listener: ChangeListener | null = null;
@@ -112,6 +116,7 @@ export class Store extends StoreReads {
 
   /** A put of its own command or inside of a transaction; checked before. */
   put(request: PutRequest, room: AnswerRoom): PutResult {
+    this.counts.puts++;
     const { key } = request;
     const isAsked = request.prevKv && room.isWanted && !room.isExceeded;
     const needsPrevious = isAsked || request.ignoreValue;
@@ -141,6 +146,7 @@ export class Store extends StoreReads {
     backend.remove(Table.LIVE, key);
     backend.put(Table.DEAD, record.key, encodeEntry(entry), true);
     this.#state.deadCount++;
+    this.#keysGained--;
     if (oldLease !== 0n) this.leases.move(key, oldLease, 0n);
     this.#gather(main, entry.sub, record.logValue);
   }
@@ -161,6 +167,8 @@ export class Store extends StoreReads {
   /** Ends a command: its changes, if any, now have their revision. */
   endCommand(): void {
     if (this.#changesMade === 0) return;
+    this.counts.keysGained += this.#keysGained;
+    this.#keysGained = 0;
     this.#batchChanges += this.#changesMade;
     this.#changesMade = 0;
     this.#state.revision++;
@@ -190,6 +198,8 @@ export class Store extends StoreReads {
 
   /** Reads the counters again, after the backend's content was replaced. */
   reload(): void {
+    this.counts.reloads++;
+    this.#keysGained = 0;
     this.#state = this.#load();
     this.#changesMade = 0;
     this.#stateChanged = false;
@@ -215,6 +225,7 @@ export class Store extends StoreReads {
     const record = writeRecord(key, value, entry, previousMain, previousSub);
     backend.put(Table.LOG, record.logKey, record.logValue, true);
     backend.put(Table.LIVE, record.key, encodeEntry(entry), isNew);
+    if (isNew) this.#keysGained++;
     if (wasDead) this.#forgetDead(key);
     if (oldLease !== newLease) this.leases.move(record.key, oldLease, newLease);
     this.#gather(main, entry.sub, record.logValue);

@@ -9,6 +9,7 @@ import type { Membership } from '../../replica/members/membership.ts';
 import { Callers } from '../access/callers.ts';
 import type { Gate } from '../access/gate.ts';
 import { ACCESS_FORMATS } from '../access/stamp.ts';
+import { KeyCount } from '../metrics/key-count.ts';
 import type { Measures } from '../metrics/measures.ts';
 import { Alarms } from './alarms.ts';
 
@@ -86,6 +87,7 @@ export class Member {
   /** Set while the server is leaving: it answers what is under way and takes no part in balancing. */
   stopping = false;
   readonly size: StoreSize;
+  readonly keyCount: KeyCount;
 
   constructor(parts: MemberParts) {
     this.id = parts.id;
@@ -103,6 +105,7 @@ export class Member {
     this.gate.onCheck = command => this.storeCheck.reached(command);
     this.callers = new Callers({ ...parts, isUpgraded: () => this.isUpgraded });
     this.size = new StoreSize(parts.kv);
+    this.keyCount = new KeyCount(parts.kv, this.work);
     this.sweeper = new Sweeper(parts.kv, parts.logger, () => this.size.forget());
     const hasRoom = () => parts.kv.backlogBytes <= BACKLOG_BYTES_MAX;
     this.lateWrites = new LateWrites(this.work, hasRoom);

@@ -8,7 +8,7 @@ import { alarmName } from '../access/alarm-table.ts';
 import { descriptorsMax, openDescriptors, type SocketPlaces } from '../descriptors.ts';
 import { hexId } from '../member/identity.ts';
 import type { Member } from '../member/member.ts';
-import { API_VERSION } from '../member/version.ts';
+import { API_VERSION, CLUSTER_VERSION } from '../member/version.ts';
 import { type Labels, Text } from './text.ts';
 
 export function metricsText(member: Member): string {
@@ -16,6 +16,7 @@ export function metricsText(member: Member): string {
   const report = member.driver.report();
   raftMetrics(text, member, report);
   storeMetrics(text, member);
+  operationMetrics(text, member);
   linkMetrics(text, member, report);
   workMetrics(text, member);
   durationMetrics(text, member);
@@ -43,6 +44,16 @@ function raftMetrics(text: Text, member: Member, report: DriverReport): void {
   text.metric('etcd_server_version', 'gauge', 'The API version.', [
     [{ server_version: API_VERSION }, 1],
   ]);
+  text.metric('etcd_cluster_version', 'gauge', 'The API version of the cluster.', [
+    [{ cluster_version: CLUSTER_VERSION.replace(/\.\d+$/, '') }, 1],
+  ]);
+  const late = 'Times that this member, as the leader, was too busy to send heartbeats in time.';
+  text.one(
+    'etcd_server_heartbeat_send_failures_total',
+    'counter',
+    late,
+    report.lateHeartbeats ?? 0,
+  );
   gauge('kontiki_raft_term', 'The current term.', raft.currentTerm);
   gauge('kontiki_log_bytes', 'Bytes of the log on disk.', report.logBytes);
 }
@@ -58,6 +69,23 @@ function storeMetrics(text: Text, member: Member): void {
   gauge('etcd_server_quota_backend_bytes', 'The quota.', member.config.quotaBackendBytes);
   gauge('etcd_debugging_mvcc_current_revision', 'The current revision.', store.revision);
   gauge('etcd_debugging_mvcc_compact_revision', 'The compacted revision.', store.compactRevision);
+}
+
+function operationMetrics(text: Text, { kv, keyCount }: Member): void {
+  const keys = keyCount.get();
+  if (keys !== null)
+    text.one('etcd_debugging_mvcc_keys_total', 'gauge', 'Keys in the store.', keys);
+  const { counts } = kv.store;
+  const counter = (name: string, help: string, value: number) =>
+    text.one(name, 'counter', help, value);
+  counter('etcd_mvcc_range_total', 'Ranges read by this member.', counts.ranges);
+  counter('etcd_mvcc_put_total', 'Puts applied by this member.', counts.puts);
+  counter('etcd_mvcc_delete_total', 'Deletions applied by this member.', counts.deletes);
+  counter('etcd_mvcc_txn_total', 'Transactions run by this member.', counts.txns);
+  counter('etcd_debugging_lease_granted_total', 'Leases granted.', counts.leasesGranted);
+  counter('etcd_debugging_lease_renewed_total', 'Renewals of leases.', counts.leasesRenewed);
+  counter('etcd_debugging_lease_revoked_total', 'Leases revoked or expired.', counts.leasesRevoked);
+  counter('etcd_debugging_server_lease_expired_total', 'Leases expired.', counts.leasesExpired);
 }
 
 function linkMetrics(text: Text, member: Member, { links }: DriverReport): void {

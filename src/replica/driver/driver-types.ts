@@ -178,6 +178,8 @@ export interface DriverReport {
   readonly logBytes: number;
   /** Ticks left out because the event loop was late. */
   readonly ticksSkipped: number;
+  /** Pauses of two heartbeat intervals or more while this node was the leader. */
+  readonly lateHeartbeats?: number;
   readonly links: readonly PeerLink[];
   /** A sentence for each member that has stopped with another history. */
   readonly alarms?: readonly string[];

@@ -264,6 +264,18 @@ describe('ticks', () => {
     expect(core.of('tick').length).toBe(3);
     expect(driver.report().ticksSkipped).toBe(97);
   });
+
+  test.each([true, false])(
+    'count a pause as a late heartbeat only on a leader: %s',
+    async isLeader => {
+      const { clock, core, driver } = await setup();
+      core.isLeader = isLeader;
+      await clock.advance(10 * TICK_MS);
+      clock.skip(100 * TICK_MS);
+      await clock.advance(0);
+      expect(driver.report().lateHeartbeats).toBe(isLeader ? 1 : 0);
+    },
+  );
 });
 
 describe('proposals of one turn', () => {

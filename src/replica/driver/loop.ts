@@ -154,7 +154,11 @@ export class Loop implements TransportEvents {
     this.#transfer = new Transfer(core, 2 * electionMs);
     this.#farTerms = new FarTerms(text => events.log?.('error', text));
     this.#diverged = new DivergedPeers(options);
-    this.#ticks = new Ticks(core, clock, { tickMs, electionMs });
+    this.#ticks = new Ticks(core, clock, {
+      tickMs,
+      electionMs,
+      heartbeatTicks: raft.heartbeatTicks,
+    });
     this.#news = new CommitNews(core, clock, () => {
       if (this.#hasWork()) this.#schedule();
     });
@@ -236,6 +240,7 @@ export class Loop implements TransportEvents {
       newestSnapshot: store.newestSnapshot,
       logBytes: store.logBytes,
       ticksSkipped: this.#ticks.skipped,
+      lateHeartbeats: this.#ticks.lateHeartbeats,
       links: transport.links(),
       alarms: this.#diverged.alarms,
     };

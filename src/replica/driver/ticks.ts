@@ -15,18 +15,25 @@ export class Ticks {
   readonly #core: RaftCore;
   readonly #clock: Clock;
   readonly #tickMs: number;
+  readonly #heartbeatTicks: number;
   readonly #suspension: Suspension;
   #tickedAt: number;
   #skipped = 0;
+  #lateHeartbeats = 0;
 
   constructor(
     core: RaftCore,
     clock: Clock,
-    times: { readonly tickMs: number; readonly electionMs: number },
+    times: {
+      readonly tickMs: number;
+      readonly electionMs: number;
+      readonly heartbeatTicks: number;
+    },
   ) {
     this.#core = core;
     this.#clock = clock;
     this.#tickMs = times.tickMs;
+    this.#heartbeatTicks = times.heartbeatTicks;
     this.#suspension = new Suspension(clock, times.tickMs, times.electionMs);
     this.#tickedAt = clock.now();
   }
@@ -51,6 +58,11 @@ export class Ticks {
     return this.#skipped;
   }
 
+  /** Pauses of two heartbeat intervals or more while this node was the leader. */
+  get lateHeartbeats(): number {
+    return this.#lateHeartbeats;
+  }
+
   untilNext(now: number, dozes = false): number {
     const ticks = dozes ? TICKS_AT_ONCE_MAX : 1;
     return Math.max(this.#tickedAt + ticks * this.#tickMs - now, 0);
@@ -62,6 +74,8 @@ export class Ticks {
     const ticks = Math.min(due, TICKS_AT_ONCE_MAX);
     const missed = due - ticks;
     this.#skipped += missed;
+    if (missed > 0 && due >= 2 * this.#heartbeatTicks && this.#core.isLeader)
+      this.#lateHeartbeats++;
     // The rest of a tick counts for the next one. Dropped at each pause, it would let leases
     // outlive their time.
     this.#tickedAt += due * this.#tickMs;

@@ -25,10 +25,12 @@ export function clientHttpHandler(sources: HttpSources, gateway: Gateway | null)
     if (!isKnownHost(exchange, http)) return send(exchange, FOREIGN_HOST);
     const isWelcome = admitOrigin(exchange, http);
     const route = /^\/v3(?:beta)?\/(.*)/.exec(urlOf(exchange)?.pathname ?? '')?.[1];
-    if (route === undefined || gateway === null) return pages(exchange);
-    if (!isWelcome) return send(exchange, FOREIGN_PAGE);
+    const isForGateway = route !== undefined && gateway !== null;
+    if (isForGateway && !isWelcome) return send(exchange, FOREIGN_PAGE);
+    // As in etcd, on any path: HAProxy's default health check is `OPTIONS /`.
     if (exchange.verb === 'OPTIONS') exchange.end('');
-    else gateway.handle(exchange, route);
+    else if (isForGateway) gateway.handle(exchange, route);
+    else pages(exchange);
   };
 }
 
@@ -57,11 +59,12 @@ function pageFor(
 ): Page | Promise<Page> {
   const url = urlOf(exchange);
   if (url === null) return NOT_FOUND;
-  if (exchange.verb !== 'GET') {
+  const [, first = '', check] = url.pathname.split('/');
+  // etcd serves /metrics for every method.
+  if (exchange.verb !== 'GET' && first !== 'metrics') {
     exchange.setHeader('Allow', 'GET');
     return { status: 405, body: 'Method Not Allowed\n' };
   }
-  const [, first = '', check] = url.pathname.split('/');
   switch (first) {
     case 'health':
       return health(member, url);

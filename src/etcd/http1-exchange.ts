@@ -17,6 +17,8 @@ export class Http1Exchange implements HttpExchange {
   onDrain: (() => void) | null = null;
   readonly #request: IncomingMessage;
   readonly #response: ServerResponse;
+  /** Bytes that the chunk of beginChunk() still lacks. */
+  #chunkBytesLeft = 0;
 
   constructor(connection: HttpClient, request: IncomingMessage, response: ServerResponse) {
     this.connection = connection;
@@ -51,7 +53,25 @@ export class Http1Exchange implements HttpExchange {
 
   write(text: string): boolean {
     this.#response.statusCode = this.status;
-    return !this.ended && this.#response.write(text);
+    if (this.ended) return false;
+    if (this.#chunkBytesLeft === 0) return this.#response.write(text);
+    this.#chunkBytesLeft -= Buffer.byteLength(text);
+    if (this.#chunkBytesLeft > 0) return this.#response.write(text);
+    const hasRoom = this.#response.write(`${text}\r\n`);
+    this.#response.chunkedEncoding = true;
+    return hasRoom;
+  }
+
+  /** Node frames each write as a chunk, so its framing is off until this chunk is complete. */
+  beginChunk(bytes: number): void {
+    if (this.ended) return;
+    this.#response.statusCode = this.status;
+    this.#response.flushHeaders();
+    // False for a client of HTTP/1.0.
+    if (!this.#response.chunkedEncoding) return;
+    this.#response.chunkedEncoding = false;
+    this.#response.write(`${bytes.toString(16)}\r\n`);
+    this.#chunkBytesLeft = bytes;
   }
 
   end(text: string): void {

@@ -4,6 +4,7 @@ import { networkInterfaces } from 'node:os';
 import { Duplex, PassThrough } from 'node:stream';
 import { afterEach, expect, test, vi } from 'vitest';
 import { HeldBytes } from '../grpc/held-bytes.ts';
+import type { HttpExchange } from '../grpc/http-call.ts';
 import { httpSockets, listen } from './listen.ts';
 
 const closing: (() => void)[] = [];
@@ -106,4 +107,25 @@ test('a client that waits for a lock or a watch keeps its connection', async () 
   );
   vi.advanceTimersByTime(3_600_000);
   expect(socket.destroyed).toBe(false);
+});
+
+test('an idle connection lasts two minutes after its last response', async () => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  closing.push(() => vi.useRealTimers());
+  const socket = new Duplex({ read() {}, write: (_chunk, _encoding, done) => done() });
+  // Node's own limit for idle connections is a timeout of the socket.
+  const setTimeout = vi.fn();
+  Object.assign(socket, { setTimeout });
+  const held = new HeldBytes(1e9);
+  socket.push('GET /version HTTP/1.1\r\nHost: x\r\n\r\n');
+  const exchange = await new Promise<HttpExchange>(begun =>
+    httpSockets(begun, held).accept(socket),
+  );
+  vi.advanceTimersByTime(100_000);
+  exchange.end('');
+  while (held.bytes > 0) await new Promise(setImmediate);
+  vi.advanceTimersByTime(119_000);
+  expect([socket.destroyed, setTimeout.mock.calls]).toEqual([false, []]);
+  vi.advanceTimersByTime(1000);
+  expect(socket.destroyed).toBe(true);
 });

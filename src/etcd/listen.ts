@@ -86,6 +86,8 @@ export function httpSockets(handler: HttpHandler, held: HeldBytes) {
     const exchange = sockets.get(request.socket)?.begin(request, response);
     if (exchange) handler(exchange);
   });
+  // Node would close an idle connection after about five seconds.
+  server.keepAliveTimeout = 0;
   return {
     accept(socket: Duplex): void {
       sockets.set(socket, new HttpSocket(socket, held));
@@ -133,6 +135,7 @@ class HttpSocket {
     if (!this.#unanswered.delete(exchange)) return;
     exchange.closed();
     this.#held.add(-HTTP_REQUEST_BYTES);
+    if (!this.#socket.destroyed) this.#timer.refresh();
   }
 
   #closeAfter(ms: number): NodeJS.Timeout {

@@ -38,6 +38,8 @@ export interface HttpExchange {
   setHeader(name: string, value: string): void;
   /** False when the handler should wait for onDrain. */
   write(text: string): boolean;
+  /** Joins the writes of the next `bytes` bytes into one chunk of HTTP/1.1. HTTP/2 has no chunks. */
+  beginChunk?(bytes: number): void;
   end(text: string): void;
   /** Breaks off an answer, so that the client does not take it for a whole one. */
   abort(): void;

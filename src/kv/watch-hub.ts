@@ -146,7 +146,8 @@ export class WatchHub {
     const to = rangeBound(from, rangeEnd);
     if (to !== null && compareBytes(from, to) >= 0) return null;
     const next = startRevision === 0 ? this.#revision + 1 : startRevision;
-    const createdAt = Math.min(this.#revision, next - 1);
+    // Revision 1 is the empty store and has no events. Clients take 0 for "no revision".
+    const createdAt = Math.max(1, Math.min(this.#revision, next - 1));
     const watcher = new Watcher({
       options,
       from,

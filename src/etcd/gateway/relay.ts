@@ -27,12 +27,20 @@ export interface RelayParts {
   ended(): void;
 }
 
+/** A response message that is being written as JSON. */
+interface Answer {
+  readonly message: Uint8Array;
+  pieces: Iterator<string, void>;
+  /** The JSON bytes counted so far while its length is needed and not yet known; otherwise null. */
+  countedBytes: number | null;
+}
+
 export class Relay {
   readonly #parts: RelayParts;
   readonly #objects: JsonObjects;
   #unreadBytes = 0;
   #hasRequest = false;
-  #answer: { readonly pieces: Iterator<string, void>; readonly bytes: number } | null = null;
+  #answer: Answer | null = null;
   /** Set when the call has ended. */
   #outcome: Failure | 'ok' | null = null;
   #isOver = false;
@@ -100,15 +108,19 @@ export class Relay {
 
   #beginAnswer(message: Uint8Array): void {
     if (this.#isOver) return;
-    const { call, route, connection } = this.#parts;
-    const json = toJson(route.response, message);
+    const { call, route, connection, exchange } = this.#parts;
     call.pause();
     connection.holdUnsent(message.length);
-    this.#answer = {
-      pieces: route.kind === 'unary' ? json : resultLine(json),
-      bytes: message.length,
-    };
+    const needsLength = route.kind !== 'unary' && exchange.beginChunk !== undefined;
+    const pieces = this.#piecesOf(message);
+    this.#answer = { message, pieces, countedBytes: needsLength ? 0 : null };
     this.#goOn();
+  }
+
+  #piecesOf(message: Uint8Array): Iterator<string, void> {
+    const { route } = this.#parts;
+    const json = toJson(route.response, message);
+    return route.kind === 'unary' ? json : resultLine(json);
   }
 
   /** Not at once: this may be inside of the step that has written the answer before. */
@@ -122,12 +134,32 @@ export class Relay {
     if (this.#answer === null) return null;
     const { exchange, route } = this.#parts;
     const { text, isLast } = someOf(this.#answer.pieces);
+    if (this.#count(this.#answer, text, isLast)) return this.#writeSome;
     if (isLast && route.kind === 'unary') this.#finish(text);
     else if (text === '') this.#endAnswer();
     else if (exchange.write(text)) return this.#writeSome;
     else exchange.onDrain = () => this.#goOn();
     return null;
   };
+
+  /**
+   * Clients such as etcd3gw parse each HTTP chunk as one message. A message that takes several steps is converted
+   * twice, first only for the length of its chunk, so its JSON is never in memory as a whole.
+   * Returns false if `text` is to be written.
+   */
+  #count(answer: Answer, text: string, isLast: boolean): boolean {
+    if (answer.countedBytes === null) return false;
+    if (isLast && answer.countedBytes === 0) {
+      answer.countedBytes = null;
+      return false;
+    }
+    answer.countedBytes += Buffer.byteLength(text);
+    if (!isLast) return true;
+    this.#parts.exchange.beginChunk?.(answer.countedBytes);
+    answer.countedBytes = null;
+    answer.pieces = this.#piecesOf(answer.message);
+    return true;
+  }
 
   #endAnswer(): void {
     this.#dropAnswer();
@@ -158,7 +190,7 @@ export class Relay {
   }
 
   #dropAnswer(): void {
-    if (this.#answer !== null) this.#parts.connection.holdUnsent(-this.#answer.bytes);
+    if (this.#answer !== null) this.#parts.connection.holdUnsent(-this.#answer.message.length);
     this.#answer = null;
   }
 

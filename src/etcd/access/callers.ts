@@ -9,7 +9,7 @@ import type { ServerConfig } from '../member/config.ts';
 import type { Fields } from '../member/logger.ts';
 import type { AccountSettings, Accounts } from './accounts.ts';
 import type { Gate } from './gate.ts';
-import { type Need, refusalOf } from './needs.ts';
+import { type Need, namesKeys, refusalOf } from './needs.ts';
 import type { Rights } from './rights.ts';
 import { SessionNames } from './session-names.ts';
 import { encodeStamp, NAME_BYTES_MAX, type Stamp, stampedCommand, UNSTAMPED } from './stamp.ts';
@@ -71,7 +71,7 @@ export class Callers {
     if (!settings.isOn) return null;
     const identity = this.#identify(call);
     const admission = { identity, need, request, settings };
-    const refusal = this.#tokenRefusal(identity) ?? this.#refusalOf(admission);
+    const refusal = this.#tokenRefusal(identity, need) ?? this.#refusalOf(admission);
     if (refusal === null) call.state = admission;
     return refusal;
   }
@@ -134,9 +134,10 @@ export class Callers {
     gate.audit?.noteCall(this.#identityOf(call), { op, revision: kv.store.revision, ...fields });
   }
 
-  #tokenRefusal({ token, pass }: Identity): ErrorStatus | null {
+  #tokenRefusal({ token, pass }: Identity, need: Need): ErrorStatus | null {
     if (token === undefined) return null;
-    return pass === undefined ? etcdErrors.invalidAuthToken : this.tokens.refusalOf(pass);
+    if (pass === undefined) return etcdErrors.invalidAuthToken;
+    return this.tokens.refusalOf(pass, namesKeys(need));
   }
 
   #refusalOf({ identity, need, request }: Admission): ErrorStatus | null {

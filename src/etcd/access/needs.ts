@@ -28,6 +28,8 @@ const [KEY_TAG, VALUE_TAG, KEY_START] = [0x0a, 0x12, 2];
 export const needs = {
   user: () => true,
   root: () => false,
+  /** Unlock, Proclaim and Resign: their transaction is checked when it is applied. */
+  heldKey: () => true,
   range(rights, request) {
     const end = keyEnd(request);
     if (end === request.length) return rights.read.hasAt(request, KEY_START, end);
@@ -66,6 +68,22 @@ export const needs = {
   ownUser: (rights, request) => decodeAuthUserGetRequest(request).name === rights.user,
   ownRole: (rights, request) => rights.roles.includes(decodeAuthRoleGetRequest(request).role),
 } satisfies Record<string, Need>;
+
+const KEYLESS: ReadonlySet<Need> = new Set([
+  needs.user,
+  needs.root,
+  needs.lease,
+  needs.timeToLive,
+  needs.alarm,
+  needs.upgrade,
+  needs.ownUser,
+  needs.ownRole,
+]);
+
+/** False for calls about users, roles, leases, members and maintenance. */
+export function namesKeys(need: Need): boolean {
+  return !KEYLESS.has(need);
+}
 
 /** `signedAt` as in a stamp. */
 export function refusalOf(

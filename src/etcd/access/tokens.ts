@@ -60,13 +60,16 @@ export class Tokens {
     return checking;
   }
 
-  /** Counts as a use of the token. */
-  refusalOf(pass: Pass): ErrorStatus | null {
+  /**
+   * Counts as a use of the token. As in etcd, a JWT from before the last change of users or roles is refused only for
+   * calls that name keys, so an administrator can make several changes with one token.
+   */
+  refusalOf(pass: Pass, namesKeys = true): ErrorStatus | null {
     const { revision, secret } = this.#accounts.settings;
     const now = this.#now();
     if (now >= pass.endsAtMs) return etcdErrors.invalidAuthToken;
     if (this.#config.jwt !== null)
-      return pass.signedAt < revision ? etcdErrors.authOldRevision : null;
+      return namesKeys && pass.signedAt < revision ? etcdErrors.authOldRevision : null;
     pass.endsAtMs = now + this.#config.ttlMs;
     return pass.secret === secret ? null : etcdErrors.invalidAuthToken;
   }

@@ -124,10 +124,10 @@ function routeLeases(routes: Routes, lease: LeaseService): void {
 /** What these calls write is checked when it is applied, as a transaction of the caller. */
 function routeLines(routes: Routes, lock: LockService, election: ElectionService): void {
   routes.unary(methods.lock.lock, needs.line, lock.lock.bind(lock));
-  routes.unary(methods.lock.unlock, needs.user, lock.unlock.bind(lock));
+  routes.unary(methods.lock.unlock, needs.heldKey, lock.unlock.bind(lock));
   routes.unary(methods.election.campaign, needs.line, election.campaign.bind(election));
-  routes.unary(methods.election.proclaim, needs.user, election.proclaim.bind(election));
-  routes.unary(methods.election.resign, needs.user, election.resign.bind(election));
+  routes.unary(methods.election.proclaim, needs.heldKey, election.proclaim.bind(election));
+  routes.unary(methods.election.resign, needs.heldKey, election.resign.bind(election));
   routes.unary(methods.election.leader, needs.line, election.leader.bind(election));
   routes.stream(methods.election.observe, needs.line, election.observe.bind(election));
 }

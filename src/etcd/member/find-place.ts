@@ -27,7 +27,6 @@ type Found = Extract<Answer, { problem: null }>;
 /** Rejects with a ConfigError when no member of a cluster answers, or none knows of this one. */
 export async function findPlace(config: ServerConfig): Promise<InitialCluster> {
   const { self, members } = initialCluster(config);
-  const own = addressesOf(self);
   const others = members.filter(member => member !== self).flatMap(addressesOf);
   if (others.length === 0) {
     throw new ConfigError(
@@ -42,7 +41,7 @@ export async function findPlace(config: ServerConfig): Promise<InitialCluster> {
       const answers = await Promise.all(others.map(ask));
       const found = answers.filter(isInCluster);
       for (const answer of found) {
-        const id = answer.introduction.members.find(({ address }) => own.includes(address))?.id;
+        const id = listedId(self, answer);
         if (id !== undefined) return placeOf(id, answer, { self, members });
       }
       if (systemClock.now() >= endAt) throw noPlace(self, found, { others, answers });
@@ -55,7 +54,8 @@ export async function findPlace(config: ServerConfig): Promise<InitialCluster> {
 
 /**
  * The founders, for a member without data. The first release derived a cluster's id from its members, not from the
- * token, so a member of such a cluster that lost its disk has to take the id from the others.
+ * token, so a member of such a cluster that lost its disk has to take the id from the others. If the cluster runs and
+ * lists another id at this member's peer URL, as after `member remove` and `member add`, the member takes that id.
  */
 export async function findFounders(config: ServerConfig): Promise<InitialCluster> {
   const initial = initialCluster(config);
@@ -63,8 +63,19 @@ export async function findFounders(config: ServerConfig): Promise<InitialCluster
   // Ids of members are derived from the token: a cluster with another token has none of them.
   const isFounder = ({ id }: { id: number }) => initial.members.some(member => member.id === id);
   const found = await askBriefly(config, others);
-  const own = found.find(({ introduction }) => introduction.members.some(isFounder));
-  return { ...initial, clusterId: own?.clusterId ?? initial.clusterId };
+  const [newest] = found
+    .filter(one => one.clusterId === initial.clusterId || one.introduction.members.some(isFounder))
+    .sort((a, b) => b.introduction.index - a.introduction.index);
+  if (newest === undefined) return initial;
+  const id = listedId(initial.self, newest) ?? initial.self.id;
+  if (id !== initial.self.id) return placeOf(id, newest, initial);
+  return { ...initial, clusterId: newest.clusterId };
+}
+
+/** The id that the answering member lists at one of the peer URLs of `self`. */
+function listedId(self: InitialMember, { introduction }: Found): number | undefined {
+  const own = addressesOf(self);
+  return introduction.members.find(({ address }) => own.includes(address))?.id;
 }
 
 async function askBriefly(config: ServerConfig, addresses: readonly string[]): Promise<Found[]> {

@@ -3,9 +3,15 @@
 import type { KeyValue } from '../api/common.ts';
 import { type RangeResponse, SortOrder, SortTarget } from '../api/kv.ts';
 import { runElected } from '../duties/locks/election.ts';
+import { ClientError } from './client-error.ts';
+import { CLOSED } from './failure.ts';
 import type { Lock, Locks } from './lock.ts';
 import { type Bytes, type KeyRange, prefixRange, type RangeOptions } from './operations.ts';
+import { pause } from './pause.ts';
+import { isUnanswered } from './wait.ts';
 import type { Watch, WatchOptions } from './watch.ts';
+
+const RETRY_MS = 100;
 
 export interface ElectOptions {
   /** When the elected process dies or stands still, another one is elected after this long. Default 10,000; at least 1000. */
@@ -42,7 +48,10 @@ export interface Onlooker {
   watch(keys: KeyRange, options: WatchOptions): Watch;
 }
 
-/** The current leader, then each change of the leader or its value; null while there is none. */
+/**
+ * The current leader, then each change of the leader or its value; null while there is none. After the first
+ * answer it goes on through any outage, as a watch does.
+ */
 export async function* leaders(
   client: Onlooker,
   name: string,
@@ -54,7 +63,16 @@ export async function* leaders(
   let changes: Watch | null = null;
   try {
     while (signal?.aborted !== true) {
-      const { header, kvs } = await client.range(line, first);
+      const isFirst: boolean = told === undefined;
+      const answer: RangeResponse | null = await client.range(line, first).catch(error => {
+        if (isFirst || !isOutage(error)) throw error;
+        return null;
+      });
+      if (answer === null) {
+        await pause(RETRY_MS, signal);
+        continue;
+      }
+      const { header, kvs } = answer;
       const [now = null] = kvs;
       if (told === undefined || now?.modRevision !== told?.modRevision) {
         told = now;
@@ -69,6 +87,10 @@ export async function* leaders(
   } finally {
     void changes?.return();
   }
+}
+
+function isOutage(error: unknown): boolean {
+  return error instanceof ClientError && error.text !== CLOSED && isUnanswered(error);
 }
 
 function leaderOf({ key, value, createRevision }: KeyValue): Leader {

@@ -87,6 +87,6 @@ function unanswered(cause: ClientError): LockError {
   });
 }
 
-function isUnanswered(error: ClientError): boolean {
+export function isUnanswered(error: ClientError): boolean {
   return error.code === Code.DEADLINE_EXCEEDED || isPassing(error);
 }

@@ -21,7 +21,12 @@ export class CommandGroup {
   constructor([program, ...args]: readonly string[], env: Environment, graceMs: number) {
     // Starting a process takes time, in which the command must not run without a guard.
     this.#guard = guard(graceMs);
-    this.child = spawn(program!, args, { stdio: 'inherit', env, detached: this.#isOwn });
+    try {
+      this.child = spawn(program!, args, { stdio: 'inherit', env, detached: this.#isOwn });
+    } catch (error) {
+      this.release();
+      throw error;
+    }
     const { pid } = this.child;
     if (pid !== undefined) this.#guard?.stdin?.write(`${this.#isOwn ? -pid : pid}\n`);
   }

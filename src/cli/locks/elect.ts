@@ -36,7 +36,7 @@ async function elect(this: CliContext, flags: ElectFlags, ...words: string[]): P
     if (flags.listen && (command.length > 0 || flags.value !== undefined)) {
       throw usageError('--listen only looks on: it takes neither --value nor a command.');
     }
-    await reachable(session);
+    await reachable(session, name);
     const stop = interruption();
     try {
       if (flags.listen) return await listen(session, name, stop.signal);

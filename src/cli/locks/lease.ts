@@ -1,7 +1,9 @@
 // `kontiki lease`: leases by hand. Programs have client.lease(), which keeps one alive by itself.
 
 import { buildCommand, buildRouteMap } from '@stricli/core';
+import { etcdErrors } from '../../api/errors.ts';
 import type { LeaseTimeToLiveResponse } from '../../api/lease.ts';
+import { isRefusal } from '../../client/leases.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { flag } from '../terminal/flags.ts';
@@ -22,13 +24,13 @@ import {
   parseLease,
   utf8OrNull,
 } from '../terminal/values.ts';
+import { renewals } from './keep-alive.ts';
 
 const SCHEMA = 'kontiki.lease/1';
 /** How many leases are looked at, at the same time. */
 const ASKED_MAX = 64;
 /** A table shows so many of them. */
 const SHOWN_MAX = 1000;
-const RENEWALS = 3;
 
 async function grant(this: CliContext, flags: ClientFlags, seconds: number): Promise<void> {
   await runClientCommand(this, flags, async session => {
@@ -115,14 +117,12 @@ function base64(bytes: Uint8Array): string {
 
 async function revoke(this: CliContext, flags: ClientFlags, id: bigint): Promise<void> {
   await runClientCommand(this, flags, async session => {
-    const lease = await find(session, id);
-    if (lease === null) throw noLease(session, id);
+    const deleted = await countKeys(session, id);
     const check = `kontiki lease show ${formatLease(id)}${session.endpointsFlag}`;
     const { header } = await request(session, { kind: 'write', check }, settings =>
       session.client.leases.revoke(id, settings),
     );
     const revision = header?.revision ?? 0;
-    const deleted = lease.keys.length;
     if (session.format === 'json') session.printJson({ schema: SCHEMA, revision, deleted });
     else if (session.format === 'plain') session.print('OK\n');
     else session.print(`${session.style.green('OK')}  ended, and ${keysOf(deleted)} with it\n`);
@@ -130,7 +130,22 @@ async function revoke(this: CliContext, flags: ClientFlags, id: bigint): Promise
   });
 }
 
-function keysOf(count: number): string {
+/** Null for a user who may not read the lease's keys: revoking needs only the right to write them. */
+function countKeys(session: Session, id: bigint): Promise<number | null> {
+  return request(session, { kind: 'read' }, async settings => {
+    try {
+      const lease = await session.client.leases.get(id, settings);
+      if (lease === null) throw noLease(session, id);
+      return lease.keys.length;
+    } catch (error) {
+      if (!isRefusal(error, etcdErrors.permissionDenied.text)) throw error;
+      return null;
+    }
+  });
+}
+
+function keysOf(count: number | null): string {
+  if (count === null) return 'its keys';
   return count === 1 ? '1 key' : `${formatCount(count)} keys`;
 }
 
@@ -140,17 +155,13 @@ interface KeepAliveFlags extends ClientFlags {
 
 async function keepAlive(this: CliContext, flags: KeepAliveFlags, id: bigint): Promise<void> {
   await runClientCommand(this, flags, async session => {
-    for (;;) {
-      const ttl = await request(session, { kind: 'read' }, settings =>
-        session.client.leases.renew(id, settings),
-      );
-      if (ttl === 0) throw noLease(session, id);
-      const shown = formatLease(id);
+    const shown = formatLease(id);
+    for await (const ttl of renewals(session, id)) {
       if (session.format === 'json') session.printJson({ schema: SCHEMA, id: shown, ttl });
       else session.print(`lease ${shown} renewed for ${ttl} s\n`);
       if (flags.once) return ExitCode.OK;
-      await new Promise(resolve => setTimeout(resolve, (ttl * 1000) / RENEWALS));
     }
+    throw noLease(session, id);
   });
 }
 

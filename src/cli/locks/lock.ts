@@ -3,10 +3,11 @@
 import { buildCommand } from '@stricli/core';
 import type { Lock } from '../../client/lock.ts';
 import { LockError } from '../../client/lock-error.ts';
+import { prefixRange } from '../../client/operations.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { interruption } from '../terminal/interruption.ts';
-import { CliError } from '../terminal/report.ts';
+import { CliError, usageError } from '../terminal/report.ts';
 import {
   type ClientFlags,
   clientAliases,
@@ -27,7 +28,8 @@ interface LockFlags extends ClientFlags {
 async function lock(this: CliContext, flags: LockFlags, ...words: string[]): Promise<void> {
   const [name = '', ...command] = words;
   await runClientCommand(this, flags, async session => {
-    await reachable(session);
+    if (name === '') throw usageError('The name of the lock is empty.');
+    await reachable(session, name);
     const stop = interruption();
     try {
       const held = await take(session, name, flags, stop.signal);
@@ -44,10 +46,10 @@ async function lock(this: CliContext, flags: LockFlags, ...words: string[]): Pro
   });
 }
 
-/** Tells at once when nobody answers, as other commands do. */
-export async function reachable(session: Session): Promise<void> {
+/** Fails at once when no server answers, as other commands do. Reads only keys that the lock itself reads. */
+export async function reachable(session: Session, name: string): Promise<void> {
   await request(session, { kind: 'read' }, settings =>
-    session.client.range('-', { countOnly: true, ...settings }),
+    session.client.range(prefixRange(`${name}/`), { countOnly: true, ...settings }),
   );
 }
 
@@ -62,22 +64,16 @@ async function take(
     return await client.lock(name, { ttlMs, waitMs, signal });
   } catch (error) {
     if (signal.aborted) return null;
-    if (!(error instanceof LockError)) throw error;
-    const isHeld = error.code === 'LOCK_HELD';
-    const text = isHeld ? error.text.replace(/ Try again.*/, '') : error.text;
+    if (!(error instanceof LockError) || error.code !== 'LOCK_HELD') throw error;
+    const text = error.text.replace(/ Try again.*/, '');
     const line = `kontiki get --prefix ${shellWord(`${name}/`)}${endpointsFlag}`;
     const next = [`${line}     shows who is in the line`, '--wait 1m     waits longer'];
     throw new CliError({
       headline: `${text.charAt(0).toUpperCase()}${text.slice(1)}`,
-      details: isHeld ? [['next', next]] : [],
-      exitCode: exitCodeOf(error),
+      details: [['next', next]],
+      exitCode: ExitCode.CONFLICT,
     });
   }
-}
-
-function exitCodeOf({ code }: LockError): ExitCode {
-  if (code === 'LOCK_HELD') return ExitCode.CONFLICT;
-  return code === 'INVALID_OPTION' ? ExitCode.USAGE : ExitCode.UNAVAILABLE;
 }
 
 /** Until Ctrl-C gives it back. */

@@ -35,8 +35,17 @@ export function workUnder(
     ETCD_LOCK_REV: String(lock.token),
   };
   const graceMs = ttlMs * GRACE_PART;
+  const taken = `${command[0]} is taken for a command, to be run under the lock`;
+  const next = advice === undefined ? [taken] : [taken, advice];
+  const failure = (error: unknown) => notStarted(command[0]!, error as NodeJS.ErrnoException, next);
   return new Promise((resolve, reject) => {
-    const group = new CommandGroup(command, { ...env, ...told }, graceMs);
+    let group: CommandGroup;
+    try {
+      group = new CommandGroup(command, { ...env, ...told }, graceMs);
+    } catch (error) {
+      // spawn() throws some errors and emits others.
+      return reject(failure(error));
+    }
     let killing: NodeJS.Timeout | undefined;
     const lost = () => {
       if (stop.aborted) return;
@@ -50,10 +59,7 @@ export function workUnder(
     };
     lock.signal.addEventListener('abort', lost, { once: true });
     stop.addEventListener('abort', stopped, { once: true });
-    group.child.once('error', error => {
-      const taken = `${command[0]} is taken for a command, to be run under the lock`;
-      reject(notStarted(command[0]!, error, advice === undefined ? [taken] : [taken, advice]));
-    });
+    group.child.once('error', error => reject(failure(error)));
     group.child.once('close', async (code, signal) => {
       if (lock.signal.aborted || stop.aborted) await group.end(graceMs);
       clearTimeout(killing);

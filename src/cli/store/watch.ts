@@ -106,11 +106,12 @@ function runFor(
     ETCD_WATCH_KEY: text(kv.key),
     ETCD_WATCH_VALUE: text(kv.value),
   };
-  return new Promise((resolve, reject) => {
+  // spawn() throws some errors and emits others.
+  return new Promise<void>((resolve, reject) => {
     const child = spawn(program!, args, { stdio: 'inherit', env: { ...env, ...told } });
     child.once('close', () => resolve());
-    child.once('error', error => reject(notStarted(program!, error)));
-  });
+    child.once('error', reject);
+  }).catch(error => Promise.reject(notStarted(program!, error)));
 }
 
 export const watchCommand = buildCommand<WatchFlags, string[], CliContext>({

@@ -3,6 +3,7 @@
 
 import { Code, etcdErrors, kontikiErrors } from '../../api/errors.ts';
 import { ClientError } from '../../client/client-error.ts';
+import { LockError } from '../../client/lock-error.ts';
 import { type Credentials, connect } from './connect.ts';
 import { ExitCode } from './exit-codes.ts';
 import type { Detail, Report } from './report.ts';
@@ -41,14 +42,30 @@ export function isNoLeader(error: ClientError): boolean {
   return error.code === Code.UNAVAILABLE && error.text === etcdErrors.noLeader.text;
 }
 
+function isUnreachable({ code }: ClientError): boolean {
+  return code === Code.UNAVAILABLE || code === Code.DEADLINE_EXCEEDED;
+}
+
+/** Reports a client error outside of a single request, as in a lock or an election. Null for other errors. */
+export function clientFailureReport(error: unknown): Report | null {
+  if (error instanceof LockError) {
+    const exitCode = error.code === 'INVALID_OPTION' ? ExitCode.USAGE : ExitCode.UNAVAILABLE;
+    return { headline: sentence(error.text), details: [], exitCode };
+  }
+  if (!(error instanceof ClientError)) return null;
+  const details = refusalDetails(error);
+  if (isUnreachable(error))
+    return { headline: sentence(error.text), details, exitCode: ExitCode.UNAVAILABLE };
+  return { headline: `The server refused: ${reasonOf(error)}`, details, exitCode: ExitCode.FAILED };
+}
+
 export async function explainFailure(
   error: ClientError,
   action: Action,
   asked: Asked,
   known?: readonly Probe[],
 ): Promise<Report> {
-  const unreachable = error.code === Code.UNAVAILABLE || error.code === Code.DEADLINE_EXCEEDED;
-  if (!unreachable) return refusalReport(error, action);
+  if (!isUnreachable(error)) return refusalReport(error, action);
   const probes = known ?? (await askAll(asked.client.endpoints, asked));
   return unreachableReport(error, action, probes, asked);
 }
@@ -162,6 +179,9 @@ const TLS_STEPS = [
 /** What to do about the refusals that people meet; the others say it themselves. */
 const ADVICE: Readonly<Record<string, readonly string[]>> = {
   [etcdErrors.userEmpty.text]: USER_STEPS,
+  [etcdErrors.permissionDenied.text]: [
+    'etcdctl user get NAME --detail     shows what a user may read and write',
+  ],
   [etcdErrors.corrupt.text]: [
     'etcdctl alarm disarm     ends the alarm CORRUPT, once its cause is mended',
   ],
@@ -190,11 +210,19 @@ const ADVICE: Readonly<Record<string, readonly string[]>> = {
   [etcdErrors.emptyKey.text]: ['give a key of at least one byte'],
 };
 
-function refusalReport(error: ClientError, action: Action): Report {
+function refusalDetails(error: ClientError): Detail[] {
   const next = ADVICE[error.text];
   const details: Detail[] = [['asked', [error.endpoint]]];
   if (next !== undefined) details.push(['next', next]);
-  const why = sentence(error.text.replace(/^etcdserver: (mvcc: )?/, ''));
+  return details;
+}
+
+function reasonOf({ text }: ClientError): string {
+  return sentence(text.replace(/^etcdserver: (mvcc: )?/, ''));
+}
+
+function refusalReport(error: ClientError, action: Action): Report {
+  const [details, why] = [refusalDetails(error), reasonOf(error)];
   const isApplied = error.outcome === 'applied';
   if (action.kind === 'write' && (isApplied || error.outcome === 'unknown')) {
     const effect = isApplied ? '' : ' It is UNKNOWN whether this write was applied.';

@@ -5,6 +5,8 @@ import { type CliError, usageError } from './report.ts';
 const REASONS: Readonly<Record<string, string>> = {
   ENOENT: 'there is no such command',
   EACCES: 'it may not be run; chmod +x makes a script a command',
+  ENOTDIR: 'a part of its path is a file, not a folder',
+  E2BIG: 'its arguments and environment variables are too long for this system',
   ENOEXEC:
     'it does not say by what it is run; a script of the shell begins with the line #!/bin/sh',
 };
@@ -15,6 +17,7 @@ export function notStarted(
   { code, message }: NodeJS.ErrnoException,
   next: readonly string[] = [],
 ): CliError {
+  if (program === '') return usageError('The command is empty.', next);
   return usageError(`${program}: ${REASONS[code ?? ''] ?? message}.`, next);
 }
 

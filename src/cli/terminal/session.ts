@@ -6,7 +6,14 @@ import type { ClientAuth } from '../../client/sign-in.ts';
 import type { ClientTls } from '../../client/tls.ts';
 import { connect } from './connect.ts';
 import type { CliContext } from './context.ts';
-import { type Action, askAll, explainFailure, isNoLeader, type Probe } from './failure.ts';
+import {
+  type Action,
+  askAll,
+  clientFailureReport,
+  explainFailure,
+  isNoLeader,
+  type Probe,
+} from './failure.ts';
 import { option } from './flags.ts';
 import { CliError, reporting, usageError } from './report.ts';
 import { type Style, styleFor } from './style.ts';
@@ -115,6 +122,9 @@ export function runClientCommand(
     const session = new Session(context, flags);
     try {
       return await command(session);
+    } catch (error) {
+      const report = clientFailureReport(error);
+      throw report === null ? error : new CliError(report);
     } finally {
       session.client.close();
     }

@@ -1,5 +1,5 @@
 // Other people's clients against three members over TLS, whose leader is killed every few seconds:
-//   npx tsx scripts/clients.ts go|python|etcd3|etcdctl [--seconds 30]
+//   npx tsx scripts/clients.ts go|python|etcd3gw|etcd3|etcdctl [--seconds 30]
 // Needs openssl, and Go, Python 3 or etcdctl for the client of that name. What the clients do stands in test/clients.
 
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
@@ -20,17 +20,20 @@ const PREPARED: Readonly<Record<string, () => string[]>> = {
     execFileSync('go', ['build', '-o', program, '.'], { cwd: join(root, 'test/clients/go') });
     return [program];
   },
-  python() {
-    const environment = join(CACHE, 'python');
-    const source = join(root, 'test/clients/python');
-    if (!existsSync(environment)) execFileSync('python3', ['-m', 'venv', environment]);
-    const pip = ['-m', 'pip', 'install', '-q', '-r', join(source, 'requirements.txt')];
-    execFileSync(join(environment, 'bin/python'), pip, { stdio: 'inherit' });
-    return [join(environment, 'bin/python'), join(source, 'main.py')];
-  },
+  python: () => python('python'),
+  etcd3gw: () => python('etcd3gw'),
   etcd3: () => typescript('etcd3'),
   etcdctl: () => typescript('etcdctl'),
 };
+
+function python(client: string): string[] {
+  const environment = join(CACHE, client);
+  const source = join(root, 'test/clients', client);
+  if (!existsSync(environment)) execFileSync('python3', ['-m', 'venv', environment]);
+  const pip = ['-m', 'pip', 'install', '-q', '-r', join(source, 'requirements.txt')];
+  execFileSync(join(environment, 'bin/python'), pip, { stdio: 'inherit' });
+  return [join(environment, 'bin/python'), join(source, 'main.py')];
+}
 
 function typescript(client: string): string[] {
   const main = join(root, 'test/clients/typescript/main.ts');

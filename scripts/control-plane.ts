@@ -1,16 +1,17 @@
 // The control plane of Kubernetes as its makers release it, on three members in the place of etcd. Their leader is
 // killed again and again while Kubernetes makes and removes some hundred objects:
 //   npx tsx scripts/control-plane.ts
-// Needs kube-apiserver, kube-controller-manager, kubectl and openssl in the PATH. conda-forge has the first three as
-// kubernetes-server and kubernetes-client.
+// Needs kube-apiserver, kube-controller-manager, kubectl and openssl in the PATH. If kube-apiserver is missing,
+// micromamba installs the first three from conda-forge into node_modules/.cache.
 
-import { type ChildProcess, execFile, execFileSync, spawn } from 'node:child_process';
-import { createWriteStream, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { type ChildProcess, execFile, execFileSync, spawn, spawnSync } from 'node:child_process';
+import { createWriteStream, existsSync, writeFileSync } from 'node:fs';
+import { delimiter, join } from 'node:path';
 import { promisify } from 'node:util';
 import { freePorts } from '../test/support/process-ports.ts';
 import { until } from '../test/support/process-wait.ts';
 import { ProcessCluster } from '../test/support/processes.ts';
+import { root } from './lib.mjs';
 
 const PODS = 100;
 const KILLS = 5;
@@ -18,6 +19,17 @@ const KILLS = 5;
 const PATIENCE_MS = 120_000;
 const TOKEN = 'of-this-script-alone';
 
+function installKubernetes(): void {
+  const prefix = join(root, 'node_modules', '.cache', 'control-plane');
+  process.env['PATH'] += delimiter + join(prefix, 'bin');
+  if (existsSync(join(prefix, 'bin', 'kube-apiserver'))) return;
+  const packages = ['kubernetes-server', 'kubernetes-client'];
+  const args = ['create', '-q', '-y', '-p', prefix, '-c', 'conda-forge', ...packages];
+  if (spawnSync('micromamba', args, { stdio: 'inherit' }).status !== 0)
+    throw new Error('kube-apiserver is not in the PATH, and micromamba could not install it');
+}
+
+if (spawnSync('kube-apiserver', ['--version']).error !== undefined) installKubernetes();
 for (const program of ['kube-apiserver', 'kube-controller-manager']) {
   execFileSync(program, ['--version'], { stdio: 'inherit' });
 }

@@ -23,7 +23,10 @@ await using client = new EtcdClient({ endpoints: cluster.endpoints });
 const [port] = await freePorts(1);
 const endpoints = cluster.members.map(({ clientUrl }) => clientUrl).join(' ');
 const settings = join(cluster.directory, 'Corefile');
-writeFileSync(settings, `example.test:${port} {\n  etcd {\n    endpoint ${endpoints}\n  }\n}\n`);
+writeFileSync(
+  settings,
+  `example.test:${port} {\n  bind 127.0.0.1\n  etcd {\n    endpoint ${endpoints}\n  }\n}\n`,
+);
 const server = spawn(program, ['-conf', settings], { stdio: 'inherit' });
 const resolver = new Resolver({ timeout: 1000, tries: 1 });
 resolver.setServers([`127.0.0.1:${port}`]);

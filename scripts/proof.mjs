@@ -46,9 +46,15 @@ const PARTS = {
   chaos: Array.from({ length: LENGTH.chaosRounds }, () =>
     vitest('test/chaos', '--maxWorkers', '1'),
   ),
-  clients: ['etcd3', 'etcdctl'].map(client =>
+  clients: ['etcd3', 'etcdctl', 'go', 'python', 'etcd3gw'].map(client =>
     tsx('clients.ts', client, '--seconds', LENGTH.clientSeconds),
   ),
+  coredns: [tsx('coredns.ts')],
+  kubernetes: [
+    tsx('kubernetes.ts', 'storage'),
+    tsx('kubernetes.ts', 'api'),
+    tsx('control-plane.ts'),
+  ],
   differential: [
     ...['1-129', '131-200'].map(range => tsx('differential.ts', '--seeds', range)),
     // In this seed etcd 3.4 leaves out a deletion at the revision where a watch starts. The newest etcd tells of it.

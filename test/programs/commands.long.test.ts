@@ -8,7 +8,7 @@ import { freePorts } from '../support/process-ports.ts';
 import { until } from '../support/process-wait.ts';
 import { programsOf, Sandbox } from './sandbox.ts';
 
-const COMMITS = ['18599c6', '9cc92a9'];
+const COMMITS = ['18599c6', '9cc92a9', '02e9781'];
 const sandbox = new Sandbox();
 afterAll(() => sandbox[Symbol.asyncDispose]());
 const main = join(sandbox.folder, 'node_modules/kontiki/dist/cli/main.js');
@@ -62,7 +62,7 @@ describe.each(COMMITS)('of %s', commit => {
     }
     expect(said.slice(0, 2)).toEqual(['OK\n', 'greeting\nhello\n']);
     expect(said.at(-1)).toMatch(/healthy/);
-    if (commit === '9cc92a9') expect(said).toContain('backup\n');
+    if (commit !== '18599c6') expect(said).toContain('backup\n');
     if (commit === '9cc92a9') await clientPrograms(commit, ports);
   }, 120_000);
 });

@@ -79,11 +79,12 @@ const PRINTS: Readonly<Record<string, RegExp>> = {
   'checkers.ts': /5/,
   'examples/check-history.ts': /illegal/,
   'examples/sim-own-machine.ts': /all replicas agree\.\nGenerousBank: (?!undefined)/,
+  'checkers-1.ts': /read/,
   'fenced.ts': /number\n\[ 'A-17' \]/,
   'members.ts': /\[ 1, 3, 4, 5 \]/,
 };
 
-describe.each(['18599c6', '9cc92a9'])('of %s', commit => {
+describe.each(['18599c6', '9cc92a9', '02e9781'])('of %s', commit => {
   const programs = programsOf(commit);
   const typed = [...programs.keys()].filter(
     name => name.endsWith('.ts') && !name.startsWith('client'),
@@ -149,13 +150,17 @@ test('what one process of the first steps of 9cc92a9 sets, another one reads', a
   await Promise.all([writer, reader, third].map(node => node!.kill()));
 }, 60_000);
 
-test('the three processes of 9cc92a9 take turns with a lock', async () => {
-  const nodes = await startThree('9cc92a9', 'lock.js');
-  await Promise.all(nodes.map(node => node.says('token')));
-  await Promise.all(nodes.map(node => node.kill()));
-  const tokens = nodes.flatMap(tokensOf);
-  expect(new Set(tokens).size).toBe(tokens.length);
-}, 60_000);
+test.each(['9cc92a9', '02e9781'])(
+  'the three processes of %s take turns with a lock',
+  async commit => {
+    const nodes = await startThree(commit, 'lock.js');
+    await Promise.all(nodes.map(node => node.says('token')));
+    await Promise.all(nodes.map(node => node.kill()));
+    const tokens = nodes.flatMap(tokensOf);
+    expect(new Set(tokens).size).toBe(tokens.length);
+  },
+  60_000,
+);
 
 test('each process of the service of 9cc92a9 tells what all do', async () => {
   const nodes = await startThree('9cc92a9', 'service.js');

@@ -9,8 +9,8 @@ import { build } from 'esbuild';
 const root = join(import.meta.dirname, '..', '..');
 const SOURCES_BYTES_MAX = 64 * 1024 * 1024;
 
-/** `18599c6` wrote databases of format 1, `9cc92a9` of format 2. */
-export const RELEASED = ['18599c6', '9cc92a9'] as const;
+/** `18599c6` wrote databases of format 1, the later ones of format 2. */
+export const RELEASED = ['18599c6', '9cc92a9', '02e9781'] as const;
 export type Released = (typeof RELEASED)[number];
 
 /** False in a copy of the project without its history. */
@@ -23,10 +23,18 @@ export function hasHistory(): boolean {
   return isThere;
 }
 
+const builds = new Map<string, Promise<string>>();
+
 /** An entry of that commit, `cli/main` or `node/index`, built once and kept; resolves to the file. */
-export async function buildReleased(commit: Released, entry: string): Promise<string> {
+export function buildReleased(commit: Released, entry: string): Promise<string> {
+  const name = `${commit}-${entry.replace('/', '-')}`;
+  if (!builds.has(name)) builds.set(name, buildOnce(commit, entry, name));
+  return builds.get(name)!;
+}
+
+async function buildOnce(commit: Released, entry: string, name: string): Promise<string> {
   // Below the project, where its packages are found.
-  const kept = join(root, '.cache', 'released', `${commit}-${entry.replace('/', '-')}`);
+  const kept = join(root, '.cache', 'released', name);
   const built = join('dist', `${entry}.mjs`);
   if (existsSync(kept)) return join(kept, built);
   const own = `${kept}-${process.pid}`;

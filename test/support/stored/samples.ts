@@ -10,7 +10,7 @@ import type { LibraryData } from './library-data.ts';
 import { readContents, repeatSessions, type ServerData } from './server-data.ts';
 
 /** Each commit that counts as released. */
-export const RELEASES = ['18599c6', '9cc92a9'];
+export const RELEASES = ['18599c6', '9cc92a9', '02e9781'];
 
 const samples = join(import.meta.dirname, '../../samples');
 

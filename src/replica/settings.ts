@@ -7,6 +7,7 @@ import { DEFAULTS, type RaftConfig } from '../raft/config.ts';
 import type { Configuration, NodeId } from '../raft/types.ts';
 import type { PeerAddress } from '../wire/introduction.ts';
 import type { DriverLimits, DriverOptions } from './driver/driver-types.ts';
+import { checkAddress } from './members/limits.ts';
 
 export interface Timing {
   /** How often a leader shows that it is there. Default 100. */
@@ -82,6 +83,7 @@ export function peerList(peers: Readonly<Record<number, string>>, self: NodeId):
   checkId('id', self);
   const list = Object.entries(peers).map(([key, address]) => ({ id: Number(key), address }));
   for (const { id } of list) checkId('a key of peers', id);
+  for (const { id, address } of list) checkAddress(id, address);
   if (!list.some(({ id }) => id === self)) {
     throw invalid(`peers has no address for this node, ${self}. List all nodes, this one too.`);
   }

@@ -101,3 +101,20 @@ test('the first release is known by its shorter hello, and gets an answer in its
   expect([...answer.subarray(4, 8)]).toEqual([3, 3, 0, 1]);
   expect(nodeOfFirstRelease(answer)).toBe(1);
 });
+
+test('an address that is too long for a handshake is sent as unknown', () => {
+  const members = [{ id: 1, address: `${'ä'.repeat(300)}:1`, birth: 0 }];
+  const bytes = encodeHello({ ...HELLO, introduction: { ...INTRODUCTION, members } });
+  expect(decodeHello(bytes).introduction?.members).toEqual([{ id: 1, address: '', birth: 0 }]);
+});
+
+test.each([
+  { count: 5000, address: 'a:1' },
+  { count: 1000, address: 'a'.repeat(512) },
+])('a handshake carries the first of $count members', ({ count, address }) => {
+  const members = Array.from({ length: count }, (_, i) => ({ id: i + 1, address, birth: 0 }));
+  const bytes = encodeHello({ ...HELLO, introduction: { ...INTRODUCTION, members } });
+  const sent = decodeHello(bytes).introduction!.members;
+  expect(sent.length).toBeGreaterThan(400);
+  expect(sent).toEqual(members.slice(0, sent.length));
+});

@@ -2,7 +2,7 @@
 // dialed, and whom it knows. A node that was away learns from it where the others are by now.
 
 import type { LogIndex, NodeId } from '../raft/types.ts';
-import { type ByteReader, type ByteWriter, WireError } from './bytes.ts';
+import type { ByteReader, ByteWriter } from './bytes.ts';
 
 export interface Introduction {
   /** Made at random when the cluster was founded; 0 for a node that belongs to none yet. */
@@ -47,25 +47,30 @@ export interface KnownMember {
 
 export const INTRODUCTION_BYTES_MAX = 256 * 1024;
 const MEMBERS_MAX = 4096;
-const ADDRESS_BYTES_MAX = 512;
+export const ADDRESS_BYTES_MAX = 512;
+/** The rest of the introduction is for the sender's own fields and its card. */
+const MEMBERS_BYTES_MAX = INTRODUCTION_BYTES_MAX - 16 * 1024;
+/** Id, replica id and the length of the address, as varints. */
+const MEMBER_OVERHEAD_BYTES = 18;
 const MEMBER_BYTES_MIN = 3;
 
 const utf8 = new TextEncoder();
 const text = new TextDecoder();
 
 export function encodeIntroduction(writer: ByteWriter, introduction: Introduction): void {
-  const { cluster, birth, run, address, returns, isLed, index, members, origin } = introduction;
+  const { cluster, birth, run, address, returns, isLed, index, origin } = introduction;
+  const members = membersThatFit(introduction.members);
   writer.varint(cluster);
   writer.varint(birth);
   writer.varint(run);
-  writer.bytes(utf8.encode(address));
+  writer.bytes(encodeAddress(address));
   writer.u8(returns ? 1 : 0);
   writer.u8(isLed ? 1 : 0);
   writer.varint(index);
   writer.varint(members.length);
   for (const member of members) {
     writer.varint(member.id);
-    writer.bytes(utf8.encode(member.address));
+    writer.bytes(encodeAddress(member.address));
     writer.varint(member.birth);
   }
   // Left out for the sake of releases that end here.
@@ -96,10 +101,28 @@ export function decodeIntroduction(reader: ByteReader): Omit<Introduction, 'form
   return { ...plain, origin: null, card: text.decode(reader.bytes()) };
 }
 
+export function isAddressTooLong(address: string): boolean {
+  return address.length > ADDRESS_BYTES_MAX || utf8.encode(address).length > ADDRESS_BYTES_MAX;
+}
+
+/** The first members of the list that one handshake can carry. Pending members come last in it. */
+export function membersThatFit(members: readonly KnownMember[]): readonly KnownMember[] {
+  let bytes = 0;
+  const end = members.findIndex(({ address }, i) => {
+    bytes += MEMBER_OVERHEAD_BYTES + encodeAddress(address).length;
+    return i === MEMBERS_MAX || bytes > MEMBERS_BYTES_MAX;
+  });
+  return end === -1 ? members : members.slice(0, end);
+}
+
+/** A log written by an earlier release may hold a longer address. It counts as unknown, so that links still open. */
+function encodeAddress(address: string): Uint8Array {
+  return utf8.encode(isAddressTooLong(address) ? '' : address);
+}
+
 function decodeAddress(reader: ByteReader): string {
-  const length = reader.varint();
-  if (length > ADDRESS_BYTES_MAX) throw new WireError(`an address of ${length} bytes`);
-  return text.decode(reader.raw(length));
+  const bytes = reader.bytes();
+  return bytes.length > ADDRESS_BYTES_MAX ? '' : text.decode(bytes);
 }
 
 export interface PeerAddress {

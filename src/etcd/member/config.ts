@@ -264,6 +264,9 @@ export function socketFileOf(url: string): string | null {
   return /^unixs?:\/\/(.+)$/.exec(url)?.[1] ?? null;
 }
 
+/** The limit of DNS (RFC 1035, 2.3.4). */
+const HOST_BYTES_MAX = 255;
+
 /** `host:port` of a URL such as http://127.0.0.1:2379. */
 export function parseUrl(flag: string, text: string): { host: string; port: number } {
   const match = /^(\w+):\/\/(\[[0-9a-fA-F:]+\]|[^/:\s]+):(\d{1,5})\/?$/.exec(text);
@@ -276,6 +279,8 @@ export function parseUrl(flag: string, text: string): { host: string; port: numb
       `--${flag}: the scheme ${scheme} of ${JSON.stringify(text)} is not supported, use http or https`,
     );
   }
+  if (Buffer.byteLength(host!) > HOST_BYTES_MAX)
+    throw new ConfigError(`--${flag}: a host name has at most ${HOST_BYTES_MAX} bytes`);
   if (Number(port) > 65535) throw new ConfigError(`--${flag}: port ${port} is out of range`);
   return { host: host!.replace(/^\[|\]$/g, ''), port: Number(port) };
 }

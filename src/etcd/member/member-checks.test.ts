@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { checkAddition, checkRemoval, type Sight } from './member-checks.ts';
+import { addressIn, checkAddition, checkRemoval, type Sight } from './member-checks.ts';
 
 function sightOf(names: readonly string[], isStrict: boolean): Sight {
   const members = names.map((name, i) => ({
@@ -24,4 +24,8 @@ test('without the strict check a change may count on members that have not start
 
 test('the last voter stays even then', () => {
   expect(() => checkRemoval(sightOf(['a'], false), 0n)).toThrow('not enough started');
+});
+
+test.each(['a'.repeat(256), 'ä'.repeat(200)])('a host name of over 255 bytes is refused', host => {
+  expect(() => addressIn(['http://a:1', `http://${host}:1`])).toThrow(/URLs are invalid/);
 });

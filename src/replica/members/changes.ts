@@ -11,6 +11,7 @@ import { type ConfigChange, type Configuration, NO_NODE, type NodeId } from '../
 import type { Answer } from '../../transport/transport.ts';
 import { refusalError } from '../driver/errors.ts';
 import type { CoreHost, MembershipParts } from './core-host.ts';
+import { checkAdditions, checkAddress } from './limits.ts';
 import type { MembersChange, MembersHost } from './members.ts';
 import { RETRY_MS } from './members.ts';
 
@@ -84,6 +85,7 @@ export class Changes implements MembersHost {
   async #tryChange(changes: readonly MemberChange[]): Promise<Configuration> {
     const page = this.#newestPage();
     const residences = await this.#residences(page, changes);
+    checkAdditions(page, residences);
     const wishes = changes
       .filter(change => !isMove(page, change))
       .map(({ kind, node }): ConfigChange => ({ kind, node }));
@@ -114,6 +116,7 @@ export class Changes implements MembersHost {
       return this.#write({ page, wishes: [change], data: bookData(page) });
     }
     if (remove === undefined) {
+      checkAdditions(page, [...(members ?? []), ...(wishes ?? [])]);
       const next = formats === undefined ? page : { ...page, formats };
       return this.#write({ page, wishes: [], data: bookData(next, members, wishes) });
     }
@@ -211,6 +214,7 @@ export class Changes implements MembersHost {
         `where is node ${node}? Start it first, or say where: { address: 'host:port' }.`,
       );
     }
+    checkAddress(node, address);
     if (node === this.#parts.id) return { address, birth: this.#parts.birth };
     if (this.#parts.birthOf !== undefined) return { address, birth: this.#parts.birthOf(node) };
     const answer = await this.#ask(address);

@@ -1,0 +1,30 @@
+// Limits of the membership. Each handshake carries all members, so the log must accept none that a handshake can't.
+
+import { invalid } from '../../base/check-options.ts';
+import { knownMembers, type Page } from '../../members/address-book.ts';
+import type { NodeId } from '../../raft/types.ts';
+import { ADDRESS_BYTES_MAX, isAddressTooLong, membersThatFit } from '../../wire/introduction.ts';
+
+/** Throws INVALID_OPTION. The form of an address is left to the transport. */
+export function checkAddress(id: NodeId, address: unknown): void {
+  if (typeof address === 'string' && !isAddressTooLong(address)) return;
+  throw invalid(
+    `the address of node ${id} must be a string of at most ${ADDRESS_BYTES_MAX} bytes.`,
+  );
+}
+
+/** Throws INVALID_OPTION if the new addresses, or the members that they add, exceed a limit. Removals always pass. */
+export function checkAdditions(
+  page: Page,
+  changes: Iterable<readonly [NodeId, { readonly address: string } | null]>,
+): void {
+  const all = knownMembers(page);
+  const count = all.length;
+  for (const [id, member] of changes) {
+    if (member === null) continue;
+    checkAddress(id, member.address);
+    if (all.every(known => known.id !== id)) all.push({ id, address: member.address, birth: 0 });
+  }
+  if (all.length === count || membersThatFit(all).length === all.length) return;
+  throw invalid(`the cluster has ${count} members and can take no more. Remove unused ones first.`);
+}

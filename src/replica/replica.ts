@@ -2,6 +2,7 @@
 // server and simulator all run this class, each with its own state machine.
 
 import type { KontikiError } from '../base/errors.ts';
+import { lists, type Page } from '../members/address-book.ts';
 import type { Configuration, Entry, LogIndex, NodeId, SnapshotMeta, Term } from '../raft/types.ts';
 import { CatchUp } from './catch-up.ts';
 import { Driver } from './driver/driver.ts';
@@ -12,6 +13,7 @@ import type { MemberChange } from './members/changes.ts';
 import type { MembershipParts } from './members/core-host.ts';
 import type { MemberCalls } from './members/members.ts';
 import { Membership } from './members/membership.ts';
+import { ReadBarrier } from './read-barrier.ts';
 
 export interface NodeReport extends DriverReport {
   /** For whom or what a node without a place in a cluster waits; null while it has one. */
@@ -117,6 +119,11 @@ export interface ReplicaEvents {
 export interface ReplicaParts
   extends Omit<MembershipParts, 'id' | 'birth' | 'clusterId' | 'driver'> {
   readonly driver: Omit<DriverOptions, 'clock' | 'store' | 'transport' | 'machine' | 'events'>;
+  /**
+   * Whether the applied state shows that this member has run before. The first entry of a cluster admits all initial
+   * members, so it says nothing about one that missed the bootstrap. Default: true.
+   */
+  hasRunBefore?(): boolean;
 }
 
 /** The owner of a replica hears the driver's events after the membership has. */
@@ -125,7 +132,9 @@ type Events = Omit<DriverEvents, 'log'>;
 export class Replica implements NodeReplica {
   readonly driver: Driver;
   readonly membership: Membership;
+  readonly barrier: ReadBarrier;
   readonly #parts: ReplicaParts;
+  readonly #isListedIn: (page: Page) => boolean;
   readonly #events: Events;
   readonly #catchUp: CatchUp;
   #hasEnded = false;
@@ -140,12 +149,20 @@ export class Replica implements NodeReplica {
     const self = { id: driver.id, birth: parts.birthOf?.(driver.id) ?? birth, clusterId };
     this.driver = driver;
     this.membership = new Membership({ ...parts, ...self, driver }, machine);
-    this.#catchUp = new CatchUp(clock, driver);
+    this.#isListedIn = page => lists(page, self.id, self.birth);
+    const hasJoined = () =>
+      this.#isListedIn(this.membership.page()) && (parts.hasRunBefore?.() ?? true);
+    this.barrier = new ReadBarrier({ driver, machine, hasJoined });
+    this.#catchUp = new CatchUp(clock, { id: driver.id, read: sink => this.barrier.read(sink) });
   }
 
   async start(): Promise<void> {
     await this.driver.start();
     this.membership.started();
+    const { commitIndex, lacksState } = this.driver.report().raft;
+    const isRestart = this.#parts.store.recovered !== null && !lacksState;
+    if (isRestart && this.#isListedIn(this.membership.newestPage()))
+      this.barrier.recovered(commitIndex);
   }
 
   report(): NodeReport {
@@ -185,6 +202,7 @@ export class Replica implements NodeReplica {
       log: this.#parts.log,
       leaderChanged: (leader, term, role) => {
         this.membership.leaderChanged(leader);
+        this.barrier.leaderChanged(leader, term);
         this.#catchUp.leaderChanged(leader);
         events.leaderChanged?.(leader, term, role);
       },

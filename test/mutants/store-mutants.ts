@@ -14,6 +14,35 @@ export function kv(
 }
 
 export const STORE_MUTANTS: readonly Mutant[] = [
+  {
+    name: 'empty-member-serves',
+    trap: 'an emptied member answers serializable reads while it replays the log',
+    edits: [
+      {
+        file: 'src/replica/read-barrier.ts',
+        find: 'return index >= this.#recoveredIndex && this.#parts.hasJoined();',
+        replace: 'return index > 0;',
+      },
+    ],
+    stack: 'kv',
+  },
+  {
+    name: 'restart-counts-as-caught-up',
+    trap: 'a member that restarts in the middle of its first catch-up serves what it has',
+    edits: [
+      {
+        file: 'src/replica/read-barrier.ts',
+        find: ' && this.#parts.hasJoined();',
+        replace: ';',
+      },
+      {
+        file: 'src/replica/replica.ts',
+        find: 'isRestart && this.#isListedIn(this.membership.newestPage())',
+        replace: 'isRestart',
+      },
+    ],
+    stack: 'kv',
+  },
   kv(
     'sweep-takes-live',
     'A-33: compaction removes what is still to be read',

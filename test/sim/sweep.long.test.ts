@@ -34,7 +34,8 @@ describe('a sweep', () => {
     expect(summary.failures).toEqual([]);
     expect(summary.acknowledged).toBeGreaterThan(300);
     // Leases, and reads of the past beside compactions, which no history of clients judges.
-    for (const id of ['A-32', 'A-33']) expect(summary.checks[id], id).toBeGreaterThan(20);
+    for (const id of ['A-32', 'A-33', 'caughtUp'])
+      expect(summary.checks[id], id).toBeGreaterThan(20);
     expect(summary.marks['leaseWithKeysRevoked']).toBeGreaterThan(0);
   });
 

@@ -15,14 +15,12 @@ import { foundingFormats } from '../../members/formats.ts';
 import { CONFIG_DATA } from '../../replica/driver/slice.ts';
 import { fileStorage } from '../../replica/system-storage.ts';
 import { ConfigError, type InitialCluster, peerAddress } from '../member/config.ts';
-import { memberDir, restoringDir, unfinishedRestore } from '../member/data-dir.ts';
+import { memberDir, RESTORED_AT, restoringDir, unfinishedRestore } from '../member/data-dir.ts';
 import { makeDirectory, renameDurably } from '../member/durable-files.ts';
 import { tokenId } from '../member/identity.ts';
 import { claimLog, placeLog, walDirOf } from '../member/wal-dir.ts';
 import type { Pause, SnapshotFile, SnapshotSummary } from './snapshot-file.ts';
 
-/** The log begins after the place of a founding entry, so a member that comes later is sent the state. */
-const START = { term: 1, index: 2 };
 const SWEEP_RECORDS = 64;
 /** Changes wait in memory for the disk up to here. */
 const PENDING_BYTES_MAX = 4 * 1024 * 1024;
@@ -96,8 +94,12 @@ async function writeMember(directory: string, restoration: Restoration): Promise
     await fill(backend, book, restoration).finally(() => backend.close());
     const voters = members.map(({ id }) => id).sort((a, b) => a - b);
     await store.bootstrap({
-      hardState: { currentTerm: START.term, votedFor: 0, commitIndex: START.index },
-      snapshot: { last: START, config: { ...NOBODY, voters }, configIndex: START.index },
+      hardState: { currentTerm: RESTORED_AT.term, votedFor: 0, commitIndex: RESTORED_AT.index },
+      snapshot: {
+        last: RESTORED_AT,
+        config: { ...NOBODY, voters },
+        configIndex: RESTORED_AT.index,
+      },
       entries: [],
     });
     await store.useFormats?.(foundingFormats([]));
@@ -131,14 +133,14 @@ function foundingOf({ summary, cluster, dropPermissions }: Restoration): {
 
 async function fill(backend: Backend, book: Uint8Array, restoration: Restoration): Promise<void> {
   const written: Pause = async progress => {
-    backend.commit(START);
+    backend.commit(RESTORED_AT);
     if (backend.pendingBytes > PENDING_BYTES_MAX) await backend.flush();
     await restoration.pause(progress);
   };
   if (!restoration.dropPermissions) restoration.file.copyAccountsTo(backend);
   await copyRecords(new StoreImport(backend), { ...restoration, pause: written });
   const kv = new KvMachine(backend);
-  kv.commit(START, new Map([[CONFIG_DATA, book]]));
+  kv.commit(RESTORED_AT, new Map([[CONFIG_DATA, book]]));
   while (!kv.sweep(SWEEP_RECORDS))
     await written(`removing compacted history: revision ${kv.store.state.sweptTo.main}`);
 }

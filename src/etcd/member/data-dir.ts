@@ -2,6 +2,10 @@
 
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import type { LogStore } from '../../storage/log-store.ts';
+
+/** A restored log begins after the index of a bootstrap entry, so a member that comes later is sent the state. */
+export const RESTORED_AT = { term: 1, index: 2 };
 
 export function memberDir(dataDir: string): string {
   return join(dataDir, 'member');
@@ -32,4 +36,9 @@ export function unfinishedRestore(dataDir: string): string | null {
   const directory = restoringDir(dataDir);
   if (hasMember(dataDir) || !existsSync(directory)) return null;
   return `--data-dir: a restore into ${dataDir} has not finished. If it does not run any more, remove ${directory} and restore again`;
+}
+
+/** Whether the log still begins with the restored backup. Other logs have no configuration entry at that index. */
+export function isRestored({ recovered }: LogStore): boolean {
+  return recovered?.snapshot.configIndex === RESTORED_AT.index;
 }

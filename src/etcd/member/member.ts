@@ -6,6 +6,7 @@ import type { KvMachine } from '../../kv/kv-machine.ts';
 import { WatchHub } from '../../kv/watch-hub.ts';
 import type { Driver } from '../../replica/driver/driver.ts';
 import type { Membership } from '../../replica/members/membership.ts';
+import type { ReadBarrier } from '../../replica/read-barrier.ts';
 import { Callers } from '../access/callers.ts';
 import type { Gate } from '../access/gate.ts';
 import { ACCESS_FORMATS } from '../access/stamp.ts';
@@ -50,6 +51,7 @@ export interface MemberParts {
   readonly config: ServerConfig;
   readonly kv: KvMachine;
   readonly driver: Driver;
+  readonly barrier: ReadBarrier;
   readonly membership: Membership;
   readonly members: MemberTable;
   readonly replies: Replies;
@@ -66,6 +68,7 @@ export class Member {
   readonly config: ServerConfig;
   readonly kv: KvMachine;
   readonly driver: Driver;
+  readonly barrier: ReadBarrier;
   readonly membership: Membership;
   readonly members: MemberTable;
   readonly replies: Replies;
@@ -95,6 +98,7 @@ export class Member {
     this.config = parts.config;
     this.kv = parts.kv;
     this.driver = parts.driver;
+    this.barrier = parts.barrier;
     this.membership = parts.membership;
     this.members = parts.members;
     this.replies = parts.replies;

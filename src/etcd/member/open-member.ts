@@ -28,7 +28,7 @@ import {
   type ServerConfig,
 } from './config.ts';
 
-import { hasMember, memberDir } from './data-dir.ts';
+import { hasMember, isRestored, memberDir } from './data-dir.ts';
 import { findFounders, findPlace } from './find-place.ts';
 import { hexId } from './identity.ts';
 import type { Logger } from './logger.ts';
@@ -99,11 +99,13 @@ export async function openMember(
       transport,
       log,
       clock,
+      // Each member writes its name to the log after its first start; a restored backup has no names yet.
+      hasRunBefore: () => Boolean(members.get(id)?.name) || isRestored(store),
     },
     machine,
     driverEvents({ members, measures, logger, storeCheck }),
   );
-  const { driver, membership } = replica;
+  const { driver, membership, barrier } = replica;
   await replica.start();
   storeCheck.begin(driver);
   const replies = new Replies(
@@ -119,7 +121,7 @@ export async function openMember(
     await kv.close();
     await store.close();
   };
-  const parts = { id, config, kv, driver, membership, members, replies, logger, measures };
+  const parts = { id, config, kv, driver, barrier, membership, members, replies, logger, measures };
   return {
     member: new Member({ ...parts, key: keys?.fingerprint, storeCheck, gate: machine.gate }),
     abandon,

@@ -78,7 +78,9 @@ export class Publisher {
       ...(key !== undefined && { key }),
       ...(wideIds && { wideIds }),
     };
-    if (JSON.stringify(known) === JSON.stringify(wanted)) return this.#ready();
+    // An emptied member finds the record of its earlier life while it still replays the log.
+    if (JSON.stringify(known) === JSON.stringify(wanted))
+      return this.#member.barrier.isOpen ? this.#ready() : this.#again();
     driver.propose(encodeMemberCommand(wanted), {
       applied: () => this.#ready(),
       // Telling it twice is harmless, so an unknown outcome is tried again as well.

@@ -16,6 +16,7 @@ test('a client with very many leases is stopped and heard again a few times, not
     },
   } as unknown as Renewals;
   const member = {
+    barrier: { isOpen: true },
     callers: { admit: () => null },
     kv: { isClosed: false },
     work: { hasTimeFor: () => true },

@@ -132,12 +132,10 @@ export class KvService {
 
   /**
    * Another member has told the client of a revision that this one has not applied yet. Transactions in
-   * the memory of etcd's clients read like that: they wait a moment here, and fail there. A member that has
-   * lost its state has nothing to read at all, and says so.
+   * the memory of etcd's clients read like that: they wait a moment here, and fail there.
    */
   #isAhead({ revision }: RangeRequest): boolean {
-    const { kv, driver } = this.#member;
-    return revision > kv.store.readRevision || driver.lacksState;
+    return revision > this.#member.kv.store.readRevision;
   }
 
   #propose<T extends Answer>(

@@ -25,6 +25,9 @@ import { answerInSteps } from './answer-steps.ts';
 import { readCurrent } from './current-reads.ts';
 import { upgradeNotes } from './upgrade-service.ts';
 
+/** A member that has not caught up shows no revision: clients would take it for the cluster's. */
+const NO_REVISION = 0;
+
 export class MaintenanceService {
   readonly #member: Member;
 
@@ -33,7 +36,7 @@ export class MaintenanceService {
   }
 
   status(call: UnaryCall): void {
-    const { driver, kv, replies, config, id, membership } = this.#member;
+    const { driver, barrier, replies, config, id, membership } = this.#member;
     const { raft } = driver.report();
     const { totalBytes, inUseBytes } = this.#member.size.get();
     const response: StatusResponse = {
@@ -52,7 +55,12 @@ export class MaintenanceService {
       downgradeInfo: { enabled: false, targetVersion: '' },
       notices: [...openPeersWarnings(config), ...upgradeNotes(membership.upgrade)],
     };
-    replies.send(call, kv.store.revision, encodeStatusResponse, response);
+    replies.send(
+      call,
+      barrier.isOpen ? this.#revision : NO_REVISION,
+      encodeStatusResponse,
+      response,
+    );
   }
 
   /** Only the leader can hand over. */
@@ -96,6 +104,8 @@ export class MaintenanceService {
     const errors = lacksLeader ? [etcdErrors.noLeader.text] : [];
     if (lacksState)
       errors.push('kontiki: this member has lost its state, and gets it from the leader');
+    else if (!lacksLeader && !this.#member.barrier.isOpen)
+      errors.push('kontiki: this member is catching up, and serves no requests yet');
     if (this.#member.alarms.isFull) errors.push(etcdErrors.noSpace.text);
     errors.push(...this.#member.alarms.raised().map(alarmText));
     const { driver, storeCheck, id } = this.#member;

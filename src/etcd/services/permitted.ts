@@ -6,12 +6,39 @@ import type { ServerCall, StreamCall } from '../../grpc/calls.ts';
 import { tokenOf } from '../access/callers.ts';
 import { type Need, needs } from '../access/needs.ts';
 import type { Member } from '../member/member.ts';
-import { refuse } from '../member/replies.ts';
-import { caughtUp, readCurrent } from './current-reads.ts';
+import { failWith, refuse } from '../member/replies.ts';
+import { caughtUp, lacksLeader, readCurrent } from './current-reads.ts';
 import { failing, type Handle, inTurn } from './in-turn.ts';
 
 /** What a waiting message takes of the heap beside its bytes. */
 const WAITING_BYTES = 256;
+
+/** Holds calls back until the member has caught up once: before that, even its authentication settings are old. */
+export function afterCatchUp<C extends ServerCall>(member: Member, handle: Handle<C>): Handle<C> {
+  const later = inTurn(member, handle);
+  return (call, message) => {
+    if (member.barrier.isOpen) return handle(call, message);
+    call.connection.holdWaiting(message.length);
+    passesBarrier(member, call)
+      .finally(() => call.connection.holdWaiting(-message.length))
+      .then(hasPassed => hasPassed && !call.ended && later(call, message))
+      .catch(failing(member, call));
+  };
+}
+
+/** Resolves to false when the member has not caught up in time; the call has then failed. */
+function passesBarrier(member: Member, call: ServerCall): Promise<boolean> {
+  return new Promise(resolve => {
+    if (!member.barrier.isOpen && lacksLeader(member, call)) return resolve(false);
+    member.barrier.whenOpen({
+      ready: () => resolve(true),
+      failed: error => {
+        failWith(call, error);
+        resolve(false);
+      },
+    });
+  });
+}
 
 /** Many calls of root write no command that would be checked again, so the member catches up before each. */
 export function permitted<C extends ServerCall>(
@@ -80,7 +107,8 @@ export function permittedMessages(
   const decideWaiting = async (): Promise<void> => {
     while (waiting.length > 0) {
       const count = waiting.length;
-      await learnOf(member, call);
+      if (await passesBarrier(member, call)) await learnOf(member, call);
+      else call.onCancel?.(call);
       for (const message of waiting.splice(0, count)) {
         call.connection.holdWaiting(-message.length - WAITING_BYTES);
         decide(message);
@@ -88,7 +116,7 @@ export function permittedMessages(
     }
   };
   return inStream(member, call, message => {
-    if (undecided === 0 && callers.admit(call, need, message) === null)
+    if (undecided === 0 && member.barrier.isOpen && callers.admit(call, need, message) === null)
       return verdict(message, null);
     undecided += 1;
     call.connection.holdWaiting(message.length + WAITING_BYTES);

@@ -23,7 +23,7 @@ import { LeaseKeeper } from './lease-keeper.ts';
 import { LeaseService } from './lease-service.ts';
 import { LockService } from './lock-service.ts';
 import { MaintenanceService } from './maintenance-service.ts';
-import { permitted, whenCurrent } from './permitted.ts';
+import { afterCatchUp, permitted, whenCurrent } from './permitted.ts';
 import { sendSnapshot } from './snapshot-stream.ts';
 import { StoreService } from './store-service.ts';
 import { downgrade, upgrade } from './upgrade-service.ts';
@@ -54,8 +54,8 @@ export function createServices(member: Member): Services {
   routeMaintenance(routes, member);
   routeAuth(routes, auth);
   routes.bidi(methods.watch.watch, call => watch.watch(call));
-  routes.unary(methods.health.check, ANYBODY, health.check.bind(health));
-  routes.stream(methods.health.watch, ANYBODY, health.watch.bind(health));
+  routes.early.unary(methods.health.check, ANYBODY, health.check.bind(health));
+  routes.early.stream(methods.health.watch, ANYBODY, health.watch.bind(health));
   return {
     handlers: routes.handlers,
     watch,
@@ -70,11 +70,19 @@ export function createServices(member: Member): Services {
 }
 
 class Routes {
-  readonly handlers: Record<string, MethodHandler> = {};
+  readonly handlers: Record<string, MethodHandler>;
   readonly #member: Member;
+  readonly #isEarly: boolean;
 
-  constructor(member: Member) {
+  constructor(member: Member, handlers: Record<string, MethodHandler> = {}, isEarly = false) {
     this.#member = member;
+    this.handlers = handlers;
+    this.#isEarly = isEarly;
+  }
+
+  /** Routes that answer before the member has caught up. Their handlers check `member.barrier` themselves. */
+  get early(): Routes {
+    return new Routes(this.#member, this.handlers, true);
   }
 
   unary({ path }: Method, need: Need | null, handle: Handle<UnaryCall>): void {
@@ -96,7 +104,9 @@ class Routes {
   }
 
   #admitted<C extends ServerCall>(need: Need | null, handle: Handle<C>): Handle<C> {
-    return inTurn(this.#member, need === ANYBODY ? handle : permitted(this.#member, need, handle));
+    const member = this.#member;
+    const checked = need === ANYBODY ? handle : permitted(member, need, handle);
+    return inTurn(member, this.#isEarly ? checked : afterCatchUp(member, checked));
   }
 }
 
@@ -134,7 +144,13 @@ function routeLines(routes: Routes, lock: LockService, election: ElectionService
 
 function routeMembers(routes: Routes, member: Member): void {
   const cluster = new ClusterService(member);
-  routes.unary(methods.cluster.memberList, needs.user, cluster.memberList.bind(cluster));
+  const list = permitted<UnaryCall>(member, needs.user, cluster.memberList.bind(cluster));
+  const listLater = afterCatchUp(member, list);
+  // Before the bootstrap the list repeats the flags, and `kontiki status` shows from it who is missing.
+  routes.early.unary(methods.cluster.memberList, ANYBODY, (call, message) => {
+    const isBootstrapping = member.membership.cluster === 0 && !member.driver.lacksState;
+    (isBootstrapping ? list : listLater)(call, message);
+  });
   for (const name of ['memberAdd', 'memberRemove', 'memberUpdate', 'memberPromote'] as const)
     routes.unary(
       methods.cluster[name],
@@ -147,9 +163,9 @@ function routeMaintenance(routes: Routes, member: Member): void {
   const service = new MaintenanceService(member);
   for (const name of ['moveLeader', 'defragment', 'hash', 'hashKv'] as const)
     routes.unary(methods.maintenance[name], needs.root, service[name].bind(service));
-  routes.unary(methods.maintenance.status, needs.user, service.status.bind(service));
+  routes.early.unary(methods.maintenance.status, needs.user, service.status.bind(service));
   routes.async(methods.maintenance.alarm, needs.alarm, alarm.bind(null, member));
-  routes.stream(methods.maintenance.snapshot, needs.root, sendSnapshot.bind(null, member));
+  routes.early.stream(methods.maintenance.snapshot, needs.root, sendSnapshot.bind(null, member));
   routes.unary(methods.maintenance.downgrade, needs.root, downgrade.bind(null, member));
   routes.unary(methods.upgrades.upgrade, needs.upgrade, upgrade.bind(null, member));
 }

@@ -20,17 +20,17 @@ const NO_STATE = 'kontiki: this member does not have the data of its cluster yet
 /** A member with a leader catches up first. Without one it gives what it has: a backup is needed most then. */
 export function sendSnapshot(member: Member, call: StreamCall): void {
   const begin = (): void => member.work.begin(call.connection, () => beginStream(member, call));
-  if (member.driver.leader === 0) begin();
-  else member.driver.read({ ready: begin, failed: begin });
+  if (member.driver.leader === 0) member.barrier.afterReplay({ ready: begin, failed: begin });
+  else member.barrier.read({ ready: begin, failed: begin });
 }
 
 function beginStream(member: Member, call: StreamCall): void {
-  const { kv, driver, membership } = member;
+  const { kv, barrier, membership } = member;
   if (call.ended) return;
   if (kv.isClosed) return refuse(call, etcdErrors.stopped);
   if (lostRights(member, call)) return;
   // The file of such a member would pass every check, and lack the data.
-  const lacksData = driver.lacksState || membership.isComing || kv.applied.index === 0;
+  const lacksData = !barrier.isOpen || membership.isComing;
   if (lacksData) return call.fail(Status.FAILED_PRECONDITION, NO_STATE);
   const store = kv.freeze();
   if ('text' in store) refuse(call, store);

@@ -24,6 +24,7 @@ function streamOf(options: WatchHubOptions = {}) {
   const member = {
     kv: machine,
     work,
+    barrier: { isOpen: true },
     callers: { admit: () => null },
     watches,
     replies,

@@ -9,6 +9,7 @@ import { API_WORDS } from '../../replica/members/texts.ts';
 import { Replica, type ReplicaParts } from '../../replica/replica.ts';
 import { peerList } from '../../replica/settings.ts';
 import { AddressWires } from '../environment/address-wires.ts';
+import type { LocalReads } from '../oracles/local-reads.ts';
 import type { OperatorHands, Surroundings } from '../workloads/workload.ts';
 import { Installations } from './installations.ts';
 import { CLUSTER_ID, driverOptionsOf, type Launch } from './launch.ts';
@@ -18,6 +19,11 @@ export class Replicas implements OperatorHands {
   #wires!: AddressWires;
   #installations!: Installations;
   readonly #replicas = new WeakMap<Incarnation, Replica>();
+  readonly #localReads: LocalReads;
+
+  constructor(localReads: LocalReads) {
+    this.#localReads = localReads;
+  }
 
   begin(surroundings: Surroundings): void {
     this.#wires = new AddressWires(surroundings.world, surroundings.network);
@@ -28,12 +34,26 @@ export class Replicas implements OperatorHands {
     const { member, incarnation, workload, events } = launch;
     const parts = await this.#open(launch);
     const machine = workload.createMachine(incarnation.process, member.id, member.cell);
-    const replica = new Replica(parts, machine, events);
+    const check = this.#localReads.started(member.id, parts.store.identity.birth!);
+    const checkBarrier = (): void => {
+      if (replica.barrier.isOpen) check(machine.applied.index);
+    };
+    const replica: Replica = new Replica(parts, machine, {
+      ...events,
+      leaderChanged: checkBarrier,
+      configApplied: checkBarrier,
+      applied: checkBarrier,
+      restored() {
+        events.restored();
+        checkBarrier();
+      },
+    });
     this.#replicas.set(incarnation, replica);
     incarnation.transport = parts.transport;
     incarnation.machine = machine;
     incarnation.driver = replica.driver;
     await replica.start();
+    checkBarrier();
   }
 
   async #open(launch: Launch): Promise<ReplicaParts> {

@@ -55,6 +55,8 @@ export const PROPERTIES = {
   'A-53': 'no code of the product throws what nobody expects',
   loss: 'who is told that it lost what it acknowledged stops for good, and nobody else does',
   history: 'two nodes never answer reads from different histories unless one of them has said so',
+  caughtUp:
+    'a member serves local reads only with all that was acknowledged before its data directory was created',
   echo: 'an answer confirms only rounds that the leader of its term has begun',
   config: 'the configuration in force is the newest one in the log',
   spec: 'every step is one that the specification allows (check/raft-model.ts)',

@@ -16,6 +16,7 @@ import type { ReplyCodec } from '../../replica/driver/driver-types.ts';
 import type { Machine } from '../../replica/driver/machine.ts';
 import type { Launch } from '../cluster/launch.ts';
 import { hasPlace, Replicas } from '../cluster/replicas.ts';
+import { LocalReads } from '../oracles/local-reads.ts';
 import { Prng } from '../time/prng.ts';
 import type { Process } from '../time/process.ts';
 import { HeardKvMachine } from './heard-kv-machine.ts';
@@ -57,7 +58,7 @@ interface Call {
 export class KvWorkload implements Workload {
   /** The whole results: a checker reads them. */
   readonly replies = jsonCodec as ReplyCodec;
-  readonly hands = new Replicas();
+  readonly hands: Replicas;
   readonly hasBirths = true;
   readonly hasPlace = hasPlace;
   readonly #parts: WorkloadParts;
@@ -79,6 +80,7 @@ export class KvWorkload implements Workload {
 
   constructor(parts: WorkloadParts) {
     this.#parts = parts;
+    this.hands = new Replicas(new LocalReads(parts.judge, parts.applied));
     this.#leases = new LeaseTruth(parts.judge, () => this.#now());
     this.#truth = new KvTruth(this.#leases, lease => this.#expires(lease));
     this.#watching = drawSettings(parts.seed);

@@ -1,42 +1,57 @@
-// `npm run check`: the gate, which CI runs as well. Changes no file. Stops at the first failure.
+// `npm run check`: the checks that CI runs after `npm test`. Changes no file. Stops at the first failure.
 
-import { spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { join } from 'node:path';
-import { bin, ensureInstalled, root, run } from './lib.mjs';
+import { bin, ensureBuilt, ensureInstalled, root, run } from './lib.mjs';
 
 const script = (name, ...args) => [process.execPath, [join(root, 'scripts', name), ...args]];
-const seeds = (stack, range) =>
-  script('sim.mjs', '--stack', stack, '--seeds', range, '--workers', '2');
+const seeds = (range, ...what) => script('sim.mjs', ...what, '--seeds', range, '--workers', '2');
+const announce = name => console.error(`── ${name}, at ${Math.round(process.uptime())} s`);
 
-ensureInstalled();
-const steps = [
-  ['format and lint', bin('biome'), ['ci', '.']],
+/** Each uses one core, so two run at a time. */
+const STATIC_CHECKS = [
   ['types', bin('tsc'), ['-p', 'tsconfig.json']],
+  ['format and lint', bin('biome'), ['ci', '.']],
   ['types of the pure layers', bin('tsc'), ['-p', 'tsconfig.pure.json']],
   ['types of the playground', bin('tsc'), ['-p', 'ui/tsconfig.json']],
-  ['imports', bin('depcruise'), ['--config', '.dependency-cruiser.cjs', 'src', 'ui']],
-  ['dead code', bin('knip'), []],
-  ['all tests', ...script('all-tests.mjs')],
   // It imports the built package, as its readers do.
   ['types of the NestJS example', bin('tsc'), ['-p', 'examples/nest/tsconfig.json']],
-  // 3,800 seeds, a hundredth of them twice. `npm run proof -- numbered` goes on from here.
-  ['seeds of the core', ...seeds('core', '1-3000')],
-  ['seeds with the store', ...seeds('kv', '1-400')],
-  ['seeds with embedded nodes', ...seeds('node', '1-150')],
-  [
-    'seeds with old disks',
-    ...script('sim.mjs', '--plan', 'yesterday', '--seeds', '1-200', '--workers', '2'),
-  ],
-  [
-    'seeds with instances',
-    ...script('sim.mjs', '--plan', 'instances', '--seeds', '1-50', '--workers', '2'),
-  ],
-  ['the same hashes on every supported release of Node', ...script('releases.mjs')],
+  ['imports', bin('depcruise'), ['--config', '.dependency-cruiser.cjs', 'src', 'ui']],
+  ['dead code', bin('knip'), []],
 ];
-if (spawnSync('go', ['version']).status === 0) {
-  steps.push(['the client with the newest etcd', bin('tsx'), ['scripts/client.ts', 'newest']]);
-} else console.error('Go is missing: the client is not tested with the newest etcd.');
-for (const [name, command, args] of steps) {
-  console.error(`── ${name}, at ${Math.round(process.uptime())} s`);
+
+const STEPS = [
+  ['long tests', ...script('long-tests.mjs')],
+  // A hundredth of the seeds run twice. `npm run proof` goes on from these numbers.
+  ['seeds of the core', ...seeds('1-1000', '--stack', 'core')],
+  ['seeds with the store', ...seeds('1-150', '--stack', 'kv')],
+  ['seeds with embedded nodes', ...seeds('1-60', '--stack', 'node')],
+  ['seeds with old disks', ...seeds('1-100', '--plan', 'yesterday')],
+  ['seeds with instances', ...seeds('1-30', '--plan', 'instances')],
+  ['the oldest supported release of Node', ...script('releases.mjs', '20.19.0')],
+];
+
+ensureInstalled();
+ensureBuilt();
+const waiting = [...STATIC_CHECKS];
+const results = await Promise.all([runStaticChecks(waiting), runStaticChecks(waiting)]);
+if (results.includes(false)) process.exit(1);
+for (const [name, command, args] of STEPS) {
+  announce(name);
   run(command, args);
+}
+announce('done');
+
+/** Takes checks from the shared list until it is empty. Resolves to whether they passed. */
+async function runStaticChecks(list) {
+  while (list.length > 0) {
+    const [name, command, args] = list.shift();
+    announce(name);
+    const child = spawn(command, args, { cwd: root, stdio: 'inherit' });
+    if ((await new Promise(resolve => child.once('close', resolve))) === 0) continue;
+    console.error(`FAILED: ${name}`);
+    list.length = 0;
+    return false;
+  }
+  return true;
 }

@@ -26,8 +26,9 @@ const storms = (size, range) => [
 const PARTS = {
   mutants: [tsx('mutants.ts')],
   numbered: [
-    node('sim.mjs', '--stack', 'core', '--seeds', '3001-6600', '--workers', '2'),
-    node('sim.mjs', '--stack', 'node', '--seeds', '151-300', '--workers', '2'),
+    node('sim.mjs', '--stack', 'core', '--seeds', '1001-6600', '--workers', '2'),
+    node('sim.mjs', '--stack', 'kv', '--seeds', '151-400', '--workers', '2'),
+    node('sim.mjs', '--stack', 'node', '--seeds', '61-300', '--workers', '2'),
   ],
   seeds: ['core', 'kv', 'node'].map(seeds),
   yesterday: [node('sim.mjs', '--plan', 'yesterday', '--seeds', '1-5000', '--workers', '2')],
@@ -43,6 +44,7 @@ const PARTS = {
     storms(5, '1001-2000'),
     [...vitest('test/scenarios/membership-storm.long.test.ts'), { MEMBERSHIP_SEEDS: '500' }],
   ],
+  combinations: [[...vitest('test/combination'), { KONTIKI_COMBINATIONS: 'all' }]],
   chaos: Array.from({ length: LENGTH.chaosRounds }, () =>
     vitest('test/chaos', '--maxWorkers', '1'),
   ),

@@ -9,4 +9,5 @@ if (missing.length > 0) {
   console.error(`Nothing was published. Add to package.json first: ${missing.join(', ')}.`);
   process.exit(1);
 }
+run('npm', ['test']);
 run('npm', ['run', 'check']);

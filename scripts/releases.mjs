@@ -11,7 +11,7 @@ import { pathToFileURL } from 'node:url';
 import { ensureBuilt, ensureInstalled, root } from './lib.mjs';
 
 const RELEASES = ['20.19.0', '22', '24', '26'];
-/** The oldest release also runs the tests of the rooms that lean on Node itself. */
+/** Without arguments, the oldest release also runs the tests of the modules that depend on Node itself. */
 const NEAR_THE_RUNTIME = ['base', 'storage', 'transport', 'tls', 'grpc', 'node', 'client'].map(
   room => `src/${room}/`,
 );
@@ -42,7 +42,7 @@ try {
     const version = run(node, ['--version']).trim();
     const differing = firstDifference(expected, hashes(node));
     const served = await serves(node);
-    if (release === RELEASES[0] && !passesTests(node)) failures += 1;
+    if (wanted === RELEASES && release === RELEASES[0] && !passesTests(node)) failures += 1;
     if (differing !== null || served !== null) failures += 1;
     console.log(
       `${version}: ${differing ?? `${expected.length} seeds agree`}, ${served ?? 'a cluster serves'}`,

@@ -1,5 +1,5 @@
-// Every test there is, for `npm run check`; those that need the machine for themselves come last. Fails as well when a
-// test lies where Vitest does not look for it: one that never runs says nothing.
+// The tests that `npm test` leaves out, for `npm run check`; those that need the machine for themselves come last.
+// Also fails when a test file is in no project of Vitest, and would never run.
 
 import { execFileSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
@@ -16,7 +16,7 @@ if (forgotten.length > 0) {
   process.exit(1);
 }
 ensureBuilt();
-run(bin('vitest'), ['run', '--project', '!alone']);
+run(bin('vitest'), ['run', '--project', 'long']);
 run(bin('vitest'), ['run', '--project', 'alone', '--maxWorkers', '1']);
 
 function testFiles() {

@@ -158,7 +158,7 @@ export class GrpcChannel implements ClientHost {
       drained: () => connection.drained(),
       lost: error => {
         keepAlive.stop();
-        connection.close(this.#describeLoss(error));
+        connection.close(this.#describeLoss(error, 'encrypted' in socket));
       },
     };
     attachSocket(socket, events);
@@ -169,14 +169,20 @@ export class GrpcChannel implements ClientHost {
     });
   }
 
-  #describeLoss(error: Error | null): string {
+  #describeLoss(error: Error | null, isSecure: boolean): string {
     // OpenSSL's errors have their words in `reason`, and file names and numbers in the message.
     const { code = '', reason } = (error ?? {}) as { code?: string; reason?: string };
     const what = LOSS_WORDS[code] ?? reason ?? error?.message ?? 'connection closed by the server';
     if (this.#isReady) return 'lost the connection to ' + this.address + ': ' + what;
-    return 'cannot connect to ' + this.address + ': ' + what;
+    // Node's TLS server refuses a client certificate by closing the connection, without an alert.
+    const mayBeRefused = error === null && isSecure;
+    const hint = mayBeRefused ? "; if it refuses this client's certificate, its log says why" : '';
+    return 'cannot connect to ' + this.address + ': ' + what + hint;
   }
 }
+
+const UNTRUSTED_SERVER =
+  "the server's certificate is not from a trusted CA, or an intermediate CA of its chain is missing";
 
 const LOSS_WORDS: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'connection refused',
@@ -187,6 +193,9 @@ const LOSS_WORDS: Readonly<Record<string, string>> = {
   ETIMEDOUT: 'connection timed out',
   EPIPE: 'connection closed by the server',
   ERR_TLS_CERT_ALTNAME_INVALID: "the server's certificate does not name this host",
+  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: UNTRUSTED_SERVER,
+  UNABLE_TO_VERIFY_LEAF_SIGNATURE: UNTRUSTED_SERVER,
+  ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED: 'the server requires a client certificate',
   ERR_SSL_WRONG_VERSION_NUMBER: 'the server does not speak TLS here',
   ERR_SSL_PACKET_LENGTH_TOO_LONG: 'the server does not speak TLS here',
 };

@@ -95,7 +95,7 @@ describe.skipIf(!hasOpenssl())('clients over TLS', () => {
     const { plain, secure } = await serve(served);
     await clientOf(secure, { ca }).put('k', 'v');
     expect((await clientOf(plain).get('k'))?.value).toEqual(new Uint8Array([118]));
-    await expect(clientOf(secure).get('k')).rejects.toThrow(/certificate/);
+    await expect(clientOf(secure).get('k')).rejects.toThrow('not from a trusted CA');
     const elsewhere = clientOf(secure, { ca, serverName: 'elsewhere' }).get('k');
     await expect(elsewhere).rejects.toThrow("the server's certificate does not name this host");
     await expect(clientOf(plain.replace('http:', 'https:'), { ca }).get('k')).rejects.toThrow();

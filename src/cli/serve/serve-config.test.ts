@@ -137,7 +137,8 @@ describe('TLS', () => {
       '--listen-peer-urls=https://127.0.0.1:2',
     ];
     const args = [...client, ...peer, ...urls, '--client-cert-allowed-hostname=a,b'];
-    const { config } = settings([...args, '--peer-cert-allowed-cn=c,d']);
+    const { config } = settings([...args, '--peer-cert-allowed-cn=c,d', '--peer-crl-file=l']);
+    expect(config.memberProof.tls?.crlFile).toBe('l');
     expect(config.clientTls?.files?.allowedHostnames).toEqual(['a', 'b']);
     expect(config.memberProof.tls?.allowedCommonNames).toEqual(['c', 'd']);
     const byHost = [...args, '--peer-cert-allowed-hostname=e'];

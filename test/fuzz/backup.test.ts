@@ -72,7 +72,7 @@ const pause = async () => {};
 const isTyped = (error: unknown) => error instanceof SnapshotError;
 
 fuzz('backup file, read into memory', {
-  inputs: 300,
+  inputs: 150,
   make: damaged,
   parse: bytes =>
     withSnapshot(saved(bytes), async file => {

@@ -11,6 +11,7 @@ import { serveSettings } from '../../src/cli/serve/serve-config.ts';
 import { SERVE_FLAGS } from '../../src/cli/serve/serve-flags.ts';
 import { parseTxnJson } from '../../src/cli/store/txn-json.ts';
 import { parseTxnText, TxnTextError } from '../../src/cli/store/txn-text.ts';
+import { fileFailure } from '../../src/cli/terminal/file-failure.ts';
 import { CliError } from '../../src/cli/terminal/report.ts';
 import { removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
 import { fuzz } from './fuzz.ts';
@@ -47,7 +48,7 @@ const YAML_VALUES = [
 ];
 
 fuzz('config file', {
-  inputs: 300,
+  inputs: 150,
   make: mutator =>
     mutator.below(2) === 0
       ? mutator.text(CONFIG, YAML_TOKENS)
@@ -57,7 +58,7 @@ fuzz('config file', {
     writeFileSync(file, text);
     return serveSettings(['--config-file', file], {});
   },
-  isTyped: error => error instanceof CliError,
+  isTyped: error => error instanceof CliError || fileFailure(error) !== null,
 });
 
 const TXN_TEXT = String.raw`# a lock

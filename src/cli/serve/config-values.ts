@@ -26,6 +26,7 @@ export function flagText(flag: string, value: unknown, source: string): string {
   if (items.some(item => isMapping(item) || Array.isArray(item)))
     throw usageError(`${source} must be a value or a list of values.`);
   const text = items.join().trim();
+  if (text.includes('\0')) throw usageError(`${source} contains a NUL character.`);
   if (SERVE_FLAGS.booleans.has(flag))
     return text.replace(/^(y|yes|on)$/i, 'true').replace(/^(n|no|off)$/i, 'false');
   const name = OLD_NAMES[flag] ?? flag;

@@ -1,19 +1,24 @@
 // Reads the YAML documents of --config-file, with limits on their size and depth.
 
-import { Lexer, parseAllDocuments } from 'yaml';
+import { Lexer, parseAllDocuments, type YAMLError } from 'yaml';
 import { usageError } from '../terminal/report.ts';
+import { printable } from '../terminal/table.ts';
 import { decodeText, readSmallFile } from '../terminal/text-input.ts';
 import type { GivenValue } from './go-flags.ts';
 
 const FILE_BYTES_MAX = 1024 * 1024;
 /** Of brackets and braces. The parser needs far more memory for a level than for a setting. */
 const DEPTH_MAX = 64;
+/** The parser's time grows faster than their number. A file with every setting has about 2,000. */
+const TOKENS_MAX = 20_000;
 /** Every value stays a string: a member named 01 is not the number 1. */
 const YAML_OPTIONS = {
   schema: 'failsafe',
   merge: true,
   uniqueKeys: false,
   logLevel: 'error',
+  // The excerpt for each of many errors on one long line would take quadratic time.
+  prettyErrors: false,
 } as const;
 
 /** Returns the documents that have content. Throws a CliError. */
@@ -33,20 +38,28 @@ export function isMapping(value: unknown): value is object {
 }
 
 function parseDocuments(text: string): object[] {
-  checkDepth(text);
+  checkComplexity(text);
   const documents = parseAllDocuments(text, YAML_OPTIONS);
-  if ('empty' in documents && documents.errors.length > 0) throw documents.errors[0];
+  if ('empty' in documents && documents.errors.length > 0)
+    throw located(documents.errors[0]!, text);
   return documents.flatMap(document => {
-    if (document.errors.length > 0) throw document.errors[0];
+    if (document.errors.length > 0) throw located(document.errors[0]!, text);
     const content: unknown = document.toJS() || {};
     if (!isMapping(content)) throw new Error('it has no lines of the form `name: value`');
     return Object.keys(content).length > 0 ? [content] : [];
   });
 }
 
-function checkDepth(text: string): void {
-  let depth = 0;
+function located({ message, pos: [offset] }: YAMLError, text: string): Error {
+  const lines = text.slice(0, offset).split('\n');
+  const what = printable(message.slice(0, 200));
+  return new Error(`${what} at line ${lines.length}, column ${lines.at(-1)!.length + 1}`);
+}
+
+function checkComplexity(text: string): void {
+  let [depth, tokens] = [0, 0];
   for (const token of new Lexer().lex(text)) {
+    if (++tokens > TOKENS_MAX) throw new Error(`it has more than ${TOKENS_MAX} YAML tokens`);
     if (token === '[' || token === '{') depth += 1;
     else if (token === ']' || token === '}') depth = Math.max(0, depth - 1);
     if (depth > DEPTH_MAX) throw new Error(`it is nested more than ${DEPTH_MAX} deep`);

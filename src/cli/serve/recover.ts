@@ -79,7 +79,7 @@ Nothing was changed. Members were told that another cluster has followed this on
          the command with --accept-data-loss on the member whose last entry is the newest
 `;
 
-function describeLoss({ last, commitIndex, others, nameOf }: NamedLoss): string {
+export function describeLoss({ last, commitIndex, others, nameOf }: NamedLoss): string {
   const lines = others.map(other => escapeControls(`  ${nameOf(other.id)}: ${stateOf(other)}`));
   return [
     `The last entry here is ${last.index}, of term ${last.term}.`,

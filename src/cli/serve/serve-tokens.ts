@@ -3,6 +3,7 @@
 import { createPrivateKey, createPublicKey, createSecretKey, type KeyObject } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { CONFIG_DEFAULTS, type JwtKeys, type TokenConfig } from '../../etcd/member/config.ts';
+import { normalizePem } from '../../tls/pem.ts';
 import { usageError } from '../terminal/report.ts';
 import { durationOf, type GivenValue, integerOf, listOf } from './go-flags.ts';
 import type { Given } from './serve-flags.ts';
@@ -41,10 +42,14 @@ function keysOf(options: ReadonlyMap<string, string>): JwtKeys {
   const algorithm = options.get('sign-method') ?? '';
   if (!METHOD.test(algorithm))
     throw new Error('sign-method must be one like RS256, PS256, ES256, HS256 or EdDSA');
+  // A shared secret is used byte for byte, as in etcd.
+  const isSecret = algorithm.startsWith('HS');
+  const read = (path: string) =>
+    isSecret ? readFileSync(path) : Buffer.from(normalizePem(readFileSync(path)));
   const [priv, pub] = ['priv-key', 'pub-key'].map(name =>
-    options.get(name) ? readFileSync(options.get(name)!) : null,
+    options.get(name) ? read(options.get(name)!) : null,
   );
-  if (!algorithm.startsWith('HS'))
+  if (!isSecret)
     return pairOf(algorithm, priv ? createPrivateKey(priv) : null, pub ?? priv ?? null);
   if (!priv?.length) throw new Error(`${algorithm} needs its secret in priv-key`);
   return { algorithm, signingKey: createSecretKey(priv), verifyingKey: createSecretKey(priv) };

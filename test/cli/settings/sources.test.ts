@@ -1,5 +1,6 @@
 // Settings in the spellings that files, variables and older manifests have.
 
+import { generateKeyPairSync } from 'node:crypto';
 import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
@@ -184,9 +185,24 @@ test.each([
     '---',
   ],
   ['more than 1 MiB', `# ${'x'.repeat(2 ** 20)}`, 'larger than 1 MiB'],
+  ['very many tokens', `name:${' &a'.repeat(50_000)}`, 'more than 20000 YAML tokens'],
+  ['an escaped NUL', 'data-dir: "a\\0"', 'contains a NUL character'],
   ['deep nesting', `name: ${'['.repeat(100_000)}`, 'nested more than 64 deep'],
   ['UTF-16 without a byte-order mark', Buffer.from('name: a', 'utf16le'), 'Save it as UTF-8'],
   ['a mapping that hides toString', 'name: {toString: x}', 'must be a value'],
 ])('a file with %s is refused', (_, content, words) => {
   expect(() => fromFile(content)).toThrow(words);
 });
+
+test.each(['utf8', 'utf16le'] as const)(
+  'a JWT key in %s with a byte-order mark is read',
+  encoding => {
+    const pem = generateKeyPairSync('ed25519').privateKey.export({ type: 'pkcs8', format: 'pem' });
+    writeFileSync(file, `\ufeff${pem}`.replaceAll('\n', '\r\n'), encoding);
+    const { config, warnings } = serveSettings(
+      [`--auth-token=jwt,sign-method=EdDSA,priv-key=${file}`],
+      {},
+    );
+    expect([config.tokens.jwt?.algorithm, warnings]).toEqual(['EdDSA', []]);
+  },
+);

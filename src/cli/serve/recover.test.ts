@@ -1,0 +1,20 @@
+import { expect, test } from 'vitest';
+import { describeLoss } from './recover.ts';
+
+test("a member's name and address can't add lines to the report", () => {
+  const other = {
+    id: 2,
+    hasData: false,
+    standsAside: false,
+    problem: 'late',
+    runsAt: 'b\x1b[2J:1',
+  };
+  const report = describeLoss({
+    last: { term: 1, index: 5 },
+    commitIndex: 5,
+    isFollowed: false,
+    others: [other],
+    nameOf: () => 'b\n  c: has no data',
+  });
+  expect(report).toContain(String.raw`  b\n  c: has no data: somebody listens at b\u001b[2J:1,`);
+});

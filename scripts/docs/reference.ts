@@ -8,6 +8,7 @@ import { SESSIONS_MAX } from '../../src/kv/kept-answers.ts';
 import { DEFAULTS } from '../../src/raft/config.ts';
 import { LIMITS } from '../../src/replica/driver/driver-types.ts';
 import { alternativesOf, membersOf, type Row } from './comments.ts';
+import { bytes, count, libraryLimits, serverAndToolLimits } from './fixed-limits.ts';
 
 const MARKER = '<!-- From here on `npm run docs` writes this page from the sources. -->';
 
@@ -59,7 +60,12 @@ function limits(): string[][] {
   return [
     ['a command', bytes(DEFAULTS.entryBytesMax), '`TOO_LARGE`'],
     ['proposals, or reads, that wait in one node', count(LIMITS.pendingMax), '`OVERLOADED`'],
-    ['bytes of those proposals', bytes(LIMITS.pendingBytesMax), '`OVERLOADED`'],
+    [
+      'bytes of those proposals, including commands that queue in sessions',
+      bytes(LIMITS.pendingBytesMax),
+      '`OVERLOADED`',
+    ],
+    ...libraryLimits(),
     ['sessions of an embedded cluster', count(LIMITS.sessionsMax), evicted],
     [
       'log since the last snapshot, unless that was larger',
@@ -75,6 +81,7 @@ function limits(): string[][] {
       'the write is applied, and its caller gets an error',
     ],
     ['server: sessions of clients', count(SESSIONS_MAX), evicted],
+    ...serverAndToolLimits(),
   ];
 }
 
@@ -87,12 +94,4 @@ function table(head: readonly string[], rows: readonly (readonly string[])[]): s
   const line = (cells: readonly string[]): string =>
     `| ${cells.map(cell => cell.replaceAll('|', '\\|')).join(' | ')} |`;
   return [head, head.map(() => '---'), ...rows].map(line).join('\n');
-}
-
-function bytes(size: number): string {
-  return size < 1024 ** 2 ? `${size / 1024} KiB` : `${size / 1024 ** 2} MiB`;
-}
-
-function count(value: number): string {
-  return value.toLocaleString('en-US');
 }

@@ -12,6 +12,7 @@ test("a member's name and address can't add lines to the report", () => {
   const report = describeLoss({
     last: { term: 1, index: 5 },
     commitIndex: 5,
+    voters: [1, 2],
     isFollowed: false,
     others: [other],
     nameOf: () => 'b\n  c: has no data',

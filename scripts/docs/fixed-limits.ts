@@ -1,0 +1,83 @@
+// The rows of the limits table whose values are private constants of a module. `{NAME}` in a row stands for the
+// constant as a count, `{NAME bytes}` as a size; both are read from the source, so the table can't fall behind.
+
+import { readFileSync } from 'node:fs';
+
+/** The file below src/, then the cells: what, limit, beyond it. */
+type Row = readonly [file: string, what: string, limit: string, beyond: string];
+
+const INVALID = '`INVALID_OPTION`';
+const NO_START = 'the server does not start';
+const TOO_MANY = '"too many requests"';
+const USAGE = 'a usage error';
+
+// biome-ignore format: one row a line
+const LIBRARY: readonly Row[] = [
+  ['node/calls/session-client', 'commands that queue in one session', '{WAITING_MAX}', '`OVERLOADED`'],
+  ['node/instances/guests/letters', 'bytes of the calls that wait in a guest', '{LETTER_BYTES_MAX bytes}', '`OVERLOADED`'],
+  ['node/instances/guests/letters', 'a result that is sent to a guest', '{LETTER_BYTES_MAX bytes}', '`RESULT_LOST`'],
+  ['base/json-codec', 'nesting of a command, result or state in the default codec', '{DEPTH_MAX} levels', "it can't be encoded; for a command, `INVALID_COMMAND`"],
+  ['node/node', 'unread changes of a stream (`bufferMax`)', '{CHANGES_BUFFER_MAX}', '`READER_TOO_SLOW`'],
+  ['duties/locks/lock', 'the name of a lock or an election', '{NAME_LENGTH_MAX} characters', INVALID],
+  ['duties/schedules/definition', 'the name of a schedule', '{NAME_LENGTH_MAX} characters', INVALID],
+  ['node/instances/options', 'the options `cluster` and `zone`', '{NAME_LENGTH_MAX} characters', INVALID],
+  ['duties/schedules/schedule-table', "missed runs that a schedule keeps with `missed: 'run-all'`", '{WAITING_MAX}', 'the oldest are dropped'],
+  ['duties/schedules/failure', 'the recorded error of a scheduled run', '{TEXT_LENGTH_MAX} characters', 'cut off'],
+  ['node/machine/notes', '`tracestate` of a command', '{TRACESTATE_LENGTH_MAX} characters', 'left out'],
+  ['node/dev-cluster', 'nodes of `devCluster()`', '{NODES_MAX}', INVALID],
+];
+
+// biome-ignore format: one row a line
+const SERVER_AND_TOOLS: readonly Row[] = [
+  ['kv/check', 'server: operations of a transaction, with all nested ones', '{OPS_IN_ALL_MAX}, or `--max-txn-ops` if that is more', 'refused'],
+  ['api/proto-reader', 'server: nesting of a protobuf message', '{DEPTH_MAX} levels', 'refused'],
+  ['grpc/options', 'server: headers of a gRPC call', '{headerListBytesMax bytes}', 'HTTP 431'],
+  ['etcd/listen', "server: headers of an HTTP/1.1 request (Node's `--max-http-header-size`)", '16 KiB', 'HTTP 431'],
+  ['etcd/listen', 'server: pipelined HTTP/1.1 requests without an answer', '{HTTP_PIPELINED_MAX}', 'the connection is closed'],
+  ['etcd/gateway/json-objects', 'server: a request to the JSON gateway', 'the largest gRPC message in base64, {VALUES_MAX} values, {DEPTH_MAX} levels', 'refused'],
+  ['etcd/services/answer-steps', 'server: the answer to a read', '{READ_BYTES_MAX bytes}, or an eighth of the heap if that is less', '`RESOURCE_EXHAUSTED`'],
+  ['etcd/services/watch-stream', 'server: watches', 'as many as fit in a quarter of the heap', 'a new watch is canceled'],
+  ['etcd/member/config', 'server: data in the store (`--quota-backend-bytes`)', '2 GiB', 'the alarm `NOSPACE`'],
+  ['kv/lease-table', 'server: the TTL of a lease', '{TTL_MAX} s', 'refused'],
+  ['etcd/access/stamp', 'server: the name of a user or a role', '{NAME_BYTES_MAX} bytes', 'refused'],
+  ['etcd/access/passwords', 'server: a password', '{PASSWORD_BYTES_MAX} bytes', 'refused'],
+  ['etcd/access/passwords', 'server: passwords that wait to be hashed or checked', '{WAITING_MAX}', TOO_MANY],
+  ['etcd/access/tokens', 'server: an authentication token', '{TOKEN_CHARS_MAX} characters', 'it is invalid'],
+  ['etcd/access/alarm-table', 'server: active alarms', '{ALARMS_MAX}', TOO_MANY],
+  ['etcd/unix-socket', 'server: the path of a Unix socket', '107 bytes on Linux, 103 elsewhere', NO_START],
+  ['cli/serve/config-yaml', 'server: `--config-file`', '{FILE_BYTES_MAX bytes}, {TOKENS_MAX} YAML tokens, {DEPTH_MAX} levels of brackets', NO_START],
+  ['etcd/member/config', 'server: the value of `--max-request-bytes`', 'less than {REQUEST_BYTES_MAX bytes}', NO_START],
+  ['etcd/member/config', 'server: the value of `--election-timeout`', '{ELECTION_TIMEOUT_MAX_MS} ms', NO_START],
+  ['grpc/channel', 'client: calls that wait for a connection (`channel.pendingCallsMax`)', '{PENDING_CALLS_MAX}', 'refused'],
+  ['cli/terminal/stdin', 'command line: standard input', '{INPUT_BYTES_MAX bytes}', USAGE],
+  ['cli/terminal/session', 'command line: `--endpoints`', '{ENDPOINTS_MAX}', USAGE],
+  ['cli/terminal/values', 'command line: a duration', '{DURATION_MAX_HOURS} hours; 10 years for `--auto-compaction-retention`', USAGE],
+  ['etcd/backup/bolt-reader', 'backup file: a page, and the depth of its tree', '{LONG_PAGE_BYTES_MAX bytes}, {DEPTH_MAX} levels', 'refused as damaged'],
+  ['check/readers/edn', 'checkers: nesting of EDN', '{DEPTH_MAX} levels', 'an `EdnError`'],
+];
+
+export const libraryLimits = () => LIBRARY.map(cellsOf);
+export const serverAndToolLimits = () => SERVER_AND_TOOLS.map(cellsOf);
+
+export function bytes(size: number): string {
+  return size < 1024 ** 2 ? `${size / 1024} KiB` : `${size / 1024 ** 2} MiB`;
+}
+
+export function count(value: number): string {
+  return value.toLocaleString('en-US');
+}
+
+function cellsOf([file, what, limit, beyond]: Row): string[] {
+  const filled = limit.replace(/\{(\w+)( bytes)?\}/g, (_, name: string, isSize?: string) =>
+    (isSize ? bytes : count)(constantIn(`src/${file}.ts`, name)),
+  );
+  return [what, filled, beyond];
+}
+
+/** The product of numbers that the definition begins with. */
+function constantIn(path: string, name: string): number {
+  const definition = new RegExp(`\\b${name}(?: =|:) (?:Math\\.min\\()?([\\d_]+(?: \\* [\\d_]+)*)`);
+  const product = definition.exec(readFileSync(path, 'utf8'))?.[1];
+  if (product === undefined) throw new Error(`${path} has no numeric constant ${name}`);
+  return product.split(' * ').reduce((all, factor) => all * Number(factor.replaceAll('_', '')), 1);
+}

@@ -24,6 +24,8 @@ const LIBRARY: readonly Row[] = [
   ['duties/schedules/schedule-table', "missed runs that a schedule keeps with `missed: 'run-all'`", '{WAITING_MAX}', 'the oldest are dropped'],
   ['duties/schedules/failure', 'the recorded error of a scheduled run', '{TEXT_LENGTH_MAX} characters', 'cut off'],
   ['node/machine/notes', '`tracestate` of a command', '{TRACESTATE_LENGTH_MAX} characters', 'left out'],
+  ['wire/introduction', "a member's address", '512 bytes; in the server, a host name of 255', '`INVALID_OPTION`; the server refuses the URL'],
+  ['wire/introduction', 'members, with those that are being added', '4,096, and 240 KiB for their addresses', INVALID],
   ['node/dev-cluster', 'nodes of `devCluster()`', '{NODES_MAX}', INVALID],
 ];
 

@@ -11,11 +11,11 @@ const table = {
   transport: ['raft', 'wire', 'tls'],
   kv: ['base', 'api'],
   members: ['base', 'raft', 'wire'],
-  duties: ['base', 'raft'],
+  coordination: ['base', 'raft'],
   replica: ['base', 'raft', 'members', 'wire', 'storage', 'transport', 'tls'],
-  node: ['base', 'replica', 'duties', 'raft', 'members', 'wire', 'storage', 'transport'],
+  node: ['base', 'replica', 'coordination', 'raft', 'members', 'wire', 'storage', 'transport'],
   etcd: ['base', 'replica', 'members', 'kv', 'grpc', 'api', 'raft', 'tls'],
-  client: ['base', 'duties', 'grpc', 'api', 'tls'],
+  client: ['base', 'coordination', 'grpc', 'api', 'tls'],
   sim: [
     'base',
     'raft',
@@ -24,7 +24,7 @@ const table = {
     'storage',
     'transport',
     'replica',
-    'duties',
+    'coordination',
     'kv',
     'node',
     'check',
@@ -95,7 +95,7 @@ module.exports = {
     {
       name: 'takes-only-types-from-raft',
       severity: 'error',
-      from: { path: '^src/(etcd|duties)/', pathNot: '\\.test\\.ts$' },
+      from: { path: '^src/(etcd|coordination)/', pathNot: '\\.test\\.ts$' },
       to: { path: '^src/raft/', dependencyTypesNot: ['type-only'] },
     },
     {

@@ -2,7 +2,7 @@
 // clients in a closed loop over a few connections. Requests are encoded by hand into one buffer a
 // client, so that the generator takes less of the machine than what it measures.
 
-import { GrpcChannel } from '../src/grpc/channel.ts';
+import { GrpcChannel } from '../src/grpc/client/channel.ts';
 import type { CallError } from '../src/grpc/status.ts';
 
 export type LoadKind = 'put' | 'read' | 'serializable';

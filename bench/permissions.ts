@@ -6,7 +6,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { fromJson } from '../src/etcd/gateway/from-json.ts';
 import { ROUTES } from '../src/etcd/gateway/routes.ts';
-import { GrpcChannel } from '../src/grpc/channel.ts';
+import { GrpcChannel } from '../src/grpc/client/channel.ts';
 import { addUser, b64, type Door, must, signedIn } from '../test/support/json-calls.ts';
 import { ProcessCluster } from '../test/support/processes.ts';
 

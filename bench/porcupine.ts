@@ -16,6 +16,7 @@ import {
   seededRandom,
 } from '../src/check/generate.ts';
 import type { Operation, Verdict } from '../src/check/history.ts';
+import { checkLinearizable } from '../src/check/linearizability/wgl.ts';
 import {
   type AppendInput,
   type AppendOutput,
@@ -26,7 +27,6 @@ import {
   registerModel,
 } from '../src/check/models.ts';
 import { readJepsenAppend, readJepsenRegister } from '../src/check/readers/jepsen.ts';
-import { checkLinearizable } from '../src/check/wgl.ts';
 
 const MODULE = 'github.com/anishathalye/porcupine';
 const VERSION = 'v1.3.1';

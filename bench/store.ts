@@ -14,10 +14,10 @@ import { monitorEventLoopDelay, performance } from 'node:perf_hooks';
 import { parseArgs } from 'node:util';
 import { emptyPutRequest, emptyRangeRequest, encodePutRequest } from '../src/api/kv-codec.ts';
 import { toBytes } from '../src/api/proto-writer.ts';
-import { CommandTag, encodeCommand } from '../src/kv/command.ts';
+import { MemoryBackend } from '../src/kv/backend/memory.ts';
+import { CommandTag, encodeCommand } from '../src/kv/commands/command.ts';
 import { KvMachine } from '../src/kv/kv-machine.ts';
 import { LmdbBackend } from '../src/kv/lmdb/backend.ts';
-import { MemoryBackend } from '../src/kv/memory-backend.ts';
 
 const BATCH = 100;
 const noNames = new Map<string, Uint8Array | null>();

@@ -17,7 +17,7 @@ import { toBytes } from '../src/api/proto-writer.ts';
 import { encodeTxnRequest } from '../src/api/txn-codec.ts';
 import { EtcdClient } from '../src/client/client.ts';
 import { op, prefixRange, type RangeOptions, rangeRequest } from '../src/client/operations.ts';
-import { GrpcChannel } from '../src/grpc/channel.ts';
+import { GrpcChannel } from '../src/grpc/client/channel.ts';
 import type { MemberProcess } from '../test/support/process-member.ts';
 import { removeDirectory, temporaryDirectory } from '../test/support/process-ports.ts';
 import { until } from '../test/support/process-wait.ts';

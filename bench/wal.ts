@@ -6,8 +6,8 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Entry } from '../src/raft/types.ts';
-import { NodeDisk } from '../src/storage/node-disk.ts';
 import { openLogStore } from '../src/storage/open.ts';
+import { NodeDisk } from '../src/storage/system/disk.ts';
 import { crc32c } from '../src/wire/crc32c.ts';
 
 const SECONDS = Number(process.argv[2] ?? 3);

@@ -12,7 +12,7 @@ import { decodeWatchResponse, emptyWatchCreateRequest } from '../src/api/watch-c
 import { encodeWatchRequest } from '../src/api/watch-request-codec.ts';
 import { EtcdClient } from '../src/client/client.ts';
 import { prefixRange } from '../src/client/operations.ts';
-import { GrpcChannel } from '../src/grpc/channel.ts';
+import { GrpcChannel } from '../src/grpc/client/channel.ts';
 import { removeDirectory, temporaryDirectory } from '../test/support/process-ports.ts';
 import { pause, until } from '../test/support/process-wait.ts';
 import { ProcessCluster } from '../test/support/processes.ts';

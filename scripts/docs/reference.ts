@@ -1,10 +1,10 @@
 // The pages of the manual whose tables come from the sources.
 
 import { readFileSync } from 'node:fs';
-import { CONFIG_DEFAULTS as SERVER } from '../../src/etcd/member/config.ts';
-import { ANSWER_BYTES_MAX } from '../../src/kv/answer-room.ts';
-import { REWRITTEN_BYTES_MAX } from '../../src/kv/append.ts';
-import { SESSIONS_MAX } from '../../src/kv/kept-answers.ts';
+import { CONFIG_DEFAULTS as SERVER } from '../../src/etcd/config/config.ts';
+import { REWRITTEN_BYTES_MAX } from '../../src/kv/commands/append.ts';
+import { SESSIONS_MAX } from '../../src/kv/commands/session-responses.ts';
+import { ANSWER_BYTES_MAX } from '../../src/kv/mvcc/response-budget.ts';
 import { DEFAULTS } from '../../src/raft/config.ts';
 import { LIMITS } from '../../src/replica/driver/driver-types.ts';
 import { alternativesOf, membersOf, type Row } from './comments.ts';
@@ -25,9 +25,9 @@ const OPTIONS: Readonly<Record<string, readonly string[]>> = {
   'propose(), read() and calls of maps': ['base/call CallOptions'],
   'propose()': ['node/node ProposeOptions'],
   'session()': ['node/calls/session-client SessionOptions'],
-  'lock()': ['duties/locks/lock LockOptions'],
-  'elect()': ['duties/locks/election ElectOptions'],
-  'schedule()': ['duties/schedules/definition ScheduleOptions'],
+  'lock()': ['coordination/locks/lock LockOptions'],
+  'elect()': ['coordination/locks/election ElectOptions'],
+  'schedule()': ['coordination/schedules/definition ScheduleOptions'],
   'members.add()': ['replica/members/members AddOptions'],
   'devCluster()': ['node/dev-cluster DevClusterOptions'],
   'testCluster()': ['testing/test-cluster TestClusterOptions'],

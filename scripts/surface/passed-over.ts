@@ -3,7 +3,14 @@
 
 export const PASSED_OVER: ReadonlySet<string> = new Set([
   // Of constructors that createNode(), devCluster() and EtcdClient call.
-  ...['NodeParts', 'DriverOptions', 'ClusterProcess', 'ProofParts', 'TypedDriver', 'MembersHost'],
+  ...[
+    'NodeParts',
+    'DriverOptions',
+    'ClusterProcess',
+    'DevChecksParts',
+    'TypedDriver',
+    'MembersHost',
+  ],
   ...['Caller', 'LeasesParts', 'LeaseHost', 'MapHost', 'Renewals', 'Sessions', 'StreamConnector'],
   'WatchHost',
   // What replicas say of themselves to others: a transport passes it on.

@@ -4,15 +4,15 @@ import { generateHistory, seededRandom } from './generate.ts';
 import type { Operation } from './history.ts';
 import { explanationHtml } from './html.ts';
 import type { KvOperation } from './kv-history.ts';
-import { minimize, reduce } from './minimize.ts';
+import { minimize, reduce } from './linearizability/minimize.ts';
+import { checkLinearizable } from './linearizability/wgl.ts';
 import {
   type RegisterInput,
   type RegisterOutput,
   type RegisterValue,
   registerModel,
 } from './models.ts';
-import { checkRevisions } from './revision.ts';
-import { checkLinearizable } from './wgl.ts';
+import { checkRevisions } from './revisions/revision.ts';
 
 type RegisterOperation = Operation<RegisterInput, RegisterOutput>;
 

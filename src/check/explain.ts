@@ -3,10 +3,10 @@
 
 import type { Operation } from './history.ts';
 import { describeOutput, describeRequest, type KvOperation } from './kv-history.ts';
-import { type MinimizeOptions, minimize } from './minimize.ts';
+import { type MinimizeOptions, minimize } from './linearizability/minimize.ts';
+import type { LinearizabilityResult } from './linearizability/wgl.ts';
 import type { Model } from './models.ts';
-import type { RevisionResult } from './revision-types.ts';
-import type { LinearizabilityResult } from './wgl.ts';
+import type { RevisionResult } from './revisions/types.ts';
 
 export interface ExplainedOperation {
   /** Index into the history. */

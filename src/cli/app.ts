@@ -10,7 +10,7 @@ import {
   ExitCode as StricliCode,
   text_en,
 } from '@stricli/core';
-import { API_VERSION } from '../etcd/member/version.ts';
+import { API_VERSION } from '../etcd/config/version.ts';
 import type { DemoFlags } from './demo/demo.ts';
 import type { PlaygroundFlags } from './demo/playground.ts';
 import { electCommand } from './locks/elect.ts';

@@ -1,8 +1,8 @@
 // Users, roles, and the switch of authentication. Once that is on, changes need a user with the role root.
 
-import type { Caller, CallSettings } from './caller.ts';
-import { type Call, calls } from './calls.ts';
 import { type KeyRange, type Keys, rangeOf } from './operations.ts';
+import type { Caller, CallSettings } from './rpc/caller.ts';
+import { type Call, calls } from './rpc/calls.ts';
 
 export type Access = 'read' | 'write' | 'readwrite';
 

@@ -1,8 +1,8 @@
 // Alarms: while one is raised, a cluster refuses writes.
 
 import { AlarmAction, AlarmType } from '../api/maintenance.ts';
-import type { Caller, CallSettings } from './caller.ts';
-import { calls } from './calls.ts';
+import type { Caller, CallSettings } from './rpc/caller.ts';
+import { calls } from './rpc/calls.ts';
 
 export interface Alarm {
   /** The member that it is about. */

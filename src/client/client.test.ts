@@ -15,7 +15,7 @@ import { methods } from '../api/methods.ts';
 import { toBytes } from '../api/proto-writer.ts';
 import { encodeOpenSessionResponse } from '../api/store-codec.ts';
 import { decodeTxnRequest, encodeTxnResponse } from '../api/txn-codec.ts';
-import { createGrpcServer } from '../grpc/server.ts';
+import { createGrpcServer } from '../grpc/server/server.ts';
 import { EtcdClient } from './client.ts';
 import { ClientError } from './client-error.ts';
 import { op, when } from './operations.ts';

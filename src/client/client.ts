@@ -1,5 +1,5 @@
 // A client of the etcd v3 API, for any etcd-compatible server. It knows several endpoints and goes
-// on with the next when one fails; what it repeats and what not is told in attempts.ts.
+// on with the next when one fails; what it repeats and what not is told in rpc/attempts.ts.
 //
 //     await using client = new EtcdClient({ endpoints: ['localhost:2379'] });
 //     await client.put('greeting', 'hello');
@@ -13,13 +13,13 @@ import type { HashKVResponse, SnapshotResponse, StatusResponse } from '../api/ma
 import type { UpgradeResponse } from '../api/store.ts';
 import { Auth, Roles, Users } from './access.ts';
 import { type Alarm, alarms, disarm } from './alarms.ts';
-import type { Caller, CallSettings } from './caller.ts';
-import { calls } from './calls.ts';
-import type { Leases } from './leases.ts';
+import type { Leases } from './coordination/leases.ts';
 import type { ListOptions, Members } from './members.ts';
 import { Namespace } from './namespace.ts';
 import { type ClientOptions, checkedOptions } from './options.ts';
 import { ClientParts, partsOfClients } from './parts.ts';
+import type { Caller, CallSettings } from './rpc/caller.ts';
+import { calls } from './rpc/calls.ts';
 import { type SnapshotOptions, snapshot } from './snapshot.ts';
 
 /** For calls about one server. */

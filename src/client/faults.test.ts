@@ -10,13 +10,13 @@ import { toBytes } from '../api/proto-writer.ts';
 import { decodeWatchResponse, encodeWatchResponse } from '../api/watch-codec.ts';
 import { decodeWatchRequest } from '../api/watch-request-codec.ts';
 import type { StreamCall } from '../grpc/calls.ts';
-import { GrpcChannel } from '../grpc/channel.ts';
-import { ClientConnection } from '../grpc/client-connection.ts';
+import { GrpcChannel } from '../grpc/client/channel.ts';
+import { ClientConnection } from '../grpc/client/connection.ts';
 import { EtcdClient } from './client.ts';
-import { EndpointList } from './endpoints.ts';
-import { Failure } from './failure.ts';
 import { bytesOf, prefixRange, textOf } from './operations.ts';
-import { firstOrSecond } from './second-server.ts';
+import { EndpointList } from './rpc/endpoints.ts';
+import { Failure } from './rpc/failure.ts';
+import { firstOrSecond } from './rpc/hedged-read.ts';
 import {
   cleanup,
   clientOf,

@@ -15,19 +15,20 @@ export type {
   TxnResponse,
 } from '../api/kv.ts';
 export type { SnapshotResponse, StatusResponse } from '../api/maintenance.ts';
-export type { MapEntry, SharedMap } from '../duties/maps/shared-map.ts';
-export type { ScheduleHandle } from '../duties/schedules/definition.ts';
+export type { MapEntry, SharedMap } from '../coordination/maps/shared-map.ts';
+export type { ScheduleHandle } from '../coordination/schedules/definition.ts';
 export type { Access, Auth, Grant, Roles, Users } from './access.ts';
 export type { Alarm } from './alarms.ts';
-export type { CallSettings, Repeat, RepeatSettings } from './caller.ts';
 export { EtcdClient, type ServerSettings } from './client.ts';
 export { ClientError, type Outcome } from './client-error.ts';
-export type { ElectOptions, Leader } from './election.ts';
+export type { ElectOptions, Leader } from './coordination/election.ts';
+export type { Lease } from './coordination/lease.ts';
+export type { LeaseOptions, Leases } from './coordination/leases.ts';
+export type { Lock, LockOptions } from './coordination/lock.ts';
+export { LockError, type LockErrorCode } from './coordination/lock-error.ts';
+export type { ScheduledRun, ScheduleOptions } from './coordination/schedules.ts';
+export type { MapOptions } from './coordination/shared-map.ts';
 export { jsonOf } from './json.ts';
-export type { Lease } from './lease.ts';
-export type { LeaseOptions, Leases } from './leases.ts';
-export type { Lock, LockOptions } from './lock.ts';
-export { LockError, type LockErrorCode } from './lock-error.ts';
 export type { Members } from './members.ts';
 export type { Namespace } from './namespace.ts';
 export {
@@ -41,10 +42,9 @@ export {
   when,
 } from './operations.ts';
 export type { ClientOptions } from './options.ts';
-export type { ScheduledRun, ScheduleOptions } from './schedules.ts';
-export type { MapOptions } from './shared-map.ts';
-export type { ClientAuth } from './sign-in.ts';
+export type { ClientAuth } from './rpc/auth-token.ts';
+export type { CallSettings, Repeat, RepeatSettings } from './rpc/caller.ts';
+export type { ClientTls } from './rpc/tls.ts';
 export type { SnapshotOptions } from './snapshot.ts';
-export type { ClientTls } from './tls.ts';
-export type { Watch, WatchEvent, WatchOptions, WatchUpdate } from './watch.ts';
-export { isCompacted } from './watch.ts';
+export type { Watch, WatchEvent, WatchOptions, WatchUpdate } from './watch/watch.ts';
+export { isCompacted } from './watch/watch.ts';

@@ -2,8 +2,8 @@
 
 import type { Member, MemberAddResponse, MembersResponse } from '../api/cluster.ts';
 import type { HeaderOnlyResponse } from '../api/common.ts';
-import type { Caller, CallSettings } from './caller.ts';
-import { calls } from './calls.ts';
+import type { Caller, CallSettings } from './rpc/caller.ts';
+import { calls } from './rpc/calls.ts';
 
 export interface ListOptions extends CallSettings {
   /** False: what the asked server knows, which may be out of date. Default true. */

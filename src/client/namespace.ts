@@ -11,15 +11,16 @@ import type {
 import type { AppendResponse } from '../api/store.ts';
 import { emptyTxnRequest } from '../api/txn-codec.ts';
 import { systemClock } from '../base/system-clock.ts';
-import { SharedMap } from '../duties/maps/shared-map.ts';
-import type { ScheduleHandle } from '../duties/schedules/definition.ts';
-import type { CallSettings, RepeatSettings } from './caller.ts';
+import { SharedMap } from '../coordination/maps/shared-map.ts';
+import type { ScheduleHandle } from '../coordination/schedules/definition.ts';
 import { isAnswerTooLarge, isUnknownCall } from './client-error.ts';
-import { type ElectOptions, elect, type Leader, leaders } from './election.ts';
+import { type ElectOptions, elect, type Leader, leaders } from './coordination/election.ts';
+import type { Lease } from './coordination/lease.ts';
+import type { LeaseOptions } from './coordination/leases.ts';
+import { type Lock, type LockOptions, Locks } from './coordination/lock.ts';
+import { type ScheduledRun, type ScheduleOptions, schedule } from './coordination/schedules.ts';
+import { KeyMap } from './coordination/shared-map.ts';
 import { jsonOf, jsonText } from './json.ts';
-import type { Lease } from './lease.ts';
-import type { LeaseOptions } from './leases.ts';
-import { type Lock, type LockOptions, Locks } from './lock.ts';
 import {
   type Bytes,
   bytesOf,
@@ -36,11 +37,10 @@ import {
   textOf,
 } from './operations.ts';
 import type { ClientParts } from './parts.ts';
-import { callsBelow, joined, type KeyCalls, prefixed } from './prefix.ts';
-import { type ScheduledRun, type ScheduleOptions, schedule } from './schedules.ts';
-import { KeyMap } from './shared-map.ts';
+import type { CallSettings, RepeatSettings } from './rpc/caller.ts';
+import { callsBelow, joined, type KeyCalls, prefixed } from './rpc/prefix.ts';
 import { type Change, update } from './update.ts';
-import { Watch, type WatchOptions } from './watch.ts';
+import { Watch, type WatchOptions } from './watch/watch.ts';
 
 /** getAll() reads this many keys a call, so that no answer is huge. */
 const PAGE_KEYS = 1_000;

@@ -2,10 +2,10 @@
 
 import { escapeControls } from '../base/escape.ts';
 import type { ChannelOptions } from '../grpc/options.ts';
-import type { Repeat } from './caller.ts';
-import { invalid } from './endpoints.ts';
-import type { ClientAuth } from './sign-in.ts';
-import type { ClientTls } from './tls.ts';
+import type { ClientAuth } from './rpc/auth-token.ts';
+import type { Repeat } from './rpc/caller.ts';
+import { invalid } from './rpc/endpoints.ts';
+import type { ClientTls } from './rpc/tls.ts';
 
 export interface ClientOptions {
   /** A list of 'host:port', 'http://host:port' or 'https://host:port'; at least one. */

@@ -2,15 +2,15 @@
 
 import { methods } from '../api/methods.ts';
 import { systemClock } from '../base/system-clock.ts';
-import { Caller, type CallSettings, type Repeat, type RepeatSettings } from './caller.ts';
-import type { Call } from './calls.ts';
-import { EndpointList } from './endpoints.ts';
-import { Leases } from './leases.ts';
+import { Leases } from './coordination/leases.ts';
+import { Renewals } from './coordination/renewals.ts';
 import { Members } from './members.ts';
 import { type ClientOptions, isRepeat, isUser } from './options.ts';
-import { Renewals } from './renewals.ts';
-import { Sessions } from './sessions.ts';
-import { Watches } from './watches.ts';
+import { Caller, type CallSettings, type Repeat, type RepeatSettings } from './rpc/caller.ts';
+import type { Call } from './rpc/calls.ts';
+import { EndpointList } from './rpc/endpoints.ts';
+import { Sessions } from './rpc/sessions.ts';
+import { Watches } from './watch/watches.ts';
 
 const DEADLINE_MS = 5_000;
 const CONNECT_MS = 2_000;

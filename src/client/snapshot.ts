@@ -8,10 +8,10 @@ import { ProtoError } from '../api/proto-error.ts';
 import { onAbort } from '../base/abort.ts';
 import type { ClientStream } from '../grpc/calls.ts';
 import type { CallError } from '../grpc/status.ts';
-import type { Caller } from './caller.ts';
 import { ClientError } from './client-error.ts';
-import { ABORTED } from './failure.ts';
-import { isTokenRefusal } from './sign-in.ts';
+import { isTokenRefusal } from './rpc/auth-token.ts';
+import type { Caller } from './rpc/caller.ts';
+import { ABORTED } from './rpc/failure.ts';
 
 export interface SnapshotOptions {
   /** Which of the client's endpoints to copy. Default: the one in use. */

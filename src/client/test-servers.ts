@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer, type Server } from 'node:net';
 import { expect } from 'vitest';
 import type { MethodHandler, UnaryCall } from '../grpc/calls.ts';
-import { createGrpcServer } from '../grpc/server.ts';
+import { createGrpcServer } from '../grpc/server/server.ts';
 import { EtcdClient } from './client.ts';
 import { ClientError } from './client-error.ts';
 

@@ -3,11 +3,11 @@
 import type { KeyValue } from '../api/common.ts';
 import { plainErrors } from '../api/errors.ts';
 import type { TxnRequest } from '../api/kv.ts';
-import type { CallSettings } from './caller.ts';
 import { ClientError } from './client-error.ts';
 import type { Namespace } from './namespace.ts';
 import { type Bytes, op, when } from './operations.ts';
 import { pause } from './pause.ts';
+import type { CallSettings } from './rpc/caller.ts';
 
 /** `value` is stored, and null deletes the key; `result` is for the caller. */
 export type Change<T> = (

@@ -2,7 +2,7 @@ import { Code, type ErrorStatus, plainErrors } from '../api/errors.ts';
 import { onAbort } from '../base/abort.ts';
 import { systemClock } from '../base/system-clock.ts';
 import { ClientError } from './client-error.ts';
-import { ABORTED } from './failure.ts';
+import { ABORTED } from './rpc/failure.ts';
 
 /** A call that fails at its deadline says why, which the deadline alone can't: those who wait for it wait this much longer. */
 export const REASON_MS = 100;

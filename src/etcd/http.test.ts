@@ -1,5 +1,5 @@
 import { beforeEach, expect, test } from 'vitest';
-import type { HttpExchange } from '../grpc/http-call.ts';
+import type { HttpExchange } from '../grpc/server/http-call.ts';
 import { httpHandler } from './http.ts';
 import type { Member } from './member/member.ts';
 

@@ -1,10 +1,10 @@
 // What answers a plain HTTP request: the JSON gateway, a probe, the version or the metrics.
 
-import type { HttpExchange, HttpHandler } from '../grpc/http-call.ts';
+import type { HttpExchange, HttpHandler } from '../grpc/server/http-call.ts';
+import { API_VERSION, CLUSTER_VERSION, STORAGE_VERSION } from './config/version.ts';
 import type { Gateway } from './gateway/gateway.ts';
 import { admitOrigin, isKnownHost } from './gateway/origins.ts';
 import type { Member } from './member/member.ts';
-import { API_VERSION, CLUSTER_VERSION, STORAGE_VERSION } from './member/version.ts';
 import { metricsText } from './metrics/metrics.ts';
 import { checks, health, jsonPage, LIVEZ, NOT_FOUND, type Page, READYZ } from './probes.ts';
 

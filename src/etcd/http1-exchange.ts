@@ -1,8 +1,8 @@
 // A request of HTTP/1.1, which Node has parsed, in the form that handlers know from HTTP/2.
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { HttpClient, HttpExchange } from '../grpc/http-call.ts';
 import { Metadata } from '../grpc/metadata.ts';
+import type { HttpClient, HttpExchange } from '../grpc/server/http-call.ts';
 
 export class Http1Exchange implements HttpExchange {
   readonly connection: HttpClient;

@@ -3,8 +3,8 @@ import net from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { Duplex, PassThrough } from 'node:stream';
 import { afterEach, expect, test, vi } from 'vitest';
-import { HeldBytes } from '../grpc/held-bytes.ts';
-import type { HttpExchange } from '../grpc/http-call.ts';
+import { HeldBytes } from '../grpc/http2/held-bytes.ts';
+import type { HttpExchange } from '../grpc/server/http-call.ts';
 import { httpSockets, listen } from './listen.ts';
 
 const closing: (() => void)[] = [];

@@ -3,13 +3,13 @@
 import http from 'node:http';
 import net from 'node:net';
 import type { Duplex } from 'node:stream';
-import type { HeldBytes } from '../grpc/held-bytes.ts';
-import type { HttpClient, HttpHandler } from '../grpc/http-call.ts';
-import { clientOf } from '../grpc/server.ts';
+import type { HeldBytes } from '../grpc/http2/held-bytes.ts';
+import type { HttpClient, HttpHandler } from '../grpc/server/http-call.ts';
+import { clientOf } from '../grpc/server/server.ts';
 import { listenAt, portOf } from '../replica/system-transport.ts';
+import { ConfigError, isSecure, parseUrl, socketFileOf } from './config/config.ts';
 import type { SocketPlaces } from './descriptors.ts';
 import { Http1Exchange } from './http1-exchange.ts';
-import { ConfigError, isSecure, parseUrl, socketFileOf } from './member/config.ts';
 import { SharedPort, sharePort } from './shared-port.ts';
 import { listenOnFile } from './unix-socket.ts';
 

@@ -15,14 +15,14 @@ import {
 import { toBytes } from '../api/proto-writer.ts';
 import { decodeTxnResponse, emptyTxnRequest, encodeTxnRequest } from '../api/txn-codec.ts';
 import type { UnaryCall } from '../grpc/calls.ts';
-import { CommandTag, encodeCommand } from '../kv/command.ts';
+import { MemoryBackend } from '../kv/backend/memory.ts';
+import { CommandTag, encodeCommand } from '../kv/commands/command.ts';
 import { KvMachine } from '../kv/kv-machine.ts';
-import { MemoryBackend } from '../kv/memory-backend.ts';
 import type { ProposalSink, ReadSink } from '../replica/driver/driver-types.ts';
-import { LateWrites } from './member/late-writes.ts';
 import type { Member } from './member/member.ts';
 import { Replies } from './member/replies.ts';
-import { TurnWork } from './member/turn-work.ts';
+import { RequestScheduler } from './scheduling/request-scheduler.ts';
+import { WriteAdmission } from './scheduling/write-admission.ts';
 import { KvService } from './services/kv-service.ts';
 
 const KEYS = 7001;
@@ -59,7 +59,7 @@ function serviceOf(kv: KvMachine): KvService {
   };
   const replies = new Replies({ cluster: () => 1, memberId: 2 }, () => 3);
   const config = { maxRequestBytes: 1e6, maxTxnOps: 128, quotaBackendBytes: 1e9 };
-  const work = new TurnWork();
+  const work = new RequestScheduler();
   return new KvService({
     kv,
     driver,
@@ -70,7 +70,7 @@ function serviceOf(kv: KvMachine): KvService {
     replies,
     config,
     work,
-    lateWrites: new LateWrites(work, () => true),
+    admission: new WriteAdmission(work, () => true),
   } as unknown as Member);
 }
 

@@ -14,8 +14,8 @@ import {
   type ServerConfig,
   socketFileOf,
   type TlsConfig,
-} from './member/config.ts';
-import type { Logger } from './member/logger.ts';
+} from './config/config.ts';
+import type { Logger } from './config/logger.ts';
 
 /** A connection that has not finished its handshake by then is closed. */
 const HANDSHAKE_MS = 10_000;

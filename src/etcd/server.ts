@@ -5,22 +5,22 @@ import type { Socket } from 'node:net';
 import type { Clock } from '../base/clock.ts';
 import type { KontikiError } from '../base/errors.ts';
 import { systemClock } from '../base/system-clock.ts';
-import { FlushQueue } from '../grpc/flush-queue.ts';
-import { createGrpcServer, type GrpcServer } from '../grpc/server.ts';
+import { FlushQueue } from '../grpc/http2/flush-queue.ts';
+import { createGrpcServer, type GrpcServer } from '../grpc/server/server.ts';
 import { handOver } from '../replica/hand-over.ts';
+import { checkConfig, GRPC_OVERHEAD_BYTES, isSecure, type ServerConfig } from './config/config.ts';
+import type { Logger } from './config/logger.ts';
 import { clientSocketsMax, SocketPlaces } from './descriptors.ts';
 import { Gateway } from './gateway/gateway.ts';
 import { clientHttpHandler, httpHandler } from './http.ts';
 import { httpSockets, type Listener, listenAtUrls } from './listen.ts';
 import { limitHistory } from './member/auto-compaction.ts';
-import { checkConfig, GRPC_OVERHEAD_BYTES, isSecure, type ServerConfig } from './member/config.ts';
-import type { Logger } from './member/logger.ts';
 import type { Member } from './member/member.ts';
-import { openMember } from './member/open-member.ts';
-import { Publisher } from './member/publisher.ts';
 import { grpcMetricsText, socketMetricsText, watchMetricsText } from './metrics/metrics.ts';
 import { SecureSockets } from './secure-sockets.ts';
 import { createServices, type Services } from './services/services.ts';
+import { openMember } from './startup/open-member.ts';
+import { Publisher } from './startup/publisher.ts';
 
 /** Calls under way at shutdown get this long. */
 const DRAIN_MS = 5000;

@@ -1,7 +1,7 @@
 // A port that is listed with both http and https. The first byte of each connection tells which it speaks.
 
 import type { Socket } from 'node:net';
-import { isSecure, socketFileOf } from './member/config.ts';
+import { isSecure, socketFileOf } from './config/config.ts';
 
 type Accept = (socket: Socket) => void;
 

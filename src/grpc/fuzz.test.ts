@@ -1,12 +1,12 @@
 // Bytes of any kind, seeded: they may end a connection, but never crash it, hang it, or leave it
 // holding streams or memory; and on the client's side every call still ends exactly once.
 import { describe, expect, test } from 'vitest';
-import { UnaryClientCall } from './client-calls.ts';
-import { ClientConnection } from './client-connection.ts';
+import { UnaryClientCall } from './client/calls.ts';
+import { ClientConnection } from './client/connection.ts';
 import { DeadlineTimer } from './deadline-wheel.ts';
-import { FrameType } from './frames.ts';
+import { FrameType } from './http2/frames.ts';
 import { DEFAULT_LIMITS } from './options.ts';
-import { PLAIN_HEADERS, plainTrailers, trailersOnly } from './response-blocks.ts';
+import { PLAIN_HEADERS, plainTrailers, trailersOnly } from './server/response-blocks.ts';
 import { data, frame, Harness, headers, message, u32 } from './test-harness.ts';
 
 /** A small seeded generator: the same seed makes the same bytes. */

@@ -4,7 +4,7 @@ import { connect as connectHttp2, createServer as createHttp2Server } from 'node
 import { gzipSync } from 'node:zlib';
 import * as grpcJs from '@grpc/grpc-js';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { GrpcChannel } from './channel.ts';
+import { GrpcChannel } from './client/channel.ts';
 import { failure, startServer, type TestServer, until } from './test-support.ts';
 
 let server: TestServer;

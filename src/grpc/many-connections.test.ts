@@ -3,7 +3,7 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
-import { ErrorCode } from './frames.ts';
+import { ErrorCode } from './http2/frames.ts';
 import { frame, Harness, headers, u32 } from './test-harness.ts';
 
 /** Opened and given up at once: it costs the client a few bytes. */

@@ -1,6 +1,6 @@
 // The headers of a call as gRPC metadata: names are case-insensitive, a name may occur more than
 // once, and names ending in `-bin` carry base64 bytes. Decoding happens only when somebody asks.
-import type { HeaderField } from './hpack-table.ts';
+import type { HeaderField } from './hpack/table.ts';
 
 type Header = Pick<HeaderField, 'name' | 'value'>;
 

@@ -2,9 +2,9 @@
 
 import type { Duplex } from 'node:stream';
 import type { CallTimes, Handlers } from './calls.ts';
-import type { FlushQueue } from './flush-queue.ts';
-import type { HeldBytes } from './held-bytes.ts';
-import type { HttpHandler } from './http-call.ts';
+import type { FlushQueue } from './http2/flush-queue.ts';
+import type { HeldBytes } from './http2/held-bytes.ts';
+import type { HttpHandler } from './server/http-call.ts';
 
 /** The bounds both sides of a connection keep. */
 export interface ConnectionLimits {

@@ -1,14 +1,14 @@
 // The small parts that need no socket: messages, deadlines, texts, budgets, protocol sniffing.
 import { describe, expect, test } from 'vitest';
+import { formatTimeout } from './client/request-blocks.ts';
 import { DeadlineWheel, type Timed } from './deadline-wheel.ts';
-import { FloodGuard } from './flood-guard.ts';
-import { ConnectionError, PREFACE } from './frames.ts';
-import { MessageReader } from './message-reader.ts';
+import { FloodGuard } from './http2/flood-guard.ts';
+import { ConnectionError, PREFACE } from './http2/frames.ts';
+import { MessageReader } from './http2/message-reader.ts';
+import { OutputBuffer } from './http2/output-buffer.ts';
+import { sniffProtocol } from './http2/sniff.ts';
 import { decodeBase64, isMetadataName, Metadata } from './metadata.ts';
-import { OutputBuffer } from './output-buffer.ts';
-import { formatTimeout } from './request-blocks.ts';
-import { parseTimeout } from './request-head.ts';
-import { sniffProtocol } from './sniff.ts';
+import { parseTimeout } from './server/request-head.ts';
 import { decodeStatusMessage, encodeStatusMessage, parseStatusCode } from './status.ts';
 
 const ascii = (text: string): Uint8Array => new TextEncoder().encode(text);

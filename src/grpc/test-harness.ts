@@ -1,14 +1,14 @@
 // A server connection without a socket, for tests that speak HTTP/2 frame by frame.
 import type { MethodHandler, StreamCall, UnaryCall } from './calls.ts';
 import { DeadlineTimer } from './deadline-wheel.ts';
-import type { FrameWriter } from './frame-writer.ts';
-import { Flag, FrameType, PREFACE, readU32, writeFrameHeader, writeU32 } from './frames.ts';
-import { HpackDecoder } from './hpack-decoder.ts';
-import { HeaderBlock } from './hpack-encoder.ts';
-import type { Link } from './link.ts';
-import { MethodTable } from './methods.ts';
+import { HpackDecoder } from './hpack/decoder.ts';
+import { HeaderBlock } from './hpack/encoder.ts';
+import type { FrameWriter } from './http2/frame-writer.ts';
+import { Flag, FrameType, PREFACE, readU32, writeFrameHeader, writeU32 } from './http2/frames.ts';
+import type { Link } from './http2/link.ts';
 import { DEFAULT_LIMITS, type ServerLimits } from './options.ts';
-import { ServerConnection } from './server-connection.ts';
+import { ServerConnection } from './server/connection.ts';
+import { MethodTable } from './server/methods.ts';
 
 interface Frame {
   type: number;

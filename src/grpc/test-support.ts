@@ -1,9 +1,9 @@
 // What the socket tests of this folder share: a server on loopback with one method of every kind.
 import { createServer, type Server } from 'node:net';
 import type { Handlers, UnaryCall } from './calls.ts';
-import { GrpcChannel } from './channel.ts';
+import { GrpcChannel } from './client/channel.ts';
 import type { GrpcServerOptions } from './options.ts';
-import { createGrpcServer, type GrpcServer } from './server.ts';
+import { createGrpcServer, type GrpcServer } from './server/server.ts';
 import { Status } from './status.ts';
 
 export interface TestServer {

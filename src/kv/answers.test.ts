@@ -11,13 +11,13 @@ import {
 } from '../api/kv-codec.ts';
 import { toBytes } from '../api/proto-writer.ts';
 import { emptyTxnRequest, encodeTxnRequest } from '../api/txn-codec.ts';
-import { AnswerRoom } from './answer-room.ts';
-import { Table } from './backend.ts';
-import { CommandTag, encodeCommand } from './command.ts';
+import { Table } from './backend/backend.ts';
+import { MemoryBackend } from './backend/memory.ts';
+import { CommandTag, encodeCommand } from './commands/command.ts';
 import { KvMachine } from './kv-machine.ts';
-import { MemoryBackend } from './memory-backend.ts';
-import type { RangeJob } from './range.ts';
-import { SortedKvs } from './sorted-kvs.ts';
+import type { RangeJob } from './mvcc/range.ts';
+import { ResponseBudget } from './mvcc/response-budget.ts';
+import { SortedKvs } from './mvcc/sorted-kvs.ts';
 
 const KEYS = 40;
 const VALUE_BYTES = 1000;
@@ -88,7 +88,7 @@ test('the last of very many keys is found in little room', () => {
     { ...last, sortOrder: SortOrder.NONE, minModRevision: 2 },
   ];
   for (const request of requests) {
-    const room = new AnswerRoom(KEYS * VALUE_BYTES * 2);
+    const room = new ResponseBudget(KEYS * VALUE_BYTES * 2);
     const job = kv.startRange(request, room) as RangeJob;
     const { encodedKvs, count, more } = job.step(Infinity)!;
     expect([encodedKvs.length, count, more]).toEqual([2, KEYS, true]);

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { etcdErrors } from '../api/errors.ts';
 import { emptyRangeRequest } from '../api/kv-codec.ts';
-import { type Snapshot, Table } from './backend.ts';
+import { type Snapshot, Table } from './backend/backend.ts';
 import { KvMachine } from './kv-machine.ts';
 import { LmdbBackend } from './lmdb/backend.ts';
 

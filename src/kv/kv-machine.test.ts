@@ -18,17 +18,17 @@ import {
 import { encodeLeaseGrantRequest } from '../api/lease-codec.ts';
 import { toBytes } from '../api/proto-writer.ts';
 import type { RangeResult } from '../api/results.ts';
+import { MemoryBackend } from './backend/memory.ts';
 import { EMPTY } from './bytes.ts';
-import type { Change } from './changes.ts';
-import { CommandTag, encodeCommand } from './command.ts';
+import { CommandTag, encodeCommand } from './commands/command.ts';
+import { encodeClock, encodeExpiry, encodeRenewal } from './commands/lease-commands.ts';
 import { KvMachine } from './kv-machine.ts';
-import { encodeClock, encodeExpiry, encodeRenewal } from './lease-commands.ts';
-import { keysOfLease, leaseOf, leasesFrom } from './lease-table.ts';
 import { LmdbBackend } from './lmdb/backend.ts';
-import { MemoryBackend } from './memory-backend.ts';
-import { leaseKey } from './record.ts';
-import { ImageError } from './snapshot-stream.ts';
-import { isRefusal } from './store.ts';
+import type { Change } from './mvcc/changes.ts';
+import { keysOfLease, leaseOf, leasesFrom } from './mvcc/lease-table.ts';
+import { leaseKey } from './mvcc/record.ts';
+import { ImageError } from './mvcc/snapshot-stream.ts';
+import { isRefusal } from './mvcc/store.ts';
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 const text = (content: Uint8Array) => new TextDecoder().decode(content);

@@ -4,26 +4,26 @@
 import { type ErrorStatus, etcdErrors } from '../api/errors.ts';
 import type { RangeRequest, TxnRequest } from '../api/kv.ts';
 import type { RangeResult, TxnResult } from '../api/results.ts';
-import { ANSWER_BYTES_MAX, AnswerRoom, NO_ROOM } from './answer-room.ts';
-import { type Backend, BackendError, type Position, Table, type View } from './backend.ts';
+import { type Backend, BackendError, type Position, Table, type View } from './backend/backend.ts';
 import { copyOf, prefixEnd } from './bytes.ts';
+import { applyCommand, type CommandResult, LongCommand } from './commands/command.ts';
+import type { Job } from './commands/removal-jobs.ts';
+import { TxnJob } from './commands/txn.ts';
 import {
   type Change,
   type ChangeListener,
   type History,
   previousKv,
   readHistory,
-} from './changes.ts';
-import { applyCommand, type CommandResult, LongCommand } from './command.ts';
-import { HashJob, type HashResult } from './hash.ts';
-import type { RangeJob } from './range.ts';
-import type { Revision } from './record.ts';
-import type { Job } from './removal-jobs.ts';
-import { readImage, writeImage } from './snapshot-stream.ts';
-import { Store } from './store.ts';
-import { FrozenStore, type StoreReads } from './store-reads.ts';
-import { isSwept, sweep } from './sweep.ts';
-import { TxnJob } from './txn.ts';
+} from './mvcc/changes.ts';
+import { HashJob, type HashResult } from './mvcc/hash.ts';
+import type { RangeJob } from './mvcc/range.ts';
+import type { Revision } from './mvcc/record.ts';
+import { ANSWER_BYTES_MAX, NO_ROOM, ResponseBudget } from './mvcc/response-budget.ts';
+import { readImage, writeImage } from './mvcc/snapshot-stream.ts';
+import { Store } from './mvcc/store.ts';
+import { FrozenStore, type StoreReads } from './mvcc/store-reads.ts';
+import { isSwept, sweep } from './mvcc/sweep.ts';
 
 /** Keys that a long command changes in one turn: about a millisecond. */
 const LONG_KEYS_A_TURN = 128;
@@ -215,13 +215,13 @@ export class KvMachine {
   }
 
   /** A range to evaluate in slices by step(), while commands go on being applied. */
-  startRange(request: RangeRequest, room?: AnswerRoom): RangeJob | ErrorStatus {
+  startRange(request: RangeRequest, room?: ResponseBudget): RangeJob | ErrorStatus {
     if (this.#backend.isCrowded) return etcdErrors.tooManyRequests;
     return this.#reads.startRange(request, room);
   }
 
   /** The keys of a range up to its limit, without the count of those behind it. */
-  startPage(request: RangeRequest, room: AnswerRoom): RangeJob | ErrorStatus {
+  startPage(request: RangeRequest, room: ResponseBudget): RangeJob | ErrorStatus {
     if (this.#backend.isCrowded) return etcdErrors.tooManyRequests;
     return this.#reads.startPage(request, room);
   }
@@ -230,7 +230,7 @@ export class KvMachine {
    * A transaction that only reads (see isReadOnlyTxn), outside of the log: in slices, all of one revision,
    * while commands go on being applied.
    */
-  startReadTxn(request: TxnRequest, room = new AnswerRoom(Infinity)): ReadTxnJob {
+  startReadTxn(request: TxnRequest, room = new ResponseBudget(Infinity)): ReadTxnJob {
     this.store.counts.txns++;
     return new ReadTxnJob(request, this.#reads, room, () => this.#backend.isCrowded);
   }
@@ -295,7 +295,7 @@ export class KvMachine {
     const { store } = this;
     for (let i = results.length; i < commands.length; i++) {
       const command = commands[i]!;
-      const room = awaited.has(command) ? new AnswerRoom(this.#answerBytesMax) : NO_ROOM;
+      const room = awaited.has(command) ? new ResponseBudget(this.#answerBytesMax) : NO_ROOM;
       const data = this.gate === null ? command.data : this.gate.admit(command.data);
       const result =
         data instanceof Uint8Array ? applyCommand(store, data, this.#longKeysATurn, room) : data;
@@ -333,11 +333,16 @@ export class ReadTxnJob implements Job<TxnResult | ErrorStatus> {
   readonly #request: TxnRequest;
   readonly #reads: StoreReads;
   readonly #isCrowded: () => boolean;
-  readonly #room: AnswerRoom;
+  readonly #room: ResponseBudget;
   #frozen: FrozenStore | null = null;
   #job: TxnJob | null = null;
 
-  constructor(request: TxnRequest, reads: StoreReads, room: AnswerRoom, isCrowded: () => boolean) {
+  constructor(
+    request: TxnRequest,
+    reads: StoreReads,
+    room: ResponseBudget,
+    isCrowded: () => boolean,
+  ) {
     this.#request = request;
     this.#room = room;
     this.#reads = reads;

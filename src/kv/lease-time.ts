@@ -2,11 +2,11 @@
 // ends the leases whose time is over. While nobody leads, or the leader stands still, nobody could renew a
 // lease: that time does not count.
 
-import type { View } from './backend.ts';
+import type { View } from './backend/backend.ts';
 import { EMPTY } from './bytes.ts';
-import { encodeClock, encodeExpiry, encodePromptExpiry } from './lease-commands.ts';
-import { CLOCK_STEP_MS_MAX, clockOf, endingAfter, leasesFrom } from './lease-table.ts';
-import { PromptEnds } from './prompt-ends.ts';
+import { encodeClock, encodeExpiry, encodePromptExpiry } from './commands/lease-commands.ts';
+import { LeaseGrace } from './mvcc/lease-grace.ts';
+import { CLOCK_STEP_MS_MAX, clockOf, endingAfter, leasesFrom } from './mvcc/lease-table.ts';
 
 /** Each lease that ends is an entry of the log: so many at a time, and others have their turns between. */
 const ENDING_MAX = 64;
@@ -31,7 +31,7 @@ export class LeaseTime {
   /** Time that passed and is not in the log yet; more than one step of the clock is no time of service. */
   #owedMs = 0;
   #isTelling = false;
-  readonly #prompt = new PromptEnds();
+  readonly #prompt = new LeaseGrace();
   readonly #ending = new Set<bigint>();
   /**
    * Leases before this place have ended, or are about to: a store that has not written so many deletions

@@ -16,10 +16,10 @@ import {
 import { encodeLeaseGrantRequest, encodeLeaseRevokeRequest } from '../api/lease-codec.ts';
 import { toBytes } from '../api/proto-writer.ts';
 import { emptyTxnRequest, encodeTxnRequest } from '../api/txn-codec.ts';
-import { CommandTag, encodeCommand } from './command.ts';
+import { MemoryBackend } from './backend/memory.ts';
+import { CommandTag, encodeCommand } from './commands/command.ts';
 import { KvMachine } from './kv-machine.ts';
 import { LmdbBackend } from './lmdb/backend.ts';
-import { MemoryBackend } from './memory-backend.ts';
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 const range = (key: string, rangeEnd: string) => ({ key: bytes(key), rangeEnd: bytes(rangeEnd) });

@@ -8,16 +8,16 @@ export type { CallOptions } from '../base/call.ts';
 export { type ErrorCode, KontikiError, type Outcome } from '../base/errors.ts';
 export type { Codec } from '../base/json-codec.ts';
 export type { Logger } from '../base/log.ts';
-export type { ElectOptions } from '../duties/locks/election.ts';
-export type { Lock, LockOptions } from '../duties/locks/lock.ts';
-export type { Fence } from '../duties/locks/lock-table.ts';
-export type { MapEntry, SharedMap } from '../duties/maps/shared-map.ts';
+export type { ElectOptions } from '../coordination/locks/election.ts';
+export type { Lock, LockOptions } from '../coordination/locks/lock.ts';
+export type { Fence } from '../coordination/locks/lock-table.ts';
+export type { MapEntry, SharedMap } from '../coordination/maps/shared-map.ts';
 export type {
   ScheduledRun,
   ScheduleHandle,
   ScheduleOptions,
-} from '../duties/schedules/definition.ts';
-export type { ScheduleControl, ScheduleInfo } from '../duties/schedules/log-schedules.ts';
+} from '../coordination/schedules/definition.ts';
+export type { ScheduleControl, ScheduleInfo } from '../coordination/schedules/log-schedules.ts';
 export type { LogIndex, NodeId, Term } from '../raft/types.ts';
 export type { DriverReport } from '../replica/driver/driver-types.ts';
 export type { StorageKind, TransportKind } from '../replica/kinds.ts';
@@ -41,7 +41,7 @@ export type { SessionClient, SessionOptions } from './calls/session-client.ts';
 export { createNode, type InstanceNodeOptions, type NodeOptions } from './create-node.ts';
 export { DevCluster, type DevClusterOptions, devCluster } from './dev-cluster.ts';
 export type { InstanceSource } from './instances/options.ts';
-export type { TraceContext } from './machine/notes.ts';
+export type { TraceContext } from './machine/envelope.ts';
 export { RefusedError } from './machine/reply.ts';
 export {
   type ApplyContext,

@@ -2,10 +2,10 @@
 
 import { expect, test, vi } from 'vitest';
 import { Counter, NodeCluster } from '../../test/support/node-cluster.ts';
-import { Claim } from '../duties/locks/claim.ts';
-import { LockClaim } from '../duties/locks/lock-claim.ts';
-import { remembering } from '../duties/schedules/calendar.ts';
-import { ScheduleTable } from '../duties/schedules/schedule-table.ts';
+import { Claim } from '../coordination/locks/claim.ts';
+import { LockClaim } from '../coordination/locks/lock-claim.ts';
+import { remembering } from '../coordination/schedules/calendar.ts';
+import { ScheduleTable } from '../coordination/schedules/schedule-table.ts';
 
 vi.setConfig({ testTimeout: 90_000 });
 

@@ -6,19 +6,19 @@ import { checkId, checkNames } from '../base/check-options.ts';
 import type { Clock, Random } from '../base/clock.ts';
 import { KontikiError, messageOf } from '../base/errors.ts';
 import type { Codec } from '../base/json-codec.ts';
-import type { ElectOptions } from '../duties/locks/election.ts';
-import type { Lock, LockOptions } from '../duties/locks/lock.ts';
-import type { Fence } from '../duties/locks/lock-table.ts';
-import { Locks, userLockName } from '../duties/locks/log-locks.ts';
-import { logMap } from '../duties/maps/log-map.ts';
-import { SharedMap } from '../duties/maps/shared-map.ts';
-import type { CreateCalendar } from '../duties/schedules/calendar.ts';
+import type { ElectOptions } from '../coordination/locks/election.ts';
+import type { Lock, LockOptions } from '../coordination/locks/lock.ts';
+import type { Fence } from '../coordination/locks/lock-table.ts';
+import { Locks, userLockName } from '../coordination/locks/log-locks.ts';
+import { logMap } from '../coordination/maps/log-map.ts';
+import { SharedMap } from '../coordination/maps/shared-map.ts';
+import type { CreateCalendar } from '../coordination/schedules/calendar.ts';
 import type {
   ScheduledRun,
   ScheduleHandle,
   ScheduleOptions,
-} from '../duties/schedules/definition.ts';
-import { type ScheduleControl, Schedules } from '../duties/schedules/log-schedules.ts';
+} from '../coordination/schedules/definition.ts';
+import { type ScheduleControl, Schedules } from '../coordination/schedules/log-schedules.ts';
 import type { Configuration, Entry, LogIndex, NodeId } from '../raft/types.ts';
 import type { DriverEvents } from '../replica/driver/driver-types.ts';
 import { handOver } from '../replica/hand-over.ts';
@@ -36,7 +36,8 @@ import { type Change, ChangeStream } from './calls/changes.ts';
 import { SessionClient, type SessionOptions } from './calls/session-client.ts';
 import { encodeCommand, giveTo, TypedDriver, timeTeller } from './calls/typed-driver.ts';
 import { versionGate } from './calls/version-gate.ts';
-import { Herald } from './machine/herald.ts';
+import { Announcer } from './consistency/announcer.ts';
+import type { DevChecksParts } from './machine/dev-checks.ts';
 import {
   commandData,
   contentOf,
@@ -44,10 +45,9 @@ import {
   type TraceContext,
   tracedData,
   type Written,
-} from './machine/notes.ts';
-import type { ProofParts } from './machine/proof.ts';
+} from './machine/envelope.ts';
 import { resultOf, tookEffect } from './machine/reply.ts';
-import { SnapshotTurn, type TurnHost } from './machine/snapshot-turn.ts';
+import { StaggeredSnapshots, type TurnHost } from './machine/staggered-snapshots.ts';
 import {
   type AnyStateMachine,
   type Codecs,
@@ -86,7 +86,7 @@ export interface NodeParts<M extends AnyStateMachine> {
   /** How often the nodes compare their answers. */
   readonly compareMs: number;
   readonly electionMs: number;
-  readonly proof?: ProofParts | undefined;
+  readonly proof?: DevChecksParts | undefined;
   readonly log: NonNullable<DriverEvents['log']>;
   readonly createCalendar: CreateCalendar;
   readonly meter: Meter;
@@ -113,10 +113,10 @@ export class KontikiNode<M extends AnyStateMachine> {
   readonly #clock: Clock;
   readonly #replica: NodeReplica;
   readonly #tellsTime: boolean;
-  readonly #herald: Herald;
+  readonly #herald: Announcer;
   readonly #locks: Locks;
   readonly #schedules: Schedules;
-  readonly #snapshotTurn: SnapshotTurn;
+  readonly #snapshotTurn: StaggeredSnapshots;
   readonly #meter: Meter;
   readonly #warn: (text: string) => void;
   readonly #command: Codec<unknown>;
@@ -139,7 +139,7 @@ export class KontikiNode<M extends AnyStateMachine> {
     const { log, skipCommands, proof } = parts;
     const now = () => clock.now();
     const version = machine.commandVersion ?? 1;
-    this.#herald = new Herald({ ...parts, version });
+    this.#herald = new Announcer({ ...parts, version });
     const { audit } = this.#herald;
     const settings = {
       now,
@@ -159,7 +159,7 @@ export class KontikiNode<M extends AnyStateMachine> {
     const table = this.#machine.schedules;
     const read = <R>(query: () => R) => this.#readOn(this.#replica.guest ?? this.driver, query, {});
     this.#schedules = new Schedules({ ...parts, give, table, locks: this.#locks, read });
-    this.#snapshotTurn = new SnapshotTurn(this.#turnHost(parts.electionMs));
+    this.#snapshotTurn = new StaggeredSnapshots(this.#turnHost(parts.electionMs));
     this.#machine.isReadyForSnapshot = () => this.#snapshotTurn.isNow();
     this.closed = this.driver.closed.then(error => {
       if (error !== null) throw error;

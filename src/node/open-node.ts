@@ -4,7 +4,7 @@
 import { checkNumber, wrong } from '../base/check-options.ts';
 import { type Clock, type Random, randomId } from '../base/clock.ts';
 import { type Log, logTo } from '../base/log.ts';
-import type { CreateCalendar } from '../duties/schedules/calendar.ts';
+import type { CreateCalendar } from '../coordination/schedules/calendar.ts';
 import type { LogIndex, NodeId } from '../raft/types.ts';
 import type { CreateCore, ReplyCodec } from '../replica/driver/driver-types.ts';
 import { startError } from '../replica/driver/errors.ts';
@@ -22,7 +22,7 @@ import {
 } from '../replica/settings.ts';
 import type { LogStore } from '../storage/log-store.ts';
 import { checkNodeOptions } from './check-node-options.ts';
-import type { ProofParts } from './machine/proof.ts';
+import type { DevChecksParts } from './machine/dev-checks.ts';
 import type { AnyStateMachine, Codecs } from './machine/state-machine.ts';
 import { KontikiNode, type NodeParts } from './node.ts';
 import { type Channel, Meter, NO_CHANNEL } from './observed/meter.ts';
@@ -92,7 +92,7 @@ export interface Surroundings {
   /** The simulator puts a core in place that it can watch. */
   readonly createCore?: CreateCore;
   /** When given, the state machine is held to a Proof. */
-  readonly proof?: ProofParts;
+  readonly proof?: DevChecksParts;
   readonly createCalendar: CreateCalendar;
   /** Gives the diagnostics channel of a name; nobody listens when left out. */
   readonly channel?: (name: string) => Channel;

@@ -3,7 +3,7 @@
 import { channel } from 'node:diagnostics_channel';
 import { escapeControls } from '../base/escape.ts';
 import { systemClock } from '../base/system-clock.ts';
-import { systemCalendar } from '../duties/system-calendar.ts';
+import { systemCalendar } from '../coordination/system-calendar.ts';
 import type { Surroundings } from './open-node.ts';
 
 export const systemSurroundings: Surroundings = {

@@ -3,7 +3,7 @@
 import type { MessagePort } from 'node:worker_threads';
 import type { TcpTransportOptions } from '../replica/system-transport.ts';
 import type { ReplicaOptions } from './open-node.ts';
-import type { SharedClocks } from './thread/glance.ts';
+import type { SharedClocks } from './thread/shared-status.ts';
 
 export interface ThreadOptions extends Omit<ReplicaOptions, 'storage' | 'transport'> {
   readonly directory: string;
@@ -14,7 +14,7 @@ export interface ThreadOptions extends Omit<ReplicaOptions, 'storage' | 'transpo
 
 export interface ThreadData {
   readonly options: ThreadOptions;
-  /** The memory of the Glance. */
+  /** The memory of the SharedStatus. */
   readonly memory: SharedArrayBuffer;
   /** Answers questions while the thread that asks stands still. */
   readonly questions: MessagePort;

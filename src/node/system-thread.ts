@@ -20,10 +20,10 @@ import { checkOpenOptions, createNodeOn, type OpenOptions } from './open-node.ts
 import { systemSurroundings } from './system-surroundings.ts';
 import { sharedClocks, type ThreadData, type ThreadOptions } from './system-thread-data.ts';
 import type { ReplicaCalls } from './thread/calls.ts';
-import { DistantReplica, type ReplicaThread } from './thread/distant-replica.ts';
-import { Glance } from './thread/glance.ts';
-import { Line } from './thread/line.ts';
-import { ServedMachine } from './thread/served-machine.ts';
+import { MachineServer } from './thread/machine-server.ts';
+import { ReplicaProxy, type ReplicaThread } from './thread/replica-proxy.ts';
+import { Line } from './thread/rpc.ts';
+import { SharedStatus } from './thread/shared-status.ts';
 
 /** The program of a node's thread says a first word as soon as it is loaded, also on a busy machine. */
 const FIRST_WORD_MS = 30_000;
@@ -54,8 +54,8 @@ export async function openNodeInThread<M extends AnyStateMachine>(
       options,
       systemSurroundings,
       (typed, events) => {
-        const replica = new DistantReplica(thread, events, { clock: systemClock, log, ...limits });
-        const served = new ServedMachine(typed, systemClock, thread.line, (commands, replies) =>
+        const replica = new ReplicaProxy(thread, events, { clock: systemClock, log, ...limits });
+        const served = new MachineServer(typed, systemClock, thread.line, (commands, replies) =>
           events.applied(commands, replies),
         );
         thread.begin(replica, served, log);
@@ -73,13 +73,13 @@ export async function openNodeInThread<M extends AnyStateMachine>(
 }
 
 class ReplicaWorker implements ReplicaThread {
-  readonly glance = new Glance(sharedClocks);
+  readonly glance = new SharedStatus(sharedClocks);
   readonly line: Line<ReplicaCalls>;
   /** Rejects when the program in the thread turns out to be another one, which would not answer. */
   readonly isAnother: Promise<never>;
   readonly #worker: Worker;
   readonly #questions = new MessageChannel();
-  #replica: DistantReplica | null = null;
+  #replica: ReplicaProxy | null = null;
   #asked = 0;
 
   constructor(file: URL, options: ThreadOptions) {
@@ -97,7 +97,7 @@ class ReplicaWorker implements ReplicaThread {
     this.isAnother.catch(() => {});
   }
 
-  begin(replica: DistantReplica, machine: ServedMachine, log: Log): void {
+  begin(replica: ReplicaProxy, machine: MachineServer, log: Log): void {
     this.#replica = replica;
     this.line.serve(machine, { log }, replica);
     this.#worker.on('error', error => replica.lost(messageOf(error)));

@@ -10,16 +10,16 @@ import { openReplica } from './open-node.ts';
 import { systemSurroundings } from './system-surroundings.ts';
 import { sharedClocks, type ThreadData } from './system-thread-data.ts';
 import type { NodeCalls, Questions } from './thread/calls.ts';
-import { Glance } from './thread/glance.ts';
-import { Line } from './thread/line.ts';
-import { ServedReplica } from './thread/served-replica.ts';
+import { ReplicaServer } from './thread/replica-server.ts';
+import { Line } from './thread/rpc.ts';
+import { SharedStatus } from './thread/shared-status.ts';
 
 const port = parentPort!;
 // The first message tells the parent thread that this is the right program.
 port.postMessage([]);
 const { options, memory, questions } = workerData as ThreadData;
 const line = new Line<NodeCalls>(messages => port.postMessage(messages), systemClock.endOfTurn);
-const glance = new Glance(sharedClocks, memory);
+const glance = new SharedStatus(sharedClocks, memory);
 const waiting: unknown[] = [];
 const keep = (messages: unknown) => void waiting.push(messages);
 port.on('message', keep);
@@ -30,7 +30,7 @@ async function open(): Promise<void> {
   const kinds = { storage: fileStorage(directory), transport: tcpTransport(links) };
   const logger = logsWarnings ? { warn: (message: string) => log('warn', message) } : {};
   const parts = await openReplica({ ...settings, ...kinds, logger }, systemSurroundings, log);
-  const replica = new ServedReplica(line, glance, parts, systemSurroundings.createCalendar);
+  const replica = new ReplicaServer(line, glance, parts, systemSurroundings.createCalendar);
   questions.on('message', ([number, name, args]: [number, keyof Questions, never[]]) => {
     const ask = replica.questions[name] as (...args: never[]) => unknown;
     questions.postMessage([number, ask(...args)]);

@@ -4,9 +4,9 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { wrong } from '../base/check-options.ts';
 import type { Disk } from '../storage/disk.ts';
 import { type Identity, StorageError } from '../storage/log-store.ts';
-import { MemoryDisk } from '../storage/memory-disk.ts';
-import { NodeDisk } from '../storage/node-disk.ts';
+import { MemoryDisk } from '../storage/memory/disk.ts';
 import { type FileLogStore, type LogStoreOptions, openLogStore } from '../storage/open.ts';
+import { NodeDisk } from '../storage/system/disk.ts';
 import type { StorageKind, StorageRequest } from './kinds.ts';
 
 export { givenCluster } from '../wire/given-identity.ts';

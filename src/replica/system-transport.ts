@@ -6,16 +6,16 @@ import { TlsFileError } from '../tls/reread.ts';
 import { parseSecrets, secretsIn } from '../tls/secrets.ts';
 import { hostOf, isLoopback } from '../transport/address.ts';
 import type { MemoryNetwork } from '../transport/memory.ts';
-import { type TcpOptions, TcpTransport } from '../transport/tcp.ts';
-import { certifiedSockets, secretSockets } from '../transport/tcp-secure.ts';
-import { plainSockets, type SocketLayer } from '../transport/tcp-sockets.ts';
+import { certifiedSockets, secretSockets } from '../transport/tcp/secure.ts';
+import { plainSockets, type SocketLayer } from '../transport/tcp/sockets.ts';
+import { type TcpOptions, TcpTransport } from '../transport/tcp/transport.ts';
 import type { LinkEvent } from '../transport/transport.ts';
 import type { TransportKind, TransportRequest } from './kinds.ts';
 
 export { isLoopback } from '../transport/address.ts';
-export { listenAt, portOf } from '../transport/tcp-listen.ts';
-export { keyedSockets } from '../transport/tcp-secure.ts';
-export type { KeyClaim, SocketLayer } from '../transport/tcp-sockets.ts';
+export { listenAt, portOf } from '../transport/tcp/listen.ts';
+export { keyedSockets } from '../transport/tcp/secure.ts';
+export type { KeyClaim, SocketLayer } from '../transport/tcp/sockets.ts';
 export type { Answer } from '../transport/transport.ts';
 
 /** Certificates of the members, in PEM. All files are read again when they change. */

@@ -18,8 +18,8 @@ import {
 import type { SnapshotMeta } from '../raft/types.ts';
 import { crc32c } from '../wire/crc32c.ts';
 import { type LogBatch, StorageError } from './log-store.ts';
-import type { LossModel } from './memory-disk.ts';
-import { type DiskOp, MemoryDisk } from './memory-disk.ts';
+import type { LossModel } from './memory/disk.ts';
+import { type DiskOp, MemoryDisk } from './memory/disk.ts';
 import { type FileLogStore, openLogStore } from './open.ts';
 
 const OPTIONS = { segmentBytes: 4096, alignBytes: 512, trailingEntries: 2 };

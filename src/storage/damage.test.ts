@@ -11,9 +11,9 @@ import {
   image,
   snapshotAt,
 } from '../../test/conformance/storage-fixtures.ts';
-import { batchBytes } from './batch.ts';
+import { batchBytes } from './log/batch.ts';
 import { StorageError } from './log-store.ts';
-import { MemoryDisk } from './memory-disk.ts';
+import { MemoryDisk } from './memory/disk.ts';
 import { type FileLogStore, openLogStore } from './open.ts';
 
 const OPTIONS = { segmentBytes: 4096, alignBytes: 512, trailingEntries: 0 };

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { WIRE_VERSION } from '../wire/message.ts';
 import { readIdentity, replaceFile, writeIdentity } from './identity.ts';
-import { MemoryDisk } from './memory-disk.ts';
+import { MemoryDisk } from './memory/disk.ts';
 
 const IDENTITY = { clusterId: 7, nodeId: 1, birth: 9, begun: true };
 const codeOf = (disk: MemoryDisk) => readIdentity(disk, ['identity']).catch(({ code }) => code);

@@ -1,5 +1,5 @@
 // What the driver needs of durable storage: one ordered stream of log records, and snapshot files.
-// wal.ts implements it over a Disk; the driver and the simulator see only this.
+// log/wal.ts implements it over a Disk; the driver and the simulator see only this.
 
 import type { Stopwatch } from '../base/stopwatch.ts';
 import type {

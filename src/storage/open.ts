@@ -1,21 +1,19 @@
 // Opens a data directory: takes the lock, proves whose it is, recovers the log, lists the snapshots.
 //
 //   identity       cluster id, node id, birth, whether the node has begun
-//   followed       whose data went on as another cluster, if this node was told so (heir.ts)
-//   condemned      why this data must never be used again, if so (condemned.ts)
+//   followed       whose data went on as another cluster, if this node was told so (recovery-note.ts)
+//   condemned      why this data must never be used again, if so (data-loss-marker.ts)
 //   diverged       why this data takes no part in its cluster, if so (notes.ts)
 //   answers        checksums of what the state machine answered lately (notes.ts)
 //   lock           held while the store is open
-//   log/           segments of the write-ahead log (segment.ts, recovery.ts)
-//   snapshots/     snapshot files (snapshot-files.ts)
+//   log/           segments of the write-ahead log (log/segment.ts, log/recovery.ts)
+//   snapshots/     snapshot files (snapshots/files.ts)
 
 import type { Stopwatch } from '../base/stopwatch.ts';
 import type { LogId, LogIndex, NodeId, PersistentState, SnapshotMeta } from '../raft/types.ts';
 import { givenBirth } from '../wire/given-identity.ts';
-import { SECTOR_BYTES } from './batch.ts';
-import { checkNotCondemned, condemn } from './condemned.ts';
+import { checkNotCondemned, condemn } from './data-loss-marker.ts';
 import type { Disk, DiskLock, Done } from './disk.ts';
-import { readHeir, writeHeir } from './heir.ts';
 import {
   type Adopts,
   checkIdentity,
@@ -23,6 +21,10 @@ import {
   type StoredIdentity,
   writeIdentity,
 } from './identity.ts';
+import { SECTOR_BYTES } from './log/batch.ts';
+import { type RecoveredLog, recoverLog } from './log/recovery.ts';
+import { ALIGN_BYTES_MAX, LOG_DIR } from './log/segment.ts';
+import { Wal, type WalOptions } from './log/wal.ts';
 import {
   type Heir,
   type Identity,
@@ -36,10 +38,8 @@ import {
   StorageError,
 } from './log-store.ts';
 import { readNotes, writeNote } from './notes.ts';
-import { type RecoveredLog, recoverLog } from './recovery.ts';
-import { ALIGN_BYTES_MAX, LOG_DIR } from './segment.ts';
-import { removeReceivedParts, SNAPSHOT_DIR, SnapshotFiles } from './snapshot-files.ts';
-import { Wal, type WalOptions } from './wal.ts';
+import { readHeir, writeHeir } from './recovery-note.ts';
+import { removeReceivedParts, SNAPSHOT_DIR, SnapshotFiles } from './snapshots/files.ts';
 
 export interface LogStoreOptions {
   /**

@@ -10,7 +10,7 @@ import { Backoff } from './backoff.ts';
 import { EventLimiter } from './event-limiter.ts';
 import { messageBytes } from './message-size.ts';
 import { Notices } from './notices.ts';
-import { formatProblem, socketProblem } from './tcp-problems.ts';
+import { formatProblem, socketProblem } from './tcp/problems.ts';
 import type { LinkEvent } from './transport.ts';
 
 describe('addresses', () => {

@@ -8,7 +8,7 @@ import { etcdErrors } from '../../src/api/errors.ts';
 import { serveSettings } from '../../src/cli/serve/serve-config.ts';
 import { Accounts } from '../../src/etcd/access/accounts.ts';
 import { Tokens } from '../../src/etcd/access/tokens.ts';
-import { MemoryBackend } from '../../src/kv/memory-backend.ts';
+import { MemoryBackend } from '../../src/kv/backend/memory.ts';
 import { removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
 
 const directory = temporaryDirectory();

@@ -2,7 +2,7 @@
 // acknowledged stays, whatever was refused never happened, and writes go on within seconds.
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { checkRevisions } from '../../src/check/revision.ts';
+import { checkRevisions } from '../../src/check/revisions/revision.ts';
 import { EtcdClient } from '../../src/client/client.ts';
 import { isOnDisk } from '../support/process-ports.ts';
 import { until } from '../support/process-wait.ts';

@@ -6,12 +6,12 @@ import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { emptyPutRequest, encodePutRequest } from '../../src/api/kv-codec.ts';
 import { toBytes } from '../../src/api/proto-writer.ts';
-import { type Backend, NOWHERE, Table, type View } from '../../src/kv/backend.ts';
+import { type Backend, NOWHERE, Table, type View } from '../../src/kv/backend/backend.ts';
+import { MemoryBackend } from '../../src/kv/backend/memory.ts';
 import { compareBytes } from '../../src/kv/bytes.ts';
-import { CommandTag, encodeCommand } from '../../src/kv/command.ts';
+import { CommandTag, encodeCommand } from '../../src/kv/commands/command.ts';
 import { KvMachine } from '../../src/kv/kv-machine.ts';
 import { LmdbBackend } from '../../src/kv/lmdb/backend.ts';
-import { MemoryBackend } from '../../src/kv/memory-backend.ts';
 import type { Entry } from '../../src/raft/types.ts';
 import type { Machine } from '../../src/replica/driver/machine.ts';
 

@@ -8,11 +8,11 @@ import type { AddressInfo, Socket } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { tlsOf } from '../../src/cli/terminal/tls-flags.ts';
-import { type ClientTls, secureChannel } from '../../src/client/tls.ts';
+import { type ClientTls, secureChannel } from '../../src/client/rpc/tls.ts';
 import { credentialsIn, type TlsFiles } from '../../src/tls/credentials.ts';
 import { pemBlocks, toPem } from '../../src/tls/pem.ts';
 import { tlsProblem } from '../../src/tls/problems.ts';
-import { certifiedSockets } from '../../src/transport/tcp-secure.ts';
+import { certifiedSockets } from '../../src/transport/tcp/secure.ts';
 import { Authority, concatenate, hasOpenssl, type Issued } from '../support/certificates.ts';
 import { removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
 

@@ -1,8 +1,8 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { MemoryDisk } from '../../src/storage/memory-disk.ts';
-import { NodeDisk } from '../../src/storage/node-disk.ts';
+import { MemoryDisk } from '../../src/storage/memory/disk.ts';
+import { NodeDisk } from '../../src/storage/system/disk.ts';
 import { diskConformance } from './disk.ts';
 
 diskConformance('MemoryDisk', async () => ({

@@ -1,9 +1,9 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { MemoryDisk } from '../../src/storage/memory-disk.ts';
-import { NodeDisk } from '../../src/storage/node-disk.ts';
+import { MemoryDisk } from '../../src/storage/memory/disk.ts';
 import { openLogStore } from '../../src/storage/open.ts';
+import { NodeDisk } from '../../src/storage/system/disk.ts';
 import { logStoreConformance } from './log-store.ts';
 import { IDENTITY } from './storage-fixtures.ts';
 

@@ -5,7 +5,7 @@ import type { AddressInfo, Server } from 'node:net';
 import { createServer } from 'node:tls';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { parseSecrets, type Secrets } from '../../src/tls/secrets.ts';
-import { secretSockets } from '../../src/transport/tcp-secure.ts';
+import { secretSockets } from '../../src/transport/tcp/secure.ts';
 
 const COMMENT = '# Ansible managed';
 const SECRET = 'a secret that nobody guesses';

@@ -2,8 +2,8 @@
 
 import { afterAll, beforeAll, expect, expectTypeOf, test } from 'vitest';
 import { EtcdClient } from '../../src/client/client.ts';
-import type { Lock as ClientLock } from '../../src/client/lock.ts';
-import { LockError, type LockErrorCode } from '../../src/client/lock-error.ts';
+import type { Lock as ClientLock } from '../../src/client/coordination/lock.ts';
+import { LockError, type LockErrorCode } from '../../src/client/coordination/lock-error.ts';
 import { op, when } from '../../src/client/operations.ts';
 import type { ErrorCode, KontikiNode, Lock as NodeLock } from '../../src/node/index.ts';
 import { text } from '../support/kv-commands.ts';

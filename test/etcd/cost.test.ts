@@ -6,9 +6,9 @@ import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
 import { serveSettings } from '../../src/cli/serve/serve-config.ts';
 import { EtcdClient } from '../../src/client/index.ts';
 import { EtcdServer } from '../../src/etcd/server.ts';
-import { ServerConnection } from '../../src/grpc/server-connection.ts';
+import { ServerConnection } from '../../src/grpc/server/connection.ts';
 import { LmdbView } from '../../src/kv/lmdb/view.ts';
-import { SendBuffer } from '../../src/transport/tcp-send-buffer.ts';
+import { SendBuffer } from '../../src/transport/tcp/send-buffer.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
 import { until } from '../support/process-wait.ts';
 

@@ -14,7 +14,7 @@ import {
 } from '../../src/api/store-codec.ts';
 import { EtcdClient } from '../../src/client/client.ts';
 import { op, prefixRange, when } from '../../src/client/operations.ts';
-import { GrpcChannel } from '../../src/grpc/channel.ts';
+import { GrpcChannel } from '../../src/grpc/client/channel.ts';
 import { bytes, text } from '../support/kv-commands.ts';
 import { Relay } from '../support/process-relay.ts';
 import { until } from '../support/process-wait.ts';

@@ -18,7 +18,7 @@ import type { Decode } from '../../src/api/proto-reader.ts';
 import { type Encode, toBytes } from '../../src/api/proto-writer.ts';
 import { EtcdClient } from '../../src/client/client.ts';
 import { prefixRange } from '../../src/client/operations.ts';
-import { GrpcChannel } from '../../src/grpc/channel.ts';
+import { GrpcChannel } from '../../src/grpc/client/channel.ts';
 import { bytes, text } from '../support/kv-commands.ts';
 import { RawClient } from '../support/process-raw.ts';
 import { until } from '../support/process-wait.ts';

@@ -12,7 +12,7 @@ import { toBytes } from '../../src/api/proto-writer.ts';
 import { EtcdClient } from '../../src/client/client.ts';
 import { op, prefixRange } from '../../src/client/operations.ts';
 import type { ClientStream } from '../../src/grpc/calls.ts';
-import { GrpcChannel } from '../../src/grpc/channel.ts';
+import { GrpcChannel } from '../../src/grpc/client/channel.ts';
 import { text } from '../support/kv-commands.ts';
 import { ProcessCluster } from '../support/processes.ts';
 

@@ -8,8 +8,8 @@ import { decodeWatchResponse, emptyWatchCreateRequest } from '../../src/api/watc
 import { encodeWatchRequest } from '../../src/api/watch-request-codec.ts';
 import { EtcdClient } from '../../src/client/client.ts';
 import { op, prefixRange } from '../../src/client/operations.ts';
-import type { WatchEvent, WatchUpdate } from '../../src/client/watch.ts';
-import { GrpcChannel } from '../../src/grpc/channel.ts';
+import type { WatchEvent, WatchUpdate } from '../../src/client/watch/watch.ts';
+import { GrpcChannel } from '../../src/grpc/client/channel.ts';
 import { bytes, text } from '../support/kv-commands.ts';
 import { ProcessCluster } from '../support/processes.ts';
 

@@ -15,8 +15,8 @@ import {
 } from '../../src/etcd/backup/etcd-records.ts';
 import { restoreSnapshot } from '../../src/etcd/backup/restore.ts';
 import { withSnapshot } from '../../src/etcd/backup/snapshot-file.ts';
-import { MemoryBackend } from '../../src/kv/memory-backend.ts';
-import { StoreImport } from '../../src/kv/store-import.ts';
+import { MemoryBackend } from '../../src/kv/backend/memory.ts';
+import { StoreImport } from '../../src/kv/mvcc/store-import.ts';
 import { removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
 import { fuzz, type Mutator } from './fuzz.ts';
 

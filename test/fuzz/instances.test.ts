@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { KontikiError } from '../../src/base/errors.ts';
 import { everybodyOn, NOBODY } from '../../src/members/address-book.ts';
 import { type Card, parseCard, pledgedBond, votersOf } from '../../src/members/instances/card.ts';
-import { type Letter, opened, sealed } from '../../src/node/instances/guests/letters.ts';
+import { type GuestMessage, opened, sealed } from '../../src/node/instances/guests/messages.ts';
 import { callerOf, perform } from '../../src/node/instances/guests/requests.ts';
 import { isVoter } from '../../src/raft/quorum.ts';
 import { NO_DATA } from '../../src/raft/types.ts';
@@ -41,7 +41,7 @@ fuzz('status of an instance', {
 const MEMBERS = new Map([
   [1, { address: 'a:1', birth: 2, instance: { zone: '', since: 4, version: 1 } }],
 ]);
-const LETTERS: readonly Letter[] = [
+const LETTERS: readonly GuestMessage[] = [
   { kind: 'here', pageIndex: 1, lacksTables: true },
   { kind: 'call', id: '1/1', request: { do: 'closeSession', session: 1 }, timeoutMs: 0.5 },
   { kind: 'tables', index: 1 },
@@ -59,10 +59,14 @@ const LETTERS: readonly Letter[] = [
   },
 ];
 
-const messageOf = (letter: unknown) => ({ ...sealed(CLUSTER, letter as Letter), from: 1, to: 2 });
+const messageOf = (letter: unknown) => ({
+  ...sealed(CLUSTER, letter as GuestMessage),
+  from: 1,
+  to: 2,
+});
 
 /** Uses the fields as a receiver does. */
-function receive(letter: Letter): unknown {
+function receive(letter: GuestMessage): unknown {
   if (letter.kind === 'failed') return new KontikiError(letter.code, letter.outcome, letter.text);
   if (letter.kind === 'call') {
     const sink = { applied() {}, failed() {} };

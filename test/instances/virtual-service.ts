@@ -1,7 +1,7 @@
 // Instances within one process, in virtual time.
 
 import { onTestFinished } from 'vitest';
-import { systemCalendar } from '../../src/duties/system-calendar.ts';
+import { systemCalendar } from '../../src/coordination/system-calendar.ts';
 import { MemoryNetwork, memoryTransport } from '../../src/node/index.ts';
 import { openInstance } from '../../src/node/instances/open-instance.ts';
 import type { InstanceOptions } from '../../src/node/instances/options.ts';

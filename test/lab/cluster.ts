@@ -11,7 +11,7 @@ import { Shadow } from '../../src/sim/oracles/shadow.ts';
 import { Prng } from '../../src/sim/time/prng.ts';
 import { Process } from '../../src/sim/time/process.ts';
 import { World } from '../../src/sim/time/world.ts';
-import type { Loss } from '../../src/storage/memory-inode.ts';
+import type { Loss } from '../../src/storage/memory/inode.ts';
 import { LabNetwork, type NetworkRules, RELIABLE } from './network.ts';
 import { LabServer } from './server.ts';
 

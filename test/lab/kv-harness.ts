@@ -4,8 +4,8 @@
 
 import { expect } from 'vitest';
 import { HistoryRecorder } from '../../src/check/history.ts';
+import { checkLinearizable } from '../../src/check/linearizability/wgl.ts';
 import { type AppendInput, type AppendOutput, appendModel } from '../../src/check/models.ts';
-import { checkLinearizable } from '../../src/check/wgl.ts';
 import { Clerk } from './clerk.ts';
 import { type ClusterOptions, LabCluster, type Program, type ProgramClock } from './cluster.ts';
 import { KvMachine } from './kv-machine.ts';

@@ -17,7 +17,7 @@ import { Prng } from '../../src/sim/time/prng.ts';
 import { Process } from '../../src/sim/time/process.ts';
 import { SimClock } from '../../src/sim/time/sim-clock.ts';
 import type { World } from '../../src/sim/time/world.ts';
-import type { Loss } from '../../src/storage/memory-inode.ts';
+import type { Loss } from '../../src/storage/memory/inode.ts';
 import { openLogStore } from '../../src/storage/open.ts';
 import type { Transport } from '../../src/transport/transport.ts';
 import { ByteWriter } from '../../src/wire/bytes.ts';

@@ -47,7 +47,13 @@ export const DIRECTED_MUTANTS: readonly DirectedMutant[] = [
   {
     name: 'replay-compared',
     trap: 'a sound node stops, for its mended apply() answers old commands in a new way',
-    edits: [{ file: 'src/node/machine/audit.ts', find: 'this.beginAfter(last);', replace: '' }],
+    edits: [
+      {
+        file: 'src/node/consistency/divergence-check.ts',
+        find: 'this.beginAfter(last);',
+        replace: '',
+      },
+    ],
     scene: ['test/scenarios/drift.test.ts', 'a replay after kill'],
   },
   {
@@ -79,7 +85,7 @@ export const DIRECTED_MUTANTS: readonly DirectedMutant[] = [
     trap: 'apply() broke half way, and what it had changed by then stays in the state',
     edits: [
       {
-        file: 'src/replica/driver/applier.ts',
+        file: 'src/replica/driver/apply/applier.ts',
         find: '      else await machine.reset!();\n',
         replace: '',
       },
@@ -103,23 +109,23 @@ export const DIRECTED_MUTANTS: readonly DirectedMutant[] = [
     trap: 'a holder counts its time from the answer, not from its question: others may have the lock before it is told',
     edits: [
       {
-        file: 'src/duties/locks/claim.ts',
+        file: 'src/coordination/locks/claim.ts',
         find: '    this.#time.begin(asked, this.#ttlMs);',
         replace: '    void asked;\n    this.#time.begin(this.#time.moment, this.#ttlMs);',
       },
     ],
-    scene: ['src/duties/locks/lock-claim.test.ts', 'from the question'],
+    scene: ['src/coordination/locks/lock-claim.test.ts', 'from the question'],
   },
   {
     name: 'slow-commands-at-once',
     trap: 'as many slow commands as quick ones go into the state machine in one go, and hold the event loop',
     edits: [
       {
-        file: 'src/replica/driver/batch-size.ts',
+        file: 'src/replica/driver/apply/batch-size.ts',
         find: '    this.max = Math.max(1, Math.floor((commands * applySliceMs) / ms));\n',
         replace: '',
       },
     ],
-    scene: ['src/replica/driver/batch-size.test.ts', 'slow commands'],
+    scene: ['src/replica/driver/apply/batch-size.test.ts', 'slow commands'],
   },
 ];

@@ -508,12 +508,12 @@ export const MUTANTS: readonly Mutant[] = [
     replace: 'if (batch.term > 0) return sink;',
   }),
   mutant('session-forgets', 'guide 20: a repeat is taken for a new command', {
-    file: 'src/replica/driver/sessions.ts',
+    file: 'src/replica/driver/apply/sessions.ts',
     find: 'if (known !== undefined) return known;',
     replace: '',
   }),
   mutant('sessions-not-stored', 'guide 19, trap 23: the session table is not part of the state', {
-    file: 'src/replica/driver/sessions.ts',
+    file: 'src/replica/driver/apply/sessions.ts',
     find: 'puts.set(sessionName(id), session === undefined ? null : encodeSession(session));',
     replace:
       'puts.set(sessionName(id), session === undefined ? null : encodeSession({ ...session, slots: [] }));',
@@ -533,28 +533,28 @@ export const MUTANTS: readonly Mutant[] = [
     },
   ),
   mutant('written-is-not-synced', 'etcd 14370, NATS 7564: acknowledged before the sync', {
-    file: 'src/storage/wal.ts',
+    file: 'src/storage/log/wal.ts',
     find: 'active.file.writeAndSync(active.usedBytes, writer.view(), this.#onWritten);',
     replace:
       'void active.file.write(active.usedBytes, writer.view()).then(() => this.#onWritten(null), this.#onWritten);',
   }),
   mutant('suffix-written-anew', 'B24: what a snapshot leaves is written once more, in parts', {
-    file: 'src/storage/wal.ts',
+    file: 'src/storage/log/wal.ts',
     find: 'const held = batch.snapshot === null ? 0 : this.#shape!.countHeld(batch.entries);',
     replace: 'const held = 0;',
   }),
   mutant('last-batch-only-synced', 'B29: after a failed sync the next one writes nothing', {
-    file: 'src/storage/recovery.ts',
+    file: 'src/storage/log/recovery.ts',
     find: 'await writeAndSync(segment.file, from, bytes);',
     replace: 'await segment.file.sync();',
   }),
   mutant('log-checksum-ignored', 'trap 25: a damaged batch is believed', {
-    file: 'src/storage/batch.ts',
+    file: 'src/storage/log/batch.ts',
     find: 'return bodyCrc(bytes, at, free, total) === header.bodyCrc ? payload : null;',
     replace: 'return payload;',
   }),
   mutant('damage-is-cut', 'trap 25: acknowledged data is cut like a torn tail (NATS 7549)', {
-    file: 'src/storage/recovery.ts',
+    file: 'src/storage/log/recovery.ts',
     find: 'if (isStamped(bytes, 0, total)) {',
     replace: 'if (total < 0) {',
   }),
@@ -576,12 +576,12 @@ export const MUTANTS: readonly Mutant[] = [
       "    core.send({ kind: 'forward', from, to, term, batch, proposals });\n    core.send({ kind: 'forward', from, to, term, batch, proposals });\n",
   }),
   mutant('segment-name-not-synced', 'trap 28, NATS 6888: a new file is forgotten by a power loss', {
-    file: 'src/storage/log-segments.ts',
+    file: 'src/storage/log/log-segments.ts',
     find: '      await file.sync();\n      await this.#disk.syncDir(LOG_DIR);\n',
     replace: '      await file.sync();\n',
   }),
   mutant('snapshot-name-not-synced', 'trap 24, trap 28: rename without a sync of the directory', {
-    file: 'src/storage/snapshot-files.ts',
+    file: 'src/storage/snapshots/files.ts',
     find: '    await this.#disk.rename(pathOf(name), pathOf(final));\n    await this.#disk.syncDir(SNAPSHOT_DIR);\n',
     replace: '    await this.#disk.rename(pathOf(name), pathOf(final));\n',
   }),

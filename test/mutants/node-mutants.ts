@@ -57,7 +57,7 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     stack: 'node',
     edits: [
       {
-        file: 'src/duties/locks/claim.ts',
+        file: 'src/coordination/locks/claim.ts',
         find: '  check(): void {\n    this.look();',
         replace: '  check(): void {',
       },
@@ -81,7 +81,7 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     stack: 'node',
     edits: [
       {
-        file: 'src/duties/schedules/schedule-table.ts',
+        file: 'src/coordination/schedules/schedule-table.ts',
         find: 'if (schedule.isPaused || schedule.until !== from) return false;',
         replace: 'if (schedule.isPaused) return false;',
       },
@@ -93,7 +93,7 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     stack: 'node',
     edits: [
       {
-        file: 'src/duties/schedules/due-order.ts',
+        file: 'src/coordination/schedules/due-order.ts',
         find: "definition.missed === 'run-all' ? WAITING_MAX : 1;",
         replace: "definition.missed === 'run-all' ? 1 : 1;",
       },
@@ -102,11 +102,11 @@ export const NODE_MUTANTS: readonly Mutant[] = [
   {
     name: 'run-taken-without-its-lock',
     trap: 'a node begins a run after its right to it has ended',
-    scene: ['src/duties/schedules/schedule-table.test.ts', 'has lost the lock'],
+    scene: ['src/coordination/schedules/schedule-table.test.ts', 'has lost the lock'],
     stack: 'node',
     edits: [
       {
-        file: 'src/duties/schedules/schedule-table.ts',
+        file: 'src/coordination/schedules/schedule-table.ts',
         find: 'if (!isHeld({ name: lockOf(order.name), token: order.token })) return false;',
         replace: 'if (order.token === 0 && isHeld({ name: order.name, token: 0 })) return false;',
       },
@@ -118,7 +118,7 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     stack: 'node',
     edits: [
       {
-        file: 'src/duties/maps/map-table.ts',
+        file: 'src/coordination/maps/map-table.ts',
         find: 'if (expected !== undefined && (before ?? null) !== expected) return false;',
         replace: '',
       },

@@ -24,7 +24,7 @@ describe.skipIf(!hasHistory())('the lock of a data directory', () => {
       modules.set(commit, await buildReleased(commit, 'storage/node-disk'));
     }
     const outfile = join(import.meta.dirname, '../../.cache/node-disk.mjs');
-    const entryPoints = [join(import.meta.dirname, '../../src/storage/node-disk.ts')];
+    const entryPoints = [join(import.meta.dirname, '../../src/storage/system/disk.ts')];
     await build({ entryPoints, outfile, bundle: true, format: 'esm', packages: 'external' });
     modules.set('today', outfile);
   });

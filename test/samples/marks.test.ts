@@ -1,7 +1,7 @@
 // What formats 4 store for comparing histories and answers, byte for byte.
 
 import { expect, test } from 'vitest';
-import { keptAnswers } from '../../src/node/machine/answers.ts';
+import { keptAnswers } from '../../src/node/consistency/result-checksums.ts';
 import { markOf } from '../../src/raft/marks.ts';
 import { ByteReader, ByteWriter } from '../../src/wire/bytes.ts';
 import { decodeEntries, decodeSnapshotMeta, encodeSnapshotMeta } from '../../src/wire/entry.ts';

@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from 'vitest';
 import { recoverCluster } from '../../src/node/recover-cluster.ts';
-import type { MemoryDisk } from '../../src/storage/memory-disk.ts';
+import type { MemoryDisk } from '../../src/storage/memory/disk.ts';
 import { NodeCluster } from '../support/node-cluster.ts';
 
 const ALL = [1, 2, 3];

@@ -11,11 +11,15 @@ import { encodeTxnRequest } from '../../src/api/txn-codec.ts';
 import type { KontikiError } from '../../src/base/errors.ts';
 import type { Member } from '../../src/etcd/member/member.ts';
 import { LeaseKeeper } from '../../src/etcd/services/lease-keeper.ts';
-import { CommandTag, encodeCommand } from '../../src/kv/command.ts';
+import { MemoryBackend } from '../../src/kv/backend/memory.ts';
+import { CommandTag, encodeCommand } from '../../src/kv/commands/command.ts';
+import {
+  encodeExpiry,
+  encodeRenewal,
+  type RenewResult,
+} from '../../src/kv/commands/lease-commands.ts';
 import { KvMachine } from '../../src/kv/kv-machine.ts';
-import { encodeExpiry, encodeRenewal, type RenewResult } from '../../src/kv/lease-commands.ts';
-import { leaseOf } from '../../src/kv/lease-table.ts';
-import { MemoryBackend } from '../../src/kv/memory-backend.ts';
+import { leaseOf } from '../../src/kv/mvcc/lease-table.ts';
 import type { ProposalSink } from '../../src/replica/driver/driver-types.ts';
 import { Prng } from '../../src/sim/time/prng.ts';
 import { WIRE_VERSION } from '../../src/wire/message.ts';

@@ -1,7 +1,7 @@
 // Scenario P01: a power cut between every two operations of a disk. The others are in persistence.test.ts.
 
 import { expect, test } from 'vitest';
-import type { Loss } from '../../src/storage/memory-inode.ts';
+import type { Loss } from '../../src/storage/memory/inode.ts';
 import { Lab } from '../lab/harness.ts';
 import type { LabServer } from '../lab/server.ts';
 

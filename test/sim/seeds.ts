@@ -190,7 +190,7 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     broken: 'A-53',
     undo: [
       {
-        file: 'src/storage/recovery.ts',
+        file: 'src/storage/log/recovery.ts',
         find: 'unused = next;',
         replace: 'await this.#discardUnused(next);',
       },
@@ -353,7 +353,7 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     broken: 'spec',
     undo: [
       {
-        file: 'src/check/raft-model.ts',
+        file: 'src/check/raft-spec/model.ts',
         find: 'Math.max(s.commitIndex, s.offered)',
         replace: 's.commitIndex',
       },
@@ -395,7 +395,7 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     broken: 'A-28',
     undo: [
       {
-        file: 'src/storage/wal.ts',
+        file: 'src/storage/log/wal.ts',
         find: 'const held = batch.snapshot === null ? 0 : this.#shape!.countHeld(batch.entries);',
         replace: 'const held = 0;',
       },
@@ -431,7 +431,7 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     broken: 'A-53',
     undo: [
       {
-        file: 'src/storage/recovery.ts',
+        file: 'src/storage/log/recovery.ts',
         find: 'await writeAndSync(segment.file, from, bytes);',
         replace: 'await segment.file.sync();',
       },

@@ -6,7 +6,7 @@ import { connect } from 'node:tls';
 import { fromJson } from '../../src/etcd/gateway/from-json.ts';
 import { ROUTES, type Route } from '../../src/etcd/gateway/routes.ts';
 import { toJson } from '../../src/etcd/gateway/to-json.ts';
-import { GrpcChannel } from '../../src/grpc/channel.ts';
+import { GrpcChannel } from '../../src/grpc/client/channel.ts';
 import { until } from './process-wait.ts';
 
 export interface Door {

@@ -11,10 +11,10 @@ import {
 import { toBytes } from '../../src/api/proto-writer.ts';
 import { encodeAppendRequest } from '../../src/api/store-codec.ts';
 import { encodeTxnRequest } from '../../src/api/txn-codec.ts';
-import { CommandTag, encodeCommand } from '../../src/kv/command.ts';
+import { CommandTag, encodeCommand } from '../../src/kv/commands/command.ts';
 import type { KvMachine } from '../../src/kv/kv-machine.ts';
-import type { WatchBatch } from '../../src/kv/watch-hub.ts';
-import type { WatchOptions } from '../../src/kv/watcher.ts';
+import type { WatchBatch } from '../../src/kv/watch/hub.ts';
+import type { WatchOptions } from '../../src/kv/watch/watcher.ts';
 import { applyBatch } from './apply-batch.ts';
 
 export const bytes = (text: string) => new TextEncoder().encode(text);

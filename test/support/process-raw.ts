@@ -2,7 +2,7 @@
 // send must reach the server for its answer to be seen.
 
 import { connect, type Socket } from 'node:net';
-import { GrpcChannel } from '../../src/grpc/channel.ts';
+import { GrpcChannel } from '../../src/grpc/client/channel.ts';
 import { CallError } from '../../src/grpc/status.ts';
 
 const CALL_MS = 15_000;

@@ -1,6 +1,6 @@
 // What the page draws: plain data that crosses from the worker. Frames share what has not changed.
 
-import type { RaftProperty } from '../../src/check/raft-properties.ts';
+import type { RaftProperty } from '../../src/check/raft-spec/properties.ts';
 import type { Halt } from '../../src/raft/io.ts';
 import type { Message } from '../../src/raft/messages.ts';
 import type { ProgressState, RoleName } from '../../src/raft/report.ts';

@@ -2,7 +2,7 @@
 // a client's command are recognized by the same table of sessions that production nodes use.
 
 import type { Entry } from '../../src/raft/types.ts';
-import { SessionTable } from '../../src/replica/driver/sessions.ts';
+import { SessionTable } from '../../src/replica/driver/apply/sessions.ts';
 
 const SESSIONS_MAX = 100;
 const decoder = new TextDecoder();

@@ -1,7 +1,7 @@
 // The servers as the page draws them. A view is made anew only for the server that a step has touched,
 // and what it holds is told to the judge of Figure 3's properties on the way.
 
-import { RaftProperties } from '../../src/check/raft-properties.ts';
+import { RaftProperties } from '../../src/check/raft-spec/properties.ts';
 import type { Raft } from '../../src/raft/raft.ts';
 import type { ProgressReport, RaftReport } from '../../src/raft/report.ts';
 import type { TraceState } from '../../src/raft/trace.ts';

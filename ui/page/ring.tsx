@@ -37,9 +37,9 @@ export function Ring() {
           <Server key={server.id} server={server} frame={frame} />
         ))}
         {frame.flights.map(flight => (
-          <Letter key={flight.id} flight={flight} frame={frame} />
+          <GuestMessage key={flight.id} flight={flight} frame={frame} />
         ))}
-        {arrived !== null && <Letter key={arrived.id} flight={arrived} frame={frame} />}
+        {arrived !== null && <GuestMessage key={arrived.id} flight={arrived} frame={frame} />}
       </svg>
       <TouchMenu x={chosen.x / WIDTH} y={chosen.y / height} />
       {!isRecording && <p class="hint">{ui.touch}</p>}
@@ -156,7 +156,7 @@ function Votes({ server, y }: { server: ServerView; y: number }) {
   );
 }
 
-function Letter({ flight, frame }: { flight: Flight; frame: Frame }) {
+function GuestMessage({ flight, frame }: { flight: Flight; frame: Frame }) {
   const { id, from, to, kind, term, granted, sentAt, arrivesAt, lost } = flight;
   const way = ((clock.value ?? frame.at) - sentAt) / Math.max(1, arrivesAt - sentAt);
   // A message on a cut link gets half the way. At its end it fades.

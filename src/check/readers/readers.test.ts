@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { HistoryError } from '../history.ts';
+import { checkLinearizable } from '../linearizability/wgl.ts';
 import { appendModel, registerModel } from '../models.ts';
-import { checkLinearizable } from '../wgl.ts';
 import { EdnError, readEdn } from './edn.ts';
 import { readJepsenAppend, readJepsenRegister } from './jepsen.ts';
 import { readJsonLines, writeJsonLines } from './json-lines.ts';

@@ -5,8 +5,8 @@ import { rmSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { CONFIG_DEFAULTS, type ServerConfig } from '../../etcd/member/config.ts';
-import type { Logger } from '../../etcd/member/logger.ts';
+import { CONFIG_DEFAULTS, type ServerConfig } from '../../etcd/config/config.ts';
+import type { Logger } from '../../etcd/config/logger.ts';
 import { EtcdServer } from '../../etcd/server.ts';
 import type { NodePorts } from './demo-ports.ts';
 

@@ -2,7 +2,7 @@
 // happen.
 
 import { KontikiError } from '../../base/errors.ts';
-import { jsonLogger, silentLogger } from '../../etcd/member/logger.ts';
+import { jsonLogger, silentLogger } from '../../etcd/config/logger.ts';
 import { nodeFailureReport } from '../serve/node-advice.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';

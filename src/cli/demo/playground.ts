@@ -1,7 +1,7 @@
 // `kontiki playground`: the page with lessons, the sandbox and the viewer of runs, in the browser of
 // this machine.
 
-import { silentLogger } from '../../etcd/member/logger.ts';
+import { silentLogger } from '../../etcd/config/logger.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { CliError, reporting } from '../terminal/report.ts';

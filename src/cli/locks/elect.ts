@@ -1,8 +1,8 @@
 // `kontiki elect`: stands for election, and tells who is elected.
 
 import { buildCommand } from '@stricli/core';
-import type { Leader } from '../../client/election.ts';
-import type { Lock } from '../../client/lock.ts';
+import type { Leader } from '../../client/coordination/election.ts';
+import type { Lock } from '../../client/coordination/lock.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { flag, option } from '../terminal/flags.ts';

@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ClientError } from '../../client/client-error.ts';
-import { isUnanswered } from '../../client/wait.ts';
+import { isUnanswered } from '../../client/coordination/wait.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { CliError } from '../terminal/report.ts';
 import { request, type Session } from '../terminal/session.ts';

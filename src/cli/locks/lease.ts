@@ -3,7 +3,7 @@
 import { buildCommand, buildRouteMap } from '@stricli/core';
 import { etcdErrors } from '../../api/errors.ts';
 import type { LeaseTimeToLiveResponse } from '../../api/lease.ts';
-import { isRefusal } from '../../client/leases.ts';
+import { isRefusal } from '../../client/coordination/leases.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { flag } from '../terminal/flags.ts';

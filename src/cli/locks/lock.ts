@@ -1,8 +1,8 @@
 // `kontiki lock`: holds a lock while a command runs, or until it is interrupted.
 
 import { buildCommand } from '@stricli/core';
-import type { Lock } from '../../client/lock.ts';
-import { LockError } from '../../client/lock-error.ts';
+import type { Lock } from '../../client/coordination/lock.ts';
+import { LockError } from '../../client/coordination/lock-error.ts';
 import { prefixRange } from '../../client/operations.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';

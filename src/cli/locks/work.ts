@@ -2,7 +2,7 @@
 // when the lock is lost, and killed before its time is over.
 
 import { constants } from 'node:os';
-import type { Lock } from '../../client/lock.ts';
+import type { Lock } from '../../client/coordination/lock.ts';
 import type { Environment } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { hasTerminal, notStarted } from '../terminal/programs.ts';

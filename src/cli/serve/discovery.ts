@@ -2,9 +2,9 @@
 
 import { lookup } from 'node:dns/promises';
 import { messageOf } from '../../base/errors.ts';
-import { ConfigError, parseUrl, type ServerConfig } from '../../etcd/member/config.ts';
-import { hasMember } from '../../etcd/member/data-dir.ts';
-import type { Logger } from '../../etcd/member/logger.ts';
+import { ConfigError, parseUrl, type ServerConfig } from '../../etcd/config/config.ts';
+import type { Logger } from '../../etcd/config/logger.ts';
+import { hasMember } from '../../etcd/startup/data-dir.ts';
 import { dnsInstances } from '../../replica/system-dns.ts';
 import { usageError } from '../terminal/report.ts';
 import type { Given } from './serve-flags.ts';

@@ -1,7 +1,7 @@
 // What `serve` was told, by the names that flags have today: from a file, or else from flags and variables.
 
 import { resolve } from 'node:path';
-import { hasMember } from '../../etcd/member/data-dir.ts';
+import { hasMember } from '../../etcd/startup/data-dir.ts';
 import type { Environment } from '../terminal/context.ts';
 import { readConfigFile } from './config-file.ts';
 import { environmentFlags, parseFlags } from './go-flags.ts';

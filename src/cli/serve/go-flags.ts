@@ -1,7 +1,7 @@
 // Flags as etcd takes them: -x v, --x v, --x=v, and booleans without a value. The other commands use
 // Stricli, which knows no single-dash words; scripts and manifests written for etcd have them.
 
-import { splitList } from '../../etcd/member/config.ts';
+import { splitList } from '../../etcd/config/config.ts';
 import { usageError } from '../terminal/report.ts';
 import { closest, parseDuration } from '../terminal/values.ts';
 

@@ -1,6 +1,6 @@
 // The flags that say what is logged, and where.
 
-import { isLevel, type Level, type LogFormat } from '../../etcd/member/logger.ts';
+import { isLevel, type Level, type LogFormat } from '../../etcd/config/logger.ts';
 import { usageError } from '../terminal/report.ts';
 import { type GivenValue, isOn, listOf } from './go-flags.ts';
 import type { Rotation } from './log-file.ts';

@@ -1,6 +1,6 @@
 // The logger of a server, with all of its outputs.
 
-import { jsonLogger, type Logger } from '../../etcd/member/logger.ts';
+import { jsonLogger, type Logger } from '../../etcd/config/logger.ts';
 import type { CliProcess } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { CliError } from '../terminal/report.ts';

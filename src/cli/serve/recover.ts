@@ -2,8 +2,8 @@
 
 import { KontikiError } from '../../base/errors.ts';
 import { escapeControls } from '../../base/escape.ts';
-import { ConfigError } from '../../etcd/member/config.ts';
-import { type NamedLoss, recoverData } from '../../etcd/member/recover.ts';
+import { ConfigError } from '../../etcd/config/config.ts';
+import { type NamedLoss, recoverData } from '../../etcd/startup/recover.ts';
 import type { MemberProof } from '../../replica/system-transport.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';

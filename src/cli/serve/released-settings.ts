@@ -1,7 +1,7 @@
 // Values that an earlier release ignored and that are invalid today. A start script that worked with that release
 // must keep working, so such a value is dropped with a warning.
 
-import { hasMember } from '../../etcd/member/data-dir.ts';
+import { hasMember } from '../../etcd/startup/data-dir.ts';
 import { CliError } from '../terminal/report.ts';
 import { progressInterval, retention } from './compaction-settings.ts';
 import { dataDirOf, type GivenSettings } from './given-settings.ts';

@@ -1,6 +1,6 @@
 // The flags that say who is served, and what is logged of them.
 
-import type { AuditConfig, HttpConfig } from '../../etcd/member/config.ts';
+import type { AuditConfig, HttpConfig } from '../../etcd/config/config.ts';
 import { usageError } from '../terminal/report.ts';
 import { type GivenValue, integerOf, isOn, listOf } from './go-flags.ts';
 import type { Given } from './serve-flags.ts';

@@ -10,10 +10,10 @@ import {
   parseUrl,
   type ServerConfig,
   socketFileOf,
-} from '../../etcd/member/config.ts';
-import { hasMember, isFile, isOfEtcd, unfinishedRestore } from '../../etcd/member/data-dir.ts';
-import { openPeersWarnings } from '../../etcd/member/open-peers.ts';
+} from '../../etcd/config/config.ts';
 import { sharePort } from '../../etcd/shared-port.ts';
+import { hasMember, isFile, isOfEtcd, unfinishedRestore } from '../../etcd/startup/data-dir.ts';
+import { openPeersWarnings } from '../../etcd/startup/open-peers.ts';
 import { usageError } from '../terminal/report.ts';
 import { progressInterval, retention } from './compaction-settings.ts';
 import { type Discovery, discoveryOf } from './discovery.ts';

@@ -1,6 +1,6 @@
 // The texts of `kontiki serve --help` and `--version`.
 
-import { API_VERSION } from '../../etcd/member/version.ts';
+import { API_VERSION } from '../../etcd/config/version.ts';
 import { kontikiVersion, runtimeLines } from '../terminal/version.ts';
 import { IGNORED_FLAGS, REFUSED_FLAGS } from './other-flags.ts';
 import { USED_FLAGS } from './serve-flags.ts';

@@ -1,7 +1,7 @@
 // The flags of TLS. Where two of them together would serve less safely than one alone says, that is wrong
 // usage and not a warning.
 
-import { isSecure, type ServerConfig, type TlsConfig } from '../../etcd/member/config.ts';
+import { isSecure, type ServerConfig, type TlsConfig } from '../../etcd/config/config.ts';
 import type { MemberProof } from '../../replica/system-transport.ts';
 import type { AllowedNames } from '../../tls/allowed-names.ts';
 import type { TlsFiles, TlsLimits } from '../../tls/credentials.ts';

@@ -2,7 +2,7 @@
 
 import { createPrivateKey, createPublicKey, createSecretKey, type KeyObject } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { CONFIG_DEFAULTS, type JwtKeys, type TokenConfig } from '../../etcd/member/config.ts';
+import { CONFIG_DEFAULTS, type JwtKeys, type TokenConfig } from '../../etcd/config/config.ts';
 import { normalizePem } from '../../tls/pem.ts';
 import { usageError } from '../terminal/report.ts';
 import { durationOf, type GivenValue, integerOf, listOf } from './go-flags.ts';

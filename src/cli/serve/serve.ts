@@ -1,8 +1,8 @@
 // `kontiki serve`: runs a server until a signal or a failure ends it.
 
 import { KontikiError } from '../../base/errors.ts';
-import { ConfigError } from '../../etcd/member/config.ts';
-import type { Logger } from '../../etcd/member/logger.ts';
+import { ConfigError } from '../../etcd/config/config.ts';
+import type { Logger } from '../../etcd/config/logger.ts';
 import { EtcdServer } from '../../etcd/server.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';

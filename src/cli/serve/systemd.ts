@@ -3,7 +3,7 @@
 // systemd takes only from a unit with NotifyAccess=all, and drops without an error otherwise.
 
 import { execFile } from 'node:child_process';
-import type { Logger } from '../../etcd/member/logger.ts';
+import type { Logger } from '../../etcd/config/logger.ts';
 import type { Environment } from '../terminal/context.ts';
 
 const NOTIFY_MS_MAX = 10_000;

@@ -2,7 +2,7 @@
 // run of the same seed must repeat.
 
 import { closeSync, openSync, writeSync } from 'node:fs';
-import { silentLogger } from '../../etcd/member/logger.ts';
+import { silentLogger } from '../../etcd/config/logger.ts';
 import {
   failureReport,
   type SimResult,

@@ -1,7 +1,7 @@
 // Many seeds, run by worker processes, until they or the time are over or somebody presses Ctrl-C; a
 // summary follows in any case.
 
-import { silentLogger } from '../../etcd/member/logger.ts';
+import { silentLogger } from '../../etcd/config/logger.ts';
 import { failureReport, neverSeen, type SimResult, type SimulateOptions } from '../../sim/index.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';

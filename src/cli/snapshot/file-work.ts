@@ -3,8 +3,8 @@
 import { setImmediate } from 'node:timers/promises';
 import { SnapshotError } from '../../etcd/backup/bolt-format.ts';
 import type { Pause, SnapshotSummary } from '../../etcd/backup/snapshot-file.ts';
-import { ConfigError } from '../../etcd/member/config.ts';
-import { BackendError } from '../../kv/backend.ts';
+import { ConfigError } from '../../etcd/config/config.ts';
+import { BackendError } from '../../kv/backend/backend.ts';
 import { StorageError } from '../../storage/log-store.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';

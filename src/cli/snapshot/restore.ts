@@ -8,7 +8,7 @@ import {
   initialCluster,
   listedUrls,
   splitList,
-} from '../../etcd/member/config.ts';
+} from '../../etcd/config/config.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { reporting, usageError } from '../terminal/report.ts';
 import { runFileWork } from './file-work.ts';

@@ -4,8 +4,8 @@
 import type { Member } from '../../api/cluster.ts';
 import type { StatusResponse } from '../../api/maintenance.ts';
 import { ClientError } from '../../client/client-error.ts';
-import { addressOf } from '../../client/endpoints.ts';
-import { innerId } from '../../etcd/member/identity.ts';
+import { addressOf } from '../../client/rpc/endpoints.ts';
+import { innerId } from '../../etcd/config/identity.ts';
 import { connect } from '../terminal/connect.ts';
 import { connectionWords } from '../terminal/failure.ts';
 import type { Session } from '../terminal/session.ts';

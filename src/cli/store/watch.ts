@@ -4,7 +4,7 @@ import { spawn } from 'node:child_process';
 import { buildCommand } from '@stricli/core';
 import { ClientError } from '../../client/client-error.ts';
 import { prefixRange } from '../../client/operations.ts';
-import type { WatchEvent } from '../../client/watch.ts';
+import type { WatchEvent } from '../../client/watch/watch.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { flag, option } from '../terminal/flags.ts';

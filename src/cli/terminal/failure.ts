@@ -3,7 +3,7 @@
 
 import { Code, etcdErrors, kontikiErrors } from '../../api/errors.ts';
 import { ClientError } from '../../client/client-error.ts';
-import { LockError } from '../../client/lock-error.ts';
+import { LockError } from '../../client/coordination/lock-error.ts';
 import { type Credentials, connect } from './connect.ts';
 import { ExitCode } from './exit-codes.ts';
 import type { Detail, Report } from './report.ts';

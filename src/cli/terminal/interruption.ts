@@ -1,6 +1,6 @@
 // What Ctrl-C means to a command that holds something: give it back first. A second one ends it at once.
 
-import { silentLogger } from '../../etcd/member/logger.ts';
+import { silentLogger } from '../../etcd/config/logger.ts';
 import { StopSignals } from './signals.ts';
 
 export interface Interruption {

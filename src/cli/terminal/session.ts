@@ -2,8 +2,8 @@
 
 import type { EtcdClient } from '../../client/client.ts';
 import { ClientError } from '../../client/client-error.ts';
-import type { ClientAuth } from '../../client/sign-in.ts';
-import type { ClientTls } from '../../client/tls.ts';
+import type { ClientAuth } from '../../client/rpc/auth-token.ts';
+import type { ClientTls } from '../../client/rpc/tls.ts';
 import { connect } from './connect.ts';
 import type { CliContext } from './context.ts';
 import {

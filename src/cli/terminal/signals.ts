@@ -1,6 +1,6 @@
 // SIGTERM and SIGINT end a long-running command in order; the second one ends it at once.
 
-import type { Logger } from '../../etcd/member/logger.ts';
+import type { Logger } from '../../etcd/config/logger.ts';
 
 const SIGNALS = { SIGTERM: 15, SIGINT: 2 } as const;
 type StopSignal = keyof typeof SIGNALS;

@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import { createSecureContext } from 'node:tls';
-import type { ClientTls } from '../../client/tls.ts';
+import type { ClientTls } from '../../client/rpc/tls.ts';
 import { normalizePem } from '../../tls/pem.ts';
 import type { Environment } from './context.ts';
 import { usageError } from './report.ts';

@@ -1,6 +1,6 @@
 // As which user a client command signs in: etcdctl's flags and variables.
 
-import type { ClientAuth } from '../../client/sign-in.ts';
+import type { ClientAuth } from '../../client/rpc/auth-token.ts';
 import type { Environment } from './context.ts';
 import { option } from './flags.ts';
 import { usageError } from './report.ts';

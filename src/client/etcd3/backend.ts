@@ -1,9 +1,9 @@
 // Where all calls of the adapter go: to an EtcdClient, or to a test's mock.
 
-import type { RepeatSettings } from '../caller.ts';
 import { EtcdClient } from '../client.ts';
-import { CLOSED } from '../failure.ts';
 import { type ClientParts, partsOfClients } from '../parts.ts';
+import type { RepeatSettings } from '../rpc/caller.ts';
+import { CLOSED } from '../rpc/failure.ts';
 import { ClientClosedError } from './errors.ts';
 import { type CallOptions, clientOptionsOf, type IOptions } from './options.ts';
 import { translated } from './translate-error.ts';

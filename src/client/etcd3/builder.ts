@@ -1,6 +1,6 @@
 // A request that is put together step by step, and sent when it is awaited.
 
-import { prefixed } from '../prefix.ts';
+import { prefixed } from '../rpc/prefix.ts';
 import type { IRequestOp } from './messages.ts';
 import type { CallOptions } from './options.ts';
 import { type Rangable, Range } from './range.ts';

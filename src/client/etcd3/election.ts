@@ -3,7 +3,7 @@
 import { EventEmitter, once } from 'node:events';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { either } from '../../base/abort.ts';
-import type { Leader } from '../election.ts';
+import type { Leader } from '../coordination/election.ts';
 import { emitApart } from './emit.ts';
 import { ClientClosedError, NotCampaigningError } from './errors.ts';
 import { Lease } from './lease.ts';

@@ -1,7 +1,7 @@
 // The options of etcd3, as options of an EtcdClient.
 
-import type { Repeat } from '../caller.ts';
 import { type ClientOptions, warn } from '../options.ts';
+import type { Repeat } from '../rpc/caller.ts';
 
 export interface CallOptions {
   /** When to give up: a date, or milliseconds since 1970. Default: after 30 s. */

@@ -2,7 +2,7 @@
 
 import type { EmptyRequest } from '../../api/common.ts';
 import { emptyDeleteRangeRequest, emptyPutRequest, emptyRangeRequest } from '../../api/kv-codec.ts';
-import { type Call, calls } from '../calls.ts';
+import { type Call, calls } from '../rpc/calls.ts';
 import type { Procedure, Service } from './backend.ts';
 import { askedTxn, type ITxnRequest, type ITxnResponse, toldTxn } from './messages.ts';
 import { type Asked, asked, type Told, told } from './wire.ts';

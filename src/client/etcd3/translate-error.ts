@@ -1,7 +1,7 @@
 import { etcdErrors } from '../../api/errors.ts';
 import { Status } from '../../grpc/status.ts';
 import { ClientError } from '../client-error.ts';
-import { CLOSED } from '../failure.ts';
+import { CLOSED } from '../rpc/failure.ts';
 import * as errors from './errors.ts';
 
 type Kind = typeof errors.EtcdError;

@@ -4,7 +4,7 @@ import { EventEmitter } from 'node:events';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { ResponseHeader } from '../../api/common.ts';
 import type { Namespace } from '../namespace.ts';
-import type { Watch, WatchOptions, WatchUpdate } from '../watch.ts';
+import type { Watch, WatchOptions, WatchUpdate } from '../watch/watch.ts';
 import { emitApart } from './emit.ts';
 import { EtcdError } from './errors.ts';
 import type { IKeyValue, IWatchResponse } from './messages.ts';

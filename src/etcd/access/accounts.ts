@@ -5,7 +5,7 @@ import { decodeUser, encodeUser } from '../../api/auth-codec.ts';
 import type { Role } from '../../api/auth-roles.ts';
 import { decodeRole, encodeRole } from '../../api/auth-roles-codec.ts';
 import { toBytes } from '../../api/proto-writer.ts';
-import type { Backend } from '../../kv/backend.ts';
+import type { Backend } from '../../kv/backend/backend.ts';
 import {
   ROLE,
   readJson,

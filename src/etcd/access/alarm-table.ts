@@ -4,8 +4,8 @@ import { type ErrorStatus, etcdErrors } from '../../api/errors.ts';
 import type { TxnRequest } from '../../api/kv.ts';
 import { AlarmAction, type AlarmRequest, AlarmType } from '../../api/maintenance.ts';
 import { decodeTxnRequest } from '../../api/txn-codec.ts';
-import type { Backend } from '../../kv/backend.ts';
-import { CommandTag } from '../../kv/command-tag.ts';
+import type { Backend } from '../../kv/backend/backend.ts';
+import { CommandTag } from '../../kv/commands/command-tag.ts';
 import { readJson, writeJson } from './records.ts';
 
 /** An AlarmRequest follows. */

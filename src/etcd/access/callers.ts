@@ -2,11 +2,11 @@
 
 import { type ErrorStatus, etcdErrors, kontikiErrors } from '../../api/errors.ts';
 import type { ServerCall } from '../../grpc/calls.ts';
-import { taggedInPlace } from '../../grpc/headroom.ts';
-import { type CommandTag, encodeCommand } from '../../kv/command.ts';
+import { taggedInPlace } from '../../grpc/http2/headroom.ts';
+import { type CommandTag, encodeCommand } from '../../kv/commands/command.ts';
 import type { KvMachine } from '../../kv/kv-machine.ts';
-import type { ServerConfig } from '../member/config.ts';
-import type { Fields } from '../member/logger.ts';
+import type { ServerConfig } from '../config/config.ts';
+import type { Fields } from '../config/logger.ts';
 import type { AccountSettings, Accounts } from './accounts.ts';
 import type { Gate } from './gate.ts';
 import { type Need, namesKeys, refusalOf } from './needs.ts';

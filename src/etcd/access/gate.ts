@@ -5,12 +5,12 @@ import type { ErrorStatus } from '../../api/errors.ts';
 import { AlarmAction } from '../../api/maintenance.ts';
 import { decodeAlarmRequest } from '../../api/maintenance-codec.ts';
 import { ProtoError } from '../../api/proto-error.ts';
-import { type CommandResult, CommandTag, MALFORMED } from '../../kv/command.ts';
+import { type CommandResult, CommandTag, MALFORMED } from '../../kv/commands/command.ts';
 import type { CommandGate, KvMachine } from '../../kv/kv-machine.ts';
-import type { Store } from '../../kv/store.ts';
+import type { Store } from '../../kv/mvcc/store.ts';
 import type { AuditLog } from '../audit/audit-log.ts';
-import { hexId } from '../member/identity.ts';
-import { CHECK_TAG } from '../member/store-check.ts';
+import { hexId } from '../config/identity.ts';
+import { CHECK_TAG } from '../corruption/store-check.ts';
 import { ACCOUNT_CHANGES } from './account-changes.ts';
 import { Accounts } from './accounts.ts';
 import { ALARM_TAG, AlarmTable, alarmName } from './alarm-table.ts';
@@ -38,7 +38,7 @@ export class Gate implements CommandGate {
   readonly accounts: Accounts;
   readonly alarms: AlarmTable;
   readonly audit: AuditLog | null;
-  /** Called when the store has applied all before a command of store-check.ts, and nothing after it. */
+  /** Called when the store has applied all before a command of etcd/corruption/store-check.ts, and nothing after it. */
   onCheck: ((command: Uint8Array) => void) | null = null;
   readonly #store: Store;
 

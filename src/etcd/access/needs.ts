@@ -16,7 +16,7 @@ import { decodeAlarmRequest } from '../../api/maintenance-codec.ts';
 import { decodeAppendRequest, decodeUpgradeRequest } from '../../api/store-codec.ts';
 import { decodeTxnRequest } from '../../api/txn-codec.ts';
 import { decodeWatchRequest } from '../../api/watch-request-codec.ts';
-import type { View } from '../../kv/backend.ts';
+import type { View } from '../../kv/backend/backend.ts';
 import { prefixEnd } from '../../kv/bytes.ts';
 import type { Rights } from './rights.ts';
 

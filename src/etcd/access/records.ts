@@ -3,7 +3,7 @@
 //
 //     a:settings  a:user:NAME  a:since:NAME  a:role:NAME  a:alarms
 
-import { type Backend, Table, type View } from '../../kv/backend.ts';
+import { type Backend, Table, type View } from '../../kv/backend/backend.ts';
 import { copyOf, prefixEnd } from '../../kv/bytes.ts';
 
 export const USER = 'user:';

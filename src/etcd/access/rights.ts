@@ -1,10 +1,10 @@
 // What one user may read and write: the permissions of all its roles, merged into ranges.
 
 import { type Permission, PermissionType } from '../../api/auth-roles.ts';
-import { Table, type View } from '../../kv/backend.ts';
+import { Table, type View } from '../../kv/backend/backend.ts';
 import { compareBytes, EMPTY, prefixEnd } from '../../kv/bytes.ts';
-import { leaseKey, readLeaseKey } from '../../kv/record.ts';
-import { rangeBound } from '../../kv/version-reader.ts';
+import { leaseKey, readLeaseKey } from '../../kv/mvcc/record.ts';
+import { rangeBound } from '../../kv/mvcc/version-reader.ts';
 
 /** The name of the user that permissions can't be without, and of the role that may do everything. */
 export const ROOT = 'root';

@@ -4,7 +4,7 @@
 
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { EtcdError, kontikiErrors } from '../../api/errors.ts';
-import type { JwtKeys } from '../member/config.ts';
+import type { JwtKeys } from '../config/config.ts';
 
 const SIGNATURE_CHARS = 22;
 

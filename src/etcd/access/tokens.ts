@@ -2,7 +2,7 @@
 // A simple token is signed with the secret of the cluster, and lasts at a member while it is used there.
 
 import { type ErrorStatus, etcdErrors } from '../../api/errors.ts';
-import type { TokenConfig } from '../member/config.ts';
+import type { TokenConfig } from '../config/config.ts';
 import type { Accounts } from './accounts.ts';
 import { jwtOf, readJwt, readSimpleToken, simpleToken } from './token-formats.ts';
 

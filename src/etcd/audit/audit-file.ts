@@ -3,7 +3,7 @@
 
 import { appendFile, mkdir, open, rename, rm, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import type { AuditConfig } from '../member/config.ts';
+import type { AuditConfig } from '../config/config.ts';
 
 const FILE_MODE = 0o600;
 /** The end of the file that is compared with what a restart applies again. */

@@ -3,11 +3,11 @@
 
 import { isUtf8 } from 'node:buffer';
 import { EventType } from '../../api/common.ts';
-import type { Change } from '../../kv/changes.ts';
-import { CommandTag } from '../../kv/command-tag.ts';
+import { CommandTag } from '../../kv/commands/command-tag.ts';
+import type { Change } from '../../kv/mvcc/changes.ts';
 import { type Stamp, UNSTAMPED } from '../access/stamp.ts';
-import { type AuditConfig, ConfigError } from '../member/config.ts';
-import type { Fields, Logger } from '../member/logger.ts';
+import { type AuditConfig, ConfigError } from '../config/config.ts';
+import type { Fields, Logger } from '../config/logger.ts';
 import { AuditFile } from './audit-file.ts';
 import { AuditQueue } from './audit-queue.ts';
 

@@ -2,7 +2,7 @@
 // line says which revisions lack some.
 
 import { setTimeout as pause } from 'node:timers/promises';
-import type { Logger } from '../member/logger.ts';
+import type { Logger } from '../config/logger.ts';
 
 const WAITING_CHARS_MAX = 16 * 1024 * 1024;
 const WRITE_LINES_MAX = 4096;

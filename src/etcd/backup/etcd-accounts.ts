@@ -6,7 +6,7 @@
 
 import { decodeUser } from '../../api/auth-codec.ts';
 import { decodeRole } from '../../api/auth-roles-codec.ts';
-import type { Backend, View } from '../../kv/backend.ts';
+import type { Backend, View } from '../../kv/backend/backend.ts';
 import { Accounts, FIRST_SETTINGS, SETTINGS } from '../access/accounts.ts';
 import { ROLE, readJson, readRecord, recordNames, USER } from '../access/records.ts';
 import { ROOT } from '../access/rights.ts';

@@ -8,9 +8,9 @@ import { decodeKeyValue } from '../../api/common-codec.ts';
 import { readerOf } from '../../api/proto-reader.ts';
 import { toBytes } from '../../api/proto-writer.ts';
 import { readKey } from '../../api/stored-key-value.ts';
-import { type Lease, TTL_MAX } from '../../kv/lease-table.ts';
-import { type LogRecord, REVISION_MAX, type Revision } from '../../kv/record.ts';
-import type { ImportedChange } from '../../kv/store-import.ts';
+import { type Lease, TTL_MAX } from '../../kv/mvcc/lease-table.ts';
+import { type LogRecord, REVISION_MAX, type Revision } from '../../kv/mvcc/record.ts';
+import type { ImportedChange } from '../../kv/mvcc/store-import.ts';
 import { type BoltEntry, damaged } from './bolt-format.ts';
 
 export const COMPACTION_BEGUN = 'scheduledCompactRev';

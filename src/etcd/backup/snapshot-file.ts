@@ -3,8 +3,8 @@
 import { createHash } from 'node:crypto';
 import { closeSync, openSync, statSync } from 'node:fs';
 import { ProtoError } from '../../api/proto-error.ts';
-import type { Backend } from '../../kv/backend.ts';
-import type { ImportedChange } from '../../kv/store-import.ts';
+import type { Backend } from '../../kv/backend/backend.ts';
+import type { ImportedChange } from '../../kv/mvcc/store-import.ts';
 import { CHECKSUM_BYTES, damaged, SnapshotError } from './bolt-format.ts';
 import { BoltReader } from './bolt-reader.ts';
 import { copyAccounts, hasPermissions } from './etcd-accounts.ts';

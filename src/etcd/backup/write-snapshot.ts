@@ -2,11 +2,11 @@
 // without them every release from 3.4 on takes the file.
 
 import { createHash } from 'node:crypto';
-import { Table, type View } from '../../kv/backend.ts';
+import { Table, type View } from '../../kv/backend/backend.ts';
 import { EMPTY, successor } from '../../kv/bytes.ts';
-import { leaseFrom } from '../../kv/lease-table.ts';
-import { decodeRecord, readLeaseKey, readRevisionKey, revisionKey } from '../../kv/record.ts';
-import type { StoreReads } from '../../kv/store-reads.ts';
+import { leaseFrom } from '../../kv/mvcc/lease-table.ts';
+import { decodeRecord, readLeaseKey, readRevisionKey, revisionKey } from '../../kv/mvcc/record.ts';
+import type { StoreReads } from '../../kv/mvcc/store-reads.ts';
 import { type BoltEntry, CHECKSUM_BYTES } from './bolt-format.ts';
 import { type Part, writeBolt } from './bolt-writer.ts';
 import { accountBuckets } from './etcd-accounts.ts';

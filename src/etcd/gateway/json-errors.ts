@@ -1,7 +1,7 @@
 // Errors of the gateway, with the fields of etcd 3.5 and of 3.7 together: clients read the one or the other.
 
 import { STATUS_CODES } from 'node:http';
-import type { HttpExchange } from '../../grpc/http-call.ts';
+import type { HttpExchange } from '../../grpc/server/http-call.ts';
 
 /** By the code of gRPC. */
 const HTTP_STATUS = [

@@ -2,8 +2,8 @@
 // the user's client certificate too, so it is not enough to hide the answer: the request itself is refused.
 // Every such POST has an Origin, also when the page's name has been made to resolve to this server.
 
-import type { HttpExchange } from '../../grpc/http-call.ts';
-import type { HttpConfig } from '../member/config.ts';
+import type { HttpExchange } from '../../grpc/server/http-call.ts';
+import type { HttpConfig } from '../config/config.ts';
 
 /** Sets the headers of CORS for an origin of --cors. False for a request of any other page. */
 export function admitOrigin(exchange: HttpExchange, { origins }: HttpConfig): boolean {

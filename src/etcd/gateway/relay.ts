@@ -1,9 +1,9 @@
 // One request of the gateway: JSON in, a gRPC call, JSON out. Each side is read only as fast as the other takes it.
 
 import type { CallerConnection, ClientStream } from '../../grpc/calls.ts';
-import type { HttpExchange } from '../../grpc/http-call.ts';
+import type { HttpExchange } from '../../grpc/server/http-call.ts';
 import { Status, StatusError } from '../../grpc/status.ts';
-import type { Caller, Step, TurnWork } from '../member/turn-work.ts';
+import type { Caller, RequestScheduler, Step } from '../scheduling/request-scheduler.ts';
 import { badRequest, fromJson } from './from-json.ts';
 import { type Failure, sendError, sendErrorLine } from './json-errors.ts';
 import { JsonObjects } from './json-objects.ts';
@@ -20,7 +20,7 @@ export interface RelayParts {
   readonly call: ClientStream;
   /** What the relay keeps is on this account. */
   readonly connection: CallerConnection;
-  readonly work: TurnWork;
+  readonly work: RequestScheduler;
   /** Has the turns of all requests of the client. */
   readonly caller: Caller;
   readonly bodyBytesMax: number;

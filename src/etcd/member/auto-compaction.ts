@@ -3,9 +3,9 @@
 
 import { encodeCompactionRequest } from '../../api/kv-codec.ts';
 import { toBytes } from '../../api/proto-writer.ts';
-import { CommandTag } from '../../kv/command.ts';
-import { isRefusal } from '../../kv/store.ts';
-import type { Retention } from './config.ts';
+import { CommandTag } from '../../kv/commands/command.ts';
+import { isRefusal } from '../../kv/mvcc/store.ts';
+import type { Retention } from '../config/config.ts';
 import type { Member } from './member.ts';
 
 const HOUR_MS = 3_600_000;

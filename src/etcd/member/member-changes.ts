@@ -4,7 +4,7 @@
 import type { Member as ListedMember, MemberAddRequest } from '../../api/cluster.ts';
 import { etcdErrors } from '../../api/errors.ts';
 import type { MembersChange } from '../../replica/members/members.ts';
-import { innerId, memberId } from './identity.ts';
+import { innerId, memberId } from '../config/identity.ts';
 import type { Member } from './member.ts';
 import {
   addressIn,

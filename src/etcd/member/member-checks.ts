@@ -3,7 +3,7 @@
 
 import type { Member } from '../../api/cluster.ts';
 import { type ErrorStatus, EtcdError, etcdErrors } from '../../api/errors.ts';
-import { ConfigError, peerAddress } from './config.ts';
+import { ConfigError, peerAddress } from '../config/config.ts';
 
 /** The members, and how this one sees them. */
 export interface Sight {

@@ -1,29 +1,27 @@
 // This member at run time, as the services see it: its node, its store, its answers, its settings.
 
 import { getHeapStatistics } from 'node:v8';
-import { HeldBytes } from '../../grpc/held-bytes.ts';
+import { HeldBytes } from '../../grpc/http2/held-bytes.ts';
 import type { KvMachine } from '../../kv/kv-machine.ts';
-import { WatchHub } from '../../kv/watch-hub.ts';
+import { WatchHub } from '../../kv/watch/hub.ts';
 import type { Driver } from '../../replica/driver/driver.ts';
 import type { Membership } from '../../replica/members/membership.ts';
 import type { ReadBarrier } from '../../replica/read-barrier.ts';
 import { Callers } from '../access/callers.ts';
 import type { Gate } from '../access/gate.ts';
 import { ACCESS_FORMATS } from '../access/stamp.ts';
+import type { ServerConfig } from '../config/config.ts';
+import type { Logger } from '../config/logger.ts';
+import type { StoreCheck } from '../corruption/store-check.ts';
 import { KeyCount } from '../metrics/key-count.ts';
 import type { Measures } from '../metrics/measures.ts';
+import { type Caller, RequestScheduler, type Step } from '../scheduling/request-scheduler.ts';
+import { WriteAdmission } from '../scheduling/write-admission.ts';
 import { Alarms } from './alarms.ts';
-
-import type { ServerConfig } from './config.ts';
-
-import { LateWrites } from './late-writes.ts';
-import type { Logger } from './logger.ts';
 import type { MemberTable } from './members.ts';
 import type { Replies } from './replies.ts';
-import type { StoreCheck } from './store-check.ts';
 import { StoreSize } from './store-size.ts';
 import { Sweeper } from './sweeper.ts';
-import { type Caller, type Step, TurnWork } from './turn-work.ts';
 
 /** Changes that wait for one watch, and for all. Beyond them it reads on in the history, which costs no memory. */
 const WATCH_QUEUES = {
@@ -82,9 +80,9 @@ export class Member {
   /** The bytes held for all callers together. */
   readonly held = new HeldBytes(HELD_BYTES_MAX);
   /** What callers ask for, in turn. */
-  readonly work = new TurnWork();
+  readonly work = new RequestScheduler();
   /** Writes that wait for room. */
-  readonly lateWrites: LateWrites;
+  readonly admission: WriteAdmission;
   /** All watches of this member's store. */
   readonly watches: WatchHub;
   /** Set while the server is leaving: it answers what is under way and takes no part in balancing. */
@@ -112,7 +110,7 @@ export class Member {
     this.keyCount = new KeyCount(parts.kv, this.work);
     this.sweeper = new Sweeper(parts.kv, parts.logger, () => this.size.forget());
     const hasRoom = () => parts.kv.backlogBytes <= BACKLOG_BYTES_MAX;
-    this.lateWrites = new LateWrites(this.work, hasRoom);
+    this.admission = new WriteAdmission(this.work, hasRoom);
     // Called in the middle of a batch, so the reading begins in a later turn.
     const read = () => this.work.goOn(HISTORY, this.#readHistory);
     const work = () => this.work.begin(HISTORY, read);

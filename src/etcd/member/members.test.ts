@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { entry } from '../../../test/support/core-cluster.ts';
+import { MemoryBackend } from '../../kv/backend/memory.ts';
 import { KvMachine } from '../../kv/kv-machine.ts';
-import { MemoryBackend } from '../../kv/memory-backend.ts';
-import { hexId, innerId, wideId } from './identity.ts';
+import { hexId, innerId, wideId } from '../config/identity.ts';
 import { ServerMachine } from './machine.ts';
 import { COMMANDS_VERSION, decodeMember, encodeMember, MemberTable } from './members.ts';
 

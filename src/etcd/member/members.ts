@@ -3,8 +3,8 @@
 
 import type { Member } from '../../api/cluster.ts';
 import type { Page } from '../../members/address-book.ts';
-import type { InitialMember } from './config.ts';
-import { hexId, wideId } from './identity.ts';
+import type { InitialMember } from '../config/config.ts';
+import { hexId, wideId } from '../config/identity.ts';
 
 export interface MemberInfo {
   readonly id: number;

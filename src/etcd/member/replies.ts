@@ -8,8 +8,8 @@ import { HeaderEncoder } from '../../api/results-codec.ts';
 import { type ErrorCode, KontikiError } from '../../base/errors.ts';
 import type { ServerCall, UnaryCall } from '../../grpc/calls.ts';
 import { Status, type StatusCode, StatusError } from '../../grpc/status.ts';
-import { wideId } from './identity.ts';
-import type { Step } from './turn-work.ts';
+import { wideId } from '../config/identity.ts';
+import type { Step } from '../scheduling/request-scheduler.ts';
 
 /** A step of encoding a list ends after so many items, or so many bytes of them. */
 const STEP_ITEMS = 1000;

@@ -1,6 +1,6 @@
 // The size of the database, for the quota and for reports. Asking LMDB with each write would cost too much.
 
-import type { BackendSize } from '../../kv/backend.ts';
+import type { BackendSize } from '../../kv/backend/backend.ts';
 import type { KvMachine } from '../../kv/kv-machine.ts';
 
 const AGE_MS_MAX = 200;

@@ -7,7 +7,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { apply, compact, put, remove } from '../../../test/support/kv-commands.ts';
 import { KvMachine } from '../../kv/kv-machine.ts';
 import { LmdbBackend } from '../../kv/lmdb/backend.ts';
-import type { Logger } from './logger.ts';
+import type { Logger } from '../config/logger.ts';
 import { Sweeper } from './sweeper.ts';
 
 const KEYS = 3000;

@@ -2,7 +2,7 @@
 // much as it writes; this does the rest, a little in each turn, whether or not anybody writes.
 
 import type { KvMachine } from '../../kv/kv-machine.ts';
-import type { Logger } from './logger.ts';
+import type { Logger } from '../config/logger.ts';
 
 /** About a millisecond. */
 const RECORDS_PER_TURN = 150;

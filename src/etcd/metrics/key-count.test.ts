@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { emptyPutRequest } from '../../api/kv-codec.ts';
-import { NO_ROOM } from '../../kv/answer-room.ts';
+import { MemoryBackend } from '../../kv/backend/memory.ts';
 import { KvMachine } from '../../kv/kv-machine.ts';
-import { MemoryBackend } from '../../kv/memory-backend.ts';
-import type { Step } from '../member/turn-work.ts';
+import { NO_ROOM } from '../../kv/mvcc/response-budget.ts';
+import type { Step } from '../scheduling/request-scheduler.ts';
 import { KeyCount } from './key-count.ts';
 
 function put(kv: KvMachine, prefix: string, count: number): void {

@@ -2,8 +2,8 @@
 
 import { emptyRangeRequest } from '../../api/kv-codec.ts';
 import type { KvMachine } from '../../kv/kv-machine.ts';
-import { isRefusal } from '../../kv/store.ts';
-import type { Caller, Step, TurnWork } from '../member/turn-work.ts';
+import { isRefusal } from '../../kv/mvcc/store.ts';
+import type { Caller, RequestScheduler, Step } from '../scheduling/request-scheduler.ts';
 
 /** A range counts about twenty keys for each unit of its budget. */
 const STEP_BUDGET = 200;
@@ -17,13 +17,13 @@ const COUNTER: Caller = { isHeldUp: false };
 
 export class KeyCount {
   readonly #kv: KvMachine;
-  readonly #work: Pick<TurnWork, 'goOn'>;
+  readonly #work: Pick<RequestScheduler, 'goOn'>;
   /** The store's `reloads` when the last count began. */
   #reloads = -1;
   /** The number of keys minus the store's `keysGained`; null until it is counted. */
   #base: number | null = null;
 
-  constructor(kv: KvMachine, work: Pick<TurnWork, 'goOn'>) {
+  constructor(kv: KvMachine, work: Pick<RequestScheduler, 'goOn'>) {
     this.#kv = kv;
     this.#work = work;
   }

@@ -4,8 +4,8 @@ import { methods } from '../../api/methods.ts';
 import type { Stopwatch } from '../../base/stopwatch.ts';
 import type { ServerCall } from '../../grpc/calls.ts';
 import type { DriverReport } from '../../replica/driver/driver-types.ts';
-import type { ServerConfig } from '../member/config.ts';
-import type { Fields, Logger } from '../member/logger.ts';
+import type { ServerConfig } from '../config/config.ts';
+import type { Fields, Logger } from '../config/logger.ts';
 import { CALL_BOUNDS, DISK_BOUNDS, Histogram, NETWORK_BOUNDS } from './histogram.ts';
 
 /** A slow disk makes every call slow: one line in so long is enough. */

@@ -2,13 +2,13 @@
 
 import type { MethodStats, ServerStats } from '../../grpc/calls.ts';
 import { statusName } from '../../grpc/status.ts';
-import type { WatchHub } from '../../kv/watch-hub.ts';
+import type { WatchHub } from '../../kv/watch/hub.ts';
 import type { DriverReport } from '../../replica/driver/driver-types.ts';
 import { alarmName } from '../access/alarm-table.ts';
+import { hexId } from '../config/identity.ts';
+import { API_VERSION, CLUSTER_VERSION } from '../config/version.ts';
 import { descriptorsMax, openDescriptors, type SocketPlaces } from '../descriptors.ts';
-import { hexId } from '../member/identity.ts';
 import type { Member } from '../member/member.ts';
-import { API_VERSION, CLUSTER_VERSION } from '../member/version.ts';
 import { type Labels, Text } from './text.ts';
 
 export function metricsText(member: Member): string {
@@ -123,11 +123,11 @@ function linkMetrics(text: Text, member: Member, { links }: DriverReport): void 
   );
 }
 
-function workMetrics(text: Text, { work, lateWrites }: Member): void {
+function workMetrics(text: Text, { work, admission }: Member): void {
   const waiting = "Requests and answers that wait for their callers' turns.";
   text.one('kontiki_turn_waiting', 'gauge', waiting, work.waiting);
   const late = 'Writes that wait for room, because the disk or the store is behind.';
-  text.one('kontiki_late_writes', 'gauge', late, lateWrites.waiting);
+  text.one('kontiki_late_writes', 'gauge', late, admission.waiting);
   const deferred = 'How often one had to wait because a turn of the event loop was full.';
   text.one('kontiki_turn_deferred_total', 'counter', deferred, work.deferred);
 }

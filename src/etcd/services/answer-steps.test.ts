@@ -4,9 +4,9 @@ import { emptyRangeRequest } from '../../api/kv-codec.ts';
 import { emptyTxnRequest } from '../../api/txn-codec.ts';
 import type { ServerCall } from '../../grpc/calls.ts';
 import { Status } from '../../grpc/status.ts';
+import { MemoryBackend } from '../../kv/backend/memory.ts';
 import { KvMachine } from '../../kv/kv-machine.ts';
-import { MemoryBackend } from '../../kv/memory-backend.ts';
-import { TurnWork } from '../member/turn-work.ts';
+import { RequestScheduler } from '../scheduling/request-scheduler.ts';
 import { answerInSteps } from './answer-steps.ts';
 
 const KEYS = 10;
@@ -31,7 +31,11 @@ test('a small read that asks for all there is a hundred times gathers no more th
     fail: (code: number) => refused.push(code),
   };
   const turns: (() => void)[] = [];
-  const work = new TurnWork({ now: () => 1, nextTurn: run => turns.push(run), later: () => {} });
+  const work = new RequestScheduler({
+    now: () => 1,
+    nextTurn: run => turns.push(run),
+    later: () => {},
+  });
   answerInSteps(work, {
     call: call as unknown as ServerCall,
     bytesMax,

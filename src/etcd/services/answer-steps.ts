@@ -5,8 +5,8 @@ import { getHeapStatistics } from 'node:v8';
 import type { ErrorStatus } from '../../api/errors.ts';
 import type { ServerCall } from '../../grpc/calls.ts';
 import { Status, type StatusCode } from '../../grpc/status.ts';
-import { AnswerRoom } from '../../kv/answer-room.ts';
-import type { Step, TurnWork } from '../member/turn-work.ts';
+import { ResponseBudget } from '../../kv/mvcc/response-budget.ts';
+import type { RequestScheduler, Step } from '../scheduling/request-scheduler.ts';
 
 /** Keys between two looks at the clock: half a millisecond on a machine that is not busy. */
 const STEP_KEYS = 200;
@@ -28,24 +28,24 @@ export interface Answering<T> {
   /** Less than reads may gather: for answers that are encoded in one go. */
   readonly bytesMax?: number;
   /** Called when the caller has its turn; what the job gathers has to fit into the room. */
-  begin(room: AnswerRoom): SlicedJob<T> | ErrorStatus;
+  begin(room: ResponseBudget): SlicedJob<T> | ErrorStatus;
   /** Answers the call, at once or in further steps. `bytes` were gathered. */
   answer(result: T, bytes: number): Step | null;
 }
 
-export function answerInSteps<T>(work: TurnWork, answering: Answering<T>): void {
+export function answerInSteps<T>(work: RequestScheduler, answering: Answering<T>): void {
   work.goOn(answering.call.connection, new AnswerSteps(answering).first);
 }
 
 class AnswerSteps<T> {
   readonly #answering: Answering<T>;
-  readonly #room: AnswerRoom;
+  readonly #room: ResponseBudget;
   #job: SlicedJob<T> | null = null;
   #heldBytes = 0;
 
   constructor(answering: Answering<T>) {
     this.#answering = answering;
-    this.#room = new AnswerRoom(Math.min(READ_BYTES_MAX, answering.bytesMax ?? Infinity));
+    this.#room = new ResponseBudget(Math.min(READ_BYTES_MAX, answering.bytesMax ?? Infinity));
   }
 
   readonly first: Step = () => this.#guarded(() => this.#begin());

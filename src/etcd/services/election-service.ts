@@ -15,7 +15,7 @@ import type { RequestOp } from '../../api/kv.ts';
 import type { StreamCall, UnaryCall } from '../../grpc/calls.ts';
 import type { StatusCode } from '../../grpc/status.ts';
 import { compareBytes, prefixEnd } from '../../kv/bytes.ts';
-import type { Watcher } from '../../kv/watcher.ts';
+import type { Watcher } from '../../kv/watch/watcher.ts';
 import type { Member } from '../member/member.ts';
 import { encodeNothing, refuse, statusOf } from '../member/replies.ts';
 import { readCurrent } from './current-reads.ts';

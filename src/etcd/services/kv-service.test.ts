@@ -9,9 +9,9 @@ import {
 } from '../../api/kv-codec.ts';
 import { toBytes } from '../../api/proto-writer.ts';
 import type { UnaryCall } from '../../grpc/calls.ts';
-import { LateWrites } from '../member/late-writes.ts';
 import type { Member } from '../member/member.ts';
-import { TurnWork } from '../member/turn-work.ts';
+import { RequestScheduler } from '../scheduling/request-scheduler.ts';
+import { WriteAdmission } from '../scheduling/write-admission.ts';
 import { KvService } from './kv-service.ts';
 
 const key = new TextEncoder().encode('k');
@@ -28,9 +28,12 @@ const requests = {
 /** Runs each of the writes; how many were proposed, and how many wait. */
 function writeAll(hasRoom: boolean): { proposed: number; waiting: number } {
   let proposed = 0;
-  const lateWrites = new LateWrites(new TurnWork(), () => hasRoom, { now: () => 0, later() {} });
+  const admission = new WriteAdmission(new RequestScheduler(), () => hasRoom, {
+    now: () => 0,
+    later() {},
+  });
   const member = {
-    lateWrites,
+    admission,
     config: { maxRequestBytes: 1024, quotaBackendBytes: 1e9 },
     driver: { leader: 1, propose: () => proposed++ },
     callers: { command: () => key },
@@ -44,7 +47,7 @@ function writeAll(hasRoom: boolean): { proposed: number; waiting: number } {
   service.put(call, requests.put);
   service.deleteRange(call, requests.deleteRange);
   service.compact(call, requests.compact);
-  return { proposed, waiting: lateWrites.waiting };
+  return { proposed, waiting: admission.waiting };
 }
 
 describe('writes', () => {

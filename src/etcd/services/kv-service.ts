@@ -22,8 +22,8 @@ import { decodeTxnRequest } from '../../api/txn-codec.ts';
 import type { KontikiError } from '../../base/errors.ts';
 import type { StreamCall, UnaryCall } from '../../grpc/calls.ts';
 import { Status, type StatusCode } from '../../grpc/status.ts';
-import { ANSWER_BYTES_MAX } from '../../kv/answer-room.ts';
-import type { AppendResult } from '../../kv/append.ts';
+import type { AppendResult } from '../../kv/commands/append.ts';
+import { CommandTag } from '../../kv/commands/command.ts';
 import {
   checkDelete,
   checkPut,
@@ -31,14 +31,14 @@ import {
   checkTxn,
   isReadOnlyTxn,
   txnMessagesMax,
-} from '../../kv/check.ts';
-import { CommandTag } from '../../kv/command.ts';
-import { isRefusal } from '../../kv/store.ts';
+} from '../../kv/commands/validate.ts';
+import { ANSWER_BYTES_MAX } from '../../kv/mvcc/response-budget.ts';
+import { isRefusal } from '../../kv/mvcc/store.ts';
 import type { ReadSink } from '../../replica/driver/driver-types.ts';
-import type { LateWrite } from '../member/late-writes.ts';
 import type { Member } from '../member/member.ts';
 import { bytesOf, encodeNothing, failWith, isLongList, refuse } from '../member/replies.ts';
-import type { Step } from '../member/turn-work.ts';
+import type { Step } from '../scheduling/request-scheduler.ts';
+import type { PendingWrite } from '../scheduling/write-admission.ts';
 import { answerInSteps } from './answer-steps.ts';
 import { lacksLeader, lostRights, readCurrent } from './current-reads.ts';
 import { checkRangeStream, RangeStream } from './range-stream.ts';
@@ -98,7 +98,7 @@ export class KvService {
     if (error !== null) return refuse(call, error);
     if (this.#isRefused(call, message)) return;
     const command = this.#member.callers.command(call, CommandTag.DELETE_RANGE, message);
-    this.#member.lateWrites.begin(
+    this.#member.admission.begin(
       new Deletion(this.#member, call, command, encodeDeleteRangeResult),
     );
   }
@@ -117,7 +117,7 @@ export class KvService {
     const request = decodeCompactionRequest(message);
     if (this.#isRefused(call, message)) return;
     const command = this.#member.callers.command(call, CommandTag.COMPACT, message);
-    this.#member.lateWrites.begin(new Compaction(this.#member, call, command, request));
+    this.#member.admission.begin(new Compaction(this.#member, call, command, request));
   }
 
   #readTxn(call: UnaryCall, request: TxnRequest): void {
@@ -146,7 +146,7 @@ export class KvService {
   ): void {
     if (this.#isRefused(call, message)) return;
     const command = this.#member.callers.command(call, tag, message);
-    this.#member.lateWrites.begin(new Write(this.#member, call, command, encode));
+    this.#member.admission.begin(new Write(this.#member, call, command, encode));
   }
 
   #isRefused(call: UnaryCall, message: Uint8Array): boolean {
@@ -172,10 +172,10 @@ interface Answer {
 const INTERNAL = { code: Status.INTERNAL, message: 'internal error' };
 
 /** Waits for room for a command of its own, and for it to be applied. */
-class Write<T extends Answer> implements WriteSink, LateWrite {
+class Write<T extends Answer> implements WriteSink, PendingWrite {
   protected readonly member: Member;
   readonly call: UnaryCall;
-  place: LateWrite['place'] = null;
+  place: PendingWrite['place'] = null;
   protected readonly command: Uint8Array;
   readonly #encode: Encode<T>;
 
@@ -194,7 +194,7 @@ class Write<T extends Answer> implements WriteSink, LateWrite {
     try {
       proposeWrite(this.member, this.call, this.command, this);
     } catch (error) {
-      this.member.lateWrites.done(this);
+      this.member.admission.done(this);
       const isKnown = error instanceof EtcdError;
       // Not thrown: in a later turn there is nobody who would catch it.
       if (!isKnown) this.member.logger.error('a write failed', { error: String(error) });
@@ -209,18 +209,18 @@ class Write<T extends Answer> implements WriteSink, LateWrite {
   }
 
   applied(result: unknown): void {
-    this.member.lateWrites.done(this);
+    this.member.admission.done(this);
     this.answer(result);
   }
 
   repeated(): void {
-    this.member.lateWrites.done(this);
+    this.member.admission.done(this);
   }
 
   failed(error: KontikiError): void {
-    if (error.code === 'OVERLOADED') return this.member.lateWrites.cameBack(this);
+    if (error.code === 'OVERLOADED') return this.member.admission.cameBack(this);
     this.member.measures.failedProposals += 1;
-    this.member.lateWrites.done(this);
+    this.member.admission.done(this);
     failWith(this.call, error);
   }
 

@@ -5,11 +5,15 @@ import { apply } from '../../../test/support/kv-commands.ts';
 import { encodeLeaseGrantRequest } from '../../api/lease-codec.ts';
 import { toBytes } from '../../api/proto-writer.ts';
 import type { KontikiError } from '../../base/errors.ts';
-import { CommandTag, encodeCommand } from '../../kv/command.ts';
+import { MemoryBackend } from '../../kv/backend/memory.ts';
+import { CommandTag, encodeCommand } from '../../kv/commands/command.ts';
+import {
+  encodeClock,
+  encodePromptExpiry,
+  encodeRenewal,
+} from '../../kv/commands/lease-commands.ts';
 import { KvMachine } from '../../kv/kv-machine.ts';
-import { encodeClock, encodePromptExpiry, encodeRenewal } from '../../kv/lease-commands.ts';
-import { clockOf, leaseOf } from '../../kv/lease-table.ts';
-import { MemoryBackend } from '../../kv/memory-backend.ts';
+import { clockOf, leaseOf } from '../../kv/mvcc/lease-table.ts';
 import type { ProposalSink } from '../../replica/driver/driver-types.ts';
 import type { Member } from '../member/member.ts';
 import { LeaseKeeper } from './lease-keeper.ts';

@@ -3,7 +3,7 @@
 import { LeaseTime } from '../../kv/lease-time.ts';
 import type { Member } from '../member/member.ts';
 
-/** Below the short grace of kv/prompt-ends.ts, by the time that a commit may take. */
+/** Below the short grace of kv/mvcc/lease-grace.ts, by the time that a commit may take. */
 const LOOK_MS = 150;
 const PROMPT_ENDS_FORMATS = 4;
 

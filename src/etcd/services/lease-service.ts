@@ -14,12 +14,18 @@ import {
 } from '../../api/lease-codec.ts';
 import { toBytes } from '../../api/proto-writer.ts';
 import type { StreamCall, UnaryCall } from '../../grpc/calls.ts';
-import type { AnswerRoom } from '../../kv/answer-room.ts';
 import { EMPTY } from '../../kv/bytes.ts';
-import { CommandTag, type LeaseGrantResult } from '../../kv/command.ts';
-import { clockOf, keysOfLease, leaseOf, leasesFrom, remainingMs } from '../../kv/lease-table.ts';
-import { leaseKey } from '../../kv/record.ts';
-import { isRefusal } from '../../kv/store.ts';
+import { CommandTag, type LeaseGrantResult } from '../../kv/commands/command.ts';
+import {
+  clockOf,
+  keysOfLease,
+  leaseOf,
+  leasesFrom,
+  remainingMs,
+} from '../../kv/mvcc/lease-table.ts';
+import { leaseKey } from '../../kv/mvcc/record.ts';
+import type { ResponseBudget } from '../../kv/mvcc/response-budget.ts';
+import { isRefusal } from '../../kv/mvcc/store.ts';
 import type { Rights } from '../access/rights.ts';
 import type { Member } from '../member/member.ts';
 import { encodeNothing, failWith, refuse, statusOf } from '../member/replies.ts';
@@ -102,7 +108,7 @@ export class LeaseService {
       replies.send(call, kv.store.readRevision, encodeLeaseLeasesResponse, response);
       return null;
     };
-    const begin = (room: AnswerRoom) =>
+    const begin = (room: ResponseBudget) =>
       new AllLeases(this.#member, room, this.#member.callers.rightsOf(call));
     this.#read(call, () => answerInSteps(work, { call, begin, answer: send }));
   }
@@ -164,11 +170,11 @@ export function withLease(
 class KeysOfLease implements SlicedJob<Uint8Array[]> {
   readonly #member: Member;
   readonly #id: bigint | null;
-  readonly #room: AnswerRoom;
+  readonly #room: ResponseBudget;
   readonly #keys: Uint8Array[] = [];
   #next: Uint8Array;
 
-  constructor(member: Member, id: bigint | null, room: AnswerRoom) {
+  constructor(member: Member, id: bigint | null, room: ResponseBudget) {
     this.#member = member;
     this.#id = id;
     this.#room = room;
@@ -191,11 +197,11 @@ class KeysOfLease implements SlicedJob<Uint8Array[]> {
 class AllLeases implements SlicedJob<ReadonlySet<bigint> | ErrorStatus> {
   readonly #rights: Rights | null;
   readonly #member: Member;
-  readonly #room: AnswerRoom;
+  readonly #room: ResponseBudget;
   readonly #ids = new Set<bigint>();
   #next = EMPTY;
 
-  constructor(member: Member, room: AnswerRoom, rights: Rights | null) {
+  constructor(member: Member, room: ResponseBudget, rights: Rights | null) {
     this.#rights = rights;
     this.#member = member;
     this.#room = room;

@@ -19,8 +19,8 @@ import type { TxnResult } from '../../api/results.ts';
 import { encodeTxnRequest } from '../../api/txn-codec.ts';
 import type { ServerCall } from '../../grpc/calls.ts';
 import { EMPTY, prefixEnd } from '../../kv/bytes.ts';
-import { CommandTag } from '../../kv/command.ts';
-import { isRefusal } from '../../kv/store.ts';
+import { CommandTag } from '../../kv/commands/command.ts';
+import { isRefusal } from '../../kv/mvcc/store.ts';
 import type { Member } from '../member/member.ts';
 import { statusOf } from '../member/replies.ts';
 

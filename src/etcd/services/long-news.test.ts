@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { CallerConnection } from '../../grpc/calls.ts';
-import type { WatchEvent } from '../../kv/watch-hub.ts';
+import type { WatchEvent } from '../../kv/watch/hub.ts';
 import { LongNews } from './long-news.ts';
 
 const RECORD_BYTES = 1000;

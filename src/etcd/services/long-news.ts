@@ -3,8 +3,8 @@
 // nothing; the others get one message, however long.
 
 import type { CallerConnection } from '../../grpc/calls.ts';
-import type { WatchBatch } from '../../kv/watch-hub.ts';
-import type { Step } from '../member/turn-work.ts';
+import type { WatchBatch } from '../../kv/watch/hub.ts';
+import type { Step } from '../scheduling/request-scheduler.ts';
 
 /** A step ends after so many events, or so many bytes of them. */
 const STEP_EVENTS = 200;

@@ -15,12 +15,12 @@ import {
   encodeStatusResponse,
 } from '../../api/maintenance-codec.ts';
 import type { UnaryCall } from '../../grpc/calls.ts';
-import type { HashResult } from '../../kv/hash.ts';
+import type { HashResult } from '../../kv/mvcc/hash.ts';
 import { alarmName } from '../access/alarm-table.ts';
+import { API_VERSION, STORAGE_VERSION } from '../config/version.ts';
 import type { Member } from '../member/member.ts';
-import { openPeersWarnings } from '../member/open-peers.ts';
 import { encodeNothing, failWith, refuse } from '../member/replies.ts';
-import { API_VERSION, STORAGE_VERSION } from '../member/version.ts';
+import { openPeersWarnings } from '../startup/open-peers.ts';
 import { answerInSteps } from './answer-steps.ts';
 import { readCurrent } from './current-reads.ts';
 import { upgradeNotes } from './upgrade-service.ts';

@@ -8,7 +8,7 @@ import { Code, type ErrorStatus } from '../../api/errors.ts';
 import type { RequestOp, TxnRequest } from '../../api/kv.ts';
 import type { UnaryCall } from '../../grpc/calls.ts';
 import { EMPTY } from '../../kv/bytes.ts';
-import type { Watcher } from '../../kv/watcher.ts';
+import type { Watcher } from '../../kv/watch/watcher.ts';
 import type { Member } from '../member/member.ts';
 import { failWith, refuse } from '../member/replies.ts';
 import {

@@ -4,11 +4,11 @@ import { expect, test } from 'vitest';
 import { apply, put } from '../../../test/support/kv-commands.ts';
 import { decodeRangeStreamResponse, emptyRangeRequest } from '../../api/kv-codec.ts';
 import type { StreamCall } from '../../grpc/calls.ts';
+import { MemoryBackend } from '../../kv/backend/memory.ts';
 import { KvMachine } from '../../kv/kv-machine.ts';
-import { MemoryBackend } from '../../kv/memory-backend.ts';
 import type { Member } from '../member/member.ts';
 import { Replies } from '../member/replies.ts';
-import { TurnWork } from '../member/turn-work.ts';
+import { RequestScheduler } from '../scheduling/request-scheduler.ts';
 import { RangeStream } from './range-stream.ts';
 
 const KEYS = 2000;
@@ -55,7 +55,7 @@ class Reader {
 test('a hundred lists that nobody reads take one chunk each, and are complete for those who read', async () => {
   const kv = new KvMachine(new MemoryBackend());
   for (let i = 0; i < KEYS; i++) apply(kv, put(`k${String(i).padStart(5, '0')}`, VALUE));
-  const work = new TurnWork();
+  const work = new RequestScheduler();
   const replies = new Replies({ cluster: () => 1, memberId: 2 }, () => 3);
   const member = { kv, work, replies } as unknown as Member;
   const settled = async () => {

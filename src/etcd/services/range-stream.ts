@@ -10,7 +10,7 @@ import { encodeRangeResult } from '../../api/results-codec.ts';
 import { readKey } from '../../api/stored-key-value.ts';
 import type { StreamCall } from '../../grpc/calls.ts';
 import { successor } from '../../kv/bytes.ts';
-import { checkRange } from '../../kv/check.ts';
+import { checkRange } from '../../kv/commands/validate.ts';
 import type { Member } from '../member/member.ts';
 import { answerInSteps } from './answer-steps.ts';
 

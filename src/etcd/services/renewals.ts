@@ -3,7 +3,7 @@
 // one is on its way goes with the next.
 
 import type { KontikiError } from '../../base/errors.ts';
-import { encodeRenewal, type RenewResult } from '../../kv/lease-commands.ts';
+import { encodeRenewal, type RenewResult } from '../../kv/commands/lease-commands.ts';
 import type { ProposalSink } from '../../replica/driver/driver-types.ts';
 import type { Member } from '../member/member.ts';
 

@@ -8,7 +8,7 @@ import type {
   StreamCall,
   UnaryCall,
 } from '../../grpc/calls.ts';
-import { txnMessagesMax } from '../../kv/check.ts';
+import { txnMessagesMax } from '../../kv/commands/validate.ts';
 import { ACCOUNT_CHANGES, type AccountChange } from '../access/account-changes.ts';
 import { type Need, needs, txnNeed } from '../access/needs.ts';
 import type { Member } from '../member/member.ts';

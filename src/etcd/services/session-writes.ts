@@ -4,7 +4,7 @@
 import { type ErrorStatus, EtcdError, etcdErrors, kontikiErrors } from '../../api/errors.ts';
 import { SESSION_METADATA } from '../../api/store.ts';
 import type { UnaryCall } from '../../grpc/calls.ts';
-import { KeptAnswer } from '../../kv/kept-answers.ts';
+import { KeptAnswer } from '../../kv/commands/session-responses.ts';
 import type { ProposalSink } from '../../replica/driver/driver-types.ts';
 import type { Member } from '../member/member.ts';
 

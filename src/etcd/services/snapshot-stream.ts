@@ -4,13 +4,13 @@ import { etcdErrors } from '../../api/errors.ts';
 import { encodeSnapshotResponse } from '../../api/maintenance-codec.ts';
 import type { StreamCall } from '../../grpc/calls.ts';
 import { Status, type StatusCode } from '../../grpc/status.ts';
-import type { FrozenStore } from '../../kv/store-reads.ts';
+import type { FrozenStore } from '../../kv/mvcc/store-reads.ts';
 import type { Part } from '../backup/bolt-writer.ts';
 import { writeSnapshot } from '../backup/write-snapshot.ts';
+import { STORAGE_VERSION } from '../config/version.ts';
 import type { Member } from '../member/member.ts';
 import { refuse } from '../member/replies.ts';
-import type { Step } from '../member/turn-work.ts';
-import { STORAGE_VERSION } from '../member/version.ts';
+import type { Step } from '../scheduling/request-scheduler.ts';
 import { lostRights } from './current-reads.ts';
 
 /** While a state is held the database can't use its free pages again, so a client may not stall for longer. */

@@ -9,9 +9,9 @@ import { KontikiError } from '../../base/errors.ts';
 import type { UnaryCall } from '../../grpc/calls.ts';
 import { Status } from '../../grpc/status.ts';
 import type { UpgradeState } from '../../members/formats.ts';
+import { CLUSTER_VERSION } from '../config/version.ts';
 import type { Member } from '../member/member.ts';
 import { failWith } from '../member/replies.ts';
-import { CLUSTER_VERSION } from '../member/version.ts';
 import { readCurrent } from './current-reads.ts';
 
 /** These answers carry no revision. */

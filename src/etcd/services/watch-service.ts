@@ -1,5 +1,5 @@
 // The Watch service: the streams that are open, and the two clocks that they share. What a stream says
-// is in watch-stream.ts; which changes a watch gets, and when, in kv/watch-hub.ts.
+// is in watch-stream.ts; which changes a watch gets, and when, in kv/watch/hub.ts.
 
 import { etcdErrors } from '../../api/errors.ts';
 import type { StreamCall } from '../../grpc/calls.ts';

@@ -7,12 +7,12 @@ import type { WatchCreateRequest, WatchResponse } from '../../api/watch.ts';
 import { decodeWatchResponse, emptyWatchCreateRequest } from '../../api/watch-codec.ts';
 import { encodeWatchRequest } from '../../api/watch-request-codec.ts';
 import type { StreamCall } from '../../grpc/calls.ts';
+import { MemoryBackend } from '../../kv/backend/memory.ts';
 import { KvMachine } from '../../kv/kv-machine.ts';
-import { MemoryBackend } from '../../kv/memory-backend.ts';
-import { WatchHub, type WatchHubOptions } from '../../kv/watch-hub.ts';
+import { WatchHub, type WatchHubOptions } from '../../kv/watch/hub.ts';
 import type { Member } from '../member/member.ts';
 import { Replies } from '../member/replies.ts';
-import type { Step } from '../member/turn-work.ts';
+import type { Step } from '../scheduling/request-scheduler.ts';
 import { WatchStream } from './watch-stream.ts';
 
 function streamOf(options: WatchHubOptions = {}) {

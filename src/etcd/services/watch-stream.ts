@@ -13,12 +13,12 @@ import { type WatchCreateRequest, WatchFilter } from '../../api/watch.ts';
 import { decodeWatchRequest } from '../../api/watch-request-codec.ts';
 import type { StreamCall } from '../../grpc/calls.ts';
 import { type StatusCode, statusName } from '../../grpc/status.ts';
-import type { WatchBatch } from '../../kv/watch-hub.ts';
-import type { Watcher } from '../../kv/watcher.ts';
+import type { WatchBatch } from '../../kv/watch/hub.ts';
+import type { Watcher } from '../../kv/watch/watcher.ts';
 import { mayWatch, needs } from '../access/needs.ts';
-import { GRPC_OVERHEAD_BYTES } from '../member/config.ts';
+import { GRPC_OVERHEAD_BYTES } from '../config/config.ts';
 import type { Member } from '../member/member.ts';
-import type { Caller, Step } from '../member/turn-work.ts';
+import type { Caller, Step } from '../scheduling/request-scheduler.ts';
 import { LongNews } from './long-news.ts';
 import { permittedMessages } from './permitted.ts';
 

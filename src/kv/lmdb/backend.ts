@@ -14,9 +14,9 @@ import {
   type Replacement,
   type Snapshot,
   type Table,
-} from '../backend.ts';
-import type { Cursor } from '../cursor.ts';
-import { LayeredView, Overlay } from '../overlay.ts';
+} from '../backend/backend.ts';
+import type { Cursor } from '../backend/cursor.ts';
+import { LayeredView, Overlay } from '../backend/overlay.ts';
 import {
   adoptBuilding,
   discardBuilding,

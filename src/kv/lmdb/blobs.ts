@@ -6,9 +6,9 @@
 // Each part's transaction also writes to the journal what was there before. The end of the group makes
 // the journal void; a start that finds one that is not puts everything back, the last blob first.
 
-import { TABLE_COUNT } from '../backend.ts';
+import { TABLE_COUNT } from '../backend/backend.ts';
+import type { Overlay } from '../backend/overlay.ts';
 import { EMPTY } from '../bytes.ts';
-import type { Overlay } from '../overlay.ts';
 import { physicalKey, physicalValue } from './keys.ts';
 
 const HEAD_BYTES = 9;

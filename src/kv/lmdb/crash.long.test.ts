@@ -9,10 +9,10 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { applyBatch } from '../../../test/support/apply-batch.ts';
 import * as kvCodec from '../../api/kv-codec.ts';
 import { toBytes } from '../../api/proto-writer.ts';
-import { Table } from '../backend.ts';
-import { CommandTag, encodeCommand } from '../command.ts';
+import { Table } from '../backend/backend.ts';
+import { MemoryBackend } from '../backend/memory.ts';
+import { CommandTag, encodeCommand } from '../commands/command.ts';
 import { KvMachine } from '../kv-machine.ts';
-import { MemoryBackend } from '../memory-backend.ts';
 import { LmdbBackend } from './backend.ts';
 
 interface Tools {
@@ -48,10 +48,10 @@ const url = (path: string) => JSON.stringify(new URL(path, import.meta.url).href
 const child = `
 import * as kvCodec from ${url('../../api/kv-codec.ts')};
 import { toBytes } from ${url('../../api/proto-writer.ts')};
-import { CommandTag, encodeCommand } from ${url('../command.ts')};
+import { CommandTag, encodeCommand } from ${url('../commands/command.ts')};
 import { KvMachine } from ${url('../kv-machine.ts')};
 import { LmdbBackend } from ${url('./backend.ts')};
-import { MemoryBackend } from ${url('../memory-backend.ts')};
+import { MemoryBackend } from ${url('../backend/memory.ts')};
 import { applyBatch } from ${url('../../../test/support/apply-batch.ts')};
 const tools = { kvCodec, toBytes, CommandTag, encodeCommand };
 const commandAt = ${commandAt.toString()};

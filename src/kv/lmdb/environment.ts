@@ -23,9 +23,15 @@ import { open as openFile, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { RootDatabase } from 'lmdb';
 import { canSyncDirectories } from '../../base/platform.ts';
-import { BackendError, type BackendSize, NOWHERE, type Position, TABLE_COUNT } from '../backend.ts';
-import type { Overlay } from '../overlay.ts';
-import { RecentKvs } from '../recent-kvs.ts';
+import {
+  BackendError,
+  type BackendSize,
+  NOWHERE,
+  type Position,
+  TABLE_COUNT,
+} from '../backend/backend.ts';
+import type { Overlay } from '../backend/overlay.ts';
+import { RecentKvs } from '../backend/recent-kvs.ts';
 import { type Changes, ChangeWalk, type PhysicalChange, readBlob } from './blobs.ts';
 import { newerDatabase, openFailure, openRoot } from './file.ts';
 import { LayerWriter, POSITION_KEY, positionIn, VOID_KEY } from './layer-writer.ts';

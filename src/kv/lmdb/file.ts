@@ -16,7 +16,7 @@ import { join } from 'node:path';
 import { open, type RootDatabase, type RootDatabaseOptionsWithPath } from 'lmdb';
 import { newerFormat, type Versions } from '../../base/newer-data.ts';
 import { wordBytes } from '../../base/platform.ts';
-import { BackendError, type DiskProblem } from '../backend.ts';
+import { BackendError, type DiskProblem } from '../backend/backend.ts';
 import { checkPages, type Tree, treeAt } from './pages.ts';
 import { damaged } from './seal.ts';
 

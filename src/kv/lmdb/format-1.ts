@@ -2,7 +2,7 @@
 // that release granted no leases. The file itself stays as it is.
 
 import type { Database, RootDatabase } from 'lmdb';
-import { NOWHERE, type Position } from '../backend.ts';
+import { NOWHERE, type Position } from '../backend/backend.ts';
 import { EMPTY } from '../bytes.ts';
 import { type Changes, type PhysicalChange, readBlob } from './blobs.ts';
 import { openRoot } from './file.ts';

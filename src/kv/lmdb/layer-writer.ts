@@ -2,9 +2,9 @@
 // so that no turn of the event loop has many changes to hand to LMDB.
 
 import type { Database, RootDatabase } from 'lmdb';
-import type { Position } from '../backend.ts';
+import type { Position } from '../backend/backend.ts';
+import type { Overlay } from '../backend/overlay.ts';
 import { EMPTY } from '../bytes.ts';
-import type { Overlay } from '../overlay.ts';
 import { BlobWriter, type Changes, ChangeWalk } from './blobs.ts';
 import { InstructionList } from './instructions.ts';
 import type { LmdbView } from './view.ts';

@@ -1,7 +1,7 @@
 // Opens a server's database. One of an older format is written anew, beside the old files, which stay until
 // the new ones are complete and synced: whatever ends the process before, the next start begins again.
 
-import { BackendError } from '../backend.ts';
+import { BackendError } from '../backend/backend.ts';
 import { LmdbBackend, MAP_BYTES } from './backend.ts';
 import { adoptBuilding, discardBuilding, OlderFormat, openBuilding } from './environment.ts';
 import { writeFailure } from './file.ts';

@@ -1,7 +1,7 @@
 // A new content of the store, built in an environment of its own beside the one in use.
 
-import type { Position, Replacement, Table } from '../backend.ts';
-import { Overlay } from '../overlay.ts';
+import type { Position, Replacement, Table } from '../backend/backend.ts';
+import { Overlay } from '../backend/overlay.ts';
 import type { LmdbEnvironment } from './environment.ts';
 import { writeFailure } from './file.ts';
 

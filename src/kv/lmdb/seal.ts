@@ -5,7 +5,7 @@
 // a change within four bytes never goes unnoticed, any other one time in 2^32.
 
 import { endianness } from 'node:os';
-import { BackendError } from '../backend.ts';
+import { BackendError } from '../backend/backend.ts';
 
 export const SEAL_BYTES = 4;
 /** Signed, so that V8 keeps it as an integer and converts nothing in the loops. */

@@ -1,9 +1,9 @@
 // Reads of one LMDB state: a read transaction and what the tables hold in it.
 
 import type { Database, RootDatabase } from 'lmdb';
-import { BackendError, type Count, type Table, type View } from '../backend.ts';
+import { BackendError, type Count, type Table, type View } from '../backend/backend.ts';
+import type { Cursor } from '../backend/cursor.ts';
 import { compareBytes, copyOf, RecordWriter } from '../bytes.ts';
-import type { Cursor } from '../cursor.ts';
 import {
   bucketBound,
   isLong,

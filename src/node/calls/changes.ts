@@ -3,7 +3,7 @@
 
 import { KontikiError } from '../../base/errors.ts';
 import type { LogIndex, Term } from '../../raft/types.ts';
-import type { TraceContext } from '../machine/notes.ts';
+import type { TraceContext } from '../machine/envelope.ts';
 
 /** One applied command, in log order. */
 export interface Change<Command, Result> {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { NodeCluster } from '../../../test/support/node-cluster.ts';
-import type { Lock } from '../../duties/locks/lock.ts';
+import type { Lock } from '../../coordination/locks/lock.ts';
 
 const TTL_MS = 1000;
 

@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest';
 import { NodeCluster } from '../../../test/support/node-cluster.ts';
 import { seededRandom } from '../../../test/support/virtual-clock.ts';
-import type { Lock } from '../../duties/locks/lock.ts';
+import type { Lock } from '../../coordination/locks/lock.ts';
 
 const TTL_MS = 1000;
 

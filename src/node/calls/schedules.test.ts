@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest';
 import { type Counter, NodeCluster } from '../../../test/support/node-cluster.ts';
 import type { Clock } from '../../base/clock.ts';
-import type { ScheduledRun, ScheduleOptions } from '../../duties/schedules/definition.ts';
+import type { ScheduledRun, ScheduleOptions } from '../../coordination/schedules/definition.ts';
 import type { OpenOptions, Surroundings } from '../open-node.ts';
 
 const TTL_MS = 1000;

@@ -10,9 +10,9 @@ import { KontikiError, PASSING } from '../../base/errors.ts';
 import { ownError } from '../../base/own-error.ts';
 import { SessionNumbers } from '../../base/session-numbers.ts';
 import type { SessionId } from '../../raft/types.ts';
+import { SESSION_WINDOW } from '../../replica/driver/apply/sessions.ts';
 import { NOBODY, type ProposalSink } from '../../replica/driver/driver-types.ts';
-import { SESSION_WINDOW } from '../../replica/driver/sessions.ts';
-import { type TraceContext, tracedData } from '../machine/notes.ts';
+import { type TraceContext, tracedData } from '../machine/envelope.ts';
 import { noRoomError, PendingBytes } from './pending-bytes.ts';
 import { SessionCall } from './session-call.ts';
 

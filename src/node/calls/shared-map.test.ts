@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { NodeCluster } from '../../../test/support/node-cluster.ts';
-import type { MapEntry } from '../../duties/maps/shared-map.ts';
+import type { MapEntry } from '../../coordination/maps/shared-map.ts';
 
 interface Limit {
   readonly perMinute: number;

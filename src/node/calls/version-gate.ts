@@ -4,11 +4,11 @@
 import type { Clock } from '../../base/clock.ts';
 import type { KontikiError } from '../../base/errors.ts';
 import { refusalError } from '../../replica/driver/errors.ts';
-import type { Herald } from '../machine/herald.ts';
-import { contentOf, type Written } from '../machine/notes.ts';
+import type { Announcer } from '../consistency/announcer.ts';
+import { contentOf, type Written } from '../machine/envelope.ts';
 import type { SessionTarget } from './session-client.ts';
 
-export function versionGate(target: SessionTarget, herald: Herald, clock: Clock): SessionTarget {
+export function versionGate(target: SessionTarget, herald: Announcer, clock: Clock): SessionTarget {
   return {
     openSession: sink => target.openSession(sink),
     closeSession: (session, sink) => target.closeSession(session, sink),
@@ -22,7 +22,7 @@ export function versionGate(target: SessionTarget, herald: Herald, clock: Clock)
 }
 
 /** A session tries again after NO_LEADER. */
-function refusalOf(herald: Herald, version: number): KontikiError | null {
+function refusalOf(herald: Announcer, version: number): KontikiError | null {
   try {
     herald.checkVersion(version);
     return null;

@@ -23,11 +23,11 @@ import type {
   ReplicaEvents,
 } from '../../replica/replica.ts';
 import { REQUEST_TIMEOUT_MS } from '../../replica/settings.ts';
-import { noteData } from '../machine/notes.ts';
-import { type LastingDriver, lastingDriver } from './lasting-driver.ts';
-import { lastingMembership } from './lasting-membership.ts';
-import { Life, type LifeParts } from './life.ts';
-import type { Source } from './source.ts';
+import { noteData } from '../machine/envelope.ts';
+import type { Source } from './discovery.ts';
+import { type DriverFacade, driverFacade } from './driver-facade.ts';
+import { Incarnation, type IncarnationParts } from './incarnation.ts';
+import { membershipFacade } from './membership-facade.ts';
 import {
   alarmText,
   placeText,
@@ -38,7 +38,7 @@ import {
   waitText,
 } from './texts.ts';
 
-export interface InstanceParts extends LifeParts {
+export interface InstanceParts extends IncarnationParts {
   readonly settings: Omit<InstanceSettings, 'address'>;
   readonly places: readonly string[];
   readonly source: Source;
@@ -53,7 +53,7 @@ const REMIND_MS = 10_000;
 const UNHEARD = { ready() {}, failed() {} };
 
 export class Instance implements NodeReplica {
-  readonly driver: LastingDriver;
+  readonly driver: DriverFacade;
   readonly guest: GuestAccess;
   readonly membership: NodeMembership;
   readonly keptAnswers = '';
@@ -62,7 +62,7 @@ export class Instance implements NodeReplica {
   /** The calls that wait for the next replica. */
   readonly #carried: (() => void)[] = [];
   #core!: InstanceCore;
-  #life!: Life;
+  #life!: Incarnation;
   /** Set while no replica runs. Never rejects. */
   #switching: Promise<void> | null = Promise.resolve();
   #next: { readonly at: number; readonly timer: Timer } | null = null;
@@ -83,7 +83,7 @@ export class Instance implements NodeReplica {
     const ready = new Promise<void>((resolve, reject) => {
       this.#settleReady = { resolve, reject };
     });
-    this.membership = lastingMembership(
+    this.membership = membershipFacade(
       () => this.#life.place,
       ready,
       () => this.#waitsFor,
@@ -142,8 +142,8 @@ export class Instance implements NodeReplica {
     return this.#finish(null);
   }
 
-  #createDriver(): LastingDriver {
-    return lastingDriver({
+  #createDriver(): DriverFacade {
+    return driverFacade({
       id: this.#parts.settings.id,
       closed: new Promise(resolve => {
         this.#closed = resolve;
@@ -292,7 +292,7 @@ export class Instance implements NodeReplica {
   }
 
   async #beginLife(founding: Founding | null): Promise<void> {
-    const life = await Life.open(
+    const life = await Incarnation.open(
       this.#parts,
       {
         events: this.#driverEvents(),

@@ -4,9 +4,9 @@
 import { bookData, NOBODY } from '../../members/address-book.ts';
 import type { Founding } from '../../members/instances/io.ts';
 import { type LogIndex, NO_NODE, ORIGIN } from '../../raft/types.ts';
+import { CONFIG_DATA } from '../../replica/driver/apply/slice.ts';
+import { STATE_MARK } from '../../replica/driver/apply/state-mark.ts';
 import type { Machine } from '../../replica/driver/machine.ts';
-import { CONFIG_DATA } from '../../replica/driver/slice.ts';
-import { STATE_MARK } from '../../replica/driver/state-mark.ts';
 import type { LogStore } from '../../storage/log-store.ts';
 import { WIRE_VERSION } from '../../wire/message.ts';
 import type { AnyStateMachine } from '../machine/state-machine.ts';

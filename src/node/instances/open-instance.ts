@@ -8,9 +8,9 @@ import { ELECTION_MS } from '../../replica/settings.ts';
 import type { AnyStateMachine } from '../machine/state-machine.ts';
 import type { KontikiNode } from '../node.ts';
 import { createNodeOn, type Surroundings } from '../open-node.ts';
+import { Source } from './discovery.ts';
 import { Instance, type InstanceParts } from './instance.ts';
 import type { InstanceOptions } from './options.ts';
-import { Source } from './source.ts';
 
 /** The log is in memory, and each new instance reads what follows the last snapshot. */
 const LOG = { snapshotCount: 5000, trailingEntries: 1000 };

@@ -10,7 +10,7 @@ import { KontikiError, messageOf, type Outcome } from '../../base/errors.ts';
 import type { Codec } from '../../base/json-codec.ts';
 import { jsonCodec } from '../../base/json-codec.ts';
 import { IN_HEAP_BYTES_MAX } from '../../base/utf8.ts';
-import type { Fence } from '../../duties/locks/lock-table.ts';
+import type { Fence } from '../../coordination/locks/lock-table.ts';
 import type { LogIndex } from '../../raft/types.ts';
 
 const RESULT = 0;

@@ -3,7 +3,7 @@
 
 import type { Codec } from '../../base/json-codec.ts';
 import type { LogIndex, Term } from '../../raft/types.ts';
-import type { TraceContext } from './notes.ts';
+import type { TraceContext } from './envelope.ts';
 
 export { jsonCodec } from '../../base/json-codec.ts';
 

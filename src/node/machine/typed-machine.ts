@@ -5,16 +5,18 @@
 import type { KontikiError } from '../../base/errors.ts';
 import type { Codec } from '../../base/json-codec.ts';
 import { Pace } from '../../base/pace.ts';
-import { type Fence, LOCKS, LockTable } from '../../duties/locks/lock-table.ts';
-import { decodeMaps, encodeLines } from '../../duties/maps/map-image.ts';
-import { MapTable } from '../../duties/maps/map-table.ts';
-import { ScheduleTable } from '../../duties/schedules/schedule-table.ts';
+import { type Fence, LOCKS, LockTable } from '../../coordination/locks/lock-table.ts';
+import { decodeMaps, encodeLines } from '../../coordination/maps/map-image.ts';
+import { MapTable } from '../../coordination/maps/map-table.ts';
+import { ScheduleTable } from '../../coordination/schedules/schedule-table.ts';
 import type { Entry, LogId, LogIndex, NodeId } from '../../raft/types.ts';
 import { ORIGIN } from '../../raft/types.ts';
 import type { DriverEvents } from '../../replica/driver/driver-types.ts';
 import { HalfAppliedError } from '../../replica/driver/errors.ts';
 import type { Machine, NameChanges } from '../../replica/driver/machine.ts';
-import type { Audit } from './audit.ts';
+import type { DivergenceCheck } from '../consistency/divergence-check.ts';
+import { DevChecks, type DevChecksParts } from './dev-checks.ts';
+import { type Content, contentOf, type Note, type Written } from './envelope.ts';
 import {
   chain,
   type Frame,
@@ -23,8 +25,6 @@ import {
   takeNames,
   writeImage,
 } from './machine-image.ts';
-import { type Content, contentOf, type Note, type Written } from './notes.ts';
-import { Proof, type ProofParts } from './proof.ts';
 import {
   brokenError,
   brokenText,
@@ -57,9 +57,9 @@ export interface MachineSettings {
   readonly log: NonNullable<DriverEvents['log']>;
   /** Commands that broke apply(), see Settings. */
   readonly skipCommands?: readonly LogIndex[];
-  /** Then the user's machine is held to a Proof. */
-  readonly proof?: ProofParts | undefined;
-  readonly audit?: Pick<Audit, 'answered' | 'heard' | 'restored' | 'beginAfter'>;
+  /** Then the user's machine is held to a DevChecks. */
+  readonly proof?: DevChecksParts | undefined;
+  readonly audit?: Pick<DivergenceCheck, 'answered' | 'heard' | 'restored' | 'beginAfter'>;
 }
 
 /** A note that changes what guests keep as well: locks and schedules. */
@@ -90,7 +90,7 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
   readonly #result: Codec<unknown>;
   readonly #settings: MachineSettings;
   readonly #skipped: ReadonlySet<LogIndex>;
-  readonly #proof: Proof | null;
+  readonly #proof: DevChecks | null;
   readonly #names = new Map<string, Uint8Array>();
   /** The state before the first command; null when it could not be kept. */
   readonly #initial: readonly Frame[] | null;
@@ -107,7 +107,7 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     this.#command = (codecs.command as Codec<unknown> | undefined) ?? jsonCodec;
     const state = (codecs.state as Codec<unknown> | undefined) ?? jsonCodec;
     const { proof } = settings;
-    this.#proof = proof === undefined ? null : new Proof(proof, state);
+    this.#proof = proof === undefined ? null : new DevChecks(proof, state);
     this.state = new UserState(user, { state, part }, settings);
     this.#initial = this.state.tryInitial();
   }

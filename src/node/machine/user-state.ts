@@ -4,8 +4,8 @@ import { KontikiError, messageOf } from '../../base/errors.ts';
 import type { Codec } from '../../base/json-codec.ts';
 import type { Log } from '../../base/log.ts';
 import { type Frame, FrameKind, foreignImage, nextFrame } from './machine-image.ts';
+import { encodingMs } from './snapshot-cost.ts';
 import { type AnyStateMachine, leavesInParts, type StateMachine } from './state-machine.ts';
-import { encodingMs } from './state-weight.ts';
 
 /** Work on a state, or on a part of it, that takes longer in one go is told to its author, once. */
 const HELD_MS = 10;

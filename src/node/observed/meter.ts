@@ -4,7 +4,7 @@ import type { Clock } from '../../base/clock.ts';
 import type { KontikiError } from '../../base/errors.ts';
 import type { LogIndex, NodeId, Term } from '../../raft/types.ts';
 import type { ProposalSink } from '../../replica/driver/driver-types.ts';
-import type { TraceContext } from '../machine/notes.ts';
+import type { TraceContext } from '../machine/envelope.ts';
 
 /** A channel of node:diagnostics_channel, as far as it is needed. */
 export interface Channel {

@@ -8,7 +8,7 @@ import type { NameChanges } from '../../replica/driver/machine.ts';
 import type { MemberInfo } from '../../replica/members/members.ts';
 import type { NodeReport } from '../../replica/replica.ts';
 import type { ForwardedCalls } from './forwarded.ts';
-import type { ContentCalls } from './lent-content.ts';
+import type { ContentCalls } from './snapshot-stream.ts';
 
 export type Names = ReadonlyMap<string, Uint8Array>;
 /** The calls that the state machine answers, in the service's thread. */

@@ -13,11 +13,11 @@ import { createNode } from '../create-node.ts';
 import type { KontikiNode } from '../node.ts';
 import { createNodeOn, type OpenOptions, openReplica, type Surroundings } from '../open-node.ts';
 import type { NodeCalls, ReplicaCalls } from './calls.ts';
-import { DistantReplica, type ReplicaThread } from './distant-replica.ts';
-import { Glance } from './glance.ts';
-import { Line } from './line.ts';
-import { ServedMachine } from './served-machine.ts';
-import { ServedReplica } from './served-replica.ts';
+import { MachineServer } from './machine-server.ts';
+import { ReplicaProxy, type ReplicaThread } from './replica-proxy.ts';
+import { ReplicaServer } from './replica-server.ts';
+import { Line } from './rpc.ts';
+import { SharedStatus } from './shared-status.ts';
 
 type Node = KontikiNode<Counter>;
 const nowhere = new URL('file:///nowhere/thread.js');
@@ -61,10 +61,10 @@ class Threads extends NodeCluster {
       hear => (this.#unheard === null ? later(hear) : void this.#unheard.push(hear)),
     );
     const parts = await openReplica(options, surroundings, () => {});
-    const glance = new Glance({ now: () => clock.now(), wall: () => clock.now() });
+    const glance = new SharedStatus({ now: () => clock.now(), wall: () => clock.now() });
     const { show } = glance;
     glance.show = sight => (this.areStuck ? undefined : show.call(glance, sight));
-    const served = new ServedReplica(there, glance, parts, createCalendar);
+    const served = new ReplicaServer(there, glance, parts, createCalendar);
     const question: ReplicaThread['question'] = (name, ...args) =>
       this.areBusy ? undefined : (served.questions[name] as (...args: unknown[]) => never)(...args);
     const thread = { line: here, glance, question, end: async () => {} };
@@ -72,11 +72,11 @@ class Threads extends NodeCluster {
       options,
       surroundings,
       (machine, events) => {
-        const replica = new DistantReplica(thread, events, {
+        const replica = new ReplicaProxy(thread, events, {
           ...{ clock, log: () => {}, electionMs: 100, requestTimeoutMs: 5000 },
         });
         const applied = events.applied.bind(events);
-        here.serve(new ServedMachine(machine, clock, here, applied), { log() {} }, replica);
+        here.serve(new MachineServer(machine, clock, here, applied), { log() {} }, replica);
         return replica;
       },
       false,

@@ -24,7 +24,7 @@ import type {
 } from '../../raft/types.ts';
 import { NO_NODE } from '../../raft/types.ts';
 import type { TransportEvents } from '../../transport/transport.ts';
-import { Applier } from './applier.ts';
+import { Applier } from './apply/applier.ts';
 import { CommitNews } from './commit-news.ts';
 import { Congestion } from './congestion.ts';
 import { DivergedPeers } from './diverged.ts';
@@ -45,7 +45,7 @@ import { Persister } from './persister.ts';
 import { ProposalTracker } from './proposals.ts';
 import { ReadRounds } from './reads.ts';
 import { Refusals } from './refusals.ts';
-import { Snapshots } from './snapshots.ts';
+import { Snapshots } from './snapshots/snapshots.ts';
 import { Ticks } from './ticks.ts';
 import { Transfer } from './transfer.ts';
 

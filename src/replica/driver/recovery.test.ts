@@ -12,7 +12,7 @@ import {
 } from '../../../test/conformance/storage-fixtures.ts';
 import { VirtualClock } from '../../../test/support/virtual-clock.ts';
 import type { LogId, SnapshotMeta } from '../../raft/types.ts';
-import { MemoryDisk } from '../../storage/memory-disk.ts';
+import { MemoryDisk } from '../../storage/memory/disk.ts';
 import { type FileLogStore, openLogStore } from '../../storage/open.ts';
 import type { Machine } from './machine.ts';
 import { recover } from './recovery.ts';

@@ -13,11 +13,11 @@ import type {
 } from '../../raft/types.ts';
 import { NO_NODE, ORIGIN } from '../../raft/types.ts';
 import { type LogStore, StorageError } from '../../storage/log-store.ts';
+import { restoreMachine } from './apply/rebuild.ts';
+import { isOfOtherHistory } from './apply/state-mark.ts';
 import type { DriverEvents } from './driver-types.ts';
 import { storageError } from './errors.ts';
 import type { Machine } from './machine.ts';
-import { restoreMachine } from './rebuild.ts';
-import { isOfOtherHistory } from './state-mark.ts';
 
 const LOST =
   'A part of the log is lost, and with it what this node has acknowledged. Remove this member from ' +

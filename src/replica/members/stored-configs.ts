@@ -3,8 +3,8 @@
 import type { ConfigEntry } from '../../members/address-book.ts';
 import { NO_DATA } from '../../raft/types.ts';
 import type { LogStore } from '../../storage/log-store.ts';
+import { CONFIG_DATA } from '../driver/apply/slice.ts';
 import type { Machine } from '../driver/machine.ts';
-import { CONFIG_DATA } from '../driver/slice.ts';
 
 /** Oldest first: what the state machine knows, and what the log has beyond it. */
 export function configsIn(store: LogStore, machine: Pick<Machine, 'bookkeeping'>): ConfigEntry[] {

@@ -8,7 +8,7 @@ import type { TraceEvent } from '../../raft/trace.ts';
 import type { Configuration, NodeId } from '../../raft/types.ts';
 import type { CreateCore } from '../../replica/driver/driver-types.ts';
 import type { Identity, LogStore } from '../../storage/log-store.ts';
-import type { Loss } from '../../storage/memory-inode.ts';
+import type { Loss } from '../../storage/memory/inode.ts';
 import { openLogStore } from '../../storage/open.ts';
 import { SimDisk } from '../environment/sim-disk.ts';
 import type { SimNetwork } from '../environment/sim-network.ts';

@@ -2,7 +2,7 @@
 
 import type { DiskFile, Done, Path } from '../../storage/disk.ts';
 import { StorageError } from '../../storage/log-store.ts';
-import type { MemoryInode } from '../../storage/memory-inode.ts';
+import type { MemoryInode } from '../../storage/memory/inode.ts';
 import type { Process } from '../time/process.ts';
 import type { SimDisk } from './sim-disk.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { Disk, DiskFile } from '../../storage/disk.ts';
-import { MemoryNames } from '../../storage/memory-names.ts';
+import { MemoryNames } from '../../storage/memory/names.ts';
 import { Prng } from '../time/prng.ts';
 import { Process } from '../time/process.ts';
 import { World } from '../time/world.ts';

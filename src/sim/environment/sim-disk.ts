@@ -4,8 +4,8 @@
 
 import type { Disk, DiskFile, DiskLock, Done, Path } from '../../storage/disk.ts';
 import { StorageError } from '../../storage/log-store.ts';
-import { type Loss, type MemoryInode, SECTOR_BYTES } from '../../storage/memory-inode.ts';
-import { type CrashTraces, MemoryNames } from '../../storage/memory-names.ts';
+import { type Loss, type MemoryInode, SECTOR_BYTES } from '../../storage/memory/inode.ts';
+import { type CrashTraces, MemoryNames } from '../../storage/memory/names.ts';
 import { mix32, type Prng } from '../time/prng.ts';
 import type { Process } from '../time/process.ts';
 import { OPERATION_US, OpenFile } from './open-file.ts';

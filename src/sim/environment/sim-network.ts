@@ -4,7 +4,7 @@
 
 import type { Message } from '../../raft/messages.ts';
 import type { NodeId } from '../../raft/types.ts';
-import { PayloadSlab } from '../../storage/payload-slab.ts';
+import { PayloadSlab } from '../../storage/log/payload-slab.ts';
 import { messageBytes } from '../../transport/message-size.ts';
 import type { Transport } from '../../transport/transport.ts';
 import { ByteWriter, WireError } from '../../wire/bytes.ts';

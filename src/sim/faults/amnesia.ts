@@ -14,7 +14,7 @@
 // what was on the disk.
 
 import { type Configuration, type LogIndex, NO_NODE, type NodeId } from '../../raft/types.ts';
-import { MemoryNames } from '../../storage/memory-names.ts';
+import { MemoryNames } from '../../storage/memory/names.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { Member } from '../cluster/member.ts';
 import type { DurablePast } from '../oracles/crash-states.ts';

@@ -4,7 +4,7 @@
 
 import type { TraceEvent } from '../../raft/trace.ts';
 import type { NodeId } from '../../raft/types.ts';
-import type { Loss } from '../../storage/memory-inode.ts';
+import type { Loss } from '../../storage/memory/inode.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { Member } from '../cluster/member.ts';
 import type { SimNetwork } from '../environment/sim-network.ts';

@@ -2,7 +2,7 @@
 // before the step's messages leave; everything else waits until the event that runs is over.
 
 import type { NodeId } from '../../raft/types.ts';
-import type { Loss } from '../../storage/memory-inode.ts';
+import type { Loss } from '../../storage/memory/inode.ts';
 import type { Member } from '../cluster/member.ts';
 import type { Prng } from '../time/prng.ts';
 import type { Ambush } from './ambush.ts';

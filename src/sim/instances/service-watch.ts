@@ -1,7 +1,7 @@
 // What must hold for a service of instances, whatever its platform does.
 
-import { isHeld, type Lock } from '../../duties/locks/lock.ts';
-import type { ScheduledRun } from '../../duties/schedules/definition.ts';
+import { isHeld, type Lock } from '../../coordination/locks/lock.ts';
+import type { ScheduledRun } from '../../coordination/schedules/definition.ts';
 import type { NodeId } from '../../raft/types.ts';
 import type { Judge } from '../oracles/judge.ts';
 

@@ -59,7 +59,7 @@ export const PROPERTIES = {
     'a member serves local reads only with all that was acknowledged before its data directory was created',
   echo: 'an answer confirms only rounds that the leader of its term has begun',
   config: 'the configuration in force is the newest one in the log',
-  spec: 'every step is one that the specification allows (check/raft-model.ts)',
+  spec: 'every step is one that the specification allows (check/raft-spec/model.ts)',
   state: 'the invariants of a single replica state',
   transition: 'the invariants between two states of a replica',
   traffic: 'nodes send each other no more than time, members and operations ask for',

@@ -1,7 +1,7 @@
-// The executable specification (check/raft-model.ts) beside a run: every step of every core, every
+// The executable specification (check/raft-spec/model.ts) beside a run: every step of every core, every
 // write and every message is told to it, and the first step that it forbids breaks the property `spec`.
 
-import { RaftModel } from '../../check/raft-model.ts';
+import { RaftModel } from '../../check/raft-spec/model.ts';
 import type { RaftConfig } from '../../raft/config.ts';
 import type { Input } from '../../raft/io.ts';
 import type { Message } from '../../raft/messages.ts';

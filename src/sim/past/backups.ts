@@ -1,7 +1,7 @@
 // Copies of the disks, one each night, and the mistakes that an operator makes with them.
 
 import { majority } from '../../raft/quorum.ts';
-import type { MemoryNames } from '../../storage/memory-names.ts';
+import type { MemoryNames } from '../../storage/memory/names.ts';
 import type { Prng } from '../time/prng.ts';
 import type { PastFaultClass } from '../types.ts';
 import type { Host } from './host.ts';

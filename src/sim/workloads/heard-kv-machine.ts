@@ -1,12 +1,12 @@
 // The store of one simulated node, with its watches, and with an ear to it.
 
 import type { KvRequest } from '../../check/kv-history.ts';
-import type { View } from '../../kv/backend.ts';
-import type { CommandResult } from '../../kv/command.ts';
+import type { View } from '../../kv/backend/backend.ts';
+import { MemoryBackend } from '../../kv/backend/memory.ts';
+import type { CommandResult } from '../../kv/commands/command.ts';
 import { KvMachine } from '../../kv/kv-machine.ts';
-import { MemoryBackend } from '../../kv/memory-backend.ts';
-import { isRefusal } from '../../kv/store.ts';
-import { WatchHub } from '../../kv/watch-hub.ts';
+import { isRefusal } from '../../kv/mvcc/store.ts';
+import { WatchHub } from '../../kv/watch/hub.ts';
 import type { Entry, LogId } from '../../raft/types.ts';
 import type { AwaitedResults, Machine, NameChanges } from '../../replica/driver/machine.ts';
 import { hashBytes, hashText, mix32 } from '../time/prng.ts';

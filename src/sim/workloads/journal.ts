@@ -2,7 +2,7 @@
 // gives every command its place. Its users can tell from a place alone what was lost, done twice or
 // seen too late, and from the hash whether two replicas hold the same.
 
-import type { Fence } from '../../duties/locks/lock-table.ts';
+import type { Fence } from '../../coordination/locks/lock-table.ts';
 import type {
   ApplyContext,
   StateMachine,

@@ -4,8 +4,8 @@
 
 import { type Explanation, explainLinearizability, explanationText } from '../../check/explain.ts';
 import type { Operation } from '../../check/history.ts';
+import { checkLinearizable } from '../../check/linearizability/wgl.ts';
 import type { Model } from '../../check/models.ts';
-import { checkLinearizable } from '../../check/wgl.ts';
 import type { Judge } from '../oracles/judge.ts';
 
 export const UNDECIDED = 'A-24 undecided';

@@ -1,8 +1,8 @@
 // What the store answers, as the checkers read it.
 
 import type { KvOutput, KvResponse } from '../../check/kv-history.ts';
-import type { CommandResult } from '../../kv/command.ts';
-import { isRefusal } from '../../kv/store.ts';
+import type { CommandResult } from '../../kv/commands/command.ts';
+import { isRefusal } from '../../kv/mvcc/store.ts';
 import { decodeKeyValue } from './kv-protocol.ts';
 
 export function outputOf(result: CommandResult): KvOutput {

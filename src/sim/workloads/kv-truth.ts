@@ -4,8 +4,8 @@
 
 import type { KvOutput, KvRequest, RevisionEvents } from '../../check/kv-history.ts';
 import { applyKv, EMPTY_KV, type KvState } from '../../check/kv-model.ts';
-import type { CommandResult } from '../../kv/command.ts';
-import { isRefusal } from '../../kv/store.ts';
+import type { CommandResult } from '../../kv/commands/command.ts';
+import { isRefusal } from '../../kv/mvcc/store.ts';
 import type { Entry, LogIndex, NodeId } from '../../raft/types.ts';
 import type { Judge } from '../oracles/judge.ts';
 import { outputOf } from './kv-results.ts';

@@ -6,10 +6,10 @@
 import { explainRevisions } from '../../check/explain.ts';
 import { HistoryRecorder } from '../../check/history.ts';
 import type { KvOutput, KvRequest, PutRequest } from '../../check/kv-history.ts';
-import { checkRevisions } from '../../check/revision.ts';
-import { type CommandResult, CommandTag, encodeCommand } from '../../kv/command.ts';
-import { encodeRenewal } from '../../kv/lease-commands.ts';
-import { isRefusal } from '../../kv/store.ts';
+import { checkRevisions } from '../../check/revisions/revision.ts';
+import { type CommandResult, CommandTag, encodeCommand } from '../../kv/commands/command.ts';
+import { encodeRenewal } from '../../kv/commands/lease-commands.ts';
+import { isRefusal } from '../../kv/mvcc/store.ts';
 import { jsonCodec } from '../../node/machine/state-machine.ts';
 import type { NodeId } from '../../raft/types.ts';
 import type { ReplyCodec } from '../../replica/driver/driver-types.ts';

@@ -1,9 +1,9 @@
 // Beside each running node what a server has there: the leader moves the time of leases on.
 
 import { EMPTY } from '../../kv/bytes.ts';
-import { encodeRenewal } from '../../kv/lease-commands.ts';
-import { clockOf, leasesFrom } from '../../kv/lease-table.ts';
+import { encodeRenewal } from '../../kv/commands/lease-commands.ts';
 import { LeaseTime } from '../../kv/lease-time.ts';
+import { clockOf, leasesFrom } from '../../kv/mvcc/lease-table.ts';
 import { NOBODY } from '../../replica/driver/driver-types.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { Incarnation } from '../cluster/member.ts';

@@ -1,7 +1,7 @@
 // When leases end, told a second time: by the log's clock, as every replica must see it, and by the true
 // time, which nobody in the cluster knows.
 
-import { CommandTag } from '../../kv/command.ts';
+import { CommandTag } from '../../kv/commands/command.ts';
 import type { Judge } from '../oracles/judge.ts';
 
 /** The extra time promised to a client that renews between two steps of the clock. */

@@ -16,7 +16,7 @@ import { hasPlace } from '../cluster/replicas.ts';
 import { AddressWires } from '../environment/address-wires.ts';
 import { Prng } from '../time/prng.ts';
 import type { ClientParts, Crowd } from './clients.ts';
-import { Duties } from './duties.ts';
+import { CoordinationWorkload } from './coordination.ts';
 import { Journal, JournalInParts, type JournalWatch } from './journal.ts';
 import { JournalTruth } from './journal-truth.ts';
 import { NodeClients } from './node-clients.ts';
@@ -49,7 +49,7 @@ export class NodeWorkload implements Workload {
   #wires!: AddressWires;
   #installations!: Installations;
   readonly #readers: NodeReaders;
-  readonly #duties: Duties;
+  readonly #coordination: CoordinationWorkload;
   #clients: NodeClients | null = null;
   readonly #nodes = new Map<Incarnation, JournalNode>();
 
@@ -57,11 +57,11 @@ export class NodeWorkload implements Workload {
     this.#parts = parts;
     this.truth = new JournalTruth(parts.judge, parts.applied);
     this.#readers = new NodeReaders(parts.judge, this.truth);
-    this.#duties = new Duties(parts.seed, parts.judge, () => this.#mayBlock);
+    this.#coordination = new CoordinationWorkload(parts.seed, parts.judge, () => this.#mayBlock);
   }
 
   get isBusy(): boolean {
-    return this.#duties.isOn;
+    return this.#coordination.isOn;
   }
 
   /** Neither in a run without trouble, nor once the cluster is to show that it lives. */
@@ -125,7 +125,7 @@ export class NodeWorkload implements Workload {
     node.closed.catch(error => events.stopped(error));
     const { seed } = this.#surroundings;
     this.#readers.attach(node, incarnation, Prng.stream(seed, 'reader', member.id, member.starts));
-    this.#duties.attach(node, incarnation, member.starts);
+    this.#coordination.attach(node, incarnation, member.starts);
   }
 
   #watch({ incarnation, events }: Launch): JournalWatch {
@@ -134,7 +134,7 @@ export class NodeWorkload implements Workload {
       applied: (node, context, command, place) => {
         truth.applied(node, context, command, place);
         const { fence } = command;
-        if (fence !== undefined) this.#duties.truth.applied(node, context.index, fence);
+        if (fence !== undefined) this.#coordination.truth.applied(node, context.index, fence);
       },
       restored: (node, place) => {
         truth.restored(node, place);
@@ -211,11 +211,11 @@ export class NodeWorkload implements Workload {
   unknown(): void {}
 
   caughtUp(): boolean {
-    return this.#duties.isUpToDate(this.#surroundings.world.nowMs);
+    return this.#coordination.isUpToDate(this.#surroundings.world.nowMs);
   }
 
   finish(): void {
-    this.#duties.truth.finish();
+    this.#coordination.truth.finish();
   }
 
   #address(id: NodeId): string {

@@ -1,8 +1,8 @@
 // One watch of a client on one node, from its creation to its end, and all that was told in it.
 
 import type { WatchEvent, WatchResponse, WatchStream } from '../../check/watch-types.ts';
-import type { WatchBatch, WatchHub } from '../../kv/watch-hub.ts';
-import type { Watcher, WatcherState } from '../../kv/watcher.ts';
+import type { WatchBatch, WatchHub } from '../../kv/watch/hub.ts';
+import type { Watcher, WatcherState } from '../../kv/watch/watcher.ts';
 import type { NodeId } from '../../raft/types.ts';
 import type { Incarnation, Member } from '../cluster/member.ts';
 import type { Judge } from '../oracles/judge.ts';

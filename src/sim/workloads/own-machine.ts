@@ -6,8 +6,8 @@
 import type { Codec } from '../../base/json-codec.ts';
 import type { HistoryRecorder } from '../../check/history.ts';
 import { HistoryRecorder as Recorder } from '../../check/history.ts';
+import { STEPS_MAX_DEFAULT } from '../../check/linearizability/wgl.ts';
 import type { Model } from '../../check/models.ts';
-import { STEPS_MAX_DEFAULT } from '../../check/wgl.ts';
 import { readReply } from '../../node/machine/reply.ts';
 import {
   type AnyStateMachine,

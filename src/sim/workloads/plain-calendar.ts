@@ -1,6 +1,6 @@
 // The calendar of the simulator: `every 700` is due whenever 700 ms have passed since the world began.
 
-import type { Calendar } from '../../duties/schedules/calendar.ts';
+import type { Calendar } from '../../coordination/schedules/calendar.ts';
 
 export function plainCalendar(cron: string): Calendar {
   const everyMs = Number(cron.replace('every ', ''));

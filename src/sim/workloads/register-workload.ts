@@ -3,6 +3,7 @@
 // so that a stale read can't look like a fresh one.
 
 import { HistoryRecorder } from '../../check/history.ts';
+import { isExplainedBy } from '../../check/linearizability/witness.ts';
 import {
   type AppendInput,
   type AppendOutput,
@@ -12,7 +13,6 @@ import {
   type Model,
   type RegisterOutput,
 } from '../../check/models.ts';
-import { isExplainedBy } from '../../check/witness.ts';
 import { type LogIndex, NO_DATA, type NodeId } from '../../raft/types.ts';
 import type { Machine } from '../../replica/driver/machine.ts';
 import type { Prng } from '../time/prng.ts';

@@ -21,7 +21,7 @@ import type { WatchCreateRequest, WatchRequest, WatchResponse } from '../../../s
 import { decodeWatchResponse } from '../../../src/api/watch-codec.ts';
 import { encodeWatchRequest } from '../../../src/api/watch-request-codec.ts';
 import type { ClientCall, ClientStream } from '../../../src/grpc/calls.ts';
-import { GrpcChannel } from '../../../src/grpc/channel.ts';
+import { GrpcChannel } from '../../../src/grpc/client/channel.ts';
 import { type RawAnswer, RawClient } from '../process-raw.ts';
 import { until } from '../process-wait.ts';
 import { comparable } from './comparable.ts';

@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import { open } from 'lmdb';
-import type { Table } from '../../../src/kv/backend.ts';
+import type { Table } from '../../../src/kv/backend/backend.ts';
 import { EMPTY } from '../../../src/kv/bytes.ts';
 import type { LmdbBackend } from '../../../src/kv/lmdb/backend.ts';
 import { BlobWriter } from '../../../src/kv/lmdb/blobs.ts';

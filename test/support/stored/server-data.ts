@@ -16,7 +16,7 @@ import {
 import { EtcdClient } from '../../../src/client/client.ts';
 import { ClientError } from '../../../src/client/client-error.ts';
 import { op, prefixRange, when } from '../../../src/client/operations.ts';
-import { GrpcChannel } from '../../../src/grpc/channel.ts';
+import { GrpcChannel } from '../../../src/grpc/client/channel.ts';
 
 interface StoredKey {
   readonly key: string;

@@ -2,7 +2,7 @@
 
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
-import { NOWHERE } from '../../../src/kv/backend.ts';
+import { NOWHERE } from '../../../src/kv/backend/backend.ts';
 import type { Changes } from '../../../src/kv/lmdb/blobs.ts';
 import { LmdbEnvironment } from '../../../src/kv/lmdb/environment.ts';
 import { Format1 } from '../../../src/kv/lmdb/format-1.ts';

@@ -12,7 +12,7 @@ import type { Driver } from '../../../replica/driver/driver.ts';
 import { LIMITS } from '../../../replica/driver/driver-types.ts';
 import { refusalError } from '../../../replica/driver/errors.ts';
 import type { Guest } from './guest.ts';
-import { type Answer, type Applied, LETTER_BYTES_MAX, type Post } from './letters.ts';
+import { type Answer, type Applied, LETTER_BYTES_MAX, type Post } from './messages.ts';
 import { type Caller, callerOf, type Errand, perform } from './requests.ts';
 
 export interface CallsParts {

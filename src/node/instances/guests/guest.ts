@@ -6,7 +6,7 @@ import type { Page } from '../../../members/address-book.ts';
 import { type LogIndex, NO_NODE, type NodeId, type Term } from '../../../raft/types.ts';
 import type { Driver } from '../../../replica/driver/driver.ts';
 import type { KeptState } from '../kept-state.ts';
-import type { News, Post, Tables } from './letters.ts';
+import type { News, Post, Tables } from './messages.ts';
 
 export interface GuestParts {
   readonly clock: Clock;

@@ -14,7 +14,7 @@ import type {
   TransportEvents,
 } from '../../../transport/transport.ts';
 import type { Introduction, PeerAddress } from '../../../wire/introduction.ts';
-import { isLetter, type Letter, opened, type Post, sealed } from './letters.ts';
+import { type GuestMessage, isLetter, opened, type Post, sealed } from './messages.ts';
 
 export interface LinksOwner {
   readonly clock: Clock;
@@ -22,7 +22,7 @@ export interface LinksOwner {
   /** The newest committed configuration that the instance knows. */
   page(): Page;
   hasState(): boolean;
-  received(from: NodeId, letter: Letter, data: Uint8Array): void;
+  received(from: NodeId, letter: GuestMessage, data: Uint8Array): void;
   connected(peer: NodeId): void;
   unreachable(peer: NodeId): void;
 }
@@ -83,7 +83,7 @@ export class SharedLinks implements GuardedTransport, Post {
   }
 
   /** The letters of a turn leave together. */
-  post(receivers: readonly NodeId[], letter: Letter, data?: Uint8Array): void {
+  post(receivers: readonly NodeId[], letter: GuestMessage, data?: Uint8Array): void {
     if (receivers.length === 0) return;
     const { id: from, pledge } = this.#owner.card();
     if (this.#outbox.length === 0)

@@ -1,0 +1,98 @@
+// Work that one process of many does at a time, for as long as it can; and who does it, for the others.
+
+import type { KeyValue } from '../../api/common.ts';
+import { type RangeResponse, SortOrder, SortTarget } from '../../api/kv.ts';
+import { runElected } from '../../coordination/locks/election.ts';
+import { ClientError } from '../client-error.ts';
+import { type Bytes, type KeyRange, prefixRange, type RangeOptions } from '../operations.ts';
+import { pause } from '../pause.ts';
+import { CLOSED } from '../rpc/failure.ts';
+import type { Watch, WatchOptions } from '../watch/watch.ts';
+import type { Lock, Locks } from './lock.ts';
+import { isUnanswered } from './wait.ts';
+
+const RETRY_MS = 100;
+
+export interface ElectOptions {
+  /** When the elected process dies or stands still, another one is elected after this long. Default 10,000; at least 1000. */
+  readonly ttlMs?: number;
+  /** Ends the work here, and this process stands no longer: another one goes on. */
+  readonly signal?: AbortSignal;
+  /** What the others see of this one. Default: its host and process. */
+  readonly value?: Bytes;
+}
+
+/** The elected process. */
+export interface Leader {
+  /** What it says of itself. */
+  readonly value: Uint8Array;
+  /** See Lock: each leader's is larger than that of the one before. */
+  readonly token: number;
+  readonly key: Uint8Array;
+}
+
+export async function elect<T>(
+  locks: Locks,
+  name: string,
+  run: (leadership: Lock) => T | Promise<T>,
+  { value, ...wait }: ElectOptions,
+): Promise<T | undefined> {
+  const stand = () => locks.stand(name, { ...wait, waitMs: Number.POSITIVE_INFINITY }, value);
+  const isLost = (lock: Lock) => lock.signal.aborted;
+  return runElected({ signal: wait.signal, stand, isLost, isClosed: () => locks.isClosed }, run);
+}
+
+/** What it takes to look on. */
+export interface Onlooker {
+  range(keys: KeyRange, options: RangeOptions): Promise<RangeResponse>;
+  watch(keys: KeyRange, options: WatchOptions): Watch;
+}
+
+/**
+ * The current leader, then each change of the leader or its value; null while there is none. After the first
+ * answer it goes on through any outage, as a watch does.
+ */
+export async function* leaders(
+  client: Onlooker,
+  name: string,
+  signal: AbortSignal | undefined,
+): AsyncGenerator<Leader | null, void, undefined> {
+  const line = prefixRange(`${name}/`);
+  const first = { limit: 1, sortTarget: SortTarget.CREATE, sortOrder: SortOrder.ASCEND };
+  let told: KeyValue | null | undefined;
+  let changes: Watch | null = null;
+  try {
+    while (signal?.aborted !== true) {
+      const isFirst: boolean = told === undefined;
+      const answer: RangeResponse | null = await client.range(line, first).catch(error => {
+        if (isFirst || !isOutage(error)) throw error;
+        return null;
+      });
+      if (answer === null) {
+        await pause(RETRY_MS, signal);
+        continue;
+      }
+      const { header, kvs } = answer;
+      const [now = null] = kvs;
+      if (told === undefined || now?.modRevision !== told?.modRevision) {
+        told = now;
+        yield now === null ? null : leaderOf(now);
+      }
+      const startRevision = (header?.revision ?? 0) + 1;
+      changes ??= client.watch(line, { startRevision, ...(signal && { signal }) });
+      // Only the newest state counts, and a watch that can't go on is followed by another one.
+      const { done } = await changes.next().catch(() => ({ done: true }));
+      if (done === true) changes = null;
+    }
+  } finally {
+    void changes?.return();
+  }
+}
+
+function isOutage(error: unknown): boolean {
+  return error instanceof ClientError && error.text !== CLOSED && isUnanswered(error);
+}
+
+function leaderOf({ key, value, createRevision }: KeyValue): Leader {
+  return { key, value, token: createRevision };
+}

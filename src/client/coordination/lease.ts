@@ -1,0 +1,55 @@
+// A lease that this process keeps alive: renewed in time, and given up here before its keys can be gone.
+
+import type { Clock } from '../../base/clock.ts';
+import { Claim } from '../../coordination/locks/claim.ts';
+import { LockError } from './lock-error.ts';
+
+/** Kept alive until it is released or lost. */
+export interface Lease extends AsyncDisposable {
+  /** For the option `lease` of what shall live as long. */
+  readonly id: bigint;
+  /** Aborted before its keys can be gone, as long as the event loop runs; check() needs none. */
+  readonly signal: AbortSignal;
+  /** Throws LEASE_LOST when the time is over, also right after the process stood still. */
+  check(): void;
+  /** Deletes its keys. Never rejects: at worst they go when the time is over. */
+  release(): Promise<void>;
+}
+
+/** What a lease needs of its client. */
+export interface LeaseHost {
+  readonly clock: Clock;
+  /** Resolves to the seconds that the lease has again, 0 when it has ended. */
+  renew(id: bigint, timeoutMs: number): Promise<number>;
+  /** Tries for `withinMs` to end the lease. */
+  revoke(id: bigint, withinMs: number): Promise<void>;
+  ended(id: bigint): void;
+}
+
+/** An answer may go with a leader: there is time for several attempts. */
+const ATTEMPTS = 6;
+const ATTEMPT_MS_MIN = 500;
+export class HeldLease extends Claim implements Lease {
+  readonly id: bigint;
+
+  constructor(
+    host: LeaseHost,
+    { id, ttlMs }: { readonly id: bigint; readonly ttlMs: number },
+    lostError = leaseLost,
+  ) {
+    const renew = async (ms: number) =>
+      1000 * (await host.renew(id, Math.max(ATTEMPT_MS_MIN, ms / ATTEMPTS)));
+    const giveBack = (ms: number) => host.revoke(id, ms).then(() => host.ended(id));
+    super({ clock: host.clock, renew, giveBack, lostError }, ttlMs);
+    this.id = id;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.release();
+  }
+}
+
+function leaseLost(why: string): LockError {
+  const next = 'Its keys may be gone: take a new one, and put them again.';
+  return new LockError('LEASE_LOST', `the lease ${why}. ${next}`);
+}

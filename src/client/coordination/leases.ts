@@ -1,0 +1,188 @@
+// Leases: as the API has them, one call each; and those that this process keeps alive by itself.
+
+import { randomBytes } from 'node:crypto';
+import type { HeaderOnlyResponse } from '../../api/common.ts';
+import { etcdErrors } from '../../api/errors.ts';
+import type { LeaseGrantResponse, LeaseTimeToLiveResponse } from '../../api/lease.ts';
+import type { Clock } from '../../base/clock.ts';
+import { checkLockTimes, TTL_MS, WAIT_MS } from '../../coordination/locks/lock.ts';
+import { OpenClaims } from '../../coordination/locks/open-claims.ts';
+import { ClientError } from '../client-error.ts';
+import type { Caller, CallSettings } from '../rpc/caller.ts';
+import { calls } from '../rpc/calls.ts';
+import type { Sessions } from '../rpc/sessions.ts';
+import { HeldLease, type Lease, type LeaseHost } from './lease.ts';
+import { checked, invalid, type LockError, stopped } from './lock-error.ts';
+import type { Renewals } from './renewals.ts';
+import { Wait } from './wait.ts';
+
+export interface LeaseOptions {
+  /** How soon its keys go after this process has died or stood still. Default 10,000; at least 1000. */
+  readonly ttlMs?: number;
+  /** How long to ask for it; rejects then. Default 30,000. */
+  readonly waitMs?: number;
+  /** Ends the asking; a lease that is held already stays. */
+  readonly signal?: AbortSignal;
+}
+
+const ID_BYTES = 8;
+
+interface LeasesParts {
+  readonly caller: Caller;
+  readonly sessions: Sessions;
+  readonly renewals: Renewals;
+  readonly clock: Clock;
+}
+
+export class Leases {
+  readonly #caller: Caller;
+  readonly #sessions: Sessions;
+  readonly #clock: Clock;
+  readonly #renewals: Renewals;
+  readonly #held = new OpenClaims<bigint, HeldLease>();
+  readonly #host: LeaseHost;
+  isClosed = false;
+
+  constructor({ caller, sessions, renewals, clock }: LeasesParts) {
+    this.#caller = caller;
+    this.#sessions = sessions;
+    this.#clock = clock;
+    this.#renewals = renewals;
+    this.#host = {
+      clock,
+      renew: (id, timeoutMs) => renewals.renew(id, timeoutMs),
+      revoke: (id, withinMs) => this.#revokeWithin(id, withinMs),
+      ended: id => this.#held.ended(id),
+    };
+  }
+
+  /**
+   * Grants a lease that nobody keeps alive: see client.lease() for the other kind. The server may
+   * give it more time.
+   */
+  grant(
+    seconds: number,
+    { id = 0n, ...settings }: { readonly id?: bigint } & CallSettings = {},
+  ): Promise<LeaseGrantResponse> {
+    return this.#sessions.write(calls.grant, { id, ttl: seconds }, settings);
+  }
+
+  /** Ends a lease, and deletes its keys. */
+  revoke(id: bigint, settings: CallSettings = {}): Promise<HeaderOnlyResponse> {
+    return this.#caller.call(calls.revoke, { id }, settings);
+  }
+
+  /** The seconds that are left of it, and its keys; null if there is no such lease. */
+  async get(id: bigint, settings: CallSettings = {}): Promise<LeaseTimeToLiveResponse | null> {
+    const lease = await this.#caller.call(calls.timeToLive, { id, keys: true }, settings);
+    return lease.grantedTtl === 0 ? null : lease;
+  }
+
+  /** The ids of all leases; those that end first are first. */
+  async list(settings: CallSettings = {}): Promise<bigint[]> {
+    const { leases } = await this.#caller.call(calls.leases, {}, settings);
+    return leases.map(({ id }) => id);
+  }
+
+  /** Gives a lease its whole time again, once. Resolves to its seconds, or to 0 when it has ended. */
+  renew(id: bigint, settings: CallSettings = {}): Promise<number> {
+    const wait = new Wait(this.#clock, settings.deadlineMs ?? WAIT_MS, settings.signal);
+    const attempt = () => this.#renewals.renew(id, RENEW_MS);
+    return wait.answerTo(attempt).finally(() => wait.end());
+  }
+
+  /** @internal A lease that is kept alive until it is released. */
+  async hold(
+    ttlMs: number,
+    wait: Wait,
+    lostError?: (why: string) => LockError,
+  ): Promise<HeldLease> {
+    for (;;) {
+      if (this.isClosed) throw stopped();
+      const id = freshId();
+      const seconds = Math.ceil(ttlMs / 1000);
+      const lease = new HeldLease(this.#host, { id, ttlMs: seconds * 1000 }, lostError);
+      const asked = lease.moment;
+      this.#held.set(id, lease);
+      try {
+        await wait.answerTo(settings => this.#grantOnce(id, seconds, settings));
+      } catch (error) {
+        // An answer may be lost.
+        void lease.release();
+        throw error;
+      }
+      lease.granted(asked);
+      if (lease.hold()) return lease;
+      void lease.release();
+    }
+  }
+
+  async lease(options: LeaseOptions): Promise<Lease> {
+    const { ttlMs = TTL_MS, waitMs = WAIT_MS, signal } = options;
+    checkTimes(ttlMs, waitMs);
+    const wait = new Wait(this.#clock, waitMs, signal);
+    try {
+      return await this.hold(ttlMs, wait);
+    } catch (error) {
+      throw wait.verdict('a lease', error);
+    } finally {
+      wait.end();
+    }
+  }
+
+  /**
+   * Tells all holders to stop. Resolves when they have released what they have, or after a moment; null when
+   * there are none.
+   */
+  close(): Promise<void> | null {
+    this.isClosed = true;
+    this.#held.failAll(stopped());
+    return this.#held.whenReleased(this.#clock);
+  }
+
+  /** The id is this client's own choice: if there is such a lease, a former attempt has made it. */
+  async #grantOnce(id: bigint, seconds: number, settings: CallSettings): Promise<void> {
+    try {
+      await this.#caller.call({ ...calls.grant, writes: false }, { id, ttl: seconds }, settings);
+    } catch (error) {
+      if (!isRefusal(error, etcdErrors.leaseExists.text)) throw error;
+    }
+  }
+
+  async #revokeWithin(id: bigint, withinMs: number): Promise<void> {
+    const wait = new Wait(this.#clock, withinMs);
+    try {
+      await wait.answerTo(settings =>
+        this.#caller.call({ ...calls.revoke, writes: false }, { id }, settings),
+      );
+    } catch {
+      // It has ended before, or will by itself.
+    } finally {
+      wait.end();
+    }
+  }
+}
+
+const RENEW_MS = 2000;
+
+export function checkTimes(ttlMs: number, waitMs: number): void {
+  checkNumber('ttlMs', ttlMs);
+  checkNumber('waitMs', waitMs);
+  checked(() => checkLockTimes(ttlMs, waitMs));
+}
+
+/** A text, as environment variables are, would be written behind other numbers and not added to them. */
+function checkNumber(name: string, value: unknown): void {
+  if (typeof value === 'number') return;
+  throw invalid(`${name} is the ${typeof value} ${JSON.stringify(value)}, but must be a number.`);
+}
+
+export function isRefusal(error: unknown, text: string): boolean {
+  return error instanceof ClientError && error.text === text;
+}
+
+/** A positive 64-bit number that no other lease has, but by a chance that nobody will live to see. */
+function freshId(): bigint {
+  const id = randomBytes(ID_BYTES).readBigInt64BE() & 0x7fff_ffff_ffff_ffffn;
+  return id === 0n ? 1n : id;
+}

@@ -1,0 +1,129 @@
+// Keeps a shared map as keys of the store, below `maps/<name>/`.
+
+import type { KeyValue } from '../../api/common.ts';
+import { jsonCodec } from '../../base/json-codec.ts';
+import { systemClock } from '../../base/system-clock.ts';
+import type { MapStore, Stored, StoredEntry } from '../../coordination/maps/shared-map.ts';
+import type { EtcdClient } from '../client.ts';
+import { op, prefixRange, when } from '../operations.ts';
+import { warn } from '../options.ts';
+import type { CallSettings } from '../rpc/caller.ts';
+import { isCompacted } from '../watch/watch.ts';
+import { invalid } from './lock-error.ts';
+
+export interface MapOptions {
+  /** For the whole call. Default: the client's `deadlineMs`. */
+  readonly timeoutMs?: number;
+  /** Gives up the call when it is aborted. */
+  readonly signal?: AbortSignal;
+}
+
+export type MapHost = Pick<
+  EtcdClient,
+  'get' | 'range' | 'getAll' | 'put' | 'delete' | 'txn' | 'watch'
+>;
+
+const decoder = new TextDecoder();
+
+export class KeyMap implements MapStore {
+  readonly clock = systemClock;
+  readonly invalid = invalid;
+  readonly warn = warn;
+  readonly encode = jsonCodec.encode;
+  readonly #host: MapHost;
+  readonly #prefix: string;
+
+  constructor(host: MapHost, name: string) {
+    this.#host = host;
+    this.#prefix = `maps/${encodeURIComponent(name)}/`;
+  }
+
+  async get(key: string, options: MapOptions): Promise<Stored> {
+    return (await this.#host.get(this.#prefix + key, settingsOf(options)))?.value;
+  }
+
+  async entries(options: MapOptions): Promise<StoredEntry[]> {
+    const all = await this.#host.getAll(this.#prefix, settingsOf(options));
+    return all.map(kv => [this.#keyOf(kv), kv.value]);
+  }
+
+  write(key: string, value: Stored, options: MapOptions): Promise<unknown> {
+    const [at, settings] = [this.#prefix + key, settingsOf(options)];
+    return value === undefined
+      ? this.#host.delete(at, settings)
+      : this.#host.put(at, value, settings);
+  }
+
+  async writeIf(
+    key: string,
+    expected: Stored,
+    value: Stored,
+    options: MapOptions,
+  ): Promise<boolean> {
+    const at = this.#prefix + key;
+    const isSo =
+      expected === undefined ? when.createRevision(at, '=', 0) : when.value(at, '=', expected);
+    const change = value === undefined ? op.delete(at) : op.put(at, value);
+    const request = { compare: [isSo], success: [change] };
+    // A second attempt would find the value of the first one, and answer false.
+    return (await this.#host.txn(request, { ...settingsOf(options), repeat: 'safe' })).succeeded;
+  }
+
+  async *watch(signal: AbortSignal | undefined): AsyncGenerator<StoredEntry, void> {
+    /** What the reader knows, by the revision that made it so. */
+    const told = new Map<string, number>();
+    while (signal?.aborted !== true) {
+      const { header } = await this.#host.range(prefixRange(this.#prefix), { countOnly: true });
+      yield* this.#present(told);
+      try {
+        return yield* this.#changes(told, {
+          ...(signal && { signal }),
+          startRevision: header!.revision + 1,
+        });
+      } catch (error) {
+        // The reader was away for so long that the store has forgotten what it missed.
+        if (!isCompacted(error)) throw error;
+      }
+    }
+  }
+
+  async *#present(told: Map<string, number>): AsyncGenerator<StoredEntry, void> {
+    const there = await this.#host.getAll(this.#prefix);
+    const gone = new Set(told.keys());
+    for (const kv of there) gone.delete(this.#keyOf(kv));
+    for (const key of gone) {
+      told.delete(key);
+      yield [key, undefined];
+    }
+    for (const kv of there) yield* this.#news(told, kv, kv.value);
+  }
+
+  async *#changes(
+    told: Map<string, number>,
+    options: { readonly startRevision: number; readonly signal?: AbortSignal },
+  ): AsyncGenerator<StoredEntry, void> {
+    for await (const { events } of this.#host.watch(prefixRange(this.#prefix), options)) {
+      for (const { type, kv } of events) {
+        const isGone = type === 'delete';
+        if (isGone && !told.has(this.#keyOf(kv))) continue;
+        yield* this.#news(told, kv, isGone ? undefined : kv.value);
+      }
+    }
+  }
+
+  /** The list of what is there may be newer than the first changes. */
+  *#news(told: Map<string, number>, kv: KeyValue, value: Stored): Generator<StoredEntry, void> {
+    const key = this.#keyOf(kv);
+    if (kv.modRevision <= (told.get(key) ?? 0)) return;
+    told.set(key, kv.modRevision);
+    yield [key, value];
+  }
+
+  #keyOf({ key }: KeyValue): string {
+    return decoder.decode(key).slice(this.#prefix.length);
+  }
+}
+
+function settingsOf({ timeoutMs, signal }: MapOptions): CallSettings {
+  return { ...(timeoutMs && { deadlineMs: timeoutMs }), ...(signal && { signal }) };
+}

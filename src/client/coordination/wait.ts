@@ -1,0 +1,92 @@
+// How long a caller wants to wait, over all the calls that it takes, and what was in the way last.
+
+import { Code, etcdErrors } from '../../api/errors.ts';
+import { onAbort } from '../../base/abort.ts';
+import { type Clock, pause, type Timer } from '../../base/clock.ts';
+import { ClientError } from '../client-error.ts';
+import type { CallSettings } from '../rpc/caller.ts';
+import { CLOSED, isPassing } from '../rpc/failure.ts';
+import { LockError, stopped } from './lock-error.ts';
+
+const RETRY_MS = 50;
+/** Another server may answer where this one does not: a call does not take all of the time. */
+const CALL_MS_MAX = 3000;
+
+export class Wait {
+  readonly #clock: Clock;
+  readonly #until: number;
+  readonly #outer: AbortSignal | undefined;
+  readonly #forget: () => void;
+  readonly #controller = new AbortController();
+  readonly #timer: Timer | null;
+  readonly #end = () => this.#controller.abort();
+
+  /** With 0 ms everything is tried once. */
+  constructor(clock: Clock, waitMs: number, signal?: AbortSignal) {
+    this.#clock = clock;
+    this.#until = clock.now() + waitMs;
+    const isBounded = waitMs > 0 && waitMs !== Number.POSITIVE_INFINITY;
+    this.#timer = isBounded ? clock.after(waitMs, this.#end) : null;
+    this.#outer = signal;
+    this.#forget = onAbort(signal, this.#end);
+  }
+
+  /** Aborted when the wait is over, for whatever reason. */
+  get signal(): AbortSignal {
+    return this.#controller.signal;
+  }
+
+  get isOver(): boolean {
+    return this.signal.aborted || this.#clock.now() >= this.#until;
+  }
+
+  /** Ends all that waits under it. */
+  end(): void {
+    this.#timer?.cancel();
+    this.#forget();
+    this.#end();
+  }
+
+  /** Makes a call that may be repeated, until it is answered or refused for good. */
+  async answerTo<T>(call: (settings: CallSettings) => Promise<T>): Promise<T> {
+    for (;;) {
+      try {
+        return await call({ deadlineMs: CALL_MS_MAX, signal: this.signal });
+      } catch (error) {
+        if (!(error instanceof ClientError)) throw error;
+        if (error.text === CLOSED) throw stopped();
+        if (!isUnanswered(error) || this.isOver) throw error;
+        await this.pause();
+      }
+    }
+  }
+
+  pause(): Promise<void> {
+    return pause(this.#clock, RETRY_MS);
+  }
+
+  /** What the waiting caller is told when `error` has ended the wait for `what`. */
+  verdict(what: string, error: unknown): unknown {
+    if (this.#outer?.aborted === true) {
+      const { reason } = this.#outer;
+      return new LockError('ABORTED', `the wait for ${what} was aborted.`, { cause: reason });
+    }
+    const isLate = error instanceof ClientError && (isUnanswered(error) || this.signal.aborted);
+    return isLate ? unanswered(error) : error;
+  }
+}
+
+function unanswered(cause: ClientError): LockError {
+  if (cause.text.includes(etcdErrors.noLeader.text)) {
+    const text = 'no leader is known. Try again; if it lasts, check that a majority runs.';
+    return new LockError('NO_LEADER', text, { cause });
+  }
+  const next = 'Check the endpoints, and that a majority of the servers runs.';
+  return new LockError('TIMEOUT', `no server has answered in time: ${cause.text}. ${next}`, {
+    cause,
+  });
+}
+
+export function isUnanswered(error: ClientError): boolean {
+  return error.code === Code.DEADLINE_EXCEEDED || isPassing(error);
+}

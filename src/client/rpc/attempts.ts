@@ -1,0 +1,119 @@
+// The attempts of one call: whether there is another one, how long it may take, and what they did together.
+//
+// A read is repeated after any passing failure. A write is repeated when it surely had no effect, when its session
+// makes it take effect once, or when its caller accepts that it may take effect twice.
+
+import { etcdErrors } from '../../api/errors.ts';
+import { type ClientError, outcomeOf } from '../client-error.ts';
+import { type Failure, isPassing } from './failure.ts';
+
+/** Refusals for want of a leader do not count. */
+const FAILURES_MAX = 100;
+/** A plain write waits for a leader as long as a server would let it wait, and then gets the server's refusal. */
+const LEADER_WAIT_MS = 7000;
+const PAUSE_MS_MIN = 25;
+const PAUSE_MS_MAX = 500;
+/**
+ * A server that does not answer a write that may be repeated leaves time for another one. When none of them answers,
+ * they are slow: each round gives them twice as long, or they would get nothing but the same writes again.
+ */
+const ATTEMPT_MS_MIN = 1000;
+const ATTEMPT_MS_MAX = 2500;
+
+export interface Plan {
+  readonly writes: boolean;
+  readonly isInSession: boolean;
+  readonly mayApplyTwice: boolean;
+  readonly deadlineMs: number;
+  /** How many endpoints there are. */
+  readonly servers: number;
+}
+
+export class Attempts {
+  readonly #plan: Plan;
+  readonly #startAt = performance.now();
+  #made = 0;
+  #failures = 0;
+  #late = 0;
+  /** Refusals by learners since the last failure of another kind. */
+  #learners = 0;
+  /** Some attempt may have taken effect. */
+  #isOpen = false;
+  /** The last failure that says more than that time ran out. */
+  #reason: Failure | null = null;
+
+  constructor(plan: Plan) {
+    this.#plan = plan;
+  }
+
+  get leftMs(): number {
+    return this.#startAt + this.#plan.deadlineMs - performance.now();
+  }
+
+  /** The deadline of the next attempt. */
+  get nextMs(): number {
+    const { leftMs } = this;
+    if (!this.#repeatsOpenWrite) return leftMs;
+    const round = Math.floor(this.#made / this.#plan.servers);
+    const halfMs = Math.min(ATTEMPT_MS_MAX, Math.max(ATTEMPT_MS_MIN, leftMs / 2));
+    return Math.min(
+      leftMs,
+      round === 0 ? halfMs : ATTEMPT_MS_MAX * 2 ** Math.min(round, this.#lateRounds),
+    );
+  }
+
+  /** A pause comes once all endpoints have failed in turn, each time twice as long. */
+  get pauseMs(): number {
+    const rounds = this.#made / this.#plan.servers;
+    if (!Number.isInteger(rounds)) return 0;
+    return Math.min(PAUSE_MS_MIN * 2 ** (rounds - 1), PAUSE_MS_MAX, this.leftMs);
+  }
+
+  /** Notes a failure, and says whether the call may be repeated. */
+  failed(failure: Failure): boolean {
+    const isOpen = this.#mayHaveEffect(failure);
+    this.#isOpen ||= isOpen;
+    this.#made++;
+    if (failure.isLate) this.#late++;
+    else this.#reason = failure;
+    this.#learners = failure.isOfLearner ? this.#learners + 1 : 0;
+    if (failure.message === etcdErrors.noLeader.text) return this.#waitsForLeader;
+    // The operator has to bring a member back first; repeating would turn the refusal into a timeout.
+    if (failure.message === etcdErrors.unhealthy.text) return false;
+    if (++this.#failures >= FAILURES_MAX) return false;
+    if (failure.isOfLearner) return this.#learners < this.#plan.servers;
+    if (failure.isLate) return this.#repeatsOpenWrite;
+    return isPassing(failure) && (!isOpen || this.#repeatsOpenWrite);
+  }
+
+  /** What the caller is told after the last failure. The outcome speaks for all attempts. */
+  errorOf(last: Failure, endpoint: string, signal?: AbortSignal): ClientError {
+    const { writes } = this.#plan;
+    const named = last.isLate ? (this.#reason ?? last).outOfTime() : last;
+    const error = signal?.aborted
+      ? last.aborted(writes, endpoint, signal)
+      : named.toError(writes, endpoint);
+    if (!writes || error.outcome === 'applied') return error;
+    return error.withOutcome(this.#isOpen ? 'unknown' : 'not-applied');
+  }
+
+  get #waitsForLeader(): boolean {
+    if (!this.#plan.writes || this.#repeatsOpenWrite) return true;
+    return performance.now() - this.#startAt < LEADER_WAIT_MS;
+  }
+
+  get #lateRounds(): number {
+    return Math.ceil(this.#late / this.#plan.servers);
+  }
+
+  get #repeatsOpenWrite(): boolean {
+    const { writes, isInSession, mayApplyTwice } = this.#plan;
+    return writes && (isInSession || mayApplyTwice);
+  }
+
+  #mayHaveEffect(failure: Failure): boolean {
+    // Only Kontiki has sessions, and it checks its quota before it applies a write.
+    if (this.#plan.isInSession && failure.message === etcdErrors.noSpace.text) return false;
+    return this.#plan.writes && outcomeOf(failure) === 'unknown';
+  }
+}

@@ -1,0 +1,148 @@
+// The servers a client knows, and the connection to each. Calls go to one of them until it fails
+// and then to the next. A connection is opened at the first call, and again at the first call after
+// it was lost.
+
+import { Code } from '../../api/errors.ts';
+import { GrpcChannel, KEEP_ALIVE_MS } from '../../grpc/client/channel.ts';
+import type { ChannelOptions } from '../../grpc/options.ts';
+import { ClientError } from '../client-error.ts';
+import { type ClientTls, secureChannel } from './tls.ts';
+
+const KEEP_ALIVE_MS_MAX = 3_600_000;
+
+export class Endpoint {
+  /** host:port, with https:// before it if it is reached by TLS. */
+  readonly address: string;
+  #options: ChannelOptions;
+  #channel: GrpcChannel | null = null;
+
+  constructor(address: string, options: ChannelOptions, tls: ClientTls) {
+    this.address = address;
+    this.#options = isSecure(address) ? { ...secureChannel(tls), ...options } : options;
+  }
+
+  channel(): GrpcChannel {
+    if (this.#channel === null || !this.#channel.usable) {
+      this.#channel = GrpcChannel.connect(this.address.replace(HTTPS, ''), this.#options);
+      this.#channel.onClosing = why => {
+        if (why.includes('too_many_pings')) this.#pingLess();
+      };
+    }
+    return this.#channel;
+  }
+
+  /** A server does not tell how many pings it allows, only that these were too many. */
+  #pingLess(): void {
+    const { keepAliveMs = KEEP_ALIVE_MS } = this.#options;
+    this.#options = { ...this.#options, keepAliveMs: Math.min(4 * keepAliveMs, KEEP_ALIVE_MS_MAX) };
+  }
+
+  close(): void {
+    this.#channel?.close();
+    this.#channel = null;
+  }
+}
+
+export class EndpointList {
+  all: readonly Endpoint[];
+  readonly #given: readonly Endpoint[];
+  readonly #options: ChannelOptions;
+  readonly #tls: ClientTls | undefined;
+  #current = 0;
+
+  /** Throws a ClientError for an empty list and for what is not an endpoint. */
+  constructor(endpoints: readonly string[], options: ChannelOptions, tls?: ClientTls) {
+    if (endpoints.length === 0) throw invalid('no endpoints given');
+    this.#tls = tls;
+    this.all = endpoints.map(endpoint => {
+      return new Endpoint(addressOf(endpoint, tls !== undefined), options, tls ?? {});
+    });
+    this.#given = this.all;
+    this.#options = options;
+  }
+
+  get current(): Endpoint {
+    return this.all[this.#current]!;
+  }
+
+  /** The endpoint of this name, in any of the forms in which one can be given. */
+  get(endpoint: string): Endpoint {
+    const address = addressOf(endpoint, this.#tls !== undefined);
+    const found = this.all.find(one => one.address === address);
+    if (found === undefined) throw invalid(`not one of the client's endpoints: ${endpoint}`);
+    return found;
+  }
+
+  after(endpoint: Endpoint): Endpoint {
+    return this.all[(this.all.indexOf(endpoint) + 1) % this.all.length]!;
+  }
+
+  /** Uses these URLs of members beside the given endpoints, which stay: members may advertise what a client can't reach. */
+  follow(urls: readonly string[]): void {
+    const { current, all: before } = this;
+    const addresses = new Set(urls.flatMap(url => this.#usable(url)));
+    const found = [...addresses].map(
+      address =>
+        before.find(one => one.address === address) ??
+        new Endpoint(address, this.#options, this.#tls ?? {}),
+    );
+    this.all = [...new Set([...this.#given, ...found])];
+    this.#current = Math.max(0, this.all.indexOf(current));
+    for (const endpoint of before) if (!this.all.includes(endpoint)) endpoint.close();
+  }
+
+  #usable(url: string): string[] {
+    const given = this.#given.map(endpoint => endpoint.address);
+    // Passwords and values must not travel as plain text because a member also serves so.
+    if (given.every(isSecure) && !isSecure(url)) return [];
+    // The "localhost" of a remote member is another machine, and the server here may be of another cluster.
+    if (THIS_MACHINE.test(url) && !given.some(address => THIS_MACHINE.test(address))) return [];
+    try {
+      return [addressOf(url)];
+    } catch {
+      return []; // a Unix socket, for example
+    }
+  }
+
+  /** Turns to the next endpoint, unless another call that failed at this one has done so already. */
+  leave(failed: Endpoint): void {
+    if (this.current === failed) this.#current = (this.#current + 1) % this.all.length;
+  }
+
+  close(): void {
+    for (const endpoint of this.all) endpoint.close();
+  }
+}
+
+const HTTPS = 'https://';
+const THIS_MACHINE = /^(\w+:\/\/)?(localhost|127\.[\d.]+|0\.0\.0\.0|\[::1?\]):/;
+
+function isSecure(address: string): boolean {
+  return address.startsWith(HTTPS);
+}
+
+/**
+ * 'http://host:2379' or 'host:2379', IPv6 hosts in brackets, to host:port; https:// stays. What has no
+ * scheme is reached by TLS if `secure`.
+ */
+export function addressOf(endpoint: string, secure = false): string {
+  const parts = /^(?:(\w+):\/\/)?((?:\[[0-9a-fA-F:.]+\]|[^:[\]/\s@]+):(\d{1,5}))\/?$/.exec(
+    endpoint,
+  );
+  if (parts === null) throw invalid(`not an endpoint (host:port): ${JSON.stringify(endpoint)}`);
+  const [, scheme, address, port] = parts;
+  if (scheme !== undefined && scheme !== 'http' && scheme !== 'https') {
+    throw invalid(`endpoint scheme ${scheme} is not supported: ${endpoint}`);
+  }
+  if (Number(port) < 1 || Number(port) > 65_535) throw invalid(`no such port: ${endpoint}`);
+  return scheme === 'https' || (secure && scheme === undefined) ? HTTPS + address! : address!;
+}
+
+export function invalid(text: string): ClientError {
+  return new ClientError({
+    code: Code.INVALID_ARGUMENT,
+    text,
+    outcome: 'not-applied',
+    endpoint: '',
+  });
+}

@@ -1,0 +1,41 @@
+// A read that has no answer after half of its time goes to a second server as well: the first one may hang, or have
+// lost its peers a moment ago. It may also just be slow, so it is not given up.
+
+import { systemClock } from '../../base/system-clock.ts';
+import { Failure, isPassing } from './failure.ts';
+
+const RETRY_MS = 100;
+
+export interface HedgedRead<A> {
+  ask(deadlineMs: number): Promise<A | Failure>;
+  /** Its answer came first. */
+  won(): void;
+}
+
+export function firstOrSecond<A>(
+  first: Promise<A | Failure>,
+  second: HedgedRead<A>,
+  deadlineMs: number,
+): Promise<A | Failure> {
+  const endAt = performance.now() + deadlineMs;
+  return new Promise((resolve, reject) => {
+    let isAnswered = false;
+    const askAfter = (ms: number) =>
+      systemClock.after(ms, () => void second.ask(endAt - performance.now()).then(heard, reject));
+    const heard = (answer: A | Failure) => {
+      if (isAnswered) return;
+      if (answer instanceof Failure && answer.leavesEndpoint) {
+        // If the first server was the leader, the second one fails until there is a new one.
+        if (isPassing(answer)) timer = askAfter(RETRY_MS);
+        return;
+      }
+      second.won();
+      resolve(answer);
+    };
+    let timer = askAfter(Math.ceil(deadlineMs / 2));
+    void first.then(resolve, reject).then(() => {
+      isAnswered = true;
+      timer.cancel();
+    });
+  });
+}

@@ -1,0 +1,124 @@
+// Numbers the writes of a client, so that each takes effect once however often it is sent (proto/kontiki.proto).
+//
+// A session has room for a few writes at a time, so a busy client has several. Servers without sessions, etcd's
+// own, get writes as they always did.
+
+import { Code, kontikiErrors } from '../../api/errors.ts';
+import { SESSION_WRITES_MAX } from '../../api/store.ts';
+import { SessionNumbers } from '../../base/session-numbers.ts';
+import { ClientError } from '../client-error.ts';
+import { REASON_MS, within } from '../within.ts';
+import type { Caller, CallSettings, RepeatSettings } from './caller.ts';
+import { type Call, calls } from './calls.ts';
+
+const SESSIONS_MAX = 16;
+/** After an update of all members there may be sessions where there were none. */
+const ASK_AGAIN_MS = 60_000;
+
+interface Place {
+  readonly session: SessionNumbers;
+  readonly number: number;
+}
+
+export class Sessions {
+  readonly #caller: Caller;
+  readonly #sessions: SessionNumbers[] = [];
+  #opening: Promise<void> | null = null;
+  #missingUntil = Number.NEGATIVE_INFINITY;
+  /** Writes that wait for a place, in order. */
+  readonly #waiting = new Set<() => void>();
+
+  constructor(caller: Caller, isUsed: boolean) {
+    this.#caller = caller;
+    if (!isUsed) this.#missingUntil = Number.POSITIVE_INFINITY;
+  }
+
+  /** Makes a write that takes effect once, or not at all; only its last failure can leave it open which. */
+  async write<Q, A>(call: Call<Q, A>, request: Q, settings: RepeatSettings): Promise<A> {
+    if (performance.now() < this.#missingUntil) return this.#caller.call(call, request, settings);
+    const endAt = performance.now() + (settings.deadlineMs ?? this.#caller.deadlineMs);
+    for (;;) {
+      const place = await this.#place({ ...settings, deadlineMs: endAt - performance.now() });
+      const deadlineMs = Math.max(1, endAt - performance.now());
+      if (place === null) return this.#caller.call(call, request, { ...settings, deadlineMs });
+      const { session, number } = place;
+      try {
+        const named = { ...settings, deadlineMs, session: `${session.id}/${number}` };
+        return await this.#caller.call(call, request, named);
+      } catch (error) {
+        if (!(error instanceof ClientError) || error.text !== kontikiErrors.sessionEnded.text) {
+          throw error;
+        }
+        this.#forget(session);
+        // Only what certainly had no effect may go on in another session.
+        if (error.outcome === 'unknown' && settings.repeat !== 'always') throw error;
+      } finally {
+        session.release(number);
+        this.#wake(session.room);
+      }
+    }
+  }
+
+  /** Null where there are no sessions. */
+  async #place({ deadlineMs, signal }: CallSettings): Promise<Place | null> {
+    const endAt = performance.now() + deadlineMs!;
+    for (;;) {
+      if (performance.now() < this.#missingUntil) return null;
+      for (const session of this.#sessions) {
+        const number = session.take();
+        if (number !== null) return { session, number };
+      }
+      const leftMs = endAt - performance.now();
+      if (this.#sessions.length >= SESSIONS_MAX) await this.#room(leftMs, signal);
+      else await within(this.#open(Math.max(1, leftMs)), leftMs + REASON_MS, signal);
+    }
+  }
+
+  /** Opens one session at a time: concurrent callers wait for the same one. */
+  #open(deadlineMs: number): Promise<void> {
+    this.#opening ??= this.#ask(deadlineMs).finally(() => {
+      this.#opening = null;
+    });
+    return this.#opening;
+  }
+
+  async #ask(deadlineMs: number): Promise<void> {
+    try {
+      const { session } = await this.#caller.call(calls.openSession, {}, { deadlineMs });
+      this.#sessions.push(new SessionNumbers(session, SESSION_WRITES_MAX));
+    } catch (error) {
+      if (!(error instanceof ClientError)) throw error;
+      if (error.code !== Code.UNIMPLEMENTED) throw error.withOutcome('not-applied');
+      this.#missingUntil = performance.now() + ASK_AGAIN_MS;
+    }
+  }
+
+  /** Resolves when there may be room. */
+  async #room(leftMs: number, signal: AbortSignal | undefined): Promise<void> {
+    let wake = () => {};
+    const woken = new Promise<void>(resolve => {
+      wake = resolve;
+    });
+    this.#waiting.add(wake);
+    try {
+      await within(woken, leftMs, signal);
+    } finally {
+      this.#waiting.delete(wake);
+    }
+  }
+
+  #wake(count: number): void {
+    let left = count;
+    for (const wake of this.#waiting) {
+      if (left-- <= 0) return;
+      this.#waiting.delete(wake);
+      wake();
+    }
+  }
+
+  #forget(session: SessionNumbers): void {
+    const at = this.#sessions.indexOf(session);
+    if (at >= 0) this.#sessions.splice(at, 1);
+    this.#wake(SESSION_WRITES_MAX);
+  }
+}

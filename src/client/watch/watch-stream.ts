@@ -1,0 +1,127 @@
+// One stream to a server that carries many watches, told apart by ids that the client chooses.
+
+import { Code } from '../../api/errors.ts';
+import { ProtoError } from '../../api/proto-error.ts';
+import { toBytes } from '../../api/proto-writer.ts';
+import type { WatchCreateRequest, WatchRequest, WatchResponse } from '../../api/watch.ts';
+import { decodeWatchResponse } from '../../api/watch-codec.ts';
+import { encodeWatchRequest } from '../../api/watch-request-codec.ts';
+import { ClientError } from '../client-error.ts';
+import type { OpenStream } from '../rpc/caller.ts';
+
+/** A watch as its stream sees it. */
+export interface Subscriber {
+  /** From the first revision that it has not got yet. */
+  request(): WatchCreateRequest;
+  received(response: WatchResponse): void;
+  /** It has lost its server, and will get another one. */
+  interrupted(error: ClientError): void;
+  /** For good. Null: the client is closed. */
+  ended(error: ClientError | null): void;
+}
+
+export interface StreamEvents {
+  created(subscriber: Subscriber): void;
+  /** The server has refused or ended one watch. */
+  canceled(subscriber: Subscriber, response: WatchResponse): void;
+  /** The server gives ids of its own, as etcd's gRPC proxy does, and not in the order of the requests. */
+  ignoresIds(): void;
+  unreadable(error: ClientError): void;
+  lost(error: ClientError): void;
+}
+
+/** Far from the ids that servers choose, which count from 0. */
+const FIRST_ID = 2 ** 40;
+/** Of a refusal, and of what concerns the whole stream. */
+const NO_ID = -1;
+
+export class WatchStream {
+  readonly open: OpenStream;
+  isOver = false;
+  readonly #events: StreamEvents;
+  readonly #byId = new Map<number, Subscriber>();
+  readonly #ids = new Map<Subscriber, number>();
+  /** Ids whose creation has no answer yet, oldest first. */
+  readonly #asked = new Set<number>();
+  #nextId = FIRST_ID;
+
+  constructor(open: OpenStream, events: StreamEvents) {
+    this.open = open;
+    this.#events = events;
+    open.stream.onMessage = message => this.#received(message);
+    open.stream.onEnd = error => {
+      if (this.isOver) return;
+      this.isOver = true;
+      events.lost(this.errorOf(error?.code ?? Code.UNAVAILABLE, error?.message ?? 'stream ended'));
+    };
+  }
+
+  get subscribers(): Subscriber[] {
+    return [...this.#ids.keys()];
+  }
+
+  /** It has carried one watch only, so all answers are for that one. */
+  get isSingle(): boolean {
+    return this.#nextId === FIRST_ID + 1;
+  }
+
+  add(subscriber: Subscriber): void {
+    const watchId = this.#nextId++;
+    this.#byId.set(watchId, subscriber);
+    this.#ids.set(subscriber, watchId);
+    this.#asked.add(watchId);
+    this.#send({ kind: 'create', create: { ...subscriber.request(), watchId } });
+  }
+
+  /** The stream ends with its last watch. */
+  remove(subscriber: Subscriber): void {
+    const watchId = this.#ids.get(subscriber)!;
+    this.#ids.delete(subscriber);
+    this.#byId.delete(watchId);
+    if (this.#ids.size > 0) return this.#send({ kind: 'cancel', cancel: { watchId } });
+    this.isOver = true;
+    this.open.stream.cancel();
+  }
+
+  errorOf(code: number, text: string): ClientError {
+    return new ClientError({ code, text, outcome: null, endpoint: this.open.endpoint });
+  }
+
+  #send(request: WatchRequest): void {
+    this.open.stream.send(toBytes(encodeWatchRequest, request));
+  }
+
+  #received(message: Uint8Array): void {
+    const response = this.#decoded(message);
+    if (response === null) return;
+    const id = response.created ? this.#answered(response) : response.watchId;
+    const subscriber = this.#byId.get(this.isSingle ? FIRST_ID : id);
+    if (subscriber === undefined) return;
+    if (response.canceled) return this.#events.canceled(subscriber, response);
+    if (response.created) this.#events.created(subscriber);
+    subscriber.received(response);
+  }
+
+  /** The id of the watch whose creation this answers. A refusal names none, but answers come in order. */
+  #answered({ watchId }: WatchResponse): number {
+    const [oldest = NO_ID] = this.#asked;
+    const id = watchId === NO_ID ? oldest : watchId;
+    if (!this.#asked.delete(id)) this.#events.ignoresIds();
+    return id;
+  }
+
+  #decoded(message: Uint8Array): WatchResponse | null {
+    try {
+      const response = decodeWatchResponse(message);
+      if (response.events.some(({ kv }) => kv === null))
+        throw new ProtoError('an event without a key');
+      return response;
+    } catch (error) {
+      if (!(error instanceof ProtoError)) throw error;
+      this.#events.unreadable(
+        this.errorOf(Code.INTERNAL, `answer is not readable: ${error.message}`),
+      );
+      return null;
+    }
+  }
+}

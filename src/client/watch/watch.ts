@@ -1,0 +1,245 @@
+// Changes as they are made, as an async iterator. A watch outlives its connection: it goes on at the next
+// endpoint after the last revision that it has handed out, so every change comes once and in order.
+
+import type { Event, KeyValue, ResponseHeader } from '../../api/common.ts';
+import { EventType } from '../../api/common.ts';
+import { etcdErrors } from '../../api/errors.ts';
+import { toBytes } from '../../api/proto-writer.ts';
+import { type WatchCreateRequest, WatchFilter, type WatchResponse } from '../../api/watch.ts';
+import { emptyWatchCreateRequest, encodeWatchCreateRequest } from '../../api/watch-codec.ts';
+import { onAbort } from '../../base/abort.ts';
+import { ClientError } from '../client-error.ts';
+import { stripKeys } from '../rpc/prefix.ts';
+import type { Subscriber } from './watch-stream.ts';
+
+/** A change of one key. After a deletion `kv` has the key and modRevision only. */
+export interface WatchEvent {
+  readonly type: 'put' | 'delete';
+  readonly kv: KeyValue;
+  /** Null unless asked for; and for a key that is new, or whose past was compacted. */
+  readonly prevKv: KeyValue | null;
+}
+
+/** Changes that came together: those of one revision are never parted. */
+export interface WatchUpdate {
+  /** Everything up to this revision has now been told. */
+  readonly revision: number;
+  /** Empty for a notice of progress. */
+  readonly events: readonly WatchEvent[];
+}
+
+export interface WatchOptions {
+  /** The first revision to tell of, past or future. Default: the next one. */
+  readonly startRevision?: number;
+  /** With each change, what the key was before. Default false. */
+  readonly prevKv?: boolean;
+  /** Leave out changes of this type. Default: none are left out. */
+  readonly without?: 'put' | 'delete';
+  /** Now and then an update without events, when nothing has changed for long. Default false. */
+  readonly progress?: boolean;
+  /** Called when a server has taken the watch: at first, and after each `onDisconnect`. */
+  readonly onConnect?: (header: ResponseHeader | null) => void;
+  /** Called when the watch has lost its server, or finds none. It goes on trying, and misses nothing. */
+  readonly onDisconnect?: (error: ClientError) => void;
+  /** Ends the watch: the iterator is then done. */
+  readonly signal?: AbortSignal;
+}
+
+/** What a watch needs of its client. */
+export interface WatchHost {
+  /** Has a server send its changes. */
+  add(subscriber: Subscriber): void;
+  /** Stops them until it is added again. */
+  suspend(subscriber: Subscriber): void;
+  remove(subscriber: Subscriber): void;
+}
+
+/**
+ * With this many updates and bytes that its reader has not taken, a watch is suspended. It shares its stream, so
+ * pausing that would hold up other watches and locks.
+ */
+const HELD_UPDATES_MAX = 64;
+const HELD_BYTES_MAX = 1024 * 1024;
+/** What an event takes in memory beside its key and value. */
+const EVENT_BYTES = 200;
+
+type Taker = {
+  resolve(result: IteratorResult<WatchUpdate, undefined>): void;
+  reject(error: unknown): void;
+};
+
+export class Watch implements AsyncIterableIterator<WatchUpdate>, AsyncDisposable {
+  readonly #host: WatchHost;
+  readonly #options: WatchOptions;
+  readonly #subscriber: Subscriber;
+  /** The length of the namespace, which the reader does not see. */
+  readonly #prefixBytes: number;
+  #forget = () => {};
+  #begun: (error: ClientError | null) => void = () => {};
+  /** The first revision not told yet; 0 before the server has said where the watch begins. */
+  #next: number;
+  readonly #held: WatchUpdate[] = [];
+  #heldBytes = 0;
+  #isSuspended = false;
+  /** Null before the first attempt has ended. */
+  #isConnected: boolean | null = null;
+  readonly #takers: Taker[] = [];
+  #parts: Event[] = [];
+  /** Null while the watch goes on. */
+  #end: { readonly error: ClientError | null } | null = null;
+  /** Resolves when a server has taken the watch, so that it tells all later changes, or when it is ended. Rejects when it is refused. */
+  readonly ready = new Promise<void>((resolve, reject) => {
+    this.#begun = error => (error === null ? resolve() : reject(error));
+  });
+
+  constructor(
+    host: WatchHost,
+    range: { readonly key: Uint8Array; readonly rangeEnd: Uint8Array },
+    options: WatchOptions,
+    prefixBytes: number,
+  ) {
+    this.#host = host;
+    this.#options = { ...options };
+    this.#prefixBytes = prefixBytes;
+    this.#next = options.startRevision ?? 0;
+    this.#subscriber = this.#subscriberOf({ ...range, ...requestOf(options) });
+    this.ready.catch(() => {}); // the loop gets the same error
+    this.#forget = onAbort(options.signal, () => void this.return());
+    if (this.#end === null) host.add(this.#subscriber);
+  }
+
+  /** Rejects with a ClientError when the watch can't go on: its next revision was compacted, or it is not permitted. */
+  next(): Promise<IteratorResult<WatchUpdate, undefined>> {
+    const update = this.#held.shift();
+    if (update !== undefined) {
+      this.#heldBytes -= bytesIn(update);
+      if (this.#isSuspended && this.#held.length <= HELD_UPDATES_MAX / 2) this.#resume();
+      return Promise.resolve({ done: false, value: update });
+    }
+    if (this.#end !== null) return this.#last(this.#end.error);
+    return new Promise((resolve, reject) => this.#takers.push({ resolve, reject }));
+  }
+
+  /** Ends the watch. What is here and was not taken is dropped. */
+  return(): Promise<IteratorResult<WatchUpdate, undefined>> {
+    this.#held.length = 0;
+    this.#finish(null);
+    return Promise.resolve({ done: true, value: undefined });
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.return();
+  }
+
+  /** An error is told once; after it the iterator is done. */
+  #last(error: ClientError | null): Promise<IteratorResult<WatchUpdate, undefined>> {
+    this.#end = { error: null };
+    return error === null
+      ? Promise.resolve({ done: true, value: undefined })
+      : Promise.reject(error);
+  }
+
+  #subscriberOf(request: WatchCreateRequest): Subscriber {
+    return {
+      request: () => ({ ...request, startRevision: this.#next }),
+      received: response => (response.created ? this.#created(response) : this.#changed(response)),
+      interrupted: error => this.#interrupted(error),
+      ended: error => (error === null ? void this.return() : this.#finish(error)),
+    };
+  }
+
+  #created({ header }: WatchResponse): void {
+    this.#parts = [];
+    // A watch from now on begins after this revision, on whatever server it goes on.
+    if (this.#next === 0) this.#next = (header?.revision ?? 0) + 1;
+    // Later, so that a callback that throws can't break the connection.
+    if (this.#isConnected !== true) queueMicrotask(() => this.#options.onConnect?.(header));
+    this.#isConnected = true;
+    this.#begun(null);
+  }
+
+  #interrupted(error: ClientError): void {
+    if (this.#isConnected !== false) queueMicrotask(() => this.#options.onDisconnect?.(error));
+    this.#isConnected = false;
+  }
+
+  #changed(response: WatchResponse): void {
+    for (const event of response.events) this.#parts.push(event);
+    if (response.fragment) return;
+    const events = this.#parts.map(event => eventOf(event, this.#prefixBytes));
+    this.#parts = [];
+    // While a watch catches up, a server's header may be ahead of what it has sent.
+    const revision = events.at(-1)?.kv.modRevision ?? response.header?.revision ?? 0;
+    this.#next = Math.max(this.#next, revision + 1);
+    if (events.length > 0 || this.#options.progress) this.#hand({ revision, events });
+  }
+
+  #hand(update: WatchUpdate): void {
+    const taker = this.#takers.shift();
+    if (taker !== undefined) return taker.resolve({ done: false, value: update });
+    this.#held.push(update);
+    this.#heldBytes += bytesIn(update);
+    if (this.#held.length < HELD_UPDATES_MAX || this.#heldBytes < HELD_BYTES_MAX) return;
+    this.#isSuspended = true;
+    this.#host.suspend(this.#subscriber);
+  }
+
+  #resume(): void {
+    this.#isSuspended = false;
+    if (this.#end === null) this.#host.add(this.#subscriber);
+  }
+
+  #finish(error: ClientError | null): void {
+    if (this.#end !== null) return;
+    this.#end = { error };
+    this.#host.remove(this.#subscriber);
+    this.#forget();
+    this.#begun(error);
+    const [first, ...others] = this.#takers.splice(0);
+    if (first === undefined) return;
+    this.#last(error).then(first.resolve, first.reject);
+    for (const taker of others) taker.resolve({ done: true, value: undefined });
+  }
+}
+
+/** The changes that a watch or a read asks for are no longer in the store. */
+export function isCompacted(error: unknown): boolean {
+  return error instanceof ClientError && error.text.startsWith(etcdErrors.compacted.text);
+}
+
+/** Throws a TypeError now for what could not be encoded later, when no caller is there to catch it. */
+function requestOf({ startRevision = 0, prevKv = false, without }: WatchOptions) {
+  const filters =
+    without === undefined
+      ? []
+      : { put: [WatchFilter.NOPUT], delete: [WatchFilter.NODELETE] }[without];
+  if (filters === undefined) throw new TypeError(`without is 'put' or 'delete', not ${without}`);
+  // Notices of progress move a quiet watch past compactions, so that it can go on at another server.
+  const request = {
+    startRevision,
+    prevKv,
+    filters,
+    progressNotify: true,
+    watchId: 0,
+    fragment: true,
+  };
+  toBytes(encodeWatchCreateRequest, { ...emptyWatchCreateRequest(), ...request });
+  return request;
+}
+
+function eventOf({ type, kv, prevKv }: Event, prefixBytes: number): WatchEvent {
+  if (prefixBytes > 0) stripKeys([kv, prevKv], prefixBytes);
+  return { type: type === EventType.DELETE ? 'delete' : 'put', kv: kv!, prevKv };
+}
+
+function bytesIn({ events }: WatchUpdate): number {
+  let bytes = EVENT_BYTES;
+  for (const { kv, prevKv } of events) {
+    bytes += EVENT_BYTES + kv.key.length + kv.value.length + (prevKv?.value.length ?? 0);
+  }
+  return bytes;
+}

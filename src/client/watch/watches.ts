@@ -1,0 +1,206 @@
+// Keeps all watches of a client on a server. They share one stream, for servers and proxies limit streams, and
+// each stream costs etcd memory. When the stream is lost they go on together at the next endpoint.
+
+import { Code, etcdErrors } from '../../api/errors.ts';
+import type { WatchResponse } from '../../api/watch.ts';
+import { ClientError } from '../client-error.ts';
+import { isTokenRefusal } from '../rpc/auth-token.ts';
+import type { StreamConnector } from '../rpc/caller.ts';
+import { isPassing } from '../rpc/failure.ts';
+import { TrialStreams } from './trial-streams.ts';
+import type { WatchHost } from './watch.ts';
+import { type Subscriber, WatchStream } from './watch-stream.ts';
+
+const RETRY_MS_MIN = 25;
+const RETRY_MS_MAX = 1000;
+/** For one watch in a row. The first refusal may be of a token that was replaced since, by one that is old as well. */
+const SIGN_INS_MAX = 3;
+/** Ends of a stream after which another server, or the same one later, can go on. Proxies end idle ones in all these ways. */
+const PASSING: ReadonlySet<number> = new Set([
+  Code.CANCELED,
+  Code.UNKNOWN,
+  Code.DEADLINE_EXCEEDED,
+  Code.INTERNAL,
+]);
+
+export class Watches implements WatchHost {
+  readonly #connector: StreamConnector;
+  /** All watches, with their streams. One that waits or is suspended has none. */
+  readonly #places = new Map<Subscriber, WatchStream | null>();
+  readonly #waiting = new Set<Subscriber>();
+  readonly #signIns = new WeakMap<Subscriber, number>();
+  readonly #trials = new TrialStreams(subscriber => this.add(subscriber));
+  /** Waiting watches that get a trial stream for each group. Mixed with others, their search would begin anew. */
+  readonly #apart: (readonly Subscriber[])[] = [];
+  /** Takes new watches. A stream whose token has ended takes none, but keeps those that it has. */
+  #current: WatchStream | null = null;
+  #sharesStreams = true;
+  #retry: NodeJS.Timeout | null = null;
+  #retryMs = RETRY_MS_MIN;
+  #isSigningIn = false;
+  #isClosed = false;
+
+  constructor(connector: StreamConnector) {
+    this.#connector = connector;
+  }
+
+  add(subscriber: Subscriber): void {
+    if (this.#isClosed) return subscriber.ended(null);
+    this.#enqueue(subscriber);
+    this.#place();
+  }
+
+  suspend(subscriber: Subscriber): void {
+    this.#places.get(subscriber)?.remove(subscriber);
+    this.#places.set(subscriber, null);
+  }
+
+  remove(subscriber: Subscriber): void {
+    this.suspend(subscriber);
+    this.#places.delete(subscriber);
+    this.#waiting.delete(subscriber);
+    if (this.#waiting.size > 0 || this.#retry === null) return;
+    clearTimeout(this.#retry);
+    this.#retry = null;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const subscriber of [...this.#places.keys()]) subscriber.ended(null);
+  }
+
+  #enqueue(subscriber: Subscriber): void {
+    this.suspend(subscriber);
+    this.#waiting.add(subscriber);
+  }
+
+  /** Gives each waiting watch a stream. */
+  #place(): void {
+    if (this.#retry !== null || this.#isSigningIn || this.#waiting.size === 0) return;
+    if (this.#connector.needsSignIn()) return void this.#signIn();
+    for (const group of this.#apart.splice(0)) this.#placeOnTrial(group);
+    this.#placeOnCurrent([...this.#waiting]);
+  }
+
+  #placeOnTrial(group: readonly Subscriber[]): void {
+    const shared = this.#current;
+    this.#current = null;
+    this.#placeOnCurrent(group);
+    if (this.#current !== null) this.#trials.add(this.#current);
+    this.#current = shared;
+  }
+
+  #placeOnCurrent(subscribers: readonly Subscriber[]): void {
+    for (const subscriber of subscribers) {
+      if (!this.#waiting.delete(subscriber)) continue;
+      if (this.#current?.isOver !== false || !this.#sharesStreams) this.#current = this.#open();
+      this.#places.set(subscriber, this.#current);
+      this.#current.add(subscriber);
+    }
+  }
+
+  async #signIn(): Promise<void> {
+    this.#isSigningIn = true;
+    try {
+      await this.#connector.signIn();
+    } catch (error) {
+      this.#failed([...this.#waiting], error as ClientError);
+    }
+    this.#isSigningIn = false;
+    this.#place();
+  }
+
+  #open(): WatchStream {
+    const stream: WatchStream = new WatchStream(this.#connector.open(), {
+      created: subscriber => {
+        this.#retryMs = RETRY_MS_MIN;
+        this.#signIns.delete(subscriber);
+        this.#trials.answered(stream, subscriber);
+      },
+      canceled: (subscriber, response) => this.#canceled(stream, subscriber, response),
+      ignoresIds: () => this.#stopSharing(stream),
+      unreadable: error => endAll(stream.subscribers, error),
+      lost: error => this.#lost(stream, error),
+    });
+    return stream;
+  }
+
+  #stopSharing(stream: WatchStream): void {
+    this.#sharesStreams = false;
+    if (!stream.isSingle) for (const subscriber of stream.subscribers) this.add(subscriber);
+  }
+
+  #lost(stream: WatchStream, error: ClientError): void {
+    if (isTokenRefusal(error.text)) {
+      for (const subscriber of stream.subscribers) this.#refused(stream, subscriber, error);
+      return;
+    }
+    if (isTooLarge(error) && !stream.isSingle) return this.#split(stream.subscribers);
+    if (this.#trials.has(stream)) this.#apart.push(stream.subscribers);
+    if (mayPass(error)) stream.open.leave();
+    this.#failed(stream.subscribers, error);
+  }
+
+  /** A message that is too large ends its stream and names no watch. Halving finds that watch with few streams. */
+  #split(subscribers: readonly Subscriber[]): void {
+    const middle = subscribers.length >> 1;
+    this.#apart.push(subscribers.slice(0, middle), subscribers.slice(middle));
+    for (const subscriber of subscribers) this.#enqueue(subscriber);
+    this.#place();
+  }
+
+  #failed(subscribers: readonly Subscriber[], error: ClientError): void {
+    if (!mayPass(error)) return endAll(subscribers, error);
+    for (const subscriber of subscribers) {
+      this.#enqueue(subscriber);
+      subscriber.interrupted(error);
+    }
+    if (this.#retry === null && this.#waiting.size > 0) this.#retryLater();
+  }
+
+  #retryLater(): void {
+    this.#retry = setTimeout(() => {
+      this.#retry = null;
+      this.#place();
+    }, this.#retryMs);
+    this.#retryMs = Math.min(2 * this.#retryMs, RETRY_MS_MAX);
+  }
+
+  #canceled(
+    stream: WatchStream,
+    subscriber: Subscriber,
+    { compactRevision, cancelReason }: WatchResponse,
+  ): void {
+    if (compactRevision !== 0) {
+      const { code, text } = etcdErrors.compacted;
+      const next = `changes before revision ${compactRevision} are gone: read the keys anew`;
+      return subscriber.ended(stream.errorOf(code, `${text}; ${next}`));
+    }
+    const error = stream.errorOf(Code.FAILED_PRECONDITION, cancelReason || 'watch canceled');
+    // etcd 3.4 also says "permission denied" of a token that has ended.
+    const isDenied = cancelReason.endsWith(etcdErrors.permissionDenied.text);
+    if (isDenied || isTokenRefusal(cancelReason)) this.#refused(stream, subscriber, error);
+    else subscriber.ended(error);
+  }
+
+  /** A stream keeps the token with which it was opened, so a new token needs a new stream. */
+  #refused(stream: WatchStream, subscriber: Subscriber, error: ClientError): void {
+    const signIns = this.#signIns.get(subscriber) ?? 0;
+    if (this.#current === stream) this.#current = null;
+    if (signIns === SIGN_INS_MAX || !stream.open.dropToken()) return subscriber.ended(error);
+    this.#signIns.set(subscriber, signIns + 1);
+    this.add(subscriber);
+  }
+}
+
+function mayPass(error: unknown): boolean {
+  return error instanceof ClientError && (PASSING.has(error.code) || isPassing(error));
+}
+
+function isTooLarge({ code, text }: ClientError): boolean {
+  return code === Code.RESOURCE_EXHAUSTED && text.includes('larger than max');
+}
+
+function endAll(subscribers: readonly Subscriber[], error: ClientError): void {
+  for (const subscriber of subscribers) subscriber.ended(error);
+}

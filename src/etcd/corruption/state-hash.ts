@@ -1,0 +1,52 @@
+// The hash by which members compare their stores: the history of the keys, then leases, users, roles and
+// alarms. Those have no history, so each member hashes a state that it has held at the same entry of the log.
+
+import { type Snapshot, Table } from '../../kv/backend/backend.ts';
+import { EMPTY, prefixEnd, successor } from '../../kv/bytes.ts';
+import { type HashJob, type HashResult, hashBytes } from '../../kv/mvcc/hash.ts';
+import { recordKey } from '../access/records.ts';
+
+interface Part {
+  readonly table: Table;
+  from: Uint8Array;
+  readonly to: Uint8Array | null;
+}
+
+export class StateHash {
+  readonly #history: HashJob;
+  readonly #state: Snapshot;
+  readonly #parts: Part[] = [
+    ...[Table.LEASE, Table.ATTACHED, Table.EXPIRY].map(table => ({ table, from: EMPTY, to: null })),
+    { table: Table.META, from: recordKey(''), to: prefixEnd(recordKey('')) },
+  ];
+  #hash = 0;
+
+  /** Releases `state` at its end. */
+  constructor(history: HashJob, state: Snapshot) {
+    this.#history = history;
+    this.#state = state;
+  }
+
+  step(budget: number): HashResult | null {
+    if (this.#parts.length > 0) return this.#hashSome(this.#parts[0]!, budget);
+    const result = this.#history.step(budget);
+    return result && { ...result, hash: (result.hash ^ this.#hash) >>> 0 };
+  }
+
+  abandon(): void {
+    if (this.#parts.splice(0).length > 0) this.#state.release();
+    this.#history.abandon();
+  }
+
+  #hashSome(part: Part, budget: number): null {
+    const cursor = this.#state.scan(part.table, part.from, part.to);
+    let left = budget;
+    for (; left > 0 && cursor.next(); left--)
+      this.#hash = hashBytes(cursor.value, hashBytes(cursor.key, this.#hash));
+    if (left === 0) part.from = successor(cursor.key);
+    else this.#parts.shift();
+    cursor.close();
+    if (this.#parts.length === 0) this.#state.release();
+    return null;
+  }
+}

@@ -1,0 +1,206 @@
+// Members compare their stores through the log (docs/adr/0015). One names a revision; each hashes its store
+// up to there, a millisecond at a time, and says the hash. The leader asks when the store has changed, and
+// every member asks once after its start, for its files may have been changed while it was down.
+
+import type { Clock, Timer } from '../../base/clock.ts';
+import type { Snapshot } from '../../kv/backend/backend.ts';
+import { CommandTag } from '../../kv/commands/command-tag.ts';
+import type { KvMachine } from '../../kv/kv-machine.ts';
+import { HashJob } from '../../kv/mvcc/hash.ts';
+import type { Configuration, Entry, LogIndex } from '../../raft/types.ts';
+import type { Driver } from '../../replica/driver/driver.ts';
+import { NOBODY } from '../../replica/driver/driver-types.ts';
+import { internalError } from '../../replica/driver/errors.ts';
+import { COMPARE_MS } from '../../replica/settings.ts';
+import { StateHash } from './state-hash.ts';
+import { type StoreHash, StoreVerdicts, type VerdictParts } from './store-verdicts.ts';
+
+/** First byte of the commands below, which change nothing in the store; JSON follows. */
+export const CHECK_TAG = 0x8f;
+const SLICE_MS = 1;
+/** All members hash at the same time, and clients feel it. */
+const PAUSE_MS = 10;
+/** The database can't reuse the pages of a held state, so a long job makes shorter pauses after this much work. */
+const HURRY_AFTER_MS = 250;
+const HURRIED_PAUSE_MS = 2;
+const RECORDS_A_STEP = 16;
+/** The next round waits this many times as long as hashing took: half a percent of a processor. */
+const REST_FACTOR = 200;
+/** In the place of a hash: the store has not reached a revision that an earlier entry made elsewhere. */
+const LACKS_REVISION = -1;
+
+type Note =
+  | { readonly kind: 'ask'; readonly revision: number }
+  | ({ readonly kind: 'hash'; readonly round: LogIndex } & StoreHash);
+
+export interface StoreCheckParts extends Omit<VerdictParts, 'voters'> {
+  readonly kv: KvMachine;
+  readonly clock: Clock;
+  /** False while members of the release before, which can't apply the commands, may be there. */
+  isInUse(): boolean;
+}
+
+export class StoreCheck {
+  readonly #parts: StoreCheckParts;
+  readonly #verdicts: StoreVerdicts;
+  #driver: Driver | null = null;
+  /** Rounds up to here are replayed, and over. */
+  #liveAfter: LogIndex = 0;
+  /** The newest question since the start. */
+  #round = { index: 0, revision: -1 };
+  #own: number | null = null;
+  #job: StateHash | null = null;
+  /** The state at the newest question of the batch that is being applied. */
+  #held: { readonly question: Uint8Array; readonly state: Snapshot } | null = null;
+  /** Leases, users and roles change without a new revision. */
+  #hasChanged = false;
+  #spentMs = 0;
+  #heardAt = 0;
+  #timer: Timer | null = null;
+  #pause: Timer | null = null;
+
+  constructor(parts: StoreCheckParts) {
+    this.#parts = parts;
+    const voters = () => this.#driver?.report().raft.config.voters ?? [];
+    this.#verdicts = new StoreVerdicts({ ...parts, voters });
+  }
+
+  get alarms(): StoreVerdicts['alarms'] {
+    return this.#verdicts.alarms;
+  }
+
+  begin(driver: Driver): void {
+    const { state, raft } = driver.report();
+    if (state !== 'running') return;
+    this.#driver = driver;
+    this.#liveAfter = raft.last.index;
+    this.#wait();
+  }
+
+  stop(): void {
+    this.#driver = null;
+    this.#timer?.cancel();
+    this.#letGo();
+    this.#abandon();
+  }
+
+  /** Called in the middle of a batch, at the place of a command with CHECK_TAG. */
+  reached(command: Uint8Array): void {
+    if (this.#driver === null || noteOf(command).kind !== 'ask') return;
+    const { backend } = this.#parts.kv.store;
+    this.#letGo();
+    if (!backend.isCrowded) this.#held = { question: command, state: backend.snapshot() };
+  }
+
+  applied(commands: readonly Entry[]): void {
+    for (let i = 0; i < commands.length; i++) {
+      const { data, index } = commands[i]!;
+      if (data[0] !== CHECK_TAG) this.#hasChanged ||= data[0] !== CommandTag.LEASE_CLOCK;
+      else if (index > this.#liveAfter) this.#hear(index, data);
+    }
+    this.#letGo();
+  }
+
+  /** The members have changed, or a snapshot took the place of the store: what was compared is out of date. */
+  changed({ voters, outgoing, learners }: Configuration): void {
+    this.#verdicts.keepMembers(member => [...voters, ...outgoing, ...learners].includes(member));
+    this.#abandon();
+    this.#round = { index: 0, revision: -1 };
+  }
+
+  #wait(): void {
+    this.#timer = this.#parts.clock.after(COMPARE_MS, () => {
+      this.#wait();
+      this.#look();
+    });
+  }
+
+  #look(): void {
+    const { clock, kv, isInUse } = this.#parts;
+    const quietMs = clock.now() - this.#heardAt;
+    if (!isInUse() || this.#job !== null || quietMs < COMPARE_MS / 2) return;
+    this.#verdicts.conclude();
+    const { revision } = kv.store;
+    const restMs = REST_FACTOR * this.#spentMs;
+    // A follower leaves it to the leader, unless that one stays quiet: then only this store has changed.
+    const waitMs = this.#driver?.isLeader ? restMs : restMs + COMPARE_MS;
+    const isDue = (this.#hasChanged || revision > this.#round.revision) && quietMs >= waitMs;
+    if (this.#round.index === 0 || isDue) this.#say({ kind: 'ask', revision });
+  }
+
+  #hear(index: LogIndex, command: Uint8Array): void {
+    const note = noteOf(command);
+    this.#heardAt = this.#parts.clock.now();
+    if (note.kind === 'ask') return this.#beginRound(index, note.revision, command);
+    // A member that came back empty reads in the log what its former replica said.
+    const isOfFormer = note.member === this.#driver?.id && note.hash !== this.#own;
+    if (note.round === this.#round.index && !isOfFormer) this.#verdicts.hear(note);
+  }
+
+  #beginRound(index: LogIndex, revision: number, question: Uint8Array): void {
+    const { kv } = this.#parts;
+    this.#abandon();
+    this.#verdicts.beginRound();
+    this.#round = { index, revision };
+    this.#own = null;
+    this.#hasChanged = false;
+    if (revision > kv.store.revision)
+      return this.#sayHash(LACKS_REVISION, kv.store.compactRevision);
+    const history = this.#held?.question === question ? kv.startHash(revision) : null;
+    // The revision is compacted, or too many reads are open: this member sits the round out.
+    if (!(history instanceof HashJob)) return;
+    const job = new StateHash(history, this.#held!.state);
+    this.#held = null;
+    this.#job = job;
+    this.#spentMs = 0;
+    this.#hashLater(job);
+  }
+
+  #hashLater(job: StateHash): void {
+    const pauseMs = this.#spentMs < HURRY_AFTER_MS ? PAUSE_MS : HURRIED_PAUSE_MS;
+    this.#pause = this.#parts.clock.after(pauseMs, () => {
+      try {
+        this.#hashSome(job);
+      } catch (error) {
+        this.#driver?.fail(internalError(error));
+      }
+    });
+  }
+
+  #hashSome(job: StateHash): void {
+    const { clock } = this.#parts;
+    const from = clock.now();
+    let result = job.step(RECORDS_A_STEP);
+    while (result === null && clock.now() - from < SLICE_MS) result = job.step(RECORDS_A_STEP);
+    this.#spentMs += clock.now() - from;
+    if (result === null) return this.#hashLater(job);
+    this.#job = null;
+    this.#sayHash(result.hash, result.compactRevision);
+  }
+
+  #letGo(): void {
+    this.#held?.state.release();
+    this.#held = null;
+  }
+
+  #abandon(): void {
+    this.#pause?.cancel();
+    this.#job?.abandon();
+    this.#job = null;
+  }
+
+  #sayHash(hash: number, compacted: number): void {
+    const { index: round, revision } = this.#round;
+    this.#own = hash;
+    this.#say({ kind: 'hash', round, member: this.#driver?.id ?? 0, revision, compacted, hash });
+  }
+
+  #say(note: Note): void {
+    const json = new TextEncoder().encode(JSON.stringify(note));
+    this.#driver?.propose(Uint8Array.of(CHECK_TAG, ...json), NOBODY);
+  }
+}
+
+function noteOf(command: Uint8Array): Note {
+  return JSON.parse(new TextDecoder().decode(command.subarray(1)));
+}

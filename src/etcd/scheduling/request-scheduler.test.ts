@@ -1,0 +1,142 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { type Caller, RequestScheduler, type Step } from './request-scheduler.ts';
+
+/** Time passes by work alone. */
+function setup() {
+  let nowMs = 1;
+  const turns: (() => void)[] = [];
+  const timers: (() => void)[] = [];
+  const work = new RequestScheduler({
+    now: () => nowMs,
+    nextTurn: run => turns.push(run),
+    later: run => timers.push(run),
+  });
+  /** The time that the work of one turn took. */
+  const turn = (): number => {
+    const before = nowMs;
+    for (const run of turns.splice(0)) run();
+    return nowMs - before;
+  };
+  const spend = (ms: number) => {
+    nowMs += ms;
+  };
+  return { work, turn, spend, timers, turns };
+}
+
+const caller = (): Caller & { isHeldUp: boolean } => ({ isHeldUp: false });
+
+/** A job of so many steps of half a millisecond; `log` gets its name at each. */
+function job(name: string, steps: number, log: string[], spend: (ms: number) => void): Step {
+  let left = steps;
+  const step: Step = () => {
+    spend(0.5);
+    log.push(name);
+    left -= 1;
+    return left > 0 ? step : null;
+  };
+  return step;
+}
+
+describe('the work of a turn', () => {
+  test('is bounded for all callers and jobs together', () => {
+    const { work, turn, spend } = setup();
+    const log: string[] = [];
+    for (let i = 0; i < 1500; i++) work.goOn(caller(), job(`${i}`, 20, log, spend));
+    const longest = Math.max(...Array.from({ length: 50 }, turn));
+    expect(longest).toBeGreaterThan(0);
+    expect(longest).toBeLessThanOrEqual(8.5);
+  });
+
+  test('is bounded for requests that come all at once, and none is lost', () => {
+    const { work, turn, spend } = setup();
+    const [greedy, modest] = [caller(), caller()];
+    const done: string[] = [];
+    const ask = (who: Caller, name: string) => {
+      const run = () => {
+        spend(1);
+        done.push(name);
+      };
+      if (work.hasTimeFor(who)) run();
+      else work.begin(who, run);
+    };
+    for (let i = 0; i < 5000; i++) ask(greedy, 'greedy');
+    expect(done.length).toBe(8);
+    ask(modest, 'modest');
+    expect(turn()).toBeLessThanOrEqual(8);
+    expect(done.indexOf('modest')).toBeLessThanOrEqual(10);
+    while (work.waiting > 0) expect(turn()).toBeLessThanOrEqual(8);
+    expect(done.length).toBe(5001);
+  });
+
+  test('is bounded together with what comes later in the same turn', () => {
+    const { work, turn, spend } = setup();
+    const log: string[] = [];
+    for (let i = 0; i < 30; i++) work.goOn(caller(), job('early', 1, log, spend));
+    // The first 16 were done at once; this takes 7 of the next 8 milliseconds.
+    expect(turn()).toBe(7);
+    for (let i = 0; i < 30; i++) work.goOn(caller(), job('late', 1, log, spend));
+    expect(log.filter(name => name === 'late')).toHaveLength(2);
+    while (work.waiting > 0) turn();
+    expect(log).toHaveLength(60);
+    // The next turn has all of its time again.
+    turn();
+    expect(work.hasTimeFor(caller())).toBe(true);
+  });
+
+  test('is short for long jobs beside writes, but as long as all else took', () => {
+    const { work, turn, spend } = setup();
+    work.goOn(caller(), job('list', 100, [], spend));
+    expect(turn()).toBe(8);
+    work.isWriting = () => true;
+    expect(turn()).toBe(0.5);
+    spend(3);
+    expect(turn()).toBe(3);
+  });
+
+  test('goes around the callers, and of one caller one job after another', () => {
+    const { work, turn, spend } = setup();
+    const log: string[] = [];
+    const [a, b] = [caller(), caller()];
+    spend(0);
+    work.goOn(a, job('a1', 40, log, spend));
+    work.goOn(a, job('a2', 3, log, spend));
+    work.goOn(b, job('b', 3, log, spend));
+    while (work.waiting > 0) turn();
+    expect(log.lastIndexOf('b')).toBeLessThan(10);
+    expect(log.indexOf('a2')).toBeGreaterThan(log.lastIndexOf('a1'));
+  });
+
+  test('leaves out who does not read its answers, except for what has begun', () => {
+    const { work, turn, spend, timers, turns } = setup();
+    const log: string[] = [];
+    const slow = caller();
+    work.goOn(slow, job('begun', 3, log, spend));
+    work.goOn(slow, job('next', 3, log, spend));
+    slow.isHeldUp = true;
+    turn();
+    turn();
+    expect(log).toEqual(['begun', 'begun', 'begun']);
+    // Nothing spins while it waits.
+    expect([turns.length, timers.length]).toEqual([0, 1]);
+    slow.isHeldUp = false;
+    timers[0]!();
+    turn();
+    expect(log.slice(3)).toEqual(['next', 'next', 'next']);
+  });
+});
+
+// A service that schedules its own work escapes the budget: thousands of such jobs make one long turn.
+test('nothing in the services takes turns of its own', () => {
+  const folder = join(import.meta.dirname, '..');
+  const files = readdirSync(folder, { recursive: true, encoding: 'utf8' });
+  const own = files.filter(name => {
+    if (!/^[^.]+\.ts$/.test(name)) return false;
+    return /\bsetImmediate\b/.test(readFileSync(join(folder, name), 'utf8'));
+  });
+  // One job in all, whatever clients ask for: it removes what compactions have hidden.
+  expect(own.filter(name => !name.endsWith('sweeper.ts'))).toEqual([
+    join('scheduling', 'request-scheduler.ts'),
+  ]);
+});

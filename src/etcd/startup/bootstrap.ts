@@ -1,0 +1,145 @@
+// The start of a member without data. One that others have added (--initial-cluster-state existing) is not told
+// its id: it asks the members that run, and finds itself among theirs by its peer URLs.
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import { pause } from '../../base/clock.ts';
+import { systemClock } from '../../base/system-clock.ts';
+import { type Answer, tcpLinks } from '../../replica/system-transport.ts';
+import {
+  ConfigError,
+  type InitialCluster,
+  type InitialMember,
+  initialCluster,
+  peerAddress,
+  type ServerConfig,
+} from '../config/config.ts';
+import { hexId } from '../config/identity.ts';
+import { askingLinks } from './peer-keys.ts';
+
+/** The addition may still be on its way to the member that is asked, or that member may start just now. */
+const PATIENCE_MS = 10_000;
+const PAUSE_MS = 250;
+/** A founder whose machine is down delays the start of the others by this long. */
+const BRIEF_MS = 2000;
+
+type Found = Extract<Answer, { problem: null }>;
+
+/** Rejects with a ConfigError when no member of a cluster answers, or none knows of this one. */
+export async function findOwnMember(config: ServerConfig): Promise<InitialCluster> {
+  const { self, members } = initialCluster(config);
+  const others = members.filter(member => member !== self).flatMap(addressesOf);
+  if (others.length === 0) {
+    throw new ConfigError(
+      '--initial-cluster names no member but this one, so with --initial-cluster-state existing ' +
+        'there is nobody to join',
+    );
+  }
+  const { ask, close } = asker(config);
+  const endAt = systemClock.now() + PATIENCE_MS;
+  try {
+    for (;;) {
+      const answers = await Promise.all(others.map(ask));
+      const found = answers.filter(isInCluster);
+      for (const answer of found) {
+        const id = listedId(self, answer);
+        if (id !== undefined) return placeOf(id, answer, { self, members });
+      }
+      if (systemClock.now() >= endAt) throw noPlace(self, found, { others, answers });
+      await pause(systemClock, PAUSE_MS);
+    }
+  } finally {
+    await close();
+  }
+}
+
+/**
+ * The founders, for a member without data. The first release derived a cluster's id from its members, not from the
+ * token, so a member of such a cluster that lost its disk has to take the id from the others. If the cluster runs and
+ * lists another id at this member's peer URL, as after `member remove` and `member add`, the member takes that id.
+ */
+export async function findInitialMembers(config: ServerConfig): Promise<InitialCluster> {
+  const initial = initialCluster(config);
+  const others = initial.members.filter(member => member !== initial.self).flatMap(addressesOf);
+  // Ids of members are derived from the token: a cluster with another token has none of them.
+  const isFounder = ({ id }: { id: number }) => initial.members.some(member => member.id === id);
+  const found = await askBriefly(config, others);
+  const [newest] = found
+    .filter(one => one.clusterId === initial.clusterId || one.introduction.members.some(isFounder))
+    .sort((a, b) => b.introduction.index - a.introduction.index);
+  if (newest === undefined) return initial;
+  const id = listedId(initial.self, newest) ?? initial.self.id;
+  if (id !== initial.self.id) return placeOf(id, newest, initial);
+  return { ...initial, clusterId: newest.clusterId };
+}
+
+/** The id that the answering member lists at one of the peer URLs of `self`. */
+function listedId(self: InitialMember, { introduction }: Found): number | undefined {
+  const own = addressesOf(self);
+  return introduction.members.find(({ address }) => own.includes(address))?.id;
+}
+
+async function askBriefly(config: ServerConfig, addresses: readonly string[]): Promise<Found[]> {
+  const { ask, close } = asker(config);
+  const answers: Answer[] = [];
+  const all = Promise.all(addresses.map(async address => answers.push(await ask(address))));
+  await Promise.race([all, sleep(BRIEF_MS, undefined, { ref: false })]);
+  await close();
+  return answers.filter(isInCluster);
+}
+
+function asker(config: ServerConfig) {
+  const transport = tcpLinks(config.memberProof, askingLinks(config.peerAutoTls)).create({
+    ...{ clusterId: 0, nodeId: 0, address: '127.0.0.1:0' },
+    log() {},
+  });
+  const ask = (address: string) =>
+    new Promise<Answer>(resolve => {
+      transport.ask(address, resolve);
+    });
+  return { ask, close: () => transport.close() };
+}
+
+function isInCluster(answer: Answer): answer is Found {
+  return answer.problem === null && answer.introduction.cluster !== 0;
+}
+
+function addressesOf({ peerUrls }: Pick<InitialMember, 'peerUrls'>): string[] {
+  return peerUrls.map(peerAddress);
+}
+
+/** The members as the cluster knows them, under the names of --initial-cluster. */
+function placeOf(
+  id: number,
+  { clusterId, introduction }: Found,
+  initial: Pick<InitialCluster, 'self' | 'members'>,
+): InitialCluster {
+  const self = { ...initial.self, id };
+  const members = introduction.members.map((known): InitialMember => {
+    if (known.id === id) return self;
+    const listed = initial.members.find(member => addressesOf(member).includes(known.address));
+    const { name = hexId(known.id), peerUrls = [`http://${known.address}`] } = listed ?? {};
+    return { id: known.id, name, peerUrls };
+  });
+  return { clusterId, self, members };
+}
+
+function noPlace(
+  { name, peerUrls }: InitialMember,
+  found: readonly Found[],
+  { others, answers }: { others: readonly string[]; answers: readonly Answer[] },
+): ConfigError {
+  if (found.length > 0) {
+    const urls = peerUrls.join(',');
+    return new ConfigError(
+      `the cluster has no member with the peer URLs ${urls}. Add it first: ` +
+        `etcdctl member add ${name} --peer-urls=${urls}`,
+    );
+  }
+  const problems = answers.map(
+    ({ problem }, i) => `${others[i]}: ${problem ?? 'it belongs to no cluster yet'}`,
+  );
+  return new ConfigError(
+    `no member of the cluster that this one shall join answers (${problems.join('; ')}). ` +
+      'Start them first, or correct --initial-cluster',
+  );
+}

@@ -1,0 +1,42 @@
+// Opens the key-value store. One whose file is damaged is moved aside and made anew: from the log and the
+// snapshot that it goes on from, or else by the leader, which sends its state (docs/adr/0020). A member that
+// has neither stays as it is, for a person to decide.
+
+import { rename, rm } from 'node:fs/promises';
+import { messageOf } from '../../base/errors.ts';
+import { KvMachine } from '../../kv/kv-machine.ts';
+import { openDatabase } from '../../kv/lmdb/open.ts';
+import type { NodeId, PersistentState, SnapshotMeta } from '../../raft/types.ts';
+import { diskProblemOf } from '../../replica/driver/errors.ts';
+import { hasOthers } from '../../replica/driver/recovery.ts';
+import type { Logger } from '../config/logger.ts';
+
+/** What this member has beside the database. */
+interface Kept {
+  readonly identity: { readonly nodeId: NodeId };
+  /** Null when the log is new. */
+  readonly recovered: PersistentState | null;
+  readonly newestSnapshot: SnapshotMeta | null;
+}
+
+export async function openKv(directory: string, log: Kept, logger: Logger): Promise<KvMachine> {
+  const open = async () => new KvMachine(await openDatabase(directory, text => logger.info(text)));
+  try {
+    return await open();
+  } catch (error) {
+    if (diskProblemOf(error) !== 'damaged' || !isReplaceable(log)) throw error;
+    const kept = `${directory}.damaged`;
+    await rm(kept, { recursive: true, force: true });
+    await rename(directory, kept);
+    const fields = { error: messageOf(error), kept };
+    logger.warn('the database is damaged: it is moved aside and made anew', fields);
+    return open();
+  }
+}
+
+function isReplaceable({ identity, recovered, newestSnapshot }: Kept): boolean {
+  if (recovered === null) return false;
+  const { index } = recovered.snapshot.last;
+  const hasAll = index === 0 || (newestSnapshot !== null && newestSnapshot.last.index >= index);
+  return hasAll || hasOthers(identity.nodeId, recovered);
+}

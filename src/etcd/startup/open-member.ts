@@ -1,0 +1,287 @@
+// From settings to a member that takes part. Once there is data, the data says who this is: which member
+// of which cluster, and where the others are. The --initial-* flags found a cluster and nothing more.
+
+import { join } from 'node:path';
+import { type Clock, randomId } from '../../base/clock.ts';
+import type { LogLevel } from '../../base/log.ts';
+import { systemClock } from '../../base/system-clock.ts';
+import { keptAnswers, SESSIONS_MAX } from '../../kv/commands/session-responses.ts';
+import type { DriverEvents } from '../../replica/driver/driver-types.ts';
+import { startError } from '../../replica/driver/errors.ts';
+import type { Membership } from '../../replica/members/membership.ts';
+import type { Words } from '../../replica/members/texts.ts';
+import { Replica, type ReplicaParts } from '../../replica/replica.ts';
+import { driverSettings, LOCK_WAIT_MS } from '../../replica/settings.ts';
+import { fileStorage, givenCluster } from '../../replica/system-storage.ts';
+import { tcpTransport } from '../../replica/system-transport.ts';
+import { STAMP_BYTES_MAX } from '../access/stamp.ts';
+import { openAuditLog } from '../audit/audit-log.ts';
+import {
+  ConfigError,
+  type InitialCluster,
+  initialCluster,
+  isSecure,
+  peerAddress,
+  REQUEST_BYTES_MAX,
+  type ServerConfig,
+} from '../config/config.ts';
+import { hexId } from '../config/identity.ts';
+import type { Logger } from '../config/logger.ts';
+import { StoreCheck } from '../corruption/store-check.ts';
+import { ServerMachine } from '../member/machine.ts';
+import { Member } from '../member/member.ts';
+import { MemberTable } from '../member/members.ts';
+import { Replies } from '../member/replies.ts';
+import { Measures } from '../metrics/measures.ts';
+import { findInitialMembers, findOwnMember } from './bootstrap.ts';
+import { hasMember, isRestored, memberDir } from './data-dir.ts';
+import { openKv } from './open-kv.ts';
+import { PeerKeys } from './peer-keys.ts';
+import { peerLinks } from './peer-links.ts';
+import { placeLog, walDirOf } from './wal-dir.ts';
+
+export interface OpenMember {
+  readonly member: Member;
+  /** Closes what a killed driver leaves open. */
+  readonly abandon: () => Promise<void>;
+}
+
+/** etcd's own: five seconds and two election timeouts. */
+const REQUEST_TIMEOUT_BASE_MS = 5000;
+
+/** Opens the data, connects to the peers, and begins to take part. */
+export async function openMember(
+  config: ServerConfig,
+  logger: Logger,
+  clock: Clock = systemClock,
+): Promise<OpenMember> {
+  const initial = await startingPoint(config, logger);
+  const [peerUrl] = config.listenPeerUrls as [string];
+  const members = new MemberTable(initial?.members ?? [], isSecure(peerUrl) ? 'https' : 'http');
+  // Files that can't be used are found before any data is opened.
+  tcpTransport(config.memberProof);
+  const audit = await openAuditLog(config.audit, logger);
+  const log = (level: LogLevel, message: string) => logger[level](message);
+  const dir = memberDir(config.dataDir);
+  const store = await openStore(dir, config, initial, log);
+  const { clusterId, nodeId: id } = store.identity;
+  const keys = await openKeys(dir, config, store);
+  const kv = await openKv(join(dir, 'db'), store, logger).catch(async error => {
+    await store.close();
+    throw startError(error);
+  });
+  const address = ownAddress(config);
+  const nameOf = (peer: number) => members.nameOf(peer);
+  const links = peerLinks(config, { members, keys, logger, membership: () => membership });
+  const transport = links.create({ clusterId, nodeId: id, address, nameOf, log });
+  const peers = (initial?.members ?? []).map(peer => {
+    return { id: peer.id, address: peerAddress(peer.peerUrls[0]!) };
+  });
+  const machine = new ServerMachine(kv, member => members.set(member), audit);
+  logStart(logger, config, members.shownId(id));
+  const measures = new Measures(config, logger);
+  store.timeSyncs?.(measures.logSyncs);
+  kv.store.backend.timeCommits?.(measures.commits);
+  machine.stopwatch = measures.applies;
+  const storeCheck = new StoreCheck({
+    ...{ kv, nameOf, clock },
+    isInUse: () => membership.compares,
+    raised: text => logger.error(text),
+  });
+  const replica: Replica = new Replica(
+    {
+      ...replicaSettings(config, id, wordsFor(config, nameOf)),
+      address,
+      peers,
+      store,
+      transport,
+      log,
+      clock,
+      // Each member writes its name to the log after its first start; a restored backup has no names yet.
+      hasRunBefore: () => Boolean(members.get(id)?.name) || isRestored(store),
+    },
+    machine,
+    driverEvents({ members, measures, logger, storeCheck }),
+  );
+  const { driver, membership, barrier } = replica;
+  await replica.start();
+  storeCheck.begin(driver);
+  const replies = new Replies(
+    {
+      memberId: id,
+      cluster: shownCluster(membership, clusterId),
+      areWide: () => members.hasWideIds,
+    },
+    () => driver.term,
+  );
+  const abandon = async () => {
+    await transport.close();
+    await kv.close();
+    await store.close();
+  };
+  const parts = { id, config, kv, driver, barrier, membership, members, replies, logger, measures };
+  return {
+    member: new Member({ ...parts, key: keys?.fingerprint, storeCheck, gate: machine.gate }),
+    abandon,
+  };
+}
+
+function replicaSettings(
+  config: ServerConfig,
+  id: number,
+  words: Words,
+): Omit<ReplicaParts, 'address' | 'peers' | 'store' | 'transport' | 'log' | 'clock'> {
+  const settings = driverSettings(timing(config), { id, voters: [], random: Math.random });
+  return {
+    driver: {
+      ...settings,
+      raft: {
+        ...settings.raft,
+        preVote: config.preVote,
+        hurriesWithoutLink: true,
+        entryBytesMax: entryBytesMax(config),
+      },
+      limits: { ...settings.limits, sessionsMax: SESSIONS_MAX },
+      replies: keptAnswers,
+      words: { ...words, rejoining: 'start the server again' },
+    },
+    random: Math.random,
+    join: config.initialClusterState === 'existing',
+    returns: true,
+    finishesUpgrades: false,
+    requestTimeoutMs: timing(config).requestTimeoutMs,
+    words,
+  };
+}
+
+/** A cluster of the first release keeps the id that its clients know. */
+function shownCluster(membership: Membership, clusterId: number): () => number {
+  const given = givenCluster(clusterId);
+  return () => (membership.cluster === given ? clusterId : membership.cluster);
+}
+
+/** Null when there is data and the flags make no sense any more, which then does not matter. */
+async function startingPoint(config: ServerConfig, logger: Logger): Promise<InitialCluster | null> {
+  if (!hasMember(config.dataDir)) {
+    return config.initialClusterState === 'existing'
+      ? findOwnMember(config)
+      : findInitialMembers(config);
+  }
+  try {
+    return initialCluster(config);
+  } catch (error) {
+    if (!(error instanceof ConfigError)) throw error;
+    logger.info('the --initial-* flags are not looked at: there is data', { why: error.message });
+    return null;
+  }
+}
+
+function openStore(
+  dir: string,
+  config: ServerConfig,
+  initial: InitialCluster | null,
+  log: (level: LogLevel, message: string) => void,
+) {
+  const identity = {
+    clusterId: initial?.clusterId ?? 0,
+    nodeId: initial?.self.id ?? 0,
+    birth: randomId(Math.random),
+  };
+  const warning = placeLog(dir, walDirOf(config));
+  if (warning !== null) log('warn', warning);
+  const trailingEntries = config.snapshotCatchupEntries;
+  return fileStorage(dir)
+    .open(identity, { trailingEntries, log, isAnyNode: true, lockWaitMs: LOCK_WAIT_MS })
+    .catch(error => Promise.reject(startError(error)));
+}
+
+async function openKeys(
+  dir: string,
+  config: ServerConfig,
+  store: { close(): Promise<void> },
+): Promise<PeerKeys | null> {
+  try {
+    return config.peerAutoTls === null ? null : new PeerKeys(dir);
+  } catch (error) {
+    await store.close();
+    throw error;
+  }
+}
+
+/** The directory has to be emptied again: it holds the old id by now, for which the others know another key. */
+const NEW_KEY =
+  '`member remove` it and all other lost members, `member add` it, stop it, empty its --data-dir, and start it ' +
+  'again with --initial-cluster-state existing';
+
+const AUTO_TLS_WORDS = {
+  takeBack: `Its key for --peer-auto-tls is gone too: ${NEW_KEY}. That works`,
+  ifExpected: `If it was a member before, its key for --peer-auto-tls is new, and is refused: ${NEW_KEY}`,
+};
+
+function wordsFor(config: ServerConfig, nameOf: (member: number) => string): Words {
+  return {
+    ...(config.peerAutoTls !== null && AUTO_TLS_WORDS),
+    nameOf,
+    list: '--initial-cluster',
+    add: id => `Its members have to add ${nameOf(id)} first. Was it started with the right flags?`,
+    replace: id => `The members have to replace ${nameOf(id)}`,
+    afterRemoval:
+      'If a new replica has taken its place, stop that one first. Then empty --data-dir and start the ' +
+      'server again: it is taken back, or says who has to add it.',
+    recovery: '`kontiki recover`',
+    otherClusterId:
+      'Check --initial-cluster and --initial-cluster-token. If they are right and this member has lost its disk, ' +
+      "stop it, empty its --data-dir, and start it while another member runs: it then learns the cluster's id",
+  };
+}
+
+/** Empty when nobody has said it: then it is where the cluster knows this member. */
+function ownAddress({ initialAdvertisePeerUrls: [url] }: ServerConfig): string {
+  return url === undefined ? '' : peerAddress(url);
+}
+
+function driverEvents(parts: {
+  readonly members: MemberTable;
+  readonly measures: Measures;
+  readonly logger: Logger;
+  readonly storeCheck: StoreCheck;
+}): DriverEvents {
+  const { members, measures, logger, storeCheck } = parts;
+  return {
+    leaderChanged(leader, newTerm, role) {
+      if (leader !== 0) measures.leaderChanges += 1;
+      const name = leader === 0 ? 'none' : members.nameOf(leader);
+      logger.info('leader changed', { leader: name, term: newTerm, role });
+    },
+    configApplied: entry => storeCheck.changed(entry.config!),
+    applied: commands => storeCheck.applied(commands),
+    restored: meta => storeCheck.changed(meta.config),
+    stopped: () => storeCheck.stop(),
+  };
+}
+
+function timing(config: ServerConfig) {
+  return {
+    heartbeatMs: config.heartbeatIntervalMs,
+    electionMs: config.electionTimeoutMs,
+    requestTimeoutMs: REQUEST_TIMEOUT_BASE_MS + 2 * config.electionTimeoutMs,
+    snapshotCount: config.snapshotCount,
+    trailingEntries: config.snapshotCatchupEntries,
+  };
+}
+
+/** A request, its stamp and the byte that says what it is. */
+function entryBytesMax({ maxRequestBytes }: ServerConfig): number {
+  return Math.min(maxRequestBytes + STAMP_BYTES_MAX, REQUEST_BYTES_MAX) + 1;
+}
+
+function logStart(logger: Logger, config: ServerConfig, id: bigint): void {
+  logger.info('starting', {
+    name: config.name,
+    'data-dir': config.dataDir,
+    'member-id': hexId(id),
+    'listen-client-urls': config.listenClientUrls,
+    'listen-peer-urls': config.listenPeerUrls,
+    'initial-cluster': config.initialCluster,
+  });
+}

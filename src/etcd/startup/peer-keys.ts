@@ -1,0 +1,115 @@
+// --peer-auto-tls: this replica's key, and the keys by which it knows the others (docs/adr/0025).
+//
+//     member/peer-key.pem    the key, with a certificate that vouches for itself
+//     member/known-peers     a line for each member that was met: its id, and the SHA-256 of its certificate
+
+import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { type KeyClaim, keyedSockets, type SocketLayer } from '../../replica/system-transport.ts';
+import type { TlsLimits } from '../../tls/credentials.ts';
+import { selfSigned } from '../../tls/self-signed.ts';
+import { ConfigError } from '../config/config.ts';
+import { writeDurably } from './durable-files.ts';
+
+/** Members look at nothing in a certificate but its hash, so its end does not matter. */
+const VALID_YEARS = 20;
+const LINE = /^(\d{1,16}) ((?:[0-9A-F]{2}:){31}[0-9A-F]{2})$/;
+
+/** What this member knows of its cluster. */
+export interface Acquaintance {
+  nameOf(id: number): string;
+  /** The key that the replicated state names. */
+  keyOf(id: number): string | undefined;
+  /** A first contact is trusted only with a node that has a place in the cluster, or waits for one that is promised. */
+  isExpected(claim: KeyClaim): boolean;
+}
+
+export class PeerKeys {
+  readonly fingerprint: string;
+  readonly #pem: string;
+  readonly #knownFile: string;
+  #known: ReadonlyMap<number, string>;
+
+  /** The directory is locked by this process. Throws a ConfigError. */
+  constructor(directory: string) {
+    this.#pem = usable(join(directory, 'peer-key.pem'), ownKey);
+    this.fingerprint = new X509Certificate(this.#pem).fingerprint256;
+    this.#knownFile = join(directory, 'known-peers');
+    this.#known = usable(this.#knownFile, readKnown);
+  }
+
+  sockets(limits: TlsLimits, cluster: Acquaintance, tell: (problem: string) => void): SocketLayer {
+    return keyedSockets({ pem: this.#pem, limits }, claim => this.doubt(claim, cluster), tell);
+  }
+
+  /** Null lets the node in. */
+  doubt(claim: KeyClaim, cluster: Acquaintance): string | null {
+    const known = cluster.keyOf(claim.nodeId) ?? this.#known.get(claim.nodeId);
+    if (known === claim.key) return null;
+    const name = cluster.nameOf(claim.nodeId);
+    if (known !== undefined) {
+      return `claims to be ${name}, but has another key than ${name} is known by. If that member has lost its disk: member remove, then member add`;
+    }
+    if (!cluster.isExpected(claim))
+      return `claims to be ${name}, which is no member and was not added`;
+    return this.#remember(claim);
+  }
+
+  /** On disk before the node is let in: a restart must not bring a second first contact. */
+  #remember({ nodeId, key }: KeyClaim): string | null {
+    const known = new Map(this.#known).set(nodeId, key);
+    try {
+      writeDurably(this.#knownFile, [...known].map(pair => `${pair.join(' ')}\n`).join(''));
+    } catch (error) {
+      return `its key can't be written down: ${(error as Error).message}`;
+    }
+    this.#known = known;
+    return null;
+  }
+}
+
+/** For a process that only asks members who they are. It shows a key that it throws away, and checks none. */
+export function askingLinks(limits: TlsLimits | null): { sockets?: SocketLayer } {
+  if (limits === null) return {};
+  return {
+    sockets: keyedSockets(
+      { pem: newKey(), limits },
+      () => null,
+      () => {},
+    ),
+  };
+}
+
+function newKey(): string {
+  const { key, cert } = selfSigned(['kontiki-member'], VALID_YEARS);
+  return key + cert;
+}
+
+function ownKey(file: string): string {
+  if (!existsSync(file)) writeDurably(file, newKey());
+  const pem = readFileSync(file, 'utf8');
+  if (new X509Certificate(pem).checkPrivateKey(createPrivateKey(pem))) return pem;
+  throw new Error('the key does not belong to the certificate');
+}
+
+function readKnown(file: string): Map<number, string> {
+  const lines = existsSync(file) ? readFileSync(file, 'utf8').trim().split(/\r?\n/) : [];
+  return new Map(
+    lines.map((line, i) => {
+      const [, id, key] = LINE.exec(line) ?? [];
+      if (key === undefined) throw new Error(`line ${i + 1} is damaged`);
+      return [Number(id), key];
+    }),
+  );
+}
+
+function usable<T>(file: string, read: (file: string) => T): T {
+  try {
+    return read(file);
+  } catch (error) {
+    throw new ConfigError(
+      `--peer-auto-tls: can't use ${file} (${(error as Error).message}). Mend the file, or remove this member and add it anew`,
+    );
+  }
+}

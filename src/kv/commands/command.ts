@@ -1,0 +1,222 @@
+// Log commands: one byte that says what it is, then the client's request as it came. Nothing is
+// encoded again on the way into the log, and the bytes are decoded once a node.
+
+import { Code, type ErrorStatus, etcdErrors } from '../../api/errors.ts';
+import type { TxnRequest } from '../../api/kv.ts';
+import {
+  decodeCompactionRequest,
+  decodeDeleteRangeRequest,
+  decodePutRequest,
+} from '../../api/kv-codec.ts';
+import { decodeLeaseGrantRequest, decodeLeaseRevokeRequest } from '../../api/lease-codec.ts';
+import { ProtoError } from '../../api/proto-error.ts';
+import { ProtoReader } from '../../api/proto-reader.ts';
+import type { DeleteRangeResult, PutResult, TxnResult } from '../../api/results.ts';
+import { decodeTxnRequest } from '../../api/txn-codec.ts';
+import { newerData } from '../../base/newer-data.ts';
+import { BackendError } from '../backend/backend.ts';
+import { EMPTY } from '../bytes.ts';
+import { ANSWER_TOO_LARGE, NO_ROOM, type ResponseBudget } from '../mvcc/response-budget.ts';
+import type { RevisionResult, Store } from '../mvcc/store.ts';
+import { type AppendResult, applyAppend } from './append.ts';
+import { CommandTag } from './command-tag.ts';
+import { applyClock, applyRenewal, itemsOf, type RenewResult } from './lease-commands.ts';
+import { DeleteJob, deleteOne, type Job, RevokeJob } from './removal-jobs.ts';
+import { isLongTxn, TxnJob } from './txn.ts';
+import { checkDelete, checkPut } from './validate.ts';
+
+export { CommandTag };
+
+export interface LeaseGrantResult {
+  readonly revision: number;
+  readonly id: bigint;
+  readonly ttl: number;
+}
+
+/** The answer to a command; isRefusal() tells an ErrorStatus from the others. */
+export type CommandResult =
+  | PutResult
+  | DeleteRangeResult
+  | TxnResult
+  | LeaseGrantResult
+  | AppendResult
+  | RenewResult
+  | RevisionResult
+  | ErrorStatus;
+
+export const MALFORMED: ErrorStatus = Object.freeze({
+  code: Code.INTERNAL,
+  text: 'etcdserver: malformed command',
+});
+
+// Decoders of requests without nested messages leave it as they found it.
+const reader = new ProtoReader(EMPTY);
+
+/** The command for a request as the client sent it. */
+export function encodeCommand(tag: CommandTag, request: Uint8Array): Uint8Array {
+  const command = new Uint8Array(1 + request.length);
+  command[0] = tag;
+  command.set(request, 1);
+  return command;
+}
+
+/** A command that is to be applied in slices; it has written nothing yet. */
+export class LongCommand {
+  readonly #store: Store;
+  readonly #job: Job<CommandResult>;
+  readonly #room: ResponseBudget;
+
+  constructor(store: Store, job: Job<CommandResult>, room: ResponseBudget) {
+    this.#store = store;
+    this.#job = job;
+    this.#room = room;
+  }
+
+  /** The result once it is applied as a whole. */
+  step(budget: number): CommandResult | null {
+    const result = this.#job.step(budget);
+    if (result === null) return null;
+    this.#store.endCommand();
+    return answerOf(result, this.#room);
+  }
+}
+
+/**
+ * Applies one command, or gives back one that changes or reads more than `keysMax` keys. Throws for
+ * none but a kind of a later release. What it does to the store does not depend on the room for its answer.
+ */
+export function applyCommand(
+  store: Store,
+  command: Uint8Array,
+  keysMax: number,
+  room: ResponseBudget,
+): CommandResult | LongCommand {
+  let result: CommandResult | LongCommand;
+  try {
+    result = dispatch(store, command, keysMax, room);
+  } catch (error) {
+    // Decoding comes before the first write, so nothing is left half done.
+    if (error instanceof ProtoError) return MALFORMED;
+    throw error;
+  }
+  if (result instanceof LongCommand) return result;
+  store.endCommand();
+  return answerOf(result, room);
+}
+
+function answerOf(result: CommandResult, room: ResponseBudget): CommandResult {
+  return room.isWanted && room.isExceeded ? ANSWER_TOO_LARGE : result;
+}
+
+function dispatch(
+  store: Store,
+  command: Uint8Array,
+  keysMax: number,
+  room: ResponseBudget,
+): CommandResult | LongCommand {
+  const request = command.subarray(1);
+  switch (command[0]) {
+    case CommandTag.PUT:
+      return applyPut(store, request, room);
+    case CommandTag.DELETE_RANGE:
+      return applyDeleteRange(store, request, keysMax, room);
+    case CommandTag.TXN:
+      return applyTxn(store, decodeTxnRequest(request), keysMax, room);
+    case CommandTag.COMPACT:
+      return store.compact(decodeCompactionRequest(request));
+    case CommandTag.LEASE_GRANT:
+      return applyLeaseGrant(store, request);
+    case CommandTag.LEASE_REVOKE:
+      return applyLeaseRevoke(store, decodeLeaseRevokeRequest(request).id, keysMax);
+    case CommandTag.APPEND:
+      return applyAppend(store, request);
+    case CommandTag.LEASE_RENEW:
+    case CommandTag.LEASE_CLOCK:
+    case CommandTag.LEASE_EXPIRE:
+      return applyLeaseTime(store, command[0], request, keysMax);
+    case undefined:
+      return MALFORMED;
+    default:
+      throw unknownKind(command[0]!);
+  }
+}
+
+/** A replica that passed over what others apply would have another state from then on, and nobody would notice. */
+function unknownKind(tag: number): BackendError {
+  const text = newerData('a command in the log', `this release has no commands of kind ${tag}`);
+  return new BackendError(text, { diskProblem: 'version' });
+}
+
+function applyPut(store: Store, bytes: Uint8Array, room: ResponseBudget): PutResult | ErrorStatus {
+  reader.reset(bytes);
+  const request = decodePutRequest(reader);
+  return checkPut(request) ?? store.checkPutState(request) ?? store.put(request, room);
+}
+
+function applyDeleteRange(
+  store: Store,
+  bytes: Uint8Array,
+  keysMax: number,
+  room: ResponseBudget,
+): DeleteRangeResult | ErrorStatus | LongCommand {
+  const request = decodeDeleteRangeRequest(bytes);
+  const error = checkDelete(request);
+  if (error !== null) return error;
+  if (request.rangeEnd.length === 0) return deleteOne(store, request, room);
+  return atOnce(store, new DeleteJob(store, request, room), keysMax, room);
+}
+
+function applyTxn(
+  store: Store,
+  request: TxnRequest,
+  keysMax: number,
+  room: ResponseBudget,
+): TxnResult | ErrorStatus | LongCommand {
+  store.counts.txns++;
+  const job = new TxnJob(store, store, request, room);
+  const isLong = keysMax !== Infinity && isLongTxn(store, request, keysMax, room);
+  return isLong ? new LongCommand(store, job, room) : job.step(Infinity)!;
+}
+
+function applyLeaseRevoke(
+  store: Store,
+  lease: bigint,
+  keysMax: number,
+): RevisionResult | ErrorStatus | LongCommand {
+  if (!store.leases.has(lease)) return etcdErrors.leaseNotFound;
+  store.counts.leasesRevoked++;
+  return atOnce(store, new RevokeJob(store, lease), keysMax, NO_ROOM);
+}
+
+function atOnce<T extends CommandResult>(
+  store: Store,
+  job: Job<T> & { isLong(keysMax: number): boolean },
+  keysMax: number,
+  room: ResponseBudget,
+): T | LongCommand {
+  return job.isLong(keysMax) ? new LongCommand(store, job, room) : job.step(keysMax)!;
+}
+
+/** The id comes with the command, chosen by the leader: replicas that drew one each would differ. */
+function applyLeaseGrant(store: Store, bytes: Uint8Array): LeaseGrantResult | ErrorStatus {
+  const { id, ttl } = decodeLeaseGrantRequest(bytes);
+  if (id === 0n) return MALFORMED;
+  const refusal = store.leases.grant(id, ttl);
+  if (refusal === null) store.counts.leasesGranted++;
+  return refusal ?? { revision: store.revision, id, ttl };
+}
+
+function applyLeaseTime(
+  store: Store,
+  tag: CommandTag,
+  request: Uint8Array,
+  keysMax: number,
+): RenewResult | RevisionResult | ErrorStatus | LongCommand {
+  const items = itemsOf(request);
+  if (items === null) return MALFORMED;
+  if (tag === CommandTag.LEASE_RENEW) return applyRenewal(store, items);
+  if (tag === CommandTag.LEASE_CLOCK) return applyClock(store, items[0]);
+  if (!store.leases.isOver(items[0], items[1])) return { revision: store.revision };
+  store.counts.leasesExpired++;
+  return applyLeaseRevoke(store, items[0], keysMax);
+}

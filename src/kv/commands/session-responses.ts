@@ -1,0 +1,103 @@
+// What the cluster remembers of the answers to writes in sessions: replicated state, so every member must make the
+// same bytes of the same result.
+
+import { Code, type ErrorStatus, kontikiErrors } from '../../api/errors.ts';
+import { encodeLeaseGrantResponse } from '../../api/lease-codec.ts';
+import { EMPTY_BYTES, ProtoReader } from '../../api/proto-reader.ts';
+import { ProtoWriter } from '../../api/proto-writer.ts';
+import type { OpResult } from '../../api/results.ts';
+import {
+  encodeDeleteRangeResult,
+  encodePutResult,
+  encodeTxnResult,
+} from '../../api/results-codec.ts';
+import { encodeAppendResponse } from '../../api/store-codec.ts';
+import { isRefusal } from '../mvcc/store.ts';
+import type { CommandResult } from './command.ts';
+
+/**
+ * Sessions of all clients together. One more ends the session that was used least recently. Equal
+ * on all members.
+ */
+export const SESSIONS_MAX = 10_000;
+/** Bytes of one kept answer; eight of them a session are kept, in memory as well. Equal on all members. */
+const KEPT_BYTES_MAX = 1024;
+
+const writer = new ProtoWriter();
+
+/** The first answer to a write that was repeated, without its header. */
+export class KeptAnswer {
+  readonly revision: number;
+  readonly body: Uint8Array;
+
+  constructor(revision: number, body: Uint8Array) {
+    this.revision = revision;
+    this.body = body;
+  }
+}
+
+/** Fits node's ReplyCodec by its shape, for this layer may not import that one. */
+export const keptAnswers = {
+  /** Called for every write in a session, on every member. */
+  encode(result: unknown): Uint8Array {
+    writer.reset();
+    encodeKept(result as CommandResult, writer);
+    return writer.finish();
+  },
+  decode(bytes: Uint8Array): KeptAnswer | ErrorStatus {
+    const reader = new ProtoReader(bytes);
+    const kept = { revision: 0, body: EMPTY_BYTES as Uint8Array, code: 0, text: '', puts: 0 };
+    for (let field = reader.next(); field !== 0; field = reader.next()) {
+      if (field === 1) kept.revision = reader.int();
+      else if (field === 2) kept.body = reader.bytes();
+      else if (field === 3) kept.code = reader.int();
+      else if (field === 4) kept.text = reader.string();
+      else if (field === 5) kept.puts = reader.int();
+      else reader.skip();
+    }
+    const { code, text, revision, puts } = kept;
+    if (code !== Code.OK) return { code: code as Code, text };
+    return new KeptAnswer(revision, puts === 0 ? kept.body : withPuts(kept.body, puts, revision));
+  },
+};
+
+function encodeKept(result: CommandResult, w: ProtoWriter): void {
+  if (isRefusal(result)) return encodeRefusal(result, w);
+  // So that the answer to a transaction of thousands of puts is a short one.
+  const puts = 'responses' in result && result.responses.every(isPlainPut);
+  encodeBody(puts ? { ...result, responses: [] } : result, w);
+  if (w.length > KEPT_BYTES_MAX) {
+    w.reset();
+    return encodeRefusal(kontikiErrors.answerTooLong, w);
+  }
+  w.close(2, 0);
+  w.int(1, result.revision);
+  if (puts) w.int(5, result.responses.length);
+}
+
+/** The answers to all of these in one transaction are the same. */
+function isPlainPut(response: OpResult): boolean {
+  return response.kind === 'put' && response.put.encodedPrevKv === null;
+}
+
+function withPuts(body: Uint8Array, count: number, revision: number): Uint8Array {
+  const put: OpResult = { kind: 'put', put: { revision, encodedPrevKv: null } };
+  const responses = new Array<OpResult>(count).fill(put);
+  writer.reset();
+  encodeTxnResult({ revision, succeeded: false, responses }, writer);
+  writer.raw(body);
+  return writer.finish();
+}
+
+function encodeRefusal({ code, text }: ErrorStatus, w: ProtoWriter): void {
+  w.string(4, text);
+  w.int(3, code);
+}
+
+function encodeBody(result: Exclude<CommandResult, ErrorStatus>, w: ProtoWriter): void {
+  if ('encodedPrevKv' in result) encodePutResult(result, w);
+  else if ('encodedPrevKvs' in result) encodeDeleteRangeResult(result, w);
+  else if ('responses' in result) encodeTxnResult(result, w);
+  else if ('length' in result) encodeAppendResponse({ ...result, header: null }, w);
+  else if ('ttl' in result) encodeLeaseGrantResponse({ ...result, header: null, error: '' }, w);
+}

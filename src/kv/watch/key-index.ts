@@ -1,0 +1,149 @@
+// Finds the watchers of a key: those of that key alone by a map, those of ranges by a search among
+// the ranges that differ. However many watch, a change costs little more than those whom it concerns.
+
+import { compareBytes, successor } from '../bytes.ts';
+import type { Watcher } from './watcher.ts';
+
+/** Arguments that a call may have; longer keys are spelled in pieces. */
+const SPELL_BYTES = 4096;
+
+/** All who ask for the same changes of the same keys: what one of them is told, the others are told too. */
+export interface Audience {
+  readonly noPut: boolean;
+  readonly noDelete: boolean;
+  readonly watchers: Set<Watcher>;
+}
+
+export class WatchIndex {
+  readonly #keys = new Map<string, Audience[]>();
+  readonly #ranges = new RangeIndex();
+
+  add(watcher: Watcher): void {
+    if (!isOneKey(watcher)) return this.#ranges.add(watcher);
+    const name = spell(watcher.from);
+    const there = this.#keys.get(name) ?? [];
+    const audience = there.find(one => asksAlike(one, watcher));
+    if (audience !== undefined) return void audience.watchers.add(watcher);
+    there.push(audienceOf(watcher));
+    this.#keys.set(name, there);
+  }
+
+  remove(watcher: Watcher): void {
+    if (!isOneKey(watcher)) return this.#ranges.remove(watcher);
+    const name = spell(watcher.from);
+    const there = this.#keys.get(name) ?? [];
+    for (const { watchers } of there) watchers.delete(watcher);
+    if (there.every(({ watchers }) => watchers.size === 0)) this.#keys.delete(name);
+  }
+
+  /** Adds all audiences of `key` to the list. */
+  find(key: Uint8Array, found: Audience[]): void {
+    if (this.#keys.size > 0) {
+      const there = this.#keys.get(spell(key));
+      if (there !== undefined) for (const audience of there) found.push(audience);
+    }
+    this.#ranges.find(key, found);
+  }
+}
+
+function audienceOf(watcher: Watcher): Audience {
+  const { noPut, noDelete } = watcher.options;
+  return { noPut, noDelete, watchers: new Set([watcher]) };
+}
+
+function asksAlike({ noPut, noDelete }: Audience, { options }: Watcher): boolean {
+  return noPut === options.noPut && noDelete === options.noDelete;
+}
+
+interface Range extends Audience {
+  readonly from: Uint8Array;
+  readonly to: Uint8Array | null;
+  /** The greatest end in the part of the list whose middle this range is; null is above all. */
+  reach: Uint8Array | null;
+}
+
+/**
+ * Ranges in the order of their beginnings. The list is read as a balanced tree: the middle of a part
+ * is its root. Ranges come and go rarely, so what is derived from the order is made anew then.
+ */
+class RangeIndex {
+  readonly #byName = new Map<string, Range>();
+  #sorted: Range[] | null = [];
+
+  add(watcher: Watcher): void {
+    const name = rangeName(watcher);
+    const there = this.#byName.get(name);
+    if (there !== undefined) {
+      there.watchers.add(watcher);
+      return;
+    }
+    const { from, to } = watcher;
+    this.#byName.set(name, { ...audienceOf(watcher), from, to, reach: to });
+    this.#sorted = null;
+  }
+
+  remove(watcher: Watcher): void {
+    const name = rangeName(watcher);
+    const there = this.#byName.get(name);
+    there?.watchers.delete(watcher);
+    if (there?.watchers.size !== 0) return;
+    this.#byName.delete(name);
+    this.#sorted = null;
+  }
+
+  find(key: Uint8Array, found: Audience[]): void {
+    const sorted = this.#inOrder();
+    if (sorted.length > 0) findIn(sorted, 0, sorted.length, key, found);
+  }
+
+  #inOrder(): Range[] {
+    if (this.#sorted !== null) return this.#sorted;
+    const sorted = [...this.#byName.values()].sort((a, b) => compareBytes(a.from, b.from));
+    setReach(sorted, 0, sorted.length);
+    this.#sorted = sorted;
+    return sorted;
+  }
+}
+
+function findIn(sorted: Range[], low: number, high: number, key: Uint8Array, found: Audience[]) {
+  if (low >= high) return;
+  const middle = (low + high) >>> 1;
+  const range = sorted[middle]!;
+  if (!isBefore(key, range.reach)) return;
+  findIn(sorted, low, middle, key, found);
+  if (compareBytes(range.from, key) > 0) return;
+  if (isBefore(key, range.to)) found.push(range);
+  findIn(sorted, middle + 1, high, key, found);
+}
+
+/** Returns the greatest end of the part; undefined for an empty one. */
+function setReach(sorted: Range[], low: number, high: number): Uint8Array | null | undefined {
+  if (low >= high) return undefined;
+  const middle = (low + high) >>> 1;
+  const range = sorted[middle]!;
+  range.reach = range.to;
+  for (const end of [setReach(sorted, low, middle), setReach(sorted, middle + 1, high)]) {
+    if (end === undefined || range.reach === null) continue;
+    if (end === null || compareBytes(end, range.reach) > 0) range.reach = end;
+  }
+  return range.reach;
+}
+
+function isBefore(key: Uint8Array, end: Uint8Array | null): boolean {
+  return end === null || compareBytes(key, end) < 0;
+}
+
+function isOneKey({ from, to }: Watcher): boolean {
+  return to !== null && compareBytes(successor(from), to) === 0;
+}
+
+function rangeName({ from, to, options }: Watcher): string {
+  const kind = (options.noPut ? 1 : 0) + (options.noDelete ? 2 : 0);
+  return `${kind}${from.length}:${spell(from)}${to === null ? '' : `:${spell(to)}`}`;
+}
+
+/** One character a byte: bytes can't be keys of a map. */
+function spell(bytes: Uint8Array): string {
+  if (bytes.length <= SPELL_BYTES) return String.fromCharCode(...bytes);
+  return spell(bytes.subarray(0, SPELL_BYTES)) + spell(bytes.subarray(SPELL_BYTES));
+}

@@ -1,0 +1,91 @@
+// This node's answers between two marks of the audit, and what the other nodes have said of the same commands.
+
+import type { LogIndex, NodeId } from '../../raft/types.ts';
+import { type Answers, firstDifference } from './result-checksums.ts';
+
+/** Another node's list, and where it first differs from this node's answers. */
+export interface Dissent {
+  readonly node: NodeId;
+  readonly index: LogIndex;
+  readonly answers: Answers;
+}
+
+export class Span {
+  readonly answers: Answers;
+  /** An earlier process gave these answers. */
+  readonly isKept: boolean;
+  /** The index of the mark that ended it; 0 unless this process has given every answer since the mark before. */
+  mark: LogIndex = 0;
+  digest = 0;
+  /** Whether this node's own list is in the log. */
+  list: 'unsaid' | 'said' | 'heard' = 'unsaid';
+  isReported = false;
+  /** How often the clock has found a difference without a verdict. */
+  waits = 0;
+  readonly #sameDigest = new Set<NodeId>();
+  readonly #agreeing = new Map<NodeId, Answers>();
+  readonly #dissents = new Map<NodeId, Dissent>();
+  #hasOtherDigest = false;
+
+  constructor(answers: Answers, isKept = false) {
+    this.answers = answers;
+    this.isKept = isKept;
+  }
+
+  get size(): number {
+    return this.answers.indexes.length;
+  }
+
+  get isDisputed(): boolean {
+    return this.#hasOtherDigest || this.#dissents.size > 0;
+  }
+
+  get dissents(): Dissent[] {
+    return [...this.#dissents.values()];
+  }
+
+  hearDigest(node: NodeId, digest: number): void {
+    if (digest === this.digest) this.#sameDigest.add(node);
+    else this.#hasOtherDigest = true;
+  }
+
+  /** Whether the two processes ran at the same time; the other one is known to have run up to `until`. */
+  ranBeside({ since }: Answers, until: LogIndex): boolean {
+    return this.answers.since < until && (!this.isKept || since < this.answers.indexes.at(-1)!);
+  }
+
+  hearList(node: NodeId, answers: Answers): void {
+    if (!overlap(this.answers, answers)) return;
+    const index = firstDifference(this.answers, answers);
+    if (index === undefined) this.#agreeing.set(node, answers);
+    else if (!this.#dissents.has(node)) this.#dissents.set(node, { node, index, answers });
+  }
+
+  isConfirmedBy(node: NodeId): boolean {
+    return this.#sameDigest.has(node);
+  }
+
+  agreesAt(node: NodeId, index: LogIndex): boolean {
+    return this.isConfirmedBy(node) || this.#agreeing.get(node)?.indexes.includes(index) === true;
+  }
+
+  /** Where more than half of the voters contradict this node, and nowhere each other. */
+  outvotedAt(voters: readonly NodeId[]): LogIndex | undefined {
+    const votes = this.dissents.filter(({ node }) => voters.includes(node));
+    return votes.find(vote => 2 * chorusOf(vote, votes).length > voters.length)?.index;
+  }
+}
+
+function overlap({ indexes: a }: Answers, { indexes: b }: Answers): boolean {
+  return a.length > 0 && b.length > 0 && a[0]! <= b.at(-1)! && b[0]! <= a.at(-1)!;
+}
+
+/** The lists that have the command of `first` and agree with it, and with each other. */
+function chorusOf(first: Dissent, all: readonly Dissent[]): Answers[] {
+  const chorus = [first.answers];
+  for (const { node, answers } of all) {
+    if (node === first.node || !answers.indexes.includes(first.index)) continue;
+    if (chorus.every(other => firstDifference(other, answers) === undefined)) chorus.push(answers);
+  }
+  return chorus;
+}

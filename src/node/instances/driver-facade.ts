@@ -1,0 +1,104 @@
+// One driver for the callers of an instance, whichever of its replicas runs.
+
+import type { Clock } from '../../base/clock.ts';
+import { endedError, KontikiError } from '../../base/errors.ts';
+import type { ProposalSink, ReadSink } from '../../replica/driver/driver-types.ts';
+import type { NodeDriver } from '../../replica/replica.ts';
+import { isNewCommand } from '../machine/envelope.ts';
+import type { Router } from './guests/router.ts';
+
+interface Lives extends Pick<NodeDriver, 'id' | 'closed' | 'report' | 'stop' | 'kill'> {
+  readonly clock: Clock;
+  readonly requestTimeoutMs: number;
+  place(): Router;
+  lacksState(): boolean;
+  /** Calls back once the next replica runs, or the instance has ended. False unless one is being started. */
+  afterSwitch(run: () => void): boolean;
+  /** Null until the instance has ended. */
+  end(): { readonly error: KontikiError | null } | null;
+}
+
+export interface DriverFacade extends NodeDriver {
+  readonly readTables: NodeDriver['read'];
+}
+
+const DISPLACED =
+  'this instance has lost its place in the cluster, and seeks a new one. Try again.';
+
+type Failed = ReadSink['failed'];
+type Send = (failed: Failed, timeoutMs: number | undefined) => void;
+
+export function driverFacade(lives: Lives): DriverFacade {
+  const { place, lacksState, end, clock, requestTimeoutMs, afterSwitch, ...rest } = lives;
+  const current = () => place().replica.driver;
+  // The end of one replica is a passing error: locks, sessions and schedules try again.
+  const translated = (error: KontikiError): KontikiError => {
+    if (error.code !== 'STOPPED') return error;
+    const ended = end();
+    if (ended !== null) return endedError(ended.error, error.outcome);
+    return new KontikiError('LEADER_CHANGED', error.outcome, DISPLACED);
+  };
+  // A founder changes its replica while the program's first calls wait. The next one gets them, in their order.
+  const carry = (sink: { failed: Failed }, timeoutMs: number | undefined, send: Send): void => {
+    const until = clock.now() + (timeoutMs ?? requestTimeoutMs);
+    const again = () => send(failed, Math.max(1, until - clock.now()));
+    const failed: Failed = error => {
+      const isUnsent = error.code === 'STOPPED' && error.outcome === 'not-applied';
+      if (!isUnsent || end() !== null || !afterSwitch(again)) sink.failed(translated(error));
+    };
+    send(failed, timeoutMs);
+  };
+  const write = (sink: ProposalSink): ProposalSink => ({
+    applied: (result, index, term) => sink.applied(result, index, term),
+    failed: error => sink.failed(translated(error)),
+  });
+  const read = (sink: ReadSink): ReadSink => ({
+    ready: (...values) => sink.ready(...values),
+    failed: error => sink.failed(translated(error)),
+  });
+  // localRead() has to work after a read, whose index may lie before the admission or a guest's later writes.
+  const readState = (sink: ReadSink, timeoutMs: number | undefined): void => {
+    const until = clock.now() + (timeoutMs ?? requestTimeoutMs);
+    const ready: ReadSink['ready'] = (...values) => {
+      if (lacksState()) readState(sink, Math.max(1, until - clock.now()));
+      else sink.ready(...values);
+    };
+    current().read({ ...sink, ready }, timeoutMs);
+  };
+  return {
+    ...rest,
+    get leader() {
+      return place().leader;
+    },
+    get isLeader() {
+      return current().isLeader;
+    },
+    get term() {
+      return place().term;
+    },
+    get appliedIndex() {
+      return current().appliedIndex;
+    },
+    entryAt: index => current().entryAt(index),
+    propose(data, sink, timeoutMs) {
+      // The version was checked for this cluster. Older instances of the next one would stop at the command.
+      if (isNewCommand(data)) return place().caller.propose(data, write(sink), timeoutMs);
+      carry(sink, timeoutMs, (failed, ms) =>
+        place().caller.propose(data, { ...write(sink), failed }, ms),
+      );
+    },
+    proposeInSession: (id, sequence, data, sink) =>
+      place().caller.proposeInSession(id, sequence, data, write(sink)),
+    openSession: sink => place().caller.openSession(write(sink)),
+    closeSession: (id, sink) => place().caller.closeSession(id, write(sink)),
+    read: (sink, timeoutMs) =>
+      carry(sink, timeoutMs, (failed, ms) => readState({ ...read(sink), failed }, ms)),
+    readTables: (sink, timeoutMs) =>
+      carry(sink, timeoutMs, (failed, ms) => place().caller.read({ ...read(sink), failed }, ms)),
+    whenApplied: (index, sink) => current().whenApplied(index, read(sink)),
+    changeMembership: (changes, data, index, sink) =>
+      current().changeMembership(changes, data, index, write(sink)),
+    transferLeadership: (to, sink) => current().transferLeadership(to, read(sink)),
+    campaign: () => current().campaign(),
+  };
+}

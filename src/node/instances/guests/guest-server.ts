@@ -1,0 +1,150 @@
+// A member's side of its guests: it makes their calls, and while it leads it keeps their tables up to date.
+
+import type { Clock } from '../../../base/clock.ts';
+import { KontikiError } from '../../../base/errors.ts';
+import type { Page } from '../../../members/address-book.ts';
+import type { LogIndex, NodeId, Term } from '../../../raft/types.ts';
+import type { Driver } from '../../../replica/driver/driver.ts';
+import type { ProposalSink } from '../../../replica/driver/driver-types.ts';
+import type { SharedNote } from '../../machine/typed-machine.ts';
+import type { KeptState } from '../kept-state.ts';
+import { type Call, type Here, LETTER_BYTES_MAX, type Post } from './messages.ts';
+import { perform } from './requests.ts';
+
+export interface GuestServerParts {
+  readonly clock: Clock;
+  readonly links: Post;
+  readonly state: KeptState;
+  readonly driver: Driver;
+  page(): Page;
+  /** 0 until the replica has its state. */
+  founded(): LogIndex;
+}
+
+interface Visitor {
+  readonly heardAt: number;
+  readonly pageIndex: LogIndex;
+}
+
+const NEWS_MS = 600;
+/** A guest that has become a learner gets news for as long as it asks: its snapshot may take long. */
+const FORGET_MS = 3000;
+
+export class GuestServer {
+  readonly #parts: GuestServerParts;
+  readonly #visitors = new Map<NodeId, Visitor>();
+  #untold: { readonly after: LogIndex; readonly notes: SharedNote[] } | null = null;
+  #told = { at: 0, term: 0, pageIndex: 0 };
+
+  constructor(parts: GuestServerParts) {
+    this.#parts = parts;
+    parts.state.onShared = (note, after) => this.#collect(note, after);
+  }
+
+  /** Counted from the election of this leader at the earliest. */
+  silentMs(guest: NodeId): number {
+    const now = this.#parts.clock.now();
+    return now - (this.#visitors.get(guest)?.heardAt ?? now);
+  }
+
+  tick(): void {
+    const { clock, driver, page } = this.#parts;
+    if (!this.#leads) return this.#visitors.clear();
+    this.#listVisitors();
+    const { at, term, pageIndex } = this.#told;
+    if (clock.now() - at >= NEWS_MS || term !== driver.term || pageIndex !== page().index)
+      this.#tell();
+  }
+
+  connected(peer: NodeId): void {
+    if (this.#visitors.has(peer)) this.#tell();
+  }
+
+  here(guest: NodeId, { pageIndex, lacksTables }: Here): void {
+    if (!this.#leads) return;
+    this.#visitors.set(guest, { heardAt: this.#parts.clock.now(), pageIndex });
+    if (lacksTables) this.#sendTables(guest);
+  }
+
+  call(guest: NodeId, { id, request, timeoutMs }: Call, data: Uint8Array): void {
+    const sink: ProposalSink = {
+      applied: (result, index, term) => this.#answer(guest, { id, index, term }, result),
+      failed: error => this.#refuse(guest, id, error),
+    };
+    perform(this.#parts.driver, { request, data, sink, timeoutMs });
+  }
+
+  get #leads(): boolean {
+    return this.#parts.driver.isLeader && this.#parts.founded() !== 0;
+  }
+
+  #listVisitors(): void {
+    const { guests } = this.#parts.page();
+    for (const id of this.#visitors.keys()) {
+      if (!guests.has(id) && this.silentMs(id) > FORGET_MS) this.#visitors.delete(id);
+    }
+    const unheard = { heardAt: this.#parts.clock.now(), pageIndex: 0 };
+    for (const id of guests.keys()) if (!this.#visitors.has(id)) this.#visitors.set(id, unheard);
+  }
+
+  /** The notes of one letter have no gap, also when a snapshot was restored between two of them. */
+  #collect(note: SharedNote, after: LogIndex): void {
+    if (this.#visitors.size === 0) return;
+    if (this.#untold === null) this.#parts.clock.endOfTurn(() => this.#tell());
+    if (this.#untold?.notes.at(-1)?.index === after) this.#untold.notes.push(note);
+    else this.#untold = { after, notes: [note] };
+  }
+
+  #tell(): void {
+    const {
+      clock,
+      driver: { term },
+      links,
+      state,
+      founded,
+    } = this.#parts;
+    const untold = this.#untold ?? { after: state.sharedIndex, notes: [] };
+    this.#untold = null;
+    if (!this.#leads) return;
+    const page = this.#parts.page();
+    const news = { kind: 'news', term, founded: founded(), ...untold } as const;
+    links.post(
+      this.#linked(({ pageIndex }) => pageIndex < page.index),
+      { ...news, page },
+    );
+    links.post(
+      this.#linked(({ pageIndex }) => pageIndex >= page.index),
+      { ...news, page: null },
+    );
+    this.#told = { at: clock.now(), term, pageIndex: page.index };
+  }
+
+  #linked(isMeant: (visitor: Visitor) => boolean): NodeId[] {
+    return [...this.#visitors].flatMap(([id, visitor]) =>
+      isMeant(visitor) && this.#parts.links.isUp(id) ? id : [],
+    );
+  }
+
+  #sendTables(guest: NodeId): void {
+    const { links, state } = this.#parts;
+    const image = state.sharedImage();
+    if (image.length > LETTER_BYTES_MAX) links.post([guest], { kind: 'tooLarge' });
+    else links.post([guest], { kind: 'tables', index: state.sharedIndex }, image);
+  }
+
+  #answer(guest: NodeId, call: { id: string; index: LogIndex; term: Term }, result: unknown): void {
+    const { links, state } = this.#parts;
+    const letter = { kind: 'applied', ...call, sharedIndex: state.sharedIndex } as const;
+    if (!(result instanceof Uint8Array)) return links.post([guest], { ...letter, result });
+    if (result.length <= LETTER_BYTES_MAX) return links.post([guest], letter, result);
+    links.post([guest], { kind: 'tooLarge' });
+    const text = 'the command was applied, but its result is too large to be sent to a guest.';
+    this.#refuse(guest, call.id, new KontikiError('RESULT_LOST', 'unknown', text));
+  }
+
+  /** A member that ends says nothing: its guests see their links break, and go on. */
+  #refuse(guest: NodeId, id: string, { code, outcome, text }: KontikiError): void {
+    if (code !== 'STOPPED')
+      this.#parts.links.post([guest], { kind: 'failed', id, code, outcome, text });
+  }
+}

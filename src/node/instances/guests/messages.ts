@@ -1,0 +1,106 @@
+// What a guest and its leader say to each other (docs/adr/0031). A letter travels as a forwarded batch of term 0,
+// which no replica sends, so every transport carries it unchanged.
+
+import type { ErrorCode, Outcome } from '../../../base/errors.ts';
+import { jsonCodec } from '../../../base/json-codec.ts';
+import type { Page } from '../../../members/address-book.ts';
+import type { ForwardProposals, Message } from '../../../raft/messages.ts';
+import { type LogIndex, NO_DATA, type NodeId, type Term } from '../../../raft/types.ts';
+import type { SharedNote } from '../../machine/typed-machine.ts';
+import { hasLetterShape } from './letter-shape.ts';
+import type { Request } from './requests.ts';
+
+/** Half of what a link queues. A guest that needs more in one letter fetches the state. */
+export const LETTER_BYTES_MAX = 32 * 1024 * 1024;
+
+export type GuestMessage = Here | Call | News | Tables | Answer | { readonly kind: 'tooLarge' };
+
+/** A guest's sign of life. */
+export interface Here {
+  readonly kind: 'here';
+  readonly pageIndex: LogIndex;
+  readonly lacksTables: boolean;
+}
+
+/** Its data is the command. */
+export interface Call {
+  readonly kind: 'call';
+  readonly id: string;
+  readonly request: Request;
+  readonly timeoutMs: number;
+}
+
+/** The leader's sign of life, with the shared notes that follow the index `after`. */
+export interface News {
+  readonly kind: 'news';
+  readonly term: Term;
+  readonly founded: LogIndex;
+  readonly after: LogIndex;
+  readonly notes: readonly SharedNote[];
+  /** Null when the guest has it. */
+  readonly page: Page | null;
+}
+
+/** Its data is the image of the tables at that index. */
+export interface Tables {
+  readonly kind: 'tables';
+  readonly index: LogIndex;
+}
+
+export type Answer = Applied | Failed;
+
+export interface Applied {
+  readonly kind: 'applied';
+  readonly id: string;
+  readonly index: LogIndex;
+  readonly term: Term;
+  /** The caller looks into its tables next, so they have to reach this index first. */
+  readonly sharedIndex: LogIndex;
+  /** Left out when the letter's data is the result. */
+  readonly result?: unknown;
+}
+
+interface Failed {
+  readonly kind: 'failed';
+  readonly id: string;
+  readonly code: ErrorCode;
+  readonly outcome: Outcome;
+  readonly text: string;
+}
+
+/** The links of an instance, as far as they carry letters. */
+export interface Post {
+  post(to: readonly NodeId[], letter: GuestMessage, data?: Uint8Array): void;
+  isUp(peer: NodeId): boolean;
+}
+
+export function isLetter(message: Message): message is ForwardProposals {
+  return message.kind === 'forward' && message.term === 0;
+}
+
+export function sealed(
+  cluster: number,
+  letter: GuestMessage,
+  bytes: Uint8Array = NO_DATA,
+): Omit<ForwardProposals, 'from' | 'to'> {
+  const part = (data: Uint8Array) => ({ kind: 'command', data, session: 0, sequence: 0 }) as const;
+  return {
+    kind: 'forward',
+    term: 0,
+    batch: cluster,
+    proposals: [part(jsonCodec.encode(letter)), part(bytes)],
+  };
+}
+
+/** Null for a letter of another cluster, a malformed one, or one of a kind that only a later release knows. */
+export function opened(
+  cluster: number,
+  { batch, proposals: [head, body] }: ForwardProposals,
+): [GuestMessage, Uint8Array] | null {
+  try {
+    const letter = jsonCodec.decode(head!.data) as GuestMessage;
+    return batch === cluster && hasLetterShape(letter) ? [letter, body!.data] : null;
+  } catch {
+    return null;
+  }
+}

@@ -1,0 +1,228 @@
+// Where an instance stands in its cluster, as a guest or by its replica. Joins both to the same links.
+
+import { lists, type Page } from '../../../members/address-book.ts';
+import type { Card } from '../../../members/instances/card.ts';
+import { type LogIndex, NO_NODE, type NodeId, type Term } from '../../../raft/types.ts';
+import type { DriverEvents } from '../../../replica/driver/driver-types.ts';
+import { type NodeReport, Replica, type ReplicaParts } from '../../../replica/replica.ts';
+import { ELECTION_MS } from '../../../replica/settings.ts';
+import { type KeptState, type StateView, viewOf } from '../kept-state.ts';
+import { Guest } from './guest.ts';
+import { GuestCalls } from './guest-calls.ts';
+import { GuestServer } from './guest-server.ts';
+import type { GuestMessage } from './messages.ts';
+import type { Caller } from './requests.ts';
+import { SharedLinks } from './shared-links.ts';
+
+export interface RouterHost {
+  readonly events: DriverEvents;
+  card(): Card;
+  leaderChanged(leader: NodeId, term: Term): void;
+  pageChanged(): void;
+  needsState(): void;
+}
+
+export class Router {
+  readonly replica: Replica;
+  readonly reception: GuestServer;
+  readonly #host: RouterHost;
+  readonly #own: Pick<Card, 'id' | 'birth'>;
+  readonly #view: StateView;
+  readonly #links: SharedLinks;
+  readonly #guest: Guest;
+  readonly #calls: GuestCalls;
+  readonly #hasState = (): boolean => this.#view.founded !== 0;
+  #told = { leader: NO_NODE, term: 0 };
+  /** The index of the first applied page that lists this birth. The state stays whole when the instance is removed. */
+  #admission: LogIndex = 0;
+  #hasStopped = false;
+
+  constructor(parts: ReplicaParts, state: KeptState, host: RouterHost) {
+    const {
+      clock,
+      requestTimeoutMs,
+      driver: { raft, tickMs },
+    } = parts;
+    this.#host = host;
+    this.#own = host.card();
+    this.#view = viewOf(state);
+    this.#links = this.#createLinks(parts);
+    this.replica = new Replica(
+      { ...parts, transport: this.#links },
+      this.#view,
+      this.#driverEvents(),
+    );
+    const common = { clock, state, links: this.#links, driver: this.replica.driver };
+    const silentMs = 2 * Math.max(raft.electionTicks * tickMs, ELECTION_MS);
+    const limits = { requestTimeoutMs, entryBytesMax: raft.entryBytesMax };
+    this.reception = new GuestServer({
+      ...common,
+      page: () => this.page,
+      founded: () => this.#view.founded,
+    });
+    this.#guest = new Guest({ ...common, silentMs, pageChanged: () => this.#pageChanged() });
+    this.#calls = new GuestCalls({
+      ...common,
+      ...limits,
+      guest: this.#guest,
+      birth: this.#own.birth,
+      hasState: this.#hasState,
+    });
+  }
+
+  get isGuest(): boolean {
+    return this.#guest.isServed;
+  }
+
+  /** Up to its own admission the replica replays what happened before; 0 until it has applied that. */
+  get admission(): LogIndex {
+    if (this.#admission !== 0) return this.#admission;
+    const page = this.replica.membership.page();
+    return lists(page, this.#own.id, this.#own.birth) ? page.index : 0;
+  }
+
+  /** Whether the replica's first snapshot has replaced the state that the instance had. */
+  get hasRestored(): boolean {
+    return this.#hasState();
+  }
+
+  /** The first snapshot may be older than the guest's own writes, and than the locks that it holds. */
+  get shownIndex(): LogIndex {
+    return Math.max(this.#guest.index, this.#calls.shownIndex);
+  }
+
+  /** Its read() waits for the tables of locks and schedules; on a guest not for the rest of the state. */
+  get caller(): Caller {
+    return this.#calls.caller;
+  }
+
+  get leader(): NodeId {
+    return (this.isGuest ? this.#guest : this.replica.driver).leader;
+  }
+
+  get term(): Term {
+    return (this.isGuest ? this.#guest : this.replica.driver).term;
+  }
+
+  get founded(): LogIndex {
+    return (this.isGuest ? this.#guest : this.#view).founded;
+  }
+
+  /** The newest committed configuration. */
+  get page(): Page {
+    return this.#newerOf(this.replica.membership.page());
+  }
+
+  get newestPage(): Page {
+    return this.#newerOf(this.replica.membership.newestPage());
+  }
+
+  /** Guests count as learners: any of them may become one. */
+  report(): NodeReport {
+    const report = this.#withCalls(this.replica.report());
+    const { page, leader, term: currentTerm } = this;
+    const { config } = page.index > report.raft.configIndex ? page : report.raft;
+    const learners = [...new Set([...config.learners, ...page.guests.keys()])];
+    const raft = { ...report.raft, config: { ...config, learners } };
+    if (!this.isGuest) return { ...report, raft };
+    return { ...report, raft: { ...raft, leader, currentTerm }, isComing: false, isBehind: false };
+  }
+
+  tick(): void {
+    this.#admission = this.admission;
+    this.reception.tick();
+    this.#guest.sayHere();
+    this.#advance();
+  }
+
+  #withCalls(report: NodeReport): NodeReport {
+    const { proposals, reads } = this.#calls.pending;
+    const pendingProposals = report.pendingProposals + proposals;
+    return { ...report, pendingProposals, pendingReads: report.pendingReads + reads };
+  }
+
+  /** A former guest knows a later page than its log while it catches up. */
+  #newerOf(own: Page): Page {
+    const heard = this.#guest.page;
+    return heard !== null && heard.index > own.index ? heard : own;
+  }
+
+  #pageChanged(): void {
+    this.#links.redial();
+    this.#host.pageChanged();
+  }
+
+  #createLinks({ transport, clock }: ReplicaParts): SharedLinks {
+    return new SharedLinks(transport, {
+      clock,
+      card: this.#host.card,
+      page: () => this.page,
+      hasState: this.#hasState,
+      received: (from, letter, data) => this.#received(from, letter, data),
+      connected: peer => this.#connected(peer),
+      unreachable: peer => this.#calls.linkLost(peer),
+    });
+  }
+
+  #connected(peer: NodeId): void {
+    this.reception.connected(peer);
+    this.#guest.sayHere();
+    this.#advance();
+  }
+
+  #received(from: NodeId, letter: GuestMessage, data: Uint8Array): void {
+    if (this.#hasStopped) return;
+    switch (letter.kind) {
+      case 'here':
+        return this.reception.here(from, letter);
+      case 'call':
+        return this.reception.call(from, letter, data);
+      case 'applied':
+      case 'failed':
+        return this.#calls.answer(letter, data);
+      case 'tooLarge':
+        return this.#host.needsState();
+      case 'news':
+        this.#guest.news(from, letter);
+        return this.#advance();
+      case 'tables':
+        this.#guest.tables(letter, data);
+        return this.#advance();
+    }
+  }
+
+  #advance(): void {
+    if (this.#hasStopped) return;
+    this.#tellOfLeader();
+    this.#calls.advance();
+  }
+
+  #tellOfLeader(): void {
+    const { leader, term } = this;
+    if (leader === this.#told.leader && (leader === NO_NODE || term === this.#told.term)) return;
+    this.#told = { leader, term };
+    if (leader !== NO_NODE) this.#calls.leaderChanged(leader);
+    this.#host.leaderChanged(leader, term);
+  }
+
+  #driverEvents(): DriverEvents {
+    const { events } = this.#host;
+    return {
+      ...events,
+      leaderChanged: () => this.#tellOfLeader(),
+      configApplied: entry => {
+        this.#admission = this.admission;
+        events.configApplied?.(entry);
+      },
+      restored: meta => {
+        this.#admission = this.admission;
+        events.restored?.(meta);
+      },
+      stopped: error => {
+        this.#hasStopped = true;
+        events.stopped?.(error);
+        this.#calls.stop();
+      },
+    };
+  }
+}

@@ -1,0 +1,193 @@
+// One replica of an instance: a log in memory, and a transport whose handshakes carry the instance's card.
+
+import { wallOf } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import { type Card, parseCard } from '../../members/instances/card.ts';
+import type { Facts, Follower, Founding } from '../../members/instances/io.ts';
+import { isJoint } from '../../raft/quorum.ts';
+import { NO_NODE } from '../../raft/types.ts';
+import type { StorageKind, TransportKind } from '../../replica/kinds.ts';
+import type { Replica, ReplicaParts } from '../../replica/replica.ts';
+import { MemoryDisk } from '../../storage/memory/disk.ts';
+import { openLogStore } from '../../storage/open.ts';
+import type { Doorkeeper, PeerLink } from '../../transport/transport.ts';
+import type { Introduction } from '../../wire/introduction.ts';
+import { openReplica, type ReplicaOptions, type Surroundings } from '../open-node.ts';
+import { Router, type RouterHost } from './guests/router.ts';
+import { type KeptState, writeFounding } from './kept-state.ts';
+
+export interface IncarnationParts {
+  readonly options: Omit<ReplicaOptions, 'id' | 'peers' | 'storage'>;
+  readonly surroundings: Surroundings;
+  readonly machine: KeptState;
+  readonly log: Log;
+}
+
+interface LifeHost extends RouterHost {
+  heard(card: Card): void;
+  removed(): void;
+}
+
+/** Pings are much of what an instance does at rest. A leader notices silence by its heartbeats. */
+const PING_MS = 2000;
+const SEGMENT_BYTES = 256 * 1024;
+/** Two heartbeats: a follower that is silent for longer may have died, and gets no vote. */
+const SILENT_TICKS_MAX = 10;
+
+export class Incarnation {
+  readonly replica: Replica;
+  readonly place: Router;
+  readonly #parts: ReplicaParts;
+  readonly #host: LifeHost;
+  readonly #state: KeptState;
+
+  static async open(
+    { options, surroundings, machine, log }: IncarnationParts,
+    host: LifeHost,
+    founding: Founding | null,
+  ): Promise<Incarnation> {
+    const { id, birth, address } = host.card();
+    const place = {
+      id,
+      peers: { [id]: address },
+      join: true,
+      storage: storageFor(machine, founding),
+    };
+    const transport: TransportKind = {
+      create: request => options.transport.create({ ...request, pingMs: PING_MS }),
+    };
+    const parts = await openReplica(
+      { ...options, ...place, transport },
+      surroundings,
+      quieted(log),
+      birth,
+    );
+    const owner = { door: (keeper: Doorkeeper) => withCards(keeper, host), removed: host.removed };
+    return new Incarnation({ ...parts, owner }, machine, host);
+  }
+
+  private constructor(parts: ReplicaParts, state: KeptState, host: LifeHost) {
+    this.#parts = parts;
+    this.#host = host;
+    this.#state = state;
+    // An instance without a vote calls no election, so its ticks need not be on time.
+    const dozes = () =>
+      this.place.isGuest || this.place.page.config.learners.includes(parts.driver.raft.id);
+    this.place = new Router({ ...parts, driver: { ...parts.driver, dozes } }, state, host);
+    this.replica = this.place.replica;
+  }
+
+  get facts(): Facts {
+    const { clock, transport } = this.#parts;
+    const { leader, founded, newestPage: page } = this.place;
+    const { index } = this.#state.applied;
+    const { isLeader } = this.replica.driver;
+    return {
+      ...{ now: clock.now(), wall: wallOf(clock), page, founded },
+      isLed: isLeader || (leader !== NO_NODE && transport.isUp(leader)),
+      copy: { index, token: this.#state.locks.tokenAt(Math.max(index, this.#state.sharedIndex)) },
+      followers: isLeader ? this.#followers() : null,
+    };
+  }
+
+  /** A new cluster has no leader to disturb, so its founder does not wait for an election timeout. */
+  callFirstElection(): void {
+    const { driver } = this.replica;
+    if (driver.term === 1 && this.place.founded !== 0) driver.campaign();
+  }
+
+  ask(address: string, answered: (problem: string | null) => void): void {
+    this.#parts.transport.ask(address, answer => {
+      if (answer.problem !== null) return answered(answer.problem);
+      if (answer.doubt) return answered(answer.doubt);
+      // A member that was away for long may know none of the present members.
+      this.replica.membership.met(answer.node, answer.introduction);
+      const card = hear(this.#host, answer.node, answer.introduction);
+      if (card === null) return answered('it is no instance');
+      answered(card.address === address ? null : `it calls itself ${card.address}`);
+    });
+  }
+
+  #unlinkedMs(link: PeerLink | undefined): number {
+    return link === undefined || link.state === 'connected'
+      ? 0
+      : this.#parts.clock.now() - link.since;
+  }
+
+  #followers(): Follower[] | null {
+    const { driver, transport } = this.#parts;
+    const { raft, links } = this.replica.driver.report();
+    const { id: self, config, configIndex, appliedIndex, last, progress } = raft;
+    if (isJoint(config) || configIndex > appliedIndex) return null;
+    const enough = last.index - driver.raft.promoteLagMax;
+    const members = progress
+      .filter(({ id }) => id !== self)
+      .map(({ id, matchIndex, ticksSinceContact }) => ({
+        id,
+        silentMs: ticksSinceContact * driver.tickMs,
+        unlinkedMs: this.#unlinkedMs(links.find(link => link.id === id)),
+        isCaughtUp:
+          matchIndex >= enough && ticksSinceContact <= SILENT_TICKS_MAX && transport.isUp(id),
+      }));
+    return [...members, ...this.#guests(links)];
+  }
+
+  #guests(links: readonly PeerLink[]): Follower[] {
+    return [...this.place.page.guests.keys()].map(id => ({
+      id,
+      silentMs: this.place.reception.silentMs(id),
+      unlinkedMs: this.#unlinkedMs(links.find(link => link.id === id)),
+      isCaughtUp: false,
+    }));
+  }
+}
+
+/** Links end whenever instances do. One that keeps an instance from its work stands in health(). */
+function quieted(log: Log): Log {
+  return (level, message) => log(message.startsWith('PEER_') ? 'debug' : level, message);
+}
+
+function storageFor(state: KeptState, founding: Founding | null): StorageKind {
+  return {
+    async open(identity, { trailingEntries }) {
+      const parts = {
+        disk: new MemoryDisk(),
+        identity,
+        options: { trailingEntries, segmentBytes: SEGMENT_BYTES },
+      };
+      const store = await openLogStore(parts);
+      if (founding === null) return store;
+      await writeFounding(store, state, founding).finally(() => store.close());
+      return openLogStore(parts);
+    },
+  };
+}
+
+function withCards(keeper: Doorkeeper, host: LifeHost): Doorkeeper {
+  return {
+    get introduction() {
+      return { card: cardText(host.card()), ...keeper.introduction };
+    },
+    addressesOf: peer => keeper.addressesOf(peer),
+    refusal: (peer, theirs) => keeper.refusal(peer, theirs),
+    met(peer, theirs, refusal) {
+      hear(host, peer, theirs);
+      keeper.met(peer, theirs, refusal);
+    },
+  };
+}
+
+const texts = new WeakMap<Card, string>();
+
+function cardText(card: Card): string {
+  if (!texts.has(card)) texts.set(card, JSON.stringify(card));
+  return texts.get(card)!;
+}
+
+/** A certificate vouches for the id and the address in the handshake, so the card has to name the same. */
+function hear(host: LifeHost, peer: number, theirs: Introduction): Card | null {
+  const card = parseCard(theirs.card ?? '');
+  if (card?.id !== peer || card.address !== theirs.address) return null;
+  host.heard(card);
+  return card;
+}

@@ -1,0 +1,126 @@
+// Holds a user's state machine to what the cluster will need of it much later: that a restarted node
+// gets back the state it had, that a refused command has changed nothing, and that all nodes have the
+// same state. A machine that fails here would lose data after its first 100,000 commands. devCluster()
+// does this while the state is small.
+
+import { KontikiError, messageOf } from '../../base/errors.ts';
+import type { Codec } from '../../base/json-codec.ts';
+import type { LogIndex } from '../../raft/types.ts';
+import { crc32c } from '../../wire/crc32c.ts';
+import type { AnyStateMachine, StateMachine } from './state-machine.ts';
+
+/** Larger states are looked at after the 1st, 2nd, 4th, 8th, ... command only. */
+const STATE_BYTES_MAX = 16 * 1024;
+
+/** Commands whose states are remembered, for nodes that come to them later. */
+const STATES_KEPT = 1024;
+
+/** The states of all nodes of a process, by the command that led to them. */
+export class SharedStates {
+  readonly #hashes = new Map<LogIndex, number>();
+
+  /** Throws when another node had another state after this command. */
+  compare({ index, describe }: ProvenCommand, state: Uint8Array): void {
+    const hash = crc32c(state);
+    const known = this.#hashes.get(index);
+    if (known !== undefined && known !== hash) throw driftError(describe(), state);
+    this.#hashes.set(index, hash);
+    for (const old of this.#hashes.keys())
+      if (this.#hashes.size > STATES_KEPT) this.#hashes.delete(old);
+  }
+}
+
+interface ProvenCommand {
+  readonly index: LogIndex;
+  readonly wasRefused: boolean;
+  /** For people. */
+  describe(): string;
+}
+
+export interface DevChecksParts {
+  /** Makes a machine as it is before the first command. */
+  readonly create: () => AnyStateMachine;
+  readonly states: SharedStates;
+}
+
+type Whole = StateMachine<never, unknown, unknown>;
+
+export class DevChecks {
+  readonly #parts: DevChecksParts;
+  readonly #state: Codec<unknown>;
+  #commands = 0;
+  /** The state after the last command, null when that was not looked at. */
+  #known: Uint8Array | null = null;
+
+  constructor(parts: DevChecksParts, state: Codec<unknown>) {
+    this.#parts = parts;
+    this.#state = state;
+  }
+
+  /** Throws a KontikiError that says which method is the matter. */
+  afterCommand(user: AnyStateMachine, command: ProvenCommand): void {
+    if (!('snapshot' in user)) return;
+    const before = this.#known;
+    this.#commands += 1;
+    const isDoubled = (this.#commands & (this.#commands - 1)) === 0;
+    if (before === null && !isDoubled) return;
+    const state = this.#encode(user);
+    if (command.wasRefused && before !== null && !areEqual(before, state)) throw changedError();
+    this.#parts.states.compare(command, state);
+    if (isDoubled) this.#restoreCopy(state);
+    this.#known = state.length <= STATE_BYTES_MAX ? state : null;
+  }
+
+  /** The state was replaced. */
+  forget(): void {
+    this.#known = null;
+  }
+
+  #encode(user: Whole): Uint8Array {
+    try {
+      return this.#state.encode(user.snapshot());
+    } catch (error) {
+      throw failed(`snapshot() gives a state that can't be encoded: ${messageOf(error)}`, error);
+    }
+  }
+
+  #restoreCopy(state: Uint8Array): void {
+    const copy = this.#parts.create() as Whole;
+    try {
+      copy.restore(this.#state.decode(state) as never);
+    } catch (error) {
+      throw failed(`restore() threw for what snapshot() gave: ${messageOf(error)}`, error);
+    }
+    const again = this.#encode(copy);
+    if (areEqual(state, again)) return;
+    const [was, is] = [state, again].map(excerpt);
+    const what = 'a restarted node would have another state: restore() does not bring back what';
+    throw failed(`${what} snapshot() gave. It was ${was}, and is ${is}`);
+  }
+}
+
+function driftError(command: string, state: Uint8Array): KontikiError {
+  const text = `after ${command} this node has another state than others`;
+  const next = 'apply() must depend on the state, the command and the context alone';
+  return failed(
+    `${text}: ${next}, not on time, chance or what only one node has. Here it is ${excerpt(state)}`,
+  );
+}
+
+function changedError(): KontikiError {
+  const text = 'apply() changed the state and then threw, so a refused command had an effect';
+  return failed(`${text}. Check everything before the first change`);
+}
+
+function failed(text: string, cause?: unknown): KontikiError {
+  return new KontikiError('MACHINE_FAILED', 'unknown', `${text}.`, { cause });
+}
+
+function areEqual(a: Uint8Array, b: Uint8Array): boolean {
+  return a.length === b.length && a.every((byte, i) => byte === b[i]);
+}
+
+function excerpt(state: Uint8Array): string {
+  const text = new TextDecoder().decode(state.subarray(0, 200));
+  return state.length > 200 ? `${text}...` : text;
+}

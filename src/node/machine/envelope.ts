@@ -1,0 +1,179 @@
+// What the nodes tell each other through the log, among the commands of a typed machine, and how the
+// two are told apart. A command stands there as its codec made it, unless it needs a newer apply():
+//
+//     1 0 command              a command that begins with a 1 itself
+//     1 1 version command      one that only state machines of this version know
+//     1 2 note                 of a node to the others, never shown to the user's machine
+//     1 3 fence command        one that counts only while its proposer holds a lock; may begin with a 1 too
+//     1 4 trace command        one that was proposed within a trace; may begin with a 1 too
+
+import { KontikiError } from '../../base/errors.ts';
+import { jsonCodec } from '../../base/json-codec.ts';
+import { newerData } from '../../base/newer-data.ts';
+import type { Order } from '../../coordination/host.ts';
+import type { Fence } from '../../coordination/locks/lock-table.ts';
+import type { LogIndex, NodeId } from '../../raft/types.ts';
+import { ByteReader, ByteWriter } from '../../wire/bytes.ts';
+
+/** No JSON begins with it. */
+const MARK = 1;
+const PLAIN = 0;
+const VERSIONED = 1;
+const NOTE = 2;
+const FENCED = 3;
+const TRACED = 4;
+
+const TRACEPARENT = /^[0-9a-f]{2}-[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f]{2}$/;
+const TRACESTATE_LENGTH_MAX = 512;
+
+export type Note = Statement | Order;
+
+/** What a node says of itself. */
+export type Statement =
+  /** A node runs a state machine of this version. */
+  | { readonly kind: 'version'; readonly node: NodeId; readonly version: number }
+  /** Ends a span of commands, whose answers are to be compared. */
+  | { readonly kind: 'mark' }
+  /** All answers of the span that ends with the mark at this index, as one number. */
+  | Report<'digest', { readonly hash: number }>
+  /** One number for each answer, to find the first that differs (node/consistency/result-checksums.ts). Mark 0: of a part of a span. */
+  | Report<
+      'answers',
+      {
+        readonly hashes: Uint8Array;
+        readonly indexes?: Uint8Array;
+        readonly since?: LogIndex;
+        /** An earlier process of the node gave these answers. */
+        readonly isKept?: boolean;
+      }
+    >;
+
+type Report<Kind extends string, Content> = Content & {
+  readonly kind: Kind;
+  readonly node: NodeId;
+  readonly version: number;
+  readonly mark: LogIndex;
+};
+
+const KINDS: ReadonlySet<string> = new Set<Note['kind']>([
+  ...(['lock', 'map', 'schedule', 'version', 'mark', 'digest', 'answers'] as const),
+]);
+
+/** As W3C Trace Context has it, and as the carriers of OpenTelemetry do. */
+export interface TraceContext {
+  /** `00-<trace id>-<span id>-<flags>` */
+  readonly traceparent?: string;
+  readonly tracestate?: string;
+}
+
+/** A command for the user's machine. */
+export interface Written {
+  readonly note: null;
+  readonly version: number;
+  readonly command: Uint8Array;
+  /** Null for a command that anybody may propose. */
+  readonly fence: Fence | null;
+  readonly trace?: TraceContext;
+}
+
+/** What an entry's data holds. */
+export type Content = Written | { readonly note: Note };
+
+export function noteData(note: Note): Uint8Array {
+  return encodedNoteData(jsonCodec.encode(note));
+}
+
+export function encodedNoteData(json: Uint8Array): Uint8Array {
+  return framed(json, writer => writer.u8(NOTE));
+}
+
+/** Version 1 is what every state machine knows. */
+export function commandData(command: Uint8Array, version: number): Uint8Array {
+  if (version === 1 && command[0] !== MARK) return command;
+  return framed(command, writer => {
+    writer.u8(version === 1 ? PLAIN : VERSIONED);
+    if (version !== 1) writer.varint(version);
+  });
+}
+
+/** @param data as commandData() made it. */
+export function fencedData(data: Uint8Array, { name, token }: Fence): Uint8Array {
+  if (!Number.isSafeInteger(token)) {
+    const text = 'lock must be what lock() resolves to: `const lock = await node.lock(name)`.';
+    throw new KontikiError('INVALID_OPTION', 'not-applied', text);
+  }
+  return framed(data, writer => {
+    writer.u8(FENCED);
+    writer.varint(token);
+    writer.bytes(jsonCodec.encode(name));
+  });
+}
+
+/** An invalid trace is left out: tracing must not make a command fail. */
+export function tracedData(data: Uint8Array, trace: TraceContext | undefined): Uint8Array {
+  const { traceparent = '', tracestate = '' } = trace ?? {};
+  if (!TRACEPARENT.test(traceparent)) return data;
+  const isState = typeof tracestate === 'string' && tracestate.length <= TRACESTATE_LENGTH_MAX;
+  const kept = isState && tracestate !== '' ? { traceparent, tracestate } : { traceparent };
+  return framed(data, writer => {
+    writer.u8(TRACED);
+    writer.bytes(jsonCodec.encode(kept));
+  });
+}
+
+export function contentOf(data: Uint8Array): Content {
+  if (data[0] !== MARK) return { note: null, version: 1, command: data, fence: null };
+  const reader = new ByteReader(data);
+  reader.u8();
+  const kind = reader.u8();
+  if (kind === FENCED) return fencedContent(data, reader);
+  if (kind === TRACED) return tracedContent(data, reader);
+  if (kind > TRACED) throw newerCommand(`kind ${kind}`);
+  const version = kind === VERSIONED ? reader.varint() : 1;
+  const rest = data.subarray(data.length - reader.remaining);
+  if (kind !== NOTE) return { note: null, version, command: rest, fence: null };
+  return { note: noteIn(rest) };
+}
+
+function noteIn(bytes: Uint8Array): Note {
+  const note = jsonCodec.decode(bytes) as Note;
+  if (!KINDS.has(note.kind)) throw newerCommand(`the kind '${note.kind}'`);
+  return note;
+}
+
+/** A replica that passed over it would have another state than the others from then on. */
+function newerCommand(kind: string): KontikiError {
+  const text = newerData('a command in the log', `this release has no commands of ${kind}`);
+  return new KontikiError('STORAGE_VERSION', 'unknown', `${text}.`);
+}
+
+/** Null for a command of the user's. */
+export function noteOf(data: Uint8Array): Note | null {
+  return data[0] === MARK && data[1] === NOTE ? contentOf(data).note : null;
+}
+
+/** Whether it is a command of the user's with a version above 1. */
+export function isNewCommand(data: Uint8Array): boolean {
+  return data[0] === MARK && data[1] !== NOTE && (contentOf(data) as Written).version > 1;
+}
+
+function fencedContent(data: Uint8Array, reader: ByteReader): Written {
+  const token = reader.varint();
+  const name = jsonCodec.decode(reader.bytes()) as string;
+  const inner = contentOf(data.subarray(data.length - reader.remaining)) as Written;
+  return { ...inner, fence: { name, token } };
+}
+
+function tracedContent(data: Uint8Array, reader: ByteReader): Written {
+  const trace = jsonCodec.decode(reader.bytes()) as TraceContext;
+  const inner = contentOf(data.subarray(data.length - reader.remaining)) as Written;
+  return { ...inner, trace };
+}
+
+function framed(content: Uint8Array, head: (writer: ByteWriter) => void): Uint8Array {
+  const writer = new ByteWriter(content.length + 8);
+  writer.u8(MARK);
+  head(writer);
+  writer.raw(content);
+  return writer.copy();
+}

@@ -1,0 +1,60 @@
+// Locks and schedules by what is committed. The state machine may be behind, for as long as the event loop of
+// its service is blocked; a leader tells the others all the same how time passes, and what is due.
+
+import { LockClock } from '../../coordination/locks/lock-clock.ts';
+import { LockTable } from '../../coordination/locks/lock-table.ts';
+import { type DueParts, DueTimes } from '../../coordination/schedules/due-times.ts';
+import { ScheduleTable } from '../../coordination/schedules/schedule-table.ts';
+import type { Entry, LogId, LogIndex } from '../../raft/types.ts';
+import { type Leading, timeTeller } from '../calls/typed-driver.ts';
+import { noteOf } from '../machine/envelope.ts';
+import type { Names } from './calls.ts';
+
+export class CommittedTables {
+  readonly #locks = new LockTable();
+  readonly #schedules = new ScheduleTable();
+  readonly #time: LockClock;
+  readonly #dueTimes: DueTimes;
+  #committed: LogIndex = 0;
+
+  constructor(parts: Omit<DueParts, 'table'>) {
+    this.#time = new LockClock(parts.clock, this.#locks);
+    this.#locks.moved = () => this.#time.wake();
+    this.#dueTimes = new DueTimes({ ...parts, table: this.#schedules });
+    this.#schedules.moved = () => this.#dueTimes.lookSoon();
+  }
+
+  begin(driver: Leading): void {
+    this.#time.begin(timeTeller(driver));
+    this.#dueTimes.begin(timeTeller(driver));
+  }
+
+  committed(entries: readonly Entry[]): void {
+    for (const entry of entries) this.#hear(entry);
+  }
+
+  /** A snapshot took the place of all before; what came after it is still in the log. */
+  restored(last: LogId, names: Names, entryAt: (index: LogIndex) => Entry | undefined): void {
+    const newest = this.#committed;
+    this.#committed = last.index;
+    this.#locks.load(names);
+    this.#schedules.load(names);
+    for (let index = last.index + 1; index <= newest; index++) {
+      const entry = entryAt(index);
+      if (entry !== undefined) this.#hear(entry);
+    }
+  }
+
+  stop(): void {
+    this.#time.stop();
+    this.#dueTimes.stop();
+  }
+
+  #hear(entry: Entry): void {
+    this.#committed = entry.index;
+    const note = entry.kind === 'command' ? noteOf(entry.data) : null;
+    if (note?.kind === 'lock') this.#locks.apply(entry, note.order);
+    if (note?.kind !== 'schedule') return;
+    this.#schedules.apply(entry, note.order, fence => this.#locks.isHeldBy(fence));
+  }
+}

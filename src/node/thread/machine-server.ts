@@ -1,0 +1,76 @@
+// The state machine in the thread of its user, for a replica in another one.
+
+import type { Clock } from '../../base/clock.ts';
+import type { Entry, LogId } from '../../raft/types.ts';
+import type { Machine, NameChanges } from '../../replica/driver/machine.ts';
+import type { MachineCalls, Names, ReplicaCalls } from './calls.ts';
+import type { Line } from './rpc.ts';
+import { borrowed, SnapshotStreams } from './snapshot-stream.ts';
+
+const SLICE_MS = 2;
+const EVERY_RESULT = { has: () => true };
+
+export class MachineServer extends SnapshotStreams implements MachineCalls {
+  readonly #machine: Machine;
+  readonly #clock: Clock;
+  readonly #line: Line<ReplicaCalls>;
+  readonly #applied: (commands: readonly Entry[], replies: readonly unknown[]) => void;
+  /** Commands that were applied and not committed yet. */
+  #commands: readonly Entry[] = [];
+  #replies: Uint8Array[] = [];
+
+  /** @param applied hears of commands once they are a part of the state. */
+  constructor(
+    machine: Machine,
+    clock: Clock,
+    line: Line<ReplicaCalls>,
+    applied: (commands: readonly Entry[], replies: readonly unknown[]) => void,
+  ) {
+    super();
+    this.#machine = machine;
+    this.#clock = clock;
+    this.#line = line;
+    this.#applied = applied;
+  }
+
+  /** In pieces: the service has other work. */
+  async apply(commands: readonly Entry[]): Promise<readonly Uint8Array[]> {
+    let from = this.#clock.now();
+    this.#commands = [];
+    this.#replies = [];
+    for (const command of commands) {
+      this.#replies.push(...(this.#machine.apply([command], EVERY_RESULT) as Uint8Array[]));
+      if (this.#clock.now() - from < SLICE_MS) continue;
+      await new Promise<void>(resolve => this.#clock.endOfTurn(resolve));
+      from = this.#clock.now();
+    }
+    this.#commands = commands;
+    return this.#replies;
+  }
+
+  commit(last: LogId, names: NameChanges): void {
+    this.#machine.commit(last, names);
+    const [commands, replies] = [this.#commands, this.#replies];
+    this.#commands = [];
+    this.#replies = [];
+    if (commands.length > 0) this.#applied(commands, replies);
+  }
+
+  async restore(last: LogId, content: number): Promise<Names> {
+    await this.#machine.restore(last, borrowed(this.#line, content));
+    return this.#names();
+  }
+
+  async reset(): Promise<Names> {
+    await this.#machine.reset!();
+    return this.#names();
+  }
+
+  snapshot(): number {
+    return this.lend(this.#machine.snapshot().content());
+  }
+
+  #names(): Names {
+    return new Map(this.#machine.bookkeeping(''));
+  }
+}

@@ -1,0 +1,278 @@
+// A node's replica that runs in another thread, in the place of one that runs here.
+
+import type { Signal } from '../../base/abort.ts';
+import { onAbort } from '../../base/abort.ts';
+import type { Clock } from '../../base/clock.ts';
+import { endedError, KontikiError, type Outcome } from '../../base/errors.ts';
+import type { Log } from '../../base/log.ts';
+import type { Configuration, Entry, LogIndex, NodeId, Term } from '../../raft/types.ts';
+import type { MemberChange } from '../../replica/members/changes.ts';
+import type { AddOptions, MemberCalls, MemberInfo } from '../../replica/members/members.ts';
+import type {
+  NodeDriver,
+  NodeMembership,
+  NodeReplica,
+  NodeReport,
+  ReplicaEvents,
+} from '../../replica/replica.ts';
+import type { MachineCalls, NodeCalls, Questions, ReplicaCalls } from './calls.ts';
+import { forwardedBy, type Sender } from './forwarded.ts';
+import type { Line } from './rpc.ts';
+import type { SharedStatus } from './shared-status.ts';
+import { Watch } from './watchdog.ts';
+
+/** The thread that a replica runs in. */
+export interface ReplicaThread {
+  readonly line: Line<ReplicaCalls>;
+  readonly glance: SharedStatus;
+  /** Stands still until the other thread has answered; undefined when it does not. */
+  question<Name extends keyof Questions>(
+    name: Name,
+    ...args: Parameters<Questions[Name]>
+  ): ReturnType<Questions[Name]> | undefined;
+  /** Ends it, wherever it is. */
+  end(): Promise<void>;
+}
+
+interface DistantOptions {
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly electionMs: number;
+  readonly requestTimeoutMs: number;
+}
+
+/** The calls by which the replica's thread reports its own state; the state machine answers the others. */
+type News = Omit<NodeCalls, keyof MachineCalls | 'log'>;
+
+export class ReplicaProxy implements NodeReplica, NodeMembership, News {
+  readonly driver: NodeDriver;
+  readonly membership = this;
+  readonly ready: Promise<void>;
+  readonly closed: Promise<KontikiError | null>;
+  readonly members: MemberCalls;
+  keptAnswers = '';
+  #hasClosed = false;
+  readonly #thread: ReplicaThread;
+  readonly #line: Line<ReplicaCalls>;
+  readonly #events: ReplicaEvents;
+  readonly #options: DistantOptions;
+  readonly #watch: Watch;
+  #resolveClosed: (error: KontikiError | null) => void = () => {};
+  #isOver = false;
+  /** The error that ended the replica. */
+  #error: KontikiError | null = null;
+  #lastReport: NodeReport | null = null;
+
+  constructor(thread: ReplicaThread, events: ReplicaEvents, options: DistantOptions) {
+    this.#thread = thread;
+    this.#line = thread.line;
+    this.#events = events;
+    this.#options = options;
+    this.driver = Object.assign(this, forwardedBy(this.#sender()));
+    this.#watch = new Watch(options.clock, thread.glance, options.electionMs, {
+      silent: now => this.#line.giveUp(now, silentError),
+      lost: why => this.lost(why),
+    });
+    this.closed = new Promise(resolve => {
+      this.#resolveClosed = resolve;
+    });
+    this.ready = this.#line.ask('ready');
+    this.ready.catch(() => {});
+    this.members = new DistantMembers(thread, () => this.#isOver);
+  }
+
+  // -------------------------------------------------------------------------- the replica
+
+  async start(): Promise<void> {
+    try {
+      this.keptAnswers = await this.#line.ask('keptAnswers');
+      this.#lastReport = await this.#line.ask('start');
+      if (!this.#isOver) this.#watch.begin();
+    } catch (error) {
+      throw this.#error ?? error;
+    }
+  }
+
+  report(): NodeReport {
+    const { isSilent } = this.#watch;
+    const mayAnswer = !this.#isOver && !isSilent;
+    const report = mayAnswer ? this.#thread.question('report') : undefined;
+    this.#lastReport = report ?? this.#lastReport;
+    if (this.#lastReport !== null) return { ...this.#lastReport, isSilent };
+    throw new KontikiError('STOPPED', 'not-applied', 'the node has not started.');
+  }
+
+  keepAnswers(text: string): void {
+    if (!this.#isOver) this.#line.tell('keepAnswers', text);
+  }
+
+  close(): Promise<void> {
+    return this.#ended(this.#line.ask('close'));
+  }
+
+  stop(): Promise<void> {
+    return this.#ended(this.#line.ask('stop'));
+  }
+
+  kill(): Promise<void> {
+    return this.#ended(this.#line.ask('kill'));
+  }
+
+  /** Waits until the replica has ended. A replica that has ended already may give no answer. */
+  async #ended(answer: Promise<void>): Promise<void> {
+    await answer.catch(() => {});
+    await this.closed;
+  }
+
+  // -------------------------------------------------------------------------- the driver
+
+  get id(): NodeId {
+    return this.report().raft.id;
+  }
+
+  get leader(): NodeId {
+    return this.#isOver ? 0 : this.#thread.glance.leader;
+  }
+
+  get isLeader(): boolean {
+    return !this.#isOver && this.#thread.glance.isLeader;
+  }
+
+  get term(): Term {
+    return this.#thread.glance.term;
+  }
+
+  get appliedIndex(): LogIndex {
+    return this.report().raft.appliedIndex;
+  }
+
+  entryAt(index: LogIndex): Entry | undefined {
+    return this.#isOver ? undefined : this.#thread.question('entryAt', index);
+  }
+
+  campaign(): void {
+    if (!this.#isOver) this.#line.ask('campaign').catch(() => {});
+  }
+
+  #sender(): Sender {
+    const { clock, requestTimeoutMs } = this.#options;
+    return {
+      refusal: () => (this.#isOver ? endedError(this.#error, 'not-applied') : null),
+      send: (name, args, outcome, timeoutMs = requestTimeoutMs) =>
+        outcome === undefined
+          ? this.#line.ask(name, ...args)
+          : this.#line.askWithin({ until: clock.now() + timeoutMs, outcome }, name, ...args),
+    };
+  }
+
+  // -------------------------------------------------------------------------- the place
+
+  get cluster(): number {
+    return this.#isOver ? 0 : (this.#thread.question('cluster') ?? 0);
+  }
+
+  get compares(): boolean {
+    return this.#thread.glance.compares;
+  }
+
+  get waitsFor(): string | null {
+    return this.#thread.glance.hasPlace ? null : this.report().waitsFor;
+  }
+
+  change(changes: readonly MemberChange[]): Promise<Configuration> {
+    return this.#line.ask('change', changes);
+  }
+
+  // -------------------------------------------------------------------------- what it is told
+
+  leaderChanged(leader: NodeId, term: Term): void {
+    this.#events.leaderChanged(leader, term);
+  }
+
+  joined(index: LogIndex): void {
+    this.#events.joined(index);
+  }
+
+  restored(...[meta]: Parameters<News['restored']>): void {
+    this.#events.restored(meta);
+  }
+
+  stopped(error: KontikiError | null, report: NodeReport | null): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.#watch.end();
+    this.#error = error;
+    const last = report ?? this.#lastReport;
+    const state = error === null ? 'stopped' : 'failed';
+    this.#lastReport = last === null ? null : { ...last, state, error };
+    this.#events.stopped(error);
+  }
+
+  /** The thread has ended by itself, or will never go on. */
+  lost(why: string): void {
+    if (this.#hasClosed) return;
+    const error = threadError(why);
+    this.#options.log('error', error.message);
+    void this.ended(error);
+  }
+
+  async ended(error: KontikiError | null): Promise<void> {
+    if (this.#hasClosed) return;
+    this.#hasClosed = true;
+    this.stopped(error, null);
+    this.#line.end(outcome => endedError(error, outcome));
+    await this.#thread.end();
+    this.#resolveClosed(error);
+  }
+}
+
+class DistantMembers implements MemberCalls {
+  readonly #thread: ReplicaThread;
+  readonly #isOver: () => boolean;
+  #known: MemberInfo[] = [];
+
+  constructor(thread: ReplicaThread, isOver: () => boolean) {
+    this.#thread = thread;
+    this.#isOver = isOver;
+  }
+
+  /** As they were known last, once the thread has ended. */
+  list(): MemberInfo[] {
+    const members = this.#isOver() ? undefined : this.#thread.question('members');
+    this.#known = members ?? this.#known;
+    return [...this.#known];
+  }
+
+  add(id: NodeId, { signal, ...options }: AddOptions = {}): Promise<void> {
+    return unless(signal, this.#thread.line.ask('add', id, options));
+  }
+
+  replace(id: NodeId, { signal, ...options }: AddOptions = {}): Promise<void> {
+    return unless(signal, this.#thread.line.ask('replace', id, options));
+  }
+
+  remove(id: NodeId): Promise<void> {
+    return this.#thread.line.ask('remove', id);
+  }
+
+  move(id: NodeId, address: string): Promise<void> {
+    return this.#thread.line.ask('move', id, address);
+  }
+}
+
+/** The signal ends the waiting alone. */
+function unless(signal: Signal | undefined, answer: Promise<void>): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const forget = onAbort(signal, () => reject(signal?.reason));
+    answer.then(resolve, reject).finally(forget);
+  });
+}
+
+function threadError(why: string): KontikiError {
+  return new KontikiError('INTERNAL', 'unknown', `the node's thread has failed: ${why}.`);
+}
+
+function silentError(outcome: Outcome): KontikiError {
+  const next = outcome === 'unknown' ? ' The command may still take effect.' : '';
+  return new KontikiError('TIMEOUT', outcome, `the node's thread stands still.${next}`);
+}

@@ -1,0 +1,60 @@
+// The content of a snapshot on its way from one thread to the other: piece by piece, each when it is
+// asked for.
+
+import type { Line } from './rpc.ts';
+
+/** The calls that the thread which holds the content answers. */
+export interface ContentCalls {
+  /** Null at the end. */
+  nextPiece(content: number): Promise<Uint8Array | null>;
+  /** The reader is done with the content. */
+  giveBack(content: number): void;
+}
+
+export class SnapshotStreams implements ContentCalls {
+  readonly #contents = new Map<number, AsyncIterator<Uint8Array>>();
+  readonly #errors = new Map<number, unknown>();
+  #count = 0;
+
+  lend(content: AsyncIterable<Uint8Array>): number {
+    this.#count += 1;
+    this.#contents.set(this.#count, content[Symbol.asyncIterator]());
+    return this.#count;
+  }
+
+  async nextPiece(content: number): Promise<Uint8Array | null> {
+    try {
+      const { done, value } = await this.#contents.get(content)!.next();
+      return done === true ? null : value;
+    } catch (error) {
+      this.#errors.set(content, error);
+      throw error;
+    }
+  }
+
+  giveBack(content: number): void {
+    void this.#contents.get(content)?.return?.();
+    this.#contents.delete(content);
+  }
+
+  /** The error that ended the reading of this content, with its class intact; undefined if there was none. */
+  takeError(content: number): unknown {
+    const error = this.#errors.get(content);
+    this.#errors.delete(content);
+    return error;
+  }
+}
+
+export async function* borrowed(
+  line: Line<ContentCalls>,
+  content: number,
+): AsyncGenerator<Uint8Array, void> {
+  try {
+    for (let piece = await line.ask('nextPiece', content); piece !== null; ) {
+      yield piece;
+      piece = await line.ask('nextPiece', content);
+    }
+  } finally {
+    line.tell('giveBack', content);
+  }
+}

@@ -1,0 +1,452 @@
+// Applies committed entries to the state machine, in batches that fit a time slice. Installs snapshots in their place
+// between them, skips commands that a session repeats, and answers the proposers.
+
+import type { Clock } from '../../../base/clock.ts';
+import { KontikiError } from '../../../base/errors.ts';
+import { Marks } from '../../../raft/marks.ts';
+import type { Entry, LogId, LogIndex, PersistentState, SnapshotMeta } from '../../../raft/types.ts';
+import type { LogStore } from '../../../storage/log-store.ts';
+import type { DriverEvents, DriverLimits, ReplyCodec } from '../driver-types.ts';
+import { HalfAppliedError, machineError, storageError } from '../errors.ts';
+import type { AwaitedResults, Machine } from '../machine.ts';
+import type { ProposalTracker } from '../proposals.ts';
+import { ApplyQueue } from './apply-queue.ts';
+import { BatchSize } from './batch-size.ts';
+import { ConfigHistory } from './config-history.ts';
+import { applyAgain, restoreMachine } from './rebuild.ts';
+import { SESSION_PREFIX, SessionTable } from './sessions.ts';
+import { resultOf, Slice, sessionError } from './slice.ts';
+
+/** The part of the driver that the applier needs. */
+export interface ApplierHost {
+  /** Everything up to here is in the state machine. */
+  applied(index: LogIndex): void;
+  /** The state was replaced by that of a snapshot, outside of a turn; run() has work again. */
+  restored(meta: SnapshotMeta): void;
+  /** Undefined once the log is compacted past it. */
+  entryAt(index: LogIndex): Entry | undefined;
+  /** The state that the log goes on from; ORIGIN before the first snapshot. */
+  logBegins(): LogId;
+  /** run() has work again, outside of a turn. */
+  wake(): void;
+  /**
+   * The state was built anew, and run() has work again. A snapshot should follow soon, so that no restart meets the
+   * command that broke the machine.
+   */
+  rebuilt(): void;
+  fail(error: KontikiError): void;
+}
+
+/** A batch that the machine has begun and not finished. */
+interface Underway {
+  readonly entries: readonly Entry[];
+  readonly slice: Slice;
+}
+
+/** What the applier is busy with. Each phase begins and ends at `idle`; `resting` interrupts `midway`. */
+type Phase =
+  /** The applier takes the next batch from the queue. */
+  | { readonly kind: 'idle' }
+  /** The machine needs more turns for a batch. */
+  | { readonly kind: 'midway'; readonly batch: Underway }
+  /** That batch waits for the machine's disk, or for its thread. */
+  | { readonly kind: 'resting'; readonly batch: Underway }
+  /** Between two batches, the machine's disk catches up. */
+  | { readonly kind: 'flushing' }
+  /** The state is being replaced, by a snapshot or by applying the log again. */
+  | { readonly kind: 'restoring' };
+
+/** What the machine holds. Only a completed `restoring` makes it `whole` again. */
+type Content = 'whole' | 'lost' | 'halfApplied';
+
+const IDLE: Phase = { kind: 'idle' };
+/** A command that takes many turns pauses while more than this waits for the machine's disk. */
+const COMMAND_BACKLOG_BYTES_MAX = 64 * 1024 * 1024;
+const REST_MS = 5;
+
+export class Applier {
+  readonly #machine: Machine;
+  readonly #store: LogStore;
+  readonly #clock: Clock;
+  readonly #limits: DriverLimits;
+  readonly #events: DriverEvents;
+  readonly #replies: ReplyCodec | null;
+  readonly #tracker: ProposalTracker;
+  readonly #host: ApplierHost;
+  readonly #sessions: SessionTable;
+  readonly #batchSize: BatchSize;
+  readonly #queue = new ApplyQueue();
+  /** One command at a time is timed on its way through the queue. */
+  #probe: { readonly index: LogIndex; readonly from: number } | null = null;
+  #lagMs = 0;
+  #phase: Phase = IDLE;
+  #content: Content;
+  #whenSettled: ((isSettled: boolean) => void)[] = [];
+  #stopped = false;
+  readonly #awaited: AwaitedResults = {
+    has: ({ session, index, term }) => session !== 0 || this.#tracker.awaits(index, term),
+  };
+  readonly #configs: ConfigHistory;
+  /** The marks of what is applied. */
+  #marks: Marks;
+
+  constructor(
+    parts: {
+      readonly machine: Machine;
+      readonly store: LogStore;
+      readonly clock: Clock;
+      readonly limits: DriverLimits;
+      readonly events: DriverEvents;
+      readonly replies: ReplyCodec | null;
+      readonly tracker: ProposalTracker;
+      readonly state: PersistentState;
+    },
+    host: ApplierHost,
+  ) {
+    this.#machine = parts.machine;
+    this.#store = parts.store;
+    this.#clock = parts.clock;
+    this.#limits = parts.limits;
+    this.#events = parts.events;
+    this.#replies = parts.replies;
+    this.#tracker = parts.tracker;
+    this.#host = host;
+    this.#batchSize = new BatchSize(parts.limits, parts.events.log);
+    this.#sessions = new SessionTable(parts.limits.sessionsMax);
+    this.#sessions.load(parts.machine.bookkeeping(SESSION_PREFIX));
+    this.#configs = new ConfigHistory(parts.state, parts.machine.applied.index);
+    this.#marks = new Marks(parts.state);
+    this.#marks.truncate(parts.machine.applied.index + 1);
+    this.#content =
+      parts.machine.applied.index < parts.state.snapshot.last.index ? 'lost' : 'whole';
+  }
+
+  get backlog(): number {
+    return this.#queue.backlog;
+  }
+
+  /** Bytes of the commands that wait here: they are in memory until they are applied. */
+  get backlogBytes(): number {
+    return this.#queue.backlogBytes;
+  }
+
+  /** How long a command waits from its commit until it is applied. */
+  lagMs(now: number): number {
+    if (this.#queue.backlog === 0 && !this.isMidway) return 0;
+    return Math.max(this.#lagMs, this.#probe === null ? 0 : now - this.#probe.from);
+  }
+
+  get sessions(): number {
+    return this.#sessions.size;
+  }
+
+  get restoring(): boolean {
+    return this.#phase.kind === 'restoring';
+  }
+
+  /** The machine's state is older than the log, until a leader's snapshot is here (docs/adr/0020). */
+  get lacksState(): boolean {
+    return this.#content === 'lost';
+  }
+
+  /** Whether the state is being rebuilt and has not reached its former index. No read may see it meanwhile. */
+  get isRebuilding(): boolean {
+    return this.#content === 'halfApplied';
+  }
+
+  /** Whether the machine is in the middle of a batch. */
+  get isMidway(): boolean {
+    return this.#phase.kind === 'midway' || this.#phase.kind === 'resting';
+  }
+
+  /**
+   * Resolves to true when the batch under way has ended, though the next may have begun; to false if the applier stops
+   * first.
+   */
+  settled(): Promise<boolean> {
+    return new Promise(resolve => {
+      if (!this.isMidway || this.#stopped) resolve(!this.isMidway);
+      else this.#whenSettled.push(resolve);
+    });
+  }
+
+  enqueue(entries: readonly Entry[]): void {
+    if (entries.length === 0) return;
+    this.#queue.push(entries);
+    const { index } = entries[entries.length - 1]!;
+    this.#probe ??= { index, from: this.#clock.now() };
+  }
+
+  enqueueSnapshot(meta: SnapshotMeta, ready: number): void {
+    this.#queue.pushSnapshot({ meta, ready });
+  }
+
+  /** What a snapshot of the state at `last` says beside the state. */
+  metaAt(last: LogId): SnapshotMeta {
+    const marks = this.#marks.upTo(last.index);
+    return { last, ...this.#configs.at(last.index), ...(marks.length > 0 && { marks }) };
+  }
+
+  /** Forgets configurations: no snapshot before this index will be named again. */
+  forgetBefore(index: LogIndex): void {
+    this.#configs.forgetBefore(index);
+  }
+
+  /**
+   * Applies until nothing is left or the time slice is used up; true when it should be called
+   * again in the next turn. A restore waits until the log has recorded it (`persistedReady`).
+   */
+  run(persistedReady: number): boolean {
+    const phase = this.#phase;
+    if (this.#stopped || phase.kind === 'resting') return false;
+    if (phase.kind === 'midway') {
+      if (this.#beginsRest(phase.batch)) return false;
+      if (!this.#resume(phase.batch)) return true;
+    }
+    if (this.#queue.isEmpty || this.#waitsForDisk()) return false;
+    const until = this.#clock.now() + this.#limits.applySliceMs;
+    while (!this.restoring && !this.#stopped) {
+      if (this.#queue.isEmpty) return false;
+      const { snapshot } = this.#queue;
+      if (snapshot !== null) {
+        if (snapshot.ready > persistedReady) return false;
+        this.#queue.passSnapshot();
+        this.#restore(snapshot.meta);
+        return false;
+      }
+      if (!this.#applyBatch(this.#queue.take(this.#batchSize.max))) return true;
+      if (this.#waitsForDisk()) return false;
+      if (this.#clock.now() >= until) return !this.#queue.isEmpty;
+    }
+    return false;
+  }
+
+  /**
+   * Pauses while the machine's disk is behind, for applied changes would fill the memory. Entries that wait in the
+   * queue cost nothing more: the log holds them anyway.
+   */
+  #waitsForDisk(): boolean {
+    if (this.#phase.kind === 'flushing') return true;
+    const { backlogBytes = 0 } = this.#machine;
+    if (backlogBytes <= this.#limits.machineBacklogBytesMax || this.restoring) return false;
+    this.#phase = { kind: 'flushing' };
+    this.#machine.flush().then(
+      () => {
+        this.#phase = IDLE;
+        if (!this.#stopped) this.#host.wake();
+      },
+      error => {
+        if (!this.#stopped) this.#host.fail(storageError(error));
+      },
+    );
+    return true;
+  }
+
+  /**
+   * Pauses a batch until the machine's thread has answered or its disk has caught up. The disk's progress has no
+   * event, so it is polled.
+   */
+  #beginsRest(batch: Underway): boolean {
+    const { backlogBytes = 0, working = null } = this.#machine;
+    const isLong = backlogBytes > COMMAND_BACKLOG_BYTES_MAX;
+    if (working === null && !isLong) return false;
+    this.#phase = { kind: 'resting', batch };
+    const goOn = () => {
+      this.#phase = { kind: 'midway', batch };
+      if (!this.#stopped) this.#host.wake();
+    };
+    if (working === null) this.#clock.after(REST_MS, goOn);
+    else void working.then(goOn);
+    return true;
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    this.#queue.clear();
+    this.#settle();
+  }
+
+  /** False when the machine needs more turns. */
+  #applyBatch(entries: readonly Entry[]): boolean {
+    const slice = new Slice(this.#sessions, this.#replies);
+    slice.admit(entries);
+    this.#tracker.beginTo(entries[entries.length - 1]!.index);
+    let results: readonly unknown[] | null;
+    const from = this.#clock.now();
+    try {
+      results = this.#callMachine(slice.commands);
+      this.#batchSize.took(slice.commands.length, this.#clock.now() - from);
+    } catch (error) {
+      this.#rebuildAfter(error, entries);
+      return true;
+    }
+    if (results === null) this.#phase = { kind: 'midway', batch: { entries, slice } };
+    else this.#finishBatch(entries, slice, results);
+    return results !== null;
+  }
+
+  /** Builds the state anew without the half-applied command, and gives the machine the batch again. */
+  #rebuildAfter(error: unknown, entries: readonly Entry[]): void {
+    if (!(error instanceof HalfAppliedError)) throw error;
+    this.#queue.putBack(entries);
+    this.#phase = IDLE;
+    this.#content = 'halfApplied';
+    if (this.#skipToSnapshot()) return;
+    this.#phase = { kind: 'restoring' };
+    this.#buildAnew(this.#machine.applied).then(
+      () => {
+        this.#phase = IDLE;
+        this.#content = 'whole';
+        if (this.#stopped) return;
+        this.#sessions.load(this.#machine.bookkeeping(SESSION_PREFIX));
+        this.#host.rebuilt();
+      },
+      error => {
+        this.#phase = IDLE;
+        if (!this.#stopped && !this.#skipToSnapshot()) this.#host.fail(storageError(error));
+      },
+    );
+  }
+
+  /** A snapshot that waits to be installed replaces the state anyway: what comes before it can go. */
+  #skipToSnapshot(): boolean {
+    if (!this.#queue.skipToSnapshot()) return false;
+    this.#probe = null;
+    this.#host.wake();
+    return true;
+  }
+
+  async #buildAnew(last: LogId): Promise<void> {
+    const machine = this.#machine;
+    const { sessionsMax } = this.#limits;
+    const parts = { machine, clock: this.#clock, replies: this.#replies };
+    const entryAt = (index: LogIndex) => this.#host.entryAt(index);
+    const again = { ...parts, sessionsMax, entryAt, isStopped: () => this.#stopped };
+    let from = -1;
+    do {
+      const base = this.#host.logBegins();
+      if (base.index === from || base.index > last.index) {
+        const text = `the state can't be built anew: the log begins at index ${base.index}.`;
+        throw new KontikiError('MACHINE_FAILED', 'unknown', text);
+      }
+      from = base.index;
+      if (from > 0) await restoreMachine(machine, this.#store, this.metaAt(base), this.#clock);
+      else await machine.reset!();
+    } while (!(await applyAgain(again, last)));
+  }
+
+  #resume({ entries, slice }: Underway): boolean {
+    let results: readonly unknown[] | null;
+    try {
+      results = this.#callMachine(null);
+      if (results === null) return false;
+      this.#phase = IDLE;
+      this.#finishBatch(entries, slice, results);
+    } catch (error) {
+      this.#rebuildAfter(error, entries);
+    }
+    this.#settle();
+    return true;
+  }
+
+  #finishBatch(entries: readonly Entry[], slice: Slice, results: readonly unknown[]): void {
+    const { commands } = slice;
+    if (results.length !== commands.length) {
+      const counts = `${results.length} results for ${commands.length} commands`;
+      throw new KontikiError('MACHINE_FAILED', 'unknown', `the state machine gave ${counts}.`);
+    }
+    const { term, index } = entries[entries.length - 1]!;
+    if (this.#probe !== null && index >= this.#probe.index) {
+      this.#lagMs = this.#clock.now() - this.#probe.from;
+      this.#probe = null;
+    }
+    this.#commit({ term, index }, slice, results);
+    this.#noteConfigsAndMarks(entries);
+    if (commands.length > 0) this.#events.applied?.(commands, results);
+    this.#answer(entries, slice, results);
+    this.#tracker.appliedTo(index);
+    this.#host.applied(index);
+  }
+
+  /** Gives the machine commands; null: it goes on with those under way. */
+  #callMachine(commands: readonly Entry[] | null): unknown[] | null {
+    try {
+      return commands === null
+        ? this.#machine.resume!()
+        : this.#machine.apply(commands, this.#awaited);
+    } catch (error) {
+      throw machineError(error);
+    }
+  }
+
+  /** What the sessions remember of the commands becomes part of the state together with them. */
+  #commit(last: LogId, slice: Slice, results: readonly unknown[]): void {
+    try {
+      this.#machine.commit(last, slice.settle(results));
+    } catch (error) {
+      throw machineError(error);
+    }
+  }
+
+  #settle(): void {
+    const waiting = this.#whenSettled;
+    this.#whenSettled = [];
+    for (const resolve of waiting) resolve(!this.isMidway);
+  }
+
+  #noteConfigsAndMarks(entries: readonly Entry[]): void {
+    for (let i = 0; i < entries.length; i++) {
+      const entry = entries[i]!;
+      if (entry.kind === 'noop') this.#marks.note(entry);
+      if (entry.kind !== 'config' || entry.config === null) continue;
+      this.#configs.add(entry.index, entry.config);
+      this.#events.configApplied?.(entry);
+    }
+  }
+
+  #answer(entries: readonly Entry[], slice: Slice, results: readonly unknown[]): void {
+    if (this.#tracker.count === 0) return;
+    let next = 0;
+    for (let i = 0; i < entries.length; i++) {
+      const entry = entries[i]!;
+      const applied = slice.isApplied(entry);
+      const result = applied ? results[next++] : undefined;
+      if (applied || entry.kind !== 'command') {
+        this.#tracker.applied(entry.index, entry.term, applied ? result : resultOf(entry));
+        continue;
+      }
+      const verdict = slice.verdicts!.get(entry.index)!;
+      if (typeof verdict === 'string') {
+        this.#tracker.rejected(entry.index, entry.term, sessionError(entry, verdict));
+      } else {
+        const reply = this.#replies!.decode(verdict.reply!);
+        this.#tracker.applied(entry.index, entry.term, reply);
+      }
+    }
+  }
+
+  #restore(meta: SnapshotMeta): void {
+    this.#phase = { kind: 'restoring' };
+    const loadSessions = () => {
+      if (!this.#stopped) this.#sessions.load(this.#machine.bookkeeping(SESSION_PREFIX));
+    };
+    const restored = restoreMachine(this.#machine, this.#store, meta, this.#clock);
+    restored.then(loadSessions).then(
+      () => {
+        this.#phase = IDLE;
+        this.#content = 'whole';
+        if (this.#stopped) return;
+        const { last, config, configIndex } = meta;
+        this.#probe = null;
+        this.#configs.restart(configIndex, config);
+        this.#marks = new Marks({ snapshot: meta, entries: [] });
+        this.#tracker.skippedTo(last.index);
+        this.#host.restored(meta);
+      },
+      error => {
+        this.#phase = IDLE;
+        if (!this.#stopped) this.#host.fail(storageError(error));
+      },
+    );
+  }
+}

@@ -1,0 +1,42 @@
+// Which configuration was in force at each index that a snapshot of the state machine may still name.
+
+import type {
+  Configuration,
+  LogIndex,
+  PersistentState,
+  SnapshotMeta,
+} from '../../../raft/types.ts';
+
+type Placed = Pick<SnapshotMeta, 'config' | 'configIndex'>;
+
+export class ConfigHistory {
+  /** Each configuration is in force from its index on; the oldest first, never empty. */
+  #configs: Placed[];
+
+  /** The configurations up to the machine's own state, from what was recovered. */
+  constructor({ snapshot, entries }: PersistentState, applied: LogIndex) {
+    this.#configs = [{ config: snapshot.config, configIndex: snapshot.configIndex }];
+    for (const { kind, index, config } of entries) {
+      if (kind !== 'config' || config === null) continue;
+      if (index > snapshot.last.index && index <= applied) this.add(index, config);
+    }
+  }
+
+  add(configIndex: LogIndex, config: Configuration): void {
+    this.#configs.push({ config, configIndex });
+  }
+
+  /** A snapshot took the place of the log: nothing before it is named any more. */
+  restart(configIndex: LogIndex, config: Configuration): void {
+    this.#configs = [{ config, configIndex }];
+  }
+
+  at(index: LogIndex): Placed {
+    return this.#configs.findLast(({ configIndex }) => configIndex <= index) ?? this.#configs[0]!;
+  }
+
+  forgetBefore(index: LogIndex): void {
+    while (this.#configs.length > 1 && this.#configs[1]!.configIndex <= index)
+      this.#configs.shift();
+  }
+}

@@ -1,0 +1,28 @@
+// A state records the mark of the last leadership that it has applied (raft/marks.ts). The mark reveals a state beside
+// the log of another history, even where index and term agree.
+
+import { Marks } from '../../../raft/marks.ts';
+import type { Mark, PersistentState } from '../../../raft/types.ts';
+import type { Machine } from '../machine.ts';
+
+export const STATE_MARK = 'leadership';
+
+export function stateMarkData(mark: Mark): Uint8Array {
+  return new TextEncoder().encode(textOf(mark));
+}
+
+/** False as well when one of the two has no mark to compare. */
+export function isOfOtherHistory(machine: Machine, log: PersistentState): boolean {
+  const { index } = machine.applied;
+  // A state that is older than the log is replaced anyway.
+  if (index < log.snapshot.last.index) return false;
+  const inLog = new Marks(log).upTo(index).at(-1);
+  if (inLog === undefined) return false;
+  const [inState] = machine.bookkeeping(STATE_MARK);
+  if (inState === undefined) return false;
+  return new TextDecoder().decode(inState[1]) !== textOf(inLog);
+}
+
+function textOf({ index, term, value }: Mark): string {
+  return `${index} ${term} ${value}`;
+}

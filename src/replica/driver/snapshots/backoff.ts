@@ -1,0 +1,52 @@
+// A snapshot that can't be made stops nothing: log and state are whole. The disk may have no room for
+// its file, or the state machine may give a state that no codec keeps. After a pause it is tried again.
+// A file that does not fit fills the disk for a moment, and the log needs room as well, so pauses grow.
+
+import type { Clock } from '../../../base/clock.ts';
+import type { LogLevel } from '../../../base/log.ts';
+import type { DriverEvents } from '../driver-types.ts';
+
+const PAUSE_MS_MIN = 1000;
+const PAUSE_MS_MAX = 60_000;
+
+export class SnapshotBackoff {
+  readonly #clock: Clock;
+  readonly #events: DriverEvents;
+  /** The time since which no snapshot could be made; null while all is well. */
+  #since: number | null = null;
+  #until = 0;
+
+  constructor(clock: Clock, events: DriverEvents) {
+    this.#clock = clock;
+    this.#events = events;
+  }
+
+  get lasts(): boolean {
+    return this.#clock.now() < this.#until;
+  }
+
+  noRoomFor(what: string): void {
+    this.#begin('warn', `the disk has no room for ${what}. Free some space on it.`);
+  }
+
+  /** @param reason a sentence. */
+  noState(reason: string): void {
+    const next = 'The node goes on, and its log grows until it can make a snapshot.';
+    this.#begin('error', `${reason} ${next}`);
+  }
+
+  /** A file was made. */
+  over(): void {
+    this.#since = null;
+  }
+
+  /** The pause is as long as snapshots have been failing, so it doubles. */
+  #begin(level: LogLevel, text: string): void {
+    const now = this.#clock.now();
+    this.#since ??= now;
+    const pauseMs = Math.min(Math.max(now - this.#since, PAUSE_MS_MIN), PAUSE_MS_MAX);
+    this.#until = now + pauseMs;
+    const next = `The next attempt is in ${Math.round(pauseMs / 1000)} s.`;
+    this.#events.log?.(level, `${text} ${next}`);
+  }
+}

@@ -1,0 +1,264 @@
+// Snapshots that this node makes: when enough was applied since the last one, so that the log can
+// be compacted (§5.1 of the dissertation), and when a follower needs one that no file holds.
+//
+//   machine in memory   writes a file, then the log before it may go
+//   durable machine     its own flushed state is the snapshot; a file is made for followers only
+//
+// One is made at a time, a few pieces a turn.
+
+import type { Clock } from '../../../base/clock.ts';
+import { KontikiError } from '../../../base/errors.ts';
+import { Pace } from '../../../base/pace.ts';
+import type { Input } from '../../../raft/io.ts';
+import { isSameMark } from '../../../raft/marks.ts';
+import type { LogIndex, SnapshotMeta } from '../../../raft/types.ts';
+import { isFull, type LogStore, type SnapshotWriter } from '../../../storage/log-store.ts';
+import type { Applier } from '../apply/applier.ts';
+import type { DriverEvents, DriverLimits } from '../driver-types.ts';
+import { storageError } from '../errors.ts';
+import type { Machine } from '../machine.ts';
+import { SnapshotBackoff } from './backoff.ts';
+
+/** This many entries are applied again in a few milliseconds. */
+const RECENT_ENTRIES = 1000;
+
+export interface MakerHost {
+  step(input: Input): void;
+  /** The core's log begins after this index. */
+  compactedIndex(): LogIndex;
+  /** A peer's snapshot is being written here: its partial file must stay. */
+  isReceiving(): boolean;
+  fail(error: KontikiError): void;
+}
+
+export class SnapshotMaker {
+  readonly #machine: Machine;
+  readonly #store: LogStore;
+  readonly #clock: Clock;
+  readonly #limits: DriverLimits;
+  readonly #events: DriverEvents;
+  readonly #applier: Applier;
+  readonly #host: MakerHost;
+  readonly #pause: SnapshotBackoff;
+  #lastIndex: LogIndex;
+  /** Bytes that the log had left after its last compaction. */
+  #compactedBytes = 0;
+  /** Size of the newest image made here: larger ones are made less often. */
+  #imageBytes = 0;
+  #taking = false;
+  #isWanted = false;
+  /** The file that is being written; all requests for a snapshot share it. */
+  #writing: Promise<SnapshotMeta | null> | null = null;
+  /** A follower found the file of this index damaged: by this node's disk, or on its way. */
+  #damagedIndex: LogIndex = 0;
+  #stopped = false;
+
+  constructor(
+    parts: {
+      readonly machine: Machine;
+      readonly store: LogStore;
+      readonly clock: Clock;
+      readonly limits: DriverLimits;
+      readonly events: DriverEvents;
+      readonly applier: Applier;
+      readonly lastIndex: LogIndex;
+    },
+    host: MakerHost,
+  ) {
+    this.#machine = parts.machine;
+    this.#store = parts.store;
+    this.#clock = parts.clock;
+    this.#limits = parts.limits;
+    this.#events = parts.events;
+    this.#applier = parts.applier;
+    this.#lastIndex = parts.lastIndex;
+    this.#host = host;
+    this.#pause = new SnapshotBackoff(parts.clock, parts.events);
+  }
+
+  appliedTo(index: LogIndex): void {
+    if (this.#taking || !this.#isDue(index)) return;
+    if (this.#stopped || this.#applier.restoring) return;
+    if (!this.#pause.lasts && this.#machine.isReadyForSnapshot?.() === false) return;
+    this.#taking = true;
+    this.#take().catch(error => this.#failed(error));
+  }
+
+  /** Does not wait for snapshotCount, unless the last one is recent. */
+  takeSoon(): void {
+    this.#isWanted = true;
+  }
+
+  #isDue(index: LogIndex): boolean {
+    if (this.#isWanted && index - this.#lastIndex >= RECENT_ENTRIES) return true;
+    const { snapshotCount, snapshotBytes } = this.#limits;
+    if (index - this.#lastIndex >= snapshotCount) return true;
+    const bytes = this.#store.logBytes - this.#compactedBytes;
+    return bytes >= Math.max(snapshotBytes, this.#imageBytes) && index > this.#lastIndex;
+  }
+
+  /** A received snapshot is in force. */
+  restored(meta: SnapshotMeta): void {
+    this.#lastIndex = Math.max(this.#lastIndex, meta.last.index);
+  }
+
+  /** A follower found the file of this index damaged: it is not sent again. */
+  distrust(index: LogIndex): void {
+    this.#damagedIndex = index;
+  }
+
+  /** 0 when no file is known to be damaged. */
+  get damagedIndex(): LogIndex {
+    return this.#damagedIndex;
+  }
+
+  /** Whether a follower can go on from this snapshot: the log here continues where it ends. */
+  isUseful(meta: SnapshotMeta): boolean {
+    // A file beyond this node's state may hold entries that a majority has forgotten. No mark can tell yet.
+    const reached = Math.max(this.#machine.applied.index, this.#host.compactedIndex());
+    return meta.last.index <= reached && this.#isWorthKeeping(meta);
+  }
+
+  #isWorthKeeping(meta: SnapshotMeta): boolean {
+    const { last } = meta;
+    if (this.#applier.lacksState || this.#isOfOtherHistory(meta)) return false;
+    return last.index >= this.#host.compactedIndex() && last.index !== this.#damagedIndex;
+  }
+
+  /** Detects a snapshot of another history, left over when a backup was put back. Its index may fit by chance. */
+  #isOfOtherHistory({ last, marks }: SnapshotMeta): boolean {
+    const inFile = marks?.at(-1);
+    if (inFile === undefined) return false;
+    const applied = this.#applier.metaAt(last).marks?.at(-1);
+    return applied !== undefined && !isSameMark(inFile, applied);
+  }
+
+  /** Makes a file for a follower that no present one can help; null when none can be made now. */
+  async makeForFollower(): Promise<SnapshotMeta | null> {
+    // A node that has lost its state can make no snapshot, and keeps the remains of its last one.
+    if (this.#applier.lacksState) return null;
+    // Useless files go first, to make room for the new one.
+    await this.#removeOld();
+    const meta = await this.#writeFile();
+    if (meta === null || this.#stopped) return null;
+    if (this.#standsOnFile) await this.#compact(meta);
+    return meta;
+  }
+
+  stop(): void {
+    this.#stopped = true;
+  }
+
+  async #take(): Promise<void> {
+    await this.#takeOne();
+    this.#taking = false;
+  }
+
+  async #takeOne(): Promise<void> {
+    const durable = await this.#machine.flush();
+    if (this.#stopped) return;
+    const isDurable = durable.index > this.#lastIndex;
+    const meta = isDurable ? this.#applier.metaAt(durable) : await this.#writeFile();
+    if (meta !== null) await this.#compact(meta);
+  }
+
+  /** The state at `meta` survives a crash: the log may begin there. */
+  async #compact(meta: SnapshotMeta): Promise<void> {
+    if (this.#stopped || meta.last.index <= this.#lastIndex) return;
+    this.#lastIndex = meta.last.index;
+    this.#isWanted = false;
+    this.#applier.forgetBefore(meta.last.index);
+    this.#host.step({ kind: 'snapshotTaken', meta });
+    await this.#store.compact(meta, this.#host.compactedIndex() + 1);
+    this.#compactedBytes = this.#store.logBytes;
+    this.#events.log?.('info', `log compacted up to index ${meta.last.index}`);
+    if (!this.#stopped) await this.#removeOld();
+  }
+
+  /** The log of a machine in memory begins with the state in a file. */
+  get #standsOnFile(): boolean {
+    return this.#machine.durable.index === 0;
+  }
+
+  /** Keeps the newest file as long as a follower could go on from it. */
+  async #removeOld(): Promise<void> {
+    if (this.#host.isReceiving() || this.#writing !== null) return;
+    // The log goes on from a received snapshot that waits for its record; another may wait behind it.
+    if (this.#host.compactedIndex() > this.#machine.applied.index) return;
+    const newest = this.#store.newestSnapshot;
+    // A received file may be newer than the one that the log stands on.
+    if (this.#standsOnFile && newest?.last.index !== this.#lastIndex) return;
+    if (this.#standsOnFile && this.#isOfOtherHistory(newest!)) return;
+    const stays = newest !== null && (this.#standsOnFile || this.#isWorthKeeping(newest));
+    await this.#store.removeSnapshotsExcept(stays ? newest.last : null);
+  }
+
+  /** Writes a file of the present state; null when none can be made now, and the request has to be repeated. */
+  #writeFile(): Promise<SnapshotMeta | null> {
+    this.#writing ??= this.#writeNewFile().finally(() => {
+      this.#writing = null;
+    });
+    return this.#writing;
+  }
+
+  async #writeNewFile(): Promise<SnapshotMeta | null> {
+    while (this.#applier.isMidway) {
+      if (!(await this.#applier.settled())) throw new Error('stopped before a snapshot was made');
+    }
+    const { index } = this.#machine.applied;
+    const newest = this.#store.newestSnapshot;
+    // Asked before the image is made, which holds resources until it is read.
+    const isThere = newest?.last.index === index && !this.#isOfOtherHistory(newest);
+    if (isThere && index !== this.#damagedIndex) return newest;
+    if (this.#applier.restoring || this.#pause.lasts) return null;
+    let meta: SnapshotMeta;
+    try {
+      const image = this.#machine.snapshot();
+      meta = this.#applier.metaAt(image.last);
+      await this.#writeImage(meta, image.content());
+    } catch (error) {
+      if (isFull(error)) this.#pause.noRoomFor(`a snapshot of the state at index ${index}`);
+      else if (isUnkept(error)) this.#pause.noState(error.message);
+      else throw error;
+      return null;
+    }
+    this.#pause.over();
+    if (index === this.#damagedIndex) this.#damagedIndex = 0;
+    return meta;
+  }
+
+  async #writeImage(meta: SnapshotMeta, content: AsyncIterable<Uint8Array>): Promise<void> {
+    const pace = new Pace(this.#clock);
+    let writer: SnapshotWriter | null = null;
+    let bytes = 0;
+    try {
+      for await (const piece of content) {
+        bytes += piece.length;
+        // The file is created inside the loop, because leaving the loop releases the image, also on an error.
+        writer ??= await this.#store.createSnapshot(meta);
+        if (this.#stopped) break;
+        await writer.write(piece);
+        if (pace.isDue) await pace.turn();
+      }
+      writer ??= await this.#store.createSnapshot(meta);
+      if (this.#stopped) await writer.abort();
+      else await writer.finish();
+      this.#imageBytes = bytes;
+    } catch (error) {
+      const tidied = writer?.abort();
+      // A failure that stops the node must do so at once (rule 5), without waiting for the file's removal.
+      if (isFull(error) || isUnkept(error)) await tidied;
+      else tidied?.catch(() => {});
+      throw error;
+    }
+  }
+
+  #failed(error: unknown): void {
+    if (!this.#stopped) this.#host.fail(storageError(error));
+  }
+}
+
+/** The user's machine is to blame, not the disk. */
+function isUnkept(error: unknown): error is KontikiError {
+  return error instanceof KontikiError && error.code === 'INVALID_STATE';
+}

@@ -1,0 +1,101 @@
+// What must be true of locks, elections, schedules and shared maps, told by those who use them. A lock is held by
+// a client that checks the clock and goes on: from then on none may do so with a smaller token.
+
+import type { Fence } from '../../coordination/locks/lock-table.ts';
+import type { ScheduledRun } from '../../coordination/schedules/definition.ts';
+import type { LogIndex, NodeId } from '../../raft/types.ts';
+import type { Judge } from '../oracles/judge.ts';
+
+interface Plan {
+  readonly everyMs: number;
+  readonly missed: 'run-once' | 'skip' | 'run-all';
+  readonly crashed: 'run-again' | 'skip';
+}
+
+interface FencedEntry {
+  readonly index: LogIndex;
+  readonly token: number;
+}
+
+export class CoordinationModel {
+  /** The highest number that anybody was told to have counted. */
+  counted = 0;
+  readonly #judge: Judge;
+  readonly #plan: Plan;
+  /** The largest token that was used so far, by the name of the lock. */
+  readonly #newest = new Map<string, number>();
+  readonly #entries = new Map<string, FencedEntry[]>();
+  readonly #numbers = new Set<number>();
+  /** The attempts begun at each run, by its due time. */
+  readonly #runs = new Map<number, Set<number>>();
+  #askedAt: number | null = null;
+
+  constructor(judge: Judge, plan: Plan) {
+    this.#judge = judge;
+    this.#plan = plan;
+  }
+
+  holds(node: NodeId, { name, token }: Fence): void {
+    const newest = this.#newest.get(name) ?? 0;
+    this.#judge.check('holder', node, token >= newest, () => {
+      return `node ${node} works under token ${token} of ${name}, after another did under ${newest}`;
+    });
+    this.#newest.set(name, Math.max(newest, token));
+  }
+
+  /** A command that was bound to a lock is applied somewhere. */
+  applied(node: NodeId, index: LogIndex, { name, token }: Fence): void {
+    const entries = this.#entries.get(name) ?? [];
+    this.#entries.set(name, entries);
+    if (entries.some(entry => entry.index === index)) return;
+    const isInOrder = (entry: FencedEntry) =>
+      entry.index < index ? entry.token <= token : entry.token >= token;
+    const odd = entries.find(entry => !isInOrder(entry));
+    this.#judge.check('holder', node, odd === undefined, () => {
+      const other = `entry ${odd!.index} under token ${odd!.token}`;
+      return `entry ${index} counts under token ${token} of ${name}, and ${other}`;
+    });
+    entries.push({ index, token });
+  }
+
+  begins(node: NodeId, { due, attempt }: ScheduledRun): void {
+    const time = due.getTime();
+    const attempts = this.#runs.get(time) ?? new Set();
+    this.#runs.set(time, attempts);
+    this.#judge.check('due', node, !attempts.has(attempt), () => {
+      return `the run of ${time} ms begins for the ${attempt}. time on node ${node}, and did before`;
+    });
+    attempts.add(attempt);
+  }
+
+  reads(node: NodeId, number: number, floor: number): void {
+    this.#judge.check('map', node, number >= floor, () => {
+      return `node ${node} reads ${number} in a map, after ${floor} was counted`;
+    });
+  }
+
+  counts(node: NodeId, number: number): void {
+    this.#judge.check('map', node, !this.#numbers.has(number), () => {
+      return `two were told to have counted ${number}, one of them on node ${node}`;
+    });
+    this.#numbers.add(number);
+    this.counted = Math.max(this.counted, number);
+  }
+
+  /** Whether a run has begun that was due after the first of these questions. */
+  hasRunSince(now: number): boolean {
+    this.#askedAt ??= now;
+    return Math.max(...this.#runs.keys()) > this.#askedAt;
+  }
+
+  /** No due time may be left out between two that were run, where the options say so. */
+  finish(): void {
+    // A node may die with a run before anybody has heard of it.
+    if (this.#plan.missed !== 'run-all' || this.#plan.crashed === 'skip') return;
+    const times = [...this.#runs.keys()].sort((a, b) => a - b);
+    const gap = times.findIndex((time, i) => i > 0 && time - times[i - 1]! !== this.#plan.everyMs);
+    this.#judge.check('due', 0, gap === -1, () => {
+      return `the runs of ${times[gap - 1]} and ${times[gap]} ms began, and none between`;
+    });
+  }
+}

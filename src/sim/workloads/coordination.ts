@@ -1,0 +1,186 @@
+// What the nodes of a service do beside the calls of clients: they hold locks, stand for elections, run jobs at set
+// times and count in a shared map. What they see is judged by coordination-model.ts.
+
+import { KontikiError } from '../../base/errors.ts';
+import type { Fence } from '../../coordination/locks/lock-table.ts';
+import type { ScheduledRun } from '../../coordination/schedules/definition.ts';
+import type { KontikiNode } from '../../node/node.ts';
+import type { Incarnation } from '../cluster/member.ts';
+import type { Judge } from '../oracles/judge.ts';
+import { Prng } from '../time/prng.ts';
+import { CoordinationModel } from './coordination-model.ts';
+import type { Journal, JournalCommand, JournalInParts } from './journal.ts';
+
+type Node = KontikiNode<Journal | JournalInParts>;
+type Held = Pick<ScheduledRun, 'name' | 'token' | 'signal' | 'check'>;
+
+/** The share of runs with duties. The others are as they would be without any of this. */
+const SHARE = 0.6;
+const TTL_MS = 1000;
+const JOB_EVERY_MS = 1000;
+const STEPS_MAX = 3;
+const STEP_MS_MAX = 300;
+/** Short enough for others to want the same at the same time. */
+const PAUSE_MS_MAX = 500;
+/**
+ * The share of steps after which an event loop is blocked, for about as long as a lock lasts that
+ * nobody renews.
+ */
+const BLOCK_SHARE = 0.06;
+const BLOCK_MS = [500, 3000] as const;
+/** The first number of an operation of a duty; clients count from 1. */
+const FIRST_OPERATION = 2 ** 30;
+
+export class CoordinationWorkload {
+  readonly truth: CoordinationModel;
+  readonly #seed: number;
+  readonly #isOn: boolean;
+  readonly #missed: 'run-once' | 'skip' | 'run-all';
+  readonly #crashed: 'run-again' | 'skip';
+  #nextOperation = FIRST_OPERATION;
+  /** Services may block their event loops now. */
+  readonly #mayBlock: () => boolean;
+
+  constructor(seed: number, judge: Judge, mayBlock: () => boolean) {
+    this.#mayBlock = mayBlock;
+    const chance = Prng.stream(seed, 'duties');
+    this.#seed = seed;
+    this.#isOn = chance.chance(SHARE);
+    this.#missed = chance.pick(['run-all', 'run-all', 'run-all', 'run-once', 'skip'] as const);
+    this.#crashed = chance.pick(['run-again', 'run-again', 'skip'] as const);
+    const plan = { everyMs: JOB_EVERY_MS, missed: this.#missed, crashed: this.#crashed };
+    this.truth = new CoordinationModel(judge, plan);
+  }
+
+  /** Begins all duties of a node, for as long as it runs. */
+  attach(node: Node, incarnation: Incarnation, start: number): void {
+    if (!this.#isOn) return;
+    const hand = (name: string) =>
+      new Hand(node, incarnation, Prng.stream(this.#seed, name, node.id, start));
+    const [pays, leads, counts, works] = ['pays', 'leads', 'counts', 'works'].map(hand);
+    void pays!.goOn(() => this.#pay(pays!));
+    void leads!.goOn(() => this.#lead(leads!));
+    void counts!.goOn(() => this.#count(counts!));
+    const options = {
+      cron: `every ${JOB_EVERY_MS}`,
+      ttlMs: TTL_MS,
+      missed: this.#missed,
+      crashed: this.#crashed,
+      onError: (error: unknown) => {
+        throw error;
+      },
+    };
+    node.schedule('job', options, run => this.#work(works!, run));
+  }
+
+  /** Whether this run has duties: then the nodes write without any client. */
+  get isOn(): boolean {
+    return this.#isOn;
+  }
+
+  /** Whether a job has run that was due after somebody asked first. */
+  isUpToDate(now: number): boolean {
+    return !this.#isOn || this.truth.hasRunSince(now);
+  }
+
+  async #pay(hand: Hand): Promise<void> {
+    const waitMs = hand.chance.pick([0, 500, 5000]);
+    const taking = hand.node.lock('till', { ttlMs: TTL_MS, waitMs });
+    taking.catch(() => {});
+    // The answer, or the lock itself, may come while nobody hears it.
+    await this.#perhapsBlock(hand);
+    const lock = await taking;
+    await this.#use(hand, lock);
+    await lock.release();
+  }
+
+  async #lead(hand: Hand): Promise<void> {
+    await hand.node.elect('boss', leadership => this.#use(hand, leadership), { ttlMs: TTL_MS });
+  }
+
+  async #work(hand: Hand, run: ScheduledRun): Promise<void> {
+    this.truth.begins(hand.node.id, run);
+    await this.#use(hand, run);
+    if (hand.chance.chance(0.1)) throw new Error('a slip of the user');
+  }
+
+  async #count({ node }: Hand): Promise<void> {
+    const numbers = node.map<number>('numbers');
+    const { truth } = this;
+    const floor = truth.counted;
+    const number = (await numbers.get('all')) ?? 0;
+    truth.reads(node.id, number, floor);
+    const isCounted = await numbers.compareAndSet('all', number || undefined, number + 1);
+    if (isCounted) truth.counts(node.id, number + 1);
+  }
+
+  /**
+   * Looks at the clock before each step, as the docs say. Some steps are commands bound to the lock, which
+   * are safe without a look.
+   */
+  async #use(hand: Hand, held: Held): Promise<void> {
+    const { node, chance } = hand;
+    for (let steps = chance.below(STEPS_MAX + 1); steps > 0; steps--) {
+      await hand.pause(chance.float() * STEP_MS_MAX);
+      await this.#perhapsBlock(hand);
+      const isBound = chance.chance(0.5);
+      if (!isBound || chance.chance(0.5)) {
+        held.check();
+        this.truth.holds(node.id, held);
+      }
+      if (isBound) await node.propose(this.#command(held), { lock: held });
+    }
+  }
+
+  async #perhapsBlock(hand: Hand): Promise<void> {
+    if (!hand.chance.chance(BLOCK_SHARE) || !this.#mayBlock()) return;
+    await hand.pause(hand.chance.float() * 20);
+    await hand.block(hand.chance.between(...BLOCK_MS));
+  }
+
+  #command({ name, token }: Fence): JournalCommand {
+    const operation = this.#nextOperation++;
+    return { operation, text: `under ${name}`, fence: { name, token } };
+  }
+}
+
+/** One piece of work of a node's process. */
+class Hand {
+  readonly node: Node;
+  readonly chance: Prng;
+  readonly #incarnation: Incarnation;
+
+  constructor(node: Node, incarnation: Incarnation, chance: Prng) {
+    this.node = node;
+    this.#incarnation = incarnation;
+    this.chance = chance;
+  }
+
+  /** Again and again, until the node has ended. */
+  async goOn(duty: () => Promise<void>): Promise<void> {
+    const { process } = this.#incarnation;
+    process.requests += 1;
+    while (this.node.report().state === 'running') {
+      await this.pause(this.chance.float() * PAUSE_MS_MAX);
+      try {
+        await duty();
+      } catch (error) {
+        if (!(error instanceof KontikiError)) throw error;
+      }
+    }
+    process.requests -= 1;
+  }
+
+  pause(ms: number): Promise<void> {
+    return new Promise(resolve => void this.#incarnation.clock.after(ms, resolve));
+  }
+
+  /** All of the process stands still, and goes on here before anything that came meanwhile is heard. */
+  async block(ms: number): Promise<void> {
+    const { process } = this.#incarnation;
+    const { world } = process;
+    const goesOn = this.pause(0);
+    world.pause(process, Math.max(process.pausedUntil, world.now + 1000 * ms));
+    await goesOn;
+  }
+}

@@ -1,0 +1,207 @@
+// Writing a snapshot file: from the own state machine's content, or from a peer's raw bytes. Both
+// write under a temporary name and sync now and then, so that the log's syncs never wait behind
+// gigabytes that the kernel has put off.
+
+import type { SnapshotMeta } from '../../raft/types.ts';
+import { ByteWriter, WireError } from '../../wire/bytes.ts';
+import type { DiskFile } from '../disk.ts';
+import { type SnapshotWriter, StorageError } from '../log-store.ts';
+import {
+  BLOCK_BYTES_MAX,
+  beginSnapshotBlock,
+  blockContentBytes,
+  endSnapshotBlock,
+  NewerSnapshot,
+  type SnapshotParser,
+  writeSnapshotEnd,
+  writeSnapshotHeader,
+} from './format.ts';
+
+const SYNC_EVERY_BYTES = 8 * 1024 * 1024;
+const LOOK_EVERY_BYTES = 1024 * 1024;
+
+/** Where a file stands until it is complete, and what becomes of it. */
+export interface SnapshotPlace {
+  readonly describe: string;
+  /** Of the disk. */
+  spareBytes(): Promise<number>;
+  /** Gives the file, which is durable, its final name. */
+  finish(): Promise<void>;
+  remove(): Promise<void>;
+}
+
+class SyncedFile {
+  readonly #file: DiskFile;
+  readonly #place: SnapshotPlace;
+  #offset: number;
+  #unsynced = 0;
+  /** Bytes written since the free space of the disk was last looked at. */
+  #unseen = LOOK_EVERY_BYTES;
+  #closed = false;
+
+  constructor(file: DiskFile, offset: number, place: SnapshotPlace) {
+    this.#file = file;
+    this.#offset = offset;
+    this.#place = place;
+  }
+
+  get offset(): number {
+    return this.#offset;
+  }
+
+  async append(bytes: Uint8Array): Promise<void> {
+    if (this.#closed) throw new StorageError('IO', 'the snapshot file is closed');
+    if (this.#unseen >= LOOK_EVERY_BYTES) await this.#checkRoom(bytes.length);
+    this.#unseen += bytes.length;
+    await this.#file.write(this.#offset, bytes);
+    this.#offset += bytes.length;
+    this.#unsynced += bytes.length;
+    if (this.#unsynced < SYNC_EVERY_BYTES) return;
+    this.#unsynced = 0;
+    await this.#file.sync();
+  }
+
+  /** A copy that just fits is as bad as one that does not: the log would have no room to go on. */
+  async #checkRoom(bytes: number): Promise<void> {
+    this.#unseen = 0;
+    if ((await this.#place.spareBytes()) >= bytes) return;
+    throw new StorageError('FULL', `${this.#place.describe}: the space left is for the log`);
+  }
+
+  async sync(): Promise<void> {
+    await this.#file.sync();
+  }
+
+  async close(): Promise<void> {
+    if (this.#closed) return;
+    this.#closed = true;
+    await this.#file.close();
+  }
+}
+
+/** Takes the state machine's content in pieces of any size and cuts it into checked blocks. */
+export class OwnSnapshotWriter implements SnapshotWriter {
+  readonly #file: SyncedFile;
+  readonly #place: SnapshotPlace;
+  /** Grows to what a block needs: many states are small. */
+  readonly #out = new ByteWriter();
+  /** Where the block that takes content begins in it; null before there is any. */
+  #block: number | null = null;
+  #contentBytes = 0;
+  #crc: number;
+
+  constructor(file: DiskFile, place: SnapshotPlace, clusterId: number, meta: SnapshotMeta) {
+    this.#file = new SyncedFile(file, 0, place);
+    this.#place = place;
+    this.#crc = writeSnapshotHeader(this.#out, clusterId, meta);
+  }
+
+  /** Bytes of content. */
+  get offset(): number {
+    return this.#contentBytes;
+  }
+
+  async write(bytes: Uint8Array): Promise<void> {
+    for (let at = 0; at < bytes.length; ) {
+      this.#block ??= beginSnapshotBlock(this.#out);
+      const room = BLOCK_BYTES_MAX - blockContentBytes(this.#out, this.#block);
+      const count = Math.min(bytes.length - at, room);
+      this.#out.raw(bytes.subarray(at, at + count));
+      this.#contentBytes += count;
+      at += count;
+      if (count === room) await this.#flushBlock(this.#block);
+    }
+  }
+
+  async finish(): Promise<void> {
+    if (this.#block !== null) await this.#flushBlock(this.#block);
+    writeSnapshotEnd(this.#out, this.#contentBytes, this.#crc);
+    await this.#file.append(this.#out.view());
+    await this.#file.sync();
+    await this.#file.close();
+    await this.#place.finish();
+  }
+
+  async abort(): Promise<void> {
+    await this.#file.close();
+    await this.#place.remove();
+  }
+
+  async #flushBlock(start: number): Promise<void> {
+    this.#crc = endSnapshotBlock(this.#out, start, this.#crc);
+    this.#block = null;
+    await this.#file.append(this.#out.view());
+    this.#out.reset();
+  }
+}
+
+interface GuestServer {
+  readonly file: DiskFile;
+  /** Has seen the file's first `offset` bytes. */
+  readonly parser: SnapshotParser;
+  readonly meta: SnapshotMeta;
+  readonly offset: number;
+  readonly place: SnapshotPlace;
+}
+
+/** Takes a peer's file as raw bytes; refuses the first one that is not right. */
+export class ReceivedSnapshotWriter implements SnapshotWriter {
+  readonly #file: SyncedFile;
+  readonly #parser: SnapshotParser;
+  readonly #meta: SnapshotMeta;
+  readonly #place: SnapshotPlace;
+
+  constructor({ file, parser, meta, offset, place }: GuestServer) {
+    this.#file = new SyncedFile(file, offset, place);
+    this.#parser = parser;
+    this.#meta = meta;
+    this.#place = place;
+  }
+
+  get offset(): number {
+    return this.#file.offset;
+  }
+
+  async write(bytes: Uint8Array): Promise<void> {
+    try {
+      this.#parser.push(bytes);
+      this.#checkMeta();
+    } catch (error) {
+      if (error instanceof NewerSnapshot)
+        throw error.called(`${this.#place.describe}, received from a peer,`);
+      if (error instanceof WireError) throw this.#damaged(error.message);
+      throw error;
+    }
+    await this.#file.append(bytes);
+  }
+
+  async finish(): Promise<void> {
+    if (!this.#parser.done) throw this.#damaged('it is not complete');
+    await this.#file.sync();
+    await this.#file.close();
+    await this.#place.finish();
+  }
+
+  async abort(): Promise<void> {
+    await this.#file.close();
+    await this.#place.remove();
+  }
+
+  /** Leaves the partial file, to be taken up again. */
+  close(): Promise<void> {
+    return this.#file.close();
+  }
+
+  #checkMeta(): void {
+    const found = this.#parser.meta?.last;
+    const { last } = this.#meta;
+    if (found === undefined) return;
+    if (found.index === last.index && found.term === last.term) return;
+    throw new WireError(`it is the snapshot at ${found.index}, not at ${last.index}`);
+  }
+
+  #damaged(what: string): StorageError {
+    const message = `${this.#place.describe}, received from a peer, is damaged: ${what}`;
+    return new StorageError('CORRUPT', message);
+  }
+}

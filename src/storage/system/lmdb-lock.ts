@@ -1,0 +1,137 @@
+// A lock of the kernel, taken through LMDB. A process that reads a database has a row in a table beside it,
+// and a file lock keeps that row from outliving the process. So the reader of an empty database is the holder:
+//
+//     1. look at the table: a process that is there has the lock
+//     2. begin to read, which makes a row
+//     3. look again: two processes that came at the same time see each other, and both try again later
+//
+// Such a lock ends when its process closes any descriptor of the file, so that process must not copy the file.
+
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { wordBytes } from '../../base/platform.ts';
+import type { DiskLock } from '../disk.ts';
+import { type Attempt, lookForHolder } from './os-lock.ts';
+
+const TRIES = 10;
+const TRY_AGAIN_MS = 50;
+/** Nothing is ever written to it. */
+const MAP_BYTES = 64 * 1024;
+const KEY_BYTES = 8192;
+const FILE_MODE = 0o600;
+/** Flags of LMDB: the path is that of a file; no syncs; a transaction that only reads. */
+const NO_SUBDIRECTORY = 0x4000;
+const NO_SYNC = 0x10000;
+const READ_ONLY = 0x20000;
+/** The database is two pages of the system's size, each with LMDB's mark at the same place. */
+const MARK = 0xbeefc0de;
+const MARK_BYTES = 4;
+/** What LMDB says when the last user closed the database while we opened it: it needs to be opened anew. */
+const EINVAL = 22;
+/** A row of the table: process, thread, transaction. */
+const ROW = /^ *(\d+) +[0-9a-f]+ /;
+
+/** lmdb's own layer below its stores, which would write to the database. */
+interface Native {
+  readonly Env: new () => Environment;
+  readonly Txn: new (environment: Environment, flags: number) => { abort(): void };
+}
+interface Environment {
+  open(options: object, flags: number, ownFlags: number): void;
+  readerCheck(): number;
+  readerList(): string[];
+  close(): void;
+}
+
+export async function lockByLmdb(name: string): Promise<Attempt> {
+  const native = await loadNative();
+  if (native === null) return lookForHolder(`${name}.mdb-lock`);
+  mend(native, `${name}.mdb`);
+  for (let tries = 1; tries <= TRIES; tries++) {
+    const attempt = tryLock(native, `${name}.mdb`);
+    if (typeof attempt === 'object') return { kind: 'taken', ...attempt };
+    if (attempt !== RIVAL) return { kind: 'held', holder: attempt };
+    await sleep(Math.random() * tries * TRY_AGAIN_MS);
+  }
+  return { kind: 'held' };
+}
+
+/** Null where LMDB's binary is not installed, or is made for a newer C library. */
+async function loadNative(): Promise<Native | null> {
+  try {
+    const { nativeAddon } = (await import('lmdb')) as { nativeAddon?: Native };
+    // In a bundle, the second import of a module that has failed gives an empty module.
+    return nativeAddon ?? null;
+  } catch {
+    return null;
+  }
+}
+
+/** What tryLock() returns when another process tries to get the lock at the same moment. */
+const RIVAL = '';
+
+/**
+ * LMDB looks into the file without a look at it: a damaged one would end this process without a word. It is
+ * changed in place, for somebody may hold the lock.
+ */
+function mend(native: Native, file: string): void {
+  if (isWhole(file)) return;
+  const fresh = `${file}.new`;
+  open(native, fresh).close();
+  writeFileSync(file, readFileSync(fresh), { flag: 'r+' });
+  for (const name of [fresh, `${fresh}-lock`]) rmSync(name, { force: true });
+}
+
+export function isWhole(file: string): boolean {
+  let content: Buffer;
+  try {
+    content = readFileSync(file);
+  } catch {
+    return true; // There is none yet, or opening it says what is the matter.
+  }
+  if (content.length === 0) return true;
+  const pageBytes = content.length >>> 1;
+  const isMarked = (at: number) => content.readUInt32LE(at) === MARK;
+  // The head of a page: its number, its transaction, and eight bytes of flags and bounds.
+  const markAt = 2 * wordBytes() + 8;
+  return pageBytes >= markAt + MARK_BYTES && isMarked(markAt) && isMarked(pageBytes + markAt);
+}
+
+function open({ Env }: Native, file: string): Environment {
+  const table = new Env();
+  const keyBytes = new Uint8Array(KEY_BYTES);
+  const options = { path: file, keyBytes, mapSize: MAP_BYTES, permissionsMode: FILE_MODE };
+  table.open(options, NO_SUBDIRECTORY | NO_SYNC, 0);
+  return table;
+}
+
+/** The lock, or else the process that has it. */
+function tryLock(native: Native, file: string): DiskLock | string {
+  const table = open(native, file);
+  try {
+    const [holder] = readers(table);
+    if (holder !== undefined) {
+      table.close();
+      return holder;
+    }
+    const reading = new native.Txn(table, READ_ONLY);
+    const release = () => {
+      reading.abort();
+      table.close();
+    };
+    if (readers(table).length === 1) return { release: async () => release() };
+    release();
+    return RIVAL;
+  } catch (error) {
+    table.close();
+    if ((error as { code?: unknown }).code === EINVAL) return RIVAL;
+    throw error;
+  }
+}
+
+/** The processes in the table, without those that have ended. */
+function readers(table: Environment): string[] {
+  table.readerCheck();
+  const rows = table.readerList().map(row => ROW.exec(row)?.[1]);
+  return rows.filter(row => row !== undefined);
+}

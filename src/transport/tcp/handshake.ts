@@ -1,0 +1,183 @@
+// How peers identify themselves. The dialing side says hello, the answering side says hello back, with its
+// refusal if it has one; each side checks the other. Here are the checks and their words; the bytes
+// are in wire/handshake.ts.
+
+import type { NodeId } from '../../raft/types.ts';
+import {
+  agreeOnVersion,
+  HELLO_BYTES,
+  type Hello,
+  type HelloRefusal,
+  helloBytes,
+  nodeOfFirstRelease,
+  WIRE_VERSION_MAX,
+  WIRE_VERSION_MIN,
+} from '../../wire/handshake.ts';
+import type { Introduction } from '../../wire/introduction.ts';
+import { isSameClusterId, refusalInWords, sameIdAdvice } from '../refusals.ts';
+import type { Doorkeeper } from '../transport.ts';
+
+export interface Self {
+  readonly clusterId: number;
+  readonly nodeId: NodeId;
+  /** Null: ids alone are checked. */
+  readonly doorkeeper: Doorkeeper | null;
+}
+
+export function hello(
+  { clusterId, nodeId, doorkeeper }: Self,
+  { expected, purpose, refusal }: Pick<Hello, 'expected' | 'purpose' | 'refusal'>,
+): Hello {
+  const introduction = doorkeeper?.introduction ?? null;
+  return {
+    ...versionsOf(introduction),
+    clusterId,
+    nodeId,
+    expected,
+    purpose,
+    refusal,
+    introduction,
+  };
+}
+
+export function hasCluster({ doorkeeper }: Self): boolean {
+  return (doorkeeper?.introduction.cluster ?? 0) !== 0;
+}
+
+/** A node that can't read what the cluster writes has no place in it. */
+function versionsOf(introduction: Introduction | null) {
+  return { versionMin: introduction?.formats ?? WIRE_VERSION_MIN, versionMax: WIRE_VERSION_MAX };
+}
+
+/** The version of all messages on this link, after neither side has refused the other. */
+export function versionOfLink(theirs: Hello): number {
+  return agreeOnVersion(theirs, versionsOf(null)) ?? WIRE_VERSION_MAX;
+}
+
+/** The answering side's verdict on a dialer; null lets it in. */
+export function refusalOf(
+  theirs: Hello,
+  self: Self,
+  isPeer: (node: NodeId) => boolean,
+): HelloRefusal | null {
+  const { introduction = null } = self.doorkeeper ?? {};
+  if (agreeOnVersion(theirs, versionsOf(introduction)) === null)
+    return isRemoved(theirs, self) ? 'removed' : 'version';
+  if (!isSameCluster(theirs, self)) return 'cluster';
+  if (theirs.purpose === 'question') return null;
+  if (theirs.expected !== self.nodeId) return 'notMe';
+  if (theirs.nodeId === self.nodeId) return 'unknownPeer';
+  const { doorkeeper } = self;
+  if (doorkeeper !== null && theirs.introduction !== null) {
+    return doorkeeper.refusal(theirs.nodeId, theirs.introduction);
+  }
+  return isPeer(theirs.nodeId) ? null : 'unknownPeer';
+}
+
+/** A removed node of an older release is told of its removal, which ends it, and is not asked to upgrade. */
+function isRemoved(theirs: Hello, self: Self): boolean {
+  const isLink = theirs.purpose !== 'question' && theirs.expected === self.nodeId;
+  return isLink && isSameCluster(theirs, self) && ownRefusal(theirs, self) === 'removed';
+}
+
+/** Once there is data, the random identity in it counts, and not what people have chosen. */
+export function isSameCluster(
+  theirs: { readonly clusterId: number; readonly introduction: Introduction | null },
+  { clusterId, doorkeeper }: Self,
+): boolean {
+  const mine = doorkeeper?.introduction.cluster ?? 0;
+  const other = theirs.introduction?.cluster ?? 0;
+  if (mine !== 0 && other !== 0) return mine === other;
+  return isSameClusterId(theirs.clusterId, clusterId);
+}
+
+/** The dialing side's verdict on the answer, in words; null when the link may be used. */
+export function problemOf(theirs: Hello, self: Self, peer: NodeId): string | null {
+  const mine = hello(self, theirs);
+  if (theirs.refusal === 'version' || agreeOnVersion(theirs, mine) === null) {
+    return `it speaks wire versions ${range(theirs)}, this node ${range(mine)}: upgrade the older one`;
+  }
+  if (!isSameCluster(theirs, self)) {
+    const advice = sameIdAdvice(theirs.clusterId, mine.clusterId);
+    return `it belongs to ${clusterOf(theirs)}, this node to ${clusterOf(mine)}${advice}`;
+  }
+  if (theirs.nodeId === self.nodeId) {
+    return `that address is this node itself, or another node with the same id ${self.nodeId}`;
+  }
+  if (theirs.nodeId !== peer) return `that address is node ${theirs.nodeId}, not node ${peer}`;
+  const refusal = theirs.refusal ?? ownRefusal(theirs, self);
+  return refusal === null ? null : refusalInWords(refusal, peer, self.nodeId);
+}
+
+function ownRefusal({ nodeId, introduction }: Hello, { doorkeeper }: Self): HelloRefusal | null {
+  if (introduction === null || doorkeeper === null) return null;
+  return doorkeeper.refusal(nodeId, introduction);
+}
+
+/** What the answering side writes into its own log about a dialer that it refused. */
+export function describeRefusal(theirs: Hello, self: Self, refusal: HelloRefusal): string {
+  const who = `node ${theirs.nodeId} of ${clusterOf(theirs)}`;
+  switch (refusal) {
+    case 'version':
+      return `${who} speaks wire versions ${range(theirs)}, not ${range(hello(self, theirs))}`;
+    case 'cluster':
+      return `${who} tried to join a link; this node belongs to ${clusterOf(hello(self, theirs))}`;
+    case 'notMe':
+      return `${who} looks for node ${theirs.expected} here, but this is node ${self.nodeId}`;
+    case 'unknownPeer':
+      return `${who} is not a known member`;
+    case 'aside':
+      return `${who} came while this node stands aside: two processes claim to be it`;
+    case 'undecided':
+      return `${who} has no data yet, or this node has none`;
+    case 'removed':
+      return `${who} was removed from the cluster`;
+    case 'twin':
+      return (
+        `two processes claim to be node ${theirs.nodeId}, with copies of the same data. The one that ` +
+        'was here first stays connected: stop one of them'
+      );
+  }
+}
+
+/** People have chosen the number before the stroke; the one behind it was made when it was founded. */
+function clusterOf({ clusterId, introduction }: Hello): string {
+  const identity = introduction?.cluster ?? 0;
+  return `cluster ${clusterId}${identity === 0 ? '' : `/${identity.toString(16)}`}`;
+}
+
+function range(versions: Pick<Hello, 'versionMin' | 'versionMax'>): string {
+  return `${versions.versionMin}-${versions.versionMax}`;
+}
+
+/** Gathers the hello from the first chunks; what follows it is handed back. */
+export class HelloReader {
+  #bytes: Uint8Array = new Uint8Array(HELLO_BYTES);
+  #held = 0;
+
+  /** Null while incomplete; else the hello's bytes and the rest of the chunk. Throws a WireError. */
+  push(chunk: Uint8Array): { readonly hello: Uint8Array; readonly rest: Uint8Array } | null {
+    let rest = this.#take(chunk);
+    if (this.#held < HELLO_BYTES) return null;
+    if (this.#bytes.length === HELLO_BYTES) {
+      const whole = new Uint8Array(helloBytes(this.#bytes));
+      whole.set(this.#bytes);
+      this.#bytes = whole;
+      rest = this.#take(rest);
+    }
+    return this.#held < this.#bytes.length ? null : { hello: this.#bytes, rest };
+  }
+
+  /** The node of the first release that has said all it has to say; null for all others. */
+  get nodeOfFirstRelease(): NodeId | null {
+    const isWaiting = this.#bytes.length === HELLO_BYTES && this.#held < HELLO_BYTES;
+    return isWaiting ? nodeOfFirstRelease(this.#bytes.subarray(0, this.#held)) : null;
+  }
+
+  #take(chunk: Uint8Array): Uint8Array {
+    const taken = Math.min(chunk.length, this.#bytes.length - this.#held);
+    this.#bytes.set(chunk.subarray(0, taken), this.#held);
+    this.#held += taken;
+    return chunk.subarray(taken);
+  }
+}

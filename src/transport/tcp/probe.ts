@@ -1,0 +1,83 @@
+// "Who are you?", asked of an address: both sides say hello, and the connection ends. So a new node
+// learns whether there is a cluster, and a leader whom an operator's address leads to.
+
+import type { Socket } from 'node:net';
+import { NO_NODE } from '../../raft/types.ts';
+import { WireError } from '../../wire/bytes.ts';
+import { decodeHello, encodeHello } from '../../wire/handshake.ts';
+import { parseAddress } from '../address.ts';
+import type { Answer } from '../transport.ts';
+import { HelloReader, hasCluster, hello, problemOf } from './handshake.ts';
+import type { LinkHost } from './host.ts';
+import { formatProblem, HUNG_UP, socketProblem } from './problems.ts';
+
+/** Answers exactly once, never before it returns. */
+export function askWho(host: LinkHost, address: string, answered: (answer: Answer) => void): void {
+  const routes = host.routesTo(address);
+  const answers: Answer[] = [];
+  let isAnswered = false;
+  const hear = (answer: Answer) => {
+    answers.push(answer);
+    if (isAnswered || (answer.problem !== null && answers.length < routes.length)) return;
+    isAnswered = true;
+    answered(answers.findLast(one => one.problem === null || one.isThere) ?? answer);
+  };
+  // All at once: a network that drops packets would hold up the question for a whole timeout.
+  for (const route of routes) askAt(host, route, hear);
+}
+
+function askAt(host: LinkHost, address: string, answered: (answer: Answer) => void): void {
+  let target: ReturnType<typeof parseAddress>;
+  try {
+    target = parseAddress(address);
+  } catch (error) {
+    queueMicrotask(() => answered({ problem: (error as Error).message }));
+    return;
+  }
+  const dial = { ...target, peer: NO_NODE, hasCluster: hasCluster(host.self) };
+  const socket = host.sockets.dial({ ...dial, purpose: 'question' }, () => {
+    const question = { expected: NO_NODE, purpose: 'question', refusal: null } as const;
+    socket.write(encodeHello(hello(host.self, question)));
+  });
+  host.track(socket);
+  let isThere = false;
+  // Comes before what may go wrong with certificates and secrets.
+  socket.once('connect', () => {
+    isThere = true;
+  });
+  let isOver = false;
+  const finish = (answer: Answer) => {
+    if (isOver) return;
+    isOver = true;
+    deadline.cancel();
+    socket.destroy();
+    answered(answer.problem === null ? answer : { ...answer, isThere });
+  };
+  const deadline = host.clock.after(host.limits.handshakeTimeoutMs, () => {
+    finish({ problem: 'no answer in time; is a firewall in between, or the node stalled?' });
+  });
+  const reader = new HelloReader();
+  socket.on('data', (chunk: Uint8Array) => {
+    try {
+      const read = reader.push(chunk);
+      if (read !== null) finish(answerOf(host, socket, read.hello));
+    } catch (error) {
+      if (!(error instanceof WireError)) throw error;
+      finish({ problem: `it answered with bytes that are no answer: ${error.message}` });
+    }
+  });
+  socket.on('error', error => finish({ problem: formatProblem(socketProblem(error)) }));
+  socket.on('close', () => finish({ problem: HUNG_UP }));
+}
+
+function answerOf(host: LinkHost, socket: Socket, bytes: Uint8Array): Answer {
+  const theirs = decodeHello(bytes);
+  const { nodeId: node, clusterId, introduction, refusal } = theirs;
+  const problem = host.keyDoubt(socket, theirs, 'dialed');
+  if (problem !== null) return { problem };
+  if (refusal === 'cluster') host.met(theirs);
+  if (refusal !== null || introduction === null) {
+    return { problem: problemOf(theirs, host.self, node) ?? 'it does not say who it is' };
+  }
+  return { node, clusterId, introduction, problem: null, doubt: host.doubt(socket, theirs) };
+}

@@ -1,0 +1,146 @@
+// Links that only members can make: both ends show a certificate, or know a secret. All that passes on the
+// peer port, questions included, goes through here, in both directions.
+
+import { isIP, Server } from 'node:net';
+import {
+  type ConnectionOptions,
+  connect,
+  createSecureContext,
+  type TLSSocket,
+  type TlsOptions,
+} from 'node:tls';
+import type { Credentials, TlsLimits } from '../../tls/credentials.ts';
+import { Handshakes } from '../../tls/handshakes.ts';
+import { presentedCertificates } from '../../tls/presented.ts';
+import { TlsRefusal } from '../../tls/problems.ts';
+import type { Reread } from '../../tls/reread.ts';
+import type { Secrets } from '../../tls/secrets.ts';
+import { formatAddress } from '../address.ts';
+import { LegacySecrets, SKIPS_COMMENTS } from '../tcp-legacy-secrets.ts';
+import {
+  type DialTarget,
+  KEEP_ALIVE_MS,
+  type KeyClaim,
+  names,
+  type SocketLayer,
+} from './sockets.ts';
+
+/** Both sides of a link give up after as long. */
+const HANDSHAKE_MS = 3000;
+/** Handshakes with strangers that may be under way; that of a member takes a few milliseconds. */
+const HANDSHAKES_MAX = 64;
+
+export type TellProblem = (problem: string) => void;
+
+/** Certificates of one authority. Their names say at which address a member is. */
+export function certifiedSockets(credentials: Reread<Credentials>, tell: TellProblem): SocketLayer {
+  const answering = { requestCert: true, rejectUnauthorized: true };
+  const dialing = ({ host }: DialTarget) => ({
+    secureContext: credentials.current.context,
+    // The default is what NODE_TLS_REJECT_UNAUTHORIZED says, and that is meant for other connections.
+    rejectUnauthorized: true,
+    ...(isIP(host) === 0 ? { servername: host } : {}),
+  });
+  const layer = secureSockets(dialing, answering, credentials, tell);
+  return { ...layer, isFrom: (socket, host) => isNamed(socket as TLSSocket, host) };
+}
+
+/** Each node has a key that no authority vouches for. TLS proves that it holds the key, and `doubt` knows whose it is. */
+export function keyedSockets(
+  { pem, limits }: { readonly pem: string; readonly limits: TlsLimits },
+  doubt: (claim: KeyClaim) => string | null,
+  tell: TellProblem,
+): SocketLayer {
+  const common = { ...limits, key: pem, cert: pem, rejectUnauthorized: false };
+  return {
+    ...secureSockets(() => common, { ...common, requestCert: true }, null, tell),
+    keyDoubt(socket, claim) {
+      const key = (socket as TLSSocket).getPeerCertificate()?.fingerprint256;
+      return key ? doubt({ ...claim, key }) : 'shows no key';
+    },
+  };
+}
+
+/** A peer that knows one of the secrets is a member. */
+export function secretSockets(secrets: () => Secrets, tell: TellProblem): SocketLayer {
+  // No other suite: with one of those an impostor could answer by a certificate.
+  const common = {
+    ciphers: 'ECDHE-PSK-CHACHA20-POLY1305',
+    minVersion: 'TLSv1.2',
+    maxVersion: 'TLSv1.2',
+    ca: [] as string[],
+  } as const;
+  // One for all dials, and without the public authorities, which take memory and vouch for nobody here.
+  const secureContext = createSecureContext(common);
+  const legacy = new LegacySecrets(secrets, tell);
+  const dialing = ({ host, port, hasCluster = false }: DialTarget) => {
+    const { keyFor, watch } = legacy.dial(formatAddress({ host, port }), hasCluster);
+    const pskCallback = (hint: string | null) => {
+      const { identity, key: psk } = keyFor(hint);
+      return { identity, psk };
+    };
+    return { secureContext, pskCallback, checkServerIdentity: () => undefined, watch };
+  };
+  const answering = {
+    ...common,
+    pskIdentityHint: SKIPS_COMMENTS,
+    pskCallback: (_: TLSSocket, identity: string) =>
+      legacy.accepted().find(key => key.identity === identity)?.key ?? null,
+  };
+  return secureSockets(dialing, answering, null, tell);
+}
+
+function secureSockets(
+  dialing: (target: DialTarget) => ConnectionOptions & { watch?: (socket: TLSSocket) => void },
+  answering: TlsOptions,
+  credentials: Reread<Credentials> | null,
+  tell: TellProblem,
+): SocketLayer {
+  return {
+    dial(target, ready) {
+      const { watch, ...options } = dialing(target);
+      const { host, port } = target;
+      const socket = connect({ host, port, lookup: names.lookup, ...options });
+      watch?.(socket);
+      socket.once('connect', () => {
+        socket.setNoDelay(true);
+        socket.setKeepAlive(true, KEEP_ALIVE_MS);
+      });
+      socket.once('secureConnect', () => {
+        const refusal = credentials?.current.refusal(socket) ?? null;
+        if (refusal === null) ready();
+        else socket.destroy(new TlsRefusal(refusal));
+      });
+      return socket;
+    },
+    createServer(agreed) {
+      const failed = (why: string, remote = 'somebody') =>
+        tell(`${remote} came to the port for members without being one: ${why}`);
+      const options = { ...answering, handshakeTimeout: HANDSHAKE_MS };
+      const events = { agreed, failed };
+      return new SecureServer(new Handshakes(options, credentials, events, HANDSHAKES_MAX));
+    },
+  };
+}
+
+class SecureServer extends Server {
+  readonly #handshakes: Handshakes;
+
+  constructor(handshakes: Handshakes) {
+    const options = { noDelay: true, keepAlive: true, keepAliveInitialDelay: KEEP_ALIVE_MS };
+    super(options, socket => handshakes.take(socket));
+    this.#handshakes = handshakes;
+  }
+
+  /** Nobody knows the sockets whose handshake is under way, and a server waits for all of its sockets. */
+  override close(closed?: (error?: Error) => void): this {
+    this.#handshakes.close();
+    return super.close(closed);
+  }
+}
+
+function isNamed(socket: TLSSocket, host: string): boolean {
+  const [certificate] = presentedCertificates(socket, 1);
+  const name = isIP(host) === 0 ? certificate?.checkHost(host) : certificate?.checkIP(host);
+  return name !== undefined;
+}

@@ -1,0 +1,417 @@
+// Peer links over TCP. A node listens once and dials every peer; it sends only on connections that
+// it dialed and receives only on those that it accepted. So each direction of a pair is one ordered
+// stream with its own fate, and two dials that cross need no tie-break.
+
+import type { AddressInfo, Server, Socket } from 'node:net';
+import type { Message } from '../../raft/messages.ts';
+import { NO_NODE, type NodeId } from '../../raft/types.ts';
+import type { Hello, HelloRefusal } from '../../wire/handshake.ts';
+import type { PeerAddress } from '../../wire/introduction.ts';
+import { formatAddress, type HostPort, hostOf, parseAddress } from '../address.ts';
+import { EventLimiter } from '../event-limiter.ts';
+import { Notices } from '../notices.ts';
+import {
+  type Answer,
+  type Doorkeeper,
+  type GuardedTransport,
+  type LinkClock,
+  type LinkEvent,
+  type PeerLink,
+  TransportError,
+  type TransportEvents,
+} from '../transport.ts';
+import { Aliases } from './aliases.ts';
+import { isSameCluster, refusalOf, type Self } from './handshake.ts';
+import { type LinkHost, TCP_LIMITS, type TcpLimits } from './host.ts';
+import { InboundLink } from './inbound.ts';
+import { listenAtAll } from './listen.ts';
+import { OutboundLink } from './outbound.ts';
+import { askWho } from './probe.ts';
+import { formatProblemOf, listenError, socketProblem } from './problems.ts';
+import { plainSockets, type SocketLayer } from './sockets.ts';
+
+export interface TcpOptions {
+  readonly clusterId: number;
+  readonly nodeId: NodeId;
+  /** `host:port`; port 0 takes a free one, see TcpTransport.address. */
+  readonly listen: string;
+  /** Further addresses to listen on. */
+  readonly alsoListen?: readonly string[];
+  /** Where an operator has said that a peer is, or will be after its next start. */
+  readonly announcedAddresses?: (peer: NodeId) => readonly string[];
+  /** All addresses of the node at this one. They are dialed in turn when it fails. */
+  readonly addressesBeside?: (address: string) => readonly string[];
+  readonly log?: (event: LinkEvent) => void;
+  /** How log lines call a peer; its id when left out. */
+  readonly nameOf?: (peer: NodeId) => string;
+  readonly limits?: Partial<TcpLimits>;
+  readonly sockets?: SocketLayer;
+  readonly clock?: LinkClock;
+  /** For the jitter of redials. */
+  readonly random?: () => number;
+}
+
+const systemClock: LinkClock = {
+  now: () => performance.now(),
+  after(delayMs, fire) {
+    const timer = setTimeout(fire, delayMs);
+    return { cancel: () => clearTimeout(timer) };
+  },
+};
+
+interface Peer {
+  readonly address: string;
+  readonly messages: OutboundLink;
+  readonly snapshot: OutboundLink;
+  inboundBytes: number;
+}
+
+export class TcpTransport implements GuardedTransport {
+  readonly #self: { -readonly [Key in keyof Self]: Self[Key] };
+  readonly #listen: readonly HostPort[];
+  readonly #limits: TcpLimits;
+  readonly #host: LinkHost;
+  readonly #log: EventLimiter;
+  readonly #peers = new Map<NodeId, Peer>();
+  readonly #inbound = new Set<InboundLink>();
+  /** Every socket that is not closed yet; close() waits for all of them. */
+  readonly #sockets = new Set<Socket>();
+  readonly #aliases = new Aliases();
+  readonly #notices: Notices;
+  readonly #outboundEvents = {
+    up: (link: OutboundLink) => this.#linkUp(link),
+    down: (link: OutboundLink) => this.#notices.add('unreachable', link.peer),
+  };
+  readonly #inboundEvents = {
+    accepted: (link: InboundLink) => this.#accepted(link),
+    ended: (link: InboundLink) => this.#ended(link),
+  };
+  /** One for each address, and family of addresses (listen.ts). */
+  #servers: Server[] = [];
+  #isStarted = false;
+  /** Settles, without an error, once the servers listen or can't; close() must not overtake it. */
+  #starting: Promise<unknown> = Promise.resolve();
+  #events: TransportEvents | null = null;
+  #address: string | null = null;
+  #pingTimer: { cancel(): void } | null = null;
+  #closing: Promise<void> | null = null;
+
+  /** Throws a TransportError BAD_ADDRESS. */
+  constructor(options: TcpOptions) {
+    const clock = options.clock ?? systemClock;
+    this.#self = { clusterId: options.clusterId, nodeId: options.nodeId, doorkeeper: null };
+    this.#listen = [options.listen, ...(options.alsoListen ?? [])].map(parseAddress);
+    this.#limits = { ...TCP_LIMITS, ...options.limits };
+    this.#log = new EventLimiter(options.log, {
+      now: () => clock.now(),
+      intervalMs: this.#limits.logIntervalMs,
+    });
+    this.#notices = new Notices(queueMicrotask, () => this.#events);
+    const nameOf = options.nameOf ?? String;
+    this.#host = {
+      self: this.#self,
+      limits: this.#limits,
+      clock,
+      random: options.random ?? Math.random,
+      sockets: options.sockets ?? plainSockets,
+      log: this.#log,
+      describe: id => `${nameOf(id)} ${this.#peers.get(id)?.address ?? ''}`.trimEnd(),
+      routesTo: address => [...new Set([address, ...(options.addressesBeside?.(address) ?? [])])],
+      refusalOf: theirs => this.#refusalOf(theirs),
+      doubt: (socket, theirs) =>
+        this.#doubt(socket, theirs, options.announcedAddresses?.(theirs.nodeId) ?? []),
+      keyDoubt: (socket, theirs, side) => this.#keyDoubt(socket, theirs, side === 'dialed'),
+      met: theirs => this.#met(theirs),
+      metFirstRelease: peer => this.#peers.get(peer)?.messages.metFirstRelease(),
+      track: socket => this.#track(socket),
+      receive: messages => this.#events?.receive(messages),
+      moving: peer => this.#events?.moving?.(peer),
+    };
+  }
+
+  /** Where this node really listens; null before start(). */
+  get address(): string | null {
+    return this.#address;
+  }
+
+  guard(doorkeeper: Doorkeeper): void {
+    this.#self.doorkeeper = doorkeeper;
+  }
+
+  ask(address: string, answered: (answer: Answer) => void): void {
+    askWho(this.#host, address, answer => {
+      if (this.#closing === null) answered(answer);
+    });
+  }
+
+  async start(events: TransportEvents): Promise<void> {
+    if (this.#closing !== null) throw new TransportError('CLOSED', 'the transport was closed');
+    if (this.#isStarted) throw new TransportError('CANNOT_LISTEN', 'already started');
+    this.#isStarted = true;
+    const create = () => this.#host.sockets.createServer(socket => this.#accept(socket));
+    const starting = listenAtAll(create, this.#listen);
+    this.#starting = starting.then(
+      servers => {
+        this.#servers = servers;
+      },
+      () => {},
+    );
+    try {
+      await starting;
+    } catch (error) {
+      this.#isStarted = false;
+      throw listenError(error, this.#listen.map(formatAddress).join(' or '));
+    }
+    for (const server of this.#servers) server.on('error', error => this.#acceptFailed(error));
+    if (this.#closing !== null) throw new TransportError('CLOSED', 'closed while starting');
+    const { address, port } = this.#servers[0]!.address() as AddressInfo;
+    this.#address = formatAddress({ host: address, port });
+    this.#events = events;
+    this.#log.emit('LISTENING', this.#self.nodeId, `for peers at ${this.#address}`);
+    for (const peer of this.#peers.values()) peer.messages.dial();
+    this.#schedulePings();
+  }
+
+  setPeers(peers: readonly PeerAddress[]): void {
+    if (this.#closing !== null) return;
+    const wanted = new Map(peers.map(peer => [peer.id, peer.address]));
+    wanted.delete(this.#self.nodeId);
+    for (const [id, peer] of this.#peers) {
+      if (wanted.get(id) === peer.address) continue;
+      this.#removePeer(id, peer, wanted.has(id));
+    }
+    for (const [id, address] of wanted) {
+      if (!this.#peers.has(id)) this.#addPeer(id, address);
+    }
+  }
+
+  send(messages: readonly Message[]): void {
+    if (this.#events === null) return;
+    for (let i = 0; i < messages.length; i++) {
+      const message = messages[i]!;
+      const peer = this.#peers.get(message.to);
+      // Not a peer any more, or not yet: there is no link that could be told unreachable.
+      if (peer === undefined) continue;
+      const link = message.kind === 'snapshot' ? peer.snapshot : peer.messages;
+      if (!link.add(message)) this.#notices.add('unreachable', message.to);
+    }
+    for (const [id, peer] of this.#peers) {
+      if (!peer.messages.flush()) this.#notices.add('unreachable', id);
+      if (!peer.snapshot.flush()) this.#notices.add('unreachable', id);
+    }
+  }
+
+  isUp(peer: NodeId): boolean {
+    return this.#peers.get(peer)?.messages.state === 'connected';
+  }
+
+  links(): PeerLink[] {
+    return [...this.#peers].map(([id, peer]) => this.#describeLink(id, peer));
+  }
+
+  close(): Promise<void> {
+    this.#closing ??= this.#close();
+    return this.#closing;
+  }
+
+  async #close(): Promise<void> {
+    this.#events = null;
+    this.#pingTimer?.cancel();
+    for (const peer of this.#peers.values()) {
+      peer.messages.close();
+      peer.snapshot.close();
+    }
+    for (const link of this.#inbound) link.close();
+    await this.#starting;
+    const gone = [...this.#sockets].map(closed);
+    for (const socket of this.#sockets) socket.destroy();
+    for (const server of this.#servers) {
+      gone.push(closed(server));
+      server.close();
+    }
+    await Promise.all(gone);
+  }
+
+  #addPeer(id: NodeId, address: string): void {
+    const link = (purpose: 'messages' | 'snapshot') =>
+      new OutboundLink(this.#host, this.#outboundEvents, { peer: id, address, purpose });
+    const peer = {
+      address,
+      messages: link('messages'),
+      snapshot: link('snapshot'),
+      inboundBytes: 0,
+    };
+    this.#peers.set(id, peer);
+    if (this.#events !== null) peer.messages.dial();
+  }
+
+  #removePeer(id: NodeId, peer: Peer, moved: boolean): void {
+    if (peer.messages.state === 'connected') this.#notices.add('unreachable', id);
+    peer.messages.close();
+    peer.snapshot.close();
+    this.#peers.delete(id);
+    // A peer that moved may keep the connections that it dialed: they prove who it is.
+    if (moved) return;
+    for (const link of this.#inbound) if (link.peer === id) link.close();
+  }
+
+  #accept(socket: Socket): void {
+    // A peer accounts for four connections, and for as many again while dead ones linger.
+    const socketsMax = this.#limits.strangersMax + 8 * this.#peers.size;
+    const isFull = this.#sockets.size >= socketsMax && !this.#makePlace();
+    if (this.#closing !== null || isFull) {
+      socket.on('error', () => {});
+      this.#track(socket);
+      socket.destroy();
+      return;
+    }
+    this.#inbound.add(new InboundLink(this.#host, this.#inboundEvents, socket));
+  }
+
+  /**
+   * Silent connections would keep members out. A member says hello at once, so the one that has been
+   * silent for longest goes first.
+   */
+  #makePlace(): boolean {
+    for (const link of this.#inbound) {
+      if (link.peer !== NO_NODE) continue;
+      const text = `too many connections to ${this.#address} don't say who they are`;
+      this.#log.emit('ACCEPT_FAILED', NO_NODE, `${text}: the oldest are closed. Who opens them?`);
+      link.close();
+      return true;
+    }
+    return false;
+  }
+
+  #acceptFailed(error: Error): void {
+    const line = formatProblemOf(`${this.#address}`, socketProblem(error));
+    this.#log.emit('ACCEPT_FAILED', NO_NODE, line);
+  }
+
+  #refusalOf(theirs: Hello): HelloRefusal | null {
+    const refusal = refusalOf(theirs, this.#self, id => this.#peers.has(id));
+    return refusal ?? (this.#hasTwin(theirs) ? 'twin' : null);
+  }
+
+  /**
+   * Another process with the same data holds a connection that is alive. One that was only started
+   * again has lost its old connection, or will within two ping intervals.
+   */
+  #hasTwin({ nodeId, purpose, introduction }: Hello): boolean {
+    if (introduction === null || purpose === 'question') return false;
+    for (const link of this.#inbound) {
+      if (link.peer === nodeId && link.isAlive && link.run !== introduction.run) return true;
+    }
+    return false;
+  }
+
+  /**
+   * A certificate speaks for the addresses that it names. So it speaks for a node that is at one of them,
+   * and the certificate of one member is not good for all.
+   */
+  #doubt(
+    socket: Socket,
+    { nodeId, introduction }: Hello,
+    announced: readonly string[],
+  ): string | null {
+    const { isFrom } = this.#host.sockets;
+    if (isFrom === undefined) return null;
+    const { doorkeeper } = this.#self;
+    const own = this.#peers.get(nodeId)?.address;
+    const known = doorkeeper?.addressesOf(nodeId) ?? (own === undefined ? [] : [own]);
+    const claimed = introduction?.address ?? '';
+    const places = known.length > 0 ? [...known, ...announced] : [claimed];
+    const isNamed = (address: string): boolean => isFrom(socket, hostOf(address));
+    if (places.some(isNamed)) return null;
+    if (isNamed(claimed) && places.some(place => this.#aliases.areSame(place, claimed)))
+      return null;
+    const where = [...new Set(places)].join(' or ') || 'no known address';
+    return `claims to be node ${nodeId} at ${where}, but its certificate does not name that host`;
+  }
+
+  #keyDoubt(socket: Socket, { nodeId }: Hello, isDialed: boolean): string | null {
+    const claim = { nodeId, isDialed, isPeer: this.#peers.has(nodeId) };
+    return this.#host.sockets.keyDoubt?.(socket, claim) ?? null;
+  }
+
+  #met(theirs: Hello): void {
+    const { doorkeeper } = this.#self;
+    const { nodeId, introduction, refusal } = theirs;
+    if (introduction === null || doorkeeper === null || this.#events === null) return;
+    if (refusal === 'version') return;
+    // A new cluster may have come out of this one. What people have chosen tells nothing of that.
+    const areFounded = introduction.cluster !== 0 && doorkeeper.introduction.cluster !== 0;
+    if (!areFounded && !isSameCluster(theirs, this.#self)) return;
+    doorkeeper.met(nodeId, introduction, refusal);
+  }
+
+  #accepted(link: InboundLink): void {
+    for (const other of this.#inbound) {
+      // The peer dialed anew, so the older connection is dead even if we have not seen it die.
+      const replaced = other.peer === link.peer && other.purpose === link.purpose;
+      if (replaced && other !== link) other.close();
+    }
+    this.#peers.get(link.peer)?.messages.dialSoon();
+  }
+
+  #ended(link: InboundLink): void {
+    this.#inbound.delete(link);
+    const peer = this.#peers.get(link.peer);
+    if (peer !== undefined) peer.inboundBytes += link.receivedBytes;
+  }
+
+  #linkUp(link: OutboundLink): void {
+    if (link.purpose === 'snapshot') return;
+    this.#log.emit('PEER_CONNECTED', link.peer, link.description);
+    this.#notices.add('connected', link.peer);
+  }
+
+  #schedulePings(): void {
+    this.#pingTimer = this.#host.clock.after(this.#limits.pingIntervalMs, () => {
+      // Missed pings are counted in ticks of this timer, not in milliseconds: after a stall of our
+      // own event loop the answers that wait in the sockets are read before the next tick.
+      this.#schedulePings();
+      for (const peer of this.#peers.values()) {
+        peer.messages.tick();
+        peer.snapshot.tick();
+      }
+      for (const link of this.#inbound) link.tick();
+    });
+  }
+
+  #track(socket: Socket): void {
+    this.#sockets.add(socket);
+    socket.once('close', () => this.#sockets.delete(socket));
+  }
+
+  #describeLink(id: NodeId, peer: Peer): PeerLink {
+    const { messages, snapshot } = peer;
+    let hears = false;
+    let receivedBytes = peer.inboundBytes + messages.receivedBytes + snapshot.receivedBytes;
+    for (const link of this.#inbound) {
+      if (link.peer !== id) continue;
+      hears ||= link.purpose === 'messages';
+      receivedBytes += link.receivedBytes;
+    }
+    return {
+      id,
+      address: peer.address,
+      state: messages.state,
+      problem: messages.problem,
+      since: messages.since,
+      hears,
+      roundTripMs: messages.roundTripMs,
+      sentBytes: messages.sentBytes + snapshot.sentBytes,
+      receivedBytes,
+      sentMessages: messages.sentMessages + snapshot.sentMessages,
+      droppedMessages: messages.droppedMessages + snapshot.droppedMessages,
+      queuedBytes: messages.queuedBytes + snapshot.queuedBytes,
+    };
+  }
+}
+
+function closed(handle: Server | Socket): Promise<void> {
+  return new Promise(resolve => {
+    handle.once('close', () => resolve());
+  });
+}

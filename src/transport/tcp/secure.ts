@@ -16,7 +16,7 @@ import { TlsRefusal } from '../../tls/problems.ts';
 import type { Reread } from '../../tls/reread.ts';
 import type { Secrets } from '../../tls/secrets.ts';
 import { formatAddress } from '../address.ts';
-import { LegacySecrets, SKIPS_COMMENTS } from '../tcp-legacy-secrets.ts';
+import { LegacySecrets, SKIPS_COMMENTS } from './legacy-secrets.ts';
 import {
   type DialTarget,
   KEEP_ALIVE_MS,

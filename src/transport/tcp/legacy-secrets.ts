@@ -5,7 +5,7 @@
 // the peer runs such a release, or the comment is the only line that the two files share.
 
 import type { Socket } from 'node:net';
-import type { Secrets, SharedKey } from '../tls/secrets.ts';
+import type { Secrets, SharedKey } from '../../tls/secrets.ts';
 
 /** The PSK identity hint by which a listener says that it skips comments. Older releases send no hint. */
 export const SKIPS_COMMENTS = 'kontiki-2';

@@ -30,7 +30,7 @@ function reference() {
   const options = {
     plugin: 'typedoc-plugin-markdown',
     tsconfig: 'tsconfig.build.json',
-    out: join(pages, 'reference'),
+    out: join(pages, 'api'),
     entryFileName: 'index.md',
     readme: 'none',
     logLevel: 'Error',

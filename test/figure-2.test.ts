@@ -1,4 +1,4 @@
-// Holds docs/FIGURE2.md complete: each rule of Figure 2 and Figure 13 is cited in the code where it
+// Holds docs/internals/figure-2.md complete: each rule of Figure 2 and Figure 13 is cited in the code where it
 // is obeyed, named by a test, and listed with both in the map.
 
 import assert from 'node:assert/strict';
@@ -29,7 +29,7 @@ function textOf(dir: string, ends: (name: string) => boolean): string {
 
 const code = textOf('src/raft', name => name.endsWith('.ts') && !name.endsWith('.test.ts'));
 const tests = textOf('test/paper', name => name.endsWith('.test.ts'));
-const map = readFileSync('docs/FIGURE2.md', 'utf8');
+const map = readFileSync('docs/internals/figure-2.md', 'utf8');
 
 describe('The map from the paper to the code', () => {
   test.each(RULES)('%s is cited in a comment where it is obeyed', id => {
@@ -42,7 +42,7 @@ describe('The map from the paper to the code', () => {
 
   test.each(RULES)('%s has a row with a function that exists', id => {
     const row = map.split('\n').find(line => line.split('|')[1]?.trim() === id);
-    assert.ok(row, `docs/FIGURE2.md has no row for ${id}`);
+    assert.ok(row, `docs/internals/figure-2.md has no row for ${id}`);
     const [, , , where = ''] = row.split('|').map(cell => cell.trim());
     const name = /`(#?\w+)`/.exec(where)?.[1];
     assert.ok(name, `the row of ${id} names no function`);

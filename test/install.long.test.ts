@@ -33,7 +33,9 @@ function start(cwd: string, id: string) {
 }
 
 async function runsTheFirstProgram(project: string): Promise<void> {
-  const [, text] = /```js\n(.*?)```/s.exec(readFileSync(join(root, 'docs/start.md'), 'utf8'))!;
+  const [, text] = /```js\n(.*?)```/s.exec(
+    readFileSync(join(root, 'docs/guide/start.md'), 'utf8'),
+  )!;
   const ports = await freePorts(3);
   const program = text!.replace(/:700(\d)/g, (_, id) => `:${ports[id - 1]}`);
   writeFileSync(join(project, 'node.mjs'), program);
@@ -42,30 +44,33 @@ async function runsTheFirstProgram(project: string): Promise<void> {
   await reader!('colour', 'colour = blue');
 }
 
-describe.skipIf(!existsSync(join(root, '.git')))('the first program of docs/start.md runs', () => {
-  let folder: string;
-  const sources: Record<string, string> = {};
+describe.skipIf(!existsSync(join(root, '.git')))(
+  'the first program of docs/guide/start.md runs',
+  () => {
+    let folder: string;
+    const sources: Record<string, string> = {};
 
-  beforeAll(async () => {
-    folder = temporaryDirectory();
-    const clone = join(folder, 'kontiki');
-    await run(folder, 'git', 'clone', '--quiet', root, clone);
-    const tarball = join(clone, await run(clone, 'npm', 'pack', '--silent'));
-    Object.assign(sources, { clone, tarball, 'git URL': `git+${pathToFileURL(clone)}` });
-  }, INSTALL_MS);
-  afterAll(() => removeDirectory(folder));
+    beforeAll(async () => {
+      folder = temporaryDirectory();
+      const clone = join(folder, 'kontiki');
+      await run(folder, 'git', 'clone', '--quiet', root, clone);
+      const tarball = join(clone, await run(clone, 'npm', 'pack', '--silent'));
+      Object.assign(sources, { clone, tarball, 'git URL': `git+${pathToFileURL(clone)}` });
+    }, INSTALL_MS);
+    afterAll(() => removeDirectory(folder));
 
-  const ways = INSTALLERS.flatMap(by => ['tarball', 'clone', 'git URL'].map(from => [by, from]));
-  test.each(ways)('installed by %s from a %s', { timeout: INSTALL_MS }, async (by, from) => {
-    const project = mkdtempSync(join(folder, 'project-'));
-    const commit = await run(sources['clone']!, 'git', 'rev-parse', 'HEAD');
-    const allowed = {
-      pnpm: { onlyBuiltDependencies: [`kontiki@${sources['git URL']}#${commit}`] },
-    };
-    writeFileSync(join(project, 'package.json'), JSON.stringify(allowed));
-    const add = by === 'npm' ? ['npm', 'install'] : ['npx', '--yes', by!, 'add'];
-    await run(project, ...add, sources[from!]!);
-    await runsTheFirstProgram(project);
-    expect(await run(project, 'node_modules/.bin/kontiki', '--version')).toMatch(/^kontiki \d/);
-  });
-});
+    const ways = INSTALLERS.flatMap(by => ['tarball', 'clone', 'git URL'].map(from => [by, from]));
+    test.each(ways)('installed by %s from a %s', { timeout: INSTALL_MS }, async (by, from) => {
+      const project = mkdtempSync(join(folder, 'project-'));
+      const commit = await run(sources['clone']!, 'git', 'rev-parse', 'HEAD');
+      const allowed = {
+        pnpm: { onlyBuiltDependencies: [`kontiki@${sources['git URL']}#${commit}`] },
+      };
+      writeFileSync(join(project, 'package.json'), JSON.stringify(allowed));
+      const add = by === 'npm' ? ['npm', 'install'] : ['npx', '--yes', by!, 'add'];
+      await run(project, ...add, sources[from!]!);
+      await runsTheFirstProgram(project);
+      expect(await run(project, 'node_modules/.bin/kontiki', '--version')).toMatch(/^kontiki \d/);
+    });
+  },
+);

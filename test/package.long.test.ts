@@ -91,7 +91,7 @@ function heard(child: ChildProcessWithoutNullStreams, text: string): Promise<voi
 }
 
 test('the first state machine of the manual runs as plain JavaScript, prints what it says, and ends', async () => {
-  const { text, prints } = programOf('docs/state-machines.md');
+  const { text, prints } = programOf('docs/guide/state-machines.md');
   const { stdout } = await run(process.execPath, [program(text, 'counter.mjs')]);
   expect(stdout).toBe(prints);
 });
@@ -106,7 +106,7 @@ test('errors are shown under their own names', async () => {
 });
 
 test('of three processes one works at a time, and another when it is killed', async () => {
-  const quick = programOf('docs/locks.md').text.replace(/\}\);\n$/, '}, { ttlMs: 1000 });\n');
+  const quick = programOf('docs/guide/locks.md').text.replace(/\}\);\n$/, '}, { ttlMs: 1000 });\n');
   const file = program(await withFreePorts(quick), 'worker.mjs');
   const tokens: number[] = [];
   const heard = new Map<ChildProcess, number>();
@@ -132,7 +132,7 @@ test('of three processes one works at a time, and another when it is killed', as
 });
 
 test('what one process of the first steps sets, another one reads', async () => {
-  const steps = readFileSync(join(root, 'docs/start.md'), 'utf8');
+  const steps = readFileSync(join(root, 'docs/guide/start.md'), 'utf8');
   const [, text] = /```js\n(import .*?)```/s.exec(steps)!;
   const file = program(await withFreePorts(text!), 'first/node.mjs');
   const [writer, reader] = ['1', '2', '3'].map(id => start(file, id));
@@ -317,7 +317,7 @@ test.each([
 
 test('it has each document that its README names', () => {
   const named = new Set(readme.match(/[\w./-]+\.md\b/g));
-  expect(named).toContain('docs/locks.md');
+  expect(named).toContain('docs/guide/locks.md');
   const installed = join(folder, 'node_modules/kontiki');
   expect([...named].filter(path => !existsSync(join(installed, path)))).toEqual([]);
 });

@@ -41,8 +41,8 @@ export function referencePages(): [file: string, text: string][] {
     table(['option', 'meaning'], sources.flatMap(optionsIn)),
   ]);
   return [
-    page('docs/errors.md', [table(['code', 'meaning, and what to do'], codes)]),
-    page('docs/options.md', [
+    page('docs/reference/errors.md', [table(['code', 'meaning, and what to do'], codes)]),
+    page('docs/reference/options.md', [
       ...options,
       '## Limits',
       table(['what', 'limit', 'beyond it'], limits()),

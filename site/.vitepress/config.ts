@@ -14,7 +14,7 @@ const capital = (text: string) => text[0]!.toUpperCase() + text.slice(1);
 function sections() {
   const readme = readFileSync(join(import.meta.dirname, '../../README.md'), 'utf8');
   return [...readme.matchAll(/^\| ([\w ]+) \| (\[.*docs\/.*) \|$/gm)].map(([, title, cell]) => {
-    const links = [...cell!.matchAll(/\[([^\]]+)\]\(docs(\/[\w-]+)\.md\)/g)];
+    const links = [...cell!.matchAll(/\[([^\]]+)\]\(docs(\/[\w/-]+)\.md\)/g)];
     return {
       text: capital(title!),
       items: links.map(([, text, link]) => page(capital(text!), link!)),
@@ -30,17 +30,17 @@ export default defineConfig({
   themeConfig: {
     search: { provider: 'local' },
     nav: [
-      page('Start', '/start'),
-      page('Embed', '/locks'),
-      page('Operate', '/running'),
-      page('Reference', '/reference/'),
+      page('Start', '/guide/start'),
+      page('Embed', '/guide/locks'),
+      page('Operate', '/operate/running'),
+      page('API', '/api/'),
       page('How it works', '/architecture'),
     ],
     sidebar: [
       ...sections(),
       {
-        text: 'Reference',
-        items: [page('All modules', '/reference/'), page('Architecture', '/architecture')],
+        text: 'API',
+        items: [page('All modules', '/api/'), page('Architecture', '/architecture')],
       },
       {
         text: 'Decisions',

@@ -12,7 +12,7 @@ export const TRACE_VERSION = 1;
 
 /**
  * Figure 2 and Figure 13 by their place in the paper; beyond them the dissertation's section.
- * docs/FIGURE2.md lists each with its function and its test.
+ * docs/internals/figure-2.md lists each with its function and its test.
  */
 export type Rule =
   | 'AE1'

@@ -55,7 +55,7 @@ test.runIf(hasEtcdctl() && hasEtcd())(
   'users and roles go to etcd and come back, with passwords of both',
   async () => {
     await using first = await ProcessCluster.start({ size: 1, flags: QUICK });
-    const setUp = commandsIn(samplesOf('docs/permissions.md', 'sh'));
+    const setUp = commandsIn(samplesOf('docs/operate/permissions.md', 'sh'));
     for (const line of setUp) await new Etcdctl(...first.endpoints).ok(line.split(' ').slice(1));
     await using etcd = await moved(first, 'etcd');
     await new Etcdctl(...etcd.endpoints).ok([ROOT, 'user', 'add', 'late:comer']);
@@ -165,7 +165,7 @@ test('the status tells a missing user or a slow sign-in from a server that is do
 test('the gateway answers the commands of its manual', async () => {
   await using cluster = await ProcessCluster.start({ size: 1, flags: QUICK });
   let output = '';
-  for (const line of commandsIn(samplesOf('docs/gateway.md', 'sh'))) {
+  for (const line of commandsIn(samplesOf('docs/reference/gateway.md', 'sh'))) {
     const curl = spawn('sh', [
       '-c',
       `exec ${line.replace('127.0.0.1:2379', cluster.endpoints[0]!)}`,

@@ -1,4 +1,4 @@
-// Real servers go through docs/divergence.md, with the commands that stand there.
+// Real servers go through docs/operate/divergence.md, with the commands that stand there.
 
 import { execFile } from 'node:child_process';
 import { cpSync, readFileSync, renameSync, rmSync } from 'node:fs';
@@ -8,7 +8,7 @@ import { serverCommand } from '../support/process-program.ts';
 import { until } from '../support/process-wait.ts';
 import { ProcessCluster } from '../support/processes.ts';
 
-const PAGE = readFileSync('docs/divergence.md', 'utf8');
+const PAGE = readFileSync('docs/operate/divergence.md', 'utf8');
 const COMMANDS = [...PAGE.matchAll(/```sh\n(.*?)```/gs)].map(match => match[1]!);
 
 /** Runs a command of the page for the first member, and gives its output. */

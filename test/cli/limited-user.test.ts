@@ -1,4 +1,4 @@
-// The client commands for a user with only the rights that docs/permissions.md names.
+// The client commands for a user with only the rights that docs/operate/permissions.md names.
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { LocalServer } from '../support/local-server.ts';

@@ -78,7 +78,7 @@ describe.skipIf(ETCD === null || !hasOpenssl())('kontiki-client', { timeout: 120
     expect(readFileSync(join(home, 'LICENSE'), 'utf8')).toContain('Apache');
     const [install] = samples(README, 'sh');
     expect(install).toContain(`-${JSON.parse(readFileSync('package.json', 'utf8')).version}.tgz`);
-    expect(samples('docs/client.md', 'sh')).toEqual([install]);
+    expect(samples('docs/guide/client.md', 'sh')).toEqual([install]);
   });
 
   test('the watch of its README tells of changes, and keeps its process alive', async () => {
@@ -138,7 +138,7 @@ describe.skipIf(ETCD === null || !hasOpenssl())('kontiki-client', { timeout: 120
   });
 
   // The last of these pages switches authentication on.
-  test.each(['docs/from-etcd3.md', 'docs/client.md'])(
+  test.each(['docs/guide/from-etcd3.md', 'docs/guide/client.md'])(
     'the samples of %s print what they say, and end without close()',
     async page => {
       const program = samples(page, 'js').join('\n');

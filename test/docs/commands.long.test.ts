@@ -72,9 +72,9 @@ async function watch(line: string): Promise<void> {
 }
 
 test(
-  'docs/server.md: three members start, and the command line uses them',
+  'docs/operate/server.md: three members start, and the command line uses them',
   async () => {
-    const [secret, serve, variable, ...lines] = commandsOf('docs/server.md');
+    const [secret, serve, variable, ...lines] = commandsOf('docs/operate/server.md');
     await start(secret!).ended();
     await Promise.all([0, 1, 2].map(i => start(asMember(serve!, i)).says('ready to serve')));
     const [, name, value] = /^export (\w+)=(.*)/.exec(here(variable!))!;
@@ -102,9 +102,9 @@ test(
 );
 
 test(
-  'docs/running.md: a member comes and goes',
+  'docs/operate/running.md: a member comes and goes',
   async () => {
-    const [add, serve, ...lines] = commandsOf('docs/running.md');
+    const [add, serve, ...lines] = commandsOf('docs/operate/running.md');
     await start(add!).ended();
     const member = start(serve!);
     await member.says('ready to serve');
@@ -115,22 +115,22 @@ test(
 );
 
 test(
-  "docs/recovery.md: one member's data goes on alone",
+  "docs/operate/recovery.md: one member's data goes on alone",
   async () => {
     await stopAll();
-    const [ask, accept] = commandsOf('docs/recovery.md');
+    const [ask, accept] = commandsOf('docs/operate/recovery.md');
     const asking = start(ask!);
     await asking.ended().catch(() => {});
     await asking.says('--accept-data-loss');
     await start(accept!).ended();
-    await start(commandsOf('docs/server.md')[1]!).says('ready to serve');
+    await start(commandsOf('docs/operate/server.md')[1]!).says('ready to serve');
     expect(await start('kontiki get greeting').ended()).toContain('hello');
   },
   TEST_MS,
 );
 
-test.each(commandsOf('docs/SIMULATOR.md'))(
-  'docs/SIMULATOR.md: %s',
+test.each(commandsOf('docs/internals/simulator.md'))(
+  'docs/internals/simulator.md: %s',
   async line => {
     if (line.endsWith('--open')) await start(line).says('http://127.0.0.1');
     else expect(await start(line).ended()).toMatch(/\d/);

@@ -25,7 +25,9 @@ test('each command, flag and call in the pages for operators is used by a test',
   const tests = [...filesIn('test'), ...filesIn('src').filter(file => file.endsWith('.test.ts'))];
   const sources = tests.map(file => readFileSync(file, 'utf8')).join('\n');
   const pages = ['running', 'recovery', 'security', 'upgrade'];
-  const code = pages.flatMap(page => [...readFileSync(`docs/${page}.md`, 'utf8').matchAll(CODE)]);
+  const code = pages.flatMap(page => [
+    ...readFileSync(`docs/operate/${page}.md`, 'utf8').matchAll(CODE),
+  ]);
   const typed = new Set(code.flatMap(([, block, inline]) => (block ?? inline)!.match(TYPED) ?? []));
   expect(typed.size).toBeGreaterThan(25);
   expect([...typed].filter(text => !inTests(text).test(sources))).toEqual([]);

@@ -2,20 +2,22 @@
 
 import { readdirSync, readFileSync } from 'node:fs';
 
-export const PAGES = ['.', 'docs'].flatMap(folder => {
+const SECTIONS = ['guide', 'operate', 'reference', 'internals'].map(name => `docs/${name}`);
+
+export const PAGES = ['.', 'docs', ...SECTIONS].flatMap(folder => {
   const names = readdirSync(folder).filter(name => name.endsWith('.md'));
   return names.map(name => (folder === '.' ? name : `${folder}/${name}`));
 });
 
 /** Their samples need an etcd or damaged data, and are run by the tests of their subject. */
 export const WITH_OWN_TESTS = [
-  'backup',
-  'client',
-  'divergence',
-  'etcd',
-  'from-etcd3',
-  'gateway',
-  'permissions',
+  'operate/backup',
+  'guide/client',
+  'operate/divergence',
+  'reference/etcd',
+  'guide/from-etcd3',
+  'reference/gateway',
+  'operate/permissions',
 ].map(name => `docs/${name}.md`);
 
 export interface Sample {

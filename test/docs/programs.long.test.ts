@@ -27,7 +27,7 @@ test.each(programs)(
 );
 
 test('the programs compile with the tsconfig.json of the manual', () => {
-  const config = JSON.parse(samplesOf('docs/install.md', 'json')[0]!.text);
+  const config = JSON.parse(samplesOf('docs/guide/install.md', 'json')[0]!.text);
   const files = programs.map(({ file }) => file).filter(file => file.endsWith('.ts'));
   sandbox.write('manual.json', JSON.stringify({ ...config, files }));
   const args = ['node_modules/typescript/bin/tsc', '--noEmit', '-p', 'manual.json'];
@@ -39,10 +39,10 @@ test('each program of three processes is one that another test starts', () => {
   // test/package.long.test.ts, test/instances/examples.long.test.ts and test/chaos/service.long.test.ts
   const pages = [
     'README.md',
-    'docs/instances.md',
-    'docs/locks.md',
-    'docs/service.md',
-    'docs/start.md',
+    'docs/guide/instances.md',
+    'docs/guide/locks.md',
+    'docs/guide/service.md',
+    'docs/guide/start.md',
   ];
   expect(services.map(({ page }) => page)).toEqual(pages);
 });

@@ -1,4 +1,4 @@
-// Snapshots between real processes: from etcd and back, into a cluster of three, and as docs/backup.md says.
+// Snapshots between real processes: from etcd and back, into a cluster of three, and as docs/operate/backup.md says.
 
 import { execFile } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -114,8 +114,8 @@ test('members of different content refuse each other, and an empty one gives no 
   expect(readdirSync(source.directory).filter(name => name.endsWith('.part'))).toEqual([]);
 });
 
-test.runIf(hasTools)('the commands of docs/backup.md work', async () => {
-  const page = readFileSync(new URL('../../docs/backup.md', import.meta.url), 'utf8');
+test.runIf(hasTools)('the commands of docs/operate/backup.md work', async () => {
+  const page = readFileSync(new URL('../../docs/operate/backup.md', import.meta.url), 'utf8');
   const [clientPort, peerPort] = await freePorts(2);
   const ports: Record<string, unknown> = {
     2379: new URL(source.member(0).clientUrl).port,

@@ -11,7 +11,7 @@ const CRON = '* * * * * *';
 
 test('the job of the manual runs once on five copies, and goes on until the last one ends', async () => {
   await using sandbox = new Sandbox();
-  sandbox.write('job.mjs', samplesOf('docs/instances.md', 'js')[0]!.text);
+  sandbox.write('job.mjs', samplesOf('docs/guide/instances.md', 'js')[0]!.text);
   const copies = [...'abcde'].map(name => sandbox.start('job.mjs', [name]));
   const output = () => copies.map(copy => copy.output).join('');
   await expect.poll(output, PATIENT).toContain('one of 5');

@@ -205,7 +205,7 @@ S2 log=[{Term:1 Command:[1 2]} {Term:1 Command:0xc000020}]`;
   });
 
   test('as the guide prints it is read whole', () => {
-    const guide = readFileSync(join(import.meta.dirname, '../../docs/PLAYGROUND.md'), 'utf8');
+    const guide = readFileSync(join(import.meta.dirname, '../../docs/guide/playground.md'), 'utf8');
     const example = /```\n(\d+ S1 [^`]*)```/.exec(guide)![1]!;
     const { finding } = readText(example, '');
     expect(finding).toMatchObject({ broken: null, unread: null, lacking: null, untold: [] });

@@ -1,4 +1,4 @@
-// A cluster of a released build becomes one of today's under load, as docs/upgrade.md says.
+// A cluster of a released build becomes one of today's under load, as docs/operate/upgrade.md says.
 
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';

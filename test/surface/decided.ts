@@ -1,4 +1,4 @@
-// What a released commit had and later ones lack, each with its reason; docs/upgrade.md tells the users.
+// What a released commit had and later ones lack, each with its reason; docs/operate/upgrade.md tells the users.
 
 const NO_FOUNDING_BY_ACCIDENT =
   'a cluster is founded once, so links ask who is at an address, and belong to one replica';

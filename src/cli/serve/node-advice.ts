@@ -40,7 +40,7 @@ const NEXT: Partial<Record<ErrorCode, readonly string[]>> = {
   ],
   HISTORY_DIVERGED: [
     'copy the --data-dir of this member and of the leader: each may have writes that the other lacks',
-    'choose one of the two ways above; docs/divergence.md has the steps',
+    'choose one of the two ways above; docs/operate/divergence.md has the steps',
   ],
   STORAGE_VERSION: ['start the version of Kontiki that wrote this --data-dir, or a newer one'],
   TRANSPORT_FAILED: ['check --listen-peer-urls: is the port free, is the address of this machine?'],

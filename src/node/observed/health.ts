@@ -13,7 +13,7 @@ export interface Health {
   readonly isReady: boolean;
   /** Why it is not ready. */
   readonly problem: string | null;
-  /** What a person has to look at although this node works (docs/divergence.md); left out when there is nothing. */
+  /** What a person has to look at although this node works (docs/operate/divergence.md); left out when there is nothing. */
   readonly alarms?: readonly string[];
 }
 

@@ -28,7 +28,7 @@ export const HUNG_UP =
 /** Its nodes introduce themselves without saying whose data they have. */
 export const FIRST_RELEASE =
   'it runs the first release, with which this one can not work together. Stop all members, then start all of them ' +
-  'with this release: docs/upgrade.md';
+  'with this release: docs/operate/upgrade.md';
 
 /** What keeps a link from being up. */
 export interface Problem {

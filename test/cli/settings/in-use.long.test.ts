@@ -37,7 +37,7 @@ const read = (name: string) => moved(readFileSync(new URL(name, import.meta.url)
 const variables = (name: string) =>
   Object.fromEntries([...read(name).matchAll(/^(\w+)=(.*)/gm)].map(match => match.slice(1)));
 const documented = (language: string) =>
-  read('../../../docs/etcd.md').split(`\`\`\`${language}\n`)[1]!.split('```')[0]!;
+  read('../../../docs/reference/etcd.md').split(`\`\`\`${language}\n`)[1]!.split('```')[0]!;
 
 function serve(flags: string[], env: Record<string, string> = {}): Program {
   servers.push(new Program(['serve', ...flags], env));

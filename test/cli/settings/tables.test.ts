@@ -1,4 +1,4 @@
-// The tables of docs/etcd.md say what the server does with each flag and each call of etcd.
+// The tables of docs/reference/etcd.md say what the server does with each flag and each call of etcd.
 
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
@@ -13,7 +13,7 @@ const linesOf = (path: string) =>
   readFileSync(new URL(path, import.meta.url), 'utf8')
     .trim()
     .split(/\r?\n/);
-const rows = linesOf('../../../docs/etcd.md').map(line =>
+const rows = linesOf('../../../docs/reference/etcd.md').map(line =>
   line
     .split('|')
     .slice(1, -1)

@@ -1,5 +1,5 @@
 // What of an answer must be equal on both servers: all but ids, addresses, sizes, times and versions, and
-// what docs/etcd.md lists as meant.
+// what docs/reference/etcd.md lists as meant.
 
 import type { Member } from '../../../src/api/cluster.ts';
 import type { ResponseHeader } from '../../../src/api/common.ts';

@@ -166,7 +166,7 @@ export class Server {
     for (const event of events) lines.push(showEvent(event, header!.revision));
   }
 
-  /** Kontiki marks a place that is asked for again, and etcd does not (docs/etcd.md). So both get the mark before. */
+  /** Kontiki marks a place that is asked for again, and etcd does not (docs/reference/etcd.md). So both get the mark before. */
   async #markPlace(key: string): Promise<void> {
     if ((await this.#get(key))?.version !== 1) return;
     const request = { ...emptyPutRequest(), key: latin(key), ignoreValue: true, ignoreLease: true };

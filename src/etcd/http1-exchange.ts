@@ -4,6 +4,8 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { Metadata } from '../grpc/metadata.ts';
 import type { HttpClient, HttpExchange } from '../grpc/server/http-call.ts';
 
+const LAST_CHUNK = '0\r\n\r\n';
+
 export class Http1Exchange implements HttpExchange {
   readonly connection: HttpClient;
   readonly verb: string;
@@ -17,6 +19,7 @@ export class Http1Exchange implements HttpExchange {
   onDrain: (() => void) | null = null;
   readonly #request: IncomingMessage;
   readonly #response: ServerResponse;
+  #isChunked = false;
   /** Bytes that the chunk of beginChunk() still lacks. */
   #chunkBytesLeft = 0;
 
@@ -52,25 +55,16 @@ export class Http1Exchange implements HttpExchange {
   }
 
   write(text: string): boolean {
-    this.#response.statusCode = this.status;
     if (this.ended) return false;
-    if (this.#chunkBytesLeft === 0) return this.#response.write(text);
-    this.#chunkBytesLeft -= Buffer.byteLength(text);
-    if (this.#chunkBytesLeft > 0) return this.#response.write(text);
-    const hasRoom = this.#response.write(`${text}\r\n`);
-    this.#response.chunkedEncoding = true;
-    return hasRoom;
+    this.#sendHeaders();
+    return this.#response.write(this.#framed(text));
   }
 
-  /** Node frames each write as a chunk, so its framing is off until this chunk is complete. */
   beginChunk(bytes: number): void {
     if (this.ended) return;
-    this.#response.statusCode = this.status;
-    this.#response.flushHeaders();
-    // False for a client of HTTP/1.0.
-    if (!this.#response.chunkedEncoding) return;
-    this.#response.chunkedEncoding = false;
-    this.#response.write(`${bytes.toString(16)}\r\n`);
+    this.#sendHeaders();
+    if (!this.#isChunked) return;
+    this.#response.write(chunkHead(bytes));
     this.#chunkBytesLeft = bytes;
   }
 
@@ -78,7 +72,7 @@ export class Http1Exchange implements HttpExchange {
     if (this.ended) return;
     this.ended = true;
     this.#response.statusCode = this.status;
-    this.#response.end(text);
+    this.#response.end(this.#isChunked ? this.#framed(text) + LAST_CHUNK : text);
     this.resume();
   }
 
@@ -91,4 +85,28 @@ export class Http1Exchange implements HttpExchange {
     this.ended = true;
     this.onCancel?.();
   }
+
+  /**
+   * Takes the framing of chunks over from Node, which can't keep one chunk open across writes and, in newer releases,
+   * joins the writes of one tick. Gateway clients rely on the boundaries.
+   */
+  #sendHeaders(): void {
+    if (this.#response.headersSent) return;
+    this.#response.writeHead(this.status);
+    // False for HEAD and for a client of HTTP/1.0.
+    this.#isChunked = this.#response.chunkedEncoding;
+    this.#response.chunkedEncoding = false;
+  }
+
+  #framed(text: string): string {
+    if (!this.#isChunked || text === '') return text;
+    const bytes = Buffer.byteLength(text);
+    if (this.#chunkBytesLeft === 0) return `${chunkHead(bytes)}${text}\r\n`;
+    this.#chunkBytesLeft -= bytes;
+    return this.#chunkBytesLeft > 0 ? text : `${text}\r\n`;
+  }
+}
+
+function chunkHead(bytes: number): string {
+  return `${bytes.toString(16)}\r\n`;
 }

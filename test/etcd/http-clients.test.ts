@@ -76,6 +76,16 @@ test('each watch message is one HTTP chunk, whatever its size', async () => {
   expect(events).toEqual([0, 100, 100, 100, 300, 1, 1]);
 });
 
+test('messages that are ready together are separate chunks', async () => {
+  const create = JSON.stringify({ create_request: { key: base64('quiet') } });
+  const head = `POST /v3/watch HTTP/1.1\r\nHost: x\r\nContent-Length: ${20 * create.length}`;
+  const response = send(`${head}\r\n\r\n${create.repeat(20)}`);
+  await until('all are created', () => chunksOf(response).join('').split('\n').length > 20);
+  expect(chunksOf(response).map(chunk => JSON.parse(chunk).result.created)).toEqual(
+    Array(20).fill(true),
+  );
+});
+
 test('a stream of long messages ends with the last chunk', async () => {
   await client.put('large', 'x'.repeat(600_000));
   const response = post('maintenance/snapshot', {});

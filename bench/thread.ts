@@ -30,7 +30,10 @@ async function found(directory: string, thread: boolean): Promise<KontikiNode<Co
   const peers = Object.fromEntries(ports.map((port, i) => [i + 1, `127.0.0.1:${port}`]));
   const start = (id: number) =>
     createNode({
-      ...{ id, peers, electionMs: ELECTION_MS, machine: new Counter() },
+      id,
+      peers,
+      electionMs: ELECTION_MS,
+      machine: new Counter(),
       thread: thread && new URL('../dist/node/thread.js', import.meta.url),
       storage: fileStorage(join(directory, `${thread}-${id}`)),
       transport: tcpTransport(),

@@ -20,10 +20,17 @@ const OPTIONS: ts.CompilerOptions = {
   module: ts.ModuleKind.NodeNext,
   moduleResolution: ts.ModuleResolutionKind.NodeNext,
   lib: ['lib.es2023.d.ts', 'lib.esnext.disposable.d.ts'],
-  ...{ types: ['node'], typeRoots: [types] },
-  ...{ strict: true, exactOptionalPropertyTypes: true, skipLibCheck: true, noCheck: true },
-  ...{ allowImportingTsExtensions: true, rewriteRelativeImportExtensions: true },
-  ...{ declaration: true, emitDeclarationOnly: true, removeComments: true },
+  types: ['node'],
+  typeRoots: [types],
+  strict: true,
+  exactOptionalPropertyTypes: true,
+  skipLibCheck: true,
+  noCheck: true,
+  allowImportingTsExtensions: true,
+  rewriteRelativeImportExtensions: true,
+  declaration: true,
+  emitDeclarationOnly: true,
+  removeComments: true,
 };
 
 /** The entry points of a checkout by their names: `.`, `./raft`. */

@@ -26,8 +26,11 @@ const OPTIONS: ts.CompilerOptions = {
   module: ts.ModuleKind.NodeNext,
   moduleResolution: ts.ModuleResolutionKind.NodeNext,
   lib: ['lib.es2023.d.ts', 'lib.esnext.disposable.d.ts'],
-  ...{ types: ['node'], typeRoots: [join(root, 'node_modules/@types')] },
-  ...{ strict: true, skipLibCheck: true, noEmit: true },
+  types: ['node'],
+  typeRoots: [join(root, 'node_modules/@types')],
+  strict: true,
+  skipLibCheck: true,
+  noEmit: true,
 };
 
 /** For each of the older texts one sentence for each thing that is gone or narrower in the newer one. */

@@ -47,15 +47,16 @@ type Changes<T> = ReadonlyMap<NodeId, T | null>;
 export const NOBODY: Configuration = { voters: [], outgoing: [], learners: [], learnersNext: [] };
 const NONE: ReadonlyMap<NodeId, never> = new Map<NodeId, never>();
 const BLANK: Page = {
-  ...{ index: 0, config: NOBODY, cluster: 0 },
-  ...{
-    members: NONE,
-    wishes: NONE,
-    guests: NONE,
-    origin: null,
-    formats: FORMATS_UNSAID,
-    isGiven: false,
-  },
+  index: 0,
+  config: NOBODY,
+  cluster: 0,
+
+  members: NONE,
+  wishes: NONE,
+  guests: NONE,
+  origin: null,
+  formats: FORMATS_UNSAID,
+  isGiven: false,
 };
 
 /** The pages that may still count: the newest committed one and all after it. */
@@ -224,7 +225,9 @@ function parse(data: Uint8Array): Written | null {
     if (!isId(cluster) || cluster === 0 || !isId(formats)) return null;
     const residences = (members as unknown[]).map(parseMember);
     return {
-      ...{ cluster, members: new Map(residences), wishes: new Map(wishes.map(parseWish)) },
+      cluster,
+      members: new Map(residences),
+      wishes: new Map(wishes.map(parseWish)),
       guests: new Map((book.guests ?? []).map(parseMember)),
       origin: origin === undefined ? null : parseOrigin(origin),
       formats,

@@ -207,7 +207,11 @@ function write(parts: AloneParts, state: PersistentState): Promise<void> {
   // The origin tells members that come back with old data to abstain.
   const origin = { birth, index: last.index + 1 };
   const entry: Entry = {
-    ...{ term, index: last.index + 1, kind: 'config', session: 0, sequence: 0 },
+    term,
+    index: last.index + 1,
+    kind: 'config',
+    session: 0,
+    sequence: 0,
     data: bookData({ cluster: randomId(random), members, origin, formats }, undefined, wishes),
     config: { voters: [id], outgoing: [], learners: [], learnersNext: [] },
   };

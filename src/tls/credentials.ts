@@ -51,7 +51,8 @@ export function credentialsIn(files: TlsFiles, limits: TlsLimits, warn: Warn): R
       crlFile === undefined ? null : readRevocations(crlFile, content[3]!, authorities, warn);
     const options = {
       ...limits,
-      ...{ cert, key },
+      cert,
+      key,
       ...(caFile !== undefined && { ca: trustedAuthorities([ca]) }),
       // A resumed session has lost the chain that the revocation check needs.
       ...(revocations !== null && { secureOptions: constants.SSL_OP_NO_TICKET }),

@@ -151,7 +151,13 @@ export function decodeHello(bytes: Uint8Array): Hello {
   const formats = { formats: versionMin, reads: versionMax };
   const introduction = length === 0 ? null : { ...decodeIntroduction(reader), ...formats };
   return {
-    ...{ versionMin, versionMax, clusterId, nodeId, expected, purpose, refusal },
+    versionMin,
+    versionMax,
+    clusterId,
+    nodeId,
+    expected,
+    purpose,
+    refusal,
     introduction,
   };
 }

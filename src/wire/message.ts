@@ -191,7 +191,12 @@ function decodeMessage(r: ByteReader, version: number): Message {
       return decodeAppend(r, version, from, to, term);
     case CODE.appendAccepted:
       return {
-        ...{ kind: 'appendAccepted', from, to, term, match: r.varint(), round: r.varint() },
+        kind: 'appendAccepted',
+        from,
+        to,
+        term,
+        match: r.varint(),
+        round: r.varint(),
         // Before version 3 a follower states no patience, and so promises none.
         patienceMs: version >= 3 ? r.varint() : 0,
         lacksState: version >= 3 && r.bool(),

@@ -61,10 +61,18 @@ const link = { from: isServer, to: isServer };
 const message = { message: isMessage };
 
 const ACTS: Readonly<Record<Act['do'], Fields>> = {
-  ...{ timeout: at, crash: at, restart: at, wipe: at, snapshot: at },
-  ...{ cut: link, join: link, heal: {} },
+  timeout: at,
+  crash: at,
+  restart: at,
+  wipe: at,
+  snapshot: at,
+  cut: link,
+  join: link,
+  heal: {},
   split: { groups: listOf(SERVERS_MAX, listOf(SERVERS_MAX, isServer)) },
-  ...{ drop: message, delay: message, repeat: message },
+  drop: message,
+  delay: message,
+  repeat: message,
   register: { ...at, client: isText },
   put: { ...at, client: isText, command: isText, sequence: optional(isMessage) },
   get: { ...at, client: isText, key: isText, local: optional(isFlag) },

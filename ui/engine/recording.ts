@@ -120,10 +120,15 @@ export class Recording {
     const arrived = this.#flights.slice(Math.max(0, this.#n - TRAILS_SHOWN), this.#n);
     const later = this.#flights.slice(this.#n, this.#n + UNDER_WAY_STEPS);
     return {
-      ...{ n: this.#n, at, hash, servers: this.#states[this.#n]! },
+      n: this.#n,
+      at,
+      hash,
+      servers: this.#states[this.#n]!,
       flights: later.filter(flight => flight !== null).filter(({ sentAt }) => sentAt < at),
       trails: arrived.filter(flight => flight !== null),
-      ...{ cuts: [], requests: [], spells: past.slice(-SPELLS_SHOWN) },
+      cuts: [],
+      requests: [],
+      spells: past.slice(-SPELLS_SHOWN),
     };
   }
 
@@ -208,8 +213,16 @@ export class Recording {
     }
     this.#flights.push(seen.message === null ? null : this.#flightOf(seen.message, n, at, now));
     this.#steps.push({
-      ...{ n, at, node: place + 1, cause: { kind: 'line', line: seen.line, text: seen.text } },
-      ...{ rules: [], was: stateOf(was), now: stateOf(now), size: 'turn', failure: null, hash },
+      n,
+      at,
+      node: place + 1,
+      cause: { kind: 'line', line: seen.line, text: seen.text },
+      rules: [],
+      was: stateOf(was),
+      now: stateOf(now),
+      size: 'turn',
+      failure: null,
+      hash,
       broken: this.#broken,
     });
   }
@@ -257,7 +270,12 @@ function change(was: ServerView, seen: Seen, votedFor: number, log: LogPart): Se
   const commit = seen.commit ?? was.commit;
   return {
     ...was,
-    ...{ up: seen.role !== 'down', role, votedFor, base, cells, commit },
+    up: seen.role !== 'down',
+    role,
+    votedFor,
+    base,
+    cells,
+    commit,
     term,
     applied: seen.applied ?? was.applied,
     stable: base.index + cells.length,

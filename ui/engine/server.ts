@@ -88,7 +88,12 @@ export class Server {
     const { preVote, checkQuorum, noop, leaseReads, timers } = settings;
     const config = {
       ...DEFAULTS,
-      ...{ id: this.id, preVote, checkQuorum, noop, leaseReads, tickMs: TICK_MS },
+      id: this.id,
+      preVote,
+      checkQuorum,
+      noop,
+      leaseReads,
+      tickMs: TICK_MS,
       electionTicks: timers ? ELECTION_TICKS : NEVER_TICKS,
       heartbeatTicks: HEARTBEAT_TICKS,
       trailingEntries: 0,

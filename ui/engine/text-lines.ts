@@ -103,19 +103,28 @@ export class TextReader implements LineReader {
     const take = this.#taker(fields, about.line);
     const [role, vote] = [take('role', roleOf), take('vote', nameOf)];
     const term = this.#terms.take(server, {
-      ...{ term: take('term', numberOf), carried: Number(fields['carried']) || 0 },
-      ...{ isState: (role ?? vote) !== null, beginsElection: isEvent && role === 'candidate' },
+      term: take('term', numberOf),
+      carried: Number(fields['carried']) || 0,
+      isState: (role ?? vote) !== null,
+      beginsElection: isEvent && role === 'candidate',
     });
     const isTermSure = this.#terms.isSure(server);
     const isUnjudged = role === 'leader' && !isTermSure;
     if (isUnjudged) this.#leaveOut(about.line, about.text);
     return {
-      ...{ ...about, server, term, vote, ...this.#logOf(server, take, about.line) },
+      ...about,
+      server,
+      term,
+      vote,
+      ...this.#logOf(server, take, about.line),
       role: isUnjudged && isEvent && !ROLE_PAIR.test(about.text) ? null : role,
       at: take('time', text => ({ ms: this.#timeOf(text) }))?.ms ?? null,
       applied: take('applied', numberOf),
-      ...{ isAnew: this.#isAnew, hasRestarted: false, message: null },
-      ...{ isTermUnsure: !isTermSure, logMayLag: this.#mayLag },
+      isAnew: this.#isAnew,
+      hasRestarted: false,
+      message: null,
+      isTermUnsure: !isTermSure,
+      logMayLag: this.#mayLag,
     };
   }
 

@@ -125,6 +125,15 @@ export function jsonResult(result: SimResult, replay: string) {
   const { ok, seed, stack, hash, violation, plan, stats, faults, operations } = result;
   return {
     schema: SIM_SCHEMA,
-    ...{ ok, seed, stack, hash, violation, replay, plan, stats, faults, operations },
+    ok,
+    seed,
+    stack,
+    hash,
+    violation,
+    replay,
+    plan,
+    stats,
+    faults,
+    operations,
   };
 }

@@ -152,7 +152,12 @@ class Turn {
     const { onError = warnOf } = options;
     const lock = this.#lock;
     return {
-      ...{ name, node: 0, clock: systemClock, table: this.#table, warn, log: () => {} },
+      name,
+      node: 0,
+      clock: systemClock,
+      table: this.#table,
+      warn,
+      log: () => {},
       work: run => work(Object.assign(run, { lock })),
       failed: (error, run) => onError(error, Object.assign(run, { lock })),
       order: order => this.#orderAndSave(order),

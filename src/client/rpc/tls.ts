@@ -29,7 +29,10 @@ export function secureChannel(tls: ClientTls): ChannelOptions {
       const name = serverName ?? (isIP(host) === 0 ? host : undefined);
       try {
         return connect({
-          ...{ host, port, cert: normalized(cert), key: normalized(key) },
+          host,
+          port,
+          cert: normalized(cert),
+          key: normalized(key),
           ca: ca ? trustedAuthorities([ca].flat().map(normalizePem)) : undefined,
           ...(name === undefined ? {} : { servername: name }),
           minVersion: 'TLSv1.2',

@@ -89,7 +89,9 @@ async function askBriefly(config: ServerConfig, addresses: readonly string[]): P
 
 function asker(config: ServerConfig) {
   const transport = tcpLinks(config.memberProof, askingLinks(config.peerAutoTls)).create({
-    ...{ clusterId: 0, nodeId: 0, address: '127.0.0.1:0' },
+    clusterId: 0,
+    nodeId: 0,
+    address: '127.0.0.1:0',
     log() {},
   });
   const ask = (address: string) =>

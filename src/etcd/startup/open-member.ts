@@ -84,7 +84,9 @@ export async function openMember(
   kv.store.backend.timeCommits?.(measures.commits);
   machine.stopwatch = measures.applies;
   const storeCheck = new StoreCheck({
-    ...{ kv, nameOf, clock },
+    kv,
+    nameOf,
+    clock,
     isInUse: () => membership.compares,
     raised: text => logger.error(text),
   });

@@ -233,7 +233,16 @@ export class InstanceCore {
     const { name, id, address, zone, since, version } = settings;
     const wish = this.#needsState ? 'wanted' : 'unwanted';
     return {
-      ...{ name, id, birth, serial, address, zone, since, version, isLeaving, pledge },
+      name,
+      id,
+      birth,
+      serial,
+      address,
+      zone,
+      since,
+      version,
+      isLeaving,
+      pledge,
       ...this.#outsider.card,
       bonds: [...bonds.values()],
       state: this.#facts?.copy.index ? 'held' : wish,

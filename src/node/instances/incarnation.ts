@@ -83,7 +83,10 @@ export class Incarnation {
     const { index } = this.#state.applied;
     const { isLeader } = this.replica.driver;
     return {
-      ...{ now: clock.now(), wall: wallOf(clock), page, founded },
+      now: clock.now(),
+      wall: wallOf(clock),
+      page,
+      founded,
       isLed: isLeader || (leader !== NO_NODE && transport.isUp(leader)),
       copy: { index, token: this.#state.locks.tokenAt(Math.max(index, this.#state.sharedIndex)) },
       followers: isLeader ? this.#followers() : null,

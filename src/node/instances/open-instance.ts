@@ -80,9 +80,17 @@ function settingsOf<M extends AnyStateMachine>(
   // Instances ask each other once a second, however quick elections are.
   const electionMs = Math.max(options.electionMs ?? 0, ELECTION_MS);
   return {
-    ...{ name, zone, id: options.id, since: Math.floor(wallOf(clock)), random },
+    name,
+    zone,
+    id: options.id,
+    since: Math.floor(wallOf(clock)),
+    random,
     version: options.machine.commandVersion ?? 1,
-    ...{ votersMax, foundersMin, lostAfterMs, quietMs: usual.quietMs },
-    ...{ patienceMs: 4 * electionMs, silentMs: 5 * electionMs },
+    votersMax,
+    foundersMin,
+    lostAfterMs,
+    quietMs: usual.quietMs,
+    patienceMs: 4 * electionMs,
+    silentMs: 5 * electionMs,
   };
 }

@@ -73,7 +73,10 @@ class Threads extends NodeCluster {
       surroundings,
       (machine, events) => {
         const replica = new ReplicaProxy(thread, events, {
-          ...{ clock, log: () => {}, electionMs: 100, requestTimeoutMs: 5000 },
+          clock,
+          log: () => {},
+          electionMs: 100,
+          requestTimeoutMs: 5000,
         });
         const applied = events.applied.bind(events);
         here.serve(new MachineServer(machine, clock, here, applied), { log() {} }, replica);
@@ -275,7 +278,9 @@ test('a program that is not that of a node is found out', async () => {
   try {
     const kinds = { storage: fileStorage(directory), transport: tcpTransport() };
     const made = createNode({
-      ...{ id: 1, peers: { 1: '127.0.0.1:1' }, thread: pathToFileURL(file) },
+      id: 1,
+      peers: { 1: '127.0.0.1:1' },
+      thread: pathToFileURL(file),
       ...kinds,
     });
     const outcome = made.then(String, String);

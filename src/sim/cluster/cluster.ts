@@ -218,7 +218,11 @@ export class Cluster {
   async #boot(member: Member, incarnation: Incarnation): Promise<void> {
     const { plan, network, workload } = this.#parts;
     const launch: Launch = {
-      ...{ member, incarnation, plan, network, workload },
+      member,
+      incarnation,
+      plan,
+      network,
+      workload,
       raft: this.#raftConfig(member),
       initialConfig: member.isFounder ? this.founding : NO_CONFIG,
       events: this.#events(member, incarnation),

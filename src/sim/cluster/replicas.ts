@@ -65,14 +65,16 @@ export class Replicas implements OperatorHands {
       store: await launch.openStore({ ...identity, birth: randomId(raft.random) }),
       transport: this.#wires.endOf(incarnation.process, { ...identity, address }),
       driver: { ...driverOptionsOf(launch), initialConfig: NOBODY },
-      ...{
-        peers: peerList(peers, member.id),
-        address,
-        join,
-        returns: true,
-        finishesUpgrades: false,
-      },
-      ...{ clock: incarnation.clock, random: raft.random, log: events.log, words: API_WORDS },
+
+      peers: peerList(peers, member.id),
+      address,
+      join,
+      returns: true,
+      finishesUpgrades: false,
+      clock: incarnation.clock,
+      random: raft.random,
+      log: events.log,
+      words: API_WORDS,
       requestTimeoutMs: plan.requestTimeoutMs,
     };
   }

@@ -86,7 +86,9 @@ function storePlan({ leaseShare }: Plan, chance: Prng): Partial<Plan> {
 function nodePlan(chance: Prng, has: (name: FaultClass) => boolean): Partial<Plan> {
   const { appendEntriesMax, inflightMessagesMax, uncommittedBytesMax } = DEFAULTS;
   return {
-    ...{ appendEntriesMax, inflightMessagesMax, uncommittedBytesMax },
+    appendEntriesMax,
+    inflightMessagesMax,
+    uncommittedBytesMax,
     preVoteShare: 1,
     sessionsMax: LIMITS.sessionsMax,
     snapshotChunkBytes: LIMITS.snapshotChunkBytes,

@@ -111,13 +111,19 @@ export class InstancesRun {
       membershipChanges: 0,
     };
     return {
-      ...{ ...uncounted, checks, faults, marks, restarts, operations, acknowledged },
-      ...{
-        committed: acknowledged,
-        unknown: operations - acknowledged,
-        messages: network.delivered,
-      },
-      ...{ simulatedMs: parts.world.nowMs, events: parts.world.events },
+      ...uncounted,
+      checks,
+      faults,
+      marks,
+      restarts,
+      operations,
+      acknowledged,
+
+      committed: acknowledged,
+      unknown: operations - acknowledged,
+      messages: network.delivered,
+      simulatedMs: parts.world.nowMs,
+      events: parts.world.events,
     };
   }
 }

@@ -102,12 +102,15 @@ export class Pod {
     const options = {
       instances: () => listing.seenBy(this.address),
       transport: { create: (request: TransportRequest) => this.#connect(request) },
-      ...{ machine: new Writes(), zone: this.zone, voters, lostAfterMs: LOST_AFTER_MS },
-      ...{
-        heartbeatMs: plan.tickMs * plan.heartbeatTicks,
-        electionMs: plan.tickMs * plan.electionTicks,
-      },
-      ...{ snapshotCount: plan.snapshotCount, trailingEntries: plan.trailingEntries },
+      machine: new Writes(),
+      zone: this.zone,
+      voters,
+      lostAfterMs: LOST_AFTER_MS,
+
+      heartbeatMs: plan.tickMs * plan.heartbeatTicks,
+      electionMs: plan.tickMs * plan.electionTicks,
+      snapshotCount: plan.snapshotCount,
+      trailingEntries: plan.trailingEntries,
       logger: { error: (text: string) => this.#alarmed(text) },
     };
     const system = {

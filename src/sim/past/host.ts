@@ -108,7 +108,11 @@ export class Host {
     const voters = Array.from({ length: plan.nodes }, (_, i) => i + 1);
     this.#transport = network.transport(process);
     const driver = new Driver({
-      ...{ store, machine, tickMs, transport: this.#transport, clock: new SimClock(process, 0) },
+      store,
+      machine,
+      tickMs,
+      transport: this.#transport,
+      clock: new SimClock(process, 0),
       raft: { ...settingsOf(plan), id: this.id, random },
       initialConfig: { voters, outgoing: [], learners: [], learnersNext: [] },
       limits: { snapshotCount, requestTimeoutMs },

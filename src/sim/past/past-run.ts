@@ -74,13 +74,17 @@ export class PastRun {
     }
     const { violation } = judge;
     return {
-      ...{ ok: violation === null, seed, stack: 'core', plan, violation, hash: world.hash },
-      ...{
-        stats: this.#stats(),
-        faults: this.#faults,
-        operations: [],
-        trace: this.#trace.events(),
-      },
+      ok: violation === null,
+      seed,
+      stack: 'core',
+      plan,
+      violation,
+      hash: world.hash,
+
+      stats: this.#stats(),
+      faults: this.#faults,
+      operations: [],
+      trace: this.#trace.events(),
     };
   }
 
@@ -146,9 +150,18 @@ export class PastRun {
     const { nowMs: simulatedMs, events } = this.#world;
     const unknown = this.#counts.operations - this.#counts.acknowledged;
     return {
-      ...{ ...this.#counts, ...this.#watch.counts, checks, faults, marks },
-      ...{ simulatedMs, events, messages: this.#network.delivered },
-      ...{ unknown, failed: 0, snapshotsTaken: 0, membershipChanges: 0 },
+      ...this.#counts,
+      ...this.#watch.counts,
+      checks,
+      faults,
+      marks,
+      simulatedMs,
+      events,
+      messages: this.#network.delivered,
+      unknown,
+      failed: 0,
+      snapshotsTaken: 0,
+      membershipChanges: 0,
     };
   }
 }

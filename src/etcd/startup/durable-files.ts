@@ -1,21 +1,13 @@
 // Files and directories that are still there after a loss of power.
 
-import {
-  closeSync,
-  existsSync,
-  fsyncSync,
-  mkdirSync,
-  openSync,
-  renameSync,
-  writeFileSync,
-} from 'node:fs';
+import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { canSyncDirectories } from '../../base/platform.ts';
+import { syncDirectorySync } from '../../base/system-directory.ts';
 
 /** The content of `from` must be synced before. */
 export function renameDurably(from: string, to: string): void {
   renameSync(from, to);
-  syncDirectory(dirname(to));
+  syncDirectorySync(dirname(to));
 }
 
 /** For its owner alone. The file has its old content or the new one, whenever the process ends. */
@@ -30,15 +22,5 @@ export function makeDirectory(path: string): void {
   if (existsSync(path) || parent === path) return;
   makeDirectory(parent);
   mkdirSync(path, { recursive: true, mode: 0o700 });
-  syncDirectory(parent);
-}
-
-export function syncDirectory(path: string): void {
-  if (!canSyncDirectories()) return;
-  const directory = openSync(path, 'r');
-  try {
-    fsyncSync(directory);
-  } finally {
-    closeSync(directory);
-  }
+  syncDirectorySync(parent);
 }

@@ -12,9 +12,10 @@ import {
   symlinkSync,
 } from 'node:fs';
 import { basename, dirname, join, resolve, sep } from 'node:path';
+import { syncDirectorySync } from '../../base/system-directory.ts';
 import { ConfigError } from '../config/config.ts';
 import { memberDir } from './data-dir.ts';
-import { makeDirectory, syncDirectory, writeDurably } from './durable-files.ts';
+import { makeDirectory, writeDurably } from './durable-files.ts';
 
 const PREFIX = 'kontiki-log-';
 /** Ends the name of a file beside the log, with the path of the member's directory that has opened it last. */
@@ -88,7 +89,7 @@ function makeLink(link: string, walDir: string): void {
   try {
     for (const directory of [walDir, dirname(link)]) makeDirectory(directory);
     const target = mkdtempSync(resolve(walDir, PREFIX));
-    syncDirectory(walDir);
+    syncDirectorySync(walDir);
     symlinkSync(target, link, 'junction');
   } catch (error) {
     throw new ConfigError(

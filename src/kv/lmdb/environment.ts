@@ -8,21 +8,11 @@
 // A replacement is built in `building`, synced, and renamed to the next number: one rename is the
 // whole switch, so a crash leaves the old state or the new one.
 
-import {
-  closeSync,
-  existsSync,
-  fsyncSync,
-  mkdirSync,
-  openSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
-import { open as openFile, rename } from 'node:fs/promises';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { RootDatabase } from 'lmdb';
-import { canSyncDirectories } from '../../base/platform.ts';
+import { syncDirectory, syncDirectorySync } from '../../base/system-directory.ts';
 import {
   BackendError,
   type BackendSize,
@@ -199,7 +189,7 @@ export class LmdbEnvironment {
     await new Promise<void>((resolve, reject) => {
       root.sync(error => (error === undefined ? resolve() : reject(error)));
     });
-    await syncDirectorySoon(this.path);
+    await syncDirectory(this.path);
   }
 
   sizes(): BackendSize {
@@ -287,8 +277,8 @@ export function openNewest(directory: string, options: EnvironmentOptions): Lmdb
   } catch (error) {
     throw openFailure(path, error);
   }
-  syncDirectory(environment.path);
-  syncDirectory(directory);
+  syncDirectorySync(environment.path);
+  syncDirectorySync(directory);
   return environment;
 }
 
@@ -304,7 +294,7 @@ export async function adoptBuilding(directory: string): Promise<string> {
   const next = (stateNumbers(directory).at(-1) ?? 0) + 1;
   const path = stateAt(directory, next);
   await rename(join(directory, BUILDING), path);
-  await syncDirectorySoon(directory);
+  await syncDirectory(directory);
   return path;
 }
 
@@ -345,26 +335,4 @@ function stateAt(directory: string, number: number): string {
 
 function removeState(directory: string, number: number): void {
   rmSync(stateAt(directory, number), { recursive: true, force: true });
-}
-
-/** Syncs a directory without waiting for the disk on this thread. */
-async function syncDirectorySoon(path: string): Promise<void> {
-  if (!canSyncDirectories()) return;
-  const handle = await openFile(path, 'r');
-  try {
-    await handle.sync();
-  } finally {
-    await handle.close();
-  }
-}
-
-/** A new or renamed name is durable only when its directory is synced. */
-function syncDirectory(path: string): void {
-  if (!canSyncDirectories()) return;
-  const descriptor = openSync(path, 'r');
-  try {
-    fsyncSync(descriptor);
-  } finally {
-    closeSync(descriptor);
-  }
 }

@@ -5,7 +5,8 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { getSystemErrorName, promisify } from 'node:util';
-import { canSyncDirectories, hasDurableWrites } from '../../base/platform.ts';
+import { hasDurableWrites } from '../../base/platform.ts';
+import { syncDirectory } from '../../base/system-directory.ts';
 import type { Disk, DiskFile, DiskLock, Done, Path } from '../disk.ts';
 import { LOG_DIR } from '../log/segment.ts';
 import { StorageError } from '../log-store.ts';
@@ -121,16 +122,6 @@ export class NodeDisk implements Disk {
 export function directoriesAbove(full: string): string[] {
   const above = path.dirname(full);
   return above === full ? [] : [above, ...directoriesAbove(above)];
-}
-
-async function syncDirectory(full: string): Promise<void> {
-  if (!canSyncDirectories()) return;
-  const fd = await open(full, fs.constants.O_RDONLY);
-  try {
-    await fsync(fd);
-  } finally {
-    await close(fd);
-  }
 }
 
 /** What may not be read was not made by this program. */

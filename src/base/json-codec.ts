@@ -19,7 +19,7 @@ const decoder = new TextDecoder();
 type Fields = Record<string, unknown>;
 
 /**
- * Release 18599c6 stored plain JSON, with users' keys such as `$inc` or `$ref` unescaped. One key that encode() can't
+ * Release 0.1 stored plain JSON, with users' keys such as `$inc` or `$ref` unescaped. One key that encode() can't
  * have written shows that the whole text is such JSON. So a new kind of mark needs a new format of entries.
  */
 const NOT_A_MARK = new TypeError('this is plain JSON');

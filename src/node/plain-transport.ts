@@ -1,4 +1,4 @@
-// A transport written for release 18599c6 carries messages and nothing else: it can't ask which replica lives at an
+// A transport written for release 0.1 carries messages and nothing else: it can't ask which replica lives at an
 // address. Its nodes go by ids alone, as that release did, and found their cluster from `peers`.
 
 import type { NodeId } from '../raft/types.ts';

@@ -40,7 +40,7 @@ export async function encodeLines(all: Iterable<string>, pace: Pace): Promise<Ui
 export async function decodeMaps(image: Uint8Array | undefined, pace: Pace): Promise<Maps> {
   const maps: Maps = new Map();
   if (image === undefined) return maps;
-  // Release 9cc92a9 wrote one line.
+  // Release 0.2 wrote one line.
   if (image[OPENING.length] !== LINE_BREAK) return jsonCodec.decode(image) as Maps;
   await mapPaced(linesIn(image.subarray(OPENING.length + 1)), pace, readerInto(maps));
   return maps;

@@ -97,7 +97,7 @@ export class SharedMap<T> {
     return new Pace(this.#store.clock, ENTRIES_A_TURN);
   }
 
-  /** Only warns: programs written for release 9cc92a9 may pass other options. */
+  /** Only warns: programs written for release 0.2 may pass other options. */
   #known(options: CallOptions, names: readonly string[] = OPTIONS): CallOptions {
     for (const name in options) {
       if (names.includes(name) || warned.has(name) || warned.size === WARNINGS_MAX) continue;

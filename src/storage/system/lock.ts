@@ -2,7 +2,7 @@
 // between containers that share a volume. Only the kernel's file locks do both, and Node has no call for them.
 //
 // A node takes every kind of lock that its machine has, because the other process may have only one of them:
-// release 18599c6 knows the system's locks, release 9cc92a9 LMDB's, and LMDB does not load everywhere.
+// release 0.1 knows the system's locks, release 0.2 LMDB's, and LMDB does not load everywhere.
 
 import { type FileHandle, readFile } from 'node:fs/promises';
 import path from 'node:path';

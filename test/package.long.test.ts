@@ -235,7 +235,7 @@ test('a service that is bundled as CommonJS keeps its data on a disk, with and w
 });
 
 test('the three processes of the README take turns with a lock', async () => {
-  const { text } = programOf('README.md');
+  const { text } = samplesOf('README.md', 'js')[1]!;
   const file = program(await withFreePorts(text), 'lock/lock.mjs');
   const tokens: number[] = [];
   const workers = new Set<string>();

@@ -38,6 +38,11 @@ test('the Chinese README has the commands and programs of the English one', () =
   expect(codeOf('README.zh-CN.md')).toEqual(codeOf('README.md'));
 });
 
+test('the cron job of the README is the one that test/instances/examples.long.test.ts starts', () => {
+  const firstProgramOf = (page: string) => samplesOf(page, 'js')[0]!.text;
+  expect(firstProgramOf('README.md')).toBe(firstProgramOf('docs/guide/instances.md'));
+});
+
 test('the tables of errors and options are those of the sources (npm run docs)', () => {
   for (const [file, text] of referencePages()) expect(textOf(file)).toBe(text);
 });

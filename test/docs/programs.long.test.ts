@@ -39,6 +39,7 @@ test('each program of three processes is one that another test starts', () => {
   // test/package.long.test.ts, test/instances/examples.long.test.ts and test/chaos/service.long.test.ts
   const pages = [
     'README.md',
+    'README.md',
     'docs/guide/instances.md',
     'docs/guide/locks.md',
     'docs/guide/service.md',

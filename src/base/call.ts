@@ -12,7 +12,7 @@ export interface CallOptions {
   readonly signal?: Signal;
 }
 
-/** @param outcome of a call that is aborted under way. */
+/** @param outcome of a call that is aborted in progress. */
 export function call<T>(
   { signal, timeoutMs }: CallOptions,
   outcome: Outcome,

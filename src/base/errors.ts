@@ -37,11 +37,11 @@ export type ErrorCode =
   | 'TRANSFER_IN_PROGRESS'
   /** The chosen node is no voter, or did not take over in time. Choose a voter that runs and has caught up. */
   | 'TRANSFER_FAILED'
-  /** Another change of members is under way. Try again once it is done. */
+  /** Another change of members is in progress. Try again once it is done. */
   | 'MEMBERSHIP_IN_PROGRESS'
   /** The leader is new and has committed nothing yet. Try again in a moment. */
   | 'MEMBERSHIP_NOT_READY'
-  /** The members have changed since this node read them. Read them again and decide anew. */
+  /** The members have changed since this node read them. Read them again and decide again. */
   | 'MEMBERSHIP_CONFLICT'
   /** The change removes a stranger, leaves no voter or contradicts itself. Correct it. */
   | 'MEMBERSHIP_INVALID'
@@ -105,7 +105,7 @@ export type ErrorCode =
   | 'COMMAND_SKIPPED'
   /** The command needs a `commandVersion` that some member lacks. Update all members. */
   | 'VERSION_AHEAD'
-  /** The stream of `changes()` has a gap. Read the state anew, then begin a new stream. */
+  /** The stream of `changes()` has a gap. Read the state again, then begin a new stream. */
   | 'READER_TOO_SLOW'
   /**
    * This node's `apply()` answered differently from most others, and the node has stopped. Correct `apply()`, then

@@ -23,7 +23,7 @@ export interface ClientOptions {
   readonly repeat?: Repeat;
   /**
    * False: writes go to Kontiki's servers without a session, as they do to etcd, which takes less of this process
-   * when very many are under way. Default true: each takes effect once, however often it has to be sent.
+   * when very many are in flight. Default true: each takes effect once, however often it has to be sent.
    */
   readonly repeatWrites?: boolean;
   /** True: the client also uses the client URLs of all voting members, and asks for them every 30 s. Default false. */

@@ -7,7 +7,7 @@ import type { Calendar } from './schedules/calendar.ts';
 import { remembering } from './schedules/calendar.ts';
 import { inZone, type Times } from './schedules/set-times.ts';
 
-/** Schedules with the same times share a calendar. Beyond this many expressions the sharing begins anew. */
+/** Schedules with the same times share a calendar. Beyond this many expressions the sharing begins again. */
 const SHARED_MAX = 2000;
 const shared = new Map<string, Calendar>();
 

@@ -22,7 +22,7 @@ import { createServices, type Services } from './services/services.ts';
 import { openMember } from './startup/open-member.ts';
 import { Publisher } from './startup/publisher.ts';
 
-/** Calls under way at shutdown get this long. */
+/** Calls in progress at shutdown get this long. */
 const DRAIN_MS = 5000;
 const HTTP_1 = ['http/1.1', 'http/1.0'];
 
@@ -74,7 +74,7 @@ export class EtcdServer {
     }
   }
 
-  /** Hands over leadership, finishes what is under way, flushes. Safe to call again. */
+  /** Hands over leadership, finishes what is in progress, flushes. Safe to call again. */
   stop(): Promise<void> {
     this.#stopping ??= this.#stop();
     return this.#stopping;

@@ -209,7 +209,7 @@ export class KvMachine {
     return this.#reads.range(request);
   }
 
-  /** The tables as clients see them: without what a command under way has changed. Good for this turn. */
+  /** The tables as clients see them: without what a command in progress has changed. Good for this turn. */
   get view(): View {
     return this.#reads.view;
   }
@@ -244,7 +244,7 @@ export class KvMachine {
   startHash(revision: number): HashJob | ErrorStatus {
     const { store } = this;
     if (this.#backend.isCrowded) return etcdErrors.tooManyRequests;
-    // What a command under way has written to the log of changes is above every readable revision.
+    // What a command in progress has written to the log of changes is above every readable revision.
     const error = this.#reads.checkRevision(revision);
     if (error !== null) return error;
     const at = revision === 0 ? store.revision : revision;
@@ -328,7 +328,7 @@ export class KvMachine {
   }
 }
 
-/** Looks at the store itself as long as that is quick, and begins anew on a picture of it if not. */
+/** Looks at the store itself as long as that is quick, and begins again on a picture of it if not. */
 export class ReadTxnJob implements Job<TxnResult | ErrorStatus> {
   readonly #request: TxnRequest;
   readonly #reads: StoreReads;

@@ -1,5 +1,5 @@
 // The time of leases. The leader moves the log's clock on by the time that passes while it leads, and
-// ends the leases whose time is over. While nobody leads, or the leader stands still, nobody could renew a
+// ends the leases whose time is over. While nobody leads, or the leader is paused, nobody could renew a
 // lease: that time does not count.
 
 import type { View } from './backend/backend.ts';

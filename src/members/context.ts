@@ -11,7 +11,7 @@ export class Context {
   readonly book: AddressBook;
   readonly effects: Effect[] = [];
   facts: Facts = { now: 0, leader: NO_NODE, isLeader: false, links: [] };
-  /** Addresses with a question under way. */
+  /** Addresses with a question in progress. */
   readonly #asked = new Set<string>();
 
   constructor(settings: MembersSettings) {

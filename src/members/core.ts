@@ -103,7 +103,7 @@ export class MembersCore {
     return this.#node.book;
   }
 
-  /** The identity of the cluster; 0 while this node has no place in one. */
+  /** The identity of the cluster; 0 until this node has joined one. */
   get cluster(): number {
     return this.#member?.cluster ?? 0;
   }
@@ -153,7 +153,7 @@ export class MembersCore {
     return upgradeState(this.#node, links, this.#member?.formatsRead ?? new Map());
   }
 
-  /** Nodes without data that have asked this one; null while it has no place itself. */
+  /** Nodes without data that have asked this one; null until this node has joined. */
   get newcomers(): Pick<Member['newcomers'], 'get' | 'present'> | null {
     return this.#member?.newcomers ?? null;
   }

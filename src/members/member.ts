@@ -1,4 +1,4 @@
-// A node that has its place in a cluster. It finds the other members by its address book, by their introductions and,
+// A node that has joined a cluster. It finds the other members by its address book, by their introductions and,
 // as a last resort, by its settings. Links are bound to births, so a message to or from a replica that has lost its
 // disk never counts for the replica that replaces it.
 
@@ -42,7 +42,7 @@ export class Member {
   #leftBehind: Wait | null = null;
   /** The founder ticks at this pace until it has called the first election. Null afterwards, and on other nodes. */
   #founderTickMs: number | null;
-  /** When this node last saw a removal under way. */
+  /** When this node last saw a removal in progress. */
   #removalAt = Number.NEGATIVE_INFINITY;
 
   constructor(node: Context, cluster: number, founderTickMs: number | null = null) {
@@ -110,7 +110,7 @@ export class Member {
     return { code: 'notAdded', members: idsOf(theirs.members) };
   }
 
-  /** Goes by a member's introduction until the own log has caught up with it. */
+  /** Uses the membership from the peer's handshake until the local log catches up. */
   enter(by: Introduction): void {
     this.cluster = by.cluster;
     this.reports.newest = by;

@@ -26,7 +26,7 @@ export class Newcomers {
     this.#asked.delete(oldest!);
   }
 
-  /** A node that has its place waits no longer, or a later wish for its id or address would go to that replica. */
+  /** A node that has joined waits no longer, or a later wish for its id or address would go to that replica. */
   bookChanged(committed: Page): void {
     for (const [id, { theirs }] of this.#asked) {
       if (lists(committed, id, theirs.birth))

@@ -83,7 +83,7 @@ export class RecoveredCluster {
     return isLed && origin !== null && members.some(({ id, birth }) => id === self && birth === 0);
   }
 
-  /** A member of the own cluster passes the news on. A node that has seen a leader knows that the cluster works. */
+  /** A member of the local cluster passes the news on. A node that has seen a leader knows that the cluster works. */
   metMember(peer: NodeId, { origin }: Introduction): void {
     const isNews = this.#news === null && this.#leaderSeenAt === NEVER;
     if (origin !== null && isNews) this.#learn(origin, peer);
@@ -105,20 +105,20 @@ export class RecoveredCluster {
 
   #sawLeader(): void {
     this.#leaderSeenAt = this.#node.facts.now;
-    // News at second hand is dropped once the own cluster works.
+    // News at second hand is dropped once the local cluster works.
     if (this.#otherSeenAt === NEVER) this.#news = null;
     if (this.#news !== null)
       this.#warn({ code: 'recoveredClusterRuns', source: this.#news.source });
   }
 
-  /** While the source is connected as a member of the own cluster, only a copy of its data was recovered. */
+  /** While the source is connected as a member of the local cluster, only a copy of its data was recovered. */
   #isReplaced(): boolean {
     const { facts, settings } = this.#node;
     if (this.#news === null || this.#node.isConnected(this.#news.source)) return false;
     return facts.now - this.#leaderSeenAt >= settings.requestTimeoutMs;
   }
 
-  /** Believes the news only if its source is another replica in the own address book. */
+  /** Believes the news only if its source is another replica in the local address book. */
   #learn(origin: Origin, toldBy: NodeId | null): boolean {
     const page = this.#node.book.newest;
     if (!isNewer(origin, page.origin)) return false;

@@ -30,7 +30,7 @@ interface Listening {
 type State = { readonly kind: 'stays' } | Listening | { readonly kind: 'removed' };
 
 export class Removal {
-  /** The own log has listed this replica. Until then it replays configurations from before it was added. */
+  /** The local log has listed this replica. Until then it replays configurations from before it was added. */
   wasListed = false;
   readonly poll: Poll;
   readonly #node: Context;
@@ -79,13 +79,13 @@ export class Removal {
     if (this.stays || this.#isSecondRemoval(index)) this.#listen(index, 'peer');
   }
 
-  /** The own log has added this replica again while it listens, and `index` is later still. */
+  /** The local log has added this replica again while it listens, and `index` is later still. */
   #isSecondRemoval(index: LogIndex): boolean {
     if (this.#state.kind !== 'listens') return false;
     return index > this.#node.book.newest.index && this.#isAddedAfter(this.#state.index, null);
   }
 
-  /** The time to listen is over. `reported` is the newest configuration of a peer, if the own log lacks it. */
+  /** The time to listen is over. `reported` is the newest configuration of a peer, if the local log lacks it. */
   decide(reported: Introduction | null): void {
     const state = this.#state;
     if (state.kind !== 'listens') return;

@@ -1,5 +1,5 @@
-// Configurations that peers report and the own log lacks. A higher index does not make one newer: a leader that was cut
-// off may have appended it, never to be committed. A read barrier tells: after it, the own log has all that was
+// Configurations that peers report and the local log lacks. A higher index does not make one newer: a leader that was cut
+// off may have appended it, never to be committed. A read barrier tells: after it, the local log has all that was
 // committed when the report came.
 
 import { type LogIndex, NO_NODE } from '../raft/types.ts';
@@ -10,7 +10,7 @@ export class Reports {
   /** The introduction with the highest index, while that is beyond every configuration in this node's log. */
   newest: Introduction | null = null;
   readonly #node: Context;
-  /** The report for which a barrier is under way. */
+  /** The report for which a barrier is in progress. */
   #checking: Introduction | null = null;
   /** Configurations that this leader knows will never be committed, by the birth of the peer that has them. */
   readonly #dead = new Map<number, LogIndex>();

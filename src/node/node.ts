@@ -355,7 +355,7 @@ export class KontikiNode<M extends AnyStateMachine> {
     await call<void>({}, 'unknown', sink => this.driver.transferLeadership(to, sink));
   }
 
-  /** The random identity that the cluster got when it was founded; 0 while this node has no place in one. */
+  /** The random identity that the cluster got when it was founded; 0 until this node has joined one. */
   get cluster(): number {
     return this.#replica.membership.cluster;
   }

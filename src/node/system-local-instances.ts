@@ -8,7 +8,7 @@ import { wrong } from '../base/check-options.ts';
 import type { InstanceSource } from './instances/options.ts';
 
 const HOST = '127.0.0.1';
-/** Below the ports that systems give to outgoing connections: an instance listens anew with each birth. */
+/** Below the ports that systems give to outgoing connections: an instance listens again with each birth. */
 const PORTS = [20_000, 32_000] as const;
 const FILE = /^[1-9]\d{0,8}-[23]\d{4}$/;
 const PORTS_TRIED = 50;

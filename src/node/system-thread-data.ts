@@ -16,11 +16,11 @@ export interface ThreadData {
   readonly options: ThreadOptions;
   /** The memory of the SharedStatus. */
   readonly memory: SharedArrayBuffer;
-  /** Answers questions while the thread that asks stands still. */
+  /** Answers questions while the calling thread is blocked. */
   readonly questions: MessagePort;
 }
 
-/** performance.now() begins anew in each thread. */
+/** performance.now() begins again in each thread. */
 export const sharedClocks: SharedClocks = {
   now: () => Number(process.hrtime.bigint()) / 1e6,
   wall: () => Date.now(),

@@ -46,7 +46,7 @@ export interface RaftConfig {
   readonly trailingBytesMax?: number;
   /**
    * What a leader keeps before a snapshot's last index for followers that are being brought up: all
-   * that is written while a snapshot is made, sent and restored. A follower that needs more begins anew.
+   * that is written while a snapshot is made, sent and restored. A follower that needs more begins again.
    */
   readonly heldEntriesMax: number;
   readonly heldBytesMax: number;

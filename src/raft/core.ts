@@ -29,7 +29,7 @@ const LACKING_PATIENCE = 4;
 /** A read that waits for a quorum to confirm the leadership (§6.4). */
 export interface PendingRead {
   readonly read: number;
-  /** The node that asked; the own id for a read of this node. */
+  /** The node that asked; the local id for a read of this node. */
   readonly from: NodeId;
   readonly index: LogIndex;
   /** Echoed by a quorum, the read is good. */
@@ -98,7 +98,7 @@ export interface InflightReady {
   /** The last entry written by it that is still wanted; see forgetWrites(). */
   last: LogId | null;
   readonly hardState: HardState | null;
-  /** Since when nothing before it keeps the disk. Ticks that nobody stepped do not count: the disk stood still too. */
+  /** Since when nothing before it keeps the disk. Ticks that nobody stepped do not count: the disk was paused too. */
   sinceTick: number;
 }
 
@@ -124,7 +124,7 @@ export class Outbox {
     );
   }
 
-  /** All of it; the outbox begins anew. Most lists are empty and need no new array. */
+  /** All of it; the outbox begins again. Most lists are empty and need no new array. */
   take(): OutboxContent {
     const { snapshot } = this;
     const messages = this.messages.length === 0 ? NONE : this.messages;
@@ -166,7 +166,7 @@ export class Core {
   tick = 0;
   /** Ticks since a valid leader was heard, a vote was granted, or a campaign began. */
   ticksSinceContact = 0;
-  /** Drawn anew for each wait, from electionTicks up to twice as many (§5.2). */
+  /** Drawn again for each wait, from electionTicks up to twice as many (§5.2). */
   electionTimeoutTicks = 0;
   receiving: Receiving | null = null;
   /** The newest leader that this replica knows, itself perhaps, and the term that it leads. */
@@ -255,7 +255,7 @@ export class Core {
     return this.durable.currentTerm === this.currentTerm;
   }
 
-  /** A write to the log has been under way for longer than an election timeout. */
+  /** A write to the log has been in progress for longer than an election timeout. */
   get isDiskStalled(): boolean {
     const oldest = this.inflight[0];
     return oldest !== undefined && this.tick - oldest.sinceTick > this.config.electionTicks;
@@ -325,7 +325,7 @@ export class Core {
   }
 
   /**
-   * Entries from `index` on were truncated or replaced: what is under way to the disk confirms only
+   * Entries from `index` on were truncated or replaced: what is in flight to the disk confirms only
    * what lies before. (Index, term) alone would not tell, for the same entry may be written again.
    */
   forgetWrites(index: LogIndex): void {

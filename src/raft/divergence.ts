@@ -1,5 +1,5 @@
 // Whether a leader's log and this one are two histories (docs/adr/0023). Logs differ at their ends every
-// day, and AE3 mends that. Two findings are impossible while all disks keep what they confirm:
+// day, and AE3 repairs that. Two findings are impossible while all disks keep what they confirm:
 //
 // - the leader lacks an entry that is committed here (Leader Completeness, §5.4.3);
 // - the two logs have different leaderships of one term (Election Safety, §5.2).

@@ -26,11 +26,11 @@ import type {
 
 export type Input =
   /**
-   * `missed`: ticks that passed before this one while the process stood still. They count for what
+   * `missed`: ticks that passed before this one while the process was paused. They count for what
    * must not outlive real time, a lease, and not for election timeouts, whose news is as old.
    */
   | { readonly kind: 'tick'; readonly missed?: number }
-  /** The machine, and its clock with it, may have stood still: no lease from before holds. */
+  /** The machine, and its clock with it, may have been paused: no lease from before holds. */
   | { readonly kind: 'suspended' }
   | { readonly kind: 'receive'; readonly message: Message }
   | { readonly kind: 'propose'; readonly batch: number; readonly proposals: readonly Proposal[] }
@@ -117,7 +117,7 @@ export interface SnapshotRead {
 
 /**
  * The driver shall write a received chunk into the partial snapshot file of this sender (offset 0
- * begins it anew) and step `snapshotWritten`. Not part of what `persisted` reports.
+ * begins it again) and step `snapshotWritten`. Not part of what `persisted` reports.
  */
 export interface SnapshotWrite {
   readonly from: NodeId;
@@ -142,7 +142,7 @@ export type Halt =
       readonly leader: NodeId;
       readonly term: Term;
       readonly acknowledged: LogIndex;
-      /** Where the own log ends; not below `acknowledged` if it holds other entries there. */
+      /** Where the local log ends; not below `acknowledged` if it holds other entries there. */
       readonly last: LogId;
     }
   | {

@@ -20,7 +20,7 @@ export function noteRound(core: Core, role: LeaderRole): void {
 }
 
 /**
- * The clock may have stood still with the machine, so nobody knows how long ago a round began: only
+ * The clock may have been paused with the machine, so nobody knows how long ago a round began: only
  * those that begin from here on count.
  */
 export function forgetRounds(role: LeaderRole): void {
@@ -37,7 +37,7 @@ function tickOfRound(role: LeaderRole, round: number): number {
 
 /**
  * Whether a quorum has confirmed the leadership within an election timeout. `ticksPassed`: those that
- * nobody has stepped yet, because the process stood still.
+ * nobody has stepped yet, because the process was paused.
  */
 export function isConfirmed(core: Core, role: LeaderRole, ticksPassed: number): boolean {
   const now = core.tick + ticksPassed;

@@ -254,7 +254,7 @@ export class Log {
     this.#appliedIndex = index;
   }
 
-  /** The own state machine's state at `meta.last` is safe; entries up to `base` may go. */
+  /** The local state machine's state at `meta.last` is safe; entries up to `base` may go. */
   compact(meta: SnapshotMeta, base: LogIndex): void {
     if (meta.last.index <= this.#snapshot.last.index) return;
     assert(meta.last.index <= this.#appliedIndex, 'only applied entries are compacted');

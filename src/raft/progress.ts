@@ -1,4 +1,4 @@
-// The leader's view of one follower: what it has, what it was sent, and how much may be under way.
+// The leader's view of one follower: what it has, what it was sent, and how much may be in flight.
 //
 // - probe: one append at a time until the follower's log is found to agree at prev;
 // - replicate: appends follow each other without waiting, within the inflight bounds (§10.2);

@@ -449,7 +449,7 @@ export class Raft {
     if (role.kind === 'follower' && role.leader === peer) hurry(this.#core);
     if (role.kind !== 'leader') return;
     const progress = role.progress.get(peer);
-    // What was under way is probably lost: find out where the follower is with the next append.
+    // What was in flight is probably lost: find out where the follower is with the next append.
     if (progress?.state === 'replicate') progress.becomeProbe(progress.matchIndex + 1);
   }
 

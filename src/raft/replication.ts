@@ -22,7 +22,7 @@ import { NO_DATA, NO_NODE } from './types.ts';
 
 // ---------------------------------------------------------------------------- leader: own log
 
-/** Lead2: the command goes to the own log first; flushAppends() sends it with the next Ready. */
+/** Lead2: the command goes to the local log first; flushAppends() sends it with the next Ready. */
 export function appendProposals(
   core: Core,
   role: LeaderRole,

@@ -1,4 +1,4 @@
-// InstallSnapshot on both sides (Figure 13, §7): chunks with one under way at a time, taken up where
+// InstallSnapshot on both sides (Figure 13, §7): chunks with one in flight at a time, taken up where
 // they stopped after a break. The bytes themselves are the driver's: the core asks for a chunk,
 // sends it, and is told when one was written.
 
@@ -36,7 +36,7 @@ export function handleSnapshotChunk(core: Core, chunk: SnapshotChunk): void {
   if (chunk.offset !== transfer.offset || !isAsked) {
     // A chunk that was asked for twice, and has been sent: the transfer is further on.
     if (isAsked && chunk.offset !== 0) return;
-    // The driver's snapshot is another than the one begun: begin anew with its newest.
+    // The driver's snapshot is another than the one begun: begin again with its newest.
     if (chunk.offset === 0) transfer.meta = chunk.meta;
     else return restartTransfer(core, progress);
     transfer.offset = 0;

@@ -19,7 +19,7 @@ export function tick(core: Core): void {
   campaign(core);
 }
 
-/** The process stood still: real time has passed, and nothing else. */
+/** The process was paused: real time has passed, and nothing else. */
 export function skipTicks(core: Core, missed: number): void {
   core.tick += missed;
   for (const ready of core.inflight) ready.sinceTick += missed;

@@ -17,7 +17,7 @@ export interface StorageRequest {
 
 export interface StorageKind {
   /**
-   * Plain data from which another thread makes this kind anew. A kind without it can't leave its
+   * Plain data from which another thread makes this kind again. A kind without it can't leave its
    * own thread.
    */
   readonly recipe?: unknown;

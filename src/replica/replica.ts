@@ -16,7 +16,7 @@ import { Membership } from './members/membership.ts';
 import { ReadBarrier } from './read-barrier.ts';
 
 export interface NodeReport extends DriverReport {
-  /** For whom or what a node without a place in a cluster waits; null while it has one. */
+  /** What a node that has not joined a cluster is waiting for; null once it has joined. */
   readonly waitsFor: string | null;
   /** The node was added or taken back and is catching up; it does not vote yet. */
   readonly isComing: boolean;

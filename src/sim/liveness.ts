@@ -39,12 +39,12 @@ const ELECT_TIMEOUTS = 10;
 const ELECT_UNASKED_TIMEOUTS = 60;
 /** Generous, since snapshots take their time. */
 const CONVERGE_TIMEOUTS = 60;
-/** A write that is under way for longer began when something was still wrong with the disk. */
+/** A write that is in flight for longer began when something was still wrong with the disk. */
 const WRITE_MS_MAX = 20;
 const SLACK_US = 20_000_000;
 const LOOK_US = 20_000;
 const PROPOSE_US = 500_000;
-/** What was under way before this pause has reached a log after it, or is lost. */
+/** What was in flight before this pause has reached a log after it, or is lost. */
 const FREEZE_US = 100_000;
 
 export class Liveness implements ProposalSink {
@@ -241,7 +241,7 @@ export class Liveness implements ProposalSink {
     for (const id of this.#core) {
       const member = cluster.member(id)!;
       if (member.state === 'down' && member.restartAt <= world.now) cluster.start(member);
-      // A node that stopped when the fault was under way is cleared away a moment later.
+      // A node that stopped when the fault was in flight is cleared away a moment later.
       if (member.state === 'down' && member.restartAt > world.now + 1e6) member.restartAt = 0;
     }
   }

@@ -43,7 +43,7 @@ export async function shrink(start: SimulateOptions, how: ShrinkOptions): Promis
   const shrinker = new Shrinker(how);
   const first = await shrinker.run(start);
   if (first.violation === null) throw new RangeError(`seed ${start.seed} breaks nothing`);
-  // All that the seed drew is pinned down: changing one setting must not draw the others anew.
+  // All that the seed drew is pinned down: changing one setting must not draw the others again.
   shrinker.accept({ ...start, plan: first.plan }, first);
   await shrinker.reduce(REDUCE_RUNS);
   if (!shrinker.isSmall) {

@@ -8,11 +8,11 @@ import type { Theme } from './faults/themes.ts';
 
 /**
  * Kinds of trouble. A seed draws a subset (swarm testing: leaving some out finds more).
- * - links that only lose: `loss`, `delay`, `partition`, `flap`, `clog`, `reset` (all under way);
+ * - links that only lose: `loss`, `delay`, `partition`, `flap`, `clog`, `reset` (all in flight);
  * - links worse than TCP can be: `duplicate`, `reorder`; bytes that change on the way: `corrupt`;
- * - what is under way when a process ends, and reaches the next one: `held`;
+ * - what is in flight when a process ends, and reaches the next one: `held`;
  * - processes: `crash`, `crashAtOperation`, `pause`, `starve`, and `clock` (drift and steps);
- * - time: `suspend` (a machine stands still with its clock), `settings` (nodes with other election
+ * - time: `suspend` (a machine is paused with its clock), `settings` (nodes with other election
  *   timeouts), `slowApply` (commands that hold up the process);
  * - disks: `tornWrites` (a crash keeps any subset), `slowDisk`, `fsyncError`, `fullDisk`, `bitRot`,
  *   `staleSector`, `misdirected`, `lostDisk`; and those that forget what they confirmed (amnesia.ts):

@@ -60,7 +60,7 @@ export interface LogStore {
   /** Writes the first state of a new node: its initial configuration as a snapshot at index 0. */
   bootstrap(state: PersistentState): Promise<void>;
   /**
-   * Queues a batch. All that waits while a write is under way goes out in one write and one sync.
+   * Queues a batch. All that waits while a write is in progress goes out in one write and one sync.
    * Completions come in order. After an error the store is dead: every later call fails too.
    */
   append(batch: LogBatch, done: Done): void;
@@ -74,7 +74,7 @@ export interface LogStore {
    */
   compact(meta: SnapshotMeta, from?: LogIndex): Promise<void>;
 
-  /** A new snapshot file of the own state machine. Visible only after finish(). */
+  /** A new snapshot file of the local state machine. Visible only after finish(). */
   createSnapshot(meta: SnapshotMeta): Promise<SnapshotWriter>;
   /** The file that receives a peer's snapshot; takes up a partial one of the same sender. */
   receiveSnapshot(from: NodeId, meta: SnapshotMeta): Promise<SnapshotWriter>;

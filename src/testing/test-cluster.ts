@@ -36,7 +36,7 @@ export async function testCluster<M extends AnyStateMachine>(
   return cluster;
 }
 
-/** Time stands still but while one of these calls is under way. */
+/** Time advances only during these calls. */
 export class TestCluster<M extends AnyStateMachine> {
   readonly #clock: VirtualClock;
   readonly #cluster: DevCluster<M>;

@@ -1,4 +1,4 @@
-// Time for tests: it stands still until a test moves it on. Promises of the code under test are let
+// Time for tests: it advances only when a test says so. Promises of the code under test are let
 // run between events, so asynchronous storage works in virtual time as well.
 
 import type { Clock, Timer } from '../base/clock.ts';
@@ -55,12 +55,12 @@ export class VirtualClock implements Clock {
     this.#now += ms;
   }
 
-  /** The machine stood still, and its monotonic clock with it. */
+  /** The machine was paused, and its monotonic clock with it. */
   suspend(ms: number): void {
     this.#suspendedMs += ms;
   }
 
-  /** Runs turns, and what they lead to, until all is quiet. Time stands still. */
+  /** Runs turns, and what they lead to, until all is quiet. Time does not advance. */
   async settle(): Promise<void> {
     for (let quiet = 0, turns = 0; quiet < this.quietTurns; quiet++) {
       await new Promise<void>(this.#afterPromises);

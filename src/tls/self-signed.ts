@@ -15,7 +15,7 @@ import { join } from 'node:path';
 import { der, field, oid, Tag, time } from './der.ts';
 
 const YEAR_MS = 365 * 24 * 3600 * 1000;
-/** A certificate that ends within this time is made anew. */
+/** A certificate that ends within this time is made again. */
 const RENEWED_MS = 7 * 24 * 3600 * 1000;
 /** Clocks of clients may be behind. */
 const CLOCK_SKEW_MS = 3600 * 1000;

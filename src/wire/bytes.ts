@@ -47,7 +47,7 @@ export class ByteWriter {
     return this.#bytes.slice(0, this.#length);
   }
 
-  /** Begins anew in the same memory. */
+  /** Begins again in the same memory. */
   reset(): void {
     this.#length = 0;
   }

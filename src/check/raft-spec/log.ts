@@ -1,7 +1,7 @@
 // What a server of the specification remembers: its log in memory, and a disk that lags behind it.
 //
 // The TLA+ has one log, durable at once. An implementation writes in the background, with several
-// writes under way; so here a log has a disk beside it, and Restart(i) brings back what a crash may
+// writes in flight; so here a log has a disk beside it, and Restart(i) brings back what a crash may
 // have left of the writes. Logs are complete from the first entry: what an implementation compacts is
 // committed, and what is committed the specification knows for good.
 
@@ -186,7 +186,7 @@ export class SpecDisk {
     this.durableIndex = Math.max(this.durableIndex, write.reaches);
   }
 
-  /** The log in memory was cut: what is under way makes no more durable than is left of it. */
+  /** The log in memory was cut: what is in flight makes no more durable than is left of it. */
   forget(index: number): void {
     this.durableIndex = Math.min(this.durableIndex, index);
     for (const write of this.#writes) write.reaches = Math.min(write.reaches, index);

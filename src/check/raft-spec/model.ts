@@ -291,7 +291,7 @@ export class RaftModel {
     handedOver: boolean,
     name: string,
   ): void {
-    // [down]; before it asks anew, a candidate gives up.
+    // [down]; before it asks again, a candidate gives up.
     if (now.role === 'preCandidate' && s.role !== now.role && s.role !== 'leader') this.#ask(s);
     if (now.term > s.term) this.#timeout(s, handedOver);
     if (now.role === 'leader' && s.role === 'candidate') this.#becomeLeader(s);

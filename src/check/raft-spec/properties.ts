@@ -99,7 +99,7 @@ export class RaftProperties {
     seen.commitIndex = Math.max(seen.commitIndex, end);
   }
 
-  /** `server` has started again; its log, as far as it kept it, is told anew by holds(). */
+  /** `server` has started again; its log, as far as it kept it, is told again by holds(). */
   restarts(server: string): void {
     const seen = this.#server(server);
     [seen.leads, seen.commitIndex, seen.log] = [false, 0, []];

@@ -55,7 +55,7 @@ export interface Failure {
   readonly conflict: Set<number>;
 }
 
-/** A contradiction that no other choice would mend. */
+/** A contradiction that no other choice would resolve. */
 export function definite(
   kind: ViolationKind,
   revision: number,

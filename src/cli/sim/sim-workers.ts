@@ -40,7 +40,7 @@ export class SimWorkers {
     return this.#workers.reduce((sum, worker) => sum + worker.cpuMinutes, 0);
   }
 
-  /** Resolves when all seeds are run, or after stop() when the ones under way are. */
+  /** Resolves when all seeds are run, or after stop() when the ones in progress are. */
   async run(): Promise<void> {
     const kill = () => {
       for (const worker of this.#workers) worker.kill();

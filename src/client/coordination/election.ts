@@ -14,7 +14,7 @@ import { isUnanswered } from './wait.ts';
 const RETRY_MS = 100;
 
 export interface ElectOptions {
-  /** When the elected process dies or stands still, another one is elected after this long. Default 10,000; at least 1000. */
+  /** If the elected process crashes or pauses, another process is elected after this long. Default 10,000; at least 1000. */
   readonly ttlMs?: number;
   /** Ends the work here, and this process stands no longer: another one goes on. */
   readonly signal?: AbortSignal;

@@ -10,7 +10,7 @@ export interface Lease extends AsyncDisposable {
   readonly id: bigint;
   /** Aborted before its keys can be gone, as long as the event loop runs; check() needs none. */
   readonly signal: AbortSignal;
-  /** Throws LEASE_LOST when the time is over, also right after the process stood still. */
+  /** Throws LEASE_LOST once the TTL has expired, also right after the process was paused. */
   check(): void;
   /** Deletes its keys. Never rejects: at worst they go when the time is over. */
   release(): Promise<void>;

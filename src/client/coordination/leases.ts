@@ -17,7 +17,7 @@ import type { Renewals } from './renewals.ts';
 import { Wait } from './wait.ts';
 
 export interface LeaseOptions {
-  /** How soon its keys go after this process has died or stood still. Default 10,000; at least 1000. */
+  /** How soon its keys go after this process has crashed or paused. Default 10,000; at least 1000. */
   readonly ttlMs?: number;
   /** How long to ask for it; rejects then. Default 30,000. */
   readonly waitMs?: number;

@@ -25,8 +25,8 @@ import { Wait } from './wait.ts';
 
 export interface LockOptions {
   /**
-   * The lock is renewed while the process is well. When it dies or stands still, the next one gets the lock
-   * after this long, and a second at the most. Default 10,000; at least 1000.
+   * The lock is renewed while the process is healthy. If the holder crashes or pauses, the next waiter gets the lock
+   * after `ttlMs` plus at most one second. Default 10,000; at least 1000.
    */
   readonly ttlMs?: number;
   /** How long to stand in line, in order of arrival; rejects as LOCK_HELD then. 0: not at all. Default 30,000. */
@@ -52,7 +52,7 @@ export interface Lock extends AsyncDisposable {
   readonly token: number;
   /** Aborted before anybody else can have the lock, as long as the event loop runs; check() needs none. */
   readonly signal: AbortSignal;
-  /** Throws LOCK_LOST when the time is over, also right after the process stood still. */
+  /** Throws LOCK_LOST once the TTL has expired, also right after the process was paused. */
   check(): void;
   /** Resolves once the next one can have it. Never rejects: at worst the lock ends with its time. */
   release(): Promise<void>;

@@ -39,7 +39,7 @@ export interface ScheduledRun {
   readonly lock: Lock;
   /** Aborted when the client is closed, the schedule is stopped here, or the right to run ends. */
   readonly signal: AbortSignal;
-  /** Throws LOCK_LOST when another process may have the run, also right after this one stood still. */
+  /** Throws LOCK_LOST when another process may have the run, also right after this one was paused. */
   check(): void;
 }
 

@@ -49,7 +49,7 @@ export class Backend {
     return this.#closing.signal;
   }
 
-  /** As in etcd3, calls that are under way may finish. */
+  /** As in etcd3, calls that are in flight may finish. */
   close(): void {
     this.#closing.abort();
     if (this.#callsUnderWay === 0) void this.client.close();

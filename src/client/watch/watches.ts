@@ -30,7 +30,7 @@ export class Watches implements WatchHost {
   readonly #waiting = new Set<Subscriber>();
   readonly #signIns = new WeakMap<Subscriber, number>();
   readonly #trials = new TrialStreams(subscriber => this.add(subscriber));
-  /** Waiting watches that get a trial stream for each group. Mixed with others, their search would begin anew. */
+  /** Waiting watches that get a trial stream for each group. Mixed with others, their search would begin again. */
   readonly #apart: (readonly Subscriber[])[] = [];
   /** Takes new watches. A stream whose token has ended takes none, but keeps those that it has. */
   #current: WatchStream | null = null;

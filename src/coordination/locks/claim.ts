@@ -1,4 +1,4 @@
-// What a cluster grants a process for a time: a place in the line for a lock, or a lease. The process renews it, and
+// What a cluster grants a process for a time: a position in the wait queue of a lock, or a lease. The process renews it, and
 // gives it up before the cluster can think that it has ended.
 
 import type { Clock, Timer } from '../../base/clock.ts';
@@ -63,7 +63,7 @@ export class Claim {
     return true;
   }
 
-  /** Asks the clock, since timers are late after the process or its machine stood still. */
+  /** Asks the clock, since timers are late after the process or its machine was paused. */
   look(): void {
     if (this.#isHeld && !this.#hasEnded && this.#time.isOver) this.#expire();
   }

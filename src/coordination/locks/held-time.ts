@@ -41,7 +41,7 @@ export class HeldTime {
     return this.#leftMs <= 0;
   }
 
-  /** Timers stand still with a machine that is suspended, and are late afterwards: isOver knows better. */
+  /** Timers stop while the machine is suspended, and are late afterwards: isOver knows better. */
   watch(): void {
     this.#timer?.cancel();
     const leftMs = this.#leftMs;
@@ -55,7 +55,7 @@ export class HeldTime {
 
   get #leftMs(): number {
     const { now, wall } = this.moment;
-    // The monotonic clock stands still while the machine is suspended; the other one may be set back.
+    // The monotonic clock stops while the machine is suspended; the other one may be set back.
     const passedMs = Math.max(now - this.#since.now, wall - this.#since.wall);
     return this.#ttlMs * USABLE_PART - passedMs;
   }

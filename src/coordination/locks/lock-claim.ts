@@ -1,4 +1,4 @@
-// A place in the line for a lock that the log keeps.
+// A position in the wait queue of a lock that the log keeps.
 
 import { type Clock, pause } from '../../base/clock.ts';
 import { KontikiError, PASSING } from '../../base/errors.ts';
@@ -11,7 +11,7 @@ export interface ClaimHost {
   readonly table: LockTable;
   /** Resolves to the token of the claim. */
   order(order: LockOrder, timeoutMs: number): Promise<number>;
-  /** Resolves to whether the claim still has its place. */
+  /** Resolves to whether the lock request is still queued or granted. */
   renew(claim: LockClaim): Promise<boolean>;
   ended(id: string): void;
 }
@@ -21,7 +21,7 @@ export class LockClaim {
   readonly id: string;
   readonly ttlMs: number;
   readonly kept: Claim;
-  /** 0 while there is no place in the line. */
+  /** 0 while there is no position in the wait queue. */
   token = 0;
   readonly #host: ClaimHost;
   #obstacle: unknown = null;

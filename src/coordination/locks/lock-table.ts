@@ -12,7 +12,7 @@ import { imageLines } from './lock-image.ts';
 /** No leader moves the clock on by more than this at a time. */
 export const PASSED_MS_MAX = 300;
 /**
- * Two steps of the clock that come after a claim may speak of time before it: the one under way, and the
+ * Two steps of the clock that come after a claim may speak of time before it: the one in progress, and the
  * one whose leader was held up between its look at its watch and the log.
  */
 const EARLIER_MS_MAX = 2 * PASSED_MS_MAX;

@@ -76,7 +76,7 @@ export class Locks {
     try {
       if (await this.#isTaken(claim, waitMs, signal)) return handleOf(claim);
     } catch (error) {
-      // A caller that only waited has lost nothing by forfeit(), and stands in line again.
+      // A caller that only waited has lost nothing by forfeit(), and joins the wait queue again.
       if (!(error instanceof KontikiError) || error.code !== 'LOCK_LOST') throw error;
       return this.lock(name, { ...options, waitMs: Math.max(0, until - this.#parts.clock.now()) });
     }

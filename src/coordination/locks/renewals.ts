@@ -34,7 +34,7 @@ export class Renewals {
     this.#parts = parts;
   }
 
-  /** Resolves to whether the claim still has its place. */
+  /** Resolves to whether the lock request is still queued or granted. */
   renew(claim: LockClaim): Promise<boolean> {
     if (!this.#parts.isUpgraded()) return this.#renewAlone(claim);
     return new Promise((resolve, reject) => {

@@ -24,7 +24,7 @@ export interface ScheduleOptions extends Partial<Definition> {
    * nodes have died with it. `skip`: it is not repeated.
    */
   readonly crashed?: Definition['crashed'];
-  /** When a node dies, another one has its run after this long, and a second at the most. Default 10,000. */
+  /** When a node dies, another one has its run after `ttlMs` plus at most one second. Default 10,000. */
   readonly ttlMs?: number;
   /** What the function throws; into the node's log when left out, or as a warning of the process. */
   readonly onError?: (error: unknown, run: ScheduledRun) => void;
@@ -100,6 +100,6 @@ export interface ScheduledRun extends Fence {
    * the event loop runs. A function that rejects then is interrupted; the run goes on elsewhere.
    */
   readonly signal: AbortSignal;
-  /** Throws LOCK_LOST when another node may have the run, also right after the process stood still. */
+  /** Throws LOCK_LOST when another node may have the run, also right after the process was paused. */
   check(): void;
 }

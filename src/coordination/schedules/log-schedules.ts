@@ -220,7 +220,7 @@ export class Schedules {
     return (this.#parts.table.get(name)?.runs.length ?? 0) > 0;
   }
 
-  /** Every node that has the function stands in line, so that the next one is there when the first dies. */
+  /** Every node that has the function waits for the lock, so that the next one is there when the first dies. */
   async #standInLine(work: Work): Promise<void> {
     const { name, ttlMs, stop, run } = work;
     const options = { ttlMs, waitMs: Number.POSITIVE_INFINITY, signal: stop.signal };

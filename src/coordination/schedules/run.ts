@@ -65,7 +65,7 @@ async function take(parts: RunParts, lock: Held, ttlMs: number): Promise<Readonl
   const isTaken = await insist(parts, { do: 'begin', ...held, node }, ttlMs);
   tellOfLost(parts, before);
   const run = table.runUnder(held);
-  // The process, or the cluster, may have stood still between the order and its answer.
+  // The process, or the cluster, may have been paused between the order and its answer.
   const mayBegin = isTaken && !lock.signal.aborted && isHeld(lock);
   if (mayBegin && run !== undefined) return run;
   const mayHaveIt = isTaken === null || table.wasTaken(held);

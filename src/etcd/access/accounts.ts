@@ -85,7 +85,7 @@ export class Accounts {
     writeRecord(this.#backend, ROLE + name, role && toBytes(encodeRole, role));
   }
 
-  /** Ends the tokens of a user with the change that is under way. */
+  /** Ends the tokens of a user with the change that is in progress. */
   endTokens(name: string): void {
     writeJson(this.#backend, `since:${name}`, this.settings.revision + 1);
   }

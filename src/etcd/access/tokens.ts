@@ -6,7 +6,7 @@ import type { TokenConfig } from '../config/config.ts';
 import type { Accounts } from './accounts.ts';
 import { jwtOf, readJwt, readSimpleToken, simpleToken } from './token-formats.ts';
 
-/** Beyond so many the oldest token is forgotten, and checked anew if it comes again. */
+/** Beyond so many the oldest token is forgotten, and checked again if it comes again. */
 const KNOWN_MAX = 50_000;
 const TOKEN_CHARS_MAX = 16 * 1024;
 

@@ -1,5 +1,5 @@
 // The settings of a server and the checks that need no other member: URLs, the initial cluster, and
-// what contradicts what. Errors name the flags, because that is where people mend them.
+// what contradicts what. Errors name the flags, because that is where people fix them.
 
 import type { KeyObject } from 'node:crypto';
 import type { MemberProof } from '../../replica/system-transport.ts';

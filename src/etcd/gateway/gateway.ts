@@ -20,7 +20,7 @@ import { Relay } from './relay.ts';
 import { ROUTES, type Route } from './routes.ts';
 
 const IDLE_MS = 1000;
-/** A connection in memory is not lost, however long the process stands still. */
+/** A connection in memory is not lost, however long the process is paused. */
 const NEVER_MS = 2 ** 30;
 const PASSED_ON = ['token', 'authorization', 'hasleader', SESSION_METADATA];
 

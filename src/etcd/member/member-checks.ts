@@ -8,7 +8,7 @@ import { ConfigError, peerAddress } from '../config/config.ts';
 /** The members, and how this one sees them. */
 export interface Sight {
   readonly members: readonly Member[];
-  /** True for the own id as well. */
+  /** True for the local id as well. */
   isConnected(id: bigint): boolean;
   /** False with --strict-reconfig-check=false: the majority is then left to the operator. */
   readonly isStrict: boolean;

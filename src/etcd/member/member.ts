@@ -85,7 +85,7 @@ export class Member {
   readonly admission: WriteAdmission;
   /** All watches of this member's store. */
   readonly watches: WatchHub;
-  /** Set while the server is leaving: it answers what is under way and takes no part in balancing. */
+  /** Set while the server is leaving: it answers what is in progress and takes no part in balancing. */
   stopping = false;
   readonly size: StoreSize;
   readonly keyCount: KeyCount;

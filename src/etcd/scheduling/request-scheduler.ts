@@ -18,7 +18,7 @@ export type Step = () => Step | null;
 
 interface JobLine {
   readonly steps: Step[];
-  /** The first of them is under way: it holds what it has gathered, and goes on to its end. */
+  /** The first of them is in progress: it holds what it has gathered, and goes on to its end. */
   hasBegun: boolean;
 }
 

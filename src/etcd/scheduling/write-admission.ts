@@ -2,7 +2,7 @@
 // order in which they came, and their connections with them: a client that writes too fast is slowed
 // down, not refused. A write is refused when it has waited too long or the line is too long.
 //
-// So many bytes as can be written in a moment are under way at a time: hundreds of large writes at once would be one
+// So many bytes as can be written in a moment are in progress at a time: hundreds of large writes at once would be one
 // write of the log that takes longer than their callers, or the other members, are ready to wait. While there are
 // small writes the bound is lower, and they pass large ones that wait only for it.
 
@@ -98,7 +98,7 @@ export class WriteAdmission {
     return this.#underWayBytes > this.#largeBytes || this.#clock.now() < this.#smallUntil;
   }
 
-  /** Small writes pass only while a large one is under way, so that they can't keep large ones out for ever. */
+  /** Small writes pass only while a large one is in progress, so that they can't keep large ones out for ever. */
   #isNext(write: PendingWrite): boolean {
     return (
       this.#line.length === 0 ||

@@ -1,4 +1,4 @@
-// A place in the line for a lock or an election: a key below the name, in the order of its creation, with
+// A position in the wait queue of a lock or an election: a key below the name, in the order of its creation, with
 // the lease of its caller. etcd's clients make the same keys themselves, so all wait in one line.
 //
 // Each waits for the key before its own alone: when that is gone, one of them moves on and not all.

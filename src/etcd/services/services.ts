@@ -35,7 +35,7 @@ const ANYBODY = null;
 export interface Services {
   readonly handlers: Handlers;
   readonly watch: WatchService;
-  /** Ends the calls that would go on for ever; those under way are still answered. */
+  /** Ends the calls that would go on for ever; those in progress are still answered. */
   leave(): void;
   close(): void;
 }

@@ -1,4 +1,4 @@
-// Opens the key-value store. One whose file is damaged is moved aside and made anew: from the log and the
+// Opens the key-value store. One whose file is damaged is moved aside and made again: from the log and the
 // snapshot that it goes on from, or else by the leader, which sends its state (docs/adr/0020). A member that
 // has neither stays as it is, for a person to decide.
 

@@ -30,7 +30,7 @@ export class HpackDecoder {
     this.#table = new DynamicTable(tableBytesMax);
   }
 
-  /** A block read while this number stood still reads the same for as long as it stands still. */
+  /** A header block decodes the same for as long as this number is unchanged. */
   get generation(): number {
     return this.#table.generation;
   }

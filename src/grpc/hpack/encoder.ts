@@ -76,7 +76,7 @@ export class HpackEncoder {
   /** The smallest size set since the last block, or -1: the peer must hear of it (§4.2). */
   #sizeUpdate = -1;
 
-  /** A block without inserts stays good for as long as this number stands still. */
+  /** A block without inserts stays good for as long as this number is unchanged. */
   get generation(): number {
     return this.#table.generation;
   }

@@ -334,7 +334,7 @@ export class ServerConnection extends Connection {
   // ---- the end
 
   /**
-   * Asks the client to go elsewhere: the first GOAWAY leaves room for requests under way, the second,
+   * Asks the client to go elsewhere: the first GOAWAY leaves room for requests in flight, the second,
    * sent when the PING between them comes back, names the last one served (RFC 9113 §6.8).
    */
   drain(): void {

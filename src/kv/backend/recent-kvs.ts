@@ -10,7 +10,7 @@ const OVERHEAD_BYTES = 150;
 /** Later changes of a transaction are not kept: with a main revision of 48 bits, a place is a safe integer. */
 const SUBS_MAX = 32;
 /**
- * A full cache begins anew after this many misses for each version in it. Lists that are larger than the cache thus
+ * A full cache begins again after this many misses for each version in it. Lists that are larger than the cache thus
  * keep their hits, and don't pay for replacing versions that are never read again in time.
  */
 const MISSES_A_VERSION = 8;

@@ -11,7 +11,7 @@ import type { Store } from '../mvcc/store.ts';
 import { currentKv } from '../mvcc/version-reader.ts';
 
 /**
- * Every append writes the whole value anew, on every member: an entry of one byte may cost no more than this.
+ * Every append writes the whole value again, on every member: an entry of one byte may cost no more than this.
  * Every node must refuse the same, so no setting changes it.
  */
 export const REWRITTEN_BYTES_MAX = 64 * 1024;

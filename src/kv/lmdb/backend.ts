@@ -34,7 +34,7 @@ export interface LmdbOptions {
   readonly flushIntervalMs?: number;
   /** Pending changes that start a write at once. */
   readonly flushChangesMax?: number;
-  /** Address space set aside for the file; a larger file has to be mapped anew as it grows. */
+  /** Address space set aside for the file; a larger file has to be mapped again as it grows. */
   readonly mapBytes?: number;
   /** States that can be held by snapshots at the same time before the backend calls itself crowded. */
   readonly heldStatesMax?: number;

@@ -62,7 +62,7 @@ interface SyncedDatabase {
 const binary = { encoding: 'binary', keyEncoding: 'binary' } as const;
 
 export interface EnvironmentOptions {
-  /** Address space set aside for the file; a larger file has to be mapped anew as it grows. */
+  /** Address space set aside for the file; a larger file has to be mapped again as it grows. */
   readonly mapBytes: number;
   /** Views that can be open at the same time: LMDB has a table of them, of a fixed size. */
   readonly viewsMax: number;

@@ -1,4 +1,4 @@
-// Opens a server's database. One of an older format is written anew, beside the old files, which stay until
+// Opens a server's database. One of an older format is written again, beside the old files, which stay until
 // the new ones are complete and synced: whatever ends the process before, the next start begins again.
 
 import { BackendError } from '../backend/backend.ts';

@@ -33,7 +33,7 @@ export class ResponseBudget {
     if (!this.isExceeded) this.#bytes -= bytes;
   }
 
-  /** What was gathered is thrown away, and gathered anew. */
+  /** What was gathered is thrown away, and gathered again. */
   clear(): void {
     this.#bytes = 0;
   }

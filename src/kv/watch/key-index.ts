@@ -64,7 +64,7 @@ interface Range extends Audience {
 
 /**
  * Ranges in the order of their beginnings. The list is read as a balanced tree: the middle of a part
- * is its root. Ranges come and go rarely, so what is derived from the order is made anew then.
+ * is its root. Ranges come and go rarely, so what is derived from the order is made again then.
  */
 class RangeIndex {
   readonly #byName = new Map<string, Range>();

@@ -14,7 +14,7 @@ import { nextStep } from './votes.ts';
 
 const TICK_MS = { news: 5, busy: 200, idle: 1000 };
 const LOOK_MS = { unled: 500, voter: 900, other: 5000 };
-/** A process that stood still has not listened, so that time does not count as the silence of others. */
+/** A paused process has not listened, so that time does not count as the silence of others. */
 const PASSED_MS_MAX = 1500;
 /** The last instance stays this long, to tell the others of their removal and to look for a successor. */
 const LAST_MS = 600;

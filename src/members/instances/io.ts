@@ -39,7 +39,7 @@ export interface Facts {
   readonly founded: LogIndex;
   readonly isLed: boolean;
   readonly copy: Copy;
-  /** With the guests. Null unless this replica leads and no change of members is under way. */
+  /** With the guests. Null unless this replica leads and no change of members is in progress. */
   readonly followers: readonly Follower[] | null;
 }
 
@@ -81,7 +81,7 @@ export type Effect =
   | { readonly kind: 'ask'; readonly address: string }
   /** End the replica at once, tell the holders of locks, and start an empty one. */
   | { readonly kind: 'restart'; readonly reason: RestartReason }
-  /** Start the replica anew, with the instance's state as the first snapshot. */
+  /** Start the replica again, with the instance's state as the first snapshot. */
   | { readonly kind: 'found'; readonly founding: Founding; readonly hasLostState: boolean }
   | Proposal
   | { readonly kind: 'transfer'; readonly to: NodeId }

@@ -99,7 +99,7 @@ export class SessionClient<Command, Result> {
     });
   }
 
-  /** Lets the cluster forget the session. Commands under way are not waited for. */
+  /** Lets the cluster forget the session. Commands in progress are not waited for. */
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;

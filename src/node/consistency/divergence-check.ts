@@ -8,7 +8,7 @@
 // So all know the first command that was answered differently. A node that a majority of the voters
 // contradicts with one voice stops; without such a majority nobody knows who is right, and all go on.
 //
-// Only a node's first answer to a command counts: in a replay an apply() that was mended may answer in a new
+// Only a node's first answer to a command counts: in a replay an apply() that was fixed may answer in a new
 // way. So a restart leaves a node with parts of spans. It lists those at once, for they have no digest.
 // A node that catches up answers old commands for the first time, perhaps with a newer program than the
 // others had. So lists are compared only between processes that ran at the same time.
@@ -103,7 +103,7 @@ export class DivergenceCheck {
     this.#current = this.#newSpan();
   }
 
-  /** The state is built anew, by a replay up to `last`. */
+  /** The state is rebuilt, by a replay up to `last`. */
   beginAfter(last: LogIndex): void {
     this.#liveAfter = Math.max(this.#liveAfter, last);
   }

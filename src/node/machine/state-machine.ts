@@ -35,7 +35,7 @@ export interface Versioned<Command> {
  *
  * apply() refuses a command by throwing an Error, or one of a class of its own: the caller gets it as a
  * RefusedError, and nobody else notices. Nothing is undone, so check before the first change. After a
- * TypeError, RangeError or other error of the language itself the state is built anew without the
+ * TypeError, RangeError or other error of the language itself the state is rebuilt without the
  * command, on every node: right, but as slow as a restart.
  */
 export interface StateMachine<Command, Result, State> extends Versioned<Command> {

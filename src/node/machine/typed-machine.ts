@@ -294,7 +294,7 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     throw promiseError(index, command);
   }
 
-  /** The state may hold half of the command: it is built anew without it, as on all nodes. */
+  /** The state may hold half of the command: it is rebuilt without it, as on all nodes. */
   #broke(error: unknown, index: LogIndex, command: unknown): KontikiError {
     const text = brokenText(error, index, command);
     if (this.#initial === null || !isEverywhere(error)) return brokenError(text, index, error);

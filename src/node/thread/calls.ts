@@ -44,7 +44,7 @@ export interface LifeCalls extends ContentCalls {
   kill(): Promise<void>;
 }
 
-/** Questions for which the asking thread stands still; the answer takes a turn of the other one. */
+/** Questions for which the calling thread blocks; the answer takes a turn of the other one. */
 export interface Questions {
   /** The report lacks the node's error, which is told by itself. */
   report(): NodeReport;

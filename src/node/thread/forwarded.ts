@@ -10,7 +10,7 @@ import type { Replica } from '../../replica/replica.ts';
 interface SinkCall {
   /** The position of the sink among the arguments. A time limit, if the call takes one, follows it. */
   readonly sinkAt: number;
-  /** The outcome if the thread stands still beyond the time limit; left out for a call without a limit. */
+  /** The outcome if the thread is blocked beyond the time limit; left out for a call without a limit. */
   readonly timedOut?: Outcome;
 }
 

@@ -25,7 +25,7 @@ import { Watch } from './watchdog.ts';
 export interface ReplicaThread {
   readonly line: Line<ReplicaCalls>;
   readonly glance: SharedStatus;
-  /** Stands still until the other thread has answered; undefined when it does not. */
+  /** Blocks until the other thread has answered; undefined when it does not. */
   question<Name extends keyof Questions>(
     name: Name,
     ...args: Parameters<Questions[Name]>

@@ -16,7 +16,7 @@ type Message =
   | readonly [number: number, isError: boolean, value: unknown];
 
 export interface Limit {
-  /** By when the other side answers, if it does not stand still. */
+  /** By when the other side answers, unless it is blocked. */
   readonly until: number;
   /** The outcome of the call if no answer comes in time. */
   readonly outcome: Outcome;
@@ -98,7 +98,7 @@ export class Line<Theirs> {
     this.#waiters.clear();
   }
 
-  /** The other side stands still: overdue calls fail with this error. */
+  /** The other side is blocked: overdue calls fail with this error. */
   giveUp(now: number, errorOf: (outcome: Outcome) => KontikiError): void {
     for (const [number, { until, outcome, reject }] of this.#waiters) {
       if (until > now) continue;

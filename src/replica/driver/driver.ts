@@ -148,7 +148,7 @@ export class Driver {
     this.#running?.step({ kind: 'propose', batch: NO_BATCH, proposals: [proposal] });
   }
 
-  /** `sequence` counts from 1 in each session; at most SESSION_WINDOW may be under way. */
+  /** `sequence` counts from 1 in each session; at most SESSION_WINDOW may be in flight. */
   proposeInSession(
     session: SessionId,
     sequence: number,

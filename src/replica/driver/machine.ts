@@ -47,7 +47,7 @@ export interface Machine {
   /** Only a machine whose apply() may return null needs it. */
   resume?(): unknown[] | null;
   /**
-   * For a machine in another thread: resolves when resume() can give the results; null when no batch is under way. No
+   * For a machine in another thread: resolves when resume() can give the results; null when no batch is in flight. No
    * command is refused because that thread is blocked for a while.
    */
   readonly working?: Promise<void> | null;

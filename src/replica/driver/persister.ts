@@ -45,7 +45,7 @@ export class Persister {
     return this.#persistedReady;
   }
 
-  /** How long the oldest write has been under way; 0 when there is none. */
+  /** How long the oldest write has been in flight; 0 when there is none. */
   oldestMs(now: number): number {
     const oldest = this.#pending[this.#head];
     return oldest === undefined ? 0 : now - oldest.startedAt;

@@ -1,5 +1,5 @@
 // Linearizable reads (dissertation §6.4). One question to the leader serves every read that waits
-// when it is asked. A read that comes while a question is under way joins the next one: the answer
+// when it is asked. A read that comes while a question is in flight joins the next one: the answer
 // may be older than the read.
 //
 //   waiting --ask, fresh number--> asked --index known--> until applied --> ready
@@ -36,7 +36,7 @@ export class ReadRounds {
   readonly #limits: ReadLimits;
   #waiting: Group[] = [];
   #asked: Group[] = [];
-  /** The newest question; 0 while none is under way. */
+  /** The newest question; 0 while none is in flight. */
   #number = 0;
   /** Questions without an answer. A slow answer still serves the reads that came before it was asked. */
   readonly #open = new Set<number>();

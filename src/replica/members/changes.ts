@@ -74,7 +74,7 @@ export class Changes implements MembersHost {
     }
   }
 
-  /** Whether the members are those of `config`, and no change of them is under way. */
+  /** Whether the members are those of `config`, and no change of them is in progress. */
   #hasMembersOf(config: Configuration): boolean {
     const isSame = ({ config: other }: Page): boolean =>
       !isJoint(other) &&

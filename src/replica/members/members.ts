@@ -23,9 +23,9 @@ export interface AddOptions {
   readonly address?: string;
   /** False: it stays a learner. Default true: it votes once it has caught up. */
   readonly votes?: boolean;
-  /** Don't ask who lives at the address: the node comes later. Default false. */
+  /** Don't contact the address first: the node is started later. Default false. */
   readonly force?: boolean;
-  /** Ends the waiting, not the change. A write that is under way may still take `requestTimeoutMs`. */
+  /** Ends the waiting, not the change. A write that is in progress may still take `requestTimeoutMs`. */
   readonly signal?: Signal;
 }
 

@@ -56,12 +56,12 @@ export class Membership {
     return this.#host.core.book.newest;
   }
 
-  /** The identity of the cluster; 0 while this node has no place in one. */
+  /** The identity of the cluster; 0 until this node has joined one. */
   get cluster(): number {
     return this.#host.core.cluster;
   }
 
-  /** Null while this node has a place in a cluster; otherwise what it waits for. */
+  /** Null once this node has joined a cluster; otherwise what it waits for. */
   get waitsFor(): string | null {
     const { id, driver, clock, words } = this.#parts;
     const wait = this.#host.core.waitsFor(driver.leader, clock.now());

@@ -14,7 +14,7 @@ export function settingsOf(plan: Plan): Omit<RaftConfig, 'id' | 'random'> {
   return { ...DEFAULTS, electionTicks, heartbeatTicks, ...window, ...kept, ...rest };
 }
 
-/** One bad disk among good ones: its writes are under way while others elect and fall. */
+/** One bad disk among good ones: its writes are in flight while others elect and fall. */
 export function drawSlowness({ classes }: Plan, chance: Prng): number {
   return classes.includes('slowDisk') && chance.chance(0.25) ? chance.logUniform(2, 50) : 1;
 }

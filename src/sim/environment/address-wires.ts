@@ -116,7 +116,7 @@ class AddressedTransport implements GuardedTransport {
     await this.#wires.close();
   }
 
-  /** A process that stands still hears of it when it goes on. */
+  /** A paused process hears of it when it goes on. */
   #tell(run: () => void): void {
     this.#process.enter(run, 'notice');
   }

@@ -175,7 +175,7 @@ export class SimDisk implements Disk {
   }
 
   syncDir(dir: Path): Promise<void> {
-    // Changes made while the sync is under way are not covered by it.
+    // Changes made while the sync is in progress are not covered by it.
     const settle = this.#names.beginSync(dir);
     return this.#operate(this.#syncUs(), nothing, isDone => isDone && settle());
   }
@@ -375,7 +375,7 @@ export class SimDisk implements Disk {
   ): void {
     const latent = this.#latent!;
     if (latent.file === null) {
-      // The damage was planted while this write was under way: it is meant for the next one.
+      // The damage was planted while this write was in flight: it is meant for the next one.
       if (before === null) return;
       latent.file = file;
       latent.offset = offset;

@@ -1,5 +1,5 @@
 // The wires between the nodes of a run, and what can be wrong with them. By default a link is what
-// TCP gives: ordered, never repeating, now and then losing everything that is under way. The
+// TCP gives: ordered, never repeating, now and then losing everything that is in flight. The
 // harsher classes (duplicates, reordering, changed bytes) are beyond it and must be survived too.
 
 import type { Message } from '../../raft/messages.ts';
@@ -25,7 +25,7 @@ export interface NetworkMood {
   duplicateRate: number;
   reorderRate: number;
   corruptRate: number;
-  /** Messages under way or held on one link; more are dropped. */
+  /** Messages in flight or held on one link; more are dropped. */
   queueMessagesMax: number;
   /** What was sent to a dead incarnation reaches the next one. */
   holdsOverRestart: boolean;
@@ -143,7 +143,7 @@ export class SimNetwork {
   }
 
   /**
-   * Whether anything is under way that takes at least so long from now. Where messages overtake each
+   * Whether anything is in flight that takes at least so long from now. Where messages overtake each
    * other nobody can tell.
    */
   isSlow(us: number): boolean {

@@ -240,7 +240,7 @@ export class Faults {
     return address && `node ${member!.id} to ${address}`;
   }
 
-  /** As a supervisor does before it ends a process: what is under way has a while to end. */
+  /** As a supervisor does before it ends a process: what is in flight has a while to end. */
   #close(chance: Prng): string | null {
     const member = this.#pickLiving(chance);
     if (member?.driver == null) return null;

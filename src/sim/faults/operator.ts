@@ -176,7 +176,7 @@ export class Operator implements ProposalSink, ReadSink {
 
   #propose(asked: Member, changes: readonly ConfigChange[]): string {
     this.lastAskedAt = this.#parts.world.now;
-    // A node that stands still takes the request when it goes on, unless that is too late.
+    // A paused node takes the request when it goes on, unless that is too late.
     asked.incarnation!.process.enter(() => {
       if (!this.ended) this.#parts.hands.changeMembership(asked, changes, this);
     });

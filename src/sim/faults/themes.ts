@@ -94,7 +94,7 @@ const DATA: Record<Theme, ThemeData> = {
       operationsPerSecond: chance.pick([8, 16, 32]),
     }),
   },
-  // Writes that are under way for longer than leaders last.
+  // Writes that are in flight for longer than leaders last.
   disks: {
     always: ['slowDisk', 'ambush'],
     maybe: ['crash', 'crashAtOperation', 'fsyncError', 'tornWrites', 'partition', 'fullDisk'],

@@ -16,7 +16,7 @@ const FOUNDERS_MIN = 3;
 /** The pace at which voters may be killed: each is replaced after five seconds. */
 const KILL_EVERY_MS = 6000;
 
-/** Instances come, die, stand still and are cut off while the first of them try to found. */
+/** Instances come, crash, pause and are cut off while the first of them try to found. */
 export async function roughStart(platform: Platform, chance: Prng): Promise<void> {
   platform.start(chance.between(2, 4));
   for (let left = chance.between(2, 6); left > 0; left--) {

@@ -8,7 +8,7 @@ import type { Judge } from '../oracles/judge.ts';
 export const DUE_EVERY_MS = 4000;
 
 export class ServiceWatch {
-  /** `loss`: the cluster may begin anew. `split`: the source hides instances, so there may be two. */
+  /** `loss`: the cluster may begin again. `split`: the source hides instances, so there may be two. */
   excuse: 'loss' | 'split' | null = 'loss';
   readonly counts = { operations: 0, acknowledged: 0 };
   /** The clusters that have said that there is another one. */

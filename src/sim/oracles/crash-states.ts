@@ -1,4 +1,4 @@
-// What a crash may leave of a node's log: all that was durable, and of the batches under way the first
+// What a crash may leave of a node's log: all that was durable, and of the batches in flight the first
 // ones, the last of them perhaps in part, for storage cuts a large batch in several writes.
 
 import type { LogIndex, NodeId, PersistentState, SnapshotMeta, Term } from '../../raft/types.ts';

@@ -71,7 +71,7 @@ export class NodeShadow {
   #lost = 0;
   /** The next index that the state machine will be given. */
   nextApplied: LogIndex = 1;
-  /** The first entry that a write under way replaces; Infinity when none does. */
+  /** The first entry that a write in flight replaces; Infinity when none does. */
   firstUnderWay = Infinity;
   #notedCommit: LogIndex = 0;
   /** The newest complete snapshot file of the store that runs. */
@@ -79,7 +79,7 @@ export class NodeShadow {
   /** Ticks since it heard a leader; below `electionTicks` it sticks to that one. */
   ticksSilent = 0;
   electionTicks = 0;
-  /** Ticks since the node heard a leader or started, with those that it stood still for. */
+  /** Ticks since the node heard a leader or started, with those for which it was paused. */
   ticksSinceLeader = 0;
   /** For this many ticks the node votes for nobody, for a leader may hold a lease; 0: there are no leases. */
   leaseTicks = 0;

@@ -16,7 +16,7 @@ export class Matches {
   /** What is wrong with a leader's view of its followers; null when nothing is. */
   fault(report: RaftReport, leader: NodeShadow, node: (id: NodeId) => NodeShadow): string | null {
     const { currentTerm, configIndex } = report;
-    // A node that was removed and came back begins anew, and both may have happened since the last
+    // A node that was removed and came back begins again, and both may have happened since the last
     // look.
     const isSame = currentTerm === this.#term && configIndex === this.#configIndex;
     if (!isSame) this.#match.clear();
@@ -51,7 +51,7 @@ export class Matches {
 /** A-49: what has grown beyond what the settings allow; null when nothing has. */
 export function outgrown(report: RaftReport, config: RaftConfig): string | null {
   const { uncommittedBytes, progress, snapshotIndex, compacted } = report;
-  // One batch is let through when nothing is under way.
+  // One batch is let through when nothing is in flight.
   const uncommittedMax = config.uncommittedBytesMax + config.entryBytesMax;
   if (uncommittedBytes > uncommittedMax) return `${uncommittedBytes} bytes are not committed`;
   const held = snapshotIndex - compacted.index;

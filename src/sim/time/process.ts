@@ -1,5 +1,5 @@
 // One incarnation of a node: what a kill takes away. It keeps the turns that its driver asked for,
-// and counts the promises under way in it, so that the world knows whether code is ready to run
+// and counts the promises in flight in it, so that the world knows whether code is ready to run
 // although no event is due (see world.ts).
 
 import type { NodeId } from '../../raft/types.ts';
@@ -35,7 +35,7 @@ export class Process {
   #rested = false;
   #dead = false;
   #dirty = false;
-  /** The first `#turnCount` of them are due. Arrays that shrink and grow again cost memory anew. */
+  /** The first `#turnCount` of them are due. Arrays that shrink and grow again cost memory again. */
   #turns: (() => void)[] = [];
   #turnCount = 0;
   #spareTurns: (() => void)[] = [];
@@ -111,7 +111,7 @@ export class Process {
     if (this.#turnUs === 0 && this.#turnCount > 0) this.#runTurns();
   }
 
-  /** Nothing more came of what was under way. */
+  /** Nothing more came of what was in flight. */
   calm(): void {
     this.stirred = false;
     this.#rested = true;
@@ -135,7 +135,7 @@ export class Process {
       : 'none';
   }
 
-  /** A call is under way and waits for nothing: its code must be running. */
+  /** A call is in flight and waits for nothing: its code must be running. */
   get isBusy(): boolean {
     return !this.#dead && this.calls > 0 && this.diskOperations === 0 && this.logWrites === 0;
   }

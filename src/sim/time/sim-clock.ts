@@ -45,7 +45,7 @@ export class SimClock implements Clock {
     const { world } = this.#process;
     const us = Math.ceil((delayMs * 1e9) / (1e6 + this.#driftPpm));
     // At least a moment: with fractions of milliseconds, time that is due may look due just not yet,
-    // and a clock that stands still would be asked for ever.
+    // and a stopped clock would be asked for ever.
     return new SimTimer(world.after(Math.max(us, 1), 'timer', this.#process, fire));
   }
 
@@ -59,7 +59,7 @@ export class SimClock implements Clock {
     this.#stepMs += ms;
   }
 
-  /** Stands still until the process, which is to be paused now, goes on. */
+  /** Stops until the process, which is to be paused now, goes on. */
   standStill(): void {
     const { now } = this.#process.world;
     this.#goOn(now);

@@ -4,7 +4,7 @@
 // Production code under simulation is asynchronous in places: a disk operation resolves a promise,
 // and what waits for it runs in microtasks, at no time at all. Time must not pass before they have.
 // There is no way to ask an engine whether its queue of microtasks is empty, and a macrotask for
-// each event would cost more than the event. So processes count what they have under way:
+// each event would cost more than the event. So processes count what they have in flight:
 //
 // - most events resolve no promise: the next event follows in the same synchronous loop;
 // - an append to the log is written one microtask later: `shallow`, one or two rounds;
@@ -102,7 +102,7 @@ export class World {
     if (!this.halted && this.now < timeUs) this.now = timeUs;
   }
 
-  /** Lets everything that is ready run. Time stands still. */
+  /** Lets everything that is ready run. Time does not advance. */
   async settle(): Promise<void> {
     let inVain = 0;
     for (let turns = 0; this.#isUnsettled(); turns++) {

@@ -39,7 +39,7 @@ export interface Crowd {
   /** The numbers of the operations that were called. */
   readonly called: readonly number[];
   start(): void;
-  /** No new operations; those under way may end. */
+  /** No new operations; those in progress may end. */
   stop(): void;
   takeNumber(): number;
   /** Many commands at once, whose answers nobody waits for. */
@@ -71,7 +71,7 @@ export class Clients implements Crowd {
     this.#sweepLater();
   }
 
-  /** No new operations; those under way may end. */
+  /** No new operations; those in progress may end. */
   stop(): void {
     this.stopped = true;
   }

@@ -175,7 +175,7 @@ class Hand {
     return new Promise(resolve => void this.#incarnation.clock.after(ms, resolve));
   }
 
-  /** All of the process stands still, and goes on here before anything that came meanwhile is heard. */
+  /** All of the process is paused, and goes on here before anything that came meanwhile is heard. */
   async block(ms: number): Promise<void> {
     const { process } = this.#incarnation;
     const { world } = process;

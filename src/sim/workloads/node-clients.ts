@@ -200,7 +200,7 @@ export class NodeClients implements Crowd {
         const leftMs = dueAt - clock.now();
         if (call.hasEnded) return;
         if (leftMs > 0) lookAfter(leftMs, looksLeft);
-        // It stood still, perhaps before the end of the turn with which the time of the call begins.
+        // It was paused, perhaps before the end of the turn with which the time of the call begins.
         else if (-leftMs > GRACE_MS) lookAfter(limitMs, LOOKS);
         else if (looksLeft > 0) lookAfter(GRACE_MS, looksLeft - 1);
         else judge.fail('intime', node.id, late(call, limitMs));
@@ -240,7 +240,7 @@ class Call {
   readonly number: number;
   /** The highest place that anybody knew of when it began. */
   floor = 0;
-  /** A process that stands still takes it when it goes on. */
+  /** A paused process takes it when it goes on. */
   hasBegun = false;
   what = 'a call';
   hasEnded = false;

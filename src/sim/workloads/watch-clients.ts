@@ -229,7 +229,7 @@ class WatchClient {
     if (watch !== this.#watch) return;
     if (watch.hasMore) return this.#lookLater();
     if (!watch.isEnded) return;
-    // What it lacks is compacted: it starts anew, where it still can.
+    // What it lacks is compacted: it starts again, where it still can.
     this.#judge(watch);
     this.#watch = null;
     const { compactRevision } = watch;

@@ -1,5 +1,5 @@
 // The durable log of a running node: batches in, one write and one sync for all that is waiting,
-// completions out. While a write is under way the next batch fills, so the disk is always busy with
+// completions out. While a write is in progress the next batch fills, so the disk is always busy with
 // as much as there is (group commit), and an append costs neither a promise nor a timer.
 //
 //   append ─> filling ──> queue ──> write + sync ──> done, done, done
@@ -275,7 +275,7 @@ export class Wal {
     if (this.#flushScheduled) this.flush();
   };
 
-  /** Begins a write of what waits, unless one is under way: its end begins the next. */
+  /** Begins a write of what waits, unless one is in progress: its end begins the next. */
   flush(): void {
     this.#flushScheduled = false;
     if (this.#inFlight !== null || this.#failure !== null) return;

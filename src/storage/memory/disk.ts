@@ -184,7 +184,7 @@ export class MemoryDisk implements Disk {
 
   syncDir(dir: Path): Promise<void> {
     const op = this.#op('syncDir', dir);
-    // Changes made while the sync is under way are not covered by it.
+    // Changes made while the sync is in progress are not covered by it.
     const settle = this.#names.beginSync(dir);
     return this.#operate(op, () => {}, settle);
   }

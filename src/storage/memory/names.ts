@@ -129,7 +129,7 @@ export class MemoryNames {
     return () => {
       const left: Pending[] = [];
       // Only what no other sync has settled meanwhile: done again, an old removal would take away a
-      // file that was made anew since.
+      // file that was made again since.
       for (const pending of this.#pending) {
         if (covered.has(pending)) this.#durable.apply(pending.change);
         else left.push(pending);

@@ -23,7 +23,7 @@ export class SnapshotFiles {
   readonly #complete = new Map<string, SnapshotMeta>();
   /** Names of the files being written. */
   readonly #unfinished = new Set<string>();
-  /** The transfer that is under way; a new one takes its place. */
+  /** The transfer that is in progress; a new one takes its place. */
   #receiving: ReceivedSnapshotWriter | null = null;
   /** Resolves when no name is being changed. */
   #changes: Promise<unknown> = Promise.resolve();
@@ -259,7 +259,7 @@ class FileReader implements SnapshotReader {
 
 /**
  * Feeds a file to the parser, as far as it is intact. `again` writes what is read: a sync may have failed
- * here, after which only what is written anew becomes durable.
+ * here, after which only what is written again becomes durable.
  */
 async function parseFile(file: DiskFile, parser: SnapshotParser, again = false): Promise<void> {
   try {

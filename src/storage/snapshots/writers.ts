@@ -1,4 +1,4 @@
-// Writing a snapshot file: from the own state machine's content, or from a peer's raw bytes. Both
+// Writing a snapshot file: from the local state machine's content, or from a peer's raw bytes. Both
 // write under a temporary name and sync now and then, so that the log's syncs never wait behind
 // gigabytes that the kernel has put off.
 

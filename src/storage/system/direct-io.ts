@@ -71,7 +71,7 @@ export class DirectFile {
     return this.#stage.subarray(0, length);
   }
 
-  /** No write may be under way: another file gets the memory that it reads. */
+  /** No write may be in progress: another file gets the memory that it reads. */
   close(): Promise<void> {
     spareStage ??= this.#stage;
     return close(this.fd);

@@ -26,7 +26,7 @@ const READ_ONLY = 0x20000;
 /** The database is two pages of the system's size, each with LMDB's mark at the same place. */
 const MARK = 0xbeefc0de;
 const MARK_BYTES = 4;
-/** What LMDB says when the last user closed the database while we opened it: it needs to be opened anew. */
+/** What LMDB says when the last user closed the database while we opened it: it needs to be opened again. */
 const EINVAL = 22;
 /** A row of the table: process, thread, transaction. */
 const ROW = /^ *(\d+) +[0-9a-f]+ /;

@@ -64,7 +64,7 @@ async function writtenHolder(name: string): Promise<string | null> {
 }
 
 function held(name: string, holder: string | null): StorageError {
-  // Tools for development load a program anew within one process.
+  // Tools for development load a program again within one process.
   const own = holder === `${process.pid}` ? ', which is this one' : '';
   const who = holder === null ? 'another process' : `process ${holder}${own}`;
   return new StorageError(

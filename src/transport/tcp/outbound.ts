@@ -111,7 +111,7 @@ export class OutboundLink {
     return this.#buffer.queuedBytes;
   }
 
-  /** Dials now, unless a dial is under way or the link is up. */
+  /** Dials now, unless a dial is in flight or the link is up. */
   dial(): void {
     if (this.#target === null || (this.#phase !== 'idle' && this.#phase !== 'waiting')) return;
     this.#timer?.cancel();

@@ -27,7 +27,7 @@ import {
 
 /** Both sides of a link give up after as long. */
 const HANDSHAKE_MS = 3000;
-/** Handshakes with strangers that may be under way; that of a member takes a few milliseconds. */
+/** Handshakes with strangers that may be in flight; that of a member takes a few milliseconds. */
 const HANDSHAKES_MAX = 64;
 
 export type TellProblem = (problem: string) => void;
@@ -132,7 +132,7 @@ class SecureServer extends Server {
     this.#handshakes = handshakes;
   }
 
-  /** Nobody knows the sockets whose handshake is under way, and a server waits for all of its sockets. */
+  /** Nobody knows the sockets whose handshake is in progress, and a server waits for all of its sockets. */
   override close(closed?: (error?: Error) => void): this {
     this.#handshakes.close();
     return super.close(closed);

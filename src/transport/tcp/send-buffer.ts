@@ -193,7 +193,7 @@ export class SendBuffer {
 
   /**
    * Node calls this after every write, also after those that were complete at once, when something
-   * newer may be under way: only an empty socket says that the flying bytes have left.
+   * newer may be in flight: only an empty socket says that the flying bytes have left.
    */
   #afterWrite(): void {
     const socket = this.#socket;

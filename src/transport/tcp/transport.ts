@@ -347,7 +347,7 @@ export class TcpTransport implements GuardedTransport {
 
   #accepted(link: InboundLink): void {
     for (const other of this.#inbound) {
-      // The peer dialed anew, so the older connection is dead even if we have not seen it die.
+      // The peer dialed again, so the older connection is dead even if we have not seen it die.
       const replaced = other.peer === link.peer && other.purpose === link.purpose;
       if (replaced && other !== link) other.close();
     }

@@ -1,7 +1,7 @@
 // The calls of an instance whose replica has no state.
 //
 //   unsent --a leader serves it as a guest--> sent --answer--> answered --the tables have caught up--> done
-//      '--the replica has the state, and no earlier call is under way--> the replica's driver
+//      '--the replica has the state, and no earlier call is in progress--> the replica's driver
 //
 // A call is sent once, so only an unsent one fails as `not-applied` here.
 
@@ -105,7 +105,7 @@ export class GuestCalls {
     if (this.#all.size >= LIMITS.pendingMax || this.#bytes + data.length > LETTER_BYTES_MAX)
       return sink.failed(refusalError('overloaded'));
     const timer = clock.after(Math.min(timeoutMs, TIMER_MS_MAX), () => this.#expire(call));
-    // An answer to an earlier birth may still be under way.
+    // An answer to an earlier birth may still be in progress.
     const id = `${birth}/${++this.#count}`;
     const call: Pending = { ...errand, id, until: clock.now() + timeoutMs, timer, to: NO_NODE };
     this.#bytes += data.length;

@@ -87,7 +87,7 @@ export class GuestServer {
     for (const id of guests.keys()) if (!this.#visitors.has(id)) this.#visitors.set(id, unheard);
   }
 
-  /** The notes of one letter have no gap, also when a snapshot was restored between two of them. */
+  /** The notes of one message have no gap, also when a snapshot was restored between two of them. */
   #collect(note: SharedNote, after: LogIndex): void {
     if (this.#visitors.size === 0) return;
     if (this.#untold === null) this.#parts.clock.endOfTurn(() => this.#tell());

@@ -80,7 +80,7 @@ export class Guest {
     return this.#parts.state.applied.index === 0;
   }
 
-  /** An image may be large, so it is not asked for with every letter. */
+  /** An image may be large, so it is not asked for with every message. */
   get #shouldAsk(): boolean {
     return this.#hasGap && this.#parts.clock.now() - this.#askedAt >= this.#parts.silentMs;
   }

@@ -1,4 +1,4 @@
-// What a guest and its leader say to each other (docs/adr/0031). A letter travels as a forwarded batch of term 0,
+// What a guest and its leader say to each other (docs/adr/0031). A message travels as a forwarded batch of term 0,
 // which no replica sends, so every transport carries it unchanged.
 
 import type { ErrorCode, Outcome } from '../../../base/errors.ts';
@@ -7,15 +7,15 @@ import type { Page } from '../../../members/address-book.ts';
 import type { ForwardProposals, Message } from '../../../raft/messages.ts';
 import { type LogIndex, NO_DATA, type NodeId, type Term } from '../../../raft/types.ts';
 import type { SharedNote } from '../../machine/typed-machine.ts';
-import { hasLetterShape } from './letter-shape.ts';
+import { hasLetterShape } from './message-shape.ts';
 import type { Request } from './requests.ts';
 
-/** Half of what a link queues. A guest that needs more in one letter fetches the state. */
+/** Half of what a link queues. A guest that needs more in one message fetches the state. */
 export const LETTER_BYTES_MAX = 32 * 1024 * 1024;
 
 export type GuestMessage = Here | Call | News | Tables | Answer | { readonly kind: 'tooLarge' };
 
-/** A guest's sign of life. */
+/** A guest's heartbeat. */
 export interface Here {
   readonly kind: 'here';
   readonly pageIndex: LogIndex;
@@ -30,7 +30,7 @@ export interface Call {
   readonly timeoutMs: number;
 }
 
-/** The leader's sign of life, with the shared notes that follow the index `after`. */
+/** The leader's heartbeat, with the shared notes that follow the index `after`. */
 export interface News {
   readonly kind: 'news';
   readonly term: Term;
@@ -56,7 +56,7 @@ export interface Applied {
   readonly term: Term;
   /** The caller looks into its tables next, so they have to reach this index first. */
   readonly sharedIndex: LogIndex;
-  /** Left out when the letter's data is the result. */
+  /** Left out when the message's data is the result. */
   readonly result?: unknown;
 }
 
@@ -68,7 +68,7 @@ interface Failed {
   readonly text: string;
 }
 
-/** The links of an instance, as far as they carry letters. */
+/** The links of an instance, as far as they carry messages. */
 export interface Post {
   post(to: readonly NodeId[], letter: GuestMessage, data?: Uint8Array): void;
   isUp(peer: NodeId): boolean;
@@ -92,7 +92,7 @@ export function sealed(
   };
 }
 
-/** Null for a letter of another cluster, a malformed one, or one of a kind that only a later release knows. */
+/** Null for a message of another cluster, a malformed one, or one of a kind that only a later release knows. */
 export function opened(
   cluster: number,
   { batch, proposals: [head, body] }: ForwardProposals,

@@ -82,7 +82,7 @@ export class SharedLinks implements GuardedTransport, Post {
     this.#inner.setPeers([...this.#ofReplica, ...more]);
   }
 
-  /** The letters of a turn leave together. */
+  /** The messages of a turn leave together. */
   post(receivers: readonly NodeId[], letter: GuestMessage, data?: Uint8Array): void {
     if (receivers.length === 0) return;
     const { id: from, pledge } = this.#owner.card();

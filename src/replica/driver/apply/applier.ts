@@ -30,7 +30,7 @@ export interface ApplierHost {
   /** run() has work again, outside of a turn. */
   wake(): void;
   /**
-   * The state was built anew, and run() has work again. A snapshot should follow soon, so that no restart meets the
+   * The state was rebuilt, and run() has work again. A snapshot should follow soon, so that no restart meets the
    * command that broke the machine.
    */
   rebuilt(): void;
@@ -160,7 +160,7 @@ export class Applier {
   }
 
   /**
-   * Resolves to true when the batch under way has ended, though the next may have begun; to false if the applier stops
+   * Resolves to true when the batch in flight has ended, though the next may have begun; to false if the applier stops
    * first.
    */
   settled(): Promise<boolean> {
@@ -285,7 +285,7 @@ export class Applier {
     return results !== null;
   }
 
-  /** Builds the state anew without the half-applied command, and gives the machine the batch again. */
+  /** Rebuilds the state without the half-applied command, and gives the machine the batch again. */
   #rebuildAfter(error: unknown, entries: readonly Entry[]): void {
     if (!(error instanceof HalfAppliedError)) throw error;
     this.#queue.putBack(entries);
@@ -368,7 +368,7 @@ export class Applier {
     this.#host.applied(index);
   }
 
-  /** Gives the machine commands; null: it goes on with those under way. */
+  /** Gives the machine commands; null: it goes on with those in flight. */
   #callMachine(commands: readonly Entry[] | null): unknown[] | null {
     try {
       return commands === null

@@ -1,4 +1,4 @@
-// Replaces the state of a machine: by a snapshot, or anew after a command broke it half way. A rebuild applies the log
+// Replaces the state of a machine: by a snapshot, or again after a command broke it half way. A rebuild applies the log
 // after the last snapshot again, without that command. It answers no caller and emits no event a second time.
 
 import type { Clock } from '../../../base/clock.ts';

@@ -12,7 +12,7 @@ import { type Entry, type LogIndex, NO_DATA, type SessionId } from '../../../raf
 import { ByteReader, ByteWriter, WireError } from '../../../wire/bytes.ts';
 
 /**
- * A session may have this many commands under way: the numbers after the highest one minus this
+ * A session may have this many commands in flight: the numbers after the highest one minus this
  * are remembered, older ones refused. Part of the replicated state: changing it needs a new format.
  */
 export const SESSION_WINDOW = 8;

@@ -35,7 +35,7 @@ export class SnapshotReceiver {
   readonly #clock: Clock;
   readonly #host: ReceiverHost;
   readonly #pause: SnapshotBackoff;
-  /** The core has one chunk under way a transfer, so this stays short. */
+  /** The core has one chunk in progress a transfer, so this stays short. */
   #queue: SnapshotWrite[] = [];
   #current: Current | null = null;
   #working = false;

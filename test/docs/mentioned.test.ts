@@ -24,7 +24,7 @@ function filesIn(dir: string): string[] {
 test('each command, flag and call in the pages for operators is used by a test', () => {
   const tests = [...filesIn('test'), ...filesIn('src').filter(file => file.endsWith('.test.ts'))];
   const sources = tests.map(file => readFileSync(file, 'utf8')).join('\n');
-  const pages = ['running', 'recovery', 'security', 'upgrade'];
+  const pages = ['running', 'recovery', 'security', 'upgrade', 'production', 'troubleshooting'];
   const code = pages.flatMap(page => [
     ...readFileSync(`docs/operate/${page}.md`, 'utf8').matchAll(CODE),
   ]);

@@ -30,7 +30,9 @@ test.each(PAGES)('the links, files and scripts that %s names are there', page =>
 
 test('the README leads to each page', () => {
   const unlisted = PAGES.filter(page => !textOf('README.md').includes(`](${page})`));
-  expect(unlisted).toEqual(['README.md', 'docs/index.md']);
+  // Released versions name these paths, so each of them points to its page.
+  const pointers = ['docs/divergence.md', 'docs/etcd.md', 'docs/upgrade.md'];
+  expect(unlisted.sort()).toEqual(['README.md', 'docs/index.md', ...pointers].sort());
 });
 
 test('the Chinese README has the commands and programs of the English one', () => {

@@ -4,19 +4,24 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { etcdErrors } from '../../src/api/errors.ts';
+import { runHere } from '../cli/program.ts';
 import { LocalServer } from '../support/local-server.ts';
 import { removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
 
 const KEY = { key: 'YQ==' };
 
-test('a JWT outlasts changes of users and roles except for keys, and never its rights or its password', async () => {
+function temporaryFile(name: string): string {
   const directory = temporaryDirectory();
   onTestFinished(() => removeDirectory(directory));
-  const secret = join(directory, 'secret');
+  return join(directory, name);
+}
+
+/** A server with JWTs, and with the users root and admin, who both have the role root. */
+async function startWithAdmins() {
+  const secret = temporaryFile('secret');
   writeFileSync(secret, 'a secret that signs the tokens of this test');
-  await using server = await LocalServer.start([
-    `--auth-token=jwt,sign-method=HS256,priv-key=${secret}`,
-  ]);
+  const server = await LocalServer.start([`--auth-token=jwt,sign-method=HS256,priv-key=${secret}`]);
+  onTestFinished(() => server[Symbol.asyncDispose]());
   for (const name of ['root', 'admin']) {
     await server.post('auth/user/add', { name, password: 'p' });
     await server.post('auth/user/grant', { user: name, role: 'root' });
@@ -28,6 +33,11 @@ test('a JWT outlasts changes of users and roles except for keys, and never its r
     return async (route: string, request = {}) =>
       (await server.post(route, request, token)).message;
   };
+  return { server, signIn };
+}
+
+test('a JWT outlasts changes of users and roles except for keys, and never its rights or its password', async () => {
+  const { signIn } = await startWithAdmins();
   const [root, admin] = [await signIn('root'), await signIn('admin')];
 
   for (const [route, request] of Object.entries({
@@ -49,4 +59,24 @@ test('a JWT outlasts changes of users and roles except for keys, and never its r
 
   expect(await root('auth/user/changepw', { name: 'root', password: 'q' })).toBeUndefined();
   expect(await root('auth/user/list')).toBe(etcdErrors.invalidAuthToken.text);
+});
+
+test('a restore does not revive the JWT of an earlier password', { timeout: 30_000 }, async () => {
+  const { server, signIn } = await startWithAdmins();
+  const old = await signIn('admin');
+  await old('auth/user/changepw', { name: 'admin', password: 'q' });
+  const file = temporaryFile('backup.db');
+  await runHere(['snapshot', 'save', file, '--endpoints', server.url, '--user', 'root:p']);
+  await server.loseDisk();
+  const restored = await runHere([
+    ...['snapshot', 'restore', file, '--data-dir', server.dataDir],
+    ...['--initial-cluster', `default=${server.peerUrl}`],
+    ...['--initial-advertise-peer-urls', server.peerUrl],
+  ]);
+  expect(restored.code).toBe(0);
+  await server.start();
+
+  expect(await old('auth/role/add', { name: 'x' })).toBe(etcdErrors.authOldRevision.text);
+  const root = await signIn('root');
+  for (const name of ['a', 'b']) expect(await root('auth/role/add', { name })).toBeUndefined();
 });

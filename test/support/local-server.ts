@@ -11,6 +11,7 @@ export class LocalServer implements AsyncDisposable {
   readonly url: string;
   readonly peerUrl: string;
   readonly #directory = temporaryDirectory();
+  readonly dataDir = join(this.#directory, 'data');
   #flags: readonly string[] = [];
   #running: EtcdServer | null = null;
 
@@ -36,7 +37,7 @@ export class LocalServer implements AsyncDisposable {
     this.#flags = flags;
     const { config } = serveSettings(
       [
-        ...[`--data-dir=${join(this.#directory, 'data')}`, '--bcrypt-cost=4'],
+        ...[`--data-dir=${this.dataDir}`, '--bcrypt-cost=4'],
         ...[`--listen-client-urls=${this.url}`, `--listen-peer-urls=${this.peerUrl}`],
         ...flags,
       ],
@@ -52,7 +53,7 @@ export class LocalServer implements AsyncDisposable {
 
   async loseDisk(): Promise<void> {
     await this.kill();
-    removeDirectory(join(this.#directory, 'data'));
+    removeDirectory(this.dataDir);
   }
 
   /** Calls the JSON gateway. */

@@ -26,6 +26,8 @@ export class Tokens {
   readonly #config: TokenConfig;
   readonly #accounts: Accounts;
   #nowMs = 0;
+  /** The revision of users and roles at which this process first judged a JWT. */
+  #firstRevision = Number.POSITIVE_INFINITY;
   readonly #known = new Map<string, Pass>();
   /** Thousands of calls may come with one new token. */
   readonly #checking = new Map<string, Promise<void>>();
@@ -65,13 +67,23 @@ export class Tokens {
    * calls that name keys, so an administrator can make several changes with one token.
    */
   refusalOf(pass: Pass, namesKeys = true): ErrorStatus | null {
-    const { revision, secret } = this.#accounts.settings;
+    const { secret } = this.#accounts.settings;
     const now = this.#now();
     if (now >= pass.endsAtMs) return etcdErrors.invalidAuthToken;
     if (this.#config.jwt !== null)
-      return namesKeys && pass.signedAt < revision ? etcdErrors.authOldRevision : null;
+      return this.#isOutdated(pass, namesKeys) ? etcdErrors.authOldRevision : null;
     pass.endsAtMs = now + this.#config.ttlMs;
     return pass.secret === secret ? null : etcdErrors.invalidAuthToken;
+  }
+
+  #isOutdated({ user, signedAt }: Pass, namesKeys: boolean): boolean {
+    const { revision } = this.#accounts.settings;
+    this.#firstRevision = Math.min(this.#firstRevision, revision);
+    if (signedAt >= revision) return false;
+    // A backup does not say when a password was set. Any time before this process saw the user is possible.
+    const mayPredatePassword =
+      signedAt < this.#firstRevision && this.#accounts.rightsOf(user).since === 0;
+    return namesKeys || mayPredatePassword;
   }
 
   /** Calls that arrive together share one look at the clock. */

@@ -54,8 +54,8 @@ export function credentialsIn(files: TlsFiles, limits: TlsLimits, warn: Warn): R
       cert,
       key,
       ...(caFile !== undefined && { ca: trustedAuthorities([ca]) }),
-      // A resumed session has lost the chain that the revocation check needs.
-      ...(revocations !== null && { secureOptions: constants.SSL_OP_NO_TICKET }),
+      // A resumed session skips the check of expiry, and has lost the chain that the revocation check needs.
+      ...((caFile ?? crlFile) !== undefined && { secureOptions: constants.SSL_OP_NO_TICKET }),
     };
     checkKey(files, own!, key);
     const context = attempt(`${certFile} can't be used`, () => createSecureContext(options));

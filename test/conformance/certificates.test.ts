@@ -6,6 +6,7 @@ import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import type { AddressInfo, Socket } from 'node:net';
 import { join } from 'node:path';
+import { type TLSSocket, connect as tlsConnect } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { tlsOf } from '../../src/cli/terminal/tls-flags.ts';
 import { type ClientTls, secureChannel } from '../../src/client/rpc/tls.ts';
@@ -146,6 +147,26 @@ describe.skipIf(!hasOpenssl())('certificates', () => {
       expect(warnings.join()).toMatch('the CA "CN=middle" in');
     });
   });
+
+  test.each(['TLSv1.2', 'TLSv1.3'] as const)(
+    '%s sessions are not resumed, which would skip the expiry check',
+    async maxVersion => {
+      const connect = await listener({});
+      const options = { ...pemOf(member), host: HOST, maxVersion, rejectUnauthorized: false };
+      let session: Buffer | undefined;
+      const reused: boolean[] = [];
+      const dial: Dial = port => {
+        const socket: TLSSocket = tlsConnect({ ...options, port, session }, () =>
+          reused.push(socket.isSessionReused()),
+        );
+        return socket.on('session', newest => {
+          session = newest;
+        });
+      };
+      expect([await connect(dial), await connect(dial)]).toEqual(['accepted', 'accepted']);
+      expect(reused).toEqual([false, false]);
+    },
+  );
 
   describe('revocation lists', () => {
     test.each(['middle', 'root', 'both'])('of an intermediate work with CA file %s', async kind => {

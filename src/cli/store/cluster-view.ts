@@ -9,6 +9,7 @@ import { innerId } from '../../etcd/config/identity.ts';
 import { connect } from '../terminal/connect.ts';
 import { connectionWords } from '../terminal/failure.ts';
 import type { Session } from '../terminal/session.ts';
+import { printable } from '../terminal/table.ts';
 
 export interface MemberView {
   readonly id: bigint;
@@ -32,7 +33,14 @@ export interface ClusterView {
 
 /** Endpoints that could not be asked who the members are, and why. */
 export interface NobodyAsked {
-  readonly asked: readonly { readonly endpoint: string; readonly problem: string }[];
+  readonly asked: readonly NotTold[];
+}
+
+interface NotTold {
+  readonly endpoint: string;
+  readonly problem: string;
+  /** The server runs, and holds calls back until it has caught up. */
+  readonly isBehind?: boolean;
 }
 
 interface Told {
@@ -41,12 +49,23 @@ interface Told {
   readonly clusterId: bigint;
   readonly memberId: bigint;
 }
-type NotTold = NobodyAsked['asked'][number];
+
+type Asker = Pick<Session, 'client' | 'timeoutMs' | 'tls' | 'auth'>;
 
 const MEMBERS_MAX = 100;
 const ASK_MS = 1000;
 
-export async function viewCluster(session: Session): Promise<ClusterView | NobodyAsked> {
+export async function viewCluster(session: Asker): Promise<ClusterView | NobodyAsked> {
+  const view = await viewAs(session);
+  if (!('asked' in view) || !session.auth) return view;
+  // A member that has not caught up signs nobody in, but tells anybody how far it is.
+  const anonymous = await viewAs({ ...session, auth: undefined });
+  return 'asked' in anonymous && !anonymous.asked.some(({ isBehind }) => isBehind)
+    ? view
+    : anonymous;
+}
+
+async function viewAs(session: Asker): Promise<ClusterView | NobodyAsked> {
   // The hash of a password alone may take a healthy member longer than ASK_MS.
   const waitMs = session.auth ? session.timeoutMs : Math.min(ASK_MS, session.timeoutMs);
   // A server that hangs must not use up the time of the others, so each has a client of its own.
@@ -70,11 +89,13 @@ export async function viewCluster(session: Session): Promise<ClusterView | Nobod
 }
 
 async function askMembers(
-  session: Session,
+  session: Asker,
   endpoint: string,
   waitMs: number,
 ): Promise<Told | NotTold> {
   await using client = connect([endpoint], waitMs, session);
+  // Asked at the same time, so that a server that hangs costs one wait.
+  const status = session.auth ? null : client.status().catch(() => null);
   try {
     // Not linearizable: the member list must be had from a minority, too.
     const { header, members } = await client.members.list({ linearizable: false });
@@ -82,13 +103,19 @@ async function askMembers(
     return { endpoint, members, clusterId, memberId };
   } catch (error) {
     if (!(error instanceof ClientError)) throw error;
+    const own = await status;
+    if (own?.header?.revision === 0) return { endpoint, problem: behindWords(own), isBehind: true };
     return { endpoint, problem: problemWords(error, waitMs) };
   }
 }
 
+function behindWords({ errors, raftAppliedIndex }: StatusResponse): string {
+  return [`has not caught up (applied=${raftAppliedIndex})`, ...errors.map(printable)].join('; ');
+}
+
 /** `known`: the endpoint at which this member has just answered, which beats what it advertises. */
 async function askStatus(
-  session: Session,
+  session: Asker,
   member: Member,
   known: string | undefined,
   waitMs: number,

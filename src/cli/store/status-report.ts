@@ -198,9 +198,18 @@ function jsonMember({ status, roundTripMs }: MemberView) {
   };
 }
 
-export function nobodyReport({ asked }: NobodyAsked, next: readonly string[]): Report {
+const BEHIND_STEPS = [
+  'ask another member with --endpoints',
+  'without a leader, start the members that have the data',
+];
+
+export function nobodyReport({ asked }: NobodyAsked, reachSteps: readonly string[]): Report {
   const silence = asked.length === 1 ? 'The server does not answer' : 'No server answers';
-  const who = asked.some(({ problem }) => wantsUser(problem)) ? 'You are not signed in' : silence;
+  const lacksUser = asked.some(({ problem }) => wantsUser(problem));
+  const isBehind = !lacksUser && asked.some(one => one.isBehind);
+  const otherwise = isBehind ? 'No server that answers has caught up' : silence;
+  const who = lacksUser ? 'You are not signed in' : otherwise;
+  const next = isBehind ? BEHIND_STEPS : reachSteps;
   return {
     headline: `${who}: the state of the cluster is unknown.`,
     details: [

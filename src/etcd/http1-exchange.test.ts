@@ -1,6 +1,6 @@
 import { Duplex } from 'node:stream';
 import { expect, test } from 'vitest';
-import { HeldBytes } from '../grpc/held-bytes.ts';
+import { HeldBytes } from '../grpc/http2/held-bytes.ts';
 import { httpSockets } from './listen.ts';
 
 test('writes of one tick stay separate chunks, and the connection serves the next request', async () => {

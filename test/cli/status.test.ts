@@ -29,6 +29,6 @@ test('a member that has not caught up is not reported as unreachable', async () 
     expect(stderr).toContain('No server that answers has caught up');
     expect(stderr).toContain('this member is catching up');
     expect(stderr).not.toContain('host and port');
-    expect(code).toBe(3);
+    expect(code).toBe(2);
   }
 }, 40_000);

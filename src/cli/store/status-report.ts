@@ -216,6 +216,6 @@ export function nobodyReport({ asked }: NobodyAsked, reachSteps: readonly string
       ['asked', asked.map(({ endpoint, problem }) => `${endpoint}  ${problem}`)],
       ['next', next],
     ],
-    exitCode: ExitCode.UNDETERMINED,
+    exitCode: isBehind ? ExitCode.UNAVAILABLE : ExitCode.UNDETERMINED,
   };
 }

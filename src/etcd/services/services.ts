@@ -146,10 +146,10 @@ function routeMembers(routes: Routes, member: Member): void {
   const cluster = new ClusterService(member);
   const list = permitted<UnaryCall>(member, needs.user, cluster.memberList.bind(cluster));
   const listLater = afterCatchUp(member, list);
-  // Before the bootstrap the list repeats the flags, and `kontiki status` shows from it who is missing.
+  // A member without any state lists the peers that it waits for, and `kontiki status` shows which are missing.
   routes.early.unary(methods.cluster.memberList, ANYBODY, (call, message) => {
-    const isBootstrapping = member.membership.cluster === 0 && !member.driver.lacksState;
-    (isBootstrapping ? list : listLater)(call, message);
+    const hasNoState = member.membership.cluster === 0 || member.driver.lacksState;
+    (hasNoState ? list : listLater)(call, message);
   });
   for (const name of ['memberAdd', 'memberRemove', 'memberUpdate', 'memberPromote'] as const)
     routes.unary(

@@ -27,6 +27,8 @@ export default defineConfig({
   description: 'Raft for TypeScript: a library, a server and a playground',
   srcDir: 'pages',
   cleanUrls: true,
+  // Files outside docs/ are not part of the site, and the default URLs of the server are not links.
+  ignoreDeadLinks: [/\.\.\/\.\.\//, /^http:\/\/localhost/],
   themeConfig: {
     search: { provider: 'local' },
     nav: [

@@ -30,7 +30,7 @@ export interface ServerSettings extends CallSettings {
 
 const DEFRAGMENT_MS = 600_000;
 
-/** Every method rejects with a ClientError, or with a TypeError for what no request can be made of. */
+/** An etcd v3 client. Every method rejects with a ClientError, or with a TypeError for invalid arguments. */
 export class EtcdClient extends Namespace implements AsyncDisposable {
   readonly #parts: ClientParts;
   readonly #caller: Caller;
@@ -59,7 +59,7 @@ export class EtcdClient extends Namespace implements AsyncDisposable {
     return this.#parts.endpoints.all.map(endpoint => endpoint.address);
   }
 
-  /** Does now what `followMembers` does twice a minute. Resolves to the endpoints. */
+  /** Refreshes the endpoints now, as `followMembers` does every 30 s. Resolves to the endpoints. */
   async syncEndpoints(settings: CallSettings = {}): Promise<readonly string[]> {
     await this.#parts.follow(settings);
     return this.endpoints;
@@ -74,7 +74,7 @@ export class EtcdClient extends Namespace implements AsyncDisposable {
     return this.#caller.call(calls.compact, request, options);
   }
 
-  /** @deprecated It is `members.list()`, beside the calls that change members. */
+  /** @deprecated Use `members.list()`. */
   memberList(options: ListOptions = {}): Promise<MembersResponse> {
     return this.members.list(options);
   }
@@ -84,8 +84,8 @@ export class EtcdClient extends Namespace implements AsyncDisposable {
   }
 
   /**
-   * How far a cluster of Kontiki has come on its way to a new release. With `finish` it uses from now on what is new
-   * there, and no member can go back; rejects while one is behind.
+   * Reports the progress of a Kontiki cluster's upgrade to a new release. With `finish`, the cluster starts to use the
+   * new release's features, and no member can be downgraded; this rejects while a member runs an older release.
    */
   upgrade(options: { readonly finish?: boolean } & CallSettings = {}): Promise<UpgradeResponse> {
     return this.#caller.call(calls.upgrade, { finish: options.finish ?? false }, options);
@@ -104,8 +104,8 @@ export class EtcdClient extends Namespace implements AsyncDisposable {
   }
 
   /**
-   * A backup of one member, in parts: their `blob`s, one after the other, are the file. The server sends no faster
-   * than the loop takes them. Throws a ClientError when the snapshot breaks off.
+   * Streams a backup of one member in chunks; concatenate their `blob`s to get the file. The server sends no faster
+   * than the loop consumes them. Throws a ClientError if the stream is interrupted.
    */
   snapshot(options: SnapshotOptions = {}): AsyncGenerator<SnapshotResponse, void, undefined> {
     return snapshot(this.#caller, options);
@@ -121,17 +121,20 @@ export class EtcdClient extends Namespace implements AsyncDisposable {
     );
   }
 
-  /** The alarms that are raised. */
+  /** Lists the active alarms. */
   alarms(settings: CallSettings = {}): Promise<Alarm[]> {
     return alarms(this.#caller, settings);
   }
 
-  /** Ends one of alarms(). Remove its cause first. */
+  /** Clears an alarm returned by alarms(). Remove its cause first. */
   disarm(alarm: Alarm, settings: CallSettings = {}): Promise<void> {
     return disarm(this.#caller, alarm, settings);
   }
 
-  /** Calls in flight are given up, and watches end. Holders of locks and leases are told first, and have a second to release them. */
+  /**
+   * Cancels calls in flight and ends watches. Holders of locks and leases are notified first, and have one second to
+   * release them.
+   */
   close(): Promise<void> {
     return this.#parts.close();
   }

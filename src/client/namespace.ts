@@ -48,7 +48,7 @@ const PAGE_KEYS = 1_000;
 const NO_APPEND =
   'the server has no append: it is one of etcd, or older than this client. A transaction with when.modRevision() can do the same';
 
-/** Every method rejects with a ClientError, or with a TypeError for what no request can be made of. */
+/** The key-value calls. Every method rejects with a ClientError, or with a TypeError for invalid arguments. */
 export class Namespace {
   readonly #parts: ClientParts;
   readonly #prefix: Uint8Array;
@@ -108,7 +108,7 @@ export class Namespace {
     return kv === null ? undefined : jsonOf<T>(kv);
   }
 
-  /** Stores what JSON.stringify() makes of the value. */
+  /** Stores the value as serialized by JSON.stringify(). */
   async putJson(
     key: Bytes,
     value: unknown,
@@ -118,8 +118,8 @@ export class Namespace {
   }
 
   /**
-   * Reads a text, changes it, and writes it unless another write came between; then `change` is called again.
-   * Null stands for a key that does not exist, both ways. The key keeps its lease. Resolves to what was stored.
+   * Atomic read-modify-write of a string value. If another write intervenes, `change` is called again. Null means that
+   * the key does not exist, as both argument and result. The key keeps its lease. Resolves to the stored value.
    */
   update<T extends string | null>(
     key: Bytes,
@@ -132,7 +132,7 @@ export class Namespace {
     });
   }
 
-  /** update() for JSON. Undefined stands for a key that does not exist, both ways. */
+  /** update() for JSON. Undefined means that the key does not exist, as both argument and result. */
   updateJson<T>(
     key: Bytes,
     change: (value: T | undefined) => T | Promise<T>,
@@ -174,7 +174,7 @@ export class Namespace {
       const last = page.kvs.at(-1);
       if (!page.more || last === undefined) return found;
       if (revision === 0) revision = page.header?.revision ?? 0;
-      // The smallest key behind the last one.
+      // The smallest key after the last one.
       key = new Uint8Array(last.key.length + 1);
       key.set(last.key);
     }
@@ -189,8 +189,8 @@ export class Namespace {
   }
 
   /**
-   * Puts a value behind the one that the key has, in one step; a key that does not exist begins with it. Needs a
-   * Kontiki server. Resolves to the length of the whole value, in bytes.
+   * Atomically appends to the key's value, creating the key if it does not exist. Needs a Kontiki server. Resolves to
+   * the length of the whole value, in bytes.
    */
   append(key: Bytes, value: Bytes, settings: CallSettings = {}): Promise<AppendResponse> {
     const request = { key: bytesOf(key, 'the key'), value: bytesOf(value, 'the value') };
@@ -225,17 +225,17 @@ export class Namespace {
   }
 
   /**
-   * Resolves once this caller, of all at all servers, holds the lock of that name. It is renewed until it is
-   * released: `await using lock = await client.lock('invoices')`. Rejects with a LockError.
+   * Acquires a distributed lock. Resolves once this caller is the only holder in the cluster. The lock is renewed until
+   * it is released: `await using lock = await client.lock('invoices')`. Rejects with a LockError.
    */
   lock(name: string, options: LockOptions = {}): Promise<Lock> {
     return this.#locks.lock(name, options);
   }
 
   /**
-   * Runs `run` in one process at a time, of all that stand for election under this name. When it loses the
-   * election its signal is aborted, and this process stands again once `run` has ended. Resolves to what `run`
-   * returns while elected, or to undefined once `options.signal` or close() has ended it.
+   * Leader election: runs `run` in one process at a time, among all candidates for this name. If this process loses
+   * leadership, the signal is aborted, and the process campaigns again once `run` has ended. Resolves to what `run`
+   * returns while elected, or to undefined if `options.signal` or close() ends the election.
    */
   elect<T>(
     name: string,
@@ -246,8 +246,8 @@ export class Namespace {
   }
 
   /**
-   * Runs `run` at each of the set times in one process of all that call this. Throws a LockError for options that
-   * make no schedule, and needs no waiting for.
+   * Registers a distributed cron job: at each due time, `run` runs in one of the processes that called this. Returns
+   * synchronously; throws a LockError for invalid options.
    */
   schedule(
     name: string,
@@ -257,7 +257,7 @@ export class Namespace {
     return schedule(this, name, options, run);
   }
 
-  /** The map of that name, shared by all processes: for settings and other small things. */
+  /** Returns the map with this name, shared by all processes. Meant for settings and other small values. */
   map<T>(name: string): SharedMap<T> {
     return new SharedMap<T>(new KeyMap(this, name), name);
   }

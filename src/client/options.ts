@@ -1,4 +1,4 @@
-// The options of a client, and what it says of those that it can't use.
+// The client's options and their validation.
 
 import { escapeControls } from '../base/escape.ts';
 import type { ChannelOptions } from '../grpc/options.ts';
@@ -12,25 +12,28 @@ export interface ClientOptions {
   readonly endpoints: readonly string[];
   /** Certificates for https endpoints. With it, endpoints without a scheme are reached by TLS as well. Default: none. */
   readonly tls?: ClientTls;
-  /** The user to sign in as, again whenever the token ends. A cluster without authentication is used as it is. Default: none. */
+  /**
+   * The user to authenticate as, again whenever the token expires. Ignored by a cluster without authentication.
+   * Default: none.
+   */
   readonly auth?: ClientAuth;
-  /** For every call that sets no deadline of its own, retries included. Default 5000. */
+  /** The deadline, including retries, of every call that sets none of its own. Default 5000. */
   readonly deadlineMs?: number;
   /**
-   * 'always' sends a put, deletion or transaction again when etcd's answer is lost, so it may take effect twice.
-   * Default 'safe': such a write fails with the outcome 'unknown'.
+   * 'always' retries a put, delete or transaction when etcd's response is lost, so it may take effect twice. Default
+   * 'safe': such a write fails with the outcome 'unknown'.
    */
   readonly repeat?: Repeat;
   /**
-   * False: writes go to Kontiki's servers without a session, as they do to etcd, which takes less of this process
-   * when very many are in flight. Default true: each takes effect once, however often it has to be sent.
+   * Default true: a write to a Kontiki server takes effect once, however often it is retried. False: writes are sent
+   * without a session, as they are to etcd, which costs this process less when very many are in flight.
    */
   readonly repeatWrites?: boolean;
   /** True: the client also uses the client URLs of all voting members, and asks for them every 30 s. Default false. */
   readonly followMembers?: boolean;
   /** gRPC metadata for every call, names in lower case. Default: none. */
   readonly metadata?: Readonly<Record<string, string>>;
-  /** Limits and times of the connection to each endpoint. */
+  /** Limits and timeouts of the connection to each endpoint. */
   readonly channel?: ChannelOptions;
 }
 
@@ -70,7 +73,7 @@ const MEANT = new Map(
   }),
 );
 
-/** Throws for options that make no client. Of others it only warns, for programs that have them must go on running. */
+/** Throws for unusable options. Other mistakes only get a warning, so that existing programs keep running. */
 export function checkedOptions(options: ClientOptions): ClientOptions {
   checkEndpoints(options);
   warnOfUnknown('', options, NAMES);

@@ -1,4 +1,4 @@
-// One node of a cluster, in this process and its time.
+// createNode(): opens one node of a cluster in this process, on the system clock.
 
 import { checkSignal } from '../base/call.ts';
 import { checkNames, wrong } from '../base/check-options.ts';
@@ -15,9 +15,9 @@ export interface NodeOptions<M extends AnyStateMachine> extends OpenOptions<M> {
   /** Closes the node when aborted; createNode() rejects with its reason when that comes first. */
   readonly signal?: AbortSignal;
   /**
-   * Log, agreement and links in a thread of their own: they go on while the event loop of this process is
-   * blocked. Needs fileStorage() and tcpTransport(). Default false; a URL where a bundler has put the module
-   * `kontiki/thread`.
+   * Runs the log, consensus and peer connections in a worker thread, so that they continue while the main event loop is
+   * blocked. Needs fileStorage() and tcpTransport(). Default false. With a bundler, pass the URL of the bundled
+   * `kontiki/thread` module.
    */
   readonly thread?: boolean | URL;
 }
@@ -37,7 +37,7 @@ export function createNode<M extends AnyStateMachine>(
 export function createNode(
   options: Omit<InstanceNodeOptions<NoMachine>, 'machine'>,
 ): Promise<KontikiNode<NoMachine>>;
-/** Rejects with a KontikiError that says which option, file or address is the matter. */
+/** Creates and starts a node. Rejects with a KontikiError that names the option, file or address at fault. */
 export function createNode<M extends AnyStateMachine>(
   options: NodeOptions<M>,
 ): Promise<KontikiNode<M>>;
@@ -71,7 +71,7 @@ async function openNamed(given: Named): Promise<KontikiNode<AnyStateMachine>> {
   }
   const options: OpenOptions<AnyStateMachine> = { machine: noMachine(), ...rest };
   if (thread === false) return openNode(options, systemSurroundings);
-  // Loaded here: most nodes do without.
+  // Imported lazily: most nodes use no thread.
   const { openNodeInThread } = await import('./system-thread.ts');
   return openNodeInThread(options, thread === true ? undefined : thread);
 }

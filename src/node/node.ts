@@ -61,15 +61,18 @@ import type { Meter } from './observed/meter.ts';
 import { type Metrics, metricsOf } from './observed/metrics.ts';
 
 export interface LeaderChange {
-  /** 0 while none is known. */
+  /** The leader's id, or 0 if no leader is known. */
   readonly leader: NodeId;
   readonly term: number;
 }
 
 export interface ProposeOptions extends CallOptions {
-  /** A Lock, or its name and token: rejects as LOCK_LOST, and changes nothing, when that is no longer held. */
+  /**
+   * Fences the command with a Lock (or its name and token). If the lock is no longer held, the command changes nothing
+   * and the call rejects with LOCK_LOST.
+   */
   readonly lock?: Fence;
-  /** Goes with the command to apply(), changes() and diagnostics: the carrier of OpenTelemetry's inject(), say. */
+  /** Trace context passed to apply(), changes() and diagnostics, such as the carrier of OpenTelemetry's inject(). */
   readonly trace?: TraceContext;
 }
 
@@ -80,10 +83,10 @@ export interface NodeParts<M extends AnyStateMachine> {
   readonly clock: Clock;
   readonly random: Random;
   readonly createReplica: (machine: TypedMachine<M>, events: ReplicaEvents) => NodeReplica;
-  /** False when the replica itself tells the others how time passes while it leads. */
+  /** False if the replica itself, while it leads, proposes the commands that advance the replicated clock. */
   readonly tellsTime: boolean;
   readonly skipCommands: readonly LogIndex[];
-  /** How often the nodes compare their answers. */
+  /** The interval of the divergence check, in which the nodes compare checksums of their results. */
   readonly compareMs: number;
   readonly electionMs: number;
   readonly proof?: DevChecksParts | undefined;
@@ -98,7 +101,7 @@ type Changes<M extends AnyStateMachine> = ChangeStream<Change<CommandOf<M>, Resu
 
 const CHANGES_BUFFER_MAX = 1024;
 const PROPOSE_OPTIONS = ['lock', 'trace', 'timeoutMs', 'signal'];
-/** Keeps locks and schedules from telling the time where the replica does so itself. */
+/** Keeps locks and schedules from advancing the replicated clock when the replica does that itself. */
 const FOLLOWER = { isLeader: false, term: 0, tell() {} };
 
 export class KontikiNode<M extends AnyStateMachine> {
@@ -169,8 +172,9 @@ export class KontikiNode<M extends AnyStateMachine> {
   }
 
   /**
-   * Recovers and takes part; resolves once the state is what this node knew to be committed when it
-   * ended, unless it is lost and comes from the leader. createNode() and devCluster() have called it already.
+   * Recovers from storage and starts the node. Resolves once the node has applied everything it knew to be committed
+   * when it last stopped; does not wait if the state is lost and must come from the leader. createNode() and
+   * devCluster() call this for you.
    */
   async start(): Promise<void> {
     await this.#replica.start();
@@ -178,7 +182,7 @@ export class KontikiNode<M extends AnyStateMachine> {
     await this.#recovered();
   }
 
-  /** Not on a node that has failed while it started: nothing would stop them, and its process would not end. */
+  /** Must not run on a node that failed during startup: nothing would stop the timers, so the process would hang. */
   #beginTimers(): void {
     this.#herald.begin(this.driver, this.#machine, this.#replica);
     const leader = this.#tellsTime ? timeTeller(this.driver) : FOLLOWER;
@@ -187,15 +191,15 @@ export class KontikiNode<M extends AnyStateMachine> {
   }
 
   /**
-   * Resolves once this node belongs to a cluster that has a leader, and knows its members. A new cluster
-   * begins when all its founders are there; what a node waits for stands in report() and,
-   * now and then, in the log.
+   * Resolves once this node belongs to a cluster that has a leader, and knows its members. A new cluster bootstraps
+   * when all its initial members are running. While the node waits, report() gives the reason, which is also logged
+   * periodically.
    */
   get ready(): Promise<void> {
     return this.#replica.membership.ready;
   }
 
-  /** 0 while none is known. */
+  /** The leader's id, or 0 if no leader is known. */
   get leader(): NodeId {
     return this.driver.leader;
   }
@@ -205,15 +209,15 @@ export class KontikiNode<M extends AnyStateMachine> {
   }
 
   /**
-   * Applies a command on every node and resolves to its result, which is the caller's own. Any node
-   * takes it and hands it to the leader. What apply() throws comes as a RefusedError. Otherwise it
-   * rejects with a KontikiError whose `outcome` is 'not-applied' (safe to try again) or 'unknown' (it
-   * may take effect; use session() where repeating it would matter).
+   * Applies a command on every node and resolves to the caller's own copy of the result. Any node accepts a command and
+   * forwards it to the leader. If apply() throws, the call rejects with a RefusedError. Other failures are a
+   * KontikiError whose `outcome` is 'not-applied' (safe to retry) or 'unknown' (the command may still take effect; use
+   * session() if a duplicate would matter).
    */
   propose(command: CommandOf<M>, options: ProposeOptions = {}): Promise<ResultOf<M>> {
     const { lock, trace, timeoutMs } = options;
     const answer = call<ResultOf<M>>(options, 'unknown', sink => {
-      // A lock in the place of `{ lock }` would bind the command to nothing.
+      // Catches a lock passed instead of `{ lock }`, which would leave the command unfenced.
       checkNames(options, PROPOSE_OPTIONS);
       const data = this.encode(command);
       const bound = lock === undefined ? data : fencedData(data, lock);
@@ -224,17 +228,17 @@ export class KontikiNode<M extends AnyStateMachine> {
   }
 
   /**
-   * Resolves once this caller, of all on all nodes, holds the lock of that name. It is renewed until it is
-   * released: `await using lock = await node.lock('invoices')`.
+   * Acquires a distributed lock. Resolves once this caller is the only holder in the cluster. The lock is renewed until
+   * it is released: `await using lock = await node.lock('invoices')`.
    */
   lock(name: string, options: LockOptions = {}): Promise<Lock> {
     return this.#locks.lock(userLockName(name), options);
   }
 
   /**
-   * Runs `run` on one node at a time, of all that stand for election under this name. When it loses the
-   * election its signal is aborted, and this node stands again once `run` has ended. Resolves to what `run`
-   * returns while elected, or to undefined once `options.signal` or close() has ended it.
+   * Leader election: runs `run` on one node at a time, among all candidates for this name. If this node loses
+   * leadership, the signal is aborted, and the node campaigns again once `run` has ended. Resolves to what `run`
+   * returns while elected, or to undefined if `options.signal` or close() ends the election.
    */
   elect<T>(
     name: string,
@@ -245,8 +249,8 @@ export class KontikiNode<M extends AnyStateMachine> {
   }
 
   /**
-   * Runs `run` at each of the set times on one node of all that call this; see `schedules` for the rest.
-   * Throws a KontikiError for options that make no schedule, and needs no waiting for.
+   * Registers a distributed cron job: at each due time, `run` runs on one of the nodes that called this. Use
+   * `schedules` to manage jobs. Returns synchronously; throws a KontikiError for invalid options.
    */
   schedule(
     name: string,
@@ -256,12 +260,12 @@ export class KontikiNode<M extends AnyStateMachine> {
     return this.#schedules.add(name, options, run);
   }
 
-  /** What schedule() has made on any node, and what became of it. */
+  /** Inspects and manages the schedules that any node has registered with schedule(). */
   get schedules(): ScheduleControl {
     return this.#schedules.control;
   }
 
-  /** The map of that name, shared by all nodes: for settings and other small things. */
+  /** Returns the replicated map with this name, shared by all nodes. Meant for settings and other small values. */
   map<T>(name: string): SharedMap<T> {
     const host = { table: this.#machine.maps, give: giveTo(this.commands), clock: this.#clock };
     const encode = (value: unknown) => encodeCommand(value, jsonCodec);
@@ -299,15 +303,15 @@ export class KontikiNode<M extends AnyStateMachine> {
   }
 
   /**
-   * What this node has applied so far: at once, without the others, perhaps out of date. An instance needs one
-   * read() first: it throws NO_LEADER while it is a guest, or fetches the state.
+   * Reads the local state immediately, without contacting other nodes, so the result may be stale. On an instance,
+   * await one read() first: this throws NO_LEADER while the instance is a guest or is fetching the state.
    */
   localRead<T>(query: (machine: M) => T): T {
     if (this.#replica.guest?.fetchState()) throw guestError();
     return query(this.#machine.user);
   }
 
-  /** A client identity whose commands are applied exactly once, however often they are repeated. */
+  /** Opens a client session, whose commands are applied exactly once however often they are retried. */
   session(options: SessionOptions = {}): SessionClient<CommandOf<M>, ResultOf<M>> {
     const isGated = this.#replica.versions !== undefined;
     const target = isGated ? versionGate(this.commands, this.#herald, this.#clock) : this.commands;
@@ -316,7 +320,10 @@ export class KontikiNode<M extends AnyStateMachine> {
     return new SessionClient(target, this.#clock, encode, options, this.commands.pending);
   }
 
-  /** The commands that this node applies from now on, without refused ones, until it ends or throws READER_TOO_SLOW. */
+  /**
+   * Streams the commands that this node applies from now on, except refused ones. The stream ends when the node stops,
+   * or throws READER_TOO_SLOW.
+   */
   changes(
     options: { readonly bufferMax?: number } = {},
   ): AsyncIterableIterator<Change<CommandOf<M>, ResultOf<M>>, undefined> {
@@ -329,12 +336,12 @@ export class KontikiNode<M extends AnyStateMachine> {
     return stream;
   }
 
-  /** For the probes of orchestrators. */
+  /** Returns the node's health, for liveness and readiness probes. */
   health(): Health {
     return healthOf(this.report());
   }
 
-  /** Plain numbers; openMetrics(node) is the same as text. */
+  /** Returns the metrics as plain numbers; openMetrics(node) formats the same metrics as text. */
   metrics(): Metrics {
     return metricsOf(this.report(), this.#meter);
   }
@@ -343,24 +350,24 @@ export class KontikiNode<M extends AnyStateMachine> {
     return this.#replica.report();
   }
 
-  /** Calls back at every change of leadership; returns the function that ends it. */
+  /** Calls the listener on every leader change. Returns a function that unsubscribes it. */
   onLeaderChange(listener: (change: LeaderChange) => void): () => void {
     this.#leaderListeners.add(listener);
     return () => this.#leaderListeners.delete(listener);
   }
 
-  /** Resolves once `to` leads. Ask the leader. */
+  /** Transfers leadership, and resolves once `to` is the leader. Call this on the current leader. */
   async transferLeadership(to: NodeId): Promise<void> {
     checkId('to', to);
     await call<void>({}, 'unknown', sink => this.driver.transferLeadership(to, sink));
   }
 
-  /** The random identity that the cluster got when it was founded; 0 until this node has joined one. */
+  /** The random id that the cluster got at bootstrap; 0 until this node has joined a cluster. */
   get cluster(): number {
     return this.#replica.membership.cluster;
   }
 
-  /** Who is there and who votes, the oldest first. Empty unless the node was made with `instances`. */
+  /** The known instances and whether each votes, oldest first. Empty unless the node was created with `instances`. */
   get instances(): readonly InstanceInfo[] {
     return this.#replica.membership.instances ?? [];
   }
@@ -371,29 +378,30 @@ export class KontikiNode<M extends AnyStateMachine> {
   }
 
   /**
-   * The step below `members`: one configuration takes the place of another, at once.
+   * Low-level alternative to `members`: applies all changes as a single configuration change.
    *
-   * Resolves to the new configuration once it is in force. It replaces the one that this node knows now;
-   * if another change comes first, it rejects with MEMBERSHIP_CONFLICT. A new member must run already.
+   * Resolves to the new configuration once it is in effect. The changes are relative to the configuration that this
+   * node knows now; if another change comes first, the call rejects with MEMBERSHIP_CONFLICT. A new member must already
+   * be running.
    */
   changeMembership(changes: readonly MemberChange[]): Promise<Configuration> {
     return this.#replica.membership.change(changes);
   }
 
   /**
-   * Stops taking part; waiting calls fail as STOPPED. A leader hands over first, so that the others go
-   * on without an election. Resolves when nothing is left open.
+   * Shuts the node down gracefully; pending calls fail with STOPPED. A leader transfers leadership first, so that the
+   * others need not wait for an election timeout. Resolves when all resources are closed.
    */
   async close(): Promise<void> {
     this.#closing ??= this.#locks.close().then(() => {
-      // A replica's thread has closed its files before the service's thread hears of the end.
+      // Save now: a replica's thread closes its files before the service's thread learns that it has stopped.
       this.#herald.keep();
       return this.#replica.close();
     });
     await this.#closing;
   }
 
-  /** Ends as a crash would: nothing more is sent or written. For tests. */
+  /** Simulates a crash: nothing more is sent or written. For tests. */
   async kill(): Promise<void> {
     this.#herald.stop();
     await this.#replica.kill();
@@ -406,7 +414,7 @@ export class KontikiNode<M extends AnyStateMachine> {
   /** Without this the first localRead() would see the last snapshot, and changes() old commands. */
   async #recovered(): Promise<void> {
     const { commitIndex, lacksState } = this.report().raft;
-    // The state comes from a leader, which there may not be without this node.
+    // The state must come from a leader, and electing one may need this node, so do not wait.
     if (lacksState) return;
     try {
       await call<void>({}, 'unknown', sink => this.driver.whenApplied(commitIndex, sink));
@@ -415,7 +423,7 @@ export class KontikiNode<M extends AnyStateMachine> {
     }
   }
 
-  /** The command as it stands in the log. Throws a KontikiError for one that can't be taken now. */
+  /** Encodes a command as it is stored in the log. Throws a KontikiError if the command can't be accepted now. */
   encode(command: CommandOf<M>): Uint8Array {
     const version = this.#versionOf(command);
     this.#herald.checkVersion(version);

@@ -1,4 +1,4 @@
-// Many runs of one test, each with a seed of its own; and what to type to see one of them again.
+// Runs a test with many seeds, and prints the command that reproduces a failing one.
 
 import { relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -6,7 +6,7 @@ import { invalid } from '../base/check-options.ts';
 
 const VARIABLE = 'KONTIKI_SEED';
 
-/** The seed that somebody wants to see again; null in usual runs. */
+/** The seed to reproduce, from KONTIKI_SEED; null if that is not set. */
 export function seedOfRun(): number | null {
   const text = process.env[VARIABLE];
   if (text === undefined || text === '') return null;
@@ -45,7 +45,7 @@ export function commandFor(seed: number, file: string): string {
   return `${VARIABLE}=${seed} ${runner()} ${file}`;
 }
 
-/** How whatever runs this test is called on a command line. */
+/** The command line of the current test runner. */
 function runner(): string {
   const { VITEST, JEST_WORKER_ID, NODE_TEST_CONTEXT } = process.env;
   if (VITEST !== undefined) return 'npx vitest run';

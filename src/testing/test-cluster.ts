@@ -20,10 +20,10 @@ export interface TestClusterOptions<M extends AnyStateMachine>
 
 const START_AT = new Date('2026-01-01T00:00:00Z');
 const DELAY_MS_MAX = 5;
-/** Each tick of each node takes real time, also while nothing else happens. */
+/** Slow timers, because every tick of every node costs real time, even in an idle cluster. */
 const TIMING = { heartbeatMs: 200, electionMs: 1000 };
 const CALL_MS_MAX = 60_000;
-/** For so long a call may wait in real time before somebody is told that none passes for it. */
+/** How long a call may wait in real time, with virtual time stopped, before a warning is emitted. */
 const STILL_MS = 1000;
 
 /** Resolves once the nodes have a leader. */
@@ -36,7 +36,7 @@ export async function testCluster<M extends AnyStateMachine>(
   return cluster;
 }
 
-/** Time advances only during these calls. */
+/** A cluster in virtual time. Time advances only during calls to its methods. */
 export class TestCluster<M extends AnyStateMachine> {
   readonly #clock: VirtualClock;
   readonly #cluster: DevCluster<M>;
@@ -55,12 +55,12 @@ export class TestCluster<M extends AnyStateMachine> {
     this.#cluster = new DevCluster(size, { ...TIMING, ...rest }, { ...outside, schedule });
   }
 
-  /** The time of the clock on the wall. */
+  /** The virtual wall-clock time. */
   get now(): Date {
     return new Date(this.#clock.wall());
   }
 
-  /** The nodes that run. Time has to pass for their answers: `cluster.run(node.lock('a'))`. */
+  /** The running nodes. Their calls complete only while time advances: `cluster.run(node.lock('a'))`. */
   get nodes(): KontikiNode<M>[] {
     return this.#cluster.nodes;
   }
@@ -75,7 +75,7 @@ export class TestCluster<M extends AnyStateMachine> {
     return this.run(this.#cluster.leader());
   }
 
-  /** Through any running node, applied exactly once. */
+  /** Proposes a command through any running node. It is applied exactly once. */
   propose(command: CommandOf<M>): Promise<ResultOf<M>> {
     return this.run(this.#cluster.propose(command));
   }
@@ -85,7 +85,7 @@ export class TestCluster<M extends AnyStateMachine> {
     return this.run(this.#cluster.read(query));
   }
 
-  /** Lets time pass until the promise is settled. */
+  /** Advances virtual time until the promise settles. */
   async run<T>(promise: Promise<T>): Promise<T> {
     let isSettled = false;
     const settled = () => {
@@ -96,12 +96,12 @@ export class TestCluster<M extends AnyStateMachine> {
     return promise;
   }
 
-  /** Lets time pass. */
+  /** Advances virtual time by `ms`. */
   tick(ms: number): Promise<void> {
     return this.#passes(this.#clock.advance(ms));
   }
 
-  /** Lets time pass until something is so. */
+  /** Advances virtual time until the condition is true. */
   until(condition: () => boolean, withinMs = 20_000): Promise<void> {
     return this.#passes(this.#clock.until(condition, withinMs));
   }
@@ -128,8 +128,8 @@ export class TestCluster<M extends AnyStateMachine> {
   };
 
   /**
-   * Only nodes of the same group hear each other; a node in none is alone. Takes the place of the partition
-   * before: `partition([1], [2, 3])`.
+   * Partitions the network: `partition([1], [2, 3])`. Only nodes in the same group can communicate, and a node in no
+   * group is isolated. Replaces any previous partition.
    */
   partition(...groups: readonly NodeId[][]): void {
     const { network } = this.#cluster;
@@ -147,7 +147,7 @@ export class TestCluster<M extends AnyStateMachine> {
     this.#cluster.network.healAll();
   }
 
-  /** Ends a node as the death of its process does; its disk stays. */
+  /** Simulates a crash of the node's process. Its disk is kept. */
   crash(node: NodeId | KontikiNode<M>): Promise<void> {
     return this.run(this.#cluster.kill(node));
   }

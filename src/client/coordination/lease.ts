@@ -6,27 +6,27 @@ import { LockError } from './lock-error.ts';
 
 /** Kept alive until it is released or lost. */
 export interface Lease extends AsyncDisposable {
-  /** For the option `lease` of what shall live as long. */
+  /** Pass this as the `lease` option to attach a key to the lease. */
   readonly id: bigint;
-  /** Aborted before its keys can be gone, as long as the event loop runs; check() needs none. */
+  /** Aborted before the keys can expire, provided the event loop runs. check() works even if it didn't. */
   readonly signal: AbortSignal;
   /** Throws LEASE_LOST once the TTL has expired, also right after the process was paused. */
   check(): void;
-  /** Deletes its keys. Never rejects: at worst they go when the time is over. */
+  /** Revokes the lease, which deletes its keys. Never rejects: at worst the keys expire with the TTL. */
   release(): Promise<void>;
 }
 
 /** What a lease needs of its client. */
 export interface LeaseHost {
   readonly clock: Clock;
-  /** Resolves to the seconds that the lease has again, 0 when it has ended. */
+  /** Resolves to the renewed TTL in seconds, or 0 if the lease has ended. */
   renew(id: bigint, timeoutMs: number): Promise<number>;
   /** Tries for `withinMs` to end the lease. */
   revoke(id: bigint, withinMs: number): Promise<void>;
   ended(id: bigint): void;
 }
 
-/** An answer may go with a leader: there is time for several attempts. */
+/** A response may be lost when a leader fails, so leave time for several attempts. */
 const ATTEMPTS = 6;
 const ATTEMPT_MS_MIN = 500;
 export class HeldLease extends Claim implements Lease {

@@ -1,12 +1,12 @@
-// Work that one process does at a time, for as long as it can.
+// Leader election on top of a lock: one process at a time runs the work, for as long as it holds the lock.
 
 import { either, type Signal } from '../../base/abort.ts';
 import type { Lock } from './lock.ts';
 
 export interface ElectOptions {
-  /** How soon another process goes on after this one has died. Default 10,000; at least 1000. */
+  /** How soon another process takes over after this one dies. Default 10,000; at least 1000. */
   readonly ttlMs?: number;
-  /** Ends the work here, and this process stands no longer: another one goes on. */
+  /** Stops the work in this process and withdraws from the election, so that another process takes over. */
   readonly signal?: Signal;
 }
 
@@ -14,9 +14,9 @@ export interface Candidacy<L extends Lock> {
   readonly signal: Signal | undefined;
   /** Waits for the election's lock, without a time limit. */
   stand(): Promise<L>;
-  /** Whether work that ends now was cut short, so that the process stands again. */
+  /** Whether leadership was lost, so that work ending now counts as interrupted and the process campaigns again. */
   isLost(lock: L): boolean;
-  /** Whether the node or the client was told to end. */
+  /** Whether the node or the client is being closed. */
   isClosed(): boolean;
 }
 

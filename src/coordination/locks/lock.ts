@@ -1,4 +1,4 @@
-// A lock as its holder sees it, inside a service and beside a server.
+// The holder's view of a distributed lock, shared by embedded nodes and the client.
 
 import type { Signal } from '../../base/abort.ts';
 import { checkNumber, checkTtl, invalid } from '../../base/check-options.ts';
@@ -10,24 +10,24 @@ export interface LockOptions {
    * after `ttlMs` plus at most one second. Default 10,000; at least 1000.
    */
   readonly ttlMs?: number;
-  /** How long to stand in line, in order of arrival; rejects as LOCK_HELD then. 0: not at all. Default 30,000. */
+  /** How long to wait in the FIFO queue before rejecting with LOCK_HELD. 0 means do not wait. Default 30,000. */
   readonly waitMs?: number;
-  /** Ends the wait; a lock that is held already stays. */
+  /** Cancels the wait. It does not release a lock that is already held. */
   readonly signal?: Signal;
 }
 
 /** Held until it is released or lost. */
 export interface Lock extends Fence, AsyncDisposable {
   /**
-   * Larger than that of every former holder. Give it to whatever is changed under the lock: what remembers the
-   * largest token it has seen, and refuses smaller ones, is safe from a holder that was held up.
+   * The fencing token, larger than that of every earlier holder. Pass it to the resource that the lock protects. A
+   * resource that remembers the largest token it has seen and rejects smaller ones is safe from a paused holder.
    */
   readonly token: number;
-  /** Aborted before anybody else can have the lock, as long as the event loop runs; check() needs none. */
+  /** Aborted before anyone else can acquire the lock, provided the event loop runs. check() works even if it didn't. */
   readonly signal: AbortSignal;
   /** Throws LOCK_LOST once the TTL has expired, also right after the process was paused. */
   check(): void;
-  /** Resolves once the next one can have it. Never rejects: at worst the lock ends with its time. */
+  /** Resolves once the next waiter can acquire the lock. Never rejects: at worst the lock expires with its TTL. */
   release(): Promise<void>;
 }
 
@@ -46,8 +46,8 @@ export function checkLockTimes(ttlMs: number, waitMs: number): void {
 }
 
 /**
- * Whether a lock is held, by the clock: after a standstill the work may hear of the end before its
- * signal does.
+ * Checks by the clock whether a lock is held. After a process pause, the work may run into the expiry before the lock's
+ * signal is aborted.
  */
 export function isHeld(lock: Pick<Lock, 'check'>): boolean {
   try {

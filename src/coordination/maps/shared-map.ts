@@ -13,17 +13,17 @@ export interface MapEntry<T> {
   readonly value: T | undefined;
 }
 
-/** An encoded value; undefined: the key has none. */
+/** An encoded value, or undefined if the key has no value. */
 export type Stored = Uint8Array | undefined;
 export type StoredEntry = readonly [key: string, value: Stored];
 
-/** Where the entries of one map are kept. */
+/** The storage backend of one map. */
 export interface MapStore {
   readonly clock: Clock;
   /** The error for a wrong argument. */
   invalid(text: string): Error;
   warn?(text: string): void;
-  /** Throws for a value that can't be kept. */
+  /** Throws for a value that can't be stored. */
   encode(value: unknown): Uint8Array;
   get(key: string, options: CallOptions): Promise<Stored>;
   entries(options: CallOptions): Promise<Iterable<StoredEntry>>;
@@ -67,8 +67,8 @@ export class SharedMap<T> {
   }
 
   /**
-   * Sets the value only if the present one is still `expected`, as get() gave it; undefined: if there is
-   * none. Resolves to whether it was.
+   * Sets the value only if the current value is still `expected`, as returned by get(). Pass undefined to expect that
+   * the key is absent. Resolves to whether the value was set.
    */
   async compareAndSet(
     key: string,
@@ -81,14 +81,14 @@ export class SharedMap<T> {
   }
 
   /**
-   * Gives what is there, then each change. A reader that is slower than the changes may get only the newest value
-   * of a key. Ends with the signal, and with the node or client.
+   * Yields the current entries, then each change. A slow reader may get only the latest value of a key. Ends when the
+   * signal is aborted or the node or client is closed.
    */
   async *watch(options: { readonly signal?: Signal } = {}): AsyncGenerator<MapEntry<T>, void> {
     const pace = this.#pace();
     for await (const [key, value] of this.#store.watch(this.#known(options, ['signal']).signal)) {
       yield { key, value: decoded<T>(value) };
-      // Promises that are resolved already never let the event loop turn.
+      // Awaiting promises that are already resolved never yields to the event loop.
       if (pace.isDue) await pace.turn();
     }
   }

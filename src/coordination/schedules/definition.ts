@@ -1,4 +1,4 @@
-// What a program says of a schedule, checked before it is stored.
+// The options of a schedule, and their validation before it is stored.
 
 import { checkNames, checkTtl, invalid } from '../../base/check-options.ts';
 import { type Clock, wallOf } from '../../base/clock.ts';
@@ -11,29 +11,29 @@ import type { Definition } from './schedule-table.ts';
 export interface ScheduleOptions extends Partial<Definition> {
   /** `0 3 * * *`: five fields from minutes to weekdays, or six with seconds first. Also `@daily`. */
   readonly cron: string;
-  /** `Europe/Berlin`. Default `UTC`, for machines may have zones of their own. */
+  /** For example `Europe/Berlin`. Default `UTC`, because hosts may differ in their local time zones. */
   readonly timeZone?: string;
   /**
-   * For due times at which no run can begin, because no majority is there or the run before goes on. `run-once`
-   * (default): one run, for the newest of them. `run-all`: each, in order, the newest hundred. `skip`: none that is
-   * more than a minute late.
+   * The policy for due times that are missed because there is no quorum or the previous run is still going. `run-once`
+   * (default): run once, for the latest missed time. `run-all`: run each in order, up to the latest hundred. `skip`:
+   * skip any run that is more than a minute late.
    */
   readonly missed?: Definition['missed'];
   /**
-   * For a run whose node dies or is cut off. `run-again` (default): another node has it after `ttlMs`, until three
-   * nodes have died with it. `skip`: it is not repeated.
+   * The policy for a run whose node crashes or is partitioned. `run-again` (default): another node retries it after
+   * `ttlMs`, until three nodes have crashed during it. `skip`: the run is not retried.
    */
   readonly crashed?: Definition['crashed'];
-  /** When a node dies, another one has its run after `ttlMs` plus at most one second. Default 10,000. */
+  /** If a node crashes, another node takes over its run after `ttlMs` plus at most one second. Default 10,000. */
   readonly ttlMs?: number;
-  /** What the function throws; into the node's log when left out, or as a warning of the process. */
+  /** Called with the error that the function throws. Default: the node's log, or a process warning. */
   readonly onError?: (error: unknown, run: ScheduledRun) => void;
 }
 
-/** This process's part in a schedule. */
+/** This process's registration for a schedule. */
 export interface ScheduleHandle extends AsyncDisposable {
   readonly name: string;
-  /** No more runs begin here; one that goes on is told by its signal. Resolves when it has ended. */
+  /** Starts no more runs in this process, and aborts the signal of a run in progress. Resolves when that has ended. */
   stop(): Promise<void>;
 }
 
@@ -47,7 +47,7 @@ interface Surroundings {
   readonly createCalendar: CreateCalendar;
 }
 
-/** Throws INVALID_OPTION for a schedule that there can not be. */
+/** Validates the options. Throws INVALID_OPTION for an invalid schedule. */
 export function definitionOf(
   name: string,
   options: ScheduleOptions,
@@ -86,20 +86,21 @@ function checkOneOf(option: string, value: string, known: readonly string[]): vo
   throw invalid(`${option} is ${JSON.stringify(value)}, but must be one of ${known.join(', ')}.`);
 }
 
-/** One due time, as the function gets it that works for it. */
+/** One run of a schedule, as passed to the scheduled function. */
 export interface ScheduledRun extends Fence {
-  /** The same whenever this due time is run again: give it to whatever must not be done twice. */
+  /** The same for every retry of this due time. Use it as an idempotency key. */
   readonly key: string;
   readonly due: Date;
-  /** 1, and more when the run was interrupted before. */
+  /** Starts at 1, and is higher when an earlier attempt was interrupted. */
   readonly attempt: number;
-  /** Larger than that of every former run; see Lock. `propose(command, { lock: run })` is bound to it. */
+  /** The fencing token, larger than that of every earlier run; see Lock. `propose(command, { lock: run })` uses it. */
   readonly token: number;
   /**
-   * Aborted when the node is closed, the schedule is stopped here, or the right to run ends: in time, as long as
-   * the event loop runs. A function that rejects then is interrupted; the run goes on elsewhere.
+   * Aborted when the node is closed, the schedule is stopped in this process, or the run's lock is lost. The abort
+   * comes in time provided the event loop runs. If the function then rejects, the run counts as interrupted and
+   * continues on another node.
    */
   readonly signal: AbortSignal;
-  /** Throws LOCK_LOST when another node may have the run, also right after the process was paused. */
+  /** Throws LOCK_LOST if another node may have taken over the run, even right after a process pause. */
   check(): void;
 }

@@ -1,4 +1,4 @@
-// One run of a schedule in this process, from the lock to the entry that says how it ended.
+// One run of a schedule in this process, from holding the lock to committing the outcome.
 
 import { type Clock, pause } from '../../base/clock.ts';
 import { KontikiError } from '../../base/errors.ts';
@@ -16,9 +16,9 @@ export interface RunParts {
   readonly table: ScheduleTable;
   readonly work: (run: ScheduledRun) => unknown;
   readonly log: Log;
-  /** Hears what the function throws. */
+  /** Called with the error that `work` throws. */
   readonly failed: (error: unknown, run: ScheduledRun) => void;
-  /** Hears what `failed` throws. */
+  /** Logs an error that `failed` throws. */
   readonly warn: (text: string) => void;
   order(order: ScheduleOrder, timeoutMs: number): Promise<boolean>;
 }
@@ -31,7 +31,7 @@ export interface Held extends Fence {
 const RETRY_MS = 50;
 
 /**
- * Takes the next run of the schedule and does its work. False when there was none to be had, or nothing more can be
+ * Claims the next run of the schedule and executes it. Returns false if no run was available, or if nothing more can be
  * done under this lock. Never rejects.
  */
 export async function runNext(parts: RunParts, lock: Held, ttlMs: number): Promise<boolean> {
@@ -57,7 +57,7 @@ export async function runNext(parts: RunParts, lock: Held, ttlMs: number): Promi
   return false;
 }
 
-/** Null when there is no run, or when it came too late to be begun: then the others hear of that. */
+/** Claims a run. Returns null if there is none, or if it was granted too late to start; it is then given back. */
 async function take(parts: RunParts, lock: Held, ttlMs: number): Promise<Readonly<Run> | null> {
   const { name, node, table } = parts;
   const held = { name, token: lock.token };
@@ -65,7 +65,7 @@ async function take(parts: RunParts, lock: Held, ttlMs: number): Promise<Readonl
   const isTaken = await insist(parts, { do: 'begin', ...held, node }, ttlMs);
   tellOfLost(parts, before);
   const run = table.runUnder(held);
-  // The process, or the cluster, may have been paused between the order and its answer.
+  // The process, or the cluster, may have been paused between the proposal and its result.
   const mayBegin = isTaken && !lock.signal.aborted && isHeld(lock);
   if (mayBegin && run !== undefined) return run;
   const mayHaveIt = isTaken === null || table.wasTaken(held);
@@ -73,7 +73,7 @@ async function take(parts: RunParts, lock: Held, ttlMs: number): Promise<Readonl
   return null;
 }
 
-/** Only the node that takes the next run learns that the one before was given up. */
+/** Logs that the previous run was abandoned. Only the node that claims the next run learns of that. */
 function tellOfLost({ name, table, log }: RunParts, before: LastRun | null | undefined): void {
   const last = table.get(name)?.last;
   if (last === before || last?.end !== 'crashed') return;
@@ -101,7 +101,7 @@ async function work(parts: RunParts, run: ScheduledRun): Promise<End> {
   }
 }
 
-/** Repeats an order until the log has an answer; null when the lock has ended there. */
+/** Retries a command until it has a result. Returns null after `ttlMs`, when the lock has expired in the log. */
 async function insist(
   parts: RunParts,
   order: ScheduleOrder,
@@ -113,7 +113,7 @@ async function insist(
     try {
       return await parts.order(order, ttlMs);
     } catch (error) {
-      // A disk may have room again in a moment, and a leader may come.
+      // These errors may be transient: disk space can be freed, and a leader can be elected.
       if (!(error instanceof KontikiError) || error.code === 'STOPPED') return false;
       await pause(clock, RETRY_MS);
     }

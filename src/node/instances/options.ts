@@ -6,12 +6,12 @@ import { checkNodeOptions } from '../check-node-options.ts';
 import type { AnyStateMachine } from '../machine/state-machine.ts';
 import { OPEN_OPTIONS, type OpenOptions } from '../open-node.ts';
 
-/** Gives the `host:port` of every instance that runs, ready or not, this one included. */
+/** Service discovery: returns the `host:port` of every running instance, ready or not, including this one. */
 export interface InstanceSource {
   (): readonly string[] | Promise<readonly string[]>;
-  /** For a source that the instances write themselves, and that is never out of date. */
+  /** Self-registration, for a source that the instances write themselves and that is therefore never stale. */
   readonly register?: {
-    /** Addresses to listen at; the first free one is taken. */
+    /** Candidate addresses to listen on; the first free one is used. */
     places(): readonly string[];
     enter(address: string): Promise<void>;
     leave(address: string): Promise<void>;
@@ -39,15 +39,15 @@ export interface InstanceOptions<M extends AnyStateMachine>
   readonly address?: string | undefined;
   /** Votes are spread over zones, then over hosts. */
   readonly zone?: string | undefined;
-  /** How many vote where five or more run. Default 5. */
+  /** The number of voters when five or more instances run. Default 5. */
   readonly voters?: 3 | 5;
-  /** No cluster is founded by fewer instances. Default 3; 1 with localInstances(). */
+  /** The minimum number of instances needed to bootstrap a cluster. Default 3; 1 with localInstances(). */
   readonly foundersMin?: number;
   /** A voter that is silent and unlisted for this long counts as dead. Default 30,000; 5000 with localInstances(). */
   readonly lostAfterMs?: number;
-  /** How long close() tries to hand the vote on. Default 20,000. */
+  /** How long close() tries to hand this instance's vote to another instance. Default 20,000. */
   readonly handOverMs?: number;
-  /** Gets the last state of a cluster that yields to an older one, before that state is replaced. */
+  /** Called with the final state when this cluster merges into an older one, before that state is replaced. */
   onYield?(machine: M): void;
 }
 
@@ -107,7 +107,7 @@ function checkPlaces<M extends AnyStateMachine>({
   }
 }
 
-/** Other instances would not read a card with any other version. */
+/** Other instances reject a status (`Card`) whose version is not a positive integer. */
 function checkVersion(machine: AnyStateMachine): void {
   const version = machine.commandVersion ?? 1;
   const isWhole = Number.isSafeInteger(version) && version > 0;

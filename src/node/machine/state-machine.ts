@@ -7,67 +7,65 @@ import type { TraceContext } from './envelope.ts';
 
 export { jsonCodec } from '../../base/json-codec.ts';
 
-/** Where a command stands in the log: the same on every node, so safe to use in the state. */
+/** The command's position in the log. It is the same on every node, so it is safe to use in the state. */
 export interface ApplyContext {
   readonly index: LogIndex;
   readonly term: Term;
-  /** Of the caller, if it gave one to propose(). For spans, not for the state. */
+  /** The trace context passed to propose(), if any. Use it for spans, not in the state. */
   readonly trace?: TraceContext;
 }
 
-/** For a cluster that is updated node by node, while commands come in that old nodes don't know. */
+/** Command versioning for rolling upgrades, in which new nodes have commands that old nodes don't know. */
 export interface Versioned<Command> {
   /**
-   * The newest commands that this apply() knows; raise it whenever apply() learns a command, or answers
-   * one in another way. Default 1.
+   * The highest command version that this apply() supports. Raise it whenever apply() gains a command or handles one
+   * differently. Default 1.
    */
   readonly commandVersion?: number;
   /**
-   * The version that a command came with, 1 for the first ones. It is refused as VERSION_AHEAD until
-   * all members know that version, and a node that does not know it stops before it.
+   * Returns the version that introduced a command, starting at 1. The command is refused with VERSION_AHEAD until all
+   * members support that version. A node that does not support it stops before applying the command.
    */
   versionOf?(command: Command): number;
 }
 
 /**
- * Deterministic: nothing but the state, the command and the context may influence apply(); no
- * clock, no chance, no I/O, no promise.
+ * A replicated state machine. apply() must be deterministic: it may depend only on the state, the command and the
+ * context, with no clock, randomness, I/O or promises.
  *
- * apply() refuses a command by throwing an Error, or one of a class of its own: the caller gets it as a
- * RefusedError, and nobody else notices. Nothing is undone, so check before the first change. After a
- * TypeError, RangeError or other error of the language itself the state is rebuilt without the
- * command, on every node: right, but as slow as a restart.
+ * apply() refuses a command by throwing an Error or your own subclass of it. The caller gets a RefusedError, and nobody
+ * else is affected. Nothing is rolled back, so validate before the first change. After a TypeError, RangeError or other
+ * built-in error, every node rebuilds its state without the command. That is correct, but as slow as a restart.
  */
 export interface StateMachine<Command, Result, State> extends Versioned<Command> {
   apply(command: Command, context: ApplyContext): Result;
   /**
-   * The whole state. It is turned into bytes before the next command is applied, and before anything
-   * else runs in this process: for a state of more than a few hundred kB see StateMachineInParts.
+   * Returns the whole state. It is serialized synchronously, before the next command is applied and before anything
+   * else runs in this process. For a state of more than a few hundred kB, see StateMachineInParts.
    */
   snapshot(): State;
   restore(state: State): void;
 }
 
 /**
- * A state machine whose state is too large to be turned into bytes, or read back, in one go: that
- * would hold up everything else in the process. It leaves and comes in parts of about a millisecond
- * each (some 10 kB to 100 kB), and others have their turn between them. apply() is as above.
+ * A state machine whose state is too large to serialize or restore at once without blocking the event loop. Snapshots
+ * are written and read in parts of about a millisecond each (roughly 10 kB to 100 kB), and other work runs between the
+ * parts. The rules for apply() are those of StateMachine.
  */
 export interface StateMachineInParts<Command, Result, Part> extends Versioned<Command> {
   apply(command: Command, context: ApplyContext): Result;
   /**
-   * The state at the time of the call, in parts, which are asked for over many turns while apply()
-   * goes on. That nothing applied later shows in them is this method's duty: hand out of a copy
-   * of the references (`[...map]`, some 0.1 s for a million), or of a structure that is never
-   * changed in place, which needs no copy. The first part is asked for at once, so a generator may
-   * make its copy before its first `yield`. A part is turned into bytes when it is handed out and
-   * not kept.
+   * Returns the state as of this call, in parts. The parts are pulled over many turns of the event loop while apply()
+   * continues, and this method must ensure that later commands do not show in them. Iterate over a shallow copy
+   * (`[...map]`, about 0.1 s for a million entries), or over an immutable structure, which needs no copy. The first
+   * part is pulled immediately, so a generator may make its copy before its first `yield`. Each part is serialized when
+   * it is yielded, and is not retained.
    */
   snapshotParts(): Iterable<Part>;
   /**
-   * Replaces the state by the one that the parts make up, in their order. Take all of them, into
-   * something new, and put that in the state's place only then: reads see the old state meanwhile,
-   * and a damaged image ends the parts with an error. No apply() comes before the promise resolves.
+   * Replaces the state with the one built from the parts, in order. Read all parts into a new structure and swap it in
+   * only at the end: reads see the old state meanwhile, and the iterator throws if the snapshot is corrupt. apply() is
+   * not called until the promise resolves.
    */
   restoreParts(parts: AsyncIterable<Part>): Promise<void>;
 }
@@ -85,19 +83,19 @@ export type PartOf<M extends AnyStateMachine> = M extends { snapshotParts(): Ite
   ? Part
   : never;
 
-/** A machine that can do both leaves in parts, and takes images of either kind. */
+/** Whether snapshots are taken in parts. A machine with both interfaces writes parts, and restores either kind. */
 export function leavesInParts(
   machine: AnyStateMachine,
 ): machine is StateMachineInParts<never, unknown, unknown> {
   return 'snapshotParts' in machine && 'restoreParts' in machine;
 }
 
-/** All is jsonCodec unless said otherwise. Must be the same on all nodes. */
+/** Serialization of commands, results and snapshots. Each defaults to jsonCodec, and must be the same on all nodes. */
 export interface Codecs<M extends AnyStateMachine> {
   readonly command?: Codec<CommandOf<M>>;
   readonly result?: Codec<ResultOf<M>>;
-  /** What snapshot() gives. */
+  /** Encodes the value that snapshot() returns. */
   readonly state?: Codec<StateOf<M>>;
-  /** What snapshotParts() gives. */
+  /** Encodes each part that snapshotParts() yields. */
   readonly part?: Codec<PartOf<M>>;
 }

@@ -1,19 +1,19 @@
-// Whether a node does its work, in the words of the probes of orchestrators.
+// A node's health, in terms of liveness and readiness probes.
 
 import { leaderProblem } from '../../replica/driver/leader-link.ts';
 import type { NodeReport } from '../../replica/replica.ts';
 
 export interface Health {
-  /** False: the node has ended, and only a new start of the process brings it back. */
+  /** False if the node has stopped; only a restart of the process brings it back. */
   readonly isLive: boolean;
   /**
-   * Whether calls can be answered now, and the next node may be restarted: while it is false, this one counts
-   * for no majority, and requests are better sent elsewhere.
+   * Whether the node can serve calls now, so that a rolling restart may move on to the next node. While false, this
+   * node does not count towards a quorum, and requests should go elsewhere.
    */
   readonly isReady: boolean;
   /** Why it is not ready. */
   readonly problem: string | null;
-  /** What a person has to look at although this node works (docs/operate/divergence.md); left out when there is nothing. */
+  /** Problems that need an operator although the node works (docs/operate/divergence.md). Omitted if there are none. */
   readonly alarms?: readonly string[];
 }
 
@@ -32,7 +32,7 @@ function problemOf(report: NodeReport): string | null {
   if (waitsFor !== null) return `the node waits for its place in a cluster: ${waitsFor}`;
   if (isComing) return 'the node catches up before it takes its place';
   if (stalled) return 'the disk does not answer';
-  // A leader that is heard, but gets no answer, does without this node, and without its callers' commands.
+  // A leader that reaches this node but gets no replies carries on without it, and without its callers' commands.
   const problem = leaderProblem(raft.id, raft.leader, links);
   return problem ?? (isBehind ? 'the node catches up with the others' : null);
 }

@@ -1,5 +1,5 @@
-// One node of a cluster: opens its storage and transport, recovers, takes part. The clock and chance
-// are the caller's, so that the simulator starts its nodes exactly as createNode() does.
+// Opens a node's storage and transport, recovers, and starts the node. The caller supplies the clock and the random
+// source, so that the simulator starts its nodes exactly as createNode() does.
 
 import { checkNumber, wrong } from '../base/check-options.ts';
 import { type Clock, type Random, randomId } from '../base/clock.ts';
@@ -29,34 +29,34 @@ import { type Channel, Meter, NO_CHANNEL } from './observed/meter.ts';
 import { fittedToTransport } from './plain-transport.ts';
 
 export interface OpenOptions<M extends AnyStateMachine> extends Settings {
-  /** A whole number from 1, another one for each node. */
+  /** A positive integer, unique to each node. */
   readonly id: NodeId;
   /**
-   * Where the nodes find each other: `{ 1: 'host:port', ... }`, this node included. The founders of a
-   * cluster all have the same list. Later the cluster itself knows its members: then only
-   * this node's own address counts, and where else one may be found.
+   * The address of each node, including this one: `{ 1: 'host:port', ... }`. All initial members of a cluster must have
+   * the same list. After bootstrap the cluster stores its own membership; then only this node's address matters, and
+   * the others are hints for finding a missing member.
    */
   readonly peers: Readonly<Record<number, string>>;
   /** The state machine. Locks, elections, schedules and maps need none. */
   readonly machine: M;
-  /** fileStorage(dir), or memoryStorage() for a node that may forget. */
+  /** fileStorage(dir), or memoryStorage() for a node that may lose its data. */
   readonly storage: StorageKind;
   /** tcpTransport(), or memoryTransport(network) within one process. */
   readonly transport: TransportKind;
-  /** How commands, results and states become bytes; JSON when left out. Equal on all nodes. */
+  /** How commands, results and snapshots are serialized. Default: JSON. Must be the same on all nodes. */
   readonly codecs?: Codecs<M>;
-  /** Keeps new clusters apart that reach each other by mistake. Equal on all nodes. Default 1. */
+  /** Keeps new clusters apart if they reach each other by mistake. Must be the same on all nodes. Default 1. */
   readonly clusterId?: number;
-  /** A new node that never founds: it waits until a cluster adds it. Default false. */
+  /** The node never bootstraps a cluster: it waits until an existing cluster adds it. Default false. */
   readonly join?: boolean;
   /**
-   * Indexes of commands that no node applies, because apply() broke on them: the error that stopped
-   * the nodes names them. Equal on all nodes, and kept until each has made a snapshot after them.
+   * Log indexes of commands to skip because apply() failed on them; the error that stopped the nodes lists them. Must
+   * be the same on all nodes, and stay set until every node has a snapshot past those indexes.
    */
   readonly skipCommands?: readonly LogIndex[];
   /**
-   * If this node comes with an empty disk and was a member, the others take it back as a new replica
-   * by themselves. Default false: members.replace() on one of them does it.
+   * If this node was a member and starts with an empty disk, the others add it back automatically as a new replica.
+   * Default false: call members.replace() on one of the others.
    */
   readonly rejoin?: boolean;
   /** How long to wait for a data directory that another process holds, as during `pm2 reload`. Default 10,000. */
@@ -89,9 +89,9 @@ export const OPEN_OPTIONS = Object.keys({
 export interface Surroundings {
   readonly clock: Clock;
   readonly random: Random;
-  /** The simulator puts a core in place that it can watch. */
+  /** Lets the simulator substitute a Raft core that it can observe. */
   readonly createCore?: CreateCore;
-  /** When given, the state machine is held to a Proof. */
+  /** Enables the development checks of the state machine. */
   readonly proof?: DevChecksParts;
   readonly createCalendar: CreateCalendar;
   /** Gives the diagnostics channel of a name; nobody listens when left out. */
@@ -100,7 +100,7 @@ export interface Surroundings {
   readonly warn?: (text: string) => void;
 }
 
-/** The options that concern what runs below the state machine: plain data but for storage and transport. */
+/** The options of the layers below the state machine. They are plain data, except for storage and transport. */
 export type ReplicaOptions = Omit<
   OpenOptions<AnyStateMachine>,
   'machine' | 'codecs' | 'skipCommands' | 'compareMs' | 'logger'
@@ -109,7 +109,7 @@ export type ReplicaOptions = Omit<
 /** The machine's replies are bytes already. */
 const REPLIES: ReplyCodec = { encode: reply => reply as Uint8Array, decode: bytes => bytes };
 
-/** Rejects with a KontikiError that says which option, file or address is the matter. */
+/** Rejects with a KontikiError that names the option, file or address at fault. */
 export async function openNode<M extends AnyStateMachine>(
   options: OpenOptions<M>,
   surroundings: Surroundings,
@@ -166,7 +166,7 @@ export async function openReplica(
   });
 }
 
-/** @param createReplica puts below the state machine what runs it. */
+/** @param createReplica Creates the replica that runs the state machine. */
 export function createNodeOn<M extends AnyStateMachine>(
   options: Omit<OpenOptions<M>, 'peers' | 'storage'>,
   { clock, random, proof, createCalendar, warn, channel }: Surroundings,

@@ -1,5 +1,6 @@
-// The address and birth of each member. Every configuration entry carries the whole book, and the state machine keeps
-// the newest one, so a member knows the others after a restart, whatever its settings say.
+// The address book: the cluster's membership, with each member's address and birth (the random replica id created with
+// its data directory). Every configuration entry carries the whole book, and the state machine keeps the newest one, so
+// a member knows the others after a restart, whatever its settings say.
 
 import { isMember, membersOf } from '../raft/quorum.ts';
 import type { Configuration, Entry, LogIndex, NodeId } from '../raft/types.ts';
@@ -9,21 +10,24 @@ import { FORMATS_UNSAID } from '../wire/message.ts';
 
 export type ConfigEntry = Pick<Entry, 'index' | 'config' | 'data'>;
 
+/** A member's record in the address book. */
 export interface Residence {
   readonly address: string;
-  /** The birth of the member's replica; 0 until it has arrived. */
+  /** The replica id, created with the member's data directory; 0 until the member has joined. */
   readonly birth: number;
   /** Set for interchangeable instances: their zone, when they started, and their `commandVersion`. */
   readonly instance?: { readonly zone: string; readonly since: number; readonly version: number };
 }
 
-/** A node that the leader is to make a member. With a birth of 0, the first empty node with this id is taken. */
+/**
+ * A pending member: a node that the leader is to add. With a birth of 0, the first empty node with this id is accepted.
+ */
 export interface Wish extends Residence {
   /** Whether the node votes as soon as it has caught up. */
   readonly votes: boolean;
 }
 
-/** A configuration with the residences of its members. */
+/** One version of the membership: a Raft configuration, its log index, and the record of each member. */
 export interface Page {
   readonly index: LogIndex;
   readonly config: Configuration;
@@ -31,13 +35,13 @@ export interface Page {
   readonly cluster: number;
   readonly members: ReadonlyMap<NodeId, Residence>;
   readonly wishes: ReadonlyMap<NodeId, Wish>;
-  /** Instances that get no log, and call through the leader. */
+  /** Instances that do not replicate the log, and forward their calls to the leader. */
   readonly guests: ReadonlyMap<NodeId, Residence>;
-  /** The replica from which this cluster was recovered; null for a cluster that was founded. */
+  /** The replica from which this cluster was recovered; null for a cluster that was bootstrapped. */
   readonly origin: Origin | null;
-  /** The newest formats that members may write; all of them read these. */
+  /** The cluster format version: the newest that members may write. All members can read it. */
   readonly formats: number;
-  /** The book is computed and not in the log yet: the cluster is from the first release. */
+  /** The book is derived and not in the log yet, because the cluster was created by the first release. */
   readonly isGiven: boolean;
 }
 
@@ -59,7 +63,7 @@ const BLANK: Page = {
   isGiven: false,
 };
 
-/** The pages that may still count: the newest committed one and all after it. */
+/** The membership versions that may still matter: the newest committed one and all after it. */
 export class AddressBook {
   readonly #clusterId: number;
   #pages: Page[] = [BLANK];
@@ -70,24 +74,24 @@ export class AddressBook {
     this.#clusterId = clusterId;
   }
 
-  /** In force: what a member has in its log counts at once (§4.1). */
+  /** The membership in effect: a configuration applies as soon as it is in the log (§4.1). */
   get newest(): Page {
     return this.#pages.at(-1)!;
   }
 
-  /** The newest page that no leader can overwrite. */
+  /** The newest membership version that no leader can overwrite. */
   get committed(): Page {
     let committed = this.#pages[0]!;
     for (const page of this.#pages) if (page.index <= this.#committedIndex) committed = page;
     return committed;
   }
 
-  /** Whether every page that may still count has this replica. */
+  /** Whether every retained membership version lists this replica. */
   alwaysLists(id: NodeId, birth: number): boolean {
     return this.#pages.every(page => lists(page, id, birth));
   }
 
-  /** A configuration entry entered the log, perhaps in the place of others that were never committed. */
+  /** Records a configuration entry appended to the log, which may overwrite uncommitted ones. */
   append({ index, config, data }: ConfigEntry): void {
     if (config === null || index <= this.#pages[0]!.index) return;
     while (this.#pages.length > 1 && this.newest.index >= index) this.#pages.pop();
@@ -99,14 +103,14 @@ export class AddressBook {
     while (this.#pages.length > 1 && this.#pages[1]!.index <= index) this.#pages.shift();
   }
 
-  /** The log has no later configuration: what was never committed may be gone. */
+  /** Drops the versions after `index`: uncommitted configuration entries may have been truncated from the log. */
   truncateAfter(index: LogIndex): void {
     while (this.#pages.length > 1 && this.newest.index > index) this.#pages.pop();
   }
 
   /**
-   * A snapshot, or what was found on disk, takes the place of all pages up to there. Entries after a
-   * snapshot may have come while the state was still being read.
+   * Replaces all versions up to this one, which comes from a snapshot or from disk. Later versions are kept: entries
+   * after a snapshot may have arrived while the state was still being read.
    */
   restore(page: ConfigEntry): void {
     const later = this.#pages.filter(({ index }) => index > page.index);
@@ -116,8 +120,9 @@ export class AddressBook {
 }
 
 /**
- * The data of a configuration entry: `page` with these changes. Leaving members stay in it. A node that restores a
- * joint configuration has to know both halves, or it would tell voters that still count that they were removed.
+ * Encodes `page` with these changes as the data of a configuration entry. Leaving members stay in it. A node that
+ * restores a joint configuration has to know both halves, or it would tell voters that still count that they were
+ * removed.
  */
 export function bookData(
   page: Pick<Page, 'cluster' | 'members'> & Partial<Page>,
@@ -129,7 +134,7 @@ export function bookData(
     cluster: page.cluster,
     members: merged(page.members, new Map(stay)).map(residenceData),
     wishes: merged(page.wishes ?? NONE, wishes).map(([id, w]) => [id, w.address, w.birth, w.votes]),
-    // Founders of two releases have to write the same bytes.
+    // Initial members that run different releases have to write the same bytes.
     ...(page.guests?.size ? { guests: [...page.guests].map(residenceData) } : {}),
     ...(page.origin ? { origin: [page.origin.birth, page.origin.index] } : {}),
     ...((page.formats ?? 0) > FORMATS_UNSAID ? { formats: page.formats } : {}),
@@ -137,14 +142,14 @@ export function bookData(
   return new TextEncoder().encode(JSON.stringify(book));
 }
 
-/** In the order of ids: all founders write the same bytes. */
+/** Applies the changes and sorts by id, so that all initial members write the same bytes. */
 function merged<T>(before: ReadonlyMap<NodeId, T>, changes: Changes<T>): [NodeId, T][] {
   const all = new Map<NodeId, T | null>([...before, ...changes]);
   const left = [...all].filter((item): item is [NodeId, T] => item[1] !== null);
   return left.sort(([a], [b]) => a - b);
 }
 
-/** The members, and with a birth of 0 the nodes that are expected: a new server finds its id there by its address. */
+/** The members, plus the pending members with a birth of 0. A new server looks up its id here by its address. */
 export function knownMembers({ members, wishes }: Page): KnownMember[] {
   const known = [...members].map(([id, { address, birth }]) => ({ id, address, birth }));
   const awaited = [...wishes].filter(([id, { address }]) => !members.has(id) && address !== '');
@@ -174,7 +179,7 @@ function everybodyIn(config: Configuration): NodeId[] {
   return [...membersOf(config), ...config.learnersNext];
 }
 
-/** What the first release would have written, had it known identities. Its entries have addresses only. */
+/** Derives the book for an entry of the first release, which stored addresses but no cluster or replica ids. */
 function givenBook(
   before: Page,
   config: Configuration,
@@ -201,8 +206,8 @@ function parseAddresses(data: Uint8Array): Map<NodeId, string> {
 }
 
 /**
- * Whether the state is of another cluster than the log beside it. `own` has the book of the state, `later` are the
- * configurations of the log, applied or not.
+ * Whether the state machine belongs to a different cluster than the log. `own` is the state machine's configuration;
+ * `later` are the configurations in the log, applied or not.
  */
 export function isForeign(
   [own, ...later]: readonly ConfigEntry[],
@@ -278,7 +283,7 @@ export function everybodyOn({ members, guests }: Page): Map<NodeId, Residence> {
   return new Map([...members, ...guests]);
 }
 
-/** Whether this very replica belongs to the configuration. */
+/** Whether this exact replica, by id and birth, belongs to the configuration. */
 export function lists(page: Page, id: NodeId, birth: number): boolean {
   return isMember(page.config, id) && page.members.get(id)?.birth === birth;
 }

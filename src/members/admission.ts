@@ -1,13 +1,14 @@
-// A node without data asks its peers before it does anything else. It may have voted with a disk that is lost, so it
-// has no links, and neither votes nor acknowledges. It founds a cluster only when every founder is empty. A majority
-// would not do: two wiped members would found a second history while the third, which holds the data, is down.
+// A node without data probes its peers before it does anything else. It may have voted with a disk that is now lost, so
+// it has no links, and neither votes nor acknowledges. It bootstraps a cluster only when every initial member is empty.
+// A majority is not enough: two wiped members would start a second history while the third, which holds the data, is
+// down.
 
 import type { NodeId } from '../raft/types.ts';
 import type { Introduction, KnownMember } from '../wire/introduction.ts';
 import { type Context, idsOf } from './context.ts';
 import type { Goal, Wait } from './notices.ts';
 
-/** Questions come often at first, because all founders start at about the same time. */
+/** Probes are frequent at first, because all initial members start at about the same time. */
 const ASK_FIRST_MS = 25;
 const ASK_MS_MAX = 1000;
 
@@ -20,14 +21,14 @@ export class Admission {
   readonly #heard = new Map<NodeId, Introduction>();
   readonly #problems = new Map<NodeId, string | NodeId>();
 
-  /** @param lacksState the node has its log and has voted, so it must not found. */
+  /** @param lacksState The node has its log and has voted, so it must not bootstrap. */
   constructor(node: Context, lacksState: boolean) {
     this.#node = node;
     if (lacksState) this.#goal = 'regainState';
     else this.#goal = node.settings.join ? 'join' : 'found';
   }
 
-  /** Empty for a node that never founds. */
+  /** The initial members; empty for a node that never bootstraps. */
   get founders(): KnownMember[] {
     const { peers } = this.#node.settings;
     return this.#goal === 'found' ? peers.map(peer => ({ ...peer, birth: 0 })) : [];
@@ -57,7 +58,7 @@ export class Admission {
     this.#problems.set(peer, problem);
   }
 
-  /** The other founders, once this node is to found with them; else null. */
+  /** The other initial members, once this node should bootstrap with them; otherwise null. */
   cofounders(): (Introduction & KnownMember)[] | null {
     const { id: self } = this.#node.settings;
     const others = idsOf(this.founders).filter(id => id !== self);
@@ -87,7 +88,7 @@ export class Admission {
 
   #waitForCluster(): Wait | null {
     const { returns } = this.#node.settings;
-    // A node that has just entered knows no members yet.
+    // A node that has just joined knows no members yet.
     const member = this.members.find(({ members }) => members.length > 0);
     if (member === undefined) return null;
     const members = idsOf(member.members);
@@ -97,7 +98,7 @@ export class Admission {
     return { code: 'dataGone', members, returns };
   }
 
-  /** A node that asks to be taken back is also recognised by its address. */
+  /** A node that asks to rejoin is also recognised by its address. */
   #returnsTo({ address }: KnownMember): boolean {
     const { id, peers, returns } = this.#node.settings;
     return returns && peers.some(peer => peer.id === id && peer.address === address);

@@ -1,4 +1,4 @@
-// What a node has in every state: its settings, its address book, the facts of this step, and the effects so far.
+// The data shared by all states of the core: settings, address book, the facts of this step, and pending effects.
 
 import { NO_NODE, type NodeId } from '../raft/types.ts';
 import type { Introduction, PeerAddress } from '../wire/introduction.ts';
@@ -11,7 +11,7 @@ export class Context {
   readonly book: AddressBook;
   readonly effects: Effect[] = [];
   facts: Facts = { now: 0, leader: NO_NODE, isLeader: false, links: [] };
-  /** Addresses with a question in progress. */
+  /** Addresses with a probe in flight. */
   readonly #asked = new Set<string>();
 
   constructor(settings: MembersSettings) {
@@ -53,7 +53,10 @@ export class Context {
     this.emit({ kind: 'tell', notice });
   }
 
-  /** The rest of the step sees the new links, or a leader would take a member that it has just dialed for gone. */
+  /**
+   * Dials the peers and updates `facts.links` at once. Otherwise a leader would, later in this step, consider a member
+   * that it has just dialed to be gone.
+   */
   dial(peers: readonly PeerAddress[]): void {
     const { links, now } = this.facts;
     const linkTo = ({ id, address }: PeerAddress): Link =>
@@ -67,7 +70,7 @@ export class Context {
     this.emit({ kind: 'dial', peers });
   }
 
-  /** One question at a time to each address: a question to a dead machine takes seconds to fail. */
+  /** Probes a peer, with at most one probe in flight per address: probing a dead machine takes seconds to fail. */
   ask({ id, address }: PeerAddress): void {
     if (id === this.settings.id || this.#asked.has(address)) return;
     this.#asked.add(address);

@@ -22,22 +22,24 @@ import type { Wait } from './notices.ts';
 import { Reminder } from './reminder.ts';
 
 type State =
-  /** The transport may listen already, but the disk is not read: the node must not pass for an empty founder. */
+  /**
+   * The transport may be listening, but the disk is not read yet: the node must not look like an empty initial member.
+   */
   | { readonly kind: 'starting'; readonly met: Map<NodeId, Introduction> }
   | { readonly kind: 'asking'; readonly admission: Admission }
   | { readonly kind: 'member'; readonly member: Member }
-  /** Another process with the same data is connected to the cluster. */
+  /** Fenced: another process with the same data is connected to the cluster. */
   | { readonly kind: 'aside'; readonly member: Member; readonly until: number }
-  /** Takes no more inputs. Questions are answered from the last state. */
+  /** Accepts no more inputs. Queries are answered from the last state. */
   | { readonly kind: 'stopped'; readonly last: State };
 
-/** A process stays aside for this long, to twice as long, so that two copies do not return together. */
+/** A process stays fenced for one to two times this long, at random, so that two copies do not return together. */
 const ASIDE_MS = 2500;
 /** Handshakes that are kept until the disk is read. Further peers are heard when they dial again. */
 const MET_EARLY_MAX = 64;
 
 export class MembersCore {
-  /** Random for each start: it tells two processes with the same data apart. */
+  /** A random id for each start, which distinguishes two processes with the same data. */
   readonly run: number;
   readonly #node: Context;
   readonly #reminder = new Reminder();
@@ -93,7 +95,7 @@ export class MembersCore {
     return this.#node.effects.splice(0);
   }
 
-  // -------------------------------------------------------------------------- questions, which change nothing
+  // -------------------------------------------------------------------------- queries, which change nothing
 
   get state(): State['kind'] {
     return this.#state.kind;
@@ -108,7 +110,7 @@ export class MembersCore {
     return this.#member?.cluster ?? 0;
   }
 
-  /** What this node says of itself in a handshake. */
+  /** This node's handshake data. */
   introduction(leader: NodeId): Introduction {
     const { settings, book, ownAddress: address } = this.#node;
     const { birth, returns } = settings;
@@ -144,7 +146,7 @@ export class MembersCore {
     return this.#node.addressesOf(peer);
   }
 
-  /** Null while nothing about the members keeps this node from working. */
+  /** The reason why this node waits; null if membership does not keep it from working. */
   waitsFor(leader: NodeId, now: number): Wait | null {
     return this.#admission?.wait ?? this.#member?.waitsFor(leader, now) ?? null;
   }
@@ -153,7 +155,7 @@ export class MembersCore {
     return upgradeState(this.#node, links, this.#member?.formatsRead ?? new Map());
   }
 
-  /** Nodes without data that have asked this one; null until this node has joined. */
+  /** Empty nodes that have probed this one; null until this node has joined. */
   get newcomers(): Pick<Member['newcomers'], 'get' | 'present'> | null {
     return this.#member?.newcomers ?? null;
   }
@@ -179,7 +181,7 @@ export class MembersCore {
     if (isForeign(stored.configs, stored.appliedIndex)) return node.emit({ kind: 'foreignState' });
     const metEarly = this.#state.kind === 'starting' ? this.#state.met : [];
     this.#readBook(stored);
-    // The address book went with the state, but this log may be the only one that can win an election.
+    // The address book was lost with the state, but this log may be the only one that can win an election.
     if (stored.lacksState && node.book.newest.cluster === 0) this.#becomeEligible();
     this.#state = { kind: 'asking', admission: new Admission(node, stored.lacksState) };
     this.#bookChanged();
@@ -215,8 +217,8 @@ export class MembersCore {
   }
 
   /**
-   * A wiped node replays configurations in which its id is a voter, perhaps the only one. Those mean the replica
-   * before it, so the node starts no election until its log lists its own birth.
+   * A wiped node replays configurations in which its id is a voter, perhaps the only one. Those refer to its previous
+   * replica, so the node starts no election until its log lists its own birth.
    */
   #checkEligibility(): void {
     const node = this.#node;
@@ -238,7 +240,7 @@ export class MembersCore {
 
   #met(peer: NodeId, theirs: Introduction, refusal: HelloRefusal | null): void {
     const state = this.#state;
-    // A peer that stands aside may be a copy, whose address must not be taken for the member's.
+    // A fenced peer may be a duplicate process, whose address must not be mistaken for the member's.
     if (refusal === 'aside') return;
     if (state.kind === 'starting') {
       if (state.met.size < MET_EARLY_MAX) state.met.set(peer, theirs);
@@ -272,8 +274,8 @@ export class MembersCore {
   }
 
   /**
-   * If two processes with the same data were each connected to some members, both would vote. So a process that one
-   * member refuses as a copy closes all its links, and tries again later.
+   * Fences this process. If two processes with the same data were each connected to some members, both would vote. So a
+   * process that any member rejects as a duplicate closes all its links, and retries later.
    */
   #stepAside(member: Member): void {
     const node = this.#node;

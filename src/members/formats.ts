@@ -1,5 +1,5 @@
-// Which formats the members of a cluster read. What all of them read may be written once an upgrade is
-// finished; until then each member can go back to the release before.
+// The cluster format version. A version that all members can read may be written once the upgrade is finished; until
+// then each member can be downgraded to the previous release.
 
 import type { NodeId } from '../raft/types.ts';
 import type { Introduction } from '../wire/introduction.ts';
@@ -8,11 +8,11 @@ import type { Page } from './address-book.ts';
 import { type Context, isConnected } from './context.ts';
 import type { Link } from './io.ts';
 
-/** How far an upgrade is. */
+/** The progress of an upgrade. */
 export interface UpgradeState {
-  /** What the cluster uses. */
+  /** The format version that the cluster uses. */
   readonly formats: number;
-  /** What the release of this member could use. */
+  /** The newest format version that this member's release supports. */
   readonly newest: number;
   /** Members that run an older release, or are out of reach. */
   readonly behind: readonly NodeId[];
@@ -32,13 +32,13 @@ export function upgradeState(
   return { formats, newest: WIRE_VERSION, behind };
 }
 
-/** What a new cluster uses: the least of what its founders read. */
+/** The format version of a new cluster: the highest that all its initial members can read. */
 export function foundingFormats(others: readonly Introduction[]): number {
   const reads = others.map(other => other.reads);
   return Math.max(FORMATS_UNSAID, Math.min(WIRE_VERSION, ...reads));
 }
 
-/** The formats that a peer has to read to be let in. */
+/** The format version that a peer must be able to read to be accepted. */
 export function askedFormats({ formats }: Page): number {
   return formats === FORMATS_UNSAID ? WIRE_VERSION_MIN : formats;
 }

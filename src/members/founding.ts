@@ -1,4 +1,5 @@
-// The two ways in which an asking node becomes a member. Each gives null while its condition does not hold.
+// The two ways in which an empty node becomes a member: joining and bootstrapping. Each function returns null while its
+// condition does not hold.
 
 import { randomId } from '../base/clock.ts';
 import type { Introduction } from '../wire/introduction.ts';
@@ -10,7 +11,7 @@ import { Member } from './member.ts';
 
 type Founding = Pick<Introduction, 'cluster' | 'members' | 'formats'>;
 
-/** Enters the cluster of a member that lists this replica, by id and birth. */
+/** Joins the cluster of a member that lists this replica, by id and birth. */
 export function enter(node: Context, admission: Admission): Member | null {
   const by = admission.members.find(member => node.isListedBy(member));
   if (by === undefined) return null;
@@ -22,7 +23,7 @@ export function enter(node: Context, admission: Admission): Member | null {
   return member;
 }
 
-/** Founds a cluster, if all founders are empty and this node has the lowest id. */
+/** Bootstraps a cluster, if all initial members are empty and this node has the lowest id. */
 export function found(node: Context, admission: Admission): Member | null {
   const others = admission.cofounders();
   if (others === null) return null;
@@ -33,12 +34,12 @@ export function found(node: Context, admission: Admission): Member | null {
   writeFirstEntry(node, admission, { cluster, members, formats: foundingFormats(others) });
   const member = new Member(node, cluster, admission.tickMs);
   member.dial();
-  // The question carries this node's introduction, from which the other founders learn of the cluster.
+  // The probe carries this node's handshake, from which the other initial members learn of the cluster.
   for (const peer of others) node.ask(peer);
   return member;
 }
 
-/** Every founder writes the same bytes. */
+/** Every initial member writes the same bytes. */
 function writeFirstEntry(node: Context, { firstSeen }: Admission, founding: Founding): void {
   const { cluster, members, formats } = founding;
   const residences = new Map(members.map(({ id, address, birth }) => [id, { address, birth }]));

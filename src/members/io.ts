@@ -14,27 +14,28 @@ import type { Notice } from './notices.ts';
 
 export interface MembersSettings {
   readonly id: NodeId;
+  /** The replica id: a random number created with the data directory. */
   readonly birth: number;
   /** Chosen by the operator, to keep new clusters apart. */
   readonly clusterId: number;
-  /** Where the others reach this node; empty: where the address book says. */
+  /** This node's advertised address. If empty, its address in the address book is used. */
   readonly address: string;
-  /** The founders of a new cluster; later, addresses at which a missing member is looked for. */
+  /** The initial members of a new cluster. Later, fallback addresses for finding a missing member. */
   readonly peers: readonly PeerAddress[];
-  /** The node never founds: it waits until a running cluster adds it. */
+  /** The node never bootstraps a cluster: it waits until a running cluster adds it. */
   readonly join: boolean;
-  /** The node asks for its former place when its data is gone. */
+  /** If its data is lost, the node asks to rejoin in place of its former replica. */
   readonly returns: boolean;
   /** A cluster that has no leader for this long counts as not working. */
   readonly requestTimeoutMs: number;
   /** The leader finishes an upgrade once all members run the new release; else the operator does. */
   readonly finishesUpgrades: boolean;
-  /** False for a node that can't ask its peers, or is never added again with the same data. */
+  /** False for a node that can't probe its peers, or is never added again with the same data. */
   readonly confirmsRemoval: boolean;
   readonly random: Random;
 }
 
-/** What the host sees at the moment of a step. */
+/** The host's state at the time of a step. */
 export interface Facts {
   /** Monotonic milliseconds. */
   readonly now: number;
@@ -50,7 +51,7 @@ export interface Link extends PeerAddress {
   readonly since: number;
 }
 
-/** What the disk holds at the start. */
+/** The persistent state at startup. */
 export interface Stored {
   /** The configuration of the state machine, then those of the log. Empty in a new directory. */
   readonly configs: readonly ConfigEntry[];
@@ -66,7 +67,7 @@ export interface RecoveryNote extends Origin {
   readonly of: number;
 }
 
-/** The node that answered at an address, or why none did. */
+/** The result of a probe: the node that answered at an address, or why none did. */
 export type Answer =
   | { readonly problem: string }
   | {
@@ -82,7 +83,7 @@ export type TimerName = 'tick' | 'removal';
 export type Input =
   | { readonly kind: 'started'; readonly stored: Stored }
   | { readonly kind: 'timer'; readonly timer: TimerName }
-  /** A handshake took place; `refusal` is why the peer turns this node away. */
+  /** A handshake took place; `refusal` is why the peer rejects this node. */
   | {
       readonly kind: 'met';
       readonly peer: NodeId;
@@ -103,29 +104,29 @@ export type Effect =
   | { readonly kind: 'setTimer'; readonly timer: TimerName; readonly ms: number }
   /** Keep links to these peers and to no others. */
   | { readonly kind: 'dial'; readonly peers: readonly PeerAddress[] }
-  /** Ask which node listens at the peer's address. */
+  /** Probe the peer's address to learn which node listens there. */
   | { readonly kind: 'ask'; readonly peer: PeerAddress }
-  /** Write the first entry of the log. */
+  /** Bootstrap the cluster: write the first entry of the log. */
   | { readonly kind: 'found'; readonly config: Configuration; readonly data: Uint8Array }
   /** From now on the node may start elections. A sole voter starts one at once. */
   | { readonly kind: 'becomeEligible' }
   | { readonly kind: 'campaign' }
-  /** While it abstains, the node neither votes nor is voted for. */
+  /** While it abstains, the node neither votes nor can be elected. */
   | { readonly kind: 'abstain'; readonly abstains: boolean }
   | Proposal
   /** Wait, as a linearizable read does, until all that is committed is applied. Comes back as `barrierEnded`. */
   | { readonly kind: 'barrier' }
-  /** Write the note to disk for the next start; null removes it. */
+  /** Persist the recovery record for the next start; null deletes it. */
   | { readonly kind: 'keep'; readonly recovery: RecoveryNote | null }
   | { readonly kind: 'tell'; readonly notice: Notice }
-  /** The node is removed, but does not end yet: answer the calls that asked for its removal. */
+  /** The node is removed, but does not stop yet: answer the calls that requested its removal. */
   | { readonly kind: 'endDelayed' }
-  /** End the node: its own log, or a peer, says that it is no member any more. */
+  /** Stop the node: its own log, or a peer, says that it is no longer a member. */
   | { readonly kind: 'removed'; readonly by: 'log' | 'peer' }
-  /** End the node: its state machine is of another cluster than its log. */
+  /** Stop the node: its state machine and its log belong to different clusters. */
   | { readonly kind: 'foreignState' };
 
-/** A refusal needs no answer: the next tick leads to the same proposal. */
+/** A configuration change to propose. A rejection need not be reported: the next tick proposes it again. */
 export interface Proposal {
   readonly kind: 'propose';
   readonly changes: readonly ConfigChange[];

@@ -1,6 +1,6 @@
-// A node that has joined a cluster. It finds the other members by its address book, by their introductions and,
-// as a last resort, by its settings. Links are bound to births, so a message to or from a replica that has lost its
-// disk never counts for the replica that replaces it.
+// A node that has joined a cluster. It finds the other members through its address book, their handshakes and, as a
+// last resort, its settings. Links are bound to births (replica ids), so a message to or from a replica that has lost
+// its disk never counts for the replica that replaces it.
 
 import { isVoter, majority } from '../raft/quorum.ts';
 import { NO_NODE, type NodeId } from '../raft/types.ts';
@@ -19,16 +19,16 @@ import { Removal } from './removal.ts';
 import { Reports } from './reports.ts';
 
 const TICK_MS = 250;
-/** After so long without a link, a member may be replaced by an empty node that asks for its place. */
+/** After this long without a link, a member may be replaced by an empty node that asks to rejoin. */
 const GONE_MS = 2000;
-/** A removed node of the release before has this long to hear of its removal: a finished upgrade locks it out. */
+/** A removed node on the previous release has this long to learn of its removal: a finished upgrade locks it out. */
 const FAREWELL_MS = 5000;
 
 export class Member {
   /** The identity of the cluster. */
   cluster: number;
   readonly newcomers = new Newcomers();
-  /** The newest formats that each peer reads, by its last handshake. */
+  /** The newest format version that each peer can read, according to its last handshake. */
   readonly formatsRead = new Map<NodeId, number>();
   readonly recovered: RecoveredCluster;
   readonly removal: Removal;
@@ -36,11 +36,11 @@ export class Member {
   readonly #node: Context;
   readonly #addresses: LastAddresses;
   readonly #leftOut: LeftOut;
-  /** The newest introduction of a peer that does not know this replica. */
+  /** The newest handshake from a peer that does not list this replica. */
   #unknownTo: Introduction | null = null;
-  /** The cluster that this node has entered was replaced by a recovered one before the node had caught up. */
+  /** Set if the cluster that this node joined was replaced by a recovered one before the node had caught up. */
   #leftBehind: Wait | null = null;
-  /** The founder ticks at this pace until it has called the first election. Null afterwards, and on other nodes. */
+  /** The bootstrapping node's tick interval until it starts the first election. Null afterwards, and on other nodes. */
   #founderTickMs: number | null;
   /** When this node last saw a removal in progress. */
   #removalAt = Number.NEGATIVE_INFINITY;
@@ -62,7 +62,7 @@ export class Member {
 
   get introduction(): Pick<Introduction, 'cluster' | 'index' | 'members' | 'origin'> {
     const { newest } = this.#node.book;
-    // The news of a recovery is passed on: members that have not heard it could elect a leader of the old cluster.
+    // Pass on the news of a recovery: members that have not heard it could elect a leader of the old cluster.
     const origin = this.recovered.replacedBy ?? newest.origin;
     return { cluster: this.cluster, index: newest.index, members: knownMembers(newest), origin };
   }
@@ -72,12 +72,12 @@ export class Member {
     if (lists(newest, peer, theirs.birth) || lists(committed, peer, theirs.birth)) return null;
     const listed = theirs.members.find(({ id, birth }) => id === peer && birth !== 0);
     const wasMember = listed?.birth === theirs.birth;
-    // A wiped peer that still replays the log would vote in the place of the replica before it.
+    // A wiped peer that is still replaying the log would vote on behalf of its previous replica.
     if (listed !== undefined && !wasMember) return 'unknownPeer';
     if (this.reports.isDead(theirs)) return 'removed';
     // The peer may have been added while this node was away.
     if (theirs.index > newest.index) return null;
-    // Of two configurations at one index, the committed one counts. The founding one removes no member.
+    // Of two configurations at one index, the committed one wins. The initial configuration removes no member.
     const isOverruled = committed.index === theirs.index && theirs.index > 1;
     return wasMember && (committed.index > theirs.index || isOverruled) ? 'removed' : 'unknownPeer';
   }
@@ -99,7 +99,7 @@ export class Member {
     return isOut ? { code: 'leftOut' } : null;
   }
 
-  /** A removed node whose own log does not list it is not told of its removal: to its peers it is a stranger. */
+  /** A removed node whose own log does not list it is not told of its removal: its peers treat it as unknown. */
   #waitToBeAdded(): Wait | null {
     if (!this.removal.stays) return null;
     const theirs = this.#unknownTo;
@@ -120,8 +120,8 @@ export class Member {
   bookChanged(): void {
     const { newest, committed } = this.#node.book;
     this.reports.bookChanged();
-    // The log of a recovered cluster begins with books of the old one. A newcomer that took on the old identity
-    // would be turned away before it has the rest.
+    // The log of a recovered cluster begins with the old cluster's address books. A new member that adopted the old
+    // cluster id would be rejected before it has the rest of the log.
     if (newest.cluster !== 0 && this.reports.newest === null) this.cluster = newest.cluster;
     this.removal.bookChanged();
     this.newcomers.bookChanged(committed);
@@ -174,13 +174,13 @@ export class Member {
     this.recovered.decide(this.cluster);
   }
 
-  /** A node that catches up knows its cluster's members only from the introduction by which it entered. */
+  /** A node that is catching up knows its cluster's members only from the handshake through which it joined. */
   #isSourceOfRecovery({ birth, origin }: Introduction): boolean {
     const members = this.reports.newest?.members ?? [];
     return origin?.birth === birth && members.some(member => member.birth === birth);
   }
 
-  /** A new member of a recovered cluster was restarted while its log had only the books of the old one. */
+  /** Whether this node is a new member of a recovered cluster, restarted while its log had only the old membership. */
   #wasCatchingUpWith(theirs: Introduction): boolean {
     if (this.removal.wasListed || this.reports.newest !== null) return false;
     if (theirs.origin === null || theirs.origin.index <= this.#node.book.newest.index) return false;
@@ -214,7 +214,7 @@ export class Member {
     if (node.facts.isLeader) this.#proposeNextChange();
   }
 
-  /** A new cluster has no leader to disturb, so its founder waits for a majority and not for an election timeout. */
+  /** A new cluster has no leader to disrupt, so the bootstrapping node campaigns as soon as it reaches a majority. */
   #callFirstElection(): void {
     const node = this.#node;
     const { voters } = node.book.newest.config;
@@ -261,7 +261,7 @@ export class Member {
   }
 }
 
-/** Instances without a vote have nothing to say to each other, and there may be a hundred of them. */
+/** The peers not to dial: non-voting instances need no links to each other, and there may be a hundred of them. */
 function idleInstances({ newest, committed }: AddressBook, self: NodeId): NodeId[] {
   if (newest.members.get(self)?.instance === undefined) return [];
   const isIdle = (id: NodeId) => !isVoter(newest.config, id) && !isVoter(committed.config, id);

@@ -1,20 +1,20 @@
-// What the core has to tell an operator, as codes with their facts. replica/members/texts.ts makes the sentences.
+// Notices for the operator, as codes with their data. replica/members/texts.ts turns them into messages.
 
 import type { NodeId } from '../raft/types.ts';
 import type { PeerAddress } from '../wire/introduction.ts';
 
 type Ids = readonly NodeId[];
 
-/** Why a node takes no part in a working cluster. */
+/** The reason why a node is not part of a working cluster. */
 export type Wait =
-  /** The cluster has a place for this node, and needs a leader to let it in. */
+  /** This node is a pending member, and the cluster needs a leader to add it. */
   | { readonly code: 'expected'; readonly members: Ids }
   | { readonly code: 'notAdded'; readonly members: Ids }
-  /** This node seems to be removed, but that is not certain enough for it to end. */
+  /** This node seems to have been removed, but that is not certain enough for it to stop. */
   | { readonly code: 'leftOut' }
   /** This node was a member and has lost its data; the operator has to replace it. */
   | { readonly code: 'notReplaced'; readonly members: Ids }
-  /** The same, but nothing can be done before a majority runs, or the leader takes it back by itself. */
+  /** The data is lost too, but either a majority has to run first, or the leader re-adds the node automatically. */
   | { readonly code: 'dataGone'; readonly members: Ids; readonly returns: boolean }
   | { readonly code: 'noAnswer'; readonly peers: readonly SilentPeer[]; readonly goal: Goal }
   | { readonly code: 'allStatesLost' }
@@ -28,7 +28,7 @@ export type Wait =
     }
   | { readonly code: 'founding'; readonly founder: NodeId }
   | { readonly code: 'quorumWiped'; readonly wiped: Ids }
-  /** `peer` works in a recovered cluster, which expects this node back without data. */
+  /** `peer` is a member of a recovered cluster, which expects this node to rejoin without data. */
   | { readonly code: 'awaitedElsewhere'; readonly peer: NodeId }
   /** A cluster that was recovered from the data of `source` has replaced this one. */
   | {
@@ -38,7 +38,7 @@ export type Wait =
       readonly isOnDisk: boolean;
     };
 
-/** What a node without an address book asks its peers for. */
+/** The reason why a node without an address book probes its peers. */
 export type Goal = 'found' | 'join' | 'regainState';
 
 export interface SilentPeer extends PeerAddress {
@@ -48,13 +48,13 @@ export interface SilentPeer extends PeerAddress {
 
 export type Notice =
   | { readonly code: 'founds' | 'entered'; readonly members: Ids }
-  /** A cluster is founded where this node has seen another one, of these members. */
+  /** A new cluster is bootstrapped although this node has seen another one, with these members. */
   | { readonly code: 'clusterLost'; readonly members: Ids }
   | { readonly code: 'waits'; readonly wait: Wait }
   | { readonly code: 'runsTwice' }
   | SplitNotice;
 
-/** Two clusters with the same past both accept writes. */
+/** Split brain: two clusters with a common history both accept writes. */
 export type SplitNotice =
   | { readonly code: 'recoveredClusterRuns'; readonly source: NodeId }
   | { readonly code: 'oldClusterRuns'; readonly source: NodeId; readonly peer: NodeId }

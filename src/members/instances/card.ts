@@ -1,26 +1,30 @@
-// What an instance says of itself in every handshake. Instances exchange states and no requests, so a card that is
-// lost, repeated or late does no harm.
+// The card: the status that an instance sends in every handshake. Instances exchange states rather than requests, so a
+// lost, duplicated or delayed card does no harm.
 
 import type { LogIndex, NodeId } from '../../raft/types.ts';
 import type { KnownMember } from '../../wire/introduction.ts';
 
-/** A cluster that exists or may come to exist. It needs a majority of each half; a joint configuration has two. */
+/**
+ * The voter set of a cluster that exists or may come to exist. A quorum is a majority of each half; a joint
+ * configuration has two halves.
+ */
 export interface Bond {
   readonly cluster: number;
   readonly halves: readonly (readonly KnownMember[])[];
 }
 
-/** The state that an instance holds, and the highest fencing token that it knows. */
+/** The log index of the state that an instance holds, and the highest fencing token that it knows. */
 export interface Copy {
   readonly index: LogIndex;
   readonly token: number;
 }
 
+/** An instance's status, sent in every handshake. */
 export interface Card {
   /** The name of the service. */
   readonly name: string;
   readonly id: NodeId;
-  /** Counts the replicas of this instance. An earlier one never votes again. */
+  /** The incarnation number of this instance's replica. An earlier incarnation never votes again. */
   readonly birth: number;
   /** Grows with each change of the card. */
   readonly serial: number;
@@ -31,18 +35,18 @@ export interface Card {
   /** The `commandVersion` of its state machine. */
   readonly version: number;
   readonly isLeaving: boolean;
-  /** The only cluster in which this birth may take part; 0 for none yet. */
+  /** The promised cluster: the only one that this incarnation may take part in; 0 for none yet. */
   readonly pledge: number;
   readonly bonds: readonly Bond[];
-  /** The addresses with which the instance would found; empty unless it is free or proposes. */
+  /** The addresses with which the instance would bootstrap; empty unless it is bound to no cluster, or proposes one. */
   readonly list: readonly string[];
-  /** The instance asks all on its list to promise the founding of `pledge`. */
+  /** The instance asks everyone on its list to promise to bootstrap the cluster `pledge`. */
   readonly proposes: boolean;
   /** An instance that neither has nor wants the state may be a guest. */
   readonly state: 'held' | 'wanted' | 'unwanted';
   /** Zeros on a member. */
   readonly copy: Copy;
-  /** The first index of its cluster, which is the time of founding; 0 unless the instance hears a leader. */
+  /** The first index of its cluster, which is the time of bootstrap; 0 unless the instance hears from a leader. */
   readonly founded: LogIndex;
   /** Other clusters that the instance heard of before a majority confirmed its leader. */
   readonly outlives: readonly number[];
@@ -58,7 +62,7 @@ export function votersOf(bond: Bond | undefined): KnownMember[] {
   return bond?.halves.flat() ?? [];
 }
 
-/** Null for text that is no card. Fields of later releases are passed over. */
+/** Returns null if the text is not a valid card. Fields added by later releases are ignored. */
 export function parseCard(text: string): Card | null {
   try {
     const card = JSON.parse(text) as Card;

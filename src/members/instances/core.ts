@@ -25,12 +25,12 @@ export class InstanceCore {
   readonly #rivals: Rivals;
   #card: Card;
   #facts: Facts | null = null;
-  /** Null while the source has not answered the last look. */
+  /** Time since the last discovery lookup returned; null while a lookup is in flight. */
   #unlookedMs: number | null = Number.POSITIVE_INFINITY;
   #aloneMs = 0;
   #isRemoved = false;
   #needsState = false;
-  /** The answers of the source that are to come, up to that of the first look after `leave`. */
+  /** The number of discovery results still to come, up to and including the first lookup after `leave`. */
   #looksOwed = 0;
   #sinceLastLookMs = 0;
 
@@ -73,7 +73,7 @@ export class InstanceCore {
     };
   }
 
-  /** Guests are bound to their cluster as members are. */
+  /** True for guests too: they are bound to their cluster as members are. */
   get #isMember(): boolean {
     const { settings, birth } = this.#self;
     if (this.#facts === null || this.#facts.founded === 0) return false;
@@ -85,7 +85,7 @@ export class InstanceCore {
     return this.#isMember && this.#facts!.isLed;
   }
 
-  /** Returns whether there may be something to decide. */
+  /** Records an input. Returns whether there may be something to decide. */
   #note(input: Exclude<Input, { kind: 'tick' }>): boolean {
     const self = this.#self;
     switch (input.kind) {
@@ -109,7 +109,7 @@ export class InstanceCore {
         return true;
       case 'leave':
         self.isLeaving = true;
-        // A successor may have been listed since the last look.
+        // A successor may have been listed since the last discovery lookup.
         this.#looksOwed = this.#unlookedMs === null ? 2 : 1;
         if (this.#unlookedMs !== null) this.#unlookedMs = Number.POSITIVE_INFINITY;
         return true;
@@ -167,7 +167,7 @@ export class InstanceCore {
     return others.cards.some(card => card.pledge === pledge && card.founded !== 0);
   }
 
-  /** A member waits for its removal even without a vote: the leader may be giving it one. */
+  /** Whether a leaving instance may stop. Even a non-voter waits for its removal: the leader may be promoting it. */
   #mayEnd({ founded, copy, page }: Facts): boolean {
     const self = this.#self;
     if (this.#isRemoved) return true;
@@ -178,7 +178,7 @@ export class InstanceCore {
     return this.#aloneMs >= LAST_MS && !this.#expectsSuccessor;
   }
 
-  /** Instances that stay, or were listed a moment ago, would found an empty cluster without this one. */
+  /** Without this instance, those that stay or were just listed would bootstrap an empty cluster. */
   get #mayHaveLastCopy(): boolean {
     if (this.#self.others.cards.some(({ isLeaving, state }) => !isLeaving && state === 'held'))
       return false;
@@ -210,7 +210,10 @@ export class InstanceCore {
     }
   }
 
-  /** A cluster at rest asks nobody. Listed strangers are asked, for they may be about to found another one. */
+  /**
+   * The addresses to probe; none in a stable cluster. Listed non-members are probed because they may be about to
+   * bootstrap another cluster.
+   */
   #toAsk({ page }: Facts): string[] {
     const { others, boundVoters, isLeaving } = this.#self;
     const voters = addressesOf(boundVoters);

@@ -1,5 +1,5 @@
-// Whom a leader lets in, and who gets the state: the voters, a spare, and instances that ask for it. All others are
-// guests (docs/adr/0031).
+// The leader's admission of new instances. The state is replicated to the voters, a spare, and instances that ask for
+// it. All others are guests (docs/adr/0031).
 
 import type { ConfigChange, NodeId } from '../../raft/types.ts';
 import type { Page, Residence } from '../address-book.ts';
@@ -16,16 +16,16 @@ import {
 } from './seats.ts';
 import type { Self } from './self.ts';
 
-/** Covers the tokens that another cluster gave after an instance last heard from it. */
+/** Covers the fencing tokens that another cluster issued after an instance last heard from it. */
 export const TOKEN_MARGIN = 1_000_000;
-/** With a spare, the vote of an instance that ends moves at once. */
+/** With a spare, the vote of an instance that stops can move at once. */
 const SPARES = 1;
 /** A new instance waits at most this long for others to catch up. */
 const PACED_MS_MAX = 60_000;
 
 type Candidate = Seat | Card;
 
-/** Null when all are in their places. */
+/** The next effect that admits or removes a guest or adds a learner; null if nothing has to change. */
 export function admit(
   self: Self,
   facts: Facts,
@@ -33,12 +33,13 @@ export function admit(
   guests: readonly Seat[],
 ): Effect | null {
   const cards = newcomers(self, facts.page);
-  // Resources that have seen the tokens of a younger cluster would refuse the holders of this one.
+  // Resources that have seen the fencing tokens of a younger cluster would reject this cluster's lock holders.
   const token = Math.max(...cards.map(card => card.copy.token));
   if (token > facts.copy.token) return { kind: 'lift', above: token + TOKEN_MARGIN };
   const candidates = [...guests.filter(seat => isPresent(self, seat)), ...cards];
   const keepers = keepersOf(self, members, candidates);
-  // An older release may fail on the state. It has to do so before it is ready and its platform stops the keepers.
+  // An older release may fail on the state. It must fail before it reports ready, because its platform then stops the
+  // instances that hold the state.
   const older: Candidate[] = cards.filter(({ version }) => version < self.settings.version);
   const invited = candidates.filter(
     one => keepers.includes(one) || older.includes(one) || asksForState(self, one),
@@ -56,7 +57,7 @@ function newcomers({ others, pledge }: Self, { members, guests }: Page): Card[] 
   return others.cards.filter(card => card.pledge === pledge && !card.isLeaving && isNew(card));
 }
 
-/** Those that should have the state. It stays where it is, or goes to the youngest. */
+/** The instances that should hold the state: current holders are preferred, then the youngest. */
 function keepersOf(
   self: Self,
   members: readonly Seat[],

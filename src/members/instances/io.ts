@@ -1,10 +1,10 @@
-// The contract between an instance's core and its host, of the same form as that of the members (../io.ts).
+// The contract between an instance's core and its host. It has the same form as the members' contract (../io.ts).
 //
 //   core.step(input); for (const effect of core.ready()) perform(effect);
 //
-// The core decides at a `tick` only; other inputs are noted, and ask for an early tick. A `look` comes back as
-// `listed`, an `ask` as `answered`, a `confirm` that succeeds as `confirmed`. The host gives no tick while it
-// performs `restart` or `found`.
+// The core makes decisions only on a `tick`; other inputs are recorded, and request an early tick. A `look` (a
+// discovery lookup) comes back as `listed`, an `ask` (a probe) as `answered`, and a successful `confirm` as
+// `confirmed`. The host sends no tick while it performs `restart` or `found` (bootstrap).
 
 import type { Random } from '../../base/clock.ts';
 import type { LogIndex, NodeId } from '../../raft/types.ts';
@@ -16,30 +16,30 @@ export interface InstanceSettings
   extends Pick<Card, 'name' | 'id' | 'address' | 'zone' | 'since' | 'version'> {
   readonly votersMax: number;
   readonly foundersMin: number;
-  /** Founders agree for this long first, so that a running cluster that is off the list can find them. */
+  /** Initial members must agree this long before bootstrap, so that a running but unlisted cluster can find them. */
   readonly quietMs: number;
-  /** A leader that is missing for this long is not just being elected. */
+  /** The timeout after which a missing leader is no longer put down to an election in progress. */
   readonly patienceMs: number;
   /** A voter that is silent for this long is replaced. */
   readonly silentMs: number;
-  /** A voter that is silent and off the list for this long counts as dead. */
+  /** A voter that is silent and absent from the discovery list for this long counts as dead. */
   readonly lostAfterMs: number;
   readonly random: Random;
 }
 
-/** What the host sees of its replica. */
+/** The state of the replica, as the host sees it. */
 export interface Facts {
   /** Monotonic milliseconds. */
   readonly now: number;
   /** Milliseconds since 1970. */
   readonly wall: number;
-  /** The newest configuration in the log, or on a guest the one that it was told. */
+  /** The newest membership in the log or, on a guest, the last one that it received. */
   readonly page: Page;
   /** The first index of the replica's cluster; 0 until it has that cluster's state, or is its guest. */
   readonly founded: LogIndex;
   readonly isLed: boolean;
   readonly copy: Copy;
-  /** With the guests. Null unless this replica leads and no change of members is in progress. */
+  /** Includes the guests. Null unless this replica leads and no membership change is in progress. */
   readonly followers: readonly Follower[] | null;
 }
 
@@ -55,20 +55,20 @@ export interface Follower {
 
 export type Input =
   | { readonly kind: 'tick'; readonly facts: Facts }
-  /** A source that fails lists nobody. */
+  /** The result of a discovery lookup; empty if the lookup failed. */
   | { readonly kind: 'listed'; readonly addresses: readonly string[] }
   | { readonly kind: 'heard'; readonly card: Card }
   | { readonly kind: 'answered'; readonly address: string; readonly problem: string | null }
   | { readonly kind: 'confirmed'; readonly rival: number }
   /** The cluster has removed the replica. */
   | { readonly kind: 'removed' }
-  /** The program has called something that looks at the state. */
+  /** The application has made a call that reads the state. */
   | { readonly kind: 'needsState' }
   | { readonly kind: 'leave' };
 
 export interface Founding {
   readonly cluster: number;
-  /** Where the log begins: above every index and token of earlier clusters. */
+  /** The first log index: higher than every index and fencing token of earlier clusters. */
   readonly index: LogIndex;
   readonly voters: ReadonlyMap<NodeId, Residence>;
 }
@@ -79,22 +79,22 @@ export type Effect =
   | { readonly kind: 'tickWithin'; readonly ms: number }
   | { readonly kind: 'look' }
   | { readonly kind: 'ask'; readonly address: string }
-  /** End the replica at once, tell the holders of locks, and start an empty one. */
+  /** Stop the replica at once, notify lock holders, and start an empty replica. */
   | { readonly kind: 'restart'; readonly reason: RestartReason }
-  /** Start the replica again, with the instance's state as the first snapshot. */
+  /** Bootstrap a cluster: restart the replica with the instance's state as the first snapshot. */
   | { readonly kind: 'found'; readonly founding: Founding; readonly hasLostState: boolean }
   | Proposal
   | { readonly kind: 'transfer'; readonly to: NodeId }
-  /** Let the present locks run out, and give only tokens above this one. */
+  /** Let the current locks expire, and issue only fencing tokens above this one. */
   | { readonly kind: 'lift'; readonly above: number }
   /** Have a majority confirm the leader. */
   | { readonly kind: 'confirm'; readonly rival: number }
-  /** Tell the operator that another cluster of this service works. */
+  /** Alert the operator that another cluster of this service is running. */
   | { readonly kind: 'alarm'; readonly rival: Card; readonly isOlder: boolean }
-  /** The instance may end. */
+  /** The instance may shut down. */
   | { readonly kind: 'left' };
 
-/** Why an instance is in no working cluster. */
+/** The reason why an instance is not part of a working cluster. */
 export type Wait =
   | { readonly code: 'entering' | 'founding' }
   | {

@@ -1,11 +1,11 @@
-// What an instance knows of the others: the source's last list, and the last card from each address.
+// An instance's view of the others: the last discovery list, and the last card (status) from each address.
 
 import type { KnownMember } from '../../wire/introduction.ts';
 import type { Card } from './card.ts';
 import type { InstanceSettings } from './io.ts';
 
 const ASK_MS = 1000;
-/** An instance that is asked every second and has not answered for this long may be gone. */
+/** An instance that is probed every second and has not answered for this long may be gone. */
 const FRESH_MS = 3000;
 
 class Contact {
@@ -17,7 +17,7 @@ class Contact {
   leavingMs = 0;
   unaskedMs = Number.POSITIVE_INFINITY;
   isAsked = false;
-  /** The serial of the own card that went with the last question. */
+  /** The serial of the local card that was sent with the last probe. */
   told = 0;
 }
 
@@ -30,12 +30,12 @@ export class Others {
     this.#own = own;
   }
 
-  /** Sorted, with instances of other services. */
+  /** The listed addresses, sorted, including instances of other services. */
   get listed(): string[] {
     return [...this.#listed];
   }
 
-  /** The listed addresses, but for those at which another service answers. */
+  /** The listed addresses, except those at which another service answers. */
   get list(): string[] {
     const { name } = this.#own;
     return this.listed.filter(address => (this.at(address)?.name ?? name) === name);
@@ -65,7 +65,7 @@ export class Others {
     return this.#contacts.get(address)?.problem ?? null;
   }
 
-  /** A list without the asker is broken or old, and says nothing about others. */
+  /** A list that lacks this instance is broken or stale, and says nothing about the others. */
   isUnlisted(address: string): boolean {
     return this.#listed.has(this.#own.address) && !this.#listed.has(address);
   }
@@ -74,13 +74,13 @@ export class Others {
     return this.#contact(address).missingMs >= this.#own.lostAfterMs;
   }
 
-  /** The replica has ended: its instance has a later one, or another instance answers at its address. */
+  /** Whether the replica was superseded: its instance has a later incarnation, or another instance has its address. */
   isSucceeded({ id, birth, address }: KnownMember): boolean {
     const last = this.lastAt(address);
     return last?.id === id ? last.birth > birth : this.at(address) !== null;
   }
 
-  /** Returns whether the list is another one. */
+  /** Returns whether the list changed. */
   setList(addresses: readonly string[]): boolean {
     const before = this.listed.join();
     this.#listed = new Set([...addresses].sort());
@@ -88,7 +88,7 @@ export class Others {
     return this.listed.join() !== before;
   }
 
-  /** Returns whether the card is news. */
+  /** Records a card. Returns whether it is newer than the known one. */
   heard(card: Card): boolean {
     if (card.address === this.#own.address) return false;
     const contact = this.#contact(card.address);
@@ -98,7 +98,7 @@ export class Others {
     return card.serial > known;
   }
 
-  /** Whether to ask now: once a second, sooner with a new card, and one question at a time. */
+  /** Returns whether to probe now: once a second, sooner if the local card changed, and one probe at a time. */
   beginQuestion(address: string, serial: number): boolean {
     const contact = this.#contact(address);
     if (contact.isAsked || (contact.told === serial && contact.unaskedMs < ASK_MS)) return false;
@@ -110,7 +110,7 @@ export class Others {
     Object.assign(this.#contact(address), { isAsked: false, problem });
   }
 
-  /** A transport that is closed answers no question. */
+  /** Forgets the probes in flight, which a closed transport never answers. */
   dropQuestions(): void {
     for (const contact of this.#contacts.values()) contact.isAsked = false;
   }

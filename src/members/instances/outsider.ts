@@ -1,7 +1,7 @@
-// An instance without a place enters a cluster that it hears of, or founds one by promises (docs/adr/0031).
+// An instance that has not joined either joins a cluster that it hears of, or bootstraps one (docs/adr/0031).
 //
-// All on one identical list promise one founding, and no promise times out. So two clusters need two lists without
-// a living instance in common.
+// A bootstrap needs a promise from every instance on one identical discovery list, and promises never time out. So two
+// clusters can arise only from two lists that have no live instance in common.
 
 import { randomId } from '../../base/clock.ts';
 import { type Card, pledgedBond, votersOf } from './card.ts';
@@ -37,7 +37,7 @@ export class Outsider {
     return { list: this.#stage.founders.map(({ address }) => address), proposes: true };
   }
 
-  /** The instance has a place, so nothing calls its pledge off any more. */
+  /** The instance has joined, so its promise can no longer be cancelled. */
   entered(): void {
     this.#stage = { kind: 'entering' };
   }
@@ -73,7 +73,7 @@ export class Outsider {
       self.restart('refused');
   }
 
-  /** A founder that has founded keeps its pledge for as long as its birth. */
+  /** Whether the proposer cancelled the bootstrap. After a successful one, its incarnation never changes its pledge. */
   #isCalledOff({ id, birth, address, pledge }: Card): boolean {
     const now = this.#self.others.lastAt(address);
     return now?.id === id && now.birth === birth && now.pledge !== pledge;
@@ -92,7 +92,9 @@ export class Outsider {
     if (stage.agreedMs > self.settings.quietMs) this.#propose(own);
   }
 
-  /** The other instance has given up a founding that names this birth, and can't know that it never promised. */
+  /**
+   * The other instance has abandoned a bootstrap that lists this incarnation, and can't know that it never promised.
+   */
   #waitsForRefusal({ pledge, bonds }: Card): boolean {
     return pledge === 0 && bonds.flatMap(votersOf).some(voter => this.#self.is(voter));
   }
@@ -114,7 +116,9 @@ export class Outsider {
     this.#stage = { kind: 'promised', founder };
   }
 
-  /** Null when all on the list are free and see the same list. */
+  /**
+   * The reason why bootstrap can't start; null when enough instances are listed, all answer, and all see the same list.
+   */
   #obstacle(): Wait | null {
     const { others, settings } = this.#self;
     const { list } = others;
@@ -128,7 +132,7 @@ export class Outsider {
     return addresses.length > 0 ? { code: 'disagree', addresses } : null;
   }
 
-  /** The instance with the newest state proposes, and of several the first on the list. */
+  /** Proposes a bootstrap if this instance has the newest state. Ties go to the first on the list. */
   #propose(own: Card): void {
     const self = this.#self;
     const founders = self.others.list.map(address => self.others.at(address) ?? own);
@@ -150,7 +154,10 @@ export class Outsider {
     } else if (stage.founders.every(hasPromised)) this.#found(stage, facts);
   }
 
-  /** A log grows by less than an entry a microsecond, so one that begins at the time is above all earlier ones. */
+  /**
+   * The first index is the time in microseconds. A log grows by less than one entry per microsecond, so the new log
+   * starts above all earlier ones.
+   */
   #found({ founders, voters }: Stage & { kind: 'proposing' }, facts: Facts): void {
     const self = this.#self;
     const known = Math.max(...founders.map(({ copy }) => copy.token));

@@ -1,4 +1,5 @@
-// Two clusters of one service meet. Both say so, and the instances of the younger one go over to the older one.
+// Split-brain handling: when two clusters of one service meet (each is the other's rival), both raise an alarm, and the
+// instances of the younger cluster move to the older one.
 
 import { type Card, pledgedBond } from './card.ts';
 import type { Facts } from './io.ts';
@@ -24,7 +25,7 @@ export class Rivals {
     return this.#outlived;
   }
 
-  /** The instances that are pledged to another cluster. */
+  /** The instances that have promised to take part in another cluster. */
   get cards(): Card[] {
     return this.#self.others.cards.filter(
       ({ pledge }) => pledge !== 0 && pledge !== this.#self.pledge,
@@ -56,7 +57,10 @@ export class Rivals {
     }
   }
 
-  /** A process that was paused may speak of a leader that is long gone, so the rival has to prove its own. */
+  /**
+   * Moves to the other cluster once a majority has confirmed its leader: a process that was paused may report a leader
+   * that is long gone.
+   */
   #yieldTo(rival: Card): boolean {
     if (!rival.outlives.includes(this.#self.pledge)) return false;
     this.#self.restart('yielded');

@@ -1,4 +1,4 @@
-// The other instances as their leader sees them, and the changes that it proposes.
+// The leader's view of the other instances (a `Seat` for each), and the membership changes that it proposes.
 
 import type { ConfigChange, NodeId } from '../../raft/types.ts';
 import { bookData, type Page, type Residence } from '../address-book.ts';
@@ -11,7 +11,7 @@ export type Placed = Pick<Card, 'zone' | 'address'>;
 export interface Seat extends Placed, Follower {
   readonly since: number;
   readonly votes: boolean;
-  /** It is leaving, or has ended. */
+  /** The instance is leaving, or has stopped. */
   readonly goes: boolean;
 }
 
@@ -19,7 +19,7 @@ export function residenceOf({ address, birth, zone, since, version }: Card): Res
   return { address, birth, instance: { zone, since, version } };
 }
 
-/** Fills `first` up from the zones, then the hosts, that have the fewest; of equal candidates the earlier one. */
+/** Extends `first` to `count`, preferring the least used zone, then the least used host, then the earlier candidate. */
 export function spread<T extends Placed>(
   first: readonly T[],
   candidates: readonly T[],
@@ -44,7 +44,7 @@ export function seatOf({ others, settings }: Self, page: Page, follower: Followe
     instance = { zone: '', since: 0 },
   } = page.members.get(id) ?? page.guests.get(id)!;
   const card = others.lastAt(address);
-  // An instance that is only busy keeps its place, and with it its locks.
+  // An instance that is only busy keeps its membership, and with it its locks.
   const limitMs = others.isUnlisted(address)
     ? settings.silentMs
     : Math.max(settings.silentMs, settings.lostAfterMs);
@@ -53,12 +53,15 @@ export function seatOf({ others, settings }: Self, page: Page, follower: Followe
   return { ...follower, ...instance, address, goes, votes: page.config.voters.includes(id) };
 }
 
-/** An instance that stays and answers. Half of the time to the loss of a vote is left for a successor to catch up. */
+/**
+ * Whether an instance is staying and responsive. The limit is half of `silentMs`, which leaves the other half for a
+ * successor to catch up before the voter is replaced.
+ */
 export function isPresent({ settings }: Self, { goes, silentMs, unlinkedMs }: Seat): boolean {
   return !goes && Math.max(silentMs, unlinkedMs) < settings.silentMs / 2;
 }
 
-/** Votes stay where they are, or go to the youngest: a rolling update then moves each once. */
+/** Prefers current voters, then caught-up instances, then the youngest, so a rolling update moves each vote once. */
 export function byFitness(a: Seat, b: Seat): number {
   return (
     Number(b.votes) - Number(a.votes) ||

@@ -1,7 +1,10 @@
-// What an instance has promised. Two rules keep clusters apart:
+// The promises that an instance has made. Two rules keep clusters apart:
 //
-//   a pledge   one birth takes part in one cluster. To refuse that cluster for good, the instance takes a new birth.
-//   a bond     an instance that knows of a cluster founds no other until that one can't have a majority any more.
+// A pledge (promised cluster): each birth (incarnation) takes part in only one cluster. To refuse that cluster
+// permanently, the instance starts a new incarnation.
+//
+// A bond (known voter set): an instance that knows of a cluster bootstraps no other until the known cluster can no
+// longer have a majority.
 
 import { majority } from '../../raft/quorum.ts';
 import type { KnownMember } from '../../wire/introduction.ts';
@@ -43,13 +46,13 @@ export class Self {
     this.bonds.set(bond.cluster, bond);
   }
 
-  /** Only for a founding that its founder has called off: no log names this birth. */
+  /** Only for a bootstrap that its proposer has cancelled, so that no log lists this incarnation. */
   takePledgeBack(): void {
     this.bonds.delete(this.pledge);
     this.pledge = 0;
   }
 
-  /** The bonds stay: the other voters may go on without this one. */
+  /** Starts a new incarnation. The bonds are kept: the other voters may continue without this one. */
   restart(reason: RestartReason): void {
     this.birth += 1;
     this.pledge = 0;
@@ -62,7 +65,7 @@ export class Self {
     return halves.some(half => left(half).length < majority(half.length));
   }
 
-  /** A silent voter that is still listed may be cut off, and is waited for. */
+  /** A silent voter that is still listed may only be partitioned, so it does not count as gone. */
   isGone(voter: KnownMember): boolean {
     const { address, lostAfterMs } = this.settings;
     if (voter.address === address) return !this.is(voter);

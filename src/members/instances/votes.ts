@@ -1,4 +1,4 @@
-// How a leader moves the votes: in one joint change, to learners that have caught up.
+// The leader's choice of voters. Votes move in one joint configuration change, to learners that have caught up.
 
 import type { ConfigChange, NodeId } from '../../raft/types.ts';
 import { admit } from './entry.ts';
@@ -6,15 +6,15 @@ import type { Effect, Facts, Follower } from './io.ts';
 import { byFitness, isPresent, type Placed, proposal, type Seat, seatOf, spread } from './seats.ts';
 import type { Self } from './self.ts';
 
-/** Short, for platforms kill a leaving instance whether it votes or not: PM2 after 1.6 s by default. */
+/** Short, because platforms kill a leaving instance whether it votes or not: PM2 after 1.6 s by default. */
 const SUCCESSOR_MS = 1000;
 
-/** A fourth voter bears no more failures than three. A second one keeps each write on two machines. */
+/** Four voters tolerate no more failures than three. A second voter keeps each write on two machines. */
 export function voterCount(instances: number, votersMax: number): number {
   return Math.min(instances === 4 ? 3 : instances, votersMax);
 }
 
-/** The leader's next step; null when all is in place. */
+/** The leader's next step; null if nothing has to change. */
 export function nextStep(self: Self, facts: Facts, followers: readonly Follower[]): Effect | null {
   const { page } = facts;
   const seatsOf = (some: ReadonlyMap<NodeId, unknown>) =>
@@ -40,7 +40,7 @@ function moveVotes(self: Self, seats: readonly Seat[]): ConfigChange[] {
   });
 }
 
-/** The voters beside the leader, which keeps its vote until another one leads. */
+/** The next voters. The leader keeps its vote until another instance leads. */
 function nextVoters({ settings, isLeaving }: Self, seats: readonly Seat[]): Placed[] {
   const present = seats.filter(({ votes }) => votes);
   const staying = seats.filter(({ goes }) => !goes);
@@ -50,10 +50,10 @@ function nextVoters({ settings, isLeaving }: Self, seats: readonly Seat[]): Plac
   if (isLeaving && able.some(seat => seat.votes && seat.isCaughtUp)) return present;
   const count = voterCount(able.length + 1, settings.votersMax);
   const chosen = spread<Placed>([settings], able.sort(byFitness), count);
-  // A silent third voter may come back, and two alone bear no failure either.
+  // Keep a silent third voter: it may come back, and two voters alone tolerate no failure either.
   if (count === 2)
     chosen.push(...staying.filter(seat => seat.votes && !able.includes(seat)).slice(0, 1));
-  // A change whose new half has no majority that answers would stop the cluster.
+  // A change whose new voter set has no responsive majority would stall the cluster.
   const answering = 1 + able.filter(seat => seat.isCaughtUp && chosen.includes(seat)).length;
   return 2 * answering > chosen.length ? chosen : present;
 }

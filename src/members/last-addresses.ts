@@ -19,13 +19,13 @@ export class LastAddresses {
     this.#node = node;
   }
 
-  /** @param report a node that catches up dials its members by that introduction, and not by its own log. */
+  /** @param report A node that is catching up dials the members in this handshake, not those in its own log. */
   heard(member: NodeId, { birth, address }: Introduction, report: Introduction | null): void {
     const reported = report?.members.find(known => known.id === member && known.birth !== 0);
     const listed = [this.#node.book.newest.members.get(member) ?? [], reported ?? []].flat();
     if (listed.every(known => known.address === address)) this.#moved.delete(member);
     else if (listed.some(known => known.birth === birth)) {
-      // While the old link is up, the new address may be that of a copy.
+      // While the old link is up, the new address may belong to a duplicate process.
       const places = this.#node.isConnected(member) ? this.#claims : this.#moved;
       places.set(member, { birth, address });
     }
@@ -41,7 +41,7 @@ export class LastAddresses {
     return due.length > 0;
   }
 
-  /** Where a member is that the address book has at `known`. */
+  /** The current address of a member whose record in the address book is `known`. */
   of(member: NodeId, known: Residence): Residence {
     if (member === this.#node.settings.id) return { ...known, address: this.#node.ownAddress };
     const moved = this.#moved.get(member);
@@ -54,7 +54,7 @@ export class LastAddresses {
     return this.of(member, known).address || (this.#node.addressesOf(member)[0] ?? '');
   }
 
-  /** A member that is out of reach may be at any address of the settings. */
+  /** Probes the configured peer addresses while a member is unreachable: it may be at any of them. */
   seekMissing(): void {
     const node = this.#node;
     const { now, links } = node.facts;
@@ -63,7 +63,7 @@ export class LastAddresses {
     const dialed = links.map(({ address }) => address);
     const known = new Set([node.ownAddress, ...dialed]);
     for (const peer of node.settings.peers) if (!known.has(peer.address)) node.ask(peer);
-    // A wiped member refuses its link, and can't ask a leader that has moved for its place.
+    // A wiped member refuses its link, and can't ask to rejoin if the leader has moved.
     if (node.facts.isLeader) for (const link of links) if (link.state === 'refused') node.ask(link);
     // Two members whose disks were swapped each dial their own address. A third member has the new addresses.
     if (!dialed.includes(node.ownAddress)) return;

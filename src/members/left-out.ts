@@ -1,5 +1,6 @@
-// A removed node may never be told so, or take a configuration that was never committed for a later addition. So a node
-// without a leader asks its peers whether they list it. A peer may lag: its word leads to a message, and ends no node.
+// Detects that the cluster works without this node. A removed node may never be told, or may mistake a configuration
+// that was never committed for a later re-addition. So a node without a leader asks its peers whether they list it. A
+// peer may lag, so its answer only leads to a log message and never stops the node.
 
 import { NO_NODE } from '../raft/types.ts';
 import type { Context } from './context.ts';
@@ -8,7 +9,7 @@ import { Poll } from './poll.ts';
 const ASK_EVERY_MS = 1000;
 
 export class LeftOut {
-  /** By the last answers, the cluster works without this replica. */
+  /** Whether, according to the last answers, the cluster works without this replica. */
   isSo = false;
   readonly poll: Poll;
   readonly #node: Context;

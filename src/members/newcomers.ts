@@ -1,4 +1,4 @@
-// Nodes without data that have asked this one for their place.
+// Empty nodes that have probed this node in order to join.
 
 import { majority } from '../raft/quorum.ts';
 import type { NodeId } from '../raft/types.ts';
@@ -7,11 +7,11 @@ import { lists, type Page } from './address-book.ts';
 import type { Wait } from './notices.ts';
 
 const NEWCOMERS_MAX = 64;
-/** A node without data asks at least every second: one that is silent for this long has gone. */
+/** An empty node probes at least every second, so after this much silence it is gone. */
 const LEFT_MS = 5000;
 
 export class Newcomers {
-  /** The one that asked last comes last. */
+  /** Ordered by the time of the last probe, oldest first. */
   readonly #asked = new Map<NodeId, { readonly theirs: Introduction; readonly at: number }>();
 
   get(id: NodeId): Introduction | undefined {
@@ -26,7 +26,7 @@ export class Newcomers {
     this.#asked.delete(oldest!);
   }
 
-  /** A node that has joined waits no longer, or a later wish for its id or address would go to that replica. */
+  /** Expires nodes that have joined. Otherwise a later pending member with that id or address would match them. */
   bookChanged(committed: Page): void {
     for (const [id, { theirs }] of this.#asked) {
       if (lists(committed, id, theirs.birth))
@@ -34,7 +34,7 @@ export class Newcomers {
     }
   }
 
-  /** The nodes that have asked within LEFT_MS. */
+  /** The nodes that have probed within LEFT_MS. */
   present(now: number): Map<NodeId, Introduction> {
     const recent = [...this.#asked].filter(([, { at }]) => now - at < LEFT_MS);
     return new Map(recent.map(([id, { theirs }]) => [id, theirs]));
@@ -46,7 +46,7 @@ export class Newcomers {
     const wiped = voters.filter(
       id => present.has(id) && present.get(id)?.birth !== members.get(id)?.birth,
     );
-    // A node that has just entered knows no voters yet.
+    // A node that has just joined knows no voters yet.
     if (wiped.length === 0 || voters.length - wiped.length >= majority(voters.length)) return null;
     return { code: 'quorumWiped', wiped };
   }

@@ -1,6 +1,6 @@
-// The next change that a leader proposes by itself: it records new addresses, and makes members of the nodes that are
-// wished for. Wishes are in the address book and each step follows from the configuration in force, so a new leader
-// goes on where the last one stopped.
+// The next change that a leader proposes by itself: it records new addresses, and adds the pending members
+// (wishes). These are in the address book and each step follows from the configuration in effect, so a new leader
+// continues where the last one stopped.
 //
 //   another replica of this id is a member -> remove it
 //   the node is no member                  -> add it as a learner
@@ -15,20 +15,20 @@ export interface Change {
   readonly changes: readonly ConfigChange[];
   readonly members: ReadonlyMap<NodeId, Residence | null>;
   readonly wishes: ReadonlyMap<NodeId, Wish | null>;
-  /** Left out: they stay as they are. */
+  /** The new cluster format version; unchanged if omitted. */
   readonly formats?: number;
 }
 
-/** What the leader sees of the others. */
+/** The leader's view of the other nodes. */
 export interface LeaderView {
-  /** Where a member says that it is now. */
+  /** The address that a member currently reports. */
   residenceOf(id: NodeId, known: Residence): Residence;
-  /** Nodes without data that have asked lately. */
+  /** Empty nodes that have probed recently. */
   readonly newcomers: ReadonlyMap<NodeId, Introduction>;
   isConnected(id: NodeId): boolean;
   /** The member has been out of reach for a while. */
   isGone(id: NodeId): boolean;
-  /** What the cluster may use from now on: all members read it, and none shall go back to the release before. */
+  /** The format version to use from now on: all members can read it, and none is to be downgraded. */
   readonly formats: number;
 }
 
@@ -53,7 +53,7 @@ function recordAddresses({ members, isGiven }: Page, view: LeaderView): Change |
 }
 
 /**
- * An empty node asks for its former place, or for one that was wished for it. While the member with that id is still
+ * Handles an empty node that asks to rejoin, or that matches a pending member. While the member with that id is still
  * connected, the empty node has its id by mistake and is ignored.
  */
 function takeBackReturning(page: Page, view: LeaderView): Change | null {
@@ -75,8 +75,9 @@ function takeBackReturning(page: Page, view: LeaderView): Change | null {
 }
 
 /**
- * A server's id is made from its address. One that moved and then lost its disk has another id now, and
- * is known by the address. Nodes that join (they name no founders) never take another's place.
+ * The id of the member that an empty node replaces. A server's id is derived from its address, so a server that moved
+ * and then lost its disk has a new id, and is recognised by its address. Joining nodes (which name no initial members)
+ * never replace another member.
  */
 function placeOf(page: Page, id: NodeId, { address, members }: Introduction): NodeId {
   if (page.members.has(id) || address === '' || members.length === 0) return id;
@@ -85,8 +86,8 @@ function placeOf(page: Page, id: NodeId, { address, members }: Introduction): No
 }
 
 /**
- * A server that was started before it was added has made its own id, and the wish names another one. The
- * wish is for its address, so it goes over to the id that the server has.
+ * A server that was started before it was added has derived its own id, while the pending member has another. The
+ * pending member is meant for that address, so it is moved to the server's id.
  */
 function matchWishByAddress({ members, wishes }: Page, view: LeaderView): Change | null {
   for (const [id, { address, birth, returns }] of view.newcomers) {

@@ -1,11 +1,11 @@
-// Asks the peers who the members are now. A handshake may be old, and a peer without a leader may hold a configuration
-// that is never committed, so only fresh answers of peers with a leader count.
+// Polls the peers for the current membership. A handshake may be stale, and a peer without a leader may hold a
+// configuration that is never committed, so only fresh answers from peers with a leader count.
 
 import type { Introduction } from '../wire/introduction.ts';
 import type { Context } from './context.ts';
 
 export class Poll {
-  /** The answer with the highest index since the last questions. */
+  /** The answer with the highest index since the last round of probes. */
   newest: Introduction | null = null;
   readonly #node: Context;
 
@@ -15,13 +15,13 @@ export class Poll {
 
   ask(): void {
     this.newest = null;
-    // The handshake comes first: it sends a copy of a member aside before peers hear of the copy's address.
+    // Wait for the handshake: it fences a duplicate of a member before peers learn the duplicate's address.
     for (const link of this.#node.facts.links)
       if (link.state !== 'connecting') this.#node.ask(link);
   }
 
   answered(theirs: Introduction): void {
-    // A peer that has just entered has index 0, and knows no members yet.
+    // A peer that has just joined has index 0, and knows no members yet.
     if (theirs.isLed && theirs.index > (this.newest?.index ?? 0)) this.newest = theirs;
   }
 }

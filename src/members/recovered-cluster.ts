@@ -1,8 +1,8 @@
 // After a lost quorum an operator may recover a new cluster from one member's data (replica/lost-quorum.ts). Members
 // that come back with their old data could form a quorum of the old cluster, and both clusters would accept writes.
-// So an old member that hears of the recovered cluster abstains from elections, and notes that on its disk.
+// So an old member that hears of the recovered cluster abstains from elections, and records that on its disk.
 //
-// An old cluster that has a leader goes on, because the recovered one may be a copy made for a test. Then both sides
+// An old cluster that has a leader keeps running, because the recovered one may be a copy made for a test. Then both sides
 // warn every minute, and the operator decides (docs/adr/0013).
 
 import { NO_NODE, type NodeId } from '../raft/types.ts';
@@ -20,7 +20,7 @@ interface News {
 }
 
 const WARN_EVERY_MS = 60_000;
-/** A recovered cluster asks its former members several times a second. */
+/** A recovered cluster probes its former members several times a second. */
 const AWAITED_MS = 5000;
 const NEVER = Number.NEGATIVE_INFINITY;
 
@@ -30,7 +30,7 @@ export class RecoveredCluster {
   #abstains = false;
   #isOnDisk = false;
   #leaderSeenAt = NEVER;
-  /** When this node last met a member of another cluster with the same past. */
+  /** When this node last met a member of another cluster with a common history. */
   #otherSeenAt = NEVER;
   #warnedAt = NEVER;
   #awaited = { peer: NO_NODE, at: NEVER };
@@ -50,13 +50,13 @@ export class RecoveredCluster {
     return { code: 'replaced', source, toldBy, isOnDisk: this.#isOnDisk };
   }
 
-  /** A recovered cluster expects this node, but its source is unknown here. That is too little for the node to abstain. */
+  /** Set if a recovered cluster expects this node but its source is unknown here, which is not enough to abstain. */
   awaitedElsewhere(now: number): Wait | null {
     const { peer, at } = this.#awaited;
     return now - at < AWAITED_MS ? { code: 'awaitedElsewhere', peer } : null;
   }
 
-  /** Takes the note from the disk: the recovered cluster may be out of reach at this start. */
+  /** Restores the recovery record from disk: the recovered cluster may be unreachable after this restart. */
   recall(origin: Origin): void {
     this.#learn(origin, null);
     this.#isOnDisk = true;
@@ -89,13 +89,13 @@ export class RecoveredCluster {
     if (origin !== null && isNews) this.#learn(origin, peer);
   }
 
-  /** Decides whether this node abstains, and what its disk shall say. */
+  /** Decides whether this node abstains, and whether to persist the recovery record. */
   decide(cluster: number): void {
     if (this.#node.facts.leader !== NO_NODE) this.#sawLeader();
     const abstains = this.#isReplaced();
     if (abstains !== this.#abstains) this.#node.emit({ kind: 'abstain', abstains });
     this.#abstains = abstains;
-    // A process that has seen a leader keeps no note, because the recovered cluster may be a copy.
+    // A process that has seen a leader persists no record, because the recovered cluster may be a copy.
     const isCertain = abstains && this.#leaderSeenAt === NEVER;
     if (isCertain === this.#isOnDisk) return;
     this.#isOnDisk = isCertain;
@@ -105,7 +105,7 @@ export class RecoveredCluster {
 
   #sawLeader(): void {
     this.#leaderSeenAt = this.#node.facts.now;
-    // News at second hand is dropped once the local cluster works.
+    // A second-hand report is dropped once the local cluster works.
     if (this.#otherSeenAt === NEVER) this.#news = null;
     if (this.#news !== null)
       this.#warn({ code: 'recoveredClusterRuns', source: this.#news.source });
@@ -147,8 +147,8 @@ export function isNewer(theirs: Origin, own: Origin | null): boolean {
 }
 
 /**
- * The members of the old cluster that have not come back. A recovered cluster keeps asking them: it may have moved,
- * and they could elect a leader before they find it.
+ * The members of the old cluster that have not rejoined. A recovered cluster keeps probing them: it may have moved, and
+ * they could elect a leader before they find it.
  */
 export function formerMembers({ origin, wishes }: Page): PeerAddress[] {
   if (origin === null) return [];

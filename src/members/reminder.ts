@@ -1,4 +1,4 @@
-// Tells the operator why a node waits: after five seconds, then at growing intervals. report() says it at any time.
+// Logs why a node waits: after five seconds, then at growing intervals. report() gives the reason at any time.
 
 import type { Context } from './context.ts';
 import type { Wait } from './notices.ts';

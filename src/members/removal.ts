@@ -1,6 +1,7 @@
-// How a node learns that it was removed: a leader from its own log, any other node from a peer that turns it away. A
-// node that was paused gets the oldest news first and may have been added again, so it listens a moment before it ends.
-// Its end is final, so it then asks its peers, and goes on until one with a leader confirms that it is not being added.
+// Detects this node's removal: a leader learns of it from its own log, any other node from a peer that rejects it. A
+// node that was paused gets the oldest messages first and may have been re-added, so it waits briefly before it stops.
+// Stopping is final, so it then polls its peers, and keeps running until a peer with a leader confirms that it is not
+// being added.
 
 import { type LogIndex, NO_NODE, type NodeId } from '../raft/types.ts';
 import type { Introduction } from '../wire/introduction.ts';
@@ -11,16 +12,21 @@ import { Poll } from './poll.ts';
 const LISTEN_MS = { log: 300, peer: 250 };
 /** The time for answers: short at first, because they usually confirm. */
 const POLL_MS = { first: 50, later: 250 };
-/** add() asks a node for its birth first. Its entry follows within this time, unless the cluster is in trouble. */
+/**
+ * add() first probes a node for its birth. Its log entry follows within this time, unless the cluster is in trouble.
+ */
 const VISIT_MS = 1000;
-/** A visit may have another reason, and an expected node may be another replica: such hints delay the end this often. */
+/**
+ * The most times that a hint of being re-added delays the stop. Hints can mislead: a probe may have another reason, and
+ * a pending member may be another replica.
+ */
 const DELAYS_MAX = 8;
 
 type Source = keyof typeof LISTEN_MS;
 
 interface Listening {
   readonly kind: 'listens';
-  /** The configuration at this index is without this replica. */
+  /** The index of a configuration that does not list this replica. */
   readonly index: LogIndex;
   readonly by: Source;
   polls: number;
@@ -48,7 +54,7 @@ export class Removal {
     return this.#state.kind === 'stays';
   }
 
-  /** The first questions have not confirmed the removal. */
+  /** The first poll has not confirmed the removal. */
   get isUnconfirmed(): boolean {
     return this.#state.kind === 'listens' && this.#state.polls > 1;
   }
@@ -79,13 +85,13 @@ export class Removal {
     if (this.stays || this.#isSecondRemoval(index)) this.#listen(index, 'peer');
   }
 
-  /** The local log has added this replica again while it listens, and `index` is later still. */
+  /** Whether the local log has re-added this replica during the wait, and the removal at `index` is later still. */
   #isSecondRemoval(index: LogIndex): boolean {
     if (this.#state.kind !== 'listens') return false;
     return index > this.#node.book.newest.index && this.#isAddedAfter(this.#state.index, null);
   }
 
-  /** The time to listen is over. `reported` is the newest configuration of a peer, if the local log lacks it. */
+  /** Called when the wait is over. `reported` is the newest configuration of a peer, if the local log lacks it. */
   decide(reported: Introduction | null): void {
     const state = this.#state;
     if (state.kind !== 'listens') return;
@@ -125,7 +131,10 @@ export class Removal {
     return reported !== null && reported.index > index && this.#node.isListedBy(reported);
   }
 
-  /** A log that adds this replica again has its removal too. One without it holds what a deposed leader appended. */
+  /**
+   * Whether the local log lacks the removal. A log that re-adds this replica also contains its removal; a log without
+   * the removal holds entries of a deposed leader.
+   */
   #hasMissed(removal: LogIndex): boolean {
     const { book, facts, settings } = this.#node;
     const follows = facts.leader !== NO_NODE && !facts.isLeader;

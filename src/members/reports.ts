@@ -1,13 +1,13 @@
-// Configurations that peers report and the local log lacks. A higher index does not make one newer: a leader that was cut
-// off may have appended it, never to be committed. A read barrier tells: after it, the local log has all that was
-// committed when the report came.
+// Configurations that peers report and the local log lacks. A higher index does not prove that a configuration is
+// newer: a partitioned leader may have appended it, never to be committed. A read barrier settles this: afterwards, the
+// local log has everything that was committed when the report arrived.
 
 import { type LogIndex, NO_NODE } from '../raft/types.ts';
 import type { Introduction } from '../wire/introduction.ts';
 import type { Context } from './context.ts';
 
 export class Reports {
-  /** The introduction with the highest index, while that is beyond every configuration in this node's log. */
+  /** The handshake with the highest index, as long as that is beyond every configuration in this node's log. */
   newest: Introduction | null = null;
   readonly #node: Context;
   /** The report for which a barrier is in progress. */
@@ -42,7 +42,10 @@ export class Reports {
     this.#node.emit({ kind: 'barrier' });
   }
 
-  /** A follower only forgets the report: the configuration may be on its way. A leader would have it. */
+  /**
+   * A follower only forgets the report, as the configuration may still arrive. A leader would have it, so marks it
+   * dead.
+   */
   barrierEnded(passed: boolean): void {
     const report = this.#checking;
     this.#checking = null;

@@ -1,6 +1,6 @@
 // An instance without a name or a disk, as a function of its inputs (io.ts).
 //
-//   outsider --enters, or founds (outsider.ts)--> member or guest; a leader admits (entry.ts, votes.ts)
+//   outsider --joins/bootstraps (outsider.ts)---> member or guest; a leader admits (entry.ts, votes.ts)
 //       ^---- removed, its cluster is lost, or an older one is met (rivals.ts): a new birth ----'
 
 import { unreachable } from '../../raft/assert.ts';

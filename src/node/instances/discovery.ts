@@ -1,4 +1,4 @@
-// The user's source of addresses, which may throw, hang, or give something else than addresses.
+// Wraps the user's discovery function, which may throw, hang, or return something other than addresses.
 
 import type { Clock, Timer } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
@@ -10,7 +10,7 @@ const ANSWER_MS = 10_000;
 export class Source {
   readonly register: InstanceSource['register'];
   readonly isFixed: boolean;
-  /** Why the last look failed. */
+  /** Why the last lookup failed. */
   problem: string | null = null;
   readonly #give: InstanceSource;
   readonly #clock: Clock;

@@ -1,4 +1,4 @@
-// One driver for the callers of an instance, whichever of its replicas runs.
+// A stable driver for the callers of an instance, which delegates to whichever replica is running.
 
 import type { Clock } from '../../base/clock.ts';
 import { endedError, KontikiError } from '../../base/errors.ts';
@@ -12,7 +12,7 @@ interface Lives extends Pick<NodeDriver, 'id' | 'closed' | 'report' | 'stop' | '
   readonly requestTimeoutMs: number;
   place(): Router;
   lacksState(): boolean;
-  /** Calls back once the next replica runs, or the instance has ended. False unless one is being started. */
+  /** Calls `run` once the next replica runs or the instance has ended. Returns false if no replica is being started. */
   afterSwitch(run: () => void): boolean;
   /** Null until the instance has ended. */
   end(): { readonly error: KontikiError | null } | null;
@@ -31,14 +31,14 @@ type Send = (failed: Failed, timeoutMs: number | undefined) => void;
 export function driverFacade(lives: Lives): DriverFacade {
   const { place, lacksState, end, clock, requestTimeoutMs, afterSwitch, ...rest } = lives;
   const current = () => place().replica.driver;
-  // The end of one replica is a passing error: locks, sessions and schedules try again.
+  // The end of one replica is a transient error: locks, sessions and schedules retry.
   const translated = (error: KontikiError): KontikiError => {
     if (error.code !== 'STOPPED') return error;
     const ended = end();
     if (ended !== null) return endedError(ended.error, error.outcome);
     return new KontikiError('LEADER_CHANGED', error.outcome, DISPLACED);
   };
-  // A founder changes its replica while the program's first calls wait. The next one gets them, in their order.
+  // Bootstrap replaces the replica while the application's first calls wait. They move to the next replica, in order.
   const carry = (sink: { failed: Failed }, timeoutMs: number | undefined, send: Send): void => {
     const until = clock.now() + (timeoutMs ?? requestTimeoutMs);
     const again = () => send(failed, Math.max(1, until - clock.now()));
@@ -56,7 +56,8 @@ export function driverFacade(lives: Lives): DriverFacade {
     ready: (...values) => sink.ready(...values),
     failed: error => sink.failed(translated(error)),
   });
-  // localRead() has to work after a read, whose index may lie before the admission or a guest's later writes.
+  // localRead() must work after a read, but the read index may be before this instance joined, or before its later
+  // writes as a guest. So read again until the state is complete.
   const readState = (sink: ReadSink, timeoutMs: number | undefined): void => {
     const until = clock.now() + (timeoutMs ?? requestTimeoutMs);
     const ready: ReadSink['ready'] = (...values) => {

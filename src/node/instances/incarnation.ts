@@ -1,4 +1,4 @@
-// One replica of an instance: a log in memory, and a transport whose handshakes carry the instance's card.
+// One replica of an instance: an in-memory log, and a transport whose handshakes carry the instance's card (status).
 
 import { wallOf } from '../../base/clock.ts';
 import type { Log } from '../../base/log.ts';
@@ -28,10 +28,12 @@ interface LifeHost extends RouterHost {
   removed(): void;
 }
 
-/** Pings are much of what an instance does at rest. A leader notices silence by its heartbeats. */
+/**
+ * Pings are much of an idle instance's work, so they are infrequent. A leader detects silence through its heartbeats.
+ */
 const PING_MS = 2000;
 const SEGMENT_BYTES = 256 * 1024;
-/** Two heartbeats: a follower that is silent for longer may have died, and gets no vote. */
+/** Two heartbeats: a follower that is silent for longer may have died, and is not promoted to voter. */
 const SILENT_TICKS_MAX = 10;
 
 export class Incarnation {
@@ -70,7 +72,7 @@ export class Incarnation {
     this.#parts = parts;
     this.#host = host;
     this.#state = state;
-    // An instance without a vote calls no election, so its ticks need not be on time.
+    // A non-voting instance starts no election, so its ticks need not be on time.
     const dozes = () =>
       this.place.isGuest || this.place.page.config.learners.includes(parts.driver.raft.id);
     this.place = new Router({ ...parts, driver: { ...parts.driver, dozes } }, state, host);
@@ -93,7 +95,7 @@ export class Incarnation {
     };
   }
 
-  /** A new cluster has no leader to disturb, so its founder does not wait for an election timeout. */
+  /** A new cluster has no leader to disrupt, so the bootstrapping instance does not wait for an election timeout. */
   callFirstElection(): void {
     const { driver } = this.replica;
     if (driver.term === 1 && this.place.founded !== 0) driver.campaign();
@@ -145,7 +147,9 @@ export class Incarnation {
   }
 }
 
-/** Links end whenever instances do. One that keeps an instance from its work stands in health(). */
+/**
+ * Logs link errors at debug level: links close whenever instances stop. health() reports those that block an instance.
+ */
 function quieted(log: Log): Log {
   return (level, message) => log(message.startsWith('PEER_') ? 'debug' : level, message);
 }

@@ -1,4 +1,4 @@
-// Runs an instance's core (members/instances/io.ts) and one replica after the other. Nothing is decided here.
+// Hosts an instance's core (members/instances/io.ts) and its successive replicas. The core makes all decisions.
 
 import type { Clock, Timer } from '../../base/clock.ts';
 import { KontikiError, stoppedError } from '../../base/errors.ts';
@@ -44,7 +44,7 @@ export interface InstanceParts extends IncarnationParts {
   readonly source: Source;
   readonly handOverMs: number;
   readonly events: ReplicaEvents;
-  /** Tells what a person has to hear, also without a logger. */
+  /** Reports a problem that needs an operator, even when there is no logger. */
   alarm(text: string): void;
   yielded(): void;
 }
@@ -68,9 +68,11 @@ export class Instance implements NodeReplica {
   #next: { readonly at: number; readonly timer: Timer } | null = null;
   #remindAt: number;
   #toldPlace = '';
-  /** What it had seen as a guest, if it left its last cluster with less state than that. */
+  /**
+   * The index that the instance had seen as a guest, if it left its last cluster before its state reached that index.
+   */
   #unfetched: { readonly founded: LogIndex; readonly index: LogIndex } | null = null;
-  /** Whether the earlier replicas have left a state that a program may see. */
+  /** Whether earlier replicas have left a state that the application may read. */
   #keptState = false;
   #end: { readonly error: KontikiError | null } | null = null;
   #settleReady!: { resolve(): void; reject(error: KontikiError): void };
@@ -123,7 +125,7 @@ export class Instance implements NodeReplica {
     return new Map([...all].map(([id, { instance }]) => [id, instance?.version ?? 1]));
   }
 
-  /** An instance has no next start to keep them for. */
+  /** An instance never restarts, so it does not persist result checksums. */
   keepAnswers(): void {}
 
   async close(): Promise<void> {
@@ -137,7 +139,7 @@ export class Instance implements NodeReplica {
     deadline.cancel();
   }
 
-  /** A replica that stops says no farewell, and its log is in memory: to the others that is a crash. */
+  /** A replica that stops does not notify its peers, and its log is in memory, so the others see a crash. */
   kill(): Promise<void> {
     return this.#finish(null);
   }
@@ -179,7 +181,9 @@ export class Instance implements NodeReplica {
     return admission === 0 ? Number.POSITIVE_INFINITY : Math.max(admission, this.#shownIndex);
   }
 
-  /** What an earlier replica has shown counts until the instance is in another cluster. */
+  /**
+   * The highest index exposed to callers. That of an earlier replica counts until the instance is in another cluster.
+   */
   get #shownIndex(): LogIndex {
     const { founded, shownIndex } = this.#life.place;
     const earlier = this.#unfetched;
@@ -348,7 +352,9 @@ export class Instance implements NodeReplica {
     if (reason === 'yielded' && !lacksState) yielded();
   }
 
-  /** The old replica is silent before this returns: the card says already that it has ended. */
+  /**
+   * Replaces the replica. The old one is silent before this returns, because the card already says that it has ended.
+   */
   #switchLife(founding: Founding | null): void {
     const { driver } = this.#life.replica;
     this.#switching = driver.closed
@@ -389,7 +395,7 @@ export class Instance implements NodeReplica {
     events.stopped(error);
     if (this.#switching !== null) await this.#switching;
     await this.#life.replica.driver.stop();
-    // The others drop the entry of a process that has ended.
+    // A failure is harmless: the others drop the registration of a process that has exited.
     await source.register?.leave(this.#core.card.address).catch(() => {});
     this.#closed(error);
   }

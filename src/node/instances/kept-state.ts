@@ -1,5 +1,6 @@
 // The state machine outlives the replicas of an instance. Each cluster of instances begins with a snapshot, so a new
-// replica always gets one. Until then it sees an empty machine, and the old state is there to found a cluster with.
+// replica always receives one. Until then the replica sees an empty machine, and the old state is kept in case it is
+// needed to bootstrap a cluster.
 
 import { bookData, NOBODY } from '../../members/address-book.ts';
 import type { Founding } from '../../members/instances/io.ts';

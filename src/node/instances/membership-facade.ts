@@ -1,4 +1,4 @@
-// The members as the user of an instance sees them, whichever of its replicas runs.
+// A stable view of the membership for the user of an instance, which delegates to whichever replica is running.
 
 import { KontikiError } from '../../base/errors.ts';
 import { everybodyOn, type Page } from '../../members/address-book.ts';

@@ -1,4 +1,4 @@
-// Puts an instance together. The clock and chance are the caller's, so the simulator runs the same.
+// Assembles an instance. The caller supplies the clock and the random source, so the simulator runs the same code.
 
 import { randomId, wallOf } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
@@ -16,11 +16,11 @@ import type { InstanceOptions } from './options.ts';
 const LOG = { snapshotCount: 5000, trailingEntries: 1000 };
 const FOR_LATE_SOURCES = { foundersMin: 3, lostAfterMs: 30_000, quietMs: 2000 };
 const FOR_EXACT_SOURCES = { foundersMin: 1, lostAfterMs: 5000, quietMs: 200 };
-/** Fewer than between named nodes: every instance pays for them, also at rest. */
+/** Fewer heartbeats than between named nodes, because they cost every instance, even an idle one. */
 const HEARTBEATS_AN_ELECTION = 4;
 const HAND_OVER_MS = 20_000;
 
-/** @param places the instance listens at the first one that is free. */
+/** @param places Candidate addresses; the instance listens on the first free one. */
 export async function openInstance<M extends AnyStateMachine>(
   options: InstanceOptions<M>,
   places: readonly string[],
@@ -77,7 +77,7 @@ function settingsOf<M extends AnyStateMachine>(
   const usual = source.register === undefined ? FOR_LATE_SOURCES : FOR_EXACT_SOURCES;
   const { foundersMin = usual.foundersMin, lostAfterMs = usual.lostAfterMs } = options;
   const { cluster: name = '', zone = '', voters: votersMax = 5 } = options;
-  // Instances ask each other once a second, however quick elections are.
+  // Instances probe each other once a second, however short the election timeout is.
   const electionMs = Math.max(options.electionMs ?? 0, ELECTION_MS);
   return {
     name,

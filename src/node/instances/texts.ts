@@ -1,4 +1,4 @@
-// What an instance tells its operator.
+// An instance's messages for the operator.
 
 import type { Page } from '../../members/address-book.ts';
 import type { Card } from '../../members/instances/card.ts';

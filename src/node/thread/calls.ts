@@ -1,5 +1,5 @@
-// What the two sides of a node with a thread of its own say to each other. The replica (log, agreement,
-// links) runs in the thread; the state machine and the node's API stay on the service's event loop.
+// The calls between the two threads of a node created with `thread`. The replica (log, consensus, links) runs in the
+// worker thread; the state machine and the node's API stay on the service's event loop.
 
 import type { KontikiError } from '../../base/errors.ts';
 import type { LogLevel } from '../../base/log.ts';
@@ -13,13 +13,13 @@ import type { ContentCalls } from './snapshot-stream.ts';
 export type Names = ReadonlyMap<string, Uint8Array>;
 /** The calls that the state machine answers, in the service's thread. */
 export interface MachineCalls extends ContentCalls {
-  /** Gives the replies. */
+  /** Returns the replies. */
   apply(commands: readonly Entry[]): Promise<readonly Uint8Array[]>;
   commit(last: LogId, names: NameChanges): void;
-  /** Gives the bookkeeping of the new state. */
+  /** Returns the bookkeeping of the new state. */
   restore(last: LogId, content: number): Promise<Names>;
   reset(): Promise<Names>;
-  /** Gives the number of its content. */
+  /** Returns the id of the snapshot's content stream. */
   snapshot(): number;
 }
 
@@ -30,23 +30,23 @@ export interface NodeCalls extends MachineCalls {
   restored(meta: SnapshotMeta): void;
   log(level: LogLevel, message: string): void;
   stopped(error: KontikiError | null, report: NodeReport | null): void;
-  /** Nothing is left open. */
+  /** The replica has closed all its resources. */
   ended(error: KontikiError | null): void;
 }
 
 /** The calls that the replica's thread answers. */
 export type ReplicaCalls = LifeCalls & ForwardedCalls;
 
-/** The calls at which the replica's thread has work of its own. */
+/** The lifecycle calls, which the replica's thread handles itself instead of forwarding them. */
 export interface LifeCalls extends ContentCalls {
-  /** Gives the first report: the thread may be too busy for questions. */
+  /** Returns the first report, because the thread may then be too busy for synchronous queries. */
   start(): Promise<NodeReport>;
   kill(): Promise<void>;
 }
 
-/** Questions for which the calling thread blocks; the answer takes a turn of the other one. */
+/** Synchronous queries: the calling thread blocks until the other thread answers in its next turn. */
 export interface Questions {
-  /** The report lacks the node's error, which is told by itself. */
+  /** The report omits the node's error, which is sent separately. */
   report(): NodeReport;
   cluster(): number;
   members(): MemberInfo[];

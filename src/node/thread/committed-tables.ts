@@ -1,5 +1,5 @@
-// Locks and schedules by what is committed. The state machine may be behind, for as long as the event loop of
-// its service is blocked; a leader tells the others all the same how time passes, and what is due.
+// Lock and schedule tables built from committed entries, in the replica's thread. The state machine lags while the
+// service's event loop is blocked, but a leader must still advance the replicated clock and announce due runs.
 
 import { LockClock } from '../../coordination/locks/lock-clock.ts';
 import { LockTable } from '../../coordination/locks/lock-table.ts';
@@ -33,7 +33,7 @@ export class CommittedTables {
     for (const entry of entries) this.#hear(entry);
   }
 
-  /** A snapshot took the place of all before; what came after it is still in the log. */
+  /** Loads the tables from a snapshot, then reapplies the later committed entries from the log. */
   restored(last: LogId, names: Names, entryAt: (index: LogIndex) => Entry | undefined): void {
     const newest = this.#committed;
     this.#committed = last.index;

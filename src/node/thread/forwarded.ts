@@ -8,9 +8,9 @@ import type { ProposalSink, ReadSink } from '../../replica/driver/driver-types.t
 import type { Replica } from '../../replica/replica.ts';
 
 interface SinkCall {
-  /** The position of the sink among the arguments. A time limit, if the call takes one, follows it. */
+  /** The position of the sink among the arguments. A timeout, if the call takes one, follows it. */
   readonly sinkAt: number;
-  /** The outcome if the thread is blocked beyond the time limit; left out for a call without a limit. */
+  /** The outcome if the thread is blocked past the timeout; omitted for a call without a timeout. */
   readonly timedOut?: Outcome;
 }
 
@@ -48,7 +48,7 @@ type Reply = readonly [result: unknown, index: LogIndex, term: Term] | null;
 export type ForwardedCalls = ReturnType<typeof plainCalls> &
   Record<SinkName, (...args: unknown[]) => Promise<Reply>>;
 
-/** The end in the replica's thread. */
+/** The receiving side, in the replica's thread. */
 export function forwardedTo(replica: Replica): ForwardedCalls {
   const withSinks = forEachSinkCall((name, { sinkAt }, args): Promise<Reply> => {
     return new Promise((resolve, failed) => {
@@ -70,7 +70,7 @@ export interface Sender {
   send(name: SinkName, args: unknown[], timedOut?: Outcome, timeoutMs?: number): Promise<Reply>;
 }
 
-/** The end in the service's thread: the driver's methods, whose sinks stay on this side. */
+/** The sending side, in the service's thread: the driver's methods, whose sinks stay in this thread. */
 export function forwardedBy(sender: Sender): Pick<Driver, SinkName> {
   return forEachSinkCall((name, { sinkAt, timedOut }, args): void => {
     const sink = args[sinkAt] as Sink;

@@ -1,5 +1,5 @@
-// The state machine as the replica's thread sees it. It takes a while to answer, for as long as the event loop
-// of its service is blocked; meanwhile the log grows, and is in order.
+// A proxy for the state machine in the replica's thread. Its answers are delayed for as long as the service's event
+// loop is blocked; meanwhile the log keeps growing normally.
 
 import type { Entry, LogId } from '../../raft/types.ts';
 import { ORIGIN } from '../../raft/types.ts';
@@ -15,7 +15,7 @@ type Outcome =
 export class MachineProxy implements Machine {
   readonly #line: Line<MachineCalls>;
   readonly #contents: SnapshotStreams;
-  /** Called with the bookkeeping of a state that takes the place of all before. */
+  /** Called with the bookkeeping of a state that replaces the previous one. */
   readonly #restored: (last: LogId, names: Names) => void;
   #names = new Map<string, Uint8Array>();
   #applied: LogId = ORIGIN;
@@ -84,7 +84,7 @@ export class MachineProxy implements Machine {
     for (const name of names) yield [name, this.#names.get(name)!];
   }
 
-  /** The call comes there after the commit of `applied`, and before the next command. */
+  /** The call reaches the other thread after the commit of `applied`, and before the next command. */
   snapshot(): { readonly last: LogId; content(): AsyncIterable<Uint8Array> } {
     const lent = this.#line.ask('snapshot');
     // An error surfaces when the content is read.

@@ -1,4 +1,4 @@
-// The state machine in the thread of its user, for a replica in another one.
+// Serves the state machine in the service's thread to a replica in the worker thread.
 
 import type { Clock } from '../../base/clock.ts';
 import type { Entry, LogId } from '../../raft/types.ts';
@@ -19,7 +19,7 @@ export class MachineServer extends SnapshotStreams implements MachineCalls {
   #commands: readonly Entry[] = [];
   #replies: Uint8Array[] = [];
 
-  /** @param applied hears of commands once they are a part of the state. */
+  /** @param applied Called with commands once they are part of the state. */
   constructor(
     machine: Machine,
     clock: Clock,
@@ -33,7 +33,7 @@ export class MachineServer extends SnapshotStreams implements MachineCalls {
     this.#applied = applied;
   }
 
-  /** In pieces: the service has other work. */
+  /** Applies the commands in time slices, so that the service's other work can run. */
   async apply(commands: readonly Entry[]): Promise<readonly Uint8Array[]> {
     let from = this.#clock.now();
     this.#commands = [];

@@ -1,4 +1,4 @@
-// A node's replica that runs in another thread, in the place of one that runs here.
+// A proxy for a replica that runs in a worker thread, with the interface of a local replica.
 
 import type { Signal } from '../../base/abort.ts';
 import { onAbort } from '../../base/abort.ts';
@@ -30,7 +30,7 @@ export interface ReplicaThread {
     name: Name,
     ...args: Parameters<Questions[Name]>
   ): ReturnType<Questions[Name]> | undefined;
-  /** Ends it, wherever it is. */
+  /** Terminates the thread, whatever it is doing. */
   end(): Promise<void>;
 }
 
@@ -165,7 +165,7 @@ export class ReplicaProxy implements NodeReplica, NodeMembership, News {
     };
   }
 
-  // -------------------------------------------------------------------------- the place
+  // -------------------------------------------------------------------------- membership
 
   get cluster(): number {
     return this.#isOver ? 0 : (this.#thread.question('cluster') ?? 0);
@@ -183,7 +183,7 @@ export class ReplicaProxy implements NodeReplica, NodeMembership, News {
     return this.#line.ask('change', changes);
   }
 
-  // -------------------------------------------------------------------------- what it is told
+  // -------------------------------------------------------------------------- events from the thread
 
   leaderChanged(leader: NodeId, term: Term): void {
     this.#events.leaderChanged(leader, term);
@@ -208,7 +208,7 @@ export class ReplicaProxy implements NodeReplica, NodeMembership, News {
     this.#events.stopped(error);
   }
 
-  /** The thread has ended by itself, or will never go on. */
+  /** Called when the thread has exited unexpectedly, or hangs. */
   lost(why: string): void {
     if (this.#hasClosed) return;
     const error = threadError(why);
@@ -236,7 +236,7 @@ class DistantMembers implements MemberCalls {
     this.#isOver = isOver;
   }
 
-  /** As they were known last, once the thread has ended. */
+  /** Returns the last known members once the thread has ended. */
   list(): MemberInfo[] {
     const members = this.#isOver() ? undefined : this.#thread.question('members');
     this.#known = members ?? this.#known;
@@ -260,7 +260,7 @@ class DistantMembers implements MemberCalls {
   }
 }
 
-/** The signal ends the waiting alone. */
+/** The signal cancels only the wait, not the operation. */
 function unless(signal: Signal | undefined, answer: Promise<void>): Promise<void> {
   return new Promise((resolve, reject) => {
     const forget = onAbort(signal, () => reject(signal?.reason));

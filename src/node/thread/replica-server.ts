@@ -1,4 +1,4 @@
-// A replica in a thread of its own: what the node in the other thread asks of it, and hears.
+// Runs a replica in the worker thread: serves the calls of the node in the service's thread, and sends it events.
 
 import type { CreateCalendar } from '../../coordination/schedules/calendar.ts';
 import { type NodeReport, Replica, type ReplicaParts } from '../../replica/replica.ts';
@@ -11,9 +11,9 @@ import type { Line } from './rpc.ts';
 import type { SharedStatus } from './shared-status.ts';
 import { SnapshotStreams } from './snapshot-stream.ts';
 
-/** For how much of an election timeout the other thread may go by what it was shown last. */
+/** The fraction of an election timeout for which the other thread may rely on the last status update. */
 const SHOWN_PART = 0.25;
-/** In one message; the other thread does them in pieces. */
+/** The most entries per message; the other thread applies them in time slices. */
 const APPLY_ENTRIES_MAX = 2048;
 
 export class ReplicaServer extends SnapshotStreams implements LifeCalls {

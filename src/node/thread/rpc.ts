@@ -1,5 +1,5 @@
-// Calls from one thread to the other and back. All calls of one turn of the event loop go as one
-// message, in order; answers come when they are there.
+// RPC between two threads. All calls of one turn of the event loop are sent as one message, in order; each answer is
+// sent when it is ready.
 
 import { KontikiError, messageOf, type Outcome } from '../../base/errors.ts';
 import { HalfAppliedError } from '../../replica/driver/errors.ts';
@@ -16,7 +16,7 @@ type Message =
   | readonly [number: number, isError: boolean, value: unknown];
 
 export interface Limit {
-  /** By when the other side answers, unless it is blocked. */
+  /** The deadline by which the other side answers, unless it is blocked. */
   readonly until: number;
   /** The outcome of the call if no answer comes in time. */
   readonly outcome: Outcome;
@@ -37,7 +37,10 @@ interface PackedError {
   readonly isHalfApplied: boolean;
 }
 
-/** @typeParam Theirs what the other side answers. */
+/**
+ * One end of the RPC channel between the threads.
+ * @typeParam Theirs The calls that the other side answers.
+ */
 export class Line<Theirs> {
   readonly #post: (messages: readonly unknown[]) => void;
   readonly #endOfTurn: (run: () => void) => void;
@@ -47,7 +50,7 @@ export class Line<Theirs> {
   #asked = 0;
   #end: ((outcome: Outcome) => KontikiError) | null = null;
 
-  /** @param post copies to the other thread what it is given, and must not fail. */
+  /** @param post Copies the messages to the other thread. It must not fail. */
   constructor(post: (messages: readonly unknown[]) => void, endOfTurn: (run: () => void) => void) {
     this.#post = post;
     this.#endOfTurn = endOfTurn;
@@ -62,7 +65,7 @@ export class Line<Theirs> {
     this.#say([0, name, args.map(packed)]);
   }
 
-  /** Rejects as the other side does, or once it has ended. */
+  /** Calls the other side. Rejects with its error, or once it has ended. */
   ask<Name extends keyof Theirs & string>(
     name: Name,
     ...args: Arguments<Theirs[Name]>
@@ -70,7 +73,7 @@ export class Line<Theirs> {
     return this.askWithin(UNLIMITED, name, ...args);
   }
 
-  /** The limit is kept by giveUp(). */
+  /** Like ask(), with a deadline that giveUp() enforces. */
   askWithin<Name extends keyof Theirs & string>(
     { until, outcome }: Limit,
     name: Name,
@@ -91,7 +94,7 @@ export class Line<Theirs> {
     }
   }
 
-  /** The other side is gone. Whether a call was made before or after that decides its outcome. */
+  /** Fails all calls because the other side is gone. Calls made after this are 'not-applied'. */
   end(errorOf: (outcome: Outcome) => KontikiError): void {
     this.#end ??= errorOf;
     for (const { outcome, reject } of this.#waiters.values()) reject(this.#end(outcome));
@@ -131,7 +134,7 @@ export class Line<Theirs> {
     this.#said.push(message);
   }
 
-  /** Now, and not at the end of the turn. */
+  /** Sends the queued messages now instead of at the end of the turn. */
   flush(): void {
     const said = this.#said;
     this.#said = [];
@@ -140,14 +143,14 @@ export class Line<Theirs> {
 }
 
 /**
- * A copy for another thread takes the whole memory that an array is a part of: bytes from a network or a
- * file are a small part of much more.
+ * Copies a small view of a large buffer. Posting an array to another thread clones its whole underlying buffer, and
+ * bytes from the network or a file are often a small part of one.
  */
 export function ownBytes(bytes: Uint8Array): Uint8Array {
   return bytes.buffer.byteLength <= 2 * bytes.length ? bytes : new Uint8Array(bytes);
 }
 
-/** Errors lose their class on the way. */
+/** Prepares a value for the other thread. Errors need packing, because cloning loses their class. */
 export function packed(value: unknown): unknown {
   if (value instanceof Uint8Array) return ownBytes(value);
   return value instanceof Error ? { packedError: packError(value) } : value;

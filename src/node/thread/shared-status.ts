@@ -1,5 +1,5 @@
-// What both threads see at any moment, in memory that they share: a node whose event loop was blocked
-// knows at once who leads, and not what it heard last.
+// The replica's status in shared memory. A node whose event loop was blocked sees the current leader at once, instead
+// of the last one that it had a message about.
 
 import type { NodeId, Term } from '../../raft/types.ts';
 
@@ -7,10 +7,11 @@ import type { NodeId, Term } from '../../raft/types.ts';
 export interface SharedClocks {
   /** Monotonic milliseconds. */
   now(): number;
-  /** Milliseconds of a clock that goes on while the machine is suspended. */
+  /** Milliseconds of a clock that keeps running while the machine is suspended. */
   wall(): number;
 }
 
+/** A snapshot of the replica's status. */
 export interface Sight {
   readonly leader: NodeId;
   readonly term: Term;
@@ -35,7 +36,7 @@ export class SharedStatus {
   readonly #fields: BigInt64Array;
   readonly #clocks: SharedClocks;
 
-  /** @param memory that of the other thread, which has made it. */
+  /** @param memory The buffer created by the other thread. */
   constructor(
     clocks: SharedClocks,
     memory = new SharedArrayBuffer(FIELDS * BigInt64Array.BYTES_PER_ELEMENT),
@@ -61,7 +62,7 @@ export class SharedStatus {
     return this.#get(COMPARES) === 1;
   }
 
-  /** False as well when the other thread has not been heard of for too long to be sure. */
+  /** Also false if the other thread's last update is too old to be sure. */
   get isLeader(): boolean {
     const { now, wall } = this.#clocks;
     return now() < this.#get(LEADS_UNTIL) && wall() < this.#get(LEADS_UNTIL_WALL);
@@ -77,12 +78,12 @@ export class SharedStatus {
     Atomics.add(this.#fields, SHOWN, 1n);
   }
 
-  /** How often the other thread has shown itself. */
+  /** The number of status updates that the other thread has published. */
   get shown(): number {
     return this.#get(SHOWN);
   }
 
-  /** How many questions the other thread has answered. */
+  /** The number of synchronous queries that the other thread has answered. */
   get answers(): number {
     return this.#get(ANSWERS);
   }
@@ -93,7 +94,7 @@ export class SharedStatus {
     Atomics.notify(this.#fields, ANSWERS);
   }
 
-  /** Blocks this thread until there are more answers than before, or the time is over. */
+  /** Blocks this thread until the answer count differs from `before`, or the timeout passes. */
   awaitAnswer(before: number, timeoutMs: number): void {
     Atomics.wait(this.#fields, ANSWERS, BigInt(before), timeoutMs);
   }

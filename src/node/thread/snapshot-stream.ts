@@ -1,5 +1,4 @@
-// The content of a snapshot on its way from one thread to the other: piece by piece, each when it is
-// asked for.
+// Streams a snapshot's content from one thread to the other. The reader pulls it chunk by chunk.
 
 import type { Line } from './rpc.ts';
 
@@ -7,7 +6,7 @@ import type { Line } from './rpc.ts';
 export interface ContentCalls {
   /** Null at the end. */
   nextPiece(content: number): Promise<Uint8Array | null>;
-  /** The reader is done with the content. */
+  /** Closes the stream: the reader is done with the content. */
   giveBack(content: number): void;
 }
 

@@ -5,11 +5,11 @@ import type { SharedStatus } from './shared-status.ts';
 
 /** A thread that is silent for this long counts as lost. */
 const DEAD_MS = 15_000;
-/** A thread counts as silent after this many looks without a sign of life. */
+/** A thread counts as silent after this many checks without a status update. */
 const LOOKS = 10;
 
 export interface WatchEvents {
-  /** Called at each look while the thread is silent. */
+  /** Called at each check while the thread is silent. */
   silent(now: number): void;
   lost(why: string): void;
 }
@@ -20,11 +20,11 @@ export class Watch {
   readonly #lookMs: number;
   readonly #events: WatchEvents;
   #seen = 0;
-  /** Looks are counted, and not time: a process that was stopped goes on with both of its threads. */
+  /** Counts checks rather than time, so that a pause of the whole process does not look like a hung thread. */
   #looks = 0;
   #timer: Timer | null = null;
 
-  /** @param electionMs a thread that is silent for so long leads no more. */
+  /** @param electionMs A thread that is silent for this long no longer leads. */
   constructor(clock: Clock, glance: SharedStatus, electionMs: number, events: WatchEvents) {
     this.#clock = clock;
     this.#glance = glance;

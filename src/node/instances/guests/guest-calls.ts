@@ -33,7 +33,7 @@ interface Pending extends Errand {
   to: NodeId;
 }
 
-/** A leader that has handed over still answers. One that is silent for this long after its time is gone. */
+/** A leader that has transferred leadership still answers. If it is silent this long after the change, it is gone. */
 const LAST_ANSWER_MS = 300;
 const TIMER_MS_MAX = 2 ** 31 - 1;
 const NEXT = 'Look at `outcome` before trying again, or use a session, which repeats safely.';
@@ -55,7 +55,7 @@ export class GuestCalls {
     this.#parts = parts;
   }
 
-  /** Takes the next call, behind all earlier ones. */
+  /** The target for the next call, chosen so that the call is ordered after all earlier ones. */
   get caller(): Caller {
     const isDirect = this.#parts.hasState() && this.#unsent.size + this.#sent.size === 0;
     return isDirect || this.#hasStopped ? this.#parts.driver : this.#queue;
@@ -105,7 +105,7 @@ export class GuestCalls {
     if (this.#all.size >= LIMITS.pendingMax || this.#bytes + data.length > LETTER_BYTES_MAX)
       return sink.failed(refusalError('overloaded'));
     const timer = clock.after(Math.min(timeoutMs, TIMER_MS_MAX), () => this.#expire(call));
-    // An answer to an earlier birth may still be in progress.
+    // The id includes the birth, because an answer to an earlier incarnation may still be in flight.
     const id = `${birth}/${++this.#count}`;
     const call: Pending = { ...errand, id, until: clock.now() + timeoutMs, timer, to: NO_NODE };
     this.#bytes += data.length;
@@ -147,7 +147,10 @@ export class GuestCalls {
     return Math.max(1, until - this.#parts.clock.now());
   }
 
-  /** A snapshot sets the tables back, so from then on the replica has to catch up with the answer. */
+  /**
+   * Completes a call once its effects are visible locally. A snapshot rolls the tables back, so once the replica has
+   * the state, the call waits for the replica to reach the answer's index.
+   */
   #deliver(call: Pending, answer: Applied): void {
     const { guest, driver, hasState } = this.#parts;
     const { result, index, term, sharedIndex } = answer;
@@ -168,7 +171,7 @@ export class GuestCalls {
     this.#dispatch();
   }
 
-  /** A read changes nothing, so the next leader gets it. */
+  /** Fails a call whose leader is gone. A read changes nothing, so it is retried with the next leader. */
   #giveUp(call: Pending): void {
     const text = `the leader that had the call is gone or out of reach. ${NEXT}`;
     if (call.request.do !== 'read')
@@ -182,7 +185,7 @@ export class GuestCalls {
     if (this.#forget(call)) call.sink.failed(error(isHarmless ? 'not-applied' : 'unknown'));
   }
 
-  /** False when the call has ended before. */
+  /** Returns false if the call had already ended. */
   #forget(call: Pending): boolean {
     if (!this.#all.delete(call.id)) return false;
     for (const stage of [this.#unsent, this.#sent, this.#answered]) stage.delete(call);

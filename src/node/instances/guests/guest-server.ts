@@ -1,4 +1,4 @@
-// A member's side of its guests: it makes their calls, and while it leads it keeps their tables up to date.
+// Serves guests on a member: executes their forwarded calls and, while it leads, keeps their tables up to date.
 
 import type { Clock } from '../../../base/clock.ts';
 import { KontikiError } from '../../../base/errors.ts';
@@ -21,13 +21,14 @@ export interface GuestServerParts {
   founded(): LogIndex;
 }
 
+/** A guest's session with this leader. */
 interface Visitor {
   readonly heardAt: number;
   readonly pageIndex: LogIndex;
 }
 
 const NEWS_MS = 600;
-/** A guest that has become a learner gets news for as long as it asks: its snapshot may take long. */
+/** A guest that has become a learner gets updates for as long as it sends heartbeats: its snapshot may take long. */
 const FORGET_MS = 3000;
 
 export class GuestServer {
@@ -87,7 +88,7 @@ export class GuestServer {
     for (const id of guests.keys()) if (!this.#visitors.has(id)) this.#visitors.set(id, unheard);
   }
 
-  /** The notes of one message have no gap, also when a snapshot was restored between two of them. */
+  /** Batches commands for the next update. A batch has no gap, even if a snapshot was restored between two commands. */
   #collect(note: SharedNote, after: LogIndex): void {
     if (this.#visitors.size === 0) return;
     if (this.#untold === null) this.#parts.clock.endOfTurn(() => this.#tell());
@@ -142,7 +143,7 @@ export class GuestServer {
     this.#refuse(guest, call.id, new KontikiError('RESULT_LOST', 'unknown', text));
   }
 
-  /** A member that ends says nothing: its guests see their links break, and go on. */
+  /** A member that is stopping sends no error: its guests see their links break, and fail over. */
   #refuse(guest: NodeId, id: string, { code, outcome, text }: KontikiError): void {
     if (code !== 'STOPPED')
       this.#parts.links.post([guest], { kind: 'failed', id, code, outcome, text });

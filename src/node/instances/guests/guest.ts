@@ -1,5 +1,5 @@
-// What an instance without the state hears from the leader: who is there, and the tables of locks and schedules.
-// All of it is committed, so a leader that was replaced can be late but not wrong.
+// A guest's copy of what the leader sends it: the membership, and the tables of locks and schedules. All of it is
+// committed, so a deposed leader's updates can be stale but not wrong.
 
 import type { Clock } from '../../../base/clock.ts';
 import type { Page } from '../../../members/address-book.ts';
@@ -13,7 +13,7 @@ export interface GuestParts {
   readonly links: Post;
   readonly state: KeptState;
   readonly driver: Pick<Driver, 'leader' | 'term'>;
-  /** A leader that is silent for this long counts no more. */
+  /** A leader that is silent for this long no longer counts as the leader. */
   readonly silentMs: number;
   pageChanged(): void;
 }
@@ -24,7 +24,7 @@ export class Guest {
   page: Page | null = null;
   founded: LogIndex = 0;
   term: Term = 0;
-  /** The tables have all shared notes of this cluster up to here; 0 before their first image. */
+  /** The tables include this cluster's lock and schedule commands up to this index; 0 before the first full copy. */
   index: LogIndex = 0;
   readonly #parts: GuestParts;
   #leader: NodeId = NO_NODE;
@@ -36,7 +36,7 @@ export class Guest {
     this.#parts = parts;
   }
 
-  /** Whether the instance lives on the leader's news. Its first snapshot ends that. */
+  /** Whether the instance relies on the leader's updates, as it does until its first snapshot. */
   get isServed(): boolean {
     return this.index !== 0 && this.#isEmpty;
   }
@@ -46,7 +46,7 @@ export class Guest {
     return this.isServed && clock.now() - this.#heardAt < silentMs ? this.#leader : NO_NODE;
   }
 
-  /** A guest that has become a learner hears of a new leader through its replica. */
+  /** Sends a heartbeat to the leader. A guest that has become a learner learns of a new leader through its replica. */
   sayHere(): void {
     const { driver, links } = this.#parts;
     const leader = driver.term > this.term ? driver.leader : this.#leader;
@@ -80,7 +80,7 @@ export class Guest {
     return this.#parts.state.applied.index === 0;
   }
 
-  /** An image may be large, so it is not asked for with every message. */
+  /** A full copy of the tables may be large, so it is not requested with every message. */
   get #shouldAsk(): boolean {
     return this.#hasGap && this.#parts.clock.now() - this.#askedAt >= this.#parts.silentMs;
   }

@@ -1,5 +1,5 @@
-// What a guest and its leader say to each other (docs/adr/0031). A message travels as a forwarded batch of term 0,
-// which no replica sends, so every transport carries it unchanged.
+// The messages between a guest and its leader (docs/adr/0031). Each travels as a forwarded batch of term 0, which no
+// replica sends, so every transport carries it unchanged.
 
 import type { ErrorCode, Outcome } from '../../../base/errors.ts';
 import { jsonCodec } from '../../../base/json-codec.ts';
@@ -10,7 +10,7 @@ import type { SharedNote } from '../../machine/typed-machine.ts';
 import { hasLetterShape } from './message-shape.ts';
 import type { Request } from './requests.ts';
 
-/** Half of what a link queues. A guest that needs more in one message fetches the state. */
+/** Half of a link's send queue. A guest that needs a larger message fetches the state instead. */
 export const LETTER_BYTES_MAX = 32 * 1024 * 1024;
 
 export type GuestMessage = Here | Call | News | Tables | Answer | { readonly kind: 'tooLarge' };
@@ -22,7 +22,7 @@ export interface Here {
   readonly lacksTables: boolean;
 }
 
-/** Its data is the command. */
+/** A forwarded call. The message's data is the command. */
 export interface Call {
   readonly kind: 'call';
   readonly id: string;
@@ -30,18 +30,18 @@ export interface Call {
   readonly timeoutMs: number;
 }
 
-/** The leader's heartbeat, with the shared notes that follow the index `after`. */
+/** The leader's heartbeat, with the lock and schedule commands that follow the index `after`. */
 export interface News {
   readonly kind: 'news';
   readonly term: Term;
   readonly founded: LogIndex;
   readonly after: LogIndex;
   readonly notes: readonly SharedNote[];
-  /** Null when the guest has it. */
+  /** The membership; null if the guest already has it. */
   readonly page: Page | null;
 }
 
-/** Its data is the image of the tables at that index. */
+/** A full copy of the lock and schedule tables at `index`, carried in the message's data. */
 export interface Tables {
   readonly kind: 'tables';
   readonly index: LogIndex;
@@ -54,7 +54,7 @@ export interface Applied {
   readonly id: string;
   readonly index: LogIndex;
   readonly term: Term;
-  /** The caller looks into its tables next, so they have to reach this index first. */
+  /** The guest's tables must reach this index before the call completes, because the caller reads them next. */
   readonly sharedIndex: LogIndex;
   /** Left out when the message's data is the result. */
   readonly result?: unknown;
@@ -68,7 +68,7 @@ interface Failed {
   readonly text: string;
 }
 
-/** The links of an instance, as far as they carry messages. */
+/** The interface for sending guest messages over an instance's links. */
 export interface Post {
   post(to: readonly NodeId[], letter: GuestMessage, data?: Uint8Array): void;
   isUp(peer: NodeId): boolean;

@@ -1,4 +1,4 @@
-// The calls of a driver as data, so that they can wait, or go to another instance.
+// The driver's calls as data, so that they can be queued or forwarded to another instance.
 
 import { unreachable } from '../../../raft/assert.ts';
 import { NO_DATA, type SessionId } from '../../../raft/types.ts';
@@ -15,6 +15,7 @@ export type Request =
   | { readonly do: 'proposeInSession'; readonly session: SessionId; readonly sequence: number }
   | { readonly do: 'closeSession'; readonly session: SessionId };
 
+/** A pending call. */
 export interface Errand {
   readonly request: Request;
   readonly data: Uint8Array;

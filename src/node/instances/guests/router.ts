@@ -1,4 +1,4 @@
-// Where an instance stands in its cluster, as a guest or by its replica. Joins both to the same links.
+// Routes calls to the leader while the instance is a guest, and to its own replica otherwise. Both share one transport.
 
 import { lists, type Page } from '../../../members/address-book.ts';
 import type { Card } from '../../../members/instances/card.ts';
@@ -33,7 +33,10 @@ export class Router {
   readonly #calls: GuestCalls;
   readonly #hasState = (): boolean => this.#view.founded !== 0;
   #told = { leader: NO_NODE, term: 0 };
-  /** The index of the first applied page that lists this birth. The state stays whole when the instance is removed. */
+  /**
+   * The index of the first applied membership that lists this incarnation. Kept after a removal: the state stays
+   * complete.
+   */
   #admission: LogIndex = 0;
   #hasStopped = false;
 
@@ -74,7 +77,7 @@ export class Router {
     return this.#guest.isServed;
   }
 
-  /** Up to its own admission the replica replays what happened before; 0 until it has applied that. */
+  /** The index at which this replica was added; earlier entries are replayed history. 0 until that entry is applied. */
   get admission(): LogIndex {
     if (this.#admission !== 0) return this.#admission;
     const page = this.replica.membership.page();
@@ -86,12 +89,15 @@ export class Router {
     return this.#hasState();
   }
 
-  /** The first snapshot may be older than the guest's own writes, and than the locks that it holds. */
+  /**
+   * The highest index exposed to callers as a guest. The first snapshot may be older than the guest's own writes and
+   * the locks that it holds.
+   */
   get shownIndex(): LogIndex {
     return Math.max(this.#guest.index, this.#calls.shownIndex);
   }
 
-  /** Its read() waits for the tables of locks and schedules; on a guest not for the rest of the state. */
+  /** Its read() waits for the tables of locks and schedules. On a guest it does not wait for the rest of the state. */
   get caller(): Caller {
     return this.#calls.caller;
   }
@@ -141,7 +147,7 @@ export class Router {
     return { ...report, pendingProposals, pendingReads: report.pendingReads + reads };
   }
 
-  /** A former guest knows a later page than its log while it catches up. */
+  /** While it catches up, a former guest knows a newer membership than its log has. */
   #newerOf(own: Page): Page {
     const heard = this.#guest.page;
     return heard !== null && heard.index > own.index ? heard : own;

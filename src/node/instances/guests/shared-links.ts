@@ -1,4 +1,4 @@
-// The transport of an instance. Beside the links and messages of its replica it has those between guests and voters.
+// The transport of an instance. It carries the replica's links and messages, and those between guests and voters.
 
 import type { Clock } from '../../../base/clock.ts';
 import { everybodyOn, type Page } from '../../../members/address-book.ts';
@@ -82,7 +82,7 @@ export class SharedLinks implements GuardedTransport, Post {
     this.#inner.setPeers([...this.#ofReplica, ...more]);
   }
 
-  /** The messages of a turn leave together. */
+  /** Queues a message. All messages of one turn of the event loop are sent together. */
   post(receivers: readonly NodeId[], letter: GuestMessage, data?: Uint8Array): void {
     if (receivers.length === 0) return;
     const { id: from, pledge } = this.#owner.card();
@@ -128,7 +128,9 @@ export class SharedLinks implements GuardedTransport, Post {
     return known === undefined ? [] : [known.address];
   }
 
-  /** The member's side checks the birth of an empty replica, in both directions. */
+  /**
+   * Whether to accept a link. Between a member and an empty replica, the member checks the birth, whichever side dials.
+   */
   #isWelcome(peer: NodeId, { cluster, birth, index }: Introduction): boolean {
     if (!this.#owner.hasState()) return index !== 0 && cluster === this.#owner.card().pledge;
     const { guests, members } = this.#owner.page();

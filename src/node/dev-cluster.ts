@@ -1,4 +1,4 @@
-// A whole cluster in one process, for the first minutes, for tests, and for killing leaders.
+// A whole cluster in one process, for getting started, for tests, and for trying out failover.
 
 import { join } from 'node:path';
 import type { CallOptions } from '../base/call.ts';
@@ -23,21 +23,21 @@ import { systemSurroundings } from './system-surroundings.ts';
 
 export interface DevClusterOptions<M extends AnyStateMachine> extends Settings {
   /**
-   * Makes the state machine of one node; called again at each restart, and for checks: while the state
-   * is small, all nodes must have the same after each command, and a copy that is restored from it too.
+   * Creates the state machine of one node. It is called again at each restart, and for determinism checks: while the
+   * state is small, it must be the same on all nodes after each command, and in a copy restored from its snapshot.
    */
   readonly machine: () => M;
   /** As in createNode(). */
   readonly codecs?: Codecs<M>;
   /** As in createNode(). */
   readonly skipCommands?: readonly LogIndex[];
-  /** Real files in one directory a node below this one; memory when left out. */
+  /** Stores real files, in one subdirectory per node. Default: memory. */
   readonly dir?: string;
 }
 
 /** What the nodes take from the process that they share. */
 interface ClusterProcess extends Surroundings {
-  /** How messages get from one to the other. */
+  /** Schedules the delivery of a message between nodes. */
   schedule(run: () => void): void;
 }
 
@@ -69,7 +69,7 @@ export async function devCluster(
 }
 
 export class DevCluster<M extends AnyStateMachine> {
-  /** Cut and heal links with it. */
+  /** The in-memory network. Use it to cut and heal links. */
   readonly network: MemoryNetwork;
   readonly #options: DevClusterOptions<M>;
   readonly #process: ClusterProcess;
@@ -80,7 +80,7 @@ export class DevCluster<M extends AnyStateMachine> {
   readonly #nodes = new Map<NodeId, KontikiNode<M>>();
   readonly #session: SessionClient<CommandOf<M>, ResultOf<M>>;
 
-  /** @param process in whose time the nodes live. */
+  /** @param process Supplies the nodes' clock and random source. */
   constructor(size: number, options: DevClusterOptions<M>, process = systemProcess) {
     this.#options = options;
     this.#process = process;
@@ -154,7 +154,7 @@ export class DevCluster<M extends AnyStateMachine> {
     }
   }
 
-  /** Ends a node as a crash would: nothing more is sent or written, its disk stays. */
+  /** Simulates a crash of a node: nothing more is sent or written. Its disk is kept. */
   async kill(node: NodeId | KontikiNode<M>): Promise<void> {
     const id = typeof node === 'number' ? node : node.id;
     const running = this.node(id);
@@ -189,7 +189,7 @@ export class DevCluster<M extends AnyStateMachine> {
     await this.close();
   }
 
-  /** A leader that was cut off may believe in itself a little longer. */
+  /** The leader with the highest term: a partitioned leader may briefly still consider itself the leader. */
   #newestLeader(): KontikiNode<M> | undefined {
     const leaders = this.nodes.filter(node => node.isLeader);
     const term = (node: KontikiNode<M>) => node.report().raft.currentTerm;
@@ -203,7 +203,9 @@ export class DevCluster<M extends AnyStateMachine> {
     throw new KontikiError('STOPPED', 'not-applied', 'no node is running: restart() one.');
   }
 
-  /** All nodes run this machine: the others stop as well, or are too few. */
+  /**
+   * The state machine's failure on any node. All nodes run the same machine, so the others stop too or lack a quorum.
+   */
   #brokenMachine(): KontikiError | null {
     const errors = this.nodes.map(node => node.report().error);
     return errors.find(error => error?.code === 'MACHINE_FAILED') ?? null;
@@ -247,7 +249,7 @@ class AnyNode implements SessionTarget {
     this.#ask(sink, node => node.closeSession(id, sink));
   }
 
-  /** Sessions ask again from a timer, where nobody would catch an error. */
+  /** Reports errors through the sink: sessions retry from a timer, where nobody would catch an exception. */
   #ask(sink: ProposalSink, ask: (node: SessionTarget) => void): void {
     let node: SessionTarget;
     try {

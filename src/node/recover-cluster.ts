@@ -1,4 +1,4 @@
-// recoverCluster(): the library's way to go on from one member after a lost quorum.
+// recoverCluster(): the library's disaster recovery from a single member after quorum is lost.
 
 import { randomId } from '../base/clock.ts';
 import { logTo } from '../base/log.ts';
@@ -16,15 +16,17 @@ import type { OpenOptions } from './open-node.ts';
 /** As for createNode(); the node must not run. */
 export interface RecoverOptions
   extends Pick<OpenOptions<AnyStateMachine>, 'id' | 'peers' | 'storage' | 'transport' | 'logger'> {
-  /** Goes on although a process runs at another member's address: both clusters may accept writes. */
+  /**
+   * Proceeds even if a process runs at another member's address. Risks split brain: both clusters may accept writes.
+   */
   readonly acceptSecondCluster?: boolean;
 }
 
 /**
- * Makes the data of one member a new cluster of one, if `accept` agrees; resolves to whether it did. Refuses while a
- * majority answers with data, and while a process that may hold data runs at another member's address. Start the node
- * as usual afterwards. The former members get their places back when they come with empty directories, and are turned
- * away with their old ones.
+ * Turns one member's data into a new single-node cluster if `accept` agrees, and resolves to whether it did. Refuses
+ * while a majority answers with data, or while a process that may hold data runs at another member's address.
+ * Afterwards, start the node as usual. Former members rejoin when they start with empty directories, and are rejected
+ * if they start with their old data.
  */
 export async function recoverCluster(options: RecoverOptions, accept: Accept): Promise<boolean> {
   const { id, peers, storage, transport, logger, acceptSecondCluster = false } = options;

@@ -8,14 +8,17 @@ import { wrong } from '../base/check-options.ts';
 import type { InstanceSource } from './instances/options.ts';
 
 const HOST = '127.0.0.1';
-/** Below the ports that systems give to outgoing connections: an instance listens again with each birth. */
+/** Below the ephemeral port range, because an instance must bind its port again with each new incarnation. */
 const PORTS = [20_000, 32_000] as const;
 const FILE = /^[1-9]\d{0,8}-[23]\d{4}$/;
 const PORTS_TRIED = 50;
-/** The port of a living instance is closed only while it takes a new birth. */
+/** The port of a live instance is closed only while it starts a new incarnation. */
 const CLOSED_MS_MAX = 5000;
 
-/** The processes of this machine that name the same directory, as under PM2 or `node:cluster`. Each takes a free port. */
+/**
+ * Discovers the processes on this machine that use the same directory, as under PM2 or `node:cluster`. Each takes a
+ * free port.
+ */
 export function localInstances(dir: string): InstanceSource {
   if (typeof dir !== 'string' || dir === '') throw wrong('dir', dir, "a directory's path");
   const directory = new Directory(path.resolve(dir));

@@ -1,8 +1,8 @@
-// The client's side of a session (dissertation §6.3): numbers its commands and repeats them until
-// they are answered, which is safe because the log applies each number once.
+// The client side of a session (dissertation §6.3). It numbers its commands and retries them until they are answered,
+// which is safe because each sequence number is applied once.
 //
-// Every command has a time limit of its own, from the moment at which it was handed in. A session that
-// the cluster has forgotten is replaced by a new one; what certainly was not applied goes on there.
+// Every command has its own timeout, counted from its submission. An expired session is replaced by a new one, in which
+// the commands that certainly were not applied are retried.
 
 import { checkNames, checkPositive } from '../../base/check-options.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
@@ -78,9 +78,9 @@ export class SessionClient<Command, Result> {
   }
 
   /**
-   * Applied exactly once when it resolves, at most once when it rejects. Up to 8 commands are under
-   * way at a time; they may take effect in another order than they were proposed in. Rejects with a
-   * KontikiError, whose outcome speaks for all attempts together.
+   * Proposes a command, which is applied exactly once if this resolves, and at most once if it rejects. Up to 8
+   * commands are in flight at a time, and they may take effect out of order. Rejects with a KontikiError whose
+   * `outcome` covers all attempts together.
    */
   async propose(command: Command, options: SessionCallOptions = {}): Promise<Result> {
     checkNames(options, SESSION_CALL_OPTIONS);
@@ -99,7 +99,7 @@ export class SessionClient<Command, Result> {
     });
   }
 
-  /** Lets the cluster forget the session. Commands in progress are not waited for. */
+  /** Closes the session in the cluster. Does not wait for commands in flight. */
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;

@@ -1,11 +1,11 @@
-// Whether a node has applied what was committed while it was down or cut off. A rolling restart has to wait for that
-// before it stops the next node, or the newest entries could be left on one running node.
+// Tracks whether a node has applied what was committed while it was down or partitioned. A rolling restart has to wait
+// for that before it stops the next node, or the newest entries could be left on one running node.
 
 import type { Clock, Timer } from '../base/clock.ts';
 import { NO_NODE, type NodeId } from '../raft/types.ts';
 import type { Driver } from './driver/driver.ts';
 
-/** A read may be refused at once: while the state is lost, or too many wait. */
+/** A read may be refused at once, while the state is lost or too many reads are pending. */
 const RETRY_MS = 250;
 
 export class CatchUp {
@@ -13,7 +13,7 @@ export class CatchUp {
   readonly #driver: Pick<Driver, 'id' | 'read'>;
   #leader: NodeId = NO_NODE;
   #isBehind = true;
-  /** Counts how often a leader was found: an answer to an earlier question says nothing of the time since. */
+  /** Incremented whenever a leader is found again: a read started before that says nothing about the time since. */
   #visit = 0;
   #retry: Timer | null = null;
   #isOver = false;

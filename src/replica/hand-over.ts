@@ -1,5 +1,4 @@
-// A leader that is about to stop names its successor, so that writes go on without an election
-// (dissertation §3.10).
+// Leadership transfer before shutdown, so that writes continue without an election timeout (dissertation §3.10).
 
 import type { KontikiError } from '../base/errors.ts';
 import type { NodeId } from '../raft/types.ts';
@@ -13,7 +12,7 @@ export interface HandOver {
   readonly error: KontikiError | null;
 }
 
-/** Resolves once another node leads, or none will; takes two election timeouts at the most. */
+/** Resolves once another node leads or the transfer has failed, after at most two election timeouts. */
 export function handOver(
   driver: Pick<Driver, 'isLeader' | 'report' | 'transferLeadership'>,
 ): Promise<HandOver> {

@@ -1,5 +1,5 @@
-// What a node is given to keep its data in and to reach the others by. The kinds that run on a real
-// machine are in system-storage.ts and system-transport.ts; the simulator has its own.
+// The factory interfaces for a node's storage and transport. The real implementations are in system-storage.ts and
+// system-transport.ts; the simulator has its own.
 
 import type { LogLevel } from '../base/log.ts';
 import type { NodeId } from '../raft/types.ts';
@@ -17,11 +17,11 @@ export interface StorageRequest {
 
 export interface StorageKind {
   /**
-   * Plain data from which another thread makes this kind again. A kind without it can't leave its
-   * own thread.
+   * Plain data from which another thread can recreate this factory. Without it, the factory can't be used in another
+   * thread.
    */
   readonly recipe?: unknown;
-  /** `identity` is for a new store; one that has data keeps its own cluster and birth. */
+  /** `identity` is for a new store; a store with data keeps its own cluster id and birth (replica id). */
   open(identity: Identity, request: StorageRequest): Promise<LogStore>;
 }
 
@@ -30,12 +30,12 @@ export interface TransportRequest {
   readonly nodeId: NodeId;
   /** Where the other nodes reach this one. */
   readonly address: string;
-  /** How often an idle link is tested; the transport's own choice when left out. */
+  /** The interval between pings on an idle link. Default: chosen by the transport. */
   readonly pingMs?: number;
-  /** How log lines call a node; its id when left out. */
+  /** The name of a node in log lines. Default: its id. */
   readonly nameOf?: (node: NodeId) => string;
   readonly log: (level: LogLevel, message: string) => void;
-  /** Takes security warnings at the start, when no logger would show them. */
+  /** Receives security warnings at startup when no logger would show them. */
   readonly warn?: (message: string) => void;
 }
 

@@ -13,14 +13,14 @@ import type { Answer, GuardedTransport } from '../transport/transport.ts';
 import { startError } from './driver/errors.ts';
 import type { configsIn } from './members/stored-configs.ts';
 
-/** What is known before the decision. */
+/** The possible data loss, shown to the operator before the recovery. */
 export interface Loss {
-  /** The newest entry here. Acknowledged ones after it are lost. */
+  /** The last entry in the local log. Acknowledged entries after it are lost. */
   readonly last: LogId;
-  /** Known to be committed here; entries after it were perhaps never acknowledged, and will count. */
+  /** The local commit index. Entries after it may never have been acknowledged, but the recovery commits them. */
   readonly commitIndex: number;
   readonly voters: readonly NodeId[];
-  /** This member, or another one, was told that another cluster has taken the place of this one. */
+  /** This member, or another one, has heard that a recovered cluster replaced this one. */
   readonly isFollowed: boolean;
   /** The other voters: whether they answer, and have data that may be newer. */
   readonly others: readonly {
@@ -35,7 +35,7 @@ export interface Loss {
   }[];
 }
 
-/** Gets the possible loss. The recovery goes ahead only if it returns true. */
+/** Called with the possible loss. The recovery proceeds only if it returns true. */
 export type Accept = (loss: Loss) => boolean | Promise<boolean>;
 
 export function newestPage(
@@ -50,7 +50,7 @@ export function newestPage(
 
 export interface AloneParts {
   readonly store: LogStore;
-  /** Used to ask the others; it is not started. */
+  /** Used to probe the others; it is not started. */
   readonly transport: GuardedTransport;
   /** The newest address book in this member's data. */
   readonly page: Page;
@@ -58,7 +58,7 @@ export interface AloneParts {
   readonly settings?: ReadonlyMap<NodeId, string>;
   readonly acceptSecondCluster: boolean;
   readonly random: Random;
-  /** How errors call a node. */
+  /** The name of a node in error messages. */
   readonly nameOf: (id: NodeId) => string;
   /** The option or flag for `acceptSecondCluster`, as errors name it. */
   readonly force: string;
@@ -73,7 +73,7 @@ export async function goOnAlone(parts: AloneParts, accept: Accept): Promise<bool
     // Members that abstain because of a recovered cluster count for no quorum, although they have data.
     const isOver = standsAside(parts);
     const alive = 1 + loss.others.filter(other => other.hasData && !other.standsAside).length;
-    // A member with another history is part of no quorum either.
+    // A member whose history has diverged counts towards no quorum either.
     const isDiverged = store.notes?.diverged !== undefined;
     const isQuorum = !isOver && !isDiverged && alive >= majority(loss.voters.length);
     if (isQuorum) throw quorumLives(alive, loss.voters.length);
@@ -172,7 +172,10 @@ function describe(id: NodeId, address: string, answer: Answer, page: Page): Loss
   return { id, hasData, standsAside, problem: null, runsAt: hasData ? address : null };
 }
 
-/** A running member looks lost to a command with the wrong secret or certificates, so any listener counts. */
+/**
+ * Throws if anything listens at another member's address: with the wrong secret or certificates, a running member would
+ * look lost.
+ */
 function checkNobodyRuns({ others }: Loss, { nameOf, force }: AloneParts): void {
   const running = others.filter(isThere);
   if (running.length === 0) return;
@@ -195,7 +198,7 @@ function write(parts: AloneParts, state: PersistentState): Promise<void> {
   const { formats } = parts.page;
   const last = lastOf(state);
   const term = Math.max(state.hardState.currentTerm, last.term) + 1;
-  // A member that comes back with an empty directory gets its former place.
+  // A member that comes back with an empty directory is re-added in its former role.
   const wishes = stillAwaited(parts);
   for (const other of new Set([...voters, ...outgoing, ...learners])) {
     const votes = !learners.includes(other) || wishes.get(other)?.votes === true;
@@ -227,8 +230,8 @@ function write(parts: AloneParts, state: PersistentState): Promise<void> {
 }
 
 /**
- * Nodes on their way in, and members that an earlier recovery left behind. The new cluster keeps their places and asks
- * them, or it would not notice a cluster of theirs.
+ * Pending members, including those that an earlier recovery left behind. The new cluster keeps them pending and probes
+ * them; otherwise it would not notice if they formed a cluster of their own.
  */
 function stillAwaited({ page, settings, store }: AloneParts): Map<NodeId, Wish> {
   const awaited = new Map<NodeId, Wish>();

@@ -18,7 +18,7 @@ import { ReadBarrier } from './read-barrier.ts';
 export interface NodeReport extends DriverReport {
   /** What a node that has not joined a cluster is waiting for; null once it has joined. */
   readonly waitsFor: string | null;
-  /** The node was added or taken back and is catching up; it does not vote yet. */
+  /** The node was added or re-added and is catching up; it does not vote yet. */
   readonly isComing: boolean;
   /** The node lacks entries that were committed while it had no leader. */
   readonly isBehind: boolean;
@@ -26,7 +26,7 @@ export interface NodeReport extends DriverReport {
   readonly isSilent: boolean;
 }
 
-/** The part of a driver that a node makes use of. */
+/** The part of a driver that a node uses. */
 export type NodeDriver = Pick<
   Driver,
   | 'id'
@@ -54,22 +54,22 @@ export type NodeDriver = Pick<
 export interface InstanceInfo {
   readonly id: NodeId;
   readonly address: string;
-  /** Empty when the instance names none. */
+  /** Empty if the instance has no `zone`. */
   readonly zone: string;
   /** When the instance started. */
   readonly since: Date;
   readonly votes: boolean;
-  /** The instance holds no state, and calls through the leader. */
+  /** The instance holds no state, and forwards its calls to the leader. */
   readonly isGuest: boolean;
 }
 
-/** A node's place among the members, as its user sees it. */
+/** A node's membership, as its user sees it. */
 export interface NodeMembership {
   /** See KontikiNode. */
   readonly ready: Promise<void>;
   readonly cluster: number;
   readonly members: MemberCalls;
-  /** Whether the cluster uses formats 4 or later. */
+  /** Whether the cluster uses format version 4 or later. */
   readonly compares: boolean;
   readonly waitsFor: string | null;
   readonly instances?: readonly InstanceInfo[];
@@ -77,11 +77,11 @@ export interface NodeMembership {
 }
 
 export interface GuestAccess {
-  /** From now on the instance keeps the state. Returns whether it has none yet, or passes through its past. */
+  /** Makes the instance replicate the state from now on. Returns whether it has none yet, or is replaying history. */
   fetchState(): boolean;
-  /** Entries up to here are no news: they lie before its admission, or it saw their effect as a guest. */
+  /** Entries up to this index are history: they precede the instance's joining, or it saw their effect as a guest. */
   pastIndex(): LogIndex;
-  /** As the driver's, but it waits only for the tables of locks and schedules. */
+  /** Like the driver's read(), but waits only for the tables of locks and schedules. */
   readonly read: Driver['read'];
 }
 
@@ -89,16 +89,19 @@ export interface GuestAccess {
 export interface NodeReplica extends AnswersFile {
   readonly driver: NodeDriver;
   readonly membership: NodeMembership;
-  /** Only an instance has these, for it may be without the state. */
+  /** Set only on an instance, which may be a guest without the state. */
   readonly guest?: GuestAccess;
-  /** The `commandVersion` of each instance; null while this one is in no cluster. Named nodes tell theirs in the log. */
+  /**
+   * The `commandVersion` of each instance; null while this one is in no cluster. Named nodes announce theirs in the
+   * log.
+   */
   versions?(): ReadonlyMap<number, number> | null;
-  /** Recovers and takes part. */
+  /** Recovers from storage and starts the replica. */
   start(): Promise<void>;
   report(): NodeReport;
-  /** A leader hands over first. */
+  /** Stops the replica. A leader transfers leadership first. */
   close(): Promise<void>;
-  /** Ends as a crash would. */
+  /** Simulates a crash. */
   kill(): Promise<void>;
 }
 
@@ -110,7 +113,7 @@ export interface ReplicaEvents {
   applied(commands: readonly Entry[], replies: readonly unknown[]): void;
   /** The state was replaced by a snapshot. */
   restored(meta: SnapshotMeta): void;
-  /** An instance has lost its place, and seeks a new one. */
+  /** An instance has dropped out of its cluster, and is trying to join one again. */
   displaced?(why: string): void;
   /** Called once, at the end; null after close(). */
   stopped(error: KontikiError | null): void;
@@ -126,7 +129,7 @@ export interface ReplicaParts
   hasRunBefore?(): boolean;
 }
 
-/** The owner of a replica hears the driver's events after the membership has. */
+/** The owner of a replica receives the driver's events after the membership does. */
 type Events = Omit<DriverEvents, 'log'>;
 
 export class Replica implements NodeReplica {
@@ -230,7 +233,7 @@ export class Replica implements NodeReplica {
   }
 }
 
-/** The file that keeps a node's answers over a restart. */
+/** The file that keeps a node's result checksums, for the divergence check, across a restart. */
 export interface AnswersFile {
   /** As found at the start; empty when there was none. */
   readonly keptAnswers: string;

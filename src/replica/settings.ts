@@ -1,4 +1,4 @@
-// The settings that every way to make a node shares, checked, and turned into what the driver takes.
+// The settings shared by every way of creating a node: their validation, and their conversion to driver options.
 
 import { checkId, checkNumber, checkPositive, invalid } from '../base/check-options.ts';
 import type { Random } from '../base/clock.ts';
@@ -10,9 +10,9 @@ import type { DriverLimits, DriverOptions } from './driver/driver-types.ts';
 import { checkAddress } from './members/limits.ts';
 
 export interface Timing {
-  /** How often a leader shows that it is there. Default 100. */
+  /** The interval between a leader's heartbeats. Default 100. */
   readonly heartbeatMs?: number;
-  /** A follower campaigns after this long, to twice as long, without a leader. Default 1000. */
+  /** The election timeout: a follower campaigns after one to two times this long without a leader. Default 1000. */
   readonly electionMs?: number;
   /** After this long without an answer a call rejects. Default 5000. */
   readonly requestTimeoutMs?: number;
@@ -21,17 +21,17 @@ export interface Timing {
 export interface Settings extends Timing {
   /** A snapshot is made after this many applied commands. Default 100,000. */
   readonly snapshotCount?: number;
-  /** Entries kept behind a snapshot for nodes that are a little behind. Default 5000. */
+  /** The number of log entries kept before a snapshot, for followers that lag slightly. Default 5000. */
   readonly trailingEntries?: number;
   /**
-   * Linearizable reads without asking the others, while clocks run equally fast. Default off. Leave it off
-   * where virtual machines are paused or moved and their clocks are not set when they go on, and while
-   * electionMs is made shorter.
+   * Serves linearizable reads from the leader's lease, without contacting the others. This assumes that clocks run at
+   * the same rate. Default off. Leave it off if virtual machines are paused or migrated without their clocks being
+   * corrected on resume, and while you are reducing electionMs.
    */
   readonly leaseReads?: boolean;
   /**
-   * How often the nodes compare what their state machines answered, to find one that is not
-   * deterministic. Costs an entry a node. Default 10,000.
+   * How often the nodes compare the results of their state machines, to detect nondeterminism. Each check costs one log
+   * entry per node. Default 10,000.
    */
   readonly compareMs?: number;
   /** `console`, or an object with some of its methods debug, info, warn and error. */
@@ -40,7 +40,7 @@ export interface Settings extends Timing {
 
 type DriverPart = Pick<DriverOptions, 'raft' | 'tickMs' | 'limits' | 'initialConfig'>;
 
-/** Election timeouts are spread over this many steps, so that two nodes seldom pick the same. */
+/** Election timeouts are randomized in ticks; several ticks per heartbeat make two nodes unlikely to pick the same. */
 const TICKS_A_HEARTBEAT = 5;
 const HEARTBEAT_MS = 100;
 export const ELECTION_MS = 1000;

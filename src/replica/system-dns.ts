@@ -14,8 +14,8 @@ type Resolver = Pick<dns.Resolver, 'resolve4' | 'resolve6' | 'resolveSrv'>;
 const NO_RECORDS = ['ENODATA', 'ENOTFOUND'];
 
 /**
- * The instances behind a name: its A records at `port`, or its AAAA records if it has none. Without a port, the
- * targets of its SRV records.
+ * Discovers instances through DNS: the name's A records at `port`, or its AAAA records if it has none. Without a port,
+ * the targets of its SRV records.
  */
 export function dnsInstances(
   name: string,

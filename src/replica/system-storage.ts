@@ -11,7 +11,7 @@ import type { StorageKind, StorageRequest } from './kinds.ts';
 
 export { givenCluster } from '../wire/given-identity.ts';
 
-/** A directory of this node alone. Created when absent; locked while the node runs. */
+/** Stores the node's data in a directory of its own, which is created if absent and locked while the node runs. */
 export function fileStorage(dir: string): StorageKind {
   if (typeof dir !== 'string' || dir === '') throw wrong('dir', dir, "a directory's path");
   const open: StorageKind['open'] = (identity, request) =>
@@ -20,8 +20,8 @@ export function fileStorage(dir: string): StorageKind {
 }
 
 /**
- * Gone with the process: a node that comes back without its memory has to be taken back, as after the
- * loss of a disk. The same object keeps its content from one open to the next, as a disk would.
+ * Keeps the data in memory, so it is lost when the process exits; the node then has to be re-added, as after a disk
+ * loss. The same object keeps its content from one open to the next, as a disk would.
  */
 export function memoryStorage(): StorageKind {
   return storageOn(new MemoryDisk());

@@ -24,14 +24,14 @@ export interface MemberTls extends TlsFiles, TlsLimits {
   readonly caFile: string;
 }
 
-/** How members know each other; the same on all of them. */
+/** How members authenticate each other. Must be the same on all of them. */
 export interface MemberProof {
-  /** By certificates, each of which names the host in its member's address. */
+  /** Mutual TLS. Each certificate must name the host in its member's address. */
   readonly tls?: MemberTls;
   /**
-   * By a secret of 16 characters or more, as `openssl rand -hex 32` makes them. In a file there may be
-   * several, one a line: the first is used and all are accepted, so that they can be changed node by node.
-   * Lines that begin with `#` are comments.
+   * A shared secret of 16 characters or more, such as the output of `openssl rand -hex 32`. A file may hold several,
+   * one per line: the first is used and all are accepted, so that the secret can be rotated node by node. Lines that
+   * begin with `#` are comments.
    */
   readonly secret?: string | { readonly file: string };
 }
@@ -39,7 +39,7 @@ export interface MemberProof {
 export interface TcpTransportOptions extends MemberProof {
   /** `host:port` to listen on, when it is not the address in `peers` (containers, NAT). */
   readonly listen?: string;
-  /** Only the nodes can reach each other's ports: there is no warning of links without `tls` and `secret`. */
+  /** Suppresses the warning about links without `tls` or `secret`. Set it if only the nodes can reach the port. */
   readonly allowInsecurePeers?: boolean;
 }
 
@@ -53,14 +53,14 @@ const TLS_FILES = {
 const ALLOWED_NAMES = ['allowedCommonNames', 'allowedHostnames'] as const;
 
 /**
- * Links over TCP, encrypted with `tls` or `secret`. With neither, anybody who reaches the port can speak for
- * a node: keep it on a private network. Throws a KontikiError when a file or the secret can't be used.
+ * Peer connections over TCP, encrypted with `tls` or `secret`. With neither, anyone who can reach the port can
+ * impersonate a node, so keep it on a private network. Throws a KontikiError if a file or the secret can't be used.
  */
 export function tcpTransport(options: TcpTransportOptions = {}): TransportKind {
   return tcpLinks(options, {});
 }
 
-/** The same with what only a server sets. */
+/** tcpTransport() with the additional options that only the server sets. */
 export function tcpLinks(options: TcpTransportOptions, more: Partial<TcpOptions>): TransportKind {
   // A misspelled `secret` would leave the links unprotected.
   checkNames(options, ['listen', 'allowInsecurePeers', 'tls', 'secret']);
@@ -156,7 +156,7 @@ function isListOfNames(names: unknown): boolean {
   return Array.isArray(names) && names.length > 0 && names.every(isName);
 }
 
-/** Links within this process. All nodes of the cluster hang on the same network. */
+/** Peer connections within this process. All nodes of the cluster must share the same `network`. */
 export function memoryTransport(network: MemoryNetwork): TransportKind {
   return {
     create: ({ clusterId, nodeId, address, log }) =>

@@ -20,7 +20,7 @@ export type MemberChange =
   | { readonly kind: 'addVoter' | 'addLearner'; readonly node: NodeId; readonly address?: string }
   | { readonly kind: 'remove'; readonly node: NodeId };
 
-/** A change of the address book, and of the members if `wishes` name any. */
+/** A change of the address book, and of the Raft configuration unless `wishes` is empty. */
 interface Write {
   readonly page: Page;
   readonly wishes: readonly ConfigChange[];
@@ -109,7 +109,7 @@ export class Changes implements MembersHost {
   async write(asked: MembersChange): Promise<Configuration> {
     const { remove, promote, members, wishes, formats } = asked;
     const page = this.#newestPage();
-    // The caller has decided by what is committed.
+    // The caller based its decision on the committed membership.
     if (page !== this.page()) throw refusalError('changeInProgress');
     if (promote !== undefined) {
       const change = { kind: 'addVoter', node: promote } as const;
@@ -120,7 +120,7 @@ export class Changes implements MembersHost {
       const next = formats === undefined ? page : { ...page, formats };
       return this.#write({ page, wishes: [], data: bookData(next, members, wishes) });
     }
-    // A node that has not arrived is no member yet: only its wish is removed.
+    // A node that has not connected is not a member yet, so only its pending entry (wish) is removed.
     const isIn = isMember(page.config, remove);
     const change = { kind: 'remove', node: remove } as const;
     const gone = new Map([[remove, null]]);
@@ -153,7 +153,7 @@ export class Changes implements MembersHost {
     }
   }
 
-  /** A follower may never be sent the commit of its own removal, so the news of it answers the call. */
+  /** Resolves this node's calls for its own removal. A follower may never be sent the commit of that entry. */
   removed(): void {
     const { config } = this.#host.core.book.newest;
     const voters = config.voters.filter(voter => voter !== this.#parts.id);
@@ -186,7 +186,7 @@ export class Changes implements MembersHost {
     return isJoint(config) ? this.#leaveJoint() : config;
   }
 
-  /** Where each new member lives, and which replica it is; null for those that go. */
+  /** The address and birth of each new member; null for members that are removed. */
   async #residences(
     page: Page,
     changes: readonly MemberChange[],
@@ -205,7 +205,7 @@ export class Changes implements MembersHost {
     return residences;
   }
 
-  /** Asks a new member for its birth before it is added: an unreachable voter could stop the cluster for good. */
+  /** Probes a new member for its birth before it is added: an unreachable voter could stall the cluster permanently. */
   async visit(node: NodeId, given: string | undefined): Promise<Residence> {
     if (this.#end !== null) throw this.#end;
     const address = given ?? this.#host.core.newcomers?.get(node)?.address;
@@ -234,7 +234,7 @@ export class Changes implements MembersHost {
     });
   }
 
-  /** Both halves may have been applied in one go. */
+  /** Waits for the joint configuration to end. Both of its entries may already have been applied in one batch. */
   async #leaveJoint(): Promise<Configuration> {
     const { clock, requestTimeoutMs } = this.#parts;
     const { done, giveUp } = this.#watch(({ config }) => !isJoint(config));
@@ -253,7 +253,7 @@ function isOvertaken(error: unknown): boolean {
   return code === 'MEMBERSHIP_IN_PROGRESS' || code === 'MEMBERSHIP_CONFLICT';
 }
 
-/** Removing a node also removes its wish. */
+/** Removing a node also removes it from the pending members. */
 function goneIn(changes: readonly MemberChange[]): Map<NodeId, null> {
   return new Map(changes.filter(({ kind }) => kind === 'remove').map(({ node }) => [node, null]));
 }

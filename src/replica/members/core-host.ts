@@ -29,9 +29,9 @@ export interface MembershipParts extends Omit<MembersSettings, 'confirmsRemoval'
   readonly clock: Clock;
   readonly words: Words;
   readonly log: Log;
-  /** Where the transport can't ask a node for its birth, the birth follows from the id. */
+  /** Derives a node's birth (replica id) from its id, for transports that can't probe a node. */
   readonly birthOf?: (node: NodeId) => number;
-  /** An instance adds to the handshakes of its replica, ends it after a removal, and speaks to the operator itself. */
+  /** Set by an instance, which extends its replica's handshakes, stops it after a removal, and does its own logging. */
   readonly owner?: { door(keeper: Doorkeeper): Doorkeeper; removed(): void };
 }
 

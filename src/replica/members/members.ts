@@ -14,7 +14,7 @@ export interface MemberInfo {
   readonly address: string;
   /** False for a learner, which gets the log and counts for no quorum. */
   readonly votes: boolean;
-  /** The node is being added: it still catches up, or has not arrived yet. */
+  /** The node is being added: it is still catching up, or has not connected yet. */
   readonly isComing: boolean;
 }
 
@@ -23,38 +23,38 @@ export interface AddOptions {
   readonly address?: string;
   /** False: it stays a learner. Default true: it votes once it has caught up. */
   readonly votes?: boolean;
-  /** Don't contact the address first: the node is started later. Default false. */
+  /** Skips the check that the node answers at its address, for a node that is started later. Default false. */
   readonly force?: boolean;
-  /** Ends the waiting, not the change. A write that is in progress may still take `requestTimeoutMs`. */
+  /** Cancels the wait, not the change. A write that is in progress may still take `requestTimeoutMs`. */
   readonly signal?: Signal;
 }
 
-/** One step; what it leaves out stays as it is. */
+/** One membership change. Omitted fields stay as they are. */
 export interface MembersChange {
   readonly remove?: NodeId;
-  /** A learner that shall vote from now on. */
+  /** A learner to promote to voter. */
   readonly promote?: NodeId;
   readonly members?: ReadonlyMap<NodeId, Residence>;
   readonly wishes?: ReadonlyMap<NodeId, Wish>;
-  /** What the cluster uses from now on (formats.ts). */
+  /** The new cluster format version (formats.ts). */
   readonly formats?: number;
 }
 
-/** What the calls need of a running node. */
+/** The interface to the running node that these calls need. */
 export interface MembersHost {
   readonly clock: Clock;
   /** The newest committed configuration. */
   page(): Page;
   /** Resolves to whether page() has all that was committed before this call; false without a leader, or once aborted. */
   catchUp(signal?: Signal): Promise<boolean>;
-  /** Asks the node for its birth, at the given address or at the one that it has reported. */
+  /** Probes the node for its birth (replica id), at the given address or at the one that it has reported. */
   visit(id: NodeId, address: string | undefined): Promise<Residence>;
   write(change: MembersChange): Promise<Configuration>;
   /** Resolves once `isSo` holds for the newest committed configuration. */
   until(isSo: (page: Page) => boolean, signal?: Signal): Promise<void>;
 }
 
-/** The cluster is busy with another change, or has just got its leader. */
+/** Transient errors: the cluster is busy with another change, or has just elected its leader. */
 const PASSING: readonly ErrorCode[] = [
   'MEMBERSHIP_IN_PROGRESS',
   'MEMBERSHIP_NOT_READY',
@@ -64,7 +64,7 @@ const PASSING: readonly ErrorCode[] = [
 export const RETRY_MS = 50;
 const TRIES_MAX = 100;
 
-/** The members as a node's user changes them. */
+/** The membership API of a node. */
 export type MemberCalls = Pick<Members, 'list' | 'add' | 'replace' | 'remove' | 'move'>;
 
 interface Self {
@@ -74,7 +74,7 @@ interface Self {
 
 export function listOf(page: Page, self: Self): MemberInfo[] {
   const { config, members, wishes } = page;
-  // A wiped node replays configurations in which its id means the replica before it.
+  // A wiped node replays configurations in which its id refers to its previous replica.
   const isOnItsWay = !lists(page, self.id, self.birth);
   return [...new Map([...wishes, ...members])]
     .map(([id, { address }]) => {
@@ -98,7 +98,7 @@ export class Members {
     return listOf(this.#host.page(), this.#self);
   }
 
-  /** The node gets the log as a learner, and votes once it has caught up. A learner gets a vote this way too. */
+  /** Adds the node as a learner, and promotes it to voter once it has caught up. Also promotes an existing learner. */
   async add(id: NodeId, options: AddOptions = {}): Promise<void> {
     checkId('id', id);
     checkNames(options, ['address', 'votes', 'force', 'signal']);
@@ -122,7 +122,7 @@ export class Members {
     });
   }
 
-  /** For a member whose data is gone: it must run again, with an empty directory and its old id. */
+  /** Replaces a member that has lost its data. It must be running again, with an empty directory and its old id. */
   async replace(id: NodeId, options: Pick<AddOptions, 'address' | 'signal'> = {}): Promise<void> {
     checkId('id', id);
     checkNames(options, ['address', 'signal']);
@@ -143,13 +143,16 @@ export class Members {
     });
   }
 
-  /** Resolves once the removal is committed. The node is told, and ends. */
+  /** Resolves once the removal is committed. The removed node is notified, and stops. */
   async remove(id: NodeId): Promise<void> {
     checkId('id', id);
     await this.edit(() => ({ remove: id }));
   }
 
-  /** A member that has moved reports its address when it starts; this is for one that can't reach any other member. */
+  /**
+   * Changes a member's address. Needed only if the member can't reach any other: normally it reports a new address
+   * itself when it starts.
+   */
   async move(id: NodeId, address: string): Promise<void> {
     checkId('id', id);
     await this.#byCurrentMembers(() => this.#move(id, address));
@@ -182,7 +185,9 @@ export class Members {
     }
   }
 
-  /** A refusal may rest on members that another node's call has just changed, so it counts only once they are current. */
+  /**
+   * Retries a refused call once after catching up: the refusal may rest on a membership that another node has changed.
+   */
   async #byCurrentMembers(call: () => Promise<void>, signal?: Signal): Promise<void> {
     try {
       await call();

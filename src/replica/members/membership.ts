@@ -68,14 +68,14 @@ export class Membership {
     return wait === null ? null : waitText(wait, id, words);
   }
 
-  /** This node is about to take its place: it has to catch up, and votes only then. */
+  /** Whether this node is being added: it has to catch up before it votes. */
   get isComing(): boolean {
     const { newest } = this.#host.core.book;
     const { id, birth } = this.#parts;
     return this.cluster !== 0 && (!lists(newest, id, birth) || newest.wishes.has(id));
   }
 
-  /** The id of a node without data that asks from this address and is not in the address book. */
+  /** The id of an empty node that probes from this address and is not in the address book. */
   waitingAt(address: string): NodeId | undefined {
     const { book, newcomers } = this.#host.core;
     const { members, wishes } = book.newest;
@@ -84,7 +84,7 @@ export class Membership {
     return there.map(([id]) => id).findLast(id => !members.has(id) && !wishes.has(id));
   }
 
-  /** A node has answered a question that the replica's owner asked. */
+  /** Records a node's answer to a probe that the replica's owner sent. */
   met(peer: NodeId, theirs: Introduction): void {
     this.#host.met(peer, theirs, null);
   }
@@ -100,8 +100,8 @@ export class Membership {
   }
 
   /**
-   * From now on the cluster uses what is new in this release, and no member can go back to the one before.
-   * Resolves once that is committed; rejects while some member is behind, unless it is finished already.
+   * Switches the cluster to this release's formats, after which no member can be downgraded. Resolves once that is
+   * committed. Rejects while a member is unreachable or on an older release, unless the upgrade is already finished.
    */
   async finishUpgrade(): Promise<void> {
     if (this.page().formats >= this.upgrade.newest) return;
@@ -112,15 +112,15 @@ export class Membership {
     });
   }
 
-  /** Whether the formats are in use by which members compare their histories, stores and kept answers. */
+  /** Whether the cluster's format version supports comparing the members' histories, stores and result checksums. */
   get compares(): boolean {
     const { committed, newest } = this.#host.core.book;
-    // The founding entry is the same in every log, so it counts before it is committed.
+    // The bootstrap entry is the same in every log, so it counts before it is committed.
     const { formats } = newest.index === 1 ? newest : committed;
     return Math.max(formats, this.#parts.store.identity.formats ?? 0) >= FORMATS_COMPARING;
   }
 
-  /** A committed upgrade is final, so from then on the disk may hold what the release before can't read. */
+  /** A committed upgrade is final, so from then on the disk may hold data that the previous release can't read. */
   #useFormats(): void {
     const { store, driver } = this.#parts;
     const { formats } = this.page();
@@ -141,7 +141,7 @@ export class Membership {
     const { store, driver } = this.#parts;
     const configs = configsIn(store, this.#machine);
     const { commitIndex, config } = driver.report().raft;
-    // A new log has voters only where the settings found the cluster (node/plain-transport.ts).
+    // A new log has voters only when the cluster is bootstrapped from the settings (node/plain-transport.ts).
     if (configs.length === 0 && config.voters.length > 0)
       configs.push({ index: 0, config, data: NO_DATA });
     const state = { appliedIndex: this.#machine.applied.index, lacksState: driver.lacksState };
@@ -167,7 +167,7 @@ export class Membership {
   }
 
   restored({ config, configIndex: index }: SnapshotMeta): void {
-    // The snapshot may have taken the place of entries that were never committed.
+    // The snapshot may have replaced entries that were never committed.
     this.#host.followTruncation();
     this.#host.step({
       kind: 'restored',
@@ -195,7 +195,7 @@ export class Membership {
 /** The errors of calls on a node that has no cluster yet. */
 const FOR_WANT_OF_A_PLACE: ReadonlySet<ErrorCode> = new Set(['NO_LEADER', 'NOT_LEADER', 'TIMEOUT']);
 
-/** Adds to such an error what the node waits for. */
+/** Adds the reason why the node is waiting to such an error. */
 export function explained<T>(place: Pick<Membership, 'waitsFor'>, answer: Promise<T>): Promise<T> {
   return place.waitsFor === null ? answer : answer.catch(error => explain(place, error));
 }

@@ -1,5 +1,5 @@
-// A leader tells its followers how far the log is committed with the next append. Where none follows
-// within a moment, the news goes by itself: under load that saves every other message between nodes.
+// A leader sends its commit index with the next append. If no append follows shortly, the index is sent on its own.
+// Under load this saves every other message between nodes.
 
 import type { Clock, Timer } from '../../base/clock.ts';
 import type { LogIndex } from '../../raft/types.ts';
@@ -31,7 +31,7 @@ export class CommitNews {
     if (this.#untold > 0) this.#timer = this.#clock.after(NEWS_MS, this.#tell);
   }
 
-  /** A node may fail in the middle of a turn. Its news is never sent, so watch() would wait for ever. */
+  /** A node may fail in the middle of a turn. Its commit index is then never sent, so watch() would wait forever. */
   stop(): void {
     this.#isStopped = true;
     this.#timer?.cancel();

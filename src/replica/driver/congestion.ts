@@ -1,30 +1,26 @@
-// A node whose state machine is slow or stuck holds in memory what is committed and not applied. Past a
-// bound it takes no more: it acknowledges nothing new, so that a leader stops sending once its window
-// is full, and refuses proposals that are handed on to it. It stays a member in all else: it hears the
-// leader, confirms reads and votes.
+// Backpressure. A node whose state machine is slow or stuck holds committed but unapplied entries in memory. Past a
+// limit it acknowledges nothing new, so that the leader stops sending once its window is full, and it refuses forwarded
+// proposals. Otherwise it remains a normal member: it follows the leader, confirms reads and votes.
 
 import type { Message } from '../../raft/messages.ts';
 import type { LogIndex, Term } from '../../raft/types.ts';
 
 export class Congestion {
-  /** Nothing after this index is acknowledged; null when all is. */
+  /** Nothing after this index is acknowledged; null while there is no backpressure. */
   #limit: LogIndex | null = null;
 
   get lasts(): boolean {
     return this.#limit !== null;
   }
 
-  /** Begins when the backlog is above the bound, and ends when it is below half of it. */
+  /** Starts backpressure when the backlog exceeds the limit, and ends it when the backlog is below half of that. */
   measure(backlogBytes: number, bytesMax: number, lastIndex: () => LogIndex): void {
     if (this.#limit === null) {
       if (backlogBytes > bytesMax) this.#limit = lastIndex();
     } else if (backlogBytes < bytesMax / 2) this.#limit = null;
   }
 
-  /**
-   * The message to send in its place: an acknowledgement goes no further than the limit, for what
-   * lies behind can be acknowledged later as well.
-   */
+  /** Caps an outgoing ack at the backpressure limit. Later entries are acknowledged when the backlog drains. */
   limited(message: Message): Message {
     const limit = this.#limit;
     if (limit === null || message.kind !== 'appendAccepted' || message.match <= limit) {
@@ -33,7 +29,7 @@ export class Congestion {
     return { ...message, match: limit };
   }
 
-  /** The answer to a message that is not to be taken in; null for all others. */
+  /** The refusal of a forwarded batch during backpressure; null for all other messages. */
   refusal(message: Message, term: Term): Message | null {
     if (this.#limit === null || message.kind !== 'forward') return null;
     const { from, to, batch } = message;

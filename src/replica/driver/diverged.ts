@@ -1,5 +1,5 @@
-// A node that holds another history than its leader (raft/divergence.ts): what it tells its operator, what
-// it tells the other members before it ends, and what those remember of it.
+// Handles a node whose history has diverged from its leader's (raft/divergence.ts): the error for its operator, the
+// last message (farewell) that it sends to the other members, and their record of it.
 
 import { pause } from '../../base/clock.ts';
 import { KontikiError } from '../../base/errors.ts';
@@ -58,7 +58,7 @@ function waysOut({ recovery, rejoining }: DriverWords): string {
   );
 }
 
-/** Tells every member, for any of them may lead next or be asked for its status. */
+/** Notifies every member, because any of them may lead next or be asked for its status. */
 export async function sayFarewell(
   { transport, clock, raft }: DriverOptions,
   divergedAt: LogIndex,
@@ -72,7 +72,7 @@ export async function sayFarewell(
   }
 }
 
-/** The members that have said farewell, until they are removed or take part again. */
+/** The members that have reported a divergence, until they are removed or take part again. */
 export class DivergedPeers {
   readonly #options: Pick<DriverOptions, 'words' | 'events'>;
   readonly #alarms = new Map<NodeId, string>();

@@ -36,7 +36,7 @@ export interface ReadSink {
   failed(error: KontikiError): void;
 }
 
-/** The core as the driver needs it. Tests put a scripted one in its place. */
+/** The Raft core's interface to the driver. Tests substitute a scripted core. */
 export interface RaftCore {
   step(input: Input): void;
   ready(): Ready | null;
@@ -48,7 +48,7 @@ export interface RaftCore {
   /** NO_NODE while none is known. */
   readonly leader: NodeId;
   readonly isLeader: boolean;
-  /** How far the log is committed, while a follower has not heard of it; else 0. */
+  /** The commit index if a follower has not been sent it yet; otherwise 0. */
   readonly untoldCommit: LogIndex;
   /**
    * Whether this node leads and a quorum has confirmed it within an election timeout, counting `ticksPassed` more
@@ -84,7 +84,7 @@ export interface DriverLimits {
   /** Applying goes on in the next turn once it took this long in one. */
   readonly applySliceMs: number;
   readonly applyEntriesMax: number;
-  /** A node with more than this committed and not applied takes no more from others. */
+  /** A node with more than this many bytes committed but not applied accepts no more from its peers. */
   readonly applyBacklogBytesMax: number;
   /** Nothing is applied while more than this waits in memory for the machine's own disk. */
   readonly machineBacklogBytesMax: number;
@@ -106,11 +106,11 @@ export const LIMITS: DriverLimits = {
   sessionsMax: 1024,
 };
 
-/** What a driver tells while it runs. All optional; all called synchronously, so keep them short. */
+/** The driver's events. All handlers are optional and called synchronously, so keep them short. */
 export interface DriverEvents {
   /** NO_NODE while none is known. */
   leaderChanged?(leader: NodeId, term: Term, role: RoleName): void;
-  /** The first append since the start has come: its sender's log reached at least this far. */
+  /** The first append since startup has arrived; its sender's log reached at least this index. */
   joined?(index: LogIndex): void;
   /** A configuration entry entered this node's log. It is in force, but a new leader may overwrite it. */
   configAppended?(entry: Entry): void;
@@ -126,12 +126,12 @@ export interface DriverEvents {
   log?(level: LogLevel, message: string): void;
 }
 
-/** What differs between the messages of the library and of the server. */
+/** The wording that differs between the messages of the library and of the server. */
 export interface DriverWords {
   nameOf(id: NodeId): string;
   /** The call or command that makes one member's data a new cluster. */
   readonly recovery: string;
-  /** How a member with an empty directory gets its place back. */
+  /** The instructions for rejoining with an empty directory. */
   readonly rejoining: string;
 }
 
@@ -158,7 +158,7 @@ export interface DriverOptions {
 
 export type DriverState = 'new' | 'running' | 'stopped' | 'failed';
 
-/** A frozen picture; see RaftReport for the core's part. */
+/** An immutable status snapshot; see RaftReport for the core's part. */
 export interface DriverReport {
   readonly state: DriverState;
   readonly error: KontikiError | null;
@@ -181,11 +181,11 @@ export interface DriverReport {
   /** Pauses of two heartbeat intervals or more while this node was the leader. */
   readonly lateHeartbeats?: number;
   readonly links: readonly PeerLink[];
-  /** A sentence for each member that has stopped with another history. */
+  /** A message for each member that has stopped because its history diverged. */
   readonly alarms?: readonly string[];
 }
 
-/** What a loop is made from: the driver's settings, complete. */
+/** The options of a loop: the driver's options with all limits filled in. */
 export interface LoopOptions extends DriverOptions {
   readonly limits: DriverLimits;
 }

@@ -1,5 +1,5 @@
-// A node's life and the calls that it takes. Clock, storage, transport, state machine and chance come
-// from outside, so the simulator runs exactly this class.
+// A node's lifecycle and the calls that it accepts. Clock, storage, transport, state machine and randomness are
+// injected, so the simulator runs exactly this class.
 //
 //   new --start(): recover, connect--> running --stop(), kill()--> stopped
 //                                         '----- a failure ------> failed
@@ -41,7 +41,7 @@ import { recover } from './recovery.ts';
 
 /** No batch of proposals has this number. */
 const NO_BATCH = 0;
-/** Errors after which the data of this node is not to be used again. */
+/** Errors after which this node's data must not be used again. */
 const UNFIT: ReadonlySet<ErrorCode> = new Set([
   'STORAGE_LOST',
   'REMOVED',
@@ -50,15 +50,15 @@ const UNFIT: ReadonlySet<ErrorCode> = new Set([
 
 export class Driver {
   readonly id: NodeId;
-  /** Resolves once everything is let go of: null after stop(), else why the node failed. */
+  /** Resolves once all resources are released: to null after stop(), otherwise to the reason why the node failed. */
   readonly closed: Promise<KontikiError | null>;
-  /** While true, this node neither votes nor is voted for. It still follows a leader. */
+  /** While true, this node neither votes nor can be elected. It still follows a leader. */
   abstains = false;
   readonly #options: DriverOptions;
   readonly #events: DriverEvents;
   #state: DriverState = 'new';
   #error: KontikiError | null = null;
-  /** Null until the node takes part. */
+  /** Null until the node has started. */
   #loop: Loop | null = null;
   #resolveClosed: (error: KontikiError | null) => void = () => {};
 
@@ -72,8 +72,8 @@ export class Driver {
   }
 
   /**
-   * Recovers and begins to take part. Rejects with a KontikiError when the data or the transport
-   * can't be used; what was passed in is closed then.
+   * Recovers from storage and starts the node. Rejects with a KontikiError if the data or the transport can't be used;
+   * the store, state machine and transport are then closed.
    */
   async start(): Promise<void> {
     const { store, machine, transport, clock, initialConfig } = this.#options;
@@ -134,7 +134,7 @@ export class Driver {
     return this.#loop?.core.entryAt(index);
   }
 
-  /** The bytes must not change afterwards. A refusal may be told before this returns. */
+  /** The bytes must not change afterwards. A refusal may reach the sink before this returns. */
   propose(data: Uint8Array, sink: ProposalSink, timeoutMs?: number): void {
     this.#propose({ kind: 'command', data, session: 0, sequence: 0 }, sink, timeoutMs);
   }
@@ -178,8 +178,8 @@ export class Driver {
   }
 
   /**
-   * Applied once the first entry of the change is; the result is its configuration, which is still
-   * joint when more than one voter changes. `expectedConfigIndex` -1 takes any.
+   * The sink is called once the first entry of the change is applied. The result is that entry's configuration, which
+   * is still joint when more than one voter changes. An `expectedConfigIndex` of -1 matches any configuration.
    */
   changeMembership(
     changes: readonly ConfigChange[],
@@ -195,12 +195,14 @@ export class Driver {
     this.#loopFor(sink)?.transferLeadership(to, sink);
   }
 
-  /** Founds a cluster with this node, whose store is empty; each founder is given the same. */
+  /** Bootstraps a cluster on this node, whose store is empty. Every initial member is given the same arguments. */
   found(config: Configuration, data: Uint8Array): void {
     this.#running?.step({ kind: 'found', config, data });
   }
 
-  /** From now on this node signs its leaderships; `value` is drawn at random for each start (raft/marks.ts). */
+  /**
+   * From now on this node tags the terms that it leads with `value`, which is random for each start (raft/marks.ts).
+   */
   useMark(value: number): void {
     this.#running?.step({ kind: 'useMark', value });
   }
@@ -229,7 +231,7 @@ export class Driver {
     return Object.freeze({ state: this.#state, error: this.#error, ...this.#loop.report() });
   }
 
-  /** Ends in order: waiting calls fail, the state machine is flushed, everything is closed. */
+  /** Stops gracefully: pending calls fail, the state machine is flushed, and everything is closed. */
   async stop(): Promise<void> {
     if (!this.#hasEnded()) await this.#end('stopped', null);
     await this.closed;
@@ -247,17 +249,14 @@ export class Driver {
     return this.#state === 'running' ? this.#loop : null;
   }
 
-  /** The loop of a running node. Null when the node does not run: the caller has then been told. */
+  /** The loop of a running node. If the node is not running, fails the sink and returns null. */
   #loopFor(sink: ProposalSink | ReadSink): Loop | null {
     const loop = this.#running;
     if (loop === null) sink.failed(endedError(this.#error, 'not-applied'));
     return loop;
   }
 
-  /**
-   * The loop for a call that needs the state. Null when there is none to read: the caller has then
-   * been told.
-   */
+  /** The loop for a call that needs the state. If the state is unavailable, fails the sink and returns null. */
   #servingFor(sink: ProposalSink | ReadSink): Loop | null {
     const loop = this.#loopFor(sink);
     if (loop?.lacksState !== true) return loop;
@@ -314,14 +313,16 @@ export class Driver {
     if (flush) await this.#quietly('storage', this.#keepCommitIndex());
     await this.#quietly('state machine', machine.close());
     const error = this.#error;
-    // Started again, the node would vote with what it has forgotten, or answer from a state that no
-    // other has.
+    // If restarted, the node would vote although it has lost data, or answer from a state that no other node has.
     const isHalted = error !== null && UNFIT.has(error.code) && this.#loop !== null;
     if (isHalted) await this.#quietly('storage', store.condemn(error.text));
     await this.#quietly('storage', store.close());
   }
 
-  /** Started again by a supervisor, the node could win an election, and stop the members that work. */
+  /**
+   * Records the divergence and notifies the peers. If a supervisor restarted the node, it could otherwise win an
+   * election and stop the healthy members.
+   */
   async #standAside({ text, index }: DivergedError): Promise<void> {
     const kept = this.#options.store.keepNote?.('diverged', text);
     if (kept !== undefined) await this.#quietly('storage', kept);
@@ -329,8 +330,8 @@ export class Driver {
   }
 
   /**
-   * Writes the commit index, which the log otherwise has with the next write only: the next start
-   * then applies up to it at once.
+   * Persists the commit index, which otherwise reaches the log only with the next write, so that the next start applies
+   * up to it at once.
    */
   #keepCommitIndex(): Promise<void> {
     if (this.#loop === null) return Promise.resolve();

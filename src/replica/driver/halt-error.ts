@@ -1,11 +1,11 @@
-// Why a replica halted (raft/evidence.ts), in words for the person who runs it.
+// The operator's error messages for the reasons why a replica halts (raft/evidence.ts).
 
 import { KontikiError } from '../../base/errors.ts';
 import type { Halt } from '../../raft/io.ts';
 import { DivergedError } from './diverged.ts';
 import type { DriverWords } from './driver-types.ts';
 
-/** Every call that waits may have taken effect: the others go on without this node. */
+/** The outcome is 'unknown': any pending call may take effect, because the others continue without this node. */
 export function haltError(halt: Halt, words?: DriverWords): KontikiError {
   if (halt.kind === 'diverged') return new DivergedError(halt, words);
   if (halt.kind === 'twoLeaders')

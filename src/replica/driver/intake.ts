@@ -1,5 +1,5 @@
-// Proposals between propose() and the core: gathered over a turn, handed in as batches at its end,
-// held back while the leader is out of reach.
+// Proposals between propose() and the core. They are collected during a turn, submitted in batches at its end, and held
+// back while the leader is unreachable.
 
 import type { Clock } from '../../base/clock.ts';
 import { KontikiError } from '../../base/errors.ts';
@@ -33,7 +33,7 @@ export class Intake {
   #proposals: Proposal[] = [];
   #sinks: ProposalSink[] = [];
   #bytes = 0;
-  /** The time limit of the proposals that are gathered: a batch fails as a whole. */
+  /** The timeout of the proposals being collected; a batch times out as a whole. */
   #timeoutMs = 0;
   /** Full batches of this turn, and membership changes, in order. */
   #handIns: ProposalBatch[] = [];
@@ -42,7 +42,7 @@ export class Intake {
   readonly #down = new Set<NodeId>();
   #retryParked = false;
 
-  /** @param firstBatch random, so that no answer to an earlier run of this node fits a batch. */
+  /** @param firstBatch Random, so that no answer to an earlier run of this node matches a batch. */
   constructor(
     parts: {
       readonly core: RaftCore;
@@ -92,13 +92,13 @@ export class Intake {
     this.#add({ kind: 'changeMembership', ...change }, [sink], data.length);
   }
 
-  /** Called at the end of a turn: gives the core what was gathered. */
+  /** Called at the end of a turn: submits the collected batches to the core. */
   handIn(): void {
     this.#cutBatch();
     if (this.#retryParked) this.#takeParked();
     if (this.#handIns.length === 0) return;
     const { leader } = this.#core;
-    // One by one: should the core fail, failAll() still finds those that were not handed in.
+    // One by one, so that if the core fails, failAll() still finds those that were not submitted.
     for (let batch = this.#handIns.shift(); batch !== undefined; batch = this.#handIns.shift()) {
       // A batch sent to a leader that is out of reach would be lost, with an unknown outcome.
       if (this.#isOutOfReach(leader)) {
@@ -110,12 +110,12 @@ export class Intake {
     }
   }
 
-  /** Proposes again in this turn what was refused for want of a leader. */
+  /** Retries, in this turn, the proposals that were refused because there was no leader. */
   tick(): void {
     this.#retryParked = this.#tracker.hasParked;
   }
 
-  /** Whether something is to be handed in at the end of the turn. */
+  /** Whether there is something to submit at the end of the turn. */
   get hasWork(): boolean {
     return this.#retryParked || this.#proposals.length > 0 || this.#handIns.length > 0;
   }
@@ -171,7 +171,7 @@ export class Intake {
     }
   }
 
-  /** What was gathered becomes a batch with one receipt. */
+  /** Turns the collected proposals into a batch, which gets one receipt. */
   #cutBatch(): void {
     if (this.#proposals.length === 0) return;
     this.#add({ kind: 'propose', proposals: this.#proposals }, this.#sinks, this.#bytes);
@@ -191,7 +191,7 @@ export function randomStart(random: () => number): number {
   return 1 + Math.floor(random() * 2 ** 40) * 2 ** 12;
 }
 
-/** What the core gets of a batch; its number changes when it is handed in again. */
+/** The core's input for a batch. The batch's number changes when it is resubmitted. */
 function inputOf({ number: batch, payload }: ProposalBatch): Input {
   if (payload.kind === 'propose') return { kind: 'propose', batch, proposals: payload.proposals };
   const { kind, changes, data, expectedConfigIndex } = payload;

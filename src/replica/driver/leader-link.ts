@@ -25,7 +25,7 @@ function outOfReach(links: readonly PeerLink[]): string {
   return `, and no way from here to ${down.map(({ id, problem }) => `node ${id} (${problem})`).join(', ')}`;
 }
 
-/** What a call gets that found no way to a leader in time; null when there is one. */
+/** The error for a call that could not reach a leader in time; null if the leader is reachable. */
 export function noWayError(
   self: NodeId,
   leader: NodeId,

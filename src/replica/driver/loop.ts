@@ -1,5 +1,5 @@
-// The turns of a running node: persist, send, apply, answer. Made whole once the log and the state
-// machine are recovered, so nothing here waits to be filled in.
+// The turns of a running node: persist, send, apply, answer. The loop is created only after the log and the state
+// machine are recovered, so it is never partly initialized.
 //
 //   what arrives in a turn          the turn's end, once
 //   messages      --step-->         proposals, reads --step--> core
@@ -49,7 +49,7 @@ import { Snapshots } from './snapshots/snapshots.ts';
 import { Ticks } from './ticks.ts';
 import { Transfer } from './transfer.ts';
 
-/** More work than this in one turn goes on in the next. */
+/** Work beyond this many rounds continues in the next turn. */
 const ROUNDS_A_TURN_MAX = 64;
 const SWEEP_MS = 50;
 
@@ -76,13 +76,13 @@ export class Loop implements TransportEvents {
   #appliedIndex: LogIndex;
   #scheduled = false;
   #inTurn = false;
-  /** Something came up during the turn that is for the next one. */
+  /** Work arrived during this turn that needs another turn. */
   #again = false;
   #seenLeader: NodeId = NO_NODE;
   #seenLeading = false;
   #tickTimer: Timer | null = null;
   #sweptAt = 0;
-  /** The state machine is so far behind that answers would come after their callers have gone. */
+  /** The state machine is so far behind that results would come after their callers have timed out. */
   #isLate = false;
   readonly #congestion = new Congestion();
   readonly #outgoing: Outgoing;
@@ -196,7 +196,7 @@ export class Loop implements TransportEvents {
     this.#transfer.fail(reason('unknown'));
   }
 
-  /** Lets go of snapshot files; after halt(). */
+  /** Closes the snapshot files. Call it after halt(). */
   close(): Promise<void> {
     return this.#snapshots.close();
   }
@@ -443,7 +443,7 @@ export class Loop implements TransportEvents {
   /** Measures how far the state machine lags behind the commits. */
   #measure(now: number): void {
     const { limits, raft } = this.#options;
-    // Entries that came while the backlog was growing wait longer still, and should be answered in
+    // Refuse early: entries that arrived while the backlog was growing wait longer still, and should be answered in
     // time.
     const isElsewhere = this.#options.machine.working !== undefined;
     this.#isLate = !isElsewhere && this.#applier.lagMs(now) > limits.requestTimeoutMs / 4;
@@ -452,7 +452,7 @@ export class Loop implements TransportEvents {
     this.#congestion.measure(backlogBytes, bytesMax, () => this.core.report().last.index);
   }
 
-  /** Tells of a change of leadership. */
+  /** Reports a leader change to the proposal tracker, the transfer and the event handler. */
   #observe(): void {
     if (this.#halted) return;
     const { leader, isLeader } = this.core;
@@ -474,7 +474,7 @@ export class Loop implements TransportEvents {
     this.core.step({ kind: 'readIndex', read });
   }
 
-  /** Takes what the core has decided; false when that was nothing. */
+  /** Processes the core's Readys; returns false if there were none. */
   #drain(now: number): boolean {
     let ready = this.core.ready();
     if (ready === null) return false;

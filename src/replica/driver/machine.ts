@@ -1,5 +1,6 @@
-// The state machine as the driver sees it, below the typed one that users write. It answers commands,
-// then commits them: all that became applicable in one turn at once. Bytes and indexes only.
+// The driver's interface to the state machine, below the typed one that users write. The machine computes the results
+// of a batch of commands and then commits the batch, which is all that became applicable in one turn. It deals only in
+// bytes and indexes.
 
 import type { Entry, LogId } from '../../raft/types.ts';
 
@@ -18,30 +19,28 @@ export interface AwaitedResults {
 }
 
 export interface Machine {
-  /** What the state includes. A durable machine starts above 0 after a restart. */
+  /** The last entry that the state includes. A durable machine starts above 0 after a restart. */
   readonly applied: LogId;
   /** The newest applied index whose state survives a crash; 0 for a machine in memory. */
   readonly durable: LogId;
   /** Bytes of applied changes that wait in memory for the machine's own disk; none when left out. */
   readonly backlogBytes?: number;
   /**
-   * Applies commands and returns one result each, in order. Deterministic: no clock, no chance,
-   * nothing but the state and the commands. Never throws for a command's content: a refusal is a
-   * result. What it throws stops the node; a `diskProblem` on the error (errors.ts) says
-   * that the machine's own disk is to blame.
+   * Applies commands and returns one result each, in order. Deterministic: it uses only the state and the commands,
+   * with no clock or randomness. It never throws for a command's content: a refusal is a result. An exception stops the
+   * node; a `diskProblem` on the error (errors.ts) says that the machine's own disk failed.
    *
-   * A machine whose results can be large need not make those that are not `awaited`: what a command
-   * costs a replica then follows from what it changes, not from what its caller wants to see.
+   * A machine whose results can be large may skip those that are not `awaited`. A command's cost on a replica then
+   * depends on what it changes, not on what its caller wants to see.
    *
-   * Null when a command takes longer than a turn of the event loop may. Then resume() is called, in
-   * later turns and once a turn, until it gives the results. In between the machine is still at its
-   * former index for all that ask: reads see no part of the command, close() gives it up, snapshot()
-   * and restore() are not called.
+   * Returns null when a command needs more than one turn of the event loop. resume() is then called once in each later
+   * turn until it returns the results. Meanwhile the machine appears to be at its former index: reads see no part of
+   * the command, close() abandons it, and snapshot() and restore() are not called.
    */
   apply(commands: readonly Entry[], awaited: AwaitedResults): unknown[] | null;
   /**
-   * Back to the state before the first command. For a machine whose apply() throws a HalfAppliedError:
-   * it is reset or restored, gets all commands again, and must then do without the one that broke it.
+   * Resets to the state before the first command. Needed by a machine whose apply() throws a HalfAppliedError: it is
+   * reset or restored, gets all commands again, and must then skip the one that broke it.
    */
   reset?(): Promise<void>;
   /** Only a machine whose apply() may return null needs it. */
@@ -62,12 +61,14 @@ export interface Machine {
   /** The bookkeeping names that start with `prefix`, in order. */
   bookkeeping(prefix: string): Iterable<[name: string, value: Uint8Array]>;
   /**
-   * A consistent image of the state at `applied`, fixed now, streamed later in pieces of at most
-   * 64 KiB while apply() goes on. Includes the bookkeeping. A KontikiError INVALID_STATE, thrown here
-   * or by content(), says that there can be none now; the node goes on.
+   * A consistent image of the state at `applied`, captured now and streamed later in pieces of at most 64 KiB while
+   * apply() continues. Includes the bookkeeping. A KontikiError INVALID_STATE, thrown here or by content(), means that
+   * no snapshot can be taken now; the node keeps running.
    */
   snapshot(): { readonly last: LogId; content(): AsyncIterable<Uint8Array> };
-  /** False puts off a snapshot that is due; asked again after the next batch. A follower's need does not ask. */
+  /**
+   * False postpones a due snapshot until it is asked again after the next batch. Not asked when a follower needs one.
+   */
   isReadyForSnapshot?(): boolean;
   /** Replaces the whole state by an image; atomic, also across a crash. */
   restore(last: LogId, content: AsyncIterable<Uint8Array>): Promise<void>;

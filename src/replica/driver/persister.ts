@@ -1,5 +1,5 @@
-// Rules 1 and 3 of the contract (raft/io.ts): what a Ready decides is durable before anything that
-// speaks of it leaves the node. Readys overlap; they finish in order.
+// Rules 1 and 3 of the contract (raft/io.ts): a Ready's state is durable before any message that depends on it leaves
+// the node. Readys overlap, and finish in order.
 
 import type { Ready } from '../../raft/io.ts';
 import type { Message } from '../../raft/messages.ts';
@@ -14,7 +14,7 @@ interface Pending {
 }
 
 export interface PersisterHost {
-  /** This Ready and all before it are durable; its messages may leave. `wrote`: tell the core. */
+  /** This Ready and all before it are durable, so its messages may be sent. If `wrote`, notify the core. */
   persisted(ready: number, afterPersist: readonly Message[], wrote: boolean): void;
   /** A write failed: the state of the disk is unknown, so the node must stop (A-29). */
   persistFailed(error: Error): void;
@@ -57,8 +57,7 @@ export class Persister {
       this.#finish(number, afterPersist, false);
       return;
     }
-    // Even a Ready without anything to write waits: its messages may speak of what the earlier
-    // ones are still writing.
+    // Even a Ready with nothing to write waits: its messages may depend on what earlier ones are still writing.
     const wrote = mustPersist;
     const pending = { number, afterPersist, startedAt: now, wrote, durable: !wrote };
     this.#pending.push(pending);
@@ -92,7 +91,7 @@ export class Persister {
     }
   }
 
-  /** Rule 5: the first failed write or sync is the end. */
+  /** Rule 5: the first failed write or sync stops the node. */
   #failed(error: Error): void {
     if (this.#stopped) return;
     this.#stopped = true;

@@ -1,11 +1,11 @@
-// Where each proposal of this node stands, from propose() to its answer. Proposals live and die in
+// Tracks each proposal of this node, from propose() to its answer. Proposals are handled in
 // batches (one batch a turn), so the cost of one is an array slot:
 //
 //   waiting for a receipt    in the core, or handed on to the leader
 //   placed                   its (index, term) is known; answered when that index is applied
 //   parked                   refused because nobody led; proposed again at a tick, until it expires
 //
-// What a failure says is exact: `not-applied` only where the log can no longer hold the command.
+// A failure's outcome is exact: `not-applied` only where the log can no longer hold the command.
 
 import { KontikiError, type Outcome } from '../../base/errors.ts';
 import type { Receipt } from '../../raft/io.ts';
@@ -32,7 +32,7 @@ export interface ProposalBatch {
   /** What the core gets, at the first attempt and at those after a refusal. */
   readonly payload: Payload;
   readonly bytes: number;
-  /** The leader at the time the batch was handed in. */
+  /** The leader at the time the batch was submitted. */
   leader: NodeId;
   /** Why the core refused the batch, if it is parked. */
   refusal: RefusalReason;
@@ -60,7 +60,7 @@ export class ProposalTracker {
   /** Batches in the order of their receipts; `#head` is the first one that is not done. */
   #placed: ProposalBatch[] = [];
   #head = 0;
-  /** False once a new leader gave an index a second time: then one index may have two batches. */
+  /** False once a new leader has reassigned an index, so that one index may belong to two batches. */
   #ascending = true;
   #parked: ProposalBatch[] = [];
   /** Up to this index the machine has been told which results are awaited. */
@@ -130,7 +130,7 @@ export class ProposalTracker {
     if (sink !== null) sink.applied(result, index, term);
   }
 
-  /** The entry (index, term) is committed but had no effect, for a reason of its own. */
+  /** The entry (index, term) is committed but was rejected with this error, and had no effect. */
   rejected(index: LogIndex, term: Term, error: KontikiError): void {
     const sink = this.#take(index, term);
     if (sink !== null) sink.failed(error);
@@ -142,7 +142,7 @@ export class ProposalTracker {
     this.#dropDone();
   }
 
-  /** A snapshot took the place of the entries up to here: their results are not known here. */
+  /** A snapshot replaced the entries up to this index, so their results are not known on this node. */
   skippedTo(index: LogIndex): void {
     for (const batch of this.#placed.slice(this.#head)) {
       this.#loseResults(batch, Math.min(index, lastOf(batch)));
@@ -150,12 +150,12 @@ export class ProposalTracker {
     this.appliedTo(index);
   }
 
-  /** Keeps a batch, reserved before, that can't be handed in now. */
+  /** Holds a reserved batch that can't be submitted now. */
   park(batch: ProposalBatch): void {
     this.#parked.push(batch);
   }
 
-  /** Batches to hand in again, under new numbers. */
+  /** Returns the batches to resubmit, under new numbers. */
   takeParked(): ProposalBatch[] {
     const parked = this.#parked;
     if (parked.length > 0) this.#parked = [];
@@ -166,7 +166,7 @@ export class ProposalTracker {
     return this.#parked.length > 0;
   }
 
-  /** Another node leads: the receipts of the one before will not be waited for. */
+  /** The leader changed: fails the batches that still wait for a receipt from the previous one. */
   leaderChanged(leader: NodeId): void {
     for (const batch of this.#unplaced.values()) {
       if (batch.leader !== leader) this.#giveUp(batch, leaderChanged);
@@ -180,7 +180,7 @@ export class ProposalTracker {
     }
   }
 
-  /** @param noWay why nothing can be handed to a leader now; null if it can. */
+  /** @param noWay Returns the reason why no leader is reachable now, or null if one is. */
   expire(now: number, noWay: () => KontikiError | null = () => null): void {
     if (this.count === 0) return;
     for (const batch of this.#unplaced.values()) {
@@ -201,7 +201,7 @@ export class ProposalTracker {
     }
   }
 
-  /** The node ends: what was refused so far stays refused, all else is unknown. */
+  /** Fails everything as the node stops. Parked batches are 'not-applied'; all others have an unknown outcome. */
   failAll(make: (outcome: Outcome) => KontikiError): void {
     const [parked, placed] = [this.#parked, this.#placed.slice(this.#head)];
     const unplaced = [...this.#unplaced.values()];
@@ -237,7 +237,7 @@ export class ProposalTracker {
     if (this.#head < this.#placed.length && before !== undefined && first <= lastOf(before)) {
       this.#ascending = false;
     }
-    // A receipt that comes after its entries were applied: their results went by unseen.
+    // The receipt arrived after its entries were applied, so their results were not captured.
     if (first <= this.#begunIndex) {
       this.#loseResults(batch, Math.min(this.#begunIndex, lastOf(batch)));
     }
@@ -269,8 +269,8 @@ export class ProposalTracker {
     if (sink === null || sink === undefined) return null;
     this.#answered(batch, offset);
     if (batch.term === term) return sink;
-    // Another entry is committed in its place, and no index is committed twice (State Machine
-    // Safety, Figure 3): this one is in no log that will ever win.
+    // Another entry is committed at this index, and no index is committed twice (State Machine Safety, Figure 3), so
+    // this proposal can never be committed.
     sink.failed(overwritten());
     return null;
   }

@@ -1,5 +1,5 @@
-// Linearizable reads (dissertation §6.4). One question to the leader serves every read that waits
-// when it is asked. A read that comes while a question is in flight joins the next one: the answer
+// Linearizable reads (dissertation §6.4). One ReadIndex request to the leader serves every read that is waiting
+// when it is sent. A read that arrives while a request is in flight joins the next one: the answer
 // may be older than the read.
 //
 //   waiting --ask, fresh number--> asked --index known--> until applied --> ready
@@ -15,7 +15,7 @@ interface Group {
   readonly createdAt: number;
   readonly timeoutMs: number;
   readonly sinks: ReadSink[];
-  /** The number of the first ReadIndex request (a "question") after these reads arrived; 0 until it is made. */
+  /** The number of the first ReadIndex request after these reads arrived; 0 until it is made. */
   number: number;
   /** The index to wait for; -1 until it is known. */
   index: LogIndex;
@@ -24,11 +24,11 @@ interface Group {
 export interface ReadLimits {
   readonly requestTimeoutMs: number;
   readonly pendingMax: number;
-  /** A question without an answer for this long is asked again. */
+  /** A ReadIndex request without an answer for this long is retried. */
   readonly retryMs: number;
   /** Reads this close in time share one expiry. */
   readonly groupMs: number;
-  /** Questions are numbered from here: random, so that no answer to an earlier run fits. */
+  /** The first request number. It is random, so that no answer to an earlier run matches. */
   readonly firstNumber: number;
 }
 
@@ -36,13 +36,13 @@ export class ReadRounds {
   readonly #limits: ReadLimits;
   #waiting: Group[] = [];
   #asked: Group[] = [];
-  /** The newest question; 0 while none is in flight. */
+  /** The number of the newest ReadIndex request; 0 while none is in flight. */
   #number = 0;
-  /** Questions without an answer. A slow answer still serves the reads that came before it was asked. */
+  /** Unanswered ReadIndex requests. A slow answer still serves the reads that arrived before its request. */
   readonly #open = new Set<number>();
   #nextNumber: number;
   #askedAt = 0;
-  /** After the leader has refused a question, the next one waits until this time. */
+  /** After the leader has refused a request, the next one waits until this time. */
   #notBefore = 0;
   #untilApplied: Group[] = [];
   #count = 0;
@@ -68,14 +68,14 @@ export class ReadRounds {
     return true;
   }
 
-  /** Waits for an index that is known to be committed, without a question or a time limit. */
+  /** Waits for an index that is known to be committed, without a ReadIndex request or a timeout. */
   awaitApplied(sink: ReadSink, index: LogIndex): void {
     this.#count += 1;
     const never = Number.POSITIVE_INFINITY;
     this.#untilApplied.push({ createdAt: 0, timeoutMs: never, sinks: [sink], number: 0, index });
   }
 
-  /** The number of a question to step into the core now; 0 when there is nothing to ask. */
+  /** The number of a ReadIndex request to step into the core now; 0 if none is needed. */
   ask(now: number): number {
     const overdue = this.#number !== 0 && now - this.#askedAt >= this.#limits.retryMs;
     if (this.#number !== 0 && !overdue) return 0;
@@ -90,7 +90,7 @@ export class ReadRounds {
     return this.#number;
   }
 
-  /** Returns true when the next question may be asked. */
+  /** Returns true when the next ReadIndex request may be made. */
   answer(state: ReadState, now: number): boolean {
     if (!this.#open.delete(state.read)) return false;
     const isNewest = state.read === this.#number;
@@ -139,7 +139,7 @@ export class ReadRounds {
     for (const group of groups) this.#fail(group, error);
   }
 
-  /** Forgets the open questions once no read waits for them. */
+  /** Forgets the unanswered requests once no read waits for them. */
   #forgetOpen(): void {
     if (this.#asked.length > 0) return;
     this.#number = 0;

@@ -1,5 +1,5 @@
-// What a node knows when it starts: its log as storage recovered it, and a state machine brought to
-// a state that the log can go on from. Refuses to start where the two contradict each other.
+// Startup recovery: takes the log as storage recovered it, and brings the state machine to a state from which the log
+// can be replayed. Refuses to start if the two contradict each other.
 
 import type { Clock } from '../../base/clock.ts';
 import { KontikiError } from '../../base/errors.ts';
@@ -70,8 +70,8 @@ export function hasOthers(own: NodeId, { snapshot, entries }: PersistentState): 
 }
 
 /**
- * Brings the machine to a state that the log goes on from; leaves it as it is when that one is lost
- * and others have it.
+ * Brings the machine to a state from which the log can be replayed. Leaves the machine as it is if that state is lost
+ * and other members can send it.
  */
 async function bringUp(
   machine: Machine,

@@ -1,5 +1,5 @@
-// Fails the calls for which a node has no room. They come by the ten thousand when the node is busiest, so they fail a
-// bounded number at a time, with heartbeats in between.
+// Fails the calls that an overloaded node refuses. They come by the ten thousand when the node is busiest, so they fail
+// a bounded number at a time, with heartbeats in between.
 
 import type { Clock } from '../../base/clock.ts';
 import type { KontikiError } from '../../base/errors.ts';

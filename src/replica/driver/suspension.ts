@@ -23,7 +23,7 @@ export class Suspension {
     return Math.abs(this.#readApart() - this.#apartMs) > this.#toleranceMs;
   }
 
-  /** As `isLikely`, once for each time that it happened. */
+  /** Like `isLikely`, but true only once for each suspension. */
   noticed(): boolean {
     const { isLikely } = this;
     const now = this.#clock.now();

@@ -6,7 +6,7 @@ import type { Input } from '../../raft/io.ts';
 import type { RaftCore } from './driver-types.ts';
 import { Suspension } from './suspension.ts';
 
-/** After a pause of the event loop, more ticks at once would start elections on stale news. */
+/** After a pause of the event loop, more ticks at once would start elections on stale information. */
 const TICKS_AT_ONCE_MAX = 3;
 const TICK: Input = { kind: 'tick' };
 const SUSPENDED: Input = { kind: 'suspended' };
@@ -39,14 +39,14 @@ export class Ticks {
   }
 
   /**
-   * Whether this node leads, by the clock: after a pause another node may lead, until a quorum says
-   * that none does.
+   * Whether this node leads, judged by the clock: after a pause another node may lead, until a quorum confirms this
+   * one.
    */
   get isLeading(): boolean {
     return this.leadsFor(0);
   }
 
-  /** Whether this node still leads when so much time has passed. */
+  /** Whether this node will still lead after `ms`. */
   leadsFor(ms: number): boolean {
     if (!this.#core.isLeader || this.#suspension.isLikely) return false;
     const passed = Math.floor((this.#clock.now() + ms - this.#tickedAt) / this.#tickMs);
@@ -68,7 +68,7 @@ export class Ticks {
     return Math.max(this.#tickedAt + ticks * this.#tickMs - now, 0);
   }
 
-  /** Steps the ticks that are due, a few at the most; the rest is told as missed. */
+  /** Steps the ticks that are due, up to TICKS_AT_ONCE_MAX, and reports the rest to the core as missed. */
   catchUp(now: number): void {
     const due = Math.floor((now - this.#tickedAt) / this.#tickMs);
     const ticks = Math.min(due, TICKS_AT_ONCE_MAX);
@@ -76,8 +76,7 @@ export class Ticks {
     this.#skipped += missed;
     if (missed > 0 && due >= 2 * this.#heartbeatTicks && this.#core.isLeader)
       this.#lateHeartbeats++;
-    // The rest of a tick counts for the next one. Dropped at each pause, it would let leases
-    // outlive their time.
+    // Carry the remainder of a tick over. Dropping it at each pause would let leases outlive their duration.
     this.#tickedAt += due * this.#tickMs;
     for (let i = 0; i < ticks; i++) {
       this.#core.step(i === 0 && missed > 0 ? { kind: 'tick', missed } : TICK);

@@ -1,28 +1,28 @@
-// The sentences for what the members' core tells an operator. `Words` fits them to options or to flags.
+// The operator's messages for the notices of the members' core. `Words` adapts them to options or to flags.
 
 import type { LogLevel } from '../../base/log.ts';
 import type { Goal, Notice, SilentPeer, SplitNotice, Wait } from '../../members/notices.ts';
 import { unreachable } from '../../raft/assert.ts';
 import type { NodeId } from '../../raft/types.ts';
 
-/** What differs between the messages of the library and of the server. */
+/** The wording that differs between the messages of the library and of the server. */
 export interface Words {
   nameOf(id: NodeId): string;
-  /** The setting that lists the founders. */
+  /** The setting that lists the initial members. */
   readonly list: string;
   /** What to do for a node that no cluster knows. */
   add(id: NodeId): string;
-  /** What to do for a node that has lost its data and does not ask to be taken back. */
+  /** The advice for a node that has lost its data and does not ask to rejoin. */
   replace(id: NodeId): string;
-  /** What to do for a node without data that the others can't take back by themselves, although it asks. */
+  /** The advice for an empty node that asks to rejoin, but that the others can't re-add automatically. */
   readonly takeBack?: string;
-  /** What else an expected node may need in order to get in. */
+  /** What else a pending member may need in order to join. */
   readonly ifExpected?: string;
   /** How a removed node comes back. */
   readonly afterRemoval: string;
   /** The call or command that makes one member's data a new cluster. */
   readonly recovery: string;
-  /** What to do for a founder without data whose peers have another cluster id. */
+  /** The advice for an empty initial member whose peers have another cluster id. */
   readonly otherClusterId?: string;
 }
 

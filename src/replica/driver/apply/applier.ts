@@ -25,7 +25,7 @@ export interface ApplierHost {
   restored(meta: SnapshotMeta): void;
   /** Undefined once the log is compacted past it. */
   entryAt(index: LogIndex): Entry | undefined;
-  /** The state that the log goes on from; ORIGIN before the first snapshot. */
+  /** The snapshot from which the log continues; ORIGIN before the first snapshot. */
   logBegins(): LogId;
   /** run() has work again, outside of a turn. */
   wake(): void;
@@ -56,7 +56,7 @@ type Phase =
   /** The state is being replaced, by a snapshot or by applying the log again. */
   | { readonly kind: 'restoring' };
 
-/** What the machine holds. Only a completed `restoring` makes it `whole` again. */
+/** The condition of the machine's state. Only a completed `restoring` makes it `whole` again. */
 type Content = 'whole' | 'lost' | 'halfApplied';
 
 const IDLE: Phase = { kind: 'idle' };
@@ -76,7 +76,7 @@ export class Applier {
   readonly #sessions: SessionTable;
   readonly #batchSize: BatchSize;
   readonly #queue = new ApplyQueue();
-  /** One command at a time is timed on its way through the queue. */
+  /** Measures the lag by timing one command at a time through the queue. */
   #probe: { readonly index: LogIndex; readonly from: number } | null = null;
   #lagMs = 0;
   #phase: Phase = IDLE;
@@ -87,7 +87,7 @@ export class Applier {
     has: ({ session, index, term }) => session !== 0 || this.#tracker.awaits(index, term),
   };
   readonly #configs: ConfigHistory;
-  /** The marks of what is applied. */
+  /** The leadership marks (raft/marks.ts) of the applied entries. */
   #marks: Marks;
 
   constructor(
@@ -181,13 +181,13 @@ export class Applier {
     this.#queue.pushSnapshot({ meta, ready });
   }
 
-  /** What a snapshot of the state at `last` says beside the state. */
+  /** The metadata for a snapshot of the state at `last`. */
   metaAt(last: LogId): SnapshotMeta {
     const marks = this.#marks.upTo(last.index);
     return { last, ...this.#configs.at(last.index), ...(marks.length > 0 && { marks }) };
   }
 
-  /** Forgets configurations: no snapshot before this index will be named again. */
+  /** Forgets older configurations: no snapshot before this index will be taken again. */
   forgetBefore(index: LogIndex): void {
     this.#configs.forgetBefore(index);
   }
@@ -308,7 +308,7 @@ export class Applier {
     );
   }
 
-  /** A snapshot that waits to be installed replaces the state anyway: what comes before it can go. */
+  /** Skips ahead to a queued snapshot, if any. It replaces the state anyway, so earlier entries can be dropped. */
   #skipToSnapshot(): boolean {
     if (!this.#queue.skipToSnapshot()) return false;
     this.#probe = null;
@@ -368,7 +368,7 @@ export class Applier {
     this.#host.applied(index);
   }
 
-  /** Gives the machine commands; null: it goes on with those in flight. */
+  /** Applies the commands or, given null, resumes the batch in flight. */
   #callMachine(commands: readonly Entry[] | null): unknown[] | null {
     try {
       return commands === null
@@ -379,7 +379,7 @@ export class Applier {
     }
   }
 
-  /** What the sessions remember of the commands becomes part of the state together with them. */
+  /** Commits the commands and their session records to the state atomically. */
   #commit(last: LogId, slice: Slice, results: readonly unknown[]): void {
     try {
       this.#machine.commit(last, slice.settle(results));

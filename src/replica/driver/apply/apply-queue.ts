@@ -1,5 +1,5 @@
-// What is committed and waits for the state machine, in order: arrays of entries as the core hands them
-// out, and snapshots that replace the state between them.
+// The queue of committed work for the state machine, in order: arrays of entries as the core returns them, and between
+// them snapshots that replace the state.
 
 import type { Entry, SnapshotMeta } from '../../../raft/types.ts';
 

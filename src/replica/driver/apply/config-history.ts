@@ -1,4 +1,4 @@
-// Which configuration was in force at each index that a snapshot of the state machine may still name.
+// The configuration in effect at each index at which a snapshot may still be taken.
 
 import type {
   Configuration,
@@ -26,7 +26,7 @@ export class ConfigHistory {
     this.#configs.push({ config, configIndex });
   }
 
-  /** A snapshot took the place of the log: nothing before it is named any more. */
+  /** A snapshot replaced the log, so earlier configurations are no longer needed. */
   restart(configIndex: LogIndex, config: Configuration): void {
     this.#configs = [{ config, configIndex }];
   }

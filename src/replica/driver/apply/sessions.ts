@@ -86,8 +86,8 @@ export class SessionTable {
   }
 
   /**
-   * Takes a session's command in. The slot's index equals the entry's when the command is to be
-   * applied, and settle() must follow in the same batch; otherwise it is a repeat of that one.
+   * Admits a session's command. If the slot's index equals the entry's, the command is to be applied, and settle() must
+   * follow in the same batch. Otherwise it is a duplicate of the command at the slot's index.
    */
   admit(entry: Entry): Slot | Refusal {
     const session = this.#sessions.get(entry.session);

@@ -1,5 +1,5 @@
-// One batch of committed entries on its way into the state machine: which of them are commands to
-// apply, what the sessions say to the others, and the bookkeeping that goes along.
+// One batch of committed entries being applied: which of them are commands for the state machine, which are duplicates
+// or refused by their session, and the bookkeeping to commit with them.
 
 import { KontikiError } from '../../../base/errors.ts';
 import { markOf } from '../../../raft/marks.ts';

@@ -1,5 +1,5 @@
-// A state records the mark of the last leadership that it has applied (raft/marks.ts). The mark reveals a state beside
-// the log of another history, even where index and term agree.
+// The state records the mark of the last leadership that it has applied (raft/marks.ts). The mark detects a state and a
+// log from different histories, even where index and term agree.
 
 import { Marks } from '../../../raft/marks.ts';
 import type { Mark, PersistentState } from '../../../raft/types.ts';

@@ -1,6 +1,6 @@
-// A snapshot that can't be made stops nothing: log and state are whole. The disk may have no room for
-// its file, or the state machine may give a state that no codec keeps. After a pause it is tried again.
-// A file that does not fit fills the disk for a moment, and the log needs room as well, so pauses grow.
+// Backoff after a failed snapshot. The failure does not stop the node, because log and state are intact: the disk may
+// have no room for the file, or the codec may be unable to encode the state. A file that does not fit fills the disk
+// for a moment, and the log needs room as well, so the pauses between retries grow.
 
 import type { Clock } from '../../../base/clock.ts';
 import type { LogLevel } from '../../../base/log.ts';

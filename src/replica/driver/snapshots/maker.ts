@@ -49,7 +49,7 @@ export class SnapshotMaker {
   #isWanted = false;
   /** The file that is being written; all requests for a snapshot share it. */
   #writing: Promise<SnapshotMeta | null> | null = null;
-  /** A follower found the file of this index damaged: by this node's disk, or on its way. */
+  /** A follower found the file of this index damaged, either on this node's disk or in transit. */
   #damagedIndex: LogIndex = 0;
   #stopped = false;
 
@@ -84,7 +84,7 @@ export class SnapshotMaker {
     this.#take().catch(error => this.#failed(error));
   }
 
-  /** Does not wait for snapshotCount, unless the last one is recent. */
+  /** Requests a snapshot without waiting for snapshotCount, unless the last one is recent. */
   takeSoon(): void {
     this.#isWanted = true;
   }
@@ -112,9 +112,10 @@ export class SnapshotMaker {
     return this.#damagedIndex;
   }
 
-  /** Whether a follower can go on from this snapshot: the log here continues where it ends. */
+  /** Whether a follower can catch up from this snapshot: the local log continues where it ends. */
   isUseful(meta: SnapshotMeta): boolean {
-    // A file beyond this node's state may hold entries that a majority has forgotten. No mark can tell yet.
+    // A file beyond this node's state may hold entries that a majority has lost. No leadership mark can detect that
+    // yet.
     const reached = Math.max(this.#machine.applied.index, this.#host.compactedIndex());
     return meta.last.index <= reached && this.#isWorthKeeping(meta);
   }
@@ -133,7 +134,7 @@ export class SnapshotMaker {
     return applied !== undefined && !isSameMark(inFile, applied);
   }
 
-  /** Makes a file for a follower that no present one can help; null when none can be made now. */
+  /** Writes a snapshot for a follower that no existing file can serve; null if none can be made now. */
   async makeForFollower(): Promise<SnapshotMeta | null> {
     // A node that has lost its state can make no snapshot, and keeps the remains of its last one.
     if (this.#applier.lacksState) return null;
@@ -175,7 +176,7 @@ export class SnapshotMaker {
     if (!this.#stopped) await this.#removeOld();
   }
 
-  /** The log of a machine in memory begins with the state in a file. */
+  /** Whether the log depends on a snapshot file, as it does for an in-memory machine. */
   get #standsOnFile(): boolean {
     return this.#machine.durable.index === 0;
   }
@@ -183,10 +184,10 @@ export class SnapshotMaker {
   /** Keeps the newest file as long as a follower could go on from it. */
   async #removeOld(): Promise<void> {
     if (this.#host.isReceiving() || this.#writing !== null) return;
-    // The log goes on from a received snapshot that waits for its record; another may wait behind it.
+    // The log continues from a received snapshot that is not installed yet; another may be queued after it.
     if (this.#host.compactedIndex() > this.#machine.applied.index) return;
     const newest = this.#store.newestSnapshot;
-    // A received file may be newer than the one that the log stands on.
+    // A received file may be newer than the one that the log depends on.
     if (this.#standsOnFile && newest?.last.index !== this.#lastIndex) return;
     if (this.#standsOnFile && this.#isOfOtherHistory(newest!)) return;
     const stays = newest !== null && (this.#standsOnFile || this.#isWorthKeeping(newest));

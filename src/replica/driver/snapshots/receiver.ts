@@ -27,7 +27,7 @@ interface Current {
 
 type Written = Pick<Extract<Input, { kind: 'snapshotWritten' }>, 'next' | 'done' | 'ok'>;
 
-/** A sender that says nothing for this long has given up; its partial file goes. */
+/** A sender that is silent for this long has given up; its partial file is deleted. */
 const IDLE_MS = 60_000;
 
 export class SnapshotReceiver {
@@ -35,7 +35,7 @@ export class SnapshotReceiver {
   readonly #clock: Clock;
   readonly #host: ReceiverHost;
   readonly #pause: SnapshotBackoff;
-  /** The core has one chunk in progress a transfer, so this stays short. */
+  /** The core has one chunk in flight per transfer, so this stays short. */
   #queue: SnapshotWrite[] = [];
   #current: Current | null = null;
   #working = false;
@@ -65,7 +65,7 @@ export class SnapshotReceiver {
     this.#work(current.writer);
   }
 
-  /** The partial file stays: the same sender's next attempt may take it up. */
+  /** Keeps the partial file: the same sender's next attempt may resume it. */
   stop(): void {
     this.#stopped = true;
     this.#queue = [];

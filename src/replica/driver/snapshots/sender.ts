@@ -113,7 +113,7 @@ export class SnapshotSender {
       const open = await this.#open(newest);
       if (open !== null) return open;
     }
-    // A file that is open takes its room even when it is removed.
+    // An open file occupies disk space even after it is deleted.
     await this.#close(this.#maker.damagedIndex);
     const meta = await this.#maker.makeForFollower();
     return meta === null || this.#stopped ? null : this.#open(meta);

@@ -2,8 +2,8 @@
 // that come back with their old data could form a quorum of the old cluster, and both clusters would accept writes.
 // So an old member that hears of the recovered cluster abstains from elections, and records that on its disk.
 //
-// An old cluster that has a leader keeps running, because the recovered one may be a copy made for a test. Then both sides
-// warn every minute, and the operator decides (docs/adr/0013).
+// An old cluster that has a leader keeps running, because the recovered one may be a copy made for a test. Then both
+// sides warn every minute, and the operator decides (docs/adr/0013).
 
 import { NO_NODE, type NodeId } from '../raft/types.ts';
 import type { Introduction, Origin, PeerAddress } from '../wire/introduction.ts';

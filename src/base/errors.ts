@@ -11,8 +11,8 @@ export type ErrorCode =
   /** The call needs the leader, and this node does not lead. Try again, or ask the leader. */
   | 'NOT_LEADER'
   /**
-   * No leader is known or in reach, or this node has no place or state yet. The text names the nodes that are out of
-   * reach and why. Try again; if it lasts, check that a majority runs.
+   * No leader is known or reachable, or this node has not joined a cluster or has no state yet. The text names the
+   * unreachable nodes and why. Try again; if it lasts, check that a majority runs.
    */
   | 'NO_LEADER'
   /** More calls wait than the node has room or time for. Try again after a pause. */
@@ -43,7 +43,7 @@ export type ErrorCode =
   | 'MEMBERSHIP_NOT_READY'
   /** The members have changed since this node read them. Read them again and decide again. */
   | 'MEMBERSHIP_CONFLICT'
-  /** The change removes a stranger, leaves no voter or contradicts itself. Correct it. */
+  /** The change removes a node that is not a member, leaves no voter or contradicts itself. Correct it. */
   | 'MEMBERSHIP_INVALID'
   /** The learner lacks too many entries to vote. Try again when it has caught up. */
   | 'MEMBERSHIP_LEARNER_BEHIND'
@@ -51,14 +51,14 @@ export type ErrorCode =
   | 'MEMBER_NOT_FOUND'
   /** This node was removed from its cluster and has ended. To come back it needs an empty data directory. */
   | 'REMOVED'
-  /** @deprecated No call fails with it: `health()` tells of a disk that does not answer. */
+  /** @deprecated No call fails with it: `health()` reports a disk that does not answer. */
   | 'STORAGE_STALLED'
   /** The disk is full, and the node has stopped. Make room and start it again. */
   | 'STORAGE_FULL'
   /** A read, write or sync failed, and the node has stopped. Check the disk and start it again. */
   | 'STORAGE_FAILED'
   /**
-   * Stored data is damaged; the text names the file. While a majority is well, treat the node as one that lost its
+   * Stored data is damaged; the text names the file. If a majority is healthy, treat the node as one that lost its
    * disk.
    */
   | 'STORAGE_CORRUPT'
@@ -80,7 +80,9 @@ export type ErrorCode =
    * data of all members, and find that member.
    */
   | 'TWO_LEADERS'
-  /** This node and its leader hold different histories. It has ended and keeps its data: choose which history goes on. */
+  /**
+   * This node and its leader hold different histories. It has stopped and keeps its data: choose which history to keep.
+   */
   | 'HISTORY_DIVERGED'
   /** The node can't listen at its address. Free the port, or correct `peers` or `listen`. */
   | 'TRANSPORT_FAILED'
@@ -114,7 +116,7 @@ export type ErrorCode =
   | 'NON_DETERMINISTIC_APPLY'
   /** Another caller held the lock for all of `waitMs`. Try later, or wait longer. */
   | 'LOCK_HELD'
-  /** The lock's time is over, and another caller may hold it. Stop the work. */
+  /** The lock has expired, and another caller may hold it. Stop the work. */
   | 'LOCK_LOST';
 
 export class KontikiError extends Error {
@@ -166,7 +168,7 @@ export function messageOf(error: unknown): string {
   }
 }
 
-/** Worth another attempt under the same number. */
+/** Transient errors, after which a session retries the command under the same sequence number. */
 export const PASSING: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'TIMEOUT',
   'LEADER_CHANGED',

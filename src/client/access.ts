@@ -57,7 +57,7 @@ export class Users {
     return (await ask(this.#caller, calls.userList, {}, settings)).users;
   }
 
-  /** Also ends the user's tokens. */
+  /** Also invalidates the user's tokens. */
   async setPassword(name: string, password: string, settings?: CallSettings): Promise<void> {
     await ask(
       this.#caller,

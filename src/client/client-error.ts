@@ -2,9 +2,9 @@
 
 import { Code, EtcdError, etcdErrors, kontikiErrors } from '../api/errors.ts';
 
-/** What has become of a write that failed. */
+/** The outcome of a failed write. */
 export type Outcome =
-  /** The write surely had no effect. It can be made again. */
+  /** The write certainly had no effect. It is safe to retry. */
   | 'not-applied'
   /** The write may have taken effect, or may still do so. Read the key, or repeat it under a condition. */
   | 'unknown'

@@ -15,7 +15,7 @@ export interface AddOptions extends CallSettings {
   readonly isLearner?: boolean;
 }
 
-/** The answer to each change has all members as they are then. */
+/** The cluster membership API. The response to each change lists the members after it. */
 export class Members {
   readonly #caller: Caller;
 
@@ -28,7 +28,7 @@ export class Members {
     return this.#caller.call(calls.memberList, request, options);
   }
 
-  /** Where the new member will be found by the others. Start it after this. */
+  /** Adds a member that the others will reach at `peerUrls`. Start the member afterwards. */
   async add(
     peerUrls: readonly string[],
     { isLearner = false, ...settings }: AddOptions = {},
@@ -38,12 +38,12 @@ export class Members {
     return { ...answer, member: answer.member! };
   }
 
-  /** Lets a learner vote. Rejects while it has not caught up. */
+  /** Promotes a learner to voter. Rejects if it has not caught up. */
   promote(id: bigint, settings: CallSettings = {}): Promise<MembersResponse> {
     return this.#caller.call(calls.memberPromote, { id }, settings);
   }
 
-  /** For a member that has moved. */
+  /** Updates a member's peer URLs. */
   update(
     id: bigint,
     peerUrls: readonly string[],
@@ -56,7 +56,7 @@ export class Members {
     return this.#caller.call(calls.memberRemove, { id }, settings);
   }
 
-  /** Only the leader can hand over: `endpoint` is where it serves. */
+  /** Transfers leadership. The request must go to the leader, so set `endpoint` to the leader's client address. */
   transferLeadership(
     to: bigint,
     { endpoint, ...settings }: { readonly endpoint?: string } & CallSettings = {},

@@ -10,15 +10,15 @@ import { callingFile, commandFor, seedsOf } from './seeds.ts';
 export interface CheckOptions {
   /** How many runs, each with faults and commands of its own. Default 50. */
   readonly seeds?: number;
-  /** In place of what the seeds would draw, see kontiki/sim. */
+  /** Overrides parts of the plan that each seed would generate; see kontiki/sim. */
   readonly plan?: Partial<Plan>;
 }
 
 /**
- * Lets clients send commands to clusters that crash, lose messages and restart from snapshots. Rejects when replicas
- * differ, when a snapshot lacks something, or when clients see what `model` does not explain. The message names
- * the faults, the last steps, and the command that runs that seed again, and a file that shows the run in
- * the playground.
+ * Tests a state machine in simulated clusters that crash, lose messages and restart from snapshots. Rejects if replicas
+ * diverge, if a snapshot is incomplete, or if clients see results that `model` does not explain. The error message
+ * gives the faults, the last steps, the command that reproduces the seed, and a file that shows the run in the
+ * playground.
  */
 export async function checkMachine<M extends AnyStateMachine>(
   machine: OwnMachine<M>,

@@ -16,17 +16,17 @@ const RETRY_MS = 100;
 export interface ElectOptions {
   /** If the elected process crashes or pauses, another process is elected after this long. Default 10,000; at least 1000. */
   readonly ttlMs?: number;
-  /** Ends the work here, and this process stands no longer: another one goes on. */
+  /** Stops the work in this process and withdraws from the election, so that another process takes over. */
   readonly signal?: AbortSignal;
-  /** What the others see of this one. Default: its host and process. */
+  /** The value that observers see while this process leads. Default: its host and process. */
   readonly value?: Bytes;
 }
 
 /** The elected process. */
 export interface Leader {
-  /** What it says of itself. */
+  /** The leader's `value` from ElectOptions. */
   readonly value: Uint8Array;
-  /** See Lock: each leader's is larger than that of the one before. */
+  /** The fencing token, larger than that of the previous leader; see Lock. */
   readonly token: number;
   readonly key: Uint8Array;
 }
@@ -42,7 +42,7 @@ export async function elect<T>(
   return runElected({ signal: wait.signal, stand, isLost, isClosed: () => locks.isClosed }, run);
 }
 
-/** What it takes to look on. */
+/** The client calls needed to observe an election. */
 export interface Onlooker {
   range(keys: KeyRange, options: RangeOptions): Promise<RangeResponse>;
   watch(keys: KeyRange, options: WatchOptions): Watch;

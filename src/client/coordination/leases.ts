@@ -17,11 +17,11 @@ import type { Renewals } from './renewals.ts';
 import { Wait } from './wait.ts';
 
 export interface LeaseOptions {
-  /** How soon its keys go after this process has crashed or paused. Default 10,000; at least 1000. */
+  /** How soon the lease's keys expire after this process has crashed or paused. Default 10,000; at least 1000. */
   readonly ttlMs?: number;
-  /** How long to ask for it; rejects then. Default 30,000. */
+  /** How long to try to get the lease before rejecting. Default 30,000. */
   readonly waitMs?: number;
-  /** Ends the asking; a lease that is held already stays. */
+  /** Cancels the request. It does not release a lease that is already held. */
   readonly signal?: AbortSignal;
 }
 
@@ -56,10 +56,7 @@ export class Leases {
     };
   }
 
-  /**
-   * Grants a lease that nobody keeps alive: see client.lease() for the other kind. The server may
-   * give it more time.
-   */
+  /** Grants a lease without keeping it alive; client.lease() does both. The server may grant a longer TTL. */
   grant(
     seconds: number,
     { id = 0n, ...settings }: { readonly id?: bigint } & CallSettings = {},
@@ -72,7 +69,7 @@ export class Leases {
     return this.#caller.call(calls.revoke, { id }, settings);
   }
 
-  /** The seconds that are left of it, and its keys; null if there is no such lease. */
+  /** The lease's remaining TTL in seconds, and its keys; null if there is no such lease. */
   async get(id: bigint, settings: CallSettings = {}): Promise<LeaseTimeToLiveResponse | null> {
     const lease = await this.#caller.call(calls.timeToLive, { id, keys: true }, settings);
     return lease.grantedTtl === 0 ? null : lease;
@@ -84,7 +81,7 @@ export class Leases {
     return leases.map(({ id }) => id);
   }
 
-  /** Gives a lease its whole time again, once. Resolves to its seconds, or to 0 when it has ended. */
+  /** Renews a lease once. Resolves to its TTL in seconds, or to 0 if it has ended. */
   renew(id: bigint, settings: CallSettings = {}): Promise<number> {
     const wait = new Wait(this.#clock, settings.deadlineMs ?? WAIT_MS, settings.signal);
     const attempt = () => this.#renewals.renew(id, RENEW_MS);

@@ -19,11 +19,13 @@ import { type Outgoing, send } from './send.ts';
 export interface CallSettings {
   /** For the whole call, retries included. Default: the client's `deadlineMs`. */
   readonly deadlineMs?: number;
-  /** Gives up the call when it is aborted. */
+  /** Cancels the call when it is aborted. */
   readonly signal?: AbortSignal;
 }
 
-/** What becomes of a write to etcd whose answer is lost. On Kontiki's servers it takes effect once either way. */
+/**
+ * The retry policy for a write to etcd whose response is lost. On Kontiki's servers it takes effect once either way.
+ */
 export type Repeat =
   /** It fails with the outcome 'unknown'. */
   | 'safe'

@@ -7,8 +7,8 @@ import { normalizePem } from '../../tls/pem.ts';
 import { trustedAuthorities } from '../../tls/trust.ts';
 
 /**
- * PEM texts. They are read again at each connection: an object that gives what is new, by getters for
- * example, needs no new client.
+ * TLS credentials in PEM. The properties are read again for each connection, so you can rotate them (with getters, for
+ * example) without creating a new client.
  */
 export interface ClientTls {
   /** The root or intermediate CAs that may vouch for a server. Default: those that Node.js knows. */

@@ -16,30 +16,30 @@ import type { Subscriber } from './watch-stream.ts';
 export interface WatchEvent {
   readonly type: 'put' | 'delete';
   readonly kv: KeyValue;
-  /** Null unless asked for; and for a key that is new, or whose past was compacted. */
+  /** Null unless `prevKv` was requested, and also if the key is new or its history was compacted. */
   readonly prevKv: KeyValue | null;
 }
 
-/** Changes that came together: those of one revision are never parted. */
+/** A batch of changes. The changes of one revision are never split across updates. */
 export interface WatchUpdate {
-  /** Everything up to this revision has now been told. */
+  /** All changes up to this revision have now been delivered. */
   readonly revision: number;
-  /** Empty for a notice of progress. */
+  /** Empty for a progress notification. */
   readonly events: readonly WatchEvent[];
 }
 
 export interface WatchOptions {
-  /** The first revision to tell of, past or future. Default: the next one. */
+  /** The first revision to deliver, past or future. Default: the next one. */
   readonly startRevision?: number;
-  /** With each change, what the key was before. Default false. */
+  /** Includes the key's previous value with each change. Default false. */
   readonly prevKv?: boolean;
   /** Leave out changes of this type. Default: none are left out. */
   readonly without?: 'put' | 'delete';
-  /** Now and then an update without events, when nothing has changed for long. Default false. */
+  /** Delivers periodic progress notifications (updates without events) while nothing changes. Default false. */
   readonly progress?: boolean;
-  /** Called when a server has taken the watch: at first, and after each `onDisconnect`. */
+  /** Called when a server has accepted the watch: initially, and after each `onDisconnect`. */
   readonly onConnect?: (header: ResponseHeader | null) => void;
-  /** Called when the watch has lost its server, or finds none. It goes on trying, and misses nothing. */
+  /** Called when the watch has lost its server, or finds none. It keeps retrying, and misses no change. */
   readonly onDisconnect?: (error: ClientError) => void;
   /** Ends the watch: the iterator is then done. */
   readonly signal?: AbortSignal;
@@ -87,7 +87,10 @@ export class Watch implements AsyncIterableIterator<WatchUpdate>, AsyncDisposabl
   #parts: Event[] = [];
   /** Null while the watch goes on. */
   #end: { readonly error: ClientError | null } | null = null;
-  /** Resolves when a server has taken the watch, so that it tells all later changes, or when it is ended. Rejects when it is refused. */
+  /**
+   * Resolves when a server has accepted the watch, so that all later changes are delivered, or when the watch ends.
+   * Rejects if the watch is refused.
+   */
   readonly ready = new Promise<void>((resolve, reject) => {
     this.#begun = error => (error === null ? resolve() : reject(error));
   });

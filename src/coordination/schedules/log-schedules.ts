@@ -37,18 +37,18 @@ export interface ScheduleInfo extends Definition {
     readonly due: Date;
     readonly node: NodeId;
     readonly end: RunEnd;
-    /** What the function threw. */
+    /** The error that the function threw. */
     readonly error?: string;
   } | null;
 }
 
-/** For the people who look after a service. Each call speaks for all nodes, whichever is asked. */
+/** Manages schedules. Each call applies to the whole cluster, whichever node it is made on. */
 export interface ScheduleControl {
   list(): Promise<ScheduleInfo[]>;
-  /** Times that come while it is paused are left out; a run that has begun goes on. */
+  /** Pauses the schedule. Due times during the pause are skipped; a run in progress continues. */
   pause(name: string): Promise<void>;
   resume(name: string): Promise<void>;
-  /** Removes the schedule, until a node starts whose program still has it. */
+  /** Removes the schedule, until a node starts whose code still registers it. */
   remove(name: string): Promise<void>;
 }
 

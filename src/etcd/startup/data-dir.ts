@@ -2,7 +2,7 @@
 
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import type { LogStore } from '../../storage/log-store.ts';
+import type { PersistentState } from '../../raft/types.ts';
 
 /** A restored log begins after the index of a bootstrap entry, so a member that comes later is sent the state. */
 export const RESTORED_AT = { term: 1, index: 2 };
@@ -39,6 +39,6 @@ export function unfinishedRestore(dataDir: string): string | null {
 }
 
 /** Whether the log still begins with the restored backup. Other logs have no configuration entry at that index. */
-export function isRestored({ recovered }: LogStore): boolean {
+export function isRestored(recovered: PersistentState | null): boolean {
   return recovered?.snapshot.configIndex === RESTORED_AT.index;
 }

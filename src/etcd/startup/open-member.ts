@@ -100,7 +100,7 @@ export async function openMember(
       log,
       clock,
       // Each member writes its name to the log after its first start; a restored backup has no names yet.
-      hasRunBefore: () => Boolean(members.get(id)?.name) || isRestored(store),
+      hasRunBefore: () => Boolean(members.get(id)?.name) || isRestored(store.recovered),
     },
     machine,
     driverEvents({ members, measures, logger, storeCheck }),

@@ -5,6 +5,8 @@ const MOCKING = ['src/kv/lmdb/layers.test.ts', 'src/cli/locks/command-group.test
 const LONG = ['src/**/*.long.test.ts', 'test/**/*.long.test.ts'];
 /** They bound how long a cluster of processes takes, so they get the machine for themselves. */
 const ALONE = ['test/**/*.alone.test.ts'];
+/** Too long for CI; a part of `npm run proof` names each. */
+const PROOF = ['test/**/*.proof.test.ts'];
 
 export default defineConfig({
   test: {
@@ -17,19 +19,20 @@ export default defineConfig({
     // Files share what they import: to load it anew for each of them takes longer than most tests.
     isolate: false,
     restoreMocks: true,
-    // `npm test` runs the first two, `npm run check` all: CONTRIBUTING.md.
+    // `npm test` runs the first two, `npm run check` the next two: CONTRIBUTING.md.
     projects: [
       {
         extends: true,
         test: {
           name: 'test',
           include: ['src/**/*.test.ts', 'test/**/*.test.ts'],
-          exclude: [...MOCKING, ...LONG, ...ALONE],
+          exclude: [...MOCKING, ...LONG, ...ALONE, ...PROOF],
         },
       },
       { extends: true, test: { name: 'mocking', include: MOCKING, isolate: true } },
       { extends: true, test: { name: 'long', include: LONG } },
       { extends: true, test: { name: 'alone', include: ALONE } },
+      { extends: true, test: { name: 'proof', include: PROOF } },
     ],
   },
 });

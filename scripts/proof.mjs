@@ -69,7 +69,9 @@ const PARTS = {
       { KONTIKI_FUZZ_ROUNDS: LENGTH.fuzzRounds, NODE_OPTIONS: '--max-old-space-size=512' },
     ],
   ],
-  installs: [[...vitest('test/install.long.test.ts'), { KONTIKI_INSTALLERS: 'pnpm@10,yarn@1' }]],
+  installs: [
+    [...vitest('test/install.proof.test.ts'), { KONTIKI_INSTALLERS: 'npm,pnpm@10,yarn@1' }],
+  ],
   releases: [node('releases.mjs')],
 };
 

@@ -1,5 +1,5 @@
 // The ways to install the package, each from what is committed and with a real package manager.
-// KONTIKI_INSTALLERS=pnpm@10,yarn@1 tries those in the place of npm; `npm run proof` does.
+// KONTIKI_INSTALLERS names them (default: npm); `npm run proof` tries npm, pnpm and yarn.
 
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';

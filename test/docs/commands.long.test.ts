@@ -17,7 +17,7 @@ const sandbox = new Sandbox();
 const ports = await freePorts(2 * NAMES.length);
 const env: NodeJS.ProcessEnv = { PATH: `${sandbox.folder}:${process.env['PATH']}` };
 const running: RunningProgram[] = [];
-/** test/install.long.test.ts installs, and this is a run of the tests. */
+/** test/install.proof.test.ts installs, and this is a run of the tests. */
 const tried = new Set(['npm install', 'npm install /path/to/kontiki', 'npm test']);
 
 script('kontiki', `exec "${process.execPath}" "${resolve('dist/cli/main.js')}" "$@"`);

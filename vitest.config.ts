@@ -31,7 +31,7 @@ export default defineConfig({
       },
       { extends: true, test: { name: 'mocking', include: MOCKING, isolate: true } },
       { extends: true, test: { name: 'long', include: LONG } },
-      { extends: true, test: { name: 'alone', include: ALONE } },
+      { extends: true, test: { name: 'alone', include: ALONE, maxWorkers: 1 } },
       { extends: true, test: { name: 'proof', include: PROOF } },
     ],
   },

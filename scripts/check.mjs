@@ -23,11 +23,11 @@ const STATIC_CHECKS = [
 const STEPS = [
   ['long tests', ...script('long-tests.mjs')],
   // A hundredth of the seeds run twice. `npm run proof` goes on from these numbers.
-  ['seeds of the core', ...seeds('1-1000', '--stack', 'core')],
-  ['seeds with the store', ...seeds('1-150', '--stack', 'kv')],
-  ['seeds with embedded nodes', ...seeds('1-60', '--stack', 'node')],
-  ['seeds with old disks', ...seeds('1-100', '--plan', 'yesterday')],
-  ['seeds with instances', ...seeds('1-30', '--plan', 'instances')],
+  ['seeds of the core', ...seeds('1-400', '--stack', 'core')],
+  ['seeds with the store', ...seeds('1-60', '--stack', 'kv')],
+  ['seeds with embedded nodes', ...seeds('1-20', '--stack', 'node')],
+  ['seeds with old disks', ...seeds('1-40', '--plan', 'yesterday')],
+  ['seeds with instances', ...seeds('1-10', '--plan', 'instances')],
   ['the oldest supported release of Node', ...script('releases.mjs', '20.19.0')],
 ];
 

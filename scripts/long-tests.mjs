@@ -17,7 +17,7 @@ if (forgotten.length > 0) {
 }
 ensureBuilt();
 run(bin('vitest'), ['run', '--project', 'long']);
-run(bin('vitest'), ['run', '--project', 'alone', '--maxWorkers', '1']);
+run(bin('vitest'), ['run', '--project', 'alone']);
 
 function testFiles() {
   return readdirSync(root, { recursive: true, encoding: 'utf8' })

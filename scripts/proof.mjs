@@ -24,17 +24,18 @@ const storms = (size, range) => [
 ];
 
 const PARTS = {
-  mutants: [tsx('mutants.ts')],
+  mutants: [tsx('mutants.ts'), vitest('test/mutants/directed-mutants.proof.test.ts')],
   numbered: [
-    node('sim.mjs', '--stack', 'core', '--seeds', '1001-6600', '--workers', '2'),
-    node('sim.mjs', '--stack', 'kv', '--seeds', '151-400', '--workers', '2'),
-    node('sim.mjs', '--stack', 'node', '--seeds', '61-300', '--workers', '2'),
+    node('sim.mjs', '--stack', 'core', '--seeds', '401-6600', '--workers', '2'),
+    node('sim.mjs', '--stack', 'kv', '--seeds', '61-400', '--workers', '2'),
+    node('sim.mjs', '--stack', 'node', '--seeds', '21-300', '--workers', '2'),
   ],
   seeds: ['core', 'kv', 'node'].map(seeds),
   yesterday: [node('sim.mjs', '--plan', 'yesterday', '--seeds', '1-5000', '--workers', '2')],
   instances: [
     node('sim.mjs', '--plan', 'instances', '--seeds', '1-2000', '--workers', '2'),
     tsx('instances.ts', 'deployment', 'cluster', 'pm2'),
+    vitest('test/instances/deployment.proof.test.ts'),
   ],
   client: [tsx('client.ts')],
   snapshots: [tsx('round-trip.ts', '--etcd', 'newest')],

@@ -1,5 +1,5 @@
 // Bugs that need a scene of their own: random runs meet their moment too seldom. Each is planted for the
-// test that plays the scene, which has to fail then: directed-mutants.long.test.ts.
+// test that plays the scene, which has to fail then: directed-mutants.proof.test.ts.
 
 import { INSTANCE_MUTANTS } from './instance-mutants.ts';
 import type { Edit, Scene } from './mutant.ts';

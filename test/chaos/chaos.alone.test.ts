@@ -120,11 +120,10 @@ describe('32 clients, three processes, SIGKILL and SIGSTOP', () => {
     }),
   );
 
-  test('writes go on after a kill of all nodes', { timeout: 90_000 }, () =>
+  test('writes go on within three seconds of a kill of all nodes', { timeout: 90_000 }, () =>
     cluster.explain(async () => {
       for (let kill = 0; kill < KILLS_OF_ALL; kill++) await killAll();
-      // Most of this time is the start of three processes, which depends on the machine.
-      expect(worst('all killed')).toBeLessThan(5 * AGAIN_MS_MAX);
+      expect(worst('all killed')).toBeLessThan(AGAIN_MS_MAX);
     }),
   );
 

@@ -29,7 +29,7 @@ const REST_FACTOR = 200;
 /** In the place of a hash: the store has not reached a revision that an earlier entry made elsewhere. */
 const LACKS_REVISION = -1;
 
-type Note =
+export type Note =
   | { readonly kind: 'ask'; readonly revision: number }
   | ({ readonly kind: 'hash'; readonly round: LogIndex } & StoreHash);
 

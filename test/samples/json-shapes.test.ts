@@ -1,0 +1,207 @@
+// Objects that are stored or sent as JSON: their property names are a format. Each sample has the production type, so a
+// rename in the editor or a type error changes it, and it then differs from the bytes recorded in json-shapes.txt.
+// A recorded line never changes. A new shape or field gets a new line.
+
+import { readFileSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { jsonCodec } from '../../src/base/json-codec.ts';
+import { LockTable } from '../../src/coordination/locks/lock-table.ts';
+import { MapTable } from '../../src/coordination/maps/map-table.ts';
+import { ScheduleTable } from '../../src/coordination/schedules/schedule-table.ts';
+import { Accounts } from '../../src/etcd/access/accounts.ts';
+import { AlarmTable } from '../../src/etcd/access/alarm-table.ts';
+import { readRecord } from '../../src/etcd/access/records.ts';
+import type { Note as CheckCommand } from '../../src/etcd/corruption/store-check.ts';
+import { encodeMember } from '../../src/etcd/member/members.ts';
+import { MemoryBackend } from '../../src/kv/backend/memory.ts';
+import { bookData, type Page } from '../../src/members/address-book.ts';
+import type { Card } from '../../src/members/instances/card.ts';
+import { keptText } from '../../src/node/consistency/result-checksums.ts';
+import type { GuestMessage } from '../../src/node/instances/guests/messages.ts';
+import { fencedData, type Note, noteData, tracedData } from '../../src/node/machine/envelope.ts';
+import { refusalReply } from '../../src/node/machine/reply.ts';
+
+const bytes = Uint8Array.of(1, 2, 3, 4);
+const definition = {
+  cron: '0 3 * * *',
+  timeZone: 'UTC',
+  missed: 'run-all',
+  crashed: 'run-again',
+} as const;
+
+const INTERNAL_COMMANDS: Note[] = [
+  { kind: 'version', node: 1, version: 2 },
+  { kind: 'mark' },
+  { kind: 'digest', node: 1, version: 2, mark: 3, hash: 4 },
+  {
+    kind: 'answers',
+    node: 1,
+    version: 2,
+    mark: 3,
+    hashes: bytes,
+    indexes: bytes,
+    since: 4,
+    isKept: true,
+  },
+  { kind: 'lock', order: { do: 'claim', name: 'l', id: 'c', ttlMs: 1000 } },
+  { kind: 'lock', order: { do: 'renew', name: 'l', id: 'c' } },
+  { kind: 'lock', order: { do: 'renewMany', tokens: [1, 2] } },
+  { kind: 'lock', order: { do: 'release', name: 'l', id: 'c' } },
+  { kind: 'lock', order: { do: 'lift', above: 9 } },
+  { kind: 'lock', order: { do: 'pass', term: 1, ms: 100 } },
+  { kind: 'map', order: { map: 'm', key: 'k', text: '1', expected: null } },
+  { kind: 'schedule', order: { do: 'define', name: 's', definition } },
+  { kind: 'schedule', order: { do: 'pause', name: 's' } },
+  { kind: 'schedule', order: { do: 'resume', name: 's' } },
+  { kind: 'schedule', order: { do: 'remove', name: 's' } },
+  { kind: 'schedule', order: { do: 'due', name: 's', term: 1, from: null, until: 9, times: [8] } },
+  { kind: 'schedule', order: { do: 'begin', name: 's', token: 2, node: 1 } },
+  {
+    kind: 'schedule',
+    order: { do: 'end', name: 's', token: 2, due: 8, end: 'failed', error: 'e' },
+  },
+  { kind: 'schedule', order: { do: 'unbegun', name: 's', token: 2 } },
+];
+
+const member = { address: 'a:1', birth: 5, instance: { zone: 'z', since: 6, version: 1 } };
+const MEMBERSHIP: Page = {
+  index: 1,
+  config: { voters: [1], outgoing: [2], learners: [3], learnersNext: [4] },
+  cluster: 7,
+  members: new Map([[1, member]]),
+  wishes: new Map([[2, { address: 'b:1', birth: 0, votes: true }]]),
+  guests: new Map([[3, member]]),
+  origin: { birth: 8, index: 9 },
+  formats: 4,
+  isGiven: false,
+};
+
+const GUEST_MESSAGES: GuestMessage[] = [
+  { kind: 'here', pageIndex: 1, lacksTables: true },
+  { kind: 'call', id: 'c', request: { do: 'propose' }, timeoutMs: 1 },
+  { kind: 'call', id: 'c', request: { do: 'read' }, timeoutMs: 1 },
+  { kind: 'call', id: 'c', request: { do: 'openSession' }, timeoutMs: 1 },
+  {
+    kind: 'call',
+    id: 'c',
+    request: { do: 'proposeInSession', session: 1, sequence: 2 },
+    timeoutMs: 1,
+  },
+  { kind: 'call', id: 'c', request: { do: 'closeSession', session: 1 }, timeoutMs: 1 },
+  {
+    kind: 'news',
+    term: 1,
+    founded: 2,
+    after: 3,
+    notes: [{ index: 4, term: 1, note: { kind: 'mark' } }],
+    page: MEMBERSHIP,
+  },
+  { kind: 'tables', index: 1 },
+  { kind: 'applied', id: 'c', index: 1, term: 2, sharedIndex: 3, result: 4 },
+  { kind: 'failed', id: 'c', code: 'TIMEOUT', outcome: 'unknown', text: 't' },
+  { kind: 'tooLarge' },
+];
+
+const INSTANCE_STATUS: Card = {
+  name: 'n',
+  id: 1,
+  birth: 2,
+  serial: 3,
+  address: 'a:1',
+  zone: 'z',
+  since: 4,
+  version: 1,
+  isLeaving: false,
+  pledge: 5,
+  bonds: [{ cluster: 5, halves: [[{ id: 1, address: 'a:1', birth: 2 }]] }],
+  list: ['a:1'],
+  proposes: true,
+  state: 'held',
+  copy: { index: 6, token: 7 },
+  founded: 8,
+  outlives: [9],
+};
+
+const STORE_CHECKS: CheckCommand[] = [
+  { kind: 'ask', revision: 1 },
+  { kind: 'hash', round: 1, member: 2, revision: 3, compacted: 4, hash: 5 },
+];
+
+function lockImage(): string {
+  const table = new LockTable();
+  table.apply({ index: 1, term: 1 }, { do: 'claim', name: 'l', id: 'c', ttlMs: 1000 });
+  table.apply({ index: 2, term: 1 }, { do: 'lift', above: 9 });
+  return [...table.image()!].join('\n');
+}
+
+function scheduleImage(): Uint8Array {
+  const table = new ScheduleTable();
+  const apply = (command: Parameters<ScheduleTable['apply']>[1]) =>
+    table.apply({ term: 1 }, command, () => true);
+  apply({ do: 'define', name: 's', definition });
+  apply({ do: 'due', name: 's', term: 1, from: null, until: 9, times: [7, 8] });
+  apply({ do: 'begin', name: 's', token: 2, node: 1 });
+  apply({ do: 'end', name: 's', token: 2, due: 7, end: 'failed', error: 'e' });
+  const records = new Map<string, Uint8Array>();
+  table.save(records);
+  return records.get('schedules')!;
+}
+
+function mapImage(): string {
+  const table = new MapTable();
+  table.apply({ map: 'm', key: 'k', text: '1' });
+  return [...table.lines()!].join('\n');
+}
+
+function accessRecords(): Uint8Array[] {
+  const backend = new MemoryBackend();
+  new Accounts(backend).set({ isOn: true, revision: 2, secret: 's' });
+  new AlarmTable(backend).apply({ action: 1, memberId: 1n, alarm: 1 }, true);
+  return ['settings', 'alarms'].map(name => readRecord(backend, name)!);
+}
+
+const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
+  'internal command': INTERNAL_COMMANDS.map(noteData),
+  'command prefix': [
+    fencedData(bytes, { name: 'l', token: 1 }),
+    tracedData(bytes, {
+      traceparent: `00-${'a'.repeat(32)}-${'b'.repeat(16)}-01`,
+      tracestate: 's',
+    }),
+  ],
+  'refusal in a session': [refusalReply(Object.assign(new Error('m'), { code: 'C' }))],
+  'snapshot record': [lockImage(), scheduleImage(), mapImage()],
+  'result checksums': [keptText([{ version: 1, since: 2, indexes: [3], hashes: [4] }])],
+  'configuration entry': [bookData(MEMBERSHIP)],
+  'guest message': GUEST_MESSAGES.map(message => jsonCodec.encode(message)),
+  'instance status': [JSON.stringify(INSTANCE_STATUS)],
+  'server member': [
+    encodeMember({
+      id: 1,
+      name: 'n',
+      peerUrls: ['p'],
+      clientUrls: ['c'],
+      commands: 2,
+      key: 'k',
+      wideIds: true,
+    }),
+  ],
+  'store check': STORE_CHECKS.map(command => JSON.stringify(command)),
+  'access record': accessRecords(),
+};
+
+/** Writes each byte that is not printable ASCII as `%xx`. */
+function printable(sample: string | Uint8Array): string {
+  const escaped = (byte: string) => `%${byte.charCodeAt(0).toString(16).padStart(2, '0')}`;
+  return Buffer.from(sample)
+    .toString('latin1')
+    .replace(/[^ -~]/g, escaped);
+}
+
+test('stored and sent JSON has the recorded bytes', () => {
+  const recorded = readFileSync(new URL('json-shapes.txt', import.meta.url), 'utf8');
+  const lines = Object.entries(SAMPLES).flatMap(([name, samples]) =>
+    samples.map(sample => `${name}: ${printable(sample)}`),
+  );
+  expect(lines).toEqual(recorded.trimEnd().split('\n'));
+});

@@ -168,6 +168,15 @@ export function messageOf(error: unknown): string {
   }
 }
 
+/** The error and the chain of its causes, outermost first. */
+export function causesOf(error: unknown): Error[] {
+  const chain: Error[] = [];
+  for (let next = error; next instanceof Error && !chain.includes(next); next = next.cause) {
+    chain.push(next);
+  }
+  return chain;
+}
+
 /** Transient errors, after which a session retries the command under the same sequence number. */
 export const PASSING: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'TIMEOUT',

@@ -6,7 +6,7 @@
 import type { NodeId } from '../raft/types.ts';
 import type { Introduction, KnownMember } from '../wire/introduction.ts';
 import { type Context, idsOf } from './context.ts';
-import type { Goal, Wait } from './notices.ts';
+import type { Goal, SilentPeer, Wait } from './notices.ts';
 
 /** Probes are frequent at first, because all initial members start at about the same time. */
 const ASK_FIRST_MS = 25;
@@ -19,7 +19,7 @@ export class Admission {
   readonly #node: Context;
   readonly #goal: Goal;
   readonly #heard = new Map<NodeId, Introduction>();
-  readonly #problems = new Map<NodeId, string | NodeId>();
+  readonly #problems = new Map<NodeId, Pick<SilentPeer, 'problem' | 'isOtherCluster'>>();
 
   /** @param lacksState The node has its log and has voted, so it must not bootstrap. */
   constructor(node: Context, lacksState: boolean) {
@@ -53,9 +53,9 @@ export class Admission {
   }
 
   /** The peer does not answer at its address. Its earlier answer no longer counts: it may have data by now. */
-  silent(peer: NodeId, problem: string | NodeId): void {
+  silent(peer: NodeId, problem: string | NodeId, isOtherCluster = false): void {
     this.#heard.delete(peer);
-    this.#problems.set(peer, problem);
+    this.#problems.set(peer, { problem, ...(isOtherCluster && { isOtherCluster }) });
   }
 
   /** The other initial members, once this node should bootstrap with them; otherwise null. */
@@ -122,7 +122,7 @@ export class Admission {
     const { settings } = this.#node;
     const peers = settings.peers
       .filter(({ id }) => id !== settings.id && !this.#heard.has(id))
-      .map(peer => ({ ...peer, problem: this.#problems.get(peer.id) ?? null }));
+      .map(peer => ({ ...peer, problem: null, ...this.#problems.get(peer.id) }));
     return peers.length === 0 ? null : { code: 'noAnswer', peers, goal: this.#goal };
   }
 

@@ -255,7 +255,9 @@ export class MembersCore {
 
   #answered(asked: PeerAddress, answer: Answer): void {
     this.#node.answered(asked);
-    if (answer.problem !== null) return this.#admission?.silent(asked.id, answer.problem);
+    if (answer.problem !== null) {
+      return this.#admission?.silent(asked.id, answer.problem, answer.isOtherCluster);
+    }
     // A node at the address that the settings give for it needs no other proof of its id.
     const isExpected = answer.node === asked.id;
     if (isExpected || !answer.doubt) {

@@ -69,7 +69,7 @@ export interface RecoveryNote extends Origin {
 
 /** The result of a probe: the node that answered at an address, or why none did. */
 export type Answer =
-  | { readonly problem: string }
+  | { readonly problem: string; readonly isOtherCluster?: boolean }
   | {
       readonly problem: null;
       readonly node: NodeId;

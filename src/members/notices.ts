@@ -44,6 +44,8 @@ export type Goal = 'found' | 'join' | 'regainState';
 export interface SilentPeer extends PeerAddress {
   /** The error of the transport, or the other node that answers there. Null before the first answer. */
   readonly problem: string | NodeId | null;
+  /** The node at that address belongs to another cluster. */
+  readonly isOtherCluster?: boolean;
 }
 
 export type Notice =

@@ -19,6 +19,7 @@ import type {
   ScheduleOptions,
 } from '../coordination/schedules/definition.ts';
 import { type ScheduleControl, Schedules } from '../coordination/schedules/log-schedules.ts';
+import { supports } from '../members/features.ts';
 import type { Configuration, Entry, LogIndex, NodeId } from '../raft/types.ts';
 import type { DriverEvents } from '../replica/driver/driver-types.ts';
 import { handOver } from '../replica/hand-over.ts';
@@ -157,8 +158,8 @@ export class KontikiNode<M extends AnyStateMachine> {
     this.driver = this.#replica.driver;
     this.commands = new TypedDriver(this.driver, this.#result, clock);
     const give = giveTo(this.commands);
-    const isUpgraded = () => this.#replica.membership.compares;
-    this.#locks = new Locks({ ...parts, give, isUpgraded, table: this.#machine.locks });
+    const canBatch = () => supports(this.#replica.membership.formats, 'batchedRenewals');
+    this.#locks = new Locks({ ...parts, give, canBatch, table: this.#machine.locks });
     const table = this.#machine.schedules;
     const read = <R>(query: () => R) => this.#readOn(this.#replica.guest ?? this.driver, query, {});
     this.#schedules = new Schedules({ ...parts, give, table, locks: this.#locks, read });
@@ -444,7 +445,8 @@ export class KontikiNode<M extends AnyStateMachine> {
       electionMs,
       expectedMs: knownFromMs => this.#machine.state.expectedMs(knownFromMs),
       canTakeTurns: () =>
-        this.#replica.membership.compares && this.report().raft.config.voters.length > 2,
+        supports(this.#replica.membership.formats, 'staggeredSnapshots') &&
+        this.report().raft.config.voters.length > 2,
       isLeader: () => this.isLeader,
       handOver: () => handOver(this.driver),
       catchUp: () => this.read(() => null),

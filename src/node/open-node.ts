@@ -98,6 +98,8 @@ export interface Surroundings {
   readonly channel?: (name: string) => Channel;
   /** Reports security warnings and errors in the user's own functions when there is no logger. */
   readonly warn?: (text: string) => void;
+  /** Lets the simulator see that an instance has detected a second cluster of its service. */
+  readonly onSplitBrain?: () => void;
 }
 
 /** The options of the layers below the state machine. They are plain data, except for storage and transport. */

@@ -35,6 +35,8 @@ export interface TransportRequest {
   /** The name of a node in log lines. Default: its id. */
   readonly nameOf?: (node: NodeId) => string;
   readonly log: (level: LogLevel, message: string) => void;
+  /** The log level for peers that connect, disconnect, refuse or are unreachable. Default: `info` or `warn`. */
+  readonly peerLogLevel?: LogLevel;
   /** Receives security warnings at startup when no logger would show them. */
   readonly warn?: (message: string) => void;
 }

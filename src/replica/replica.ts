@@ -3,6 +3,7 @@
 
 import type { KontikiError } from '../base/errors.ts';
 import { lists, type Page } from '../members/address-book.ts';
+import { supports } from '../members/features.ts';
 import type { Configuration, Entry, LogIndex, NodeId, SnapshotMeta, Term } from '../raft/types.ts';
 import { CatchUp } from './catch-up.ts';
 import { Driver } from './driver/driver.ts';
@@ -69,8 +70,8 @@ export interface NodeMembership {
   readonly ready: Promise<void>;
   readonly cluster: number;
   readonly members: MemberCalls;
-  /** Whether the cluster uses format version 4 or later. */
-  readonly compares: boolean;
+  /** The cluster format version, for `supports()` in members/features.ts. */
+  readonly formats: number;
   readonly waitsFor: string | null;
   readonly instances?: readonly InstanceInfo[];
   change(changes: readonly MemberChange[]): Promise<Configuration>;
@@ -181,7 +182,7 @@ export class Replica implements NodeReplica {
   /** No acknowledgement depends on this file, so a failed write is only logged. */
   keepAnswers(text: string): void {
     const { store, log } = this.#parts;
-    if (!this.membership.compares || this.#hasEnded) return;
+    if (!supports(this.membership.formats, 'checksumFile') || this.#hasEnded) return;
     const failed = (error: Error) => log('warn', `could not keep the answers: ${error.message}`);
     store.keepNote?.('answers', text).catch(failed);
   }

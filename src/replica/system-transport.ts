@@ -1,6 +1,7 @@
 // The kinds of peer links that a node can be given.
 
 import { checkNames, invalid } from '../base/check-options.ts';
+import type { Log, LogLevel } from '../base/log.ts';
 import { credentialsIn, type TlsFiles, type TlsLimits } from '../tls/credentials.ts';
 import { TlsFileError } from '../tls/reread.ts';
 import { parseSecrets, secretsIn } from '../tls/secrets.ts';
@@ -10,7 +11,7 @@ import { certifiedSockets, secretSockets } from '../transport/tcp/secure.ts';
 import { plainSockets, type SocketLayer } from '../transport/tcp/sockets.ts';
 import { type TcpOptions, TcpTransport } from '../transport/tcp/transport.ts';
 import type { LinkEvent } from '../transport/transport.ts';
-import type { TransportKind, TransportRequest } from './kinds.ts';
+import type { TransportKind } from './kinds.ts';
 
 export { isLoopback } from '../transport/address.ts';
 export { listenAt, portOf } from '../transport/tcp/listen.ts';
@@ -71,7 +72,7 @@ export function tcpLinks(options: TcpTransportOptions, more: Partial<TcpOptions>
   const sockets = socketsFor(options, problem => tell(problem));
   return {
     recipe: options,
-    create({ clusterId, nodeId, address, log, pingMs, nameOf = String, warn }) {
+    create({ clusterId, nodeId, address, log, pingMs, nameOf = String, warn, peerLogLevel }) {
       tell = problem => void log('warn', problem);
       const alert = warn ?? tell;
       for (const problem of startWarnings.splice(0)) alert(problem);
@@ -83,7 +84,7 @@ export function tcpLinks(options: TcpTransportOptions, more: Partial<TcpOptions>
         listen,
         nameOf,
         sockets,
-        log: linkLog(log),
+        log: linkLog(log, peerLogLevel),
         ...(pingMs !== undefined && { limits: { pingIntervalMs: pingMs } }),
         ...more,
       });
@@ -159,13 +160,14 @@ function isListOfNames(names: unknown): boolean {
 /** Peer connections within this process. All nodes of the cluster must share the same `network`. */
 export function memoryTransport(network: MemoryNetwork): TransportKind {
   return {
-    create: ({ clusterId, nodeId, address, log }) =>
-      network.transport({ clusterId, nodeId, address, log: linkLog(log) }),
+    create: ({ clusterId, nodeId, address, log, peerLogLevel }) =>
+      network.transport({ clusterId, nodeId, address, log: linkLog(log, peerLogLevel) }),
   };
 }
 
-function linkLog(log: TransportRequest['log']): (event: LinkEvent) => void {
+function linkLog(log: Log, peerLogLevel: LogLevel | undefined): (event: LinkEvent) => void {
   return ({ code, message }) => {
+    if (peerLogLevel !== undefined && code.startsWith('PEER_')) return log(peerLogLevel, message);
     const good = code === 'LISTENING' || code === 'PEER_CONNECTED';
     log(good ? 'info' : 'warn', message);
   };

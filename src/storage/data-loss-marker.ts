@@ -25,5 +25,19 @@ export async function checkNotCondemned(disk: Disk, names: readonly string[]): P
   const file = await disk.open(FILE, 'never');
   const reason = new TextDecoder().decode(await file.read(0, REASON_BYTES_MAX));
   await file.close();
-  throw new StorageError('LOST', `${disk.describe(FILE)} says: ${reason || NO_REASON}`);
+  const message = `${disk.describe(FILE)} says: ${reason || NO_REASON}`;
+  throw isRemovalReason(reason)
+    ? new RemovedError('LOST', message)
+    : new StorageError('LOST', message);
+}
+
+/** The directory is refused because its node was removed from the cluster. The disk is not at fault. */
+export class RemovedError extends StorageError {}
+
+/**
+ * The marker file holds only the message of the error that stopped the node, and older releases have written such
+ * files, so a removal can be recognized only by its text. The message of the error `REMOVED` must keep these words.
+ */
+export function isRemovalReason(reason: string): boolean {
+  return reason.includes('was removed from its cluster');
 }

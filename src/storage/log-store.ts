@@ -139,10 +139,18 @@ export type StorageErrorCode =
 /** Names the file, the offset and what to do, in words for the person who runs the node. */
 export class StorageError extends Error {
   readonly code: StorageErrorCode;
-  constructor(code: StorageErrorCode, message: string, options?: { cause?: unknown }) {
+  /** The file that could not grow. Set on some errors with the code `FULL`. */
+  readonly path: string | undefined;
+
+  constructor(
+    code: StorageErrorCode,
+    message: string,
+    options?: { cause?: unknown; path?: string },
+  ) {
     super(message, options);
     this.name = 'StorageError';
     this.code = code;
+    this.path = options?.path;
   }
 }
 

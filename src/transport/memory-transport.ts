@@ -261,7 +261,7 @@ export class MemoryTransport implements GuardedTransport {
     }
     if (foreign !== null) {
       if (this.#mayHearOf(other)) this.#hearOf(other);
-      return { problem: foreign, isThere: true };
+      return { problem: foreign, isThere: true, isOtherCluster: true };
     }
     if (other.doorkeeper === null) return { problem: 'it does not say who it is', isThere: true };
     const { introduction } = other.doorkeeper;

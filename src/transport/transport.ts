@@ -75,6 +75,8 @@ export type Answer =
       readonly problem: string;
       /** Somebody listens there, but gave no answer that this node could use. */
       readonly isThere?: boolean;
+      /** The node at that address belongs to another cluster. */
+      readonly isOtherCluster?: boolean;
     };
 
 /**

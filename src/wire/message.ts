@@ -25,8 +25,6 @@ import { beginFrame, endFrame } from './frame.ts';
  * and whether a snapshot is needed. 4: a cluster knows which formats it uses, and leaderships have marks.
  */
 export const WIRE_VERSION = 4;
-/** From these formats on members compare their histories and stores, and keep their answers (ADR 23). */
-export const FORMATS_COMPARING = 4;
 /** What a cluster uses that says nothing of its formats. */
 export const FORMATS_UNSAID = 3;
 /** Members of all releases since this one was current are understood (ADR 16). */

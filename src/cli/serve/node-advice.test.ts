@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { KontikiError } from '../../base/errors.ts';
+import { RemovedError } from '../../storage/data-loss-marker.ts';
 import { formatReport } from '../terminal/report.ts';
 import { nodeFailureReport } from './node-advice.ts';
 
@@ -36,14 +37,17 @@ test('a removed member is not told to look for a broken disk', () => {
     'condemned says: n3 was removed from its cluster, and has ended. Empty --data-dir.';
   const report = nodeFailureReport(
     "can't start",
-    new KontikiError('STORAGE_LOST', 'unknown', reason),
+    new KontikiError('STORAGE_LOST', 'unknown', reason, {
+      cause: new RemovedError('LOST', reason),
+    }),
   );
   expect(formatReport(report)).not.toMatch(/next|disk/);
 });
 
 test('a server whose files were taken away asks by whom, and blames no disk', () => {
   const reason = "data/log/2.log: ENOENT: no such file or directory, open 'data/log/2.log'";
-  const error = new KontikiError('STORAGE_FAILED', 'unknown', reason);
+  const cause = Object.assign(new Error(reason), { code: 'ENOENT' });
+  const error = new KontikiError('STORAGE_FAILED', 'unknown', reason, { cause });
   const text = formatReport(nodeFailureReport('The server has failed.', error));
   expect(text).toContain('find out what removes files of --data-dir while the server runs');
   expect(text).not.toContain('replace the disk');

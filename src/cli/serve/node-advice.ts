@@ -1,7 +1,8 @@
 // Why a server did not start or had to stop, in words, and what its operator can do. A node that could
 // not write stops for good: it must not go on with a state that its disk may not have.
 
-import type { ErrorCode, KontikiError } from '../../base/errors.ts';
+import { causesOf, type ErrorCode, type KontikiError } from '../../base/errors.ts';
+import { isRemoval, MixedHistoriesError } from '../../replica/driver/errors.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import type { Detail, Report } from '../terminal/report.ts';
 
@@ -48,9 +49,6 @@ const NEXT: Partial<Record<ErrorCode, readonly string[]>> = {
   INTERNAL: ['this is a bug: please report it with the log lines above'],
 };
 
-const REMOVED = /was removed from its cluster/;
-const MIXED = /the state and the log in this directory/;
-const MISSING = /ENOENT/;
 /** A disk that fails says so: what is missing has been taken away. */
 const LOOK_WHO = [
   'find out what removes files of --data-dir while the server runs: another start with the same path?',
@@ -61,12 +59,15 @@ const LOOK_WHO = [
 export function nodeFailureReport(what: string, error: KontikiError): Report {
   const details: Detail[] = [['why', [error.message]]];
   // The reason itself says how a removed member comes back; its disk is as good as before.
-  const next = REMOVED.test(error.text) ? undefined : adviceFor(error);
+  const next = isRemoval(error) ? undefined : adviceFor(error);
   if (next !== undefined) details.push(['next', next]);
   return { headline: what, details, exitCode: ExitCode.FAILED };
 }
 
-function adviceFor({ code, text }: KontikiError): readonly string[] | undefined {
-  if (MIXED.test(text)) return ['the state is the folder member/db in --data-dir'];
-  return code === 'STORAGE_FAILED' && MISSING.test(text) ? LOOK_WHO : NEXT[code];
+function adviceFor(error: KontikiError): readonly string[] | undefined {
+  const causes = causesOf(error);
+  if (causes.some(cause => cause instanceof MixedHistoriesError))
+    return ['the state is the folder member/db in --data-dir'];
+  const isMissing = causes.some(cause => 'code' in cause && cause.code === 'ENOENT');
+  return error.code === 'STORAGE_FAILED' && isMissing ? LOOK_WHO : NEXT[error.code];
 }

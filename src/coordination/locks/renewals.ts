@@ -15,7 +15,7 @@ export interface RenewalParts {
   readonly clock: Clock;
   readonly give: Give;
   /** False while a member may run a release that would pass over `renewMany`. */
-  isUpgraded(): boolean;
+  canBatch(): boolean;
 }
 
 interface Waiting {
@@ -36,7 +36,7 @@ export class Renewals {
 
   /** Resolves to whether the lock request is still queued or granted. */
   renew(claim: LockClaim): Promise<boolean> {
-    if (!this.#parts.isUpgraded()) return this.#renewAlone(claim);
+    if (!this.#parts.canBatch()) return this.#renewAlone(claim);
     return new Promise((resolve, reject) => {
       if (this.#waiting.push({ claim, resolve, reject }) === CLAIMS_AN_ENTRY_MAX) this.#send();
       else this.#sendBy(this.#sentAt + claim.ttlMs * WAITING_PART);

@@ -42,7 +42,7 @@ export interface CallersParts {
   readonly kv: KvMachine;
   readonly gate: Gate;
   /** Whether all members read stamps. */
-  isUpgraded(): boolean;
+  supportsAccessControl(): boolean;
 }
 
 export function tokenOf({ metadata }: ServerCall): string | undefined {
@@ -111,7 +111,7 @@ export class Callers {
   /** The command of the log for a caller's request. */
   command(call: ServerCall, tag: number, request: Uint8Array): Uint8Array {
     const isStamped =
-      this.areChecked || (this.#parts.gate.audit !== null && this.#parts.isUpgraded());
+      this.areChecked || (this.#parts.gate.audit !== null && this.#parts.supportsAccessControl());
     if (!isStamped) return taggedInPlace(tag, request) ?? encodeCommand(tag as CommandTag, request);
     return stampedCommand(this.#identityOf(call).stamp, tag, request);
   }
@@ -124,7 +124,7 @@ export class Callers {
 
   /** The command for what this member asks by itself. */
   ownCommand(tag: number, request: Uint8Array): Uint8Array {
-    if (!this.#parts.isUpgraded()) return encodeCommand(tag as CommandTag, request);
+    if (!this.#parts.supportsAccessControl()) return encodeCommand(tag as CommandTag, request);
     return stampedCommand(MEMBER_STAMP, tag, request);
   }
 

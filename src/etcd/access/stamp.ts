@@ -7,8 +7,6 @@ import { type ProtoWriter, toBytes } from '../../api/proto-writer.ts';
 import { copyOf, EMPTY } from '../../kv/bytes.ts';
 
 export const STAMP_TAG = 0x81;
-/** Members of older formats can't apply stamps, changes of users and roles, or alarms. */
-export const ACCESS_FORMATS = 4;
 export const NAME_BYTES_MAX = 1024;
 export const STAMP_BYTES_MAX = NAME_BYTES_MAX + 256;
 const HEAD_BYTES = 3;

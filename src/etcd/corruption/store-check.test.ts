@@ -18,7 +18,7 @@ class Members {
   readonly logged: string[] = [];
   readonly all: { machine: ServerMachine; check: StoreCheck }[];
   index = 0;
-  isInUse = true;
+  isSupported = true;
   readonly #clock = new VirtualClock();
 
   constructor(...ids: number[]) {
@@ -34,7 +34,7 @@ class Members {
         nameOf: (m: number) => `m${m}`,
         raised: (text: string) => this.logged.push(text),
       };
-      const check = new StoreCheck({ kv, clock, ...words, isInUse: () => this.isInUse });
+      const check = new StoreCheck({ kv, clock, ...words, isSupported: () => this.isSupported });
       check.begin({ id, isLeader: id === 1, report, propose } as unknown as Driver);
       const machine = new ServerMachine(kv, () => {});
       machine.gate.onCheck = command => check.reached(command);
@@ -123,7 +123,7 @@ describe('members that compare their stores', () => {
 
   test('write nothing before the upgrade is finished', async () => {
     const members = new Members(1, 2, 3);
-    members.isInUse = false;
+    members.isSupported = false;
     await members.alarms();
     expect(members.index).toBe(0);
   });

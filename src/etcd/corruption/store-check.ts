@@ -37,7 +37,7 @@ export interface StoreCheckParts extends Omit<VerdictParts, 'voters'> {
   readonly kv: KvMachine;
   readonly clock: Clock;
   /** False while members of the release before, which can't apply the commands, may be there. */
-  isInUse(): boolean;
+  isSupported(): boolean;
 }
 
 export class StoreCheck {
@@ -116,9 +116,9 @@ export class StoreCheck {
   }
 
   #look(): void {
-    const { clock, kv, isInUse } = this.#parts;
+    const { clock, kv, isSupported } = this.#parts;
     const quietMs = clock.now() - this.#heardAt;
-    if (!isInUse() || this.#job !== null || quietMs < COMPARE_MS / 2) return;
+    if (!isSupported() || this.#job !== null || quietMs < COMPARE_MS / 2) return;
     this.#verdicts.conclude();
     const { revision } = kv.store;
     const restMs = REST_FACTOR * this.#spentMs;

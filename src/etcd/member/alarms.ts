@@ -72,7 +72,7 @@ export class Alarms {
   }
 
   #look(): void {
-    const { gate, kv, isUpgraded } = this.#member;
+    const { gate, kv } = this.#member;
     if (kv.isClosed || this.#isTelling) return;
     const isTold = gate.alarms.all.some(
       ({ isOwn, member }) => isOwn && BigInt(member) === this.#own.memberId,
@@ -80,7 +80,7 @@ export class Alarms {
     // An alarm that has left the log was disarmed, perhaps at another member.
     if (!this.isFull || (this.#wasTold && !isTold)) this.disarmed();
     this.#wasTold = isTold;
-    if (isUpgraded && this.isFull !== isTold) this.#tell(this.isFull);
+    if (this.#member.supports('alarms') && this.isFull !== isTold) this.#tell(this.isFull);
   }
 
   #tell(isFull: boolean): void {

@@ -4,12 +4,12 @@ import { getHeapStatistics } from 'node:v8';
 import { HeldBytes } from '../../grpc/http2/held-bytes.ts';
 import type { KvMachine } from '../../kv/kv-machine.ts';
 import { WatchHub } from '../../kv/watch/hub.ts';
+import { type Feature, supports } from '../../members/features.ts';
 import type { Driver } from '../../replica/driver/driver.ts';
 import type { Membership } from '../../replica/members/membership.ts';
 import type { ReadBarrier } from '../../replica/read-barrier.ts';
 import { Callers } from '../access/callers.ts';
 import type { Gate } from '../access/gate.ts';
-import { ACCESS_FORMATS } from '../access/stamp.ts';
 import type { ServerConfig } from '../config/config.ts';
 import type { Logger } from '../config/logger.ts';
 import type { StoreCheck } from '../corruption/store-check.ts';
@@ -105,7 +105,10 @@ export class Member {
     this.storeCheck = parts.storeCheck;
     this.gate = parts.gate;
     this.gate.onCheck = command => this.storeCheck.reached(command);
-    this.callers = new Callers({ ...parts, isUpgraded: () => this.isUpgraded });
+    this.callers = new Callers({
+      ...parts,
+      supportsAccessControl: () => this.supports('accessControl'),
+    });
     this.size = new StoreSize(parts.kv);
     this.keyCount = new KeyCount(parts.kv, this.work);
     this.sweeper = new Sweeper(parts.kv, parts.logger, () => this.size.forget());
@@ -135,8 +138,8 @@ export class Member {
   readonly #readHistory: Step = () =>
     !this.kv.isClosed && this.watches.step() ? this.#readHistory : null;
 
-  /** Whether stamps, users, roles and alarms may be written to the log. */
-  get isUpgraded(): boolean {
-    return this.membership.page().formats >= ACCESS_FORMATS;
+  /** Whether the committed cluster format version allows the feature. */
+  supports(feature: Feature): boolean {
+    return supports(this.membership.page().formats, feature);
   }
 }

@@ -20,7 +20,7 @@ export async function alarm(member: Member, call: UnaryCall, message: Uint8Array
   const alarms = concerned(member.alarms.all(), request);
   // Before an upgrade is finished no alarm is in the log, and there is none to end.
   const isEnded = request.action === AlarmAction.DEACTIVATE;
-  const isWritten = isEnded ? member.isUpgraded : request.action === AlarmAction.ACTIVATE;
+  const isWritten = isEnded ? member.supports('alarms') : request.action === AlarmAction.ACTIVATE;
   if (alarms.length > 0 && isWritten)
     await commitNew(member, member.callers.command(call, ALARM_TAG, message));
   if (alarms.length > 0 && isEnded) member.alarms.disarmed();

@@ -52,11 +52,9 @@ export function transact(
 }
 
 /** Commits a command that members of older formats can't apply. Rejects with its refusal. */
-export async function commitNew(
-  { driver, isUpgraded }: Member,
-  command: Uint8Array,
-): Promise<void> {
-  if (!isUpgraded) throw new EtcdError(kontikiErrors.notUpgraded);
+export async function commitNew(member: Member, command: Uint8Array): Promise<void> {
+  if (!member.supports('accessControl')) throw new EtcdError(kontikiErrors.notUpgraded);
+  const { driver } = member;
   const result = await new Promise<unknown>((applied, failed) =>
     driver.propose(command, { applied, failed }),
   );

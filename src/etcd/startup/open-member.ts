@@ -6,6 +6,7 @@ import { type Clock, randomId } from '../../base/clock.ts';
 import type { LogLevel } from '../../base/log.ts';
 import { systemClock } from '../../base/system-clock.ts';
 import { keptAnswers, SESSIONS_MAX } from '../../kv/commands/session-responses.ts';
+import { supports } from '../../members/features.ts';
 import type { DriverEvents } from '../../replica/driver/driver-types.ts';
 import { startError } from '../../replica/driver/errors.ts';
 import type { Membership } from '../../replica/members/membership.ts';
@@ -87,7 +88,7 @@ export async function openMember(
     kv,
     nameOf,
     clock,
-    isInUse: () => membership.compares,
+    isSupported: () => supports(membership.formats, 'storeCheck'),
     raised: text => logger.error(text),
   });
   const replica: Replica = new Replica(

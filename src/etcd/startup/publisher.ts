@@ -2,10 +2,10 @@
 // which name and URLs it serves clients. Until that is in the log the member is not ready.
 
 import type { KontikiError } from '../../base/errors.ts';
+import { supports } from '../../members/features.ts';
 import type { Member } from '../member/member.ts';
 import { COMMANDS_VERSION, encodeMemberCommand, type MemberInfo } from '../member/members.ts';
 
-const WIDE_IDS_FORMATS = 4;
 const CHECK_MS = 20;
 const WAITING_LOG_MS = 5000;
 const FIRST_CAMPAIGN_SPREAD_MS = 150;
@@ -67,7 +67,7 @@ export class Publisher {
 
   #publish(): void {
     const { driver, members, membership, config, id, key } = this.#member;
-    const wideIds = members.hasWideIds && membership.upgrade.formats >= WIDE_IDS_FORMATS;
+    const wideIds = members.hasWideIds && supports(membership.upgrade.formats, 'wideMemberIds');
     const known = members.get(id);
     const wanted: MemberInfo = {
       id,

@@ -56,14 +56,11 @@ export class Incarnation {
       storage: storageFor(machine, founding),
     };
     const transport: TransportKind = {
-      create: request => options.transport.create({ ...request, pingMs: PING_MS }),
+      // Links close whenever instances stop, which is routine. health() reports those that block an instance.
+      create: request =>
+        options.transport.create({ ...request, pingMs: PING_MS, peerLogLevel: 'debug' }),
     };
-    const parts = await openReplica(
-      { ...options, ...place, transport },
-      surroundings,
-      quieted(log),
-      birth,
-    );
+    const parts = await openReplica({ ...options, ...place, transport }, surroundings, log, birth);
     const owner = { door: (keeper: Doorkeeper) => withCards(keeper, host), removed: host.removed };
     return new Incarnation({ ...parts, owner }, machine, host);
   }
@@ -145,13 +142,6 @@ export class Incarnation {
       isCaughtUp: false,
     }));
   }
-}
-
-/**
- * Logs link errors at debug level: links close whenever instances stop. health() reports those that block an instance.
- */
-function quieted(log: Log): Log {
-  return (level, message) => log(message.startsWith('PEER_') ? 'debug' : level, message);
 }
 
 function storageFor(state: KeptState, founding: Founding | null): StorageKind {

@@ -242,6 +242,7 @@ export class Instance implements NodeReplica {
           ready: () => this.#step({ ...effect, kind: 'confirmed' }),
         });
       case 'alarm':
+        this.#parts.surroundings.onSplitBrain?.();
         return this.#parts.alarm(alarmText(effect.rival, effect.isOlder));
       case 'left':
         return void this.#finish(null);

@@ -4,6 +4,7 @@ import { KontikiError } from '../../base/errors.ts';
 import { everybodyOn, type Page } from '../../members/address-book.ts';
 import type { MemberInfo } from '../../replica/members/members.ts';
 import type { InstanceInfo, NodeMembership } from '../../replica/replica.ts';
+import { WIRE_VERSION } from '../../wire/message.ts';
 import type { Router } from './guests/router.ts';
 
 export function membershipFacade(
@@ -15,7 +16,7 @@ export function membershipFacade(
   ready.catch(() => {});
   return {
     ready,
-    compares: true,
+    formats: WIRE_VERSION,
     change: refuse,
     members: {
       list: () => membersIn(current().page),

@@ -171,8 +171,8 @@ export class ReplicaProxy implements NodeReplica, NodeMembership, News {
     return this.#isOver ? 0 : (this.#thread.question('cluster') ?? 0);
   }
 
-  get compares(): boolean {
-    return this.#thread.glance.compares;
+  get formats(): number {
+    return this.#thread.glance.formats;
   }
 
   get waitsFor(): string | null {

@@ -116,7 +116,7 @@ export class ReplicaServer extends SnapshotStreams implements LifeCalls {
       leader,
       term,
       hasPlace: membership.waitsFor === null,
-      compares: membership.compares,
+      formats: membership.formats,
       leadsForMs,
     });
   }

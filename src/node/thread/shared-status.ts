@@ -16,7 +16,7 @@ export interface Sight {
   readonly leader: NodeId;
   readonly term: Term;
   readonly hasPlace: boolean;
-  readonly compares?: boolean;
+  readonly formats?: number;
   /** No other node can lead within this time; 0 for a node that does not lead. */
   readonly leadsForMs: number;
 }
@@ -28,7 +28,7 @@ const LEADS_UNTIL = 3;
 const LEADS_UNTIL_WALL = 4;
 const ANSWERS = 5;
 const SHOWN = 6;
-const COMPARES = 7;
+const FORMATS = 7;
 const FIELDS = 8;
 
 export class SharedStatus {
@@ -58,8 +58,8 @@ export class SharedStatus {
     return this.#get(HAS_PLACE) === 1;
   }
 
-  get compares(): boolean {
-    return this.#get(COMPARES) === 1;
+  get formats(): number {
+    return this.#get(FORMATS);
   }
 
   /** Also false if the other thread's last update is too old to be sure. */
@@ -68,8 +68,8 @@ export class SharedStatus {
     return now() < this.#get(LEADS_UNTIL) && wall() < this.#get(LEADS_UNTIL_WALL);
   }
 
-  show({ leader, term, hasPlace, compares, leadsForMs }: Sight): void {
-    this.#set(COMPARES, compares ? 1 : 0);
+  show({ leader, term, hasPlace, formats = 0, leadsForMs }: Sight): void {
+    this.#set(FORMATS, formats);
     this.#set(LEADER, leader);
     this.#set(TERM, term);
     this.#set(HAS_PLACE, hasPlace ? 1 : 0);

@@ -1,12 +1,24 @@
 // Turns refusals of the core and failures of storage, transport and state machine into KontikiErrors.
 
-import { type ErrorCode, KontikiError, messageOf } from '../../base/errors.ts';
+import { causesOf, type ErrorCode, KontikiError, messageOf } from '../../base/errors.ts';
 import type { RefusalReason } from '../../raft/messages.ts';
+import { RemovedError } from '../../storage/data-loss-marker.ts';
 import { StorageError } from '../../storage/log-store.ts';
 import { TransportError } from '../../transport/transport.ts';
 
 /** A command broke the state machine half way. After reset() the machine skips that command. */
 export class HalfAppliedError extends KontikiError {}
+
+/** The state machine and the log of one data directory come from different histories. */
+export class MixedHistoriesError extends KontikiError {}
+
+/** Whether the node has stopped, or refuses to start, because it was removed from its cluster. */
+export function isRemoval(error: unknown): boolean {
+  return causesOf(error).some(
+    cause =>
+      cause instanceof RemovedError || (cause instanceof KontikiError && cause.code === 'REMOVED'),
+  );
+}
 
 const REFUSALS: Record<RefusalReason, readonly [ErrorCode, string]> = {
   noLeader: ['NO_LEADER', 'no leader is known. Try again; if it lasts, check that a quorum runs'],

@@ -16,7 +16,7 @@ import { type LogStore, StorageError } from '../../storage/log-store.ts';
 import { restoreMachine } from './apply/rebuild.ts';
 import { isOfOtherHistory } from './apply/state-mark.ts';
 import type { DriverEvents } from './driver-types.ts';
-import { storageError } from './errors.ts';
+import { MixedHistoriesError, storageError } from './errors.ts';
 import type { Machine } from './machine.ts';
 
 const LOST =
@@ -40,7 +40,9 @@ export async function recover(
   if (recovered === null) return bootstrap(store, machine, initialConfig);
   await bringUp(machine, store, recovered, clock, events);
   checkAgainstLog(machine.applied, recovered);
-  if (isOfOtherHistory(machine, recovered)) throw mismatch(OTHER_HISTORY);
+  if (isOfOtherHistory(machine, recovered)) {
+    throw new MixedHistoriesError('STORAGE_MISMATCH', 'not-applied', OTHER_HISTORY);
+  }
   tellOfLaterSnapshot(store, recovered, events);
   return recovered;
 }

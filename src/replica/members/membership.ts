@@ -2,6 +2,7 @@
 
 import { type ErrorCode, KontikiError, stoppedError } from '../../base/errors.ts';
 import { lists, type Page } from '../../members/address-book.ts';
+import { supports } from '../../members/features.ts';
 import type { UpgradeState } from '../../members/formats.ts';
 import {
   type Configuration,
@@ -12,7 +13,7 @@ import {
   type SnapshotMeta,
 } from '../../raft/types.ts';
 import type { Introduction } from '../../wire/introduction.ts';
-import { FORMATS_COMPARING, FORMATS_UNSAID } from '../../wire/message.ts';
+import { FORMATS_UNSAID } from '../../wire/message.ts';
 import { startError } from '../driver/errors.ts';
 import type { Machine } from '../driver/machine.ts';
 import { Changes, type MemberChange } from './changes.ts';
@@ -112,12 +113,12 @@ export class Membership {
     });
   }
 
-  /** Whether the cluster's format version supports comparing the members' histories, stores and result checksums. */
-  get compares(): boolean {
+  /** The highest format version that the cluster is known to use for good, from the log or the identity file. */
+  get formats(): number {
     const { committed, newest } = this.#host.core.book;
     // The bootstrap entry is the same in every log, so it counts before it is committed.
     const { formats } = newest.index === 1 ? newest : committed;
-    return Math.max(formats, this.#parts.store.identity.formats ?? 0) >= FORMATS_COMPARING;
+    return Math.max(formats, this.#parts.store.identity.formats ?? 0);
   }
 
   /** A committed upgrade is final, so from then on the disk may hold data that the previous release can't read. */
@@ -130,7 +131,7 @@ export class Membership {
   }
 
   #useMark(): void {
-    if (this.#isMarking || !this.compares) return;
+    if (this.#isMarking || !supports(this.formats, 'leadershipMarks')) return;
     this.#isMarking = true;
     this.#parts.driver.useMark(this.#host.core.run);
   }

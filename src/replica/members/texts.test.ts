@@ -10,6 +10,7 @@ test.each<[Goal, string, boolean]>([
   ['regainState', FOREIGN, false],
 ])('advice on the cluster id, with the goal %s and "%s": %s', (goal, problem, isGiven) => {
   const words = { ...API_WORDS, otherClusterId: 'Empty it' };
-  const wait = { code: 'noAnswer', goal, peers: [{ id: 2, address: 'two', problem }] } as const;
+  const peer = { id: 2, address: 'two', problem, isOtherCluster: problem === FOREIGN };
+  const wait = { code: 'noAnswer', goal, peers: [peer] } as const;
   expect(waitText(wait, 1, words).endsWith('Empty it')).toBe(isGiven);
 });

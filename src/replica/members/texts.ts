@@ -134,7 +134,7 @@ function clusterIdAdvice(
   { goal, peers }: Wait & { code: 'noAnswer' },
   words: Words,
 ): string | undefined {
-  const isForeign = peers.some(({ problem }) => `${problem}`.includes('belongs to cluster'));
+  const isForeign = peers.some(peer => peer.isOtherCluster);
   return goal === 'found' && isForeign ? words.otherClusterId : undefined;
 }
 

@@ -245,7 +245,9 @@ export class Cluster {
     const store = await openLogStore({ disk: member.disk, identity, options });
     if (process.isDead) return new Promise(() => {});
     member.shadow.recovered(store.recovered);
-    return new WatchedStore(store, process, member.shadow);
+    return new WatchedStore(store, process, member.shadow, () => {
+      this.snapshotsTaken += 1;
+    });
   }
 
   #coreFor(member: Member, { process }: Incarnation): CreateCore {
@@ -283,9 +285,6 @@ export class Cluster {
         this.snapshotsInstalled += 1;
         member.shadow.lacksState = false;
         judge.mark('snapshotInstalled');
-      },
-      log: (_level, text) => {
-        if (text.startsWith('log compacted')) this.snapshotsTaken += 1;
       },
       stopped: error => {
         if (error === null || process.isDead || member.incarnation?.process !== process) return;

@@ -1,14 +1,14 @@
 // A node that stops by itself, or refuses to start, must have a good reason: something that we broke
 // and that it can't do without.
 
-import { KontikiError } from '../../base/errors.ts';
+import { causesOf, KontikiError } from '../../base/errors.ts';
+import { isRemoval } from '../../replica/driver/errors.ts';
+import { isRemovalReason } from '../../storage/data-loss-marker.ts';
 import { StorageError } from '../../storage/log-store.ts';
 import type { Member } from './member.ts';
 
 /** A snapshot that was no more than begun. Without it a node has all that it had before. */
 const BEGUN_SNAPSHOT = /snapshots\/(own|from)-/;
-
-const REMOVED = /was removed from its cluster/;
 
 /** The mark of the reason; null when there is none. */
 export function excuseOf(member: Member, error: unknown): string | null {
@@ -23,13 +23,12 @@ export function excuseOf(member: Member, error: unknown): string | null {
   const isCondemned = code === 'LOST' || code === 'STORAGE_LOST';
   // The data of a removed node says so as well when the node is started again.
   // A crash may have left the mark without its reason.
-  const isRemoved =
-    isCondemned && REMOVED.test(`${(error as Error).message} ${shadow.condemnedFor}`);
+  const isRemoved = isCondemned && (isRemoval(error) || isRemovalReason(shadow.condemnedFor));
   if (code === 'REMOVED' || isRemoved) return 'stoppedByRemoval';
   if (isCondemned && shadow.halted) return 'refusedCondemned';
   if (disk.syncFailed) return 'stoppedBySyncError';
   const full = code === 'FULL' || code === 'STORAGE_FULL';
-  if (full && !BEGUN_SNAPSHOT.test((error as Error).message)) return 'stoppedByFullDisk';
+  if (full && !causesOf(error).some(concernsBegunSnapshot)) return 'stoppedByFullDisk';
   return null;
 }
 
@@ -39,6 +38,10 @@ function missesDamaged({ shadow, incarnation, isRunning }: Member): boolean {
   if (!shadow.damaged || file === null || isRunning) return shadow.damaged;
   const has = incarnation?.machine?.applied.index ?? 0;
   return has < shadow.beginsAt && Number(file[1]) === shadow.beginsAt;
+}
+
+function concernsBegunSnapshot(error: Error): boolean {
+  return error instanceof StorageError && BEGUN_SNAPSHOT.test(error.path ?? '');
 }
 
 function codeOf(error: unknown): string {

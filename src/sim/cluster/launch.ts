@@ -2,7 +2,6 @@
 // machine; other workloads bring a Replica or a whole node (`Workload.launch`).
 
 import type { KontikiError } from '../../base/errors.ts';
-import type { LogLevel } from '../../base/log.ts';
 import type { RaftConfig } from '../../raft/config.ts';
 import type { Configuration } from '../../raft/types.ts';
 import { Driver } from '../../replica/driver/driver.ts';
@@ -17,7 +16,6 @@ import type { Incarnation, Member } from './member.ts';
 /** The events that the simulator has to hear of; a driver calls more than these. */
 export interface LaunchEvents {
   restored(): void;
-  log(level: LogLevel, text: string): void;
   stopped(error: KontikiError | null): void;
 }
 

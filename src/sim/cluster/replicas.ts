@@ -57,7 +57,7 @@ export class Replicas implements OperatorHands {
   }
 
   async #open(launch: Launch): Promise<ReplicaParts> {
-    const { member, incarnation, plan, raft, events } = launch;
+    const { member, incarnation, plan, raft } = launch;
     const { peers, join } = this.#installations.of(member);
     const address = this.#installations.addressOf(member.id);
     const identity = { clusterId: CLUSTER_ID, nodeId: member.id };
@@ -73,7 +73,7 @@ export class Replicas implements OperatorHands {
       finishesUpgrades: false,
       clock: incarnation.clock,
       random: raft.random,
-      log: events.log,
+      log: () => {},
       words: API_WORDS,
       requestTimeoutMs: plan.requestTimeoutMs,
     };

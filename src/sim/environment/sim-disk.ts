@@ -279,7 +279,7 @@ export class SimDisk implements Disk {
   growthError(path: Path, file: MemoryInode, size: number): StorageError | null {
     const { full } = this.mood;
     if (full === null || size <= file.size || !path.startsWith(full)) return null;
-    return new StorageError('FULL', `no space left for ${this.describe(path)}`);
+    return new StorageError('FULL', `no space left for ${this.describe(path)}`, { path });
   }
 
   // -------------------------------------------------------------------------- inside

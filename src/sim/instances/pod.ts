@@ -111,18 +111,14 @@ export class Pod {
       electionMs: plan.tickMs * plan.electionTicks,
       snapshotCount: plan.snapshotCount,
       trailingEntries: plan.trailingEntries,
-      logger: { error: (text: string) => this.#alarmed(text) },
     };
     const system = {
       clock: this.#clock,
       random: () => this.#chance.float(),
       createCalendar: plainCalendar,
+      onSplitBrain: () => void this.#parts.watch.alarmed.add(this.node!.cluster),
     };
     return openInstance(options, [this.address], system, this.id);
-  }
-
-  #alarmed(text: string): void {
-    if (text.startsWith('two clusters')) this.#parts.watch.alarmed.add(this.node!.cluster);
   }
 
   /** Answers are late by chance, so cards overtake each other. */

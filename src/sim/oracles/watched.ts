@@ -163,10 +163,12 @@ export class WatchedCore implements RaftCore {
 
 export class WatchedStore implements LogStore {
   readonly #store: LogStore;
+  readonly #onCompacted: () => void;
   readonly #process: Process;
   readonly #shadow: NodeShadow;
 
-  constructor(store: LogStore, process: Process, shadow: NodeShadow) {
+  constructor(store: LogStore, process: Process, shadow: NodeShadow, onCompacted = () => {}) {
+    this.#onCompacted = onCompacted;
     this.#store = store;
     this.#process = process;
     this.#shadow = shadow;
@@ -220,7 +222,9 @@ export class WatchedStore implements LogStore {
   }
 
   compact(meta: SnapshotMeta): Promise<void> {
-    return this.#tracked(this.#store.compact(meta));
+    const done = this.#tracked(this.#store.compact(meta));
+    done.then(this.#onCompacted, () => {});
+    return done;
   }
 
   createSnapshot(meta: SnapshotMeta): Promise<SnapshotWriter> {

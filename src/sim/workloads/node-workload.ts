@@ -102,7 +102,6 @@ export class NodeWorkload implements Workload {
     const Machine = Prng.stream(this.#surroundings.seed, 'parts').chance(0.5)
       ? JournalInParts
       : Journal;
-    const log = (level: 'error' | 'warn' | 'info') => (text: string) => events.log(level, text);
     const node = await openNode<Journal | JournalInParts>(
       {
         ...this.#installations.of(member),
@@ -116,7 +115,7 @@ export class NodeWorkload implements Workload {
             return end;
           },
         },
-        logger: { error: log('error'), warn: log('warn'), info: log('info') },
+        logger: { error() {}, warn() {} },
       },
       { clock, random: raft.random, createCore, createCalendar: plainCalendar },
     );

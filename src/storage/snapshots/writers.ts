@@ -65,7 +65,8 @@ class SyncedFile {
   async #checkRoom(bytes: number): Promise<void> {
     this.#unseen = 0;
     if ((await this.#place.spareBytes()) >= bytes) return;
-    throw new StorageError('FULL', `${this.#place.describe}: the space left is for the log`);
+    const path = this.#place.describe;
+    throw new StorageError('FULL', `${path}: the space left is for the log`, { path });
   }
 
   async sync(): Promise<void> {

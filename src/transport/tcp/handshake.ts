@@ -91,10 +91,19 @@ export function isSameCluster(
   return isSameClusterId(theirs.clusterId, clusterId);
 }
 
+function hasCommonVersion(theirs: Hello, self: Self): boolean {
+  return theirs.refusal !== 'version' && agreeOnVersion(theirs, hello(self, theirs)) !== null;
+}
+
+/** Whether problemOf() rejects the answer because it comes from another cluster. */
+export function isOtherCluster(theirs: Hello, self: Self): boolean {
+  return hasCommonVersion(theirs, self) && !isSameCluster(theirs, self);
+}
+
 /** The dialing side's verdict on the answer, in words; null when the link may be used. */
 export function problemOf(theirs: Hello, self: Self, peer: NodeId): string | null {
   const mine = hello(self, theirs);
-  if (theirs.refusal === 'version' || agreeOnVersion(theirs, mine) === null) {
+  if (!hasCommonVersion(theirs, self)) {
     return `it speaks wire versions ${range(theirs)}, this node ${range(mine)}: upgrade the older one`;
   }
   if (!isSameCluster(theirs, self)) {

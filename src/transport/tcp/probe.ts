@@ -7,7 +7,7 @@ import { WireError } from '../../wire/bytes.ts';
 import { decodeHello, encodeHello } from '../../wire/handshake.ts';
 import { parseAddress } from '../address.ts';
 import type { Answer } from '../transport.ts';
-import { HelloReader, hasCluster, hello, problemOf } from './handshake.ts';
+import { HelloReader, hasCluster, hello, isOtherCluster, problemOf } from './handshake.ts';
 import type { LinkHost } from './host.ts';
 import { formatProblem, HUNG_UP, socketProblem } from './problems.ts';
 
@@ -73,11 +73,12 @@ function askAt(host: LinkHost, address: string, answered: (answer: Answer) => vo
 function answerOf(host: LinkHost, socket: Socket, bytes: Uint8Array): Answer {
   const theirs = decodeHello(bytes);
   const { nodeId: node, clusterId, introduction, refusal } = theirs;
-  const problem = host.keyDoubt(socket, theirs, 'dialed');
-  if (problem !== null) return { problem };
+  const keyProblem = host.keyDoubt(socket, theirs, 'dialed');
+  if (keyProblem !== null) return { problem: keyProblem };
   if (refusal === 'cluster') host.met(theirs);
   if (refusal !== null || introduction === null) {
-    return { problem: problemOf(theirs, host.self, node) ?? 'it does not say who it is' };
+    const problem = problemOf(theirs, host.self, node) ?? 'it does not say who it is';
+    return { problem, ...(isOtherCluster(theirs, host.self) && { isOtherCluster: true }) };
   }
   return { node, clusterId, introduction, problem: null, doubt: host.doubt(socket, theirs) };
 }

@@ -1,0 +1,31 @@
+// Features that depend on the cluster format version. A member of an older release can't read what they write to the
+// log or to files, so each one stays off until the cluster uses its format (docs/adr/0016).
+
+/** The first cluster format version in which each feature may be used. */
+const FIRST_FORMAT = {
+  /** Leadership marks in the log and in snapshots, which reveal diverged histories (docs/adr/0023). */
+  leadershipMarks: 4,
+  /** The file `answers`, which keeps a node's result checksums across a restart. */
+  checksumFile: 4,
+  /** One command that renews several locks. */
+  batchedRenewals: 4,
+  /** Nodes take turns at snapshots that block their event loop. */
+  staggeredSnapshots: 4,
+  /** Server: the command that compares the members' stores. */
+  storeCheck: 4,
+  /** Server: users, roles, and the header that names the caller of a command. */
+  accessControl: 4,
+  /** Server: commands that raise and clear alarms. */
+  alarms: 4,
+  /** Server: the command that expires a lease as soon as it is due. */
+  promptLeaseExpiry: 4,
+  /** Server: 64-bit member ids in the API. */
+  wideMemberIds: 4,
+} as const;
+
+export type Feature = keyof typeof FIRST_FORMAT;
+
+/** Whether a cluster that uses the format version `formats` may use the feature. */
+export function supports(formats: number, feature: Feature): boolean {
+  return formats >= FIRST_FORMAT[feature];
+}

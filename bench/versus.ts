@@ -8,7 +8,7 @@
 
 import { writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
-import { newestEtcd } from '../scripts/newest-etcd.ts';
+import { newestEtcd } from '../scripts/proof/newest-etcd.ts';
 import { ProcessCluster } from '../test/support/processes.ts';
 import { Contender } from './versus/contender.ts';
 import { builtByGo } from './versus/go.ts';

@@ -11,7 +11,7 @@ import {
   type RegisterInput,
   type RegisterOutput,
   registerModel,
-} from '../src/check/index.ts';
+} from 'kontiki/check';
 
 const recorder = new HistoryRecorder<RegisterInput, RegisterOutput>();
 const model = registerModel(0);

@@ -6,7 +6,7 @@
 // like. Stop one with ctrl-C, go on with the other two, start it again: it catches up.
 
 import { createInterface } from 'node:readline';
-import { createNode, fileStorage, KontikiError, tcpTransport } from '../src/node/index.ts';
+import { createNode, fileStorage, KontikiError, tcpTransport } from 'kontiki';
 
 const id = Number(process.argv[2]);
 const machine = {

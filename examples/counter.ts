@@ -1,7 +1,7 @@
 // A replicated counter: three nodes in this process, one of which gets killed.
 //   npx tsx examples/counter.ts
 
-import { devCluster } from '../src/node/index.ts';
+import { devCluster } from 'kontiki';
 
 class Counter {
   value = 0;

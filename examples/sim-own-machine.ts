@@ -5,8 +5,8 @@
 // The first machine is sound. The second one looks at a clock, so its replicas drift apart; the
 // simulator names the first entry at which they do.
 
-import type { StateMachine } from '../src/node/machine/state-machine.ts';
-import { failureReport, simulateMachine } from '../src/sim/index.ts';
+import type { StateMachine } from 'kontiki';
+import { failureReport, simulateMachine } from 'kontiki/sim';
 
 type Command = { readonly account: string; readonly amount: number };
 type Balances = Record<string, number>;

@@ -1,4 +1,5 @@
 // `npm run check`: the checks that CI runs after `npm test`. Changes no file. Stops at the first failure.
+// `npm run check -- static` runs only the format, lint, type, import and dead-code checks.
 
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
@@ -28,7 +29,7 @@ const STEPS = [
   ['seeds with embedded nodes', ...seeds('1-20', '--stack', 'node')],
   ['seeds with old disks', ...seeds('1-40', '--plan', 'yesterday')],
   ['seeds with instances', ...seeds('1-10', '--plan', 'instances')],
-  ['the oldest supported release of Node', ...script('releases.mjs', '20.19.0')],
+  ['the oldest supported release of Node', ...script('proof/node-versions.mjs', '20.19.0')],
 ];
 
 ensureInstalled();
@@ -36,7 +37,7 @@ ensureBuilt();
 const waiting = [...STATIC_CHECKS];
 const results = await Promise.all([runStaticChecks(waiting), runStaticChecks(waiting)]);
 if (results.includes(false)) process.exit(1);
-for (const [name, command, args] of STEPS) {
+for (const [name, command, args] of process.argv.includes('static') ? [] : STEPS) {
   announce(name);
   run(command, args);
 }

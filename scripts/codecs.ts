@@ -1,4 +1,4 @@
-// `npm run codecs`: writes the codecs of the messages in src/api, one file for each file of messages,
+// `npm run generate -- codecs`: writes the codecs of the messages in src/api, one file for each file of messages,
 // from their interfaces (names, order of the fields, number or bigint) and from proto/ (field numbers and
 // types). Messages with a oneof, and those with a bound of their own, are coded by hand.
 
@@ -139,7 +139,7 @@ function fileOf(file: string, messages: readonly Message[], homes: Map<string, s
     imported.set(home, names.add(`decode${name}`).add(`encode${name}`));
   }
   const lines = [
-    `// Written by \`npm run codecs\` from ${file}.ts and proto/; not to be changed by hand.`,
+    `// Written by \`npm run generate -- codecs\` from ${file}.ts and proto/; not to be changed by hand.`,
     '',
     ...[...imported].map(([home, names]) => `import { ${[...names]} } from './${home}-codec.ts';`),
     `import type { ${messages.map(({ name }) => name)} } from './${file}.ts';`,

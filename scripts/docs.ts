@@ -1,4 +1,4 @@
-// `npm run docs` writes the tables of docs/reference/errors.md and docs/reference/options.md anew from the sources.
+// `npm run generate -- docs` rewrites the tables in docs/reference from the sources.
 
 import { writeFileSync } from 'node:fs';
 import { referencePages } from './docs/reference.ts';

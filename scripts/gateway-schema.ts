@@ -1,4 +1,4 @@
-// The part of `npm run codecs` that writes down for the JSON gateway what proto/ says of names and types.
+// The part of `npm run generate -- codecs` that writes down for the JSON gateway what proto/ says of names and types.
 
 import protobuf from 'protobufjs';
 import { loadProto } from '../test/support/proto.ts';
@@ -11,7 +11,7 @@ export function gatewaySchema(): string {
   const enums = all
     .filter(one => one instanceof protobuf.Enum)
     .map(({ name, values }) => [name, values]);
-  return `// Written by \`npm run codecs\` from proto/. A field is its number, type and name, then "repeated" or "oneof".
+  return `// Written by \`npm run generate\` from proto/. A field is its number, type and name, then "repeated" or "oneof".
 
 export const MESSAGES: Readonly<Record<string, string>> = ${JSON.stringify(Object.fromEntries(messages))};
 

@@ -1,4 +1,4 @@
-// `npm run proof`: what is too long for the gate. Goes on after a failure, and says at the end what failed; each part
+// `npm run proof`: the checks that are too long for CI. Continues after a failure, and lists the failures. Each part
 // prints what repeats it. Arguments choose parts: `npm run proof -- seeds chaos`. With --night, the parts that have no
 // natural end run for hours.
 
@@ -20,7 +20,7 @@ const seeds = stack =>
   node('sim.mjs', '--stack', stack, '--minutes', LENGTH.minutes, '--workers', '2');
 const storms = (size, range) => [
   ...vitest(...STORMS, '-t', `${size} (machines|members)`),
-  { IDENTITY_SEEDS: range, RECOVERY_SEEDS: range },
+  { KONTIKI_SEED: range },
 ];
 
 const PARTS = {
@@ -34,35 +34,35 @@ const PARTS = {
   yesterday: [node('sim.mjs', '--plan', 'yesterday', '--seeds', '1-5000', '--workers', '2')],
   instances: [
     node('sim.mjs', '--plan', 'instances', '--seeds', '1-2000', '--workers', '2'),
-    tsx('instances.ts', 'deployment', 'cluster', 'pm2'),
+    tsx('proof/instances.ts', 'deployment', 'cluster', 'pm2'),
     vitest('test/instances/deployment.proof.test.ts'),
   ],
-  client: [tsx('client.ts')],
-  snapshots: [tsx('round-trip.ts', '--etcd', 'newest')],
-  audit: [tsx('audit.ts', '--minutes', LENGTH.minutes)],
+  client: [tsx('proof/typescript-client.ts')],
+  snapshots: [tsx('proof/snapshot-round-trip.ts', '--etcd', 'newest')],
+  audit: [tsx('proof/audit-log.ts', '--minutes', LENGTH.minutes)],
   storms: [
     storms(3, '1-1000'),
     storms(5, '1001-2000'),
-    [...vitest('test/scenarios/membership-storm.long.test.ts'), { MEMBERSHIP_SEEDS: '500' }],
+    [...vitest('test/scenarios/membership-storm.long.test.ts'), { KONTIKI_SEED: '1-500' }],
   ],
   combinations: [[...vitest('test/combination'), { KONTIKI_COMBINATIONS: 'all' }]],
   chaos: Array.from({ length: LENGTH.chaosRounds }, () =>
     vitest('test/chaos', '--maxWorkers', '1'),
   ),
   clients: ['etcd3', 'etcdctl', 'go', 'python', 'etcd3gw'].map(client =>
-    tsx('clients.ts', client, '--seconds', LENGTH.clientSeconds),
+    tsx('proof/etcd-clients.ts', client, '--seconds', LENGTH.clientSeconds),
   ),
-  coredns: [tsx('coredns.ts')],
+  coredns: [tsx('proof/coredns.ts')],
   kubernetes: [
-    tsx('kubernetes.ts', 'storage'),
-    tsx('kubernetes.ts', 'api'),
-    tsx('control-plane.ts'),
+    tsx('proof/kubernetes-suites.ts', 'storage'),
+    tsx('proof/kubernetes-suites.ts', 'api'),
+    tsx('proof/kubernetes-control-plane.ts'),
   ],
   differential: [
-    ...['1-129', '131-200'].map(range => tsx('differential.ts', '--seeds', range)),
-    // In this seed etcd 3.4 leaves out a deletion at the revision where a watch starts. The newest etcd tells of it.
-    tsx('differential.ts', '--seeds', '130', '--etcd', 'newest'),
-    tsx('differential.ts', '--access', '--etcd', 'newest'),
+    ...['1-129', '131-200'].map(range => tsx('proof/differential.ts', '--seeds', range)),
+    // In this seed etcd 3.4 leaves out a deletion at the revision where a watch starts. The newest etcd reports it.
+    tsx('proof/differential.ts', '--seeds', '130', '--etcd', 'newest'),
+    tsx('proof/differential.ts', '--access', '--etcd', 'newest'),
   ],
   fuzz: [
     [
@@ -73,7 +73,7 @@ const PARTS = {
   installs: [
     [...vitest('test/install.proof.test.ts'), { KONTIKI_INSTALLERS: 'npm,pnpm@10,yarn@1' }],
   ],
-  releases: [node('releases.mjs')],
+  'node-versions': [node('proof/node-versions.mjs')],
 };
 
 const named = words.filter(word => word !== '--night');
@@ -87,12 +87,12 @@ if (unknown.length > 0) {
 }
 ensureInstalled();
 ensureBuilt();
-const failed = chosen.filter(name => !holds(name));
-console.error(failed.length === 0 ? 'All of it holds.' : `FAILED: ${failed.join(', ')}`);
+const failed = chosen.filter(name => !passes(name));
+console.error(failed.length === 0 ? 'All parts passed.' : `FAILED: ${failed.join(', ')}`);
 process.exitCode = failed.length === 0 ? 0 : 1;
 
 /** Runs all of a part, whatever fails in it. */
-function holds(name) {
+function passes(name) {
   console.error(`── ${name}, ${new Date().toLocaleTimeString()}`);
   const results = PARTS[name].map(([command, args, variables]) => {
     const env = { ...process.env, ...variables };

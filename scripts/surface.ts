@@ -1,5 +1,6 @@
-// `npm run surface`: writes down what programs and people use of this package, in test/surface, as far as it differs
-// from the last release. `npm run surface -- COMMIT...`, with all released commits in their order, begins with these.
+// `npm run generate -- surface` records the package's public API in test/surface, as a difference from the last
+// release. `npx tsx scripts/surface.ts COMMIT...`, with all released commits in order, also rewrites the files of the
+// releases.
 
 import { execFileSync } from 'node:child_process';
 import { rmSync, symlinkSync, writeFileSync } from 'node:fs';

@@ -7,7 +7,7 @@ import { codecs } from '../scripts/codecs.ts';
 import { FOLD_MODULE_FILE, foldModule } from '../scripts/fold-module.ts';
 
 // The script starts the formatter once for each file.
-test('the codecs are what `npm run codecs` writes', { timeout: 120_000 }, () => {
+test('the codecs are what `npm run generate -- codecs` writes', { timeout: 120_000 }, () => {
   for (const [path, text] of codecs()) {
     expect(readFileSync(join(import.meta.dirname, '..', path), 'utf8'), path).toBe(text);
   }

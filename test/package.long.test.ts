@@ -11,6 +11,7 @@ import {
   existsSync,
   mkdirSync,
   mkdtempSync,
+  readdirSync,
   readFileSync,
   rmSync,
   symlinkSync,
@@ -320,6 +321,29 @@ test('it has each document that its README names', () => {
   expect(named).toContain('docs/guide/locks.md');
   const installed = join(folder, 'node_modules/kontiki');
   expect([...named].filter(path => !existsSync(join(installed, path)))).toEqual([]);
+});
+
+test('it has each example and picture that its documents link to', () => {
+  const installed = join(folder, 'node_modules/kontiki');
+  const files = readdirSync(installed, { recursive: true, encoding: 'utf8' });
+  const targets = files
+    .filter(file => file.endsWith('.md') && !file.startsWith('dist'))
+    .flatMap(page => {
+      const links = readFileSync(join(installed, page), 'utf8').matchAll(/\]\(([^):#\s]+)[#)]/g);
+      return [...links].map(([, link]) => join(page, '..', link!));
+    })
+    .filter(path => /^examples\/|\.(png|svg)$/.test(path));
+  expect(targets).toContain('examples/instances/server.mjs');
+  expect(targets.filter(path => !existsSync(join(installed, path)))).toEqual([]);
+});
+
+test.each([
+  ['counter.ts', /read: 2/],
+  ['check-history.ts', /^illegal/],
+])('its example %s runs', async (name, output) => {
+  const example = join(folder, 'node_modules/kontiki/examples', name);
+  const { stdout } = await run(join(root, 'node_modules/.bin/tsx'), [example], { cwd: folder });
+  expect(stdout).toMatch(output);
 });
 
 test('the command starts, and says which version it is', async () => {

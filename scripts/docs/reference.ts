@@ -10,7 +10,8 @@ import { LIMITS } from '../../src/replica/driver/driver-types.ts';
 import { alternativesOf, membersOf, type Row } from './comments.ts';
 import { bytes, count, libraryLimits, serverAndToolLimits } from './fixed-limits.ts';
 
-const MARKER = '<!-- From here on `npm run docs` writes this page from the sources. -->';
+const MARKER =
+  '<!-- From here on `npm run generate -- docs` writes this page from the sources. -->';
 
 /** For each call, the interfaces of its options: a file below src, and a name. */
 const OPTIONS: Readonly<Record<string, readonly string[]>> = {

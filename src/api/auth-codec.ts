@@ -1,4 +1,4 @@
-// Written by `npm run codecs` from auth.ts and proto/; not to be changed by hand.
+// Written by `npm run generate -- codecs` from auth.ts and proto/; not to be changed by hand.
 
 import type {
   AuthenticateRequest,

@@ -1,4 +1,4 @@
-// Written by `npm run codecs` from cluster.ts and proto/; not to be changed by hand.
+// Written by `npm run generate -- codecs` from cluster.ts and proto/; not to be changed by hand.
 
 import type {
   Member,

@@ -1,4 +1,4 @@
-// Written by `npm run codecs` from common.ts and proto/; not to be changed by hand.
+// Written by `npm run generate -- codecs` from common.ts and proto/; not to be changed by hand.
 
 import type { Event, HeaderOnlyResponse, KeyValue, ResponseHeader } from './common.ts';
 import { EMPTY_BYTES, type ProtoReader, readerOf } from './proto-reader.ts';

@@ -1,4 +1,4 @@
-// Written by `npm run codecs` from health.ts and proto/; not to be changed by hand.
+// Written by `npm run generate -- codecs` from health.ts and proto/; not to be changed by hand.
 
 import type { HealthCheckRequest, HealthCheckResponse } from './health.ts';
 import { type ProtoReader, readerOf } from './proto-reader.ts';

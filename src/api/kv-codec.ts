@@ -1,4 +1,4 @@
-// Written by `npm run codecs` from kv.ts and proto/; not to be changed by hand.
+// Written by `npm run generate -- codecs` from kv.ts and proto/; not to be changed by hand.
 
 import {
   decodeKeyValue,

@@ -1,4 +1,4 @@
-// Written by `npm run codecs` from maintenance.ts and proto/; not to be changed by hand.
+// Written by `npm run generate -- codecs` from maintenance.ts and proto/; not to be changed by hand.
 
 import { decodeResponseHeader, encodeResponseHeader } from './common-codec.ts';
 import type {

@@ -1,4 +1,4 @@
-// fold.wat as WebAssembly, in base64. Written by `npm run codecs`.
+// fold.wat as WebAssembly, in base64. Written by `npm run generate -- codecs`.
 
 export const FOLD_MODULE =
   'AGFzbQEAAAABBwFgA39/fwADAgEABQQBAQEBBxECBm1lbW9yeQIABGZvbGQAAApUAVIAA0AgASAB/QAEACAA/QAEAP1RIAD9AATgAf1RIAD9AATwBP1RIAD9AATgBv1RIAD9AASAEv1R/QsEACAAQRBqIQAgAUEQaiEBIAEgAkkNAAsL';

@@ -1,4 +1,4 @@
-;; The inner loop of fold.ts. `npm run codecs` assembles it into fold-module.ts.
+;; The inner loop of fold.ts. `npm run generate -- codecs` assembles it into fold-module.ts.
 (module
   (memory (export "memory") 1 1)
 

@@ -3,7 +3,7 @@
 import { hasEtcd } from '../support/differential/has-etcd.ts';
 import { ProcessCluster } from '../support/processes.ts';
 
-/** KONTIKI_ETCD names another program than the installed one: scripts/client.ts gives the newest. */
+/** KONTIKI_ETCD names another program than the installed one: scripts/proof/typescript-client.ts gives the newest. */
 export const ETCD = process.env['KONTIKI_ETCD'] ?? (hasEtcd() ? 'etcd' : null);
 const BOTH = ETCD === null ? ['kontiki'] : ['kontiki', 'etcd'];
 export const SERVERS = process.env['KONTIKI_ETCD'] === undefined ? BOTH : ['etcd'];

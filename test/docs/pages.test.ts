@@ -45,7 +45,7 @@ test('the cron job of the README is the one that test/instances/examples.long.te
   expect(firstProgramOf('README.md')).toBe(firstProgramOf('docs/guide/instances.md'));
 });
 
-test('the tables of errors and options are those of the sources (npm run docs)', () => {
+test('the tables of errors and options are those of the sources (npm run generate -- docs)', () => {
   for (const [file, text] of referencePages()) expect(textOf(file)).toBe(text);
 });
 

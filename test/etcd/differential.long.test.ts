@@ -1,5 +1,5 @@
 // The same calls to a real etcd and to Kontiki, from seeds: the answers and what watches are told have to
-// be the same. `npx tsx scripts/differential.ts` runs more seeds, and other releases of etcd.
+// be the same. `npx tsx scripts/proof/differential.ts` runs more seeds, and other releases of etcd.
 
 import { describe, test } from 'vitest';
 import { hasEtcd } from '../support/differential/has-etcd.ts';

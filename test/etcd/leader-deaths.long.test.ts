@@ -1,5 +1,5 @@
 // The npm client etcd3 over TLS, while one leader after the other is killed. For longer, and for other clients:
-// scripts/clients.ts.
+// scripts/proof/etcd-clients.ts.
 
 import { expect, test } from 'vitest';
 import { NpmEtcd3 } from '../clients/typescript/etcd3.ts';

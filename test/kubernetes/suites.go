@@ -1,4 +1,4 @@
-// Package kubernetes holds the versions of the Kubernetes modules whose own tests scripts/kubernetes.ts
+// Package kubernetes holds the versions of the Kubernetes modules whose own tests scripts/proof/kubernetes-suites.ts
 // runs against Kontiki.
 package kubernetes
 

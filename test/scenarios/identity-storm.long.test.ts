@@ -1,13 +1,13 @@
-// IDENTITY_SEEDS=501-1000 npx vitest run test/scenarios/identity-storm.long.test.ts runs other seeds.
+// KONTIKI_SEED=501-1000 npx vitest run test/scenarios/identity-storm.long.test.ts runs other seeds.
 
 import { expect, test } from 'vitest';
 import { liveThrough } from '../support/identity-storm.ts';
 import { seedsIn } from '../support/storm-seeds.ts';
 
-const RANGE = process.env['IDENTITY_SEEDS'];
+const RANGE = process.env['KONTIKI_SEED'];
 /** See test/BUGS.md. */
 const KEPT = [434, 560];
-const SEEDS = RANGE === undefined ? [...seedsIn('8'), ...KEPT] : seedsIn(RANGE);
+const SEEDS = RANGE === undefined ? [...seedsIn('1-8'), ...KEPT] : seedsIn(RANGE);
 
 test.each([3, 5])(
   '%i machines that are wiped, moved and cut off lose nothing and come together',

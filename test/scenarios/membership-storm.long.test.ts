@@ -1,4 +1,4 @@
-// MEMBERSHIP_SEEDS=501-1000 npx vitest run test/scenarios/membership-storm.long.test.ts runs other seeds.
+// KONTIKI_SEED=501-1000 npx vitest run test/scenarios/membership-storm.long.test.ts runs other seeds.
 
 import { expect, test } from 'vitest';
 import { MembershipStorm } from '../support/membership-storm.ts';
@@ -6,9 +6,9 @@ import { seedsIn } from '../support/storm-seeds.ts';
 
 /** Histories in which a removed node has to tell the news of its removal from other news. */
 const KEPT = { changes: [66, 156, 204, 254, 350, 606], partitions: [11, 15, 70, 78] };
-const RANGE = process.env['MEMBERSHIP_SEEDS'];
+const RANGE = process.env['KONTIKI_SEED'];
 const STORMS = (['changes', 'partitions'] as const).flatMap(kind => {
-  const seeds = RANGE === undefined ? [...seedsIn('6'), ...KEPT[kind]] : seedsIn(RANGE);
+  const seeds = RANGE === undefined ? [...seedsIn('1-6'), ...KEPT[kind]] : seedsIn(RANGE);
   return seeds.map(seed => [kind, seed] as const);
 });
 

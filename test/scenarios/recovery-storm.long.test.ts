@@ -1,13 +1,13 @@
-// RECOVERY_SEEDS=501-1000 npx vitest run test/scenarios/recovery-storm.long.test.ts runs other seeds.
+// KONTIKI_SEED=501-1000 npx vitest run test/scenarios/recovery-storm.long.test.ts runs other seeds.
 
 import { expect, test } from 'vitest';
 import { recoverAtRandom } from '../support/recovery-storm.ts';
 import { seedsIn } from '../support/storm-seeds.ts';
 
-const RANGE = process.env['RECOVERY_SEEDS'];
+const RANGE = process.env['KONTIKI_SEED'];
 /** See test/BUGS.md. */
 const KEPT = [377, 782, 1002, 1173, 1310];
-const SEEDS = RANGE === undefined ? [...seedsIn('4'), ...KEPT] : seedsIn(RANGE);
+const SEEDS = RANGE === undefined ? [...seedsIn('1-4'), ...KEPT] : seedsIn(RANGE);
 
 test.each([3, 5])(
   'whatever is recovered of %i members, in whatever order: who waits says why, and clusters beside each other say so',

@@ -2,11 +2,12 @@
 
 import { VirtualClock } from './virtual-clock.ts';
 
-/** `1000` means the seeds 1 to 1000, and `501-1000` a part of them. */
+/** Parses one seed (`17`) or a range (`501-1000`). */
 export function seedsIn(range: string): number[] {
-  const [, first = '1', last] = /^(?:(\d+)-)?(\d+)$/.exec(range) ?? [];
+  const [, first, last = first] = /^(\d+)(?:-(\d+))?$/.exec(range) ?? [];
   const length = Number(last) - Number(first) + 1;
-  if (!(length > 0)) throw new Error(`${range} is no range of seeds, such as 1000 or 501-1000`);
+  if (!(length > 0))
+    throw new Error(`${range} is not a seed or a range of seeds, such as 17 or 501-1000`);
   return Array.from({ length }, (_, i) => Number(first) + i);
 }
 

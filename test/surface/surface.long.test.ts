@@ -1,5 +1,5 @@
 // What programs and people use of this package stays: the texts beside this test say what that is, at each released
-// commit and now. `npm run surface` writes the present one anew.
+// commit and now. `npm run generate -- surface` writes the present one anew.
 
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
@@ -34,7 +34,7 @@ function lacking(older: Surface): string[] {
   });
 }
 
-test('the surface is the written one: `npm run surface` writes it anew', () => {
+test('the surface is the written one: `npm run generate -- surface` writes it anew', () => {
   expect(gone.at(-1), 'gone or narrower').toEqual([]);
   expect(textOfChange(written.at(-1)!, present)).toBe('');
 });

@@ -1,4 +1,4 @@
-// Written by `npm run codecs` from proto/. A field is its number, type and name, then "repeated" or "oneof".
+// Written by `npm run generate` from proto/. A field is its number, type and name, then "repeated" or "oneof".
 
 export const MESSAGES: Readonly<Record<string, string>> = {
   ResponseHeader: '1 uint64 cluster_id, 2 uint64 member_id, 3 int64 revision, 4 uint64 raft_term',

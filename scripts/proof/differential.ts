@@ -1,11 +1,11 @@
 // Compares Kontiki with a real etcd, call by call, for many seeds:
-//   npx tsx scripts/differential.ts --seeds 1-100 --steps 400
+//   npx tsx scripts/proof/differential.ts --seeds 1-100 --steps 400
 // --etcd names another program than the installed one; "newest" builds it by Go from its module.
 // --access compares users, roles, alarms and the routes of the gateway instead, with etcd 3.7 or later.
 
 import { parseArgs } from 'node:util';
-import { compareAccess, compareRoutes } from '../test/support/differential/access.ts';
-import { compareSeed } from '../test/support/differential/pair.ts';
+import { compareAccess, compareRoutes } from '../../test/support/differential/access.ts';
+import { compareSeed } from '../../test/support/differential/pair.ts';
 import { newestEtcd } from './newest-etcd.ts';
 
 const { values } = parseArgs({

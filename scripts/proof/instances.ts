@@ -2,10 +2,10 @@
 
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import { liveOn } from '../test/instances/life-of-a-service.ts';
-import { deployment, nodeCluster } from '../test/instances/platforms.ts';
-import { pm2 } from '../test/instances/pm2.ts';
-import { removeDirectory, temporaryDirectory } from '../test/support/process-ports.ts';
+import { liveOn } from '../../test/instances/life-of-a-service.ts';
+import { deployment, nodeCluster } from '../../test/instances/platforms.ts';
+import { pm2 } from '../../test/instances/pm2.ts';
+import { removeDirectory, temporaryDirectory } from '../../test/support/process-ports.ts';
 
 const PARTS: Record<string, () => Promise<unknown>> = {
   deployment: () => liveOn(deployment),

@@ -1,14 +1,14 @@
-// `npm run releases`: fetches the oldest supported release of Node and the newest of each later
+// `npm run proof -- node-versions`: fetches the oldest supported release of Node and the newest of each later
 // long-term line from npm, and has each run the same sample of seeds and a small cluster. A seed must
 // give the same hash on all of them: chance, rounding and the order of promises are the language's,
-// never an engine's. Arguments replace the releases: `npm run releases -- 22 24.1.0`.
+// never an engine's. Arguments replace the releases: `node scripts/proof/node-versions.mjs 22 24.1.0`.
 
 import { spawn, spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { ensureBuilt, ensureInstalled, root } from './lib.mjs';
+import { ensureBuilt, ensureInstalled, root } from '../lib.mjs';
 
 const RELEASES = ['20.19.0', '22', '24', '26'];
 /** Without arguments, the oldest release also runs the tests of the modules that depend on Node itself. */

@@ -1,6 +1,6 @@
 // The control plane of Kubernetes as its makers release it, on three members in the place of etcd. Their leader is
 // killed again and again while Kubernetes makes and removes some hundred objects:
-//   npx tsx scripts/control-plane.ts
+//   npx tsx scripts/proof/kubernetes-control-plane.ts
 // Needs kube-apiserver, kube-controller-manager, kubectl and openssl in the PATH. If kube-apiserver is missing,
 // micromamba installs the first three from conda-forge into node_modules/.cache.
 
@@ -8,10 +8,10 @@ import { type ChildProcess, execFile, execFileSync, spawn, spawnSync } from 'nod
 import { createWriteStream, existsSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { promisify } from 'node:util';
-import { freePorts } from '../test/support/process-ports.ts';
-import { until } from '../test/support/process-wait.ts';
-import { ProcessCluster } from '../test/support/processes.ts';
-import { root } from './lib.mjs';
+import { freePorts } from '../../test/support/process-ports.ts';
+import { until } from '../../test/support/process-wait.ts';
+import { ProcessCluster } from '../../test/support/processes.ts';
+import { root } from '../lib.mjs';
 
 const PODS = 100;
 const KILLS = 5;

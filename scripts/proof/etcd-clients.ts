@@ -1,14 +1,14 @@
 // Other people's clients against three members over TLS, whose leader is killed every few seconds:
-//   npx tsx scripts/clients.ts go|python|etcd3gw|etcd3|etcdctl [--seconds 30]
+//   npx tsx scripts/proof/etcd-clients.ts go|python|etcd3gw|etcd3|etcdctl [--seconds 30]
 // Needs openssl, and Go, Python 3 or etcdctl for the client of that name. What the clients do stands in test/clients.
 
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { pause } from '../test/support/process-wait.ts';
-import { TlsCluster } from '../test/support/tls-cluster.ts';
-import { root } from './lib.mjs';
+import { pause } from '../../test/support/process-wait.ts';
+import { TlsCluster } from '../../test/support/tls-cluster.ts';
+import { root } from '../lib.mjs';
 
 const BETWEEN_KILLS_MS = 3000;
 const CACHE = join(root, 'node_modules', '.cache', 'clients');

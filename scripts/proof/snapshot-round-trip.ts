@@ -1,7 +1,7 @@
 // A large store of a real etcd goes into Kontiki and back into etcd. All three must show clients the same, and
 // no process of Kontiki may need more than 300 MB for it. Linux only: memory is read from /proc.
 //
-//     npx tsx scripts/round-trip.ts [--megabytes 1024] [--value-bytes 4000] [--etcd newest]
+//     npx tsx scripts/proof/snapshot-round-trip.ts [--megabytes 1024] [--value-bytes 4000] [--etcd newest]
 
 import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';
@@ -9,11 +9,11 @@ import { once } from 'node:events';
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { EtcdClient } from '../src/client/index.ts';
-import { serverCommand } from '../test/support/process-program.ts';
-import { ProcessCluster } from '../test/support/processes.ts';
-import { fillStore, restoreArguments } from '../test/support/snapshots.ts';
-import { storeDigest } from '../test/support/store-digest.ts';
+import { EtcdClient } from '../../src/client/index.ts';
+import { serverCommand } from '../../test/support/process-program.ts';
+import { ProcessCluster } from '../../test/support/processes.ts';
+import { fillStore, restoreArguments } from '../../test/support/snapshots.ts';
+import { storeDigest } from '../../test/support/store-digest.ts';
 import { newestEtcd } from './newest-etcd.ts';
 
 const MEGABYTES_MAX = 300;

@@ -1,14 +1,14 @@
 // Tests of Kubernetes, unchanged, with Kontiki where they expect etcd:
-//   npx tsx scripts/kubernetes.ts api [--run PATTERN]       an API server on three members, its clients and watches
-//   npx tsx scripts/kubernetes.ts storage [--run PATTERN]   what API servers keep their objects with
+//   npx tsx scripts/proof/kubernetes-suites.ts api [--run PATTERN]       an API server on three members, its clients and watches
+//   npx tsx scripts/proof/kubernetes-suites.ts storage [--run PATTERN]   what API servers keep their objects with
 // Needs Go, and some minutes for the first build. PATTERN is that of `go test -run`.
 
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { serverCommand } from '../test/support/process-program.ts';
-import { ProcessCluster } from '../test/support/processes.ts';
-import { root } from './lib.mjs';
+import { serverCommand } from '../../test/support/process-program.ts';
+import { ProcessCluster } from '../../test/support/processes.ts';
+import { root } from '../lib.mjs';
 
 const PACKAGES: Readonly<Record<string, string>> = {
   api: 'k8s.io/apiextensions-apiserver/test/integration',

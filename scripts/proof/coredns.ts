@@ -1,16 +1,16 @@
 // CoreDNS serves names out of Kontiki, whose leader is killed meanwhile:
-//   npx tsx scripts/coredns.ts
+//   npx tsx scripts/proof/coredns.ts
 // Needs Go, and some minutes for the first build.
 
 import { execFileSync, spawn } from 'node:child_process';
 import { Resolver } from 'node:dns/promises';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { EtcdClient } from '../src/client/client.ts';
-import { freePorts } from '../test/support/process-ports.ts';
-import { until } from '../test/support/process-wait.ts';
-import { ProcessCluster } from '../test/support/processes.ts';
-import { root } from './lib.mjs';
+import { EtcdClient } from '../../src/client/client.ts';
+import { freePorts } from '../../test/support/process-ports.ts';
+import { until } from '../../test/support/process-wait.ts';
+import { ProcessCluster } from '../../test/support/processes.ts';
+import { root } from '../lib.mjs';
 
 const TTL_SECONDS = 3;
 const directory = join(root, 'node_modules', '.cache', 'coredns');

@@ -1,11 +1,12 @@
-// `npx tsx scripts/client.ts [tools | newest]`: the proofs of the client that need downloads. "tools" uses its package
+// `npx tsx scripts/proof/typescript-client.ts [tools | newest]`: the proofs of the client that need downloads.
+// "tools" uses its package
 // with Jest, vitest, webpack and old and new TypeScript; "newest" runs its tests against the newest etcd, built by Go.
 
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { startServer } from '../test/client/servers.ts';
-import { bin, packageJson, root, run } from './lib.mjs';
+import { startServer } from '../../test/client/servers.ts';
+import { bin, packageJson, root, run } from '../lib.mjs';
 import { newestEtcd } from './newest-etcd.ts';
 
 const TOOLS = ['jest@29', 'typescript@5.2', '@types/node@20.12', 'webpack@5', 'webpack-cli@5'];

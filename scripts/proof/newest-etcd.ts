@@ -9,7 +9,7 @@ const AGE_MS_MAX = 24 * 60 * 60 * 1000;
 
 /** The path of the program. Throws when Go is missing or can't build it. */
 export function newestEtcd(name: keyof typeof MODULES = 'etcd'): string {
-  const directory = join(import.meta.dirname, '..', 'node_modules', '.cache', name);
+  const directory = join(import.meta.dirname, '../..', 'node_modules', '.cache', name);
   const program = join(directory, name);
   if (existsSync(program) && Date.now() - statSync(program).mtimeMs < AGE_MS_MAX) return program;
   mkdirSync(directory, { recursive: true });

@@ -1,7 +1,8 @@
-// An hour of mixed work, and its final state rebuilt from the audit logs: npx tsx scripts/audit.ts [--minutes 60]
+// An hour of mixed work, and its final state rebuilt from the audit logs:
+//   npx tsx scripts/proof/audit-log.ts [--minutes 60]
 
 import { parseArgs } from 'node:util';
-import { auditedWork } from '../test/support/audited-work.ts';
+import { auditedWork } from '../../test/support/audited-work.ts';
 
 const MINUTES_A_KILL = 5;
 

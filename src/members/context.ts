@@ -24,7 +24,10 @@ export class Context {
     return address || (this.book.newest.members.get(id)?.address ?? '');
   }
 
-  /** Leaves out what peers have reported: a peer could claim another node's address for itself. */
+  /**
+   * The addresses of a peer in the address book and the settings. Addresses that peers report are left out: a peer
+   * could claim another node's address.
+   */
   addressesOf(peer: NodeId): string[] {
     const { members, wishes } = this.book.newest;
     const setting = this.settings.peers.find(({ id }) => id === peer);

@@ -99,7 +99,7 @@ export class Member {
     return isOut ? { code: 'leftOut' } : null;
   }
 
-  /** A removed node whose own log does not list it is not told of its removal: its peers treat it as unknown. */
+  /** A removed node whose own log does not list it is never notified of its removal: its peers treat it as unknown. */
   #waitToBeAdded(): Wait | null {
     if (!this.removal.stays) return null;
     const theirs = this.#unknownTo;

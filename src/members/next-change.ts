@@ -32,7 +32,7 @@ export interface LeaderView {
   readonly formats: number;
 }
 
-/** The next step for the members; null when there is nothing to do. */
+/** The next membership change to propose; null when there is nothing to do. */
 export function nextChange(page: Page, view: LeaderView): Change | null {
   return (
     recordAddresses(page, view) ??

@@ -39,7 +39,7 @@ export class RecoveredCluster {
     this.#node = node;
   }
 
-  /** Null while this node's own cluster goes on. */
+  /** The origin of the recovered cluster that has replaced this node's cluster; null if none has. */
   get replacedBy(): Origin | null {
     return this.#abstains ? (this.#news?.origin ?? null) : null;
   }
@@ -83,7 +83,7 @@ export class RecoveredCluster {
     return isLed && origin !== null && members.some(({ id, birth }) => id === self && birth === 0);
   }
 
-  /** A member of the local cluster passes the news on. A node that has seen a leader knows that the cluster works. */
+  /** Accepts a report of the recovery from a member of the local cluster, unless this node has seen a leader. */
   metMember(peer: NodeId, { origin }: Introduction): void {
     const isNews = this.#news === null && this.#leaderSeenAt === NEVER;
     if (origin !== null && isNews) this.#learn(origin, peer);
@@ -118,7 +118,7 @@ export class RecoveredCluster {
     return facts.now - this.#leaderSeenAt >= settings.requestTimeoutMs;
   }
 
-  /** Believes the news only if its source is another replica in the local address book. */
+  /** Records the recovery, but only if its source is another replica in the local address book. */
   #learn(origin: Origin, toldBy: NodeId | null): boolean {
     const page = this.#node.book.newest;
     if (!isNewer(origin, page.origin)) return false;
@@ -128,7 +128,7 @@ export class RecoveredCluster {
     return true;
   }
 
-  /** The warnings end when the other cluster is no longer met. */
+  /** Logs the warning at most once a minute, and only while the other cluster is still being met. */
   #warn(notice: SplitNotice): void {
     const { now } = this.#node.facts;
     if (this.#otherSeenAt <= this.#warnedAt || now - this.#warnedAt < WARN_EVERY_MS) return;

@@ -10,7 +10,7 @@ import { Poll } from './poll.ts';
 
 /** A leader that has applied its own removal also needs this time, to tell its followers of the commit. */
 const LISTEN_MS = { log: 300, peer: 250 };
-/** The time for answers: short at first, because they usually confirm. */
+/** How long to wait for the answers to a poll. The first wait is short, because the answers usually confirm. */
 const POLL_MS = { first: 50, later: 250 };
 /**
  * add() first probes a node for its birth. Its log entry follows within this time, unless the cluster is in trouble.

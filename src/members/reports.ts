@@ -12,7 +12,9 @@ export class Reports {
   readonly #node: Context;
   /** The report for which a barrier is in progress. */
   #checking: Introduction | null = null;
-  /** Configurations that this leader knows will never be committed, by the birth of the peer that has them. */
+  /**
+   * Configurations that this leader knows will never be committed, keyed by the replica id of the peer that has them.
+   */
   readonly #dead = new Map<number, LogIndex>();
 
   constructor(node: Context) {
@@ -43,8 +45,8 @@ export class Reports {
   }
 
   /**
-   * A follower only forgets the report, as the configuration may still arrive. A leader would have it, so marks it
-   * dead.
+   * Handles the end of the read barrier. A follower only forgets the report, because the configuration may still
+   * arrive. A leader would have the configuration by now, so it records that it will never be committed.
    */
   barrierEnded(passed: boolean): void {
     const report = this.#checking;

@@ -8,7 +8,7 @@ import type { Driver } from './driver/driver.ts';
 export interface HandOver {
   /** NO_NODE when this node did not lead, or no other voter is connected. */
   readonly to: NodeId;
-  /** Null when it worked. */
+  /** Null if the transfer succeeded, or none was attempted. */
   readonly error: KontikiError | null;
 }
 

@@ -236,7 +236,7 @@ export class Replica implements NodeReplica {
 
 /** The file that keeps a node's result checksums, for the divergence check, across a restart. */
 export interface AnswersFile {
-  /** As found at the start; empty when there was none. */
+  /** The content of the file at startup; empty if there was none. */
   readonly keptAnswers: string;
   keepAnswers(text: string): void;
 }

@@ -1,4 +1,4 @@
-// The kinds of storage that a node can be given.
+// The storage options of a node: files in a directory, or memory.
 
 import { setTimeout as pause } from 'node:timers/promises';
 import { wrong } from '../base/check-options.ts';
@@ -27,7 +27,7 @@ export function memoryStorage(): StorageKind {
   return storageOn(new MemoryDisk());
 }
 
-/** For tests, which hold the disk as well. */
+/** Storage on a memory disk that the caller can inspect. For tests. */
 export function storageOn(disk: MemoryDisk): StorageKind {
   const options = { segmentBytes: 1024 * 1024 };
   return { open: (identity, request) => openOn(disk, identity, request, options) };

@@ -1,4 +1,4 @@
-// The kinds of peer links that a node can be given.
+// The transport options of a node: TCP, optionally with TLS or a shared secret, or memory.
 
 import { checkNames, invalid } from '../base/check-options.ts';
 import type { Log, LogLevel } from '../base/log.ts';

@@ -1,5 +1,5 @@
-// The card: the status that an instance sends in every handshake. Instances exchange states rather than requests, so a
-// lost, duplicated or delayed card does no harm.
+// The status that an instance sends in every handshake. Instances exchange their state rather than requests, so a lost,
+// duplicated or delayed status does no harm. It is sent as JSON: the field names must not change.
 
 import type { LogIndex, NodeId } from '../../raft/types.ts';
 import type { KnownMember } from '../../wire/introduction.ts';
@@ -26,7 +26,7 @@ export interface Card {
   readonly id: NodeId;
   /** The incarnation number of this instance's replica. An earlier incarnation never votes again. */
   readonly birth: number;
-  /** Grows with each change of the card. */
+  /** A sequence number, incremented whenever the status changes. */
   readonly serial: number;
   readonly address: string;
   readonly zone: string;
@@ -38,13 +38,15 @@ export interface Card {
   /** The promised cluster: the only one that this incarnation may take part in; 0 for none yet. */
   readonly pledge: number;
   readonly bonds: readonly Bond[];
-  /** The addresses with which the instance would bootstrap; empty unless it is bound to no cluster, or proposes one. */
+  /**
+   * The addresses with which the instance would bootstrap. Empty if it knows of a cluster and proposes no bootstrap.
+   */
   readonly list: readonly string[];
   /** The instance asks everyone on its list to promise to bootstrap the cluster `pledge`. */
   readonly proposes: boolean;
-  /** An instance that neither has nor wants the state may be a guest. */
+  /** Whether the instance holds or wants the replicated state. An instance that does neither may be a guest. */
   readonly state: 'held' | 'wanted' | 'unwanted';
-  /** Zeros on a member. */
+  /** The state that the instance kept from an earlier cluster; zeros on a member. */
   readonly copy: Copy;
   /** The first index of its cluster, which is the time of bootstrap; 0 unless the instance hears from a leader. */
   readonly founded: LogIndex;

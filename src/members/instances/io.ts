@@ -18,7 +18,7 @@ export interface InstanceSettings
   readonly foundersMin: number;
   /** Initial members must agree this long before bootstrap, so that a running but unlisted cluster can find them. */
   readonly quietMs: number;
-  /** The timeout after which a missing leader is no longer put down to an election in progress. */
+  /** After this long without a leader, the instance no longer assumes that an election is in progress. */
   readonly patienceMs: number;
   /** A voter that is silent for this long is replaced. */
   readonly silentMs: number;
@@ -27,7 +27,7 @@ export interface InstanceSettings
   readonly random: Random;
 }
 
-/** The state of the replica, as the host sees it. */
+/** The state of the replica, as the host sees it at a tick. */
 export interface Facts {
   /** Monotonic milliseconds. */
   readonly now: number;
@@ -45,11 +45,11 @@ export interface Facts {
 
 export interface Follower {
   readonly id: NodeId;
-  /** Counted from the election of this leader at the earliest. */
+  /** Time since the follower last answered, counted from this leader's election at the earliest. */
   readonly silentMs: number;
-  /** For how long its link has been down, also before that election. */
+  /** Time since the link to the follower went down, including time before this leader's election. */
   readonly unlinkedMs: number;
-  /** It is connected, and has nearly all of the log. */
+  /** The follower is connected, and has nearly all of the log. */
   readonly isCaughtUp: boolean;
 }
 

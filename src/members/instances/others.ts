@@ -1,4 +1,4 @@
-// An instance's view of the others: the last discovery list, and the last card (status) from each address.
+// An instance's view of the other instances: the last discovery list, and the last status received from each address.
 
 import type { KnownMember } from '../../wire/introduction.ts';
 import type { Card } from './card.ts';
@@ -17,7 +17,7 @@ class Contact {
   leavingMs = 0;
   unaskedMs = Number.POSITIVE_INFINITY;
   isAsked = false;
-  /** The serial of the local card that was sent with the last probe. */
+  /** The `serial` of the local status that was sent with the last probe. */
   told = 0;
 }
 
@@ -41,13 +41,13 @@ export class Others {
     return this.listed.filter(address => (this.at(address)?.name ?? name) === name);
   }
 
-  /** The fresh cards of this service. */
+  /** The recently received statuses of this service's instances. */
   get cards(): Card[] {
     const all = [...this.#contacts.keys()].flatMap(address => this.at(address) ?? []);
     return all.filter(({ name }) => name === this.#own.name);
   }
 
-  /** Null unless the card is fresh. */
+  /** The status of the instance at this address; null unless it was received recently. */
   at(address: string): Card | null {
     const contact = this.#contacts.get(address);
     return contact !== undefined && contact.silentMs < FRESH_MS ? contact.card : null;
@@ -88,7 +88,7 @@ export class Others {
     return this.listed.join() !== before;
   }
 
-  /** Records a card. Returns whether it is newer than the known one. */
+  /** Records a status. Returns whether it is newer than the known one. */
   heard(card: Card): boolean {
     if (card.address === this.#own.address) return false;
     const contact = this.#contact(card.address);
@@ -98,7 +98,7 @@ export class Others {
     return card.serial > known;
   }
 
-  /** Returns whether to probe now: once a second, sooner if the local card changed, and one probe at a time. */
+  /** Returns whether to probe now: once a second, sooner if the local status changed, and one probe at a time. */
   beginQuestion(address: string, serial: number): boolean {
     const contact = this.#contact(address);
     if (contact.isAsked || (contact.told === serial && contact.unaskedMs < ASK_MS)) return false;
@@ -115,7 +115,7 @@ export class Others {
     for (const contact of this.#contacts.values()) contact.isAsked = false;
   }
 
-  /** @param needed addresses that are remembered however long they are silent. */
+  /** Advances the timers of all contacts by `ms`, and forgets long-silent ones except those in `needed`. */
   pass(ms: number, needed: ReadonlySet<string>): void {
     for (const [address, contact] of this.#contacts) {
       contact.silentMs += ms;

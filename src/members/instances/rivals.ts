@@ -1,5 +1,5 @@
-// Split-brain handling: when two clusters of one service meet (each is the other's rival), both raise an alarm, and the
-// instances of the younger cluster move to the older one.
+// Split-brain handling: when two clusters of one service meet, both raise an alarm, and the instances of the younger
+// cluster move to the older one. Each cluster is called the other's rival.
 
 import { type Card, pledgedBond } from './card.ts';
 import type { Facts } from './io.ts';

@@ -1,4 +1,4 @@
-// The leader's view of the other instances (a `Seat` for each), and the membership changes that it proposes.
+// The leader's view of the other instances, and the membership changes that it proposes.
 
 import type { ConfigChange, NodeId } from '../../raft/types.ts';
 import { bookData, type Page, type Residence } from '../address-book.ts';

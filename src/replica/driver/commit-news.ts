@@ -24,7 +24,7 @@ export class CommitNews {
     this.#told = told;
   }
 
-  /** After each turn. */
+  /** Starts the timer if a follower has not been sent the commit index. Called after each turn. */
   watch(): void {
     if (this.#timer !== null || this.#isStopped) return;
     this.#untold = this.#core.untoldCommit;

@@ -19,17 +19,17 @@ import type { LogStore } from '../../storage/log-store.ts';
 import type { PeerLink, Transport } from '../../transport/transport.ts';
 import type { Machine } from './machine.ts';
 
-/** Gets exactly one of the two calls, once. An object, so that the hot path needs no closure. */
+/** Receives the outcome of a proposal: exactly one call, once. An object, so that the hot path needs no closure. */
 export interface ProposalSink {
   /** `result` is the machine's; the session's id for openSession; null for closeSession. */
   applied(result: unknown, index: LogIndex, term: Term): void;
   failed(error: KontikiError): void;
 }
 
-/** For proposals that nobody waits for. */
+/** A sink for proposals whose outcome is not needed. */
 export const NOBODY: ProposalSink = { applied() {}, failed() {} };
 
-/** Gets exactly one of the two calls, once. */
+/** Receives the outcome of a read: exactly one call, once. */
 export interface ReadSink {
   /** The state machine now includes all that was committed when the read was asked for. */
   ready(): void;
@@ -40,12 +40,12 @@ export interface ReadSink {
 export interface RaftCore {
   step(input: Input): void;
   ready(): Ready | null;
-  /** Whether ready() would give anything. */
+  /** Whether ready() would return a Ready. */
   readonly hasReady: boolean;
   report(): RaftReport;
-  /** Undefined once the log is compacted past it. */
+  /** The log entry at this index; undefined if it has been compacted. */
   entryAt(index: LogIndex): Entry | undefined;
-  /** NO_NODE while none is known. */
+  /** The current leader; NO_NODE if none is known. */
   readonly leader: NodeId;
   readonly isLeader: boolean;
   /** The commit index if a follower has not been sent it yet; otherwise 0. */
@@ -64,7 +64,7 @@ export type CreateCore = (
   appliedIndex: LogIndex,
 ) => RaftCore;
 
-/** Replies of session commands are kept as bytes. The same on every node. */
+/** Encodes the replies of session commands, which are stored as bytes. Must be the same on every node. */
 export interface ReplyCodec {
   encode(result: unknown): Uint8Array;
   decode(bytes: Uint8Array): unknown;
@@ -73,20 +73,20 @@ export interface ReplyCodec {
 export interface DriverLimits {
   /** A proposal or read that waits longer fails. */
   readonly requestTimeoutMs: number;
-  /** The most unanswered proposals, and the most unanswered reads; more fail as OVERLOADED. */
+  /** The maximum number of pending proposals, and of pending reads. Further calls fail as OVERLOADED. */
   readonly pendingMax: number;
   readonly pendingBytesMax: number;
-  /** Applied entries since the last snapshot that make a new one due. */
+  /** A snapshot is due after this many applied entries. */
   readonly snapshotCount: number;
-  /** The same in bytes of the log; more when the last snapshot was larger. */
+  /** A snapshot is also due after this many bytes of log, or the size of the last snapshot if that is larger. */
   readonly snapshotBytes: number;
   readonly snapshotChunkBytes: number;
-  /** Applying goes on in the next turn once it took this long in one. */
+  /** After this much time spent applying in one turn, the rest waits for the next turn. */
   readonly applySliceMs: number;
   readonly applyEntriesMax: number;
   /** A node with more than this many bytes committed but not applied accepts no more from its peers. */
   readonly applyBacklogBytesMax: number;
-  /** Nothing is applied while more than this waits in memory for the machine's own disk. */
+  /** Applying pauses while more than this many bytes wait in memory for the machine's own disk. */
   readonly machineBacklogBytesMax: number;
   /** Must be equal on all nodes: they evict the same session at the same log index. */
   readonly sessionsMax: number;
@@ -108,7 +108,7 @@ export const LIMITS: DriverLimits = {
 
 /** The driver's events. All handlers are optional and called synchronously, so keep them short. */
 export interface DriverEvents {
-  /** NO_NODE while none is known. */
+  /** `leader` is NO_NODE if none is known. */
   leaderChanged?(leader: NodeId, term: Term, role: RoleName): void;
   /** The first append since startup has arrived; its sender's log reached at least this index. */
   joined?(index: LogIndex): void;
@@ -121,7 +121,7 @@ export interface DriverEvents {
   restored?(meta: SnapshotMeta): void;
   /** Commands that were applied, with their results, in order. */
   applied?(commands: readonly Entry[], results: readonly unknown[]): void;
-  /** Once, at the end; null after stop(). */
+  /** Called once, when the node has ended. `error` is null after stop(). */
   stopped?(error: KontikiError | null): void;
   log?(level: LogLevel, message: string): void;
 }
@@ -144,7 +144,7 @@ export interface DriverOptions {
   readonly store: LogStore;
   readonly transport: Transport;
   readonly machine: Machine;
-  /** Used once, in an empty store. No voters: the node waits until a leader adds it. */
+  /** The configuration of an empty store. With no voters, the node waits until a leader adds it. */
   readonly initialConfig: Configuration;
   /** The node starts no election before becomeEligible(). Default false. */
   readonly awaitsEligibility?: boolean;
@@ -152,7 +152,7 @@ export interface DriverOptions {
   readonly replies?: ReplyCodec;
   readonly events?: DriverEvents;
   readonly createCore?: CreateCore;
-  /** The library's words when left out. */
+  /** The wording of messages. Default: the library's. */
   readonly words?: DriverWords;
 }
 
@@ -166,9 +166,9 @@ export interface DriverReport {
   readonly pendingProposals: number;
   readonly pendingBytes: number;
   readonly pendingReads: number;
-  /** Readys that are being made durable. */
+  /** The number of Readys that are being persisted. */
   readonly persistsInFlight: number;
-  /** How long the oldest of them has waited. */
+  /** The age of the oldest Ready that is being persisted. */
   readonly persistOldestMs: number;
   /** True once a write has had no answer from the disk for an election timeout. */
   readonly stalled: boolean;

@@ -96,7 +96,7 @@ export class Driver {
     this.#loop.run();
   }
 
-  /** NO_NODE while none is known. */
+  /** The current leader; NO_NODE if none is known. */
   get leader(): NodeId {
     return this.#running?.core.leader ?? NO_NODE;
   }
@@ -109,7 +109,7 @@ export class Driver {
     return this.#running?.isLeading ?? false;
   }
 
-  /** As `isLeader`, and no other node can lead within `ms`. */
+  /** Whether this node leads, and no other node can become leader within `ms`. */
   leadsFor(ms: number): boolean {
     return this.#running?.leadsFor(ms) ?? false;
   }
@@ -124,17 +124,17 @@ export class Driver {
     return this.#loop?.core.currentTerm ?? 0;
   }
 
-  /** The state machine includes everything up to here. */
+  /** The index of the last entry that the state machine has applied. */
   get appliedIndex(): LogIndex {
     return this.#loop?.appliedIndex ?? 0;
   }
 
-  /** Undefined once the log is compacted past it. */
+  /** The log entry at this index; undefined if it has been compacted. */
   entryAt(index: LogIndex): Entry | undefined {
     return this.#loop?.core.entryAt(index);
   }
 
-  /** The bytes must not change afterwards. A refusal may reach the sink before this returns. */
+  /** Proposes a command. `data` must not change afterwards. The sink may be failed before this call returns. */
   propose(data: Uint8Array, sink: ProposalSink, timeoutMs?: number): void {
     this.#propose({ kind: 'command', data, session: 0, sequence: 0 }, sink, timeoutMs);
   }
@@ -158,7 +158,7 @@ export class Driver {
     this.#propose({ kind: 'command', data, session, sequence }, sink);
   }
 
-  /** The result is the session's id. */
+  /** Opens a client session. The result is the session's id. */
   openSession(sink: ProposalSink): void {
     this.#propose({ kind: 'openSession', data: NO_DATA, session: 0, sequence: 0 }, sink);
   }
@@ -167,12 +167,12 @@ export class Driver {
     this.#propose({ kind: 'closeSession', data: NO_DATA, session, sequence: 0 }, sink);
   }
 
-  /** Linearizable: once ready, the state machine holds all that was committed before this call. */
+  /** A linearizable read: the sink is ready once the machine has applied all that was committed before this call. */
   read(sink: ReadSink, timeoutMs?: number): void {
     this.#servingFor(sink)?.read(sink, timeoutMs);
   }
 
-  /** Ready once the state machine includes `index`, however long that takes. */
+  /** Calls the sink once the state machine has applied `index`, without a timeout. */
   whenApplied(index: LogIndex, sink: ReadSink): void {
     this.#loopFor(sink)?.whenApplied(index, sink);
   }
@@ -190,7 +190,7 @@ export class Driver {
     this.#servingFor(sink)?.changeMembership(changes, data, expectedConfigIndex, sink);
   }
 
-  /** Ready once `to` leads. Only the leader can hand over. */
+  /** Transfers leadership; the sink is ready once `to` leads. Fails unless this node is the leader. */
   transferLeadership(to: NodeId, sink: ReadSink): void {
     this.#loopFor(sink)?.transferLeadership(to, sink);
   }
@@ -214,7 +214,7 @@ export class Driver {
     void this.#end('failed', error);
   }
 
-  /** Ends the wait of `awaitsEligibility`. */
+  /** Lets a node that was created with `awaitsEligibility` start elections. */
   becomeEligible(): void {
     this.#running?.becomeEligible();
   }

@@ -6,7 +6,7 @@ import { RemovedError } from '../../storage/data-loss-marker.ts';
 import { StorageError } from '../../storage/log-store.ts';
 import { TransportError } from '../../transport/transport.ts';
 
-/** A command broke the state machine half way. After reset() the machine skips that command. */
+/** A command failed after changing part of the state. After reset() the machine skips that command. */
 export class HalfAppliedError extends KontikiError {}
 
 /** The state machine and the log of one data directory come from different histories. */
@@ -67,14 +67,14 @@ const STORAGE_CODES: Record<StorageError['code'], ErrorCode> = {
   IO: 'STORAGE_FAILED',
 };
 
-/** What storage threw, as a KontikiError that keeps the original as its cause. */
+/** Wraps an error from storage in a KontikiError, with the original as its cause. */
 export function storageError(error: unknown): KontikiError {
   if (error instanceof KontikiError) return error;
   const code = error instanceof StorageError ? STORAGE_CODES[error.code] : machineDiskCode(error);
   return new KontikiError(code, 'unknown', messageOf(error), { cause: error });
 }
 
-/** Why a node could not start. */
+/** Wraps an error that kept the node from starting in a KontikiError. */
 export function startError(error: unknown): KontikiError {
   if (error instanceof KontikiError) return error;
   if (error instanceof StorageError || diskProblemOf(error) !== null) return storageError(error);
@@ -101,13 +101,13 @@ export function internalError(error: unknown): KontikiError {
   return new KontikiError('INTERNAL', 'unknown', text, { cause: error });
 }
 
-/** What a call gets from a node that waits for its state (docs/adr/0020). */
+/** The error for calls on a node that has lost its state and waits for a snapshot (docs/adr/0020). */
 export function lacksStateError(): KontikiError {
   const text = 'this node has lost its state, and gets it from the leader. Ask another node.';
   return new KontikiError('NO_LEADER', 'not-applied', text);
 }
 
-/** A state machine's error may say that its own disk is to blame, see Machine.apply. */
+/** The `diskProblem` of a state machine's error, which says that its own disk has failed (see Machine.apply). */
 export function diskProblemOf(error: unknown): keyof typeof DISK_CODES | null {
   const { diskProblem } = (error ?? {}) as { diskProblem?: unknown };
   const isKnown = typeof diskProblem === 'string' && Object.hasOwn(DISK_CODES, diskProblem);
@@ -126,7 +126,7 @@ function machineDiskCode(error: unknown): ErrorCode {
   return DISK_CODES[diskProblemOf(error) ?? 'failed'];
 }
 
-/** What the state machine threw while it applied a batch. */
+/** Wraps an error that the state machine threw while it applied a batch. */
 export function machineError(error: unknown): KontikiError {
   if (error instanceof KontikiError) return error;
   if (diskProblemOf(error) !== null) return storageError(error);

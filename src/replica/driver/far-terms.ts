@@ -16,7 +16,7 @@ export class FarTerms {
     this.#log = log;
   }
 
-  /** A new node, at term 0, accepts any term. */
+  /** Whether the message's term is too far ahead. A new node, at term 0, accepts any term. */
   has({ term, from }: Message, currentTerm: Term): boolean {
     if (term <= currentTerm + TERM_JUMP_MAX || currentTerm === 0) return false;
     const text = `a message in the name of node ${from} has term ${term}, and this node ${currentTerm}`;

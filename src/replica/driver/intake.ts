@@ -50,7 +50,7 @@ export class Intake {
       readonly clock: Clock;
       readonly entryBytesMax: number;
       readonly requestTimeoutMs: number;
-      /** Whether what is proposed now would be applied too late for its caller. */
+      /** Whether a command proposed now would be applied after its caller has timed out. */
       readonly isLate: () => boolean;
       readonly isLinkUp: (peer: NodeId) => boolean;
     },
@@ -155,7 +155,7 @@ export class Intake {
     return false;
   }
 
-  /** A leader may be heard before this node has a connection to it. */
+  /** Whether the leader is unreachable. Its messages may arrive before this node has a connection to it. */
   #isOutOfReach(leader: NodeId): boolean {
     if (this.#core.isLeader || leader === NO_NODE) return false;
     return this.#down.has(leader) || !this.#isLinkUp(leader);

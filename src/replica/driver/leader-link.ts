@@ -1,10 +1,10 @@
-// Whether a node can talk to its leader. It may hear one that it can't reach.
+// Explains why a node can't reach a leader. Links are one-way, so it may hear from a leader that it can't send to.
 
 import { KontikiError } from '../../base/errors.ts';
 import { NO_NODE, type NodeId } from '../../raft/types.ts';
 import type { PeerLink } from '../../transport/transport.ts';
 
-/** Null when there is a leader, and it can be reached or is this node. */
+/** The reason why no leader is reachable; null if one is, or if this node leads. */
 export function leaderProblem(
   self: NodeId,
   leader: NodeId,
@@ -18,7 +18,7 @@ export function leaderProblem(
   return `the leader, node ${leader}, can't be reached from here: ${why}`;
 }
 
-/** Names the peers without a link. One of them may lead unheard, for example because the secrets differ. */
+/** Lists the peers that have no link. One of them may be the leader, for example if the secrets differ. */
 function outOfReach(links: readonly PeerLink[]): string {
   const down = links.filter(({ state, problem }) => state !== 'connected' && problem !== null);
   if (down.length === 0) return '';

@@ -201,7 +201,7 @@ export class Loop implements TransportEvents {
     return this.#snapshots.close();
   }
 
-  /** The state machine includes everything up to here. */
+  /** The index of the last entry that the state machine has applied. */
   get appliedIndex(): LogIndex {
     return this.#appliedIndex;
   }
@@ -246,7 +246,7 @@ export class Loop implements TransportEvents {
     };
   }
 
-  // -------------------------------------------------------------------------- what arrives
+  // -------------------------------------------------------------------------- inputs
 
   propose(proposal: Proposal, sink: ProposalSink, timeoutMs?: number): void {
     this.#intake.propose(proposal, sink, timeoutMs);
@@ -283,7 +283,7 @@ export class Loop implements TransportEvents {
     this.#schedule();
   }
 
-  /** An input that the core deals with in this turn. */
+  /** Steps the core with an input, and schedules a turn. */
   step(input: Input): void {
     if (this.#halted) return;
     try {
@@ -420,7 +420,7 @@ export class Loop implements TransportEvents {
     if (goesOn || this.#again) this.#schedule();
   }
 
-  /** True when work is left for the next turn. */
+  /** Processes Readys and applies entries. Returns true if work is left for the next turn. */
   #runRounds(): boolean {
     const now = this.#options.clock.now();
     this.#observe();
@@ -522,7 +522,7 @@ export class Loop implements TransportEvents {
     return outgoing.length === 0 && voters.length === 1 && voters[0] === this.#options.raft.id;
   }
 
-  /** An exception is a broken assumption or a broken machine: the node stops. */
+  /** Stops the node after an exception, which means a violated invariant or a faulty state machine. */
   #broke(error: unknown): void {
     this.#fail(internalError(error));
   }

@@ -29,7 +29,7 @@ export interface ProposalBatch {
   readonly expiresAt: number;
   /** The sink of each proposal; null once it is answered. */
   readonly sinks: (ProposalSink | null)[];
-  /** What the core gets, at the first attempt and at those after a refusal. */
+  /** The input for the core, kept so that the batch can be resubmitted after a refusal. */
   readonly payload: Payload;
   readonly bytes: number;
   /** The leader at the time the batch was submitted. */
@@ -63,7 +63,7 @@ export class ProposalTracker {
   /** False once a new leader has reassigned an index, so that one index may belong to two batches. */
   #ascending = true;
   #parked: ProposalBatch[] = [];
-  /** Up to this index the machine has been told which results are awaited. */
+  /** Applying has started for the entries up to this index, so it is too late to ask for their results. */
   #begunIndex: LogIndex;
   /** Where awaits() found the last batch, at or after `#head`. */
   #askedAt = 0;
@@ -83,7 +83,7 @@ export class ProposalTracker {
     return this.#bytes;
   }
 
-  /** Reserves room for one more proposal; false: refuse it. */
+  /** Counts one more proposal against the limits. Returns false if it exceeds them and must be refused. */
   reserve(bytes: number): boolean {
     const { pendingMax, pendingBytesMax } = this.#limits;
     if (this.#count >= pendingMax) return false;
@@ -93,7 +93,7 @@ export class ProposalTracker {
     return true;
   }
 
-  /** Takes over a batch, reserved before, that is handed to the core right now. */
+  /** Starts tracking a batch that is being submitted to the core. Its proposals are already reserved. */
   add(batch: ProposalBatch, leader: NodeId): void {
     batch.leader = leader;
     this.#unplaced.set(batch.number, batch);
@@ -213,7 +213,7 @@ export class ProposalTracker {
     for (const batch of [...placed, ...unplaced]) this.failRest(batch, make('unknown'));
   }
 
-  /** Fails what has no answer yet. */
+  /** Fails the proposals of the batch that have no answer yet. */
   failRest(batch: ProposalBatch, error: KontikiError): void {
     for (let i = 0; i < batch.sinks.length; i++) {
       const sink = batch.sinks[i];
@@ -244,7 +244,9 @@ export class ProposalTracker {
     if (batch.unanswered > 0) this.#placed.push(batch);
   }
 
-  /** The sink that waits for (index, term); those that wait for another term there have failed. */
+  /**
+   * Removes and returns the sink that waits for (index, term). Fails sinks that wait for another term at this index.
+   */
   #take(index: LogIndex, term: Term): ProposalSink | null {
     if (this.#head === this.#placed.length) return null;
     if (!this.#ascending) return this.#takeAmongMany(index, term);

@@ -56,7 +56,7 @@ export class ReadRounds {
     return this.#count;
   }
 
-  /** False: too many wait already; nothing was added. */
+  /** Adds a read. Returns false, without adding it, if too many are pending. */
   add(sink: ReadSink, now: number, timeoutMs = this.#limits.requestTimeoutMs): boolean {
     const { pendingMax, groupMs } = this.#limits;
     if (this.#count >= pendingMax) return false;
@@ -107,7 +107,7 @@ export class ReadRounds {
     return this.#number === 0;
   }
 
-  /** Serves what the state machine now includes. */
+  /** Completes the reads that wait for this index or an earlier one. */
   appliedTo(index: LogIndex): void {
     if (this.#untilApplied.length > 0) this.#serve(index);
   }

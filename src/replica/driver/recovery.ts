@@ -139,7 +139,7 @@ function snapshotAhead(
   return entry?.term === newest.last.term ? newest : null;
 }
 
-/** False when the file is damaged: the machine is then as it was. */
+/** Restores the snapshot. Returns false, with the machine unchanged, if the file is damaged. */
 async function isRestored(
   machine: Machine,
   store: LogStore,

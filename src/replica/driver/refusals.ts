@@ -8,7 +8,7 @@ interface Sink {
   failed(error: KontikiError): void;
 }
 
-/** Each call gets an error of its own, which takes some microseconds to make. */
+/** Limits the work per turn: creating the error for a call takes some microseconds. */
 const CALLS_A_TURN_MAX = 4096;
 
 export class Refusals {

@@ -20,7 +20,7 @@ export type MemberChange =
   | { readonly kind: 'addVoter' | 'addLearner'; readonly node: NodeId; readonly address?: string }
   | { readonly kind: 'remove'; readonly node: NodeId };
 
-/** A change of the address book, and of the Raft configuration unless `wishes` is empty. */
+/** A change of the address book, and of the Raft configuration unless `configChanges` is empty. */
 interface Write {
   readonly page: Page;
   readonly wishes: readonly ConfigChange[];
@@ -44,7 +44,7 @@ export class Changes implements MembersHost {
   readonly #watchers = new Set<Watcher>();
   /** Calls by which this node asked for its own removal. */
   readonly #leaving = new Set<Waiter<Configuration>>();
-  /** Calls that wait for the answer of a new member. */
+  /** The reject functions of calls that are probing a new member. */
   readonly #visitors = new Set<(error: KontikiError) => void>();
   /** The error for calls after the node has ended. */
   #end: KontikiError | null = null;
@@ -120,7 +120,7 @@ export class Changes implements MembersHost {
       const next = formats === undefined ? page : { ...page, formats };
       return this.#write({ page, wishes: [], data: bookData(next, members, wishes) });
     }
-    // A node that has not connected is not a member yet, so only its pending entry (wish) is removed.
+    // A node that has not connected is not in the configuration yet, so only its record as a pending member is removed.
     const isIn = isMember(page.config, remove);
     const change = { kind: 'remove', node: remove } as const;
     const gone = new Map([[remove, null]]);
@@ -223,7 +223,7 @@ export class Changes implements MembersHost {
     return { address, birth: answer.introduction.birth };
   }
 
-  /** A transport that is closed gives no answer. */
+  /** Probes an address. Rejects if the node stops first, because a closed transport never answers. */
   #ask(address: string): Promise<Answer> {
     return new Promise((resolve, reject) => {
       this.#visitors.add(reject);

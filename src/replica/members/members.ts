@@ -50,7 +50,7 @@ export interface MembersHost {
   /** Probes the node for its birth (replica id), at the given address or at the one that it has reported. */
   visit(id: NodeId, address: string | undefined): Promise<Residence>;
   write(change: MembersChange): Promise<Configuration>;
-  /** Resolves once `isSo` holds for the newest committed configuration. */
+  /** Resolves once `predicate` holds for the newest committed configuration. */
   until(isSo: (page: Page) => boolean, signal?: Signal): Promise<void>;
 }
 

@@ -193,7 +193,7 @@ export class Membership {
   }
 }
 
-/** The errors of calls on a node that has no cluster yet. */
+/** The error codes that a call gets because the node has not joined a cluster yet. */
 const FOR_WANT_OF_A_PLACE: ReadonlySet<ErrorCode> = new Set(['NO_LEADER', 'NOT_LEADER', 'TIMEOUT']);
 
 /** Adds the reason why the node is waiting to such an error. */

@@ -6,7 +6,7 @@ import type { LogStore } from '../../storage/log-store.ts';
 import { CONFIG_DATA } from '../driver/apply/slice.ts';
 import type { Machine } from '../driver/machine.ts';
 
-/** Oldest first: what the state machine knows, and what the log has beyond it. */
+/** The stored configurations, oldest first: the one at the log's snapshot, then those in later entries. */
 export function configsIn(store: LogStore, machine: Pick<Machine, 'bookkeeping'>): ConfigEntry[] {
   const { recovered } = store;
   if (recovered === null) return [];

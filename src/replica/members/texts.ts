@@ -10,7 +10,7 @@ export interface Words {
   nameOf(id: NodeId): string;
   /** The setting that lists the initial members. */
   readonly list: string;
-  /** What to do for a node that no cluster knows. */
+  /** The advice for a node that the running cluster does not list. */
   add(id: NodeId): string;
   /** The advice for a node that has lost its data and does not ask to rejoin. */
   replace(id: NodeId): string;
@@ -18,7 +18,7 @@ export interface Words {
   readonly takeBack?: string;
   /** What else a pending member may need in order to join. */
   readonly ifExpected?: string;
-  /** How a removed node comes back. */
+  /** The advice on how to bring a removed node back. */
   readonly afterRemoval: string;
   /** The call or command that makes one member's data a new cluster. */
   readonly recovery: string;

@@ -1,5 +1,5 @@
-// Applies committed entries to the state machine, in batches that fit a time slice. Installs snapshots in their place
-// between them, skips commands that a session repeats, and answers the proposers.
+// Applies committed entries to the state machine, in batches that fit a time slice. Also installs snapshots in log
+// order, skips duplicate session commands, and answers the proposers.
 
 import type { Clock } from '../../../base/clock.ts';
 import { KontikiError } from '../../../base/errors.ts';
@@ -19,15 +19,15 @@ import { resultOf, Slice, sessionError } from './slice.ts';
 
 /** The part of the driver that the applier needs. */
 export interface ApplierHost {
-  /** Everything up to here is in the state machine. */
+  /** The state machine has applied all entries up to this index. */
   applied(index: LogIndex): void;
-  /** The state was replaced by that of a snapshot, outside of a turn; run() has work again. */
+  /** A snapshot has replaced the state. Called outside of a turn; run() has work again. */
   restored(meta: SnapshotMeta): void;
-  /** Undefined once the log is compacted past it. */
+  /** The log entry at this index; undefined if it has been compacted. */
   entryAt(index: LogIndex): Entry | undefined;
   /** The snapshot from which the log continues; ORIGIN before the first snapshot. */
   logBegins(): LogId;
-  /** run() has work again, outside of a turn. */
+  /** Schedules a turn, because run() has work again. */
   wake(): void;
   /**
    * The state was rebuilt, and run() has work again. A snapshot should follow soon, so that no restart meets the
@@ -37,21 +37,21 @@ export interface ApplierHost {
   fail(error: KontikiError): void;
 }
 
-/** A batch that the machine has begun and not finished. */
+/** A batch that the state machine has started and not finished. */
 interface Underway {
   readonly entries: readonly Entry[];
   readonly slice: Slice;
 }
 
-/** What the applier is busy with. Each phase begins and ends at `idle`; `resting` interrupts `midway`. */
+/** The applier's current activity. Each phase begins and ends at `idle`; `resting` interrupts `midway`. */
 type Phase =
   /** The applier takes the next batch from the queue. */
   | { readonly kind: 'idle' }
   /** The machine needs more turns for a batch. */
   | { readonly kind: 'midway'; readonly batch: Underway }
-  /** That batch waits for the machine's disk, or for its thread. */
+  /** The unfinished batch is paused until the machine's disk or thread has caught up. */
   | { readonly kind: 'resting'; readonly batch: Underway }
-  /** Between two batches, the machine's disk catches up. */
+  /** Applying is paused between two batches while the machine flushes to disk. */
   | { readonly kind: 'flushing' }
   /** The state is being replaced, by a snapshot or by applying the log again. */
   | { readonly kind: 'restoring' };
@@ -60,7 +60,7 @@ type Phase =
 type Content = 'whole' | 'lost' | 'halfApplied';
 
 const IDLE: Phase = { kind: 'idle' };
-/** A command that takes many turns pauses while more than this waits for the machine's disk. */
+/** A command that takes many turns is paused while more than this many bytes wait for the machine's disk. */
 const COMMAND_BACKLOG_BYTES_MAX = 64 * 1024 * 1024;
 const REST_MS = 5;
 
@@ -125,12 +125,12 @@ export class Applier {
     return this.#queue.backlog;
   }
 
-  /** Bytes of the commands that wait here: they are in memory until they are applied. */
+  /** The size of the queued commands, which stay in memory until they are applied. */
   get backlogBytes(): number {
     return this.#queue.backlogBytes;
   }
 
-  /** How long a command waits from its commit until it is applied. */
+  /** The time between the commit of a command and its application. */
   lagMs(now: number): number {
     if (this.#queue.backlog === 0 && !this.isMidway) return 0;
     return Math.max(this.#lagMs, this.#probe === null ? 0 : now - this.#probe.from);
@@ -144,7 +144,7 @@ export class Applier {
     return this.#phase.kind === 'restoring';
   }
 
-  /** The machine's state is older than the log, until a leader's snapshot is here (docs/adr/0020). */
+  /** The machine's state is older than the start of the log, until a leader's snapshot arrives (docs/adr/0020). */
   get lacksState(): boolean {
     return this.#content === 'lost';
   }
@@ -266,7 +266,7 @@ export class Applier {
     this.#settle();
   }
 
-  /** False when the machine needs more turns. */
+  /** Applies one batch. Returns false if the machine needs more turns for it. */
   #applyBatch(entries: readonly Entry[]): boolean {
     const slice = new Slice(this.#sessions, this.#replies);
     slice.admit(entries);

@@ -23,7 +23,7 @@ export class ApplyQueue {
     return this.#waiting.length === 0;
   }
 
-  /** Entries that wait. */
+  /** The number of queued entries. */
   get backlog(): number {
     return this.#backlog;
   }
@@ -42,7 +42,7 @@ export class ApplyQueue {
     this.#waiting.push(restore);
   }
 
-  /** The snapshot whose turn it is; null when entries come first, or nothing waits. */
+  /** The snapshot at the front of the queue; null if entries come first, or the queue is empty. */
   get snapshot(): Restore | null {
     const next = this.#waiting[0];
     return next !== undefined && 'meta' in next ? next : null;
@@ -52,7 +52,7 @@ export class ApplyQueue {
     this.#waiting.shift();
   }
 
-  /** All entries up to the next snapshot, within bounds; at least one. */
+  /** Removes and returns at least one entry: all up to the next snapshot, within the count and byte limits. */
   take(entriesMax: number): readonly Entry[] {
     const first = this.#waiting[0] as readonly Entry[];
     const whole = this.#offset === 0 && first.length <= entriesMax;
@@ -100,7 +100,7 @@ export class ApplyQueue {
     this.#backlogBytes += bytesOf(entries);
   }
 
-  /** Drops what comes before the next snapshot, which replaces the state anyway; false when there is none. */
+  /** Drops the entries before the next snapshot, which replaces the state anyway. Returns false if none is queued. */
   skipToSnapshot(): boolean {
     const at = this.#waiting.findIndex(next => 'meta' in next);
     if (at < 0) return false;

@@ -1,18 +1,18 @@
-// How many commands the state machine gets at once. A batch can't be interrupted, so a batch of slow commands would
-// hold up heartbeats and requests. The duration of the last batch sets the size of the next.
+// The number of commands that the state machine gets at once. A batch can't be interrupted, so a batch of slow commands
+// would delay heartbeats and requests. The duration of the last batch sets the size of the next.
 
 import type { DriverEvents, DriverLimits } from '../driver-types.ts';
 
-/** A pause that clients and peers begin to feel. */
+/** A batch that blocks the event loop for longer than this delays clients and peers noticeably. */
 const HELD_MS = 10;
-/** The first batch is small, as nothing is known of the commands yet. */
+/** The first batch is small, because the cost of the commands is not known yet. */
 const FIRST_BATCH = 16;
 
 export class BatchSize {
   readonly #limits: DriverLimits;
   readonly #log: DriverEvents['log'];
   #hasWarned = false;
-  /** At most so many entries at once. */
+  /** The maximum number of entries in the next batch. */
   max: number;
 
   constructor(limits: DriverLimits, log: DriverEvents['log']) {

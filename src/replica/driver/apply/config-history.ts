@@ -13,7 +13,7 @@ export class ConfigHistory {
   /** Each configuration is in force from its index on; the oldest first, never empty. */
   #configs: Placed[];
 
-  /** The configurations up to the machine's own state, from what was recovered. */
+  /** Loads the recovered configurations up to the machine's applied index. */
   constructor({ snapshot, entries }: PersistentState, applied: LogIndex) {
     this.#configs = [{ config: snapshot.config, configIndex: snapshot.configIndex }];
     for (const { kind, index, config } of entries) {

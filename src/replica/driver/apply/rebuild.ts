@@ -1,5 +1,5 @@
-// Replaces the state of a machine: by a snapshot, or again after a command broke it half way. A rebuild applies the log
-// after the last snapshot again, without that command. It answers no caller and emits no event a second time.
+// Replaces a machine's state: from a snapshot, or by a rebuild after a command was only half applied. A rebuild replays
+// the log after the last snapshot, without that command. It answers no caller and emits no event a second time.
 
 import type { Clock } from '../../../base/clock.ts';
 import { KontikiError } from '../../../base/errors.ts';
@@ -60,7 +60,7 @@ function entriesAfter({ entryAt }: RebuildParts, after: LogIndex, to: LogIndex):
   return entries;
 }
 
-/** Replaces the machine's state by the complete snapshot file of this name. */
+/** Replaces the machine's state with the content of the complete snapshot file for `meta`. */
 export async function restoreMachine(
   machine: Machine,
   store: LogStore,

@@ -20,7 +20,7 @@ export const SESSION_WINDOW = 8;
 export const SESSION_PREFIX = 'sessions/';
 const FORMAT = 2;
 const SLOT_BYTES_MIN = 3;
-/** Records are put together here, one at a time. */
+/** A scratch buffer, reused to encode each session record. */
 const writer = new ByteWriter(256);
 
 /** One command of a session. */
@@ -28,7 +28,7 @@ export interface Slot {
   readonly sequence: number;
   /** The entry that was applied; an entry at another index is a repeat. */
   readonly index: LogIndex;
-  /** Null until settled, at the end of the batch that applied it. */
+  /** The encoded result; null until the end of the batch that applies the command. */
   reply: Uint8Array | null;
 }
 
@@ -80,7 +80,7 @@ export class SessionTable {
     }
   }
 
-  /** Closing twice is no error: the second one may be a repeat. */
+  /** Closing a session twice is not an error: the second request may be a retry. */
   close(id: SessionId): void {
     if (this.#sessions.has(id)) this.#remove(id);
   }
@@ -104,7 +104,7 @@ export class SessionTable {
     return slot;
   }
 
-  /** What to put into the machine's bookkeeping with this batch; null values are removals. */
+  /** Adds the changed session records to `puts`, to be committed with this batch. Null values are removals. */
   takeChanges(puts: Map<string, Uint8Array | null>): void {
     for (const id of this.#changed) {
       const session = this.#sessions.get(id);

@@ -15,7 +15,7 @@ export const CONFIG_DATA = 'config';
 export class Slice {
   readonly #sessions: SessionTable;
   readonly #replies: ReplyCodec | null;
-  /** Null while the batch has nothing to do with sessions, which is the hot path. */
+  /** The session table's decision on each session command. Null if the batch has none, which is the hot path. */
   verdicts: Map<LogIndex, Slot | Refusal> | null = null;
   commands: readonly Entry[] = [];
   #names: Map<string, Uint8Array | null> | null = null;
@@ -49,7 +49,7 @@ export class Slice {
     this.commands = commands;
   }
 
-  /** A command that the machine gets in this batch. */
+  /** Whether the entry is a command that the state machine applies in this batch. */
   isApplied(entry: Entry): boolean {
     if (entry.kind !== 'command') return false;
     if (entry.session === 0) return true;
@@ -57,7 +57,7 @@ export class Slice {
     return typeof verdict === 'object' && verdict.index === entry.index;
   }
 
-  /** Keeps the replies of session commands; returns what the machine is to commit with them. */
+  /** Stores the replies of session commands, and returns the bookkeeping changes to commit with the batch. */
   settle(results: readonly unknown[]): NameChanges {
     if (this.#sessionsTouched) {
       if (this.verdicts !== null) this.#keepReplies(results, this.verdicts);
@@ -98,7 +98,7 @@ export class Slice {
 
 const NO_NAMES: NameChanges = new Map();
 
-/** Commands without sessions only: the machine gets the very array that the core handed out. */
+/** Whether all entries are commands without a session. The machine then gets the core's array without a copy. */
 function isPlain(entries: readonly Entry[]): boolean {
   for (let i = 0; i < entries.length; i++) {
     const { kind, session } = entries[i]!;
@@ -107,7 +107,7 @@ function isPlain(entries: readonly Entry[]): boolean {
   return true;
 }
 
-/** The result for an entry that is no command of the state machine. */
+/** The result for an entry that is not a state machine command. */
 export function resultOf(entry: Entry): unknown {
   if (entry.kind === 'openSession') return entry.index;
   return entry.kind === 'config' ? entry.config : null;

@@ -11,7 +11,7 @@ export function stateMarkData(mark: Mark): Uint8Array {
   return new TextEncoder().encode(textOf(mark));
 }
 
-/** False as well when one of the two has no mark to compare. */
+/** Whether the state and the log have different marks. False if either has no mark to compare. */
 export function isOfOtherHistory(machine: Machine, log: PersistentState): boolean {
   const { index } = machine.applied;
   // A state that is older than the log is replaced anyway.

@@ -12,7 +12,7 @@ const PAUSE_MS_MAX = 60_000;
 export class SnapshotBackoff {
   readonly #clock: Clock;
   readonly #events: DriverEvents;
-  /** The time since which no snapshot could be made; null while all is well. */
+  /** The time of the first failure in a row; null if the last snapshot succeeded. */
   #since: number | null = null;
   #until = 0;
 
@@ -29,13 +29,13 @@ export class SnapshotBackoff {
     this.#begin('warn', `the disk has no room for ${what}. Free some space on it.`);
   }
 
-  /** @param reason a sentence. */
+  /** Starts a pause because the state can't be encoded. `reason` is a full sentence. */
   noState(reason: string): void {
     const next = 'The node goes on, and its log grows until it can make a snapshot.';
     this.#begin('error', `${reason} ${next}`);
   }
 
-  /** A file was made. */
+  /** Resets the backoff after a snapshot was written. */
   over(): void {
     this.#since = null;
   }

@@ -19,7 +19,7 @@ import { storageError } from '../errors.ts';
 import type { Machine } from '../machine.ts';
 import { SnapshotBackoff } from './backoff.ts';
 
-/** This many entries are applied again in a few milliseconds. */
+/** Replaying this many entries takes only a few milliseconds, so a snapshot that is this close counts as recent. */
 const RECENT_ENTRIES = 1000;
 
 export interface MakerHost {
@@ -41,9 +41,9 @@ export class SnapshotMaker {
   readonly #host: MakerHost;
   readonly #pause: SnapshotBackoff;
   #lastIndex: LogIndex;
-  /** Bytes that the log had left after its last compaction. */
+  /** The size of the log after its last compaction. */
   #compactedBytes = 0;
-  /** Size of the newest image made here: larger ones are made less often. */
+  /** The size of the last snapshot written by this node. Larger snapshots are taken less often. */
   #imageBytes = 0;
   #taking = false;
   #isWanted = false;
@@ -97,17 +97,17 @@ export class SnapshotMaker {
     return bytes >= Math.max(snapshotBytes, this.#imageBytes) && index > this.#lastIndex;
   }
 
-  /** A received snapshot is in force. */
+  /** Records that a received snapshot was installed. */
   restored(meta: SnapshotMeta): void {
     this.#lastIndex = Math.max(this.#lastIndex, meta.last.index);
   }
 
-  /** A follower found the file of this index damaged: it is not sent again. */
+  /** Records that a follower found the snapshot at this index damaged, so that it is not sent again. */
   distrust(index: LogIndex): void {
     this.#damagedIndex = index;
   }
 
-  /** 0 when no file is known to be damaged. */
+  /** The index of the snapshot that is known to be damaged; 0 if none is. */
   get damagedIndex(): LogIndex {
     return this.#damagedIndex;
   }
@@ -163,7 +163,7 @@ export class SnapshotMaker {
     if (meta !== null) await this.#compact(meta);
   }
 
-  /** The state at `meta` survives a crash: the log may begin there. */
+  /** Compacts the log up to `meta`, whose state must be durable. */
   async #compact(meta: SnapshotMeta): Promise<void> {
     if (this.#stopped || meta.last.index <= this.#lastIndex) return;
     this.#lastIndex = meta.last.index;
@@ -181,7 +181,7 @@ export class SnapshotMaker {
     return this.#machine.durable.index === 0;
   }
 
-  /** Keeps the newest file as long as a follower could go on from it. */
+  /** Deletes old snapshot files. The newest is kept as long as a follower could catch up from it. */
   async #removeOld(): Promise<void> {
     if (this.#host.isReceiving() || this.#writing !== null) return;
     // The log continues from a received snapshot that is not installed yet; another may be queued after it.
@@ -208,7 +208,7 @@ export class SnapshotMaker {
     }
     const { index } = this.#machine.applied;
     const newest = this.#store.newestSnapshot;
-    // Asked before the image is made, which holds resources until it is read.
+    // Check this before snapshot() is called, which holds resources until its content is read.
     const isThere = newest?.last.index === index && !this.#isOfOtherHistory(newest);
     if (isThere && index !== this.#damagedIndex) return newest;
     if (this.#applier.restoring || this.#pause.lasts) return null;
@@ -259,7 +259,7 @@ export class SnapshotMaker {
   }
 }
 
-/** The user's machine is to blame, not the disk. */
+/** Whether the user's state machine could not encode its state. The disk is not at fault. */
 function isUnkept(error: unknown): error is KontikiError {
   return error instanceof KontikiError && error.code === 'INVALID_STATE';
 }

@@ -1,5 +1,5 @@
-// Snapshot files on their way to followers, in chunks as the core asks for them. One chunk is read at
-// a time, for one follower after the other.
+// Sends snapshot files to followers, in the chunks that the core requests. One chunk is read at a time, and followers
+// take turns.
 
 import type { Clock } from '../../../base/clock.ts';
 import type { KontikiError } from '../../../base/errors.ts';
@@ -20,7 +20,7 @@ interface OpenReader {
   usedAt: number;
 }
 
-/** A file that no follower asks for this long is closed. */
+/** A file is closed when no follower has requested a chunk of it for this long. */
 const READER_IDLE_MS = 30_000;
 
 export class SnapshotSender {

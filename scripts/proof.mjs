@@ -70,6 +70,7 @@ const PARTS = {
       { KONTIKI_FUZZ_ROUNDS: LENGTH.fuzzRounds, NODE_OPTIONS: '--max-old-space-size=512' },
     ],
   ],
+  rollback: [vitest('test/released/rollback.proof.test.ts')],
   installs: [
     [...vitest('test/install.proof.test.ts'), { KONTIKI_INSTALLERS: 'npm,pnpm@10,yarn@1' }],
   ],

@@ -10,9 +10,9 @@ interface Waiters {
 const waiting = new WeakMap<Signal, Waiters>();
 
 /**
- * Calls back once the signal is aborted: at once when it is already.
+ * Calls `callback` once the signal is aborted, or at once if it already is.
  *
- * @returns what ends the waiting.
+ * @returns a function that removes the callback.
  */
 export function onAbort(signal: Signal | undefined, told: () => void): () => void {
   if (signal === undefined) return () => {};

@@ -1,4 +1,4 @@
-// One call to a node, as a promise: with a time limit of its own, and given up when its signal says so.
+// Wraps one call to a node in a promise, with an optional timeout and abort signal.
 
 import { onAbort, type Signal } from './abort.ts';
 import { checkPositive, invalid } from './check-options.ts';
@@ -12,7 +12,7 @@ export interface CallOptions {
   readonly signal?: Signal;
 }
 
-/** @param outcome of a call that is aborted in progress. */
+/** @param outcome The outcome to report if the call is aborted while in progress. */
 export function call<T>(
   { signal, timeoutMs }: CallOptions,
   outcome: Outcome,
@@ -29,13 +29,13 @@ export function call<T>(
   });
 }
 
-/** An AbortController is easily given in place of its signal. */
+/** Rejects an AbortController passed in place of its signal, which is a common mistake. */
 export function checkSignal(signal: Signal | undefined): void {
   if (signal === undefined || typeof signal?.addEventListener === 'function') return;
   throw invalid('signal must be that of an AbortController: { signal: controller.signal }.');
 }
 
-/** The first answer counts; a promise ignores the others. */
+/** Settles a promise with the driver's answer. Only the first answer counts. */
 export class CallSink<T> {
   readonly #resolve: (value: T) => void;
   readonly #reject: (error: unknown) => void;

@@ -1,4 +1,4 @@
-// Options as plain JavaScript passes them: left out, misspelled, or of another kind than the types say.
+// Validates options from plain JavaScript, which may be missing, misspelled, or of the wrong type.
 
 import { KontikiError } from './errors.ts';
 
@@ -39,7 +39,7 @@ function inspected(value: unknown): string {
   return typeof value === 'object' && value !== null ? 'an object' : JSON.stringify(value);
 }
 
-/** Rejects unknown names and options that are no object; both would silently leave the defaults in force. */
+/** Rejects unknown option names, and options that are not an object. Both would silently leave the defaults. */
 export function checkNames(options: unknown, known: readonly string[]): void {
   if (typeof options !== 'object' || options === null) {
     throw invalid(`options are an object with any of ${known.join(', ')}, not ${options}.`);
@@ -52,7 +52,7 @@ export function checkNames(options: unknown, known: readonly string[]): void {
   }
 }
 
-/** One name is the beginning of the other, or has a letter too many, too few or a wrong one. */
+/** Whether one name is a prefix of the other, or they differ by one added, missing or wrong letter. */
 function isNear(a: string, b: string): boolean {
   if (Math.min(a.length, b.length) < 3) return false;
   if (a.startsWith(b) || b.startsWith(a)) return true;

@@ -1,4 +1,4 @@
-// Time and chance, as arguments. Production passes the monotonic clock, the simulator its virtual one.
+// Injectable time and randomness. Production passes the monotonic clock, the simulator a virtual one.
 
 export interface Timer {
   cancel(): void;
@@ -8,13 +8,13 @@ export interface Clock {
   /** Monotonic milliseconds from an arbitrary start; fractions allowed. */
   now(): number;
   /**
-   * Milliseconds on a clock that goes on while the machine is suspended. It may jump. Without it there
-   * are no lease reads: each read asks a quorum.
+   * Wall-clock milliseconds, which keep running while the machine is suspended, and may jump. Without this method lease
+   * reads are off, and each read contacts a quorum.
    */
   wall?(): number;
   /** Calls `fire` once, not before `delayMs` from now. */
   after(delayMs: number, fire: () => void): Timer;
-  /** Calls `run` once all input that has already arrived was handed in: the end of this turn. */
+  /** Calls `run` at the end of this event loop turn, after all input that has already arrived was delivered. */
   endOfTurn(run: () => void): void;
 }
 
@@ -30,7 +30,7 @@ export function pause(clock: Pick<Clock, 'after'>, ms: number): Promise<void> {
 /** Uniform in [0, 1). */
 export type Random = () => number;
 
-/** 53 bits, never 0. */
+/** A random 53-bit id, never 0. */
 export function randomId(random: Random): number {
   return 1 + Math.floor(random() * (Number.MAX_SAFE_INTEGER - 1));
 }

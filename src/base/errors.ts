@@ -15,9 +15,9 @@ export type ErrorCode =
    * unreachable nodes and why. Try again; if it lasts, check that a majority runs.
    */
   | 'NO_LEADER'
-  /** More calls wait than the node has room or time for. Try again after a pause. */
+  /** Too many calls are pending, or the state machine is too far behind. Try again after a pause. */
   | 'OVERLOADED'
-  /** The command is larger than an entry of the log may be. Split it. */
+  /** The command exceeds the maximum size of a log entry. Split it. */
   | 'TOO_LARGE'
   /** No answer came within the time limit. Look at `outcome` before you repeat a write. */
   | 'TIMEOUT'
@@ -35,7 +35,7 @@ export type ErrorCode =
   | 'SEQUENCE_TOO_OLD'
   /** Leadership is being handed over. Try again at once. */
   | 'TRANSFER_IN_PROGRESS'
-  /** The chosen node is no voter, or did not take over in time. Choose a voter that runs and has caught up. */
+  /** The chosen node is not a voter, or did not take over in time. Choose a running voter that has caught up. */
   | 'TRANSFER_FAILED'
   /** Another change of members is in progress. Try again once it is done. */
   | 'MEMBERSHIP_IN_PROGRESS'
@@ -134,7 +134,7 @@ export class KontikiError extends Error {
     this.text = text;
   }
 
-  /** The same error for a caller whose own command fares differently. */
+  /** Returns this error with another outcome, as a copy if the outcome differs. */
   withOutcome(outcome: Outcome): KontikiError {
     return outcome === this.outcome ? this : copyWith(outcome, this);
   }
@@ -145,13 +145,13 @@ function copyWith(outcome: Outcome, error: KontikiError): KontikiError {
   return new KontikiError(error.code, outcome, error.text, { cause: error });
 }
 
-/** What a call gets once the node was stopped. */
+/** The error for calls on a node that was stopped. */
 export function stoppedError(outcome: Outcome): KontikiError {
   const text = outcome === 'unknown' ? 'was stopped before the answer was known' : 'has stopped';
   return new KontikiError('STOPPED', outcome, `the node ${text}. Ask another node.`);
 }
 
-/** What a call gets once the node has ended by `error`, or was stopped when that is null. */
+/** The error for calls on a node that has failed with `error`, or was stopped if `error` is null. */
 export function endedError(error: KontikiError | null, outcome: Outcome): KontikiError {
   if (error === null) return stoppedError(outcome);
   return new KontikiError('STOPPED', outcome, `the node failed: ${error.message}`, {

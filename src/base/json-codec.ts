@@ -1,11 +1,11 @@
-// JSON that keeps what programs keep. JSON.stringify() turns a Map into {}, loses `undefined` and
-// NaN, and makes text of a Date; a state machine whose state went that way has lost it. Here plain
-// data is the JSON that everybody knows, anything else is an object with one key:
+// A JSON codec that preserves common JavaScript types. JSON.stringify() turns a Map into {}, loses `undefined` and NaN,
+// and turns a Date into a string, which would corrupt a state machine's state. Plain data is encoded as ordinary JSON,
+// and any other supported value as a tagged object with one key:
 //
 //     {"$map":[["ann",{"$bigint":"12"}]]}   {"$date":"2030-01-01T00:00:00.000Z"}   {"$set":[1,2]}
 //
-// What can't be kept (a function, an instance of a class, a promise) is refused, by its place. The
-// same value gives the same bytes on every release of Node.
+// An unsupported value (a function, a class instance, a promise) is rejected with an error that gives its path. The
+// same value is encoded to the same bytes on every release of Node.
 
 import { packedUtf8Of, utf8Of } from './utf8.ts';
 
@@ -19,12 +19,12 @@ const decoder = new TextDecoder();
 type Fields = Record<string, unknown>;
 
 /**
- * Release 0.1 stored plain JSON, with users' keys such as `$inc` or `$ref` unescaped. One key that encode() can't
- * have written shows that the whole text is such JSON. So a new kind of mark needs a new format of entries.
+ * Release 0.1 stored plain JSON, with users' keys such as `$inc` or `$ref` unescaped. One key that encode() can't have
+ * written shows that the whole text is such JSON. So a new tag needs a new entry format.
  */
 const NOT_A_MARK = new TypeError('this is plain JSON');
 
-/** JSON, and beside it Map, Set, Date, BigInt, bytes, `undefined`, NaN; nothing else is taken. */
+/** JSON that also preserves Map, Set, Date, BigInt, bytes, `undefined` and NaN. Other values are rejected. */
 export const jsonCodec: Codec<unknown> = {
   encode(value) {
     if (value === undefined) return NO_BYTES;
@@ -80,7 +80,7 @@ class Walk {
   }
 }
 
-/** The value itself if JSON preserves it, else a marked copy. */
+/** Returns the value itself if JSON preserves it, otherwise a copy with tags. */
 function toJson(value: unknown, walk: Walk): unknown {
   switch (typeof value) {
     case 'string':
@@ -153,7 +153,7 @@ function fieldsToJson(fields: Fields, walk: Walk): Fields {
     setField(copy, key, json);
   }
   const json = copy ?? fields;
-  // A user's object that looks like a mark is wrapped: `{ $set: ... }` is common in commands.
+  // A user's object that looks like a tag is wrapped: `{ $set: ... }` is common in commands.
   return isMarked(keys) ? { $plain: json } : json;
 }
 
@@ -190,7 +190,7 @@ function revive(value: unknown): unknown {
   return reviveKind(keys[0]!, content);
 }
 
-/** Whether encode() writes this key with such a content. */
+/** Whether encode() could have written this tag with this content. */
 function isMark(kind: string, content: unknown): boolean {
   switch (kind) {
     case '$undefined':
@@ -272,7 +272,7 @@ function reviveFields(fields: Fields): Fields {
   return fields;
 }
 
-/** An assignment to `__proto__` would make no field. */
+/** Sets an own property. A plain assignment to `__proto__` would change the prototype instead. */
 function setField(fields: Fields, key: string, value: unknown): void {
   if (key !== '__proto__') fields[key] = value;
   else Object.defineProperty(fields, key, { value, enumerable: true, configurable: true });
@@ -321,7 +321,7 @@ function toBase64(bytes: Uint8Array, walk: Walk): string {
   walk.count('{"$bytes":""'.length + (bytes.length * 4) / 3);
   let text = '';
   for (let at = 0; at < bytes.length; at += BASE64_BYTES_AT_ONCE) {
-    // Not spread: that takes the bytes one by one through an iterator.
+    // Avoid the spread operator, which reads the bytes one by one through an iterator.
     const part: ArrayLike<number> = bytes.subarray(at, at + BASE64_BYTES_AT_ONCE);
     text += btoa(Reflect.apply(String.fromCharCode, null, part));
   }
@@ -335,7 +335,7 @@ function fromBase64(base64: string): Uint8Array {
   return bytes;
 }
 
-/** Bytes where there is no Buffer, as in a browser. */
+/** Converts to a Buffer, or returns the bytes as they are on a runtime without Buffer, such as a browser. */
 function toBuffer(bytes: Uint8Array): Uint8Array {
   const { Buffer } = globalThis as { Buffer?: { from(bytes: Uint8Array): Uint8Array } };
   return Buffer === undefined ? bytes : Buffer.from(bytes);

@@ -1,4 +1,4 @@
-// Where a node writes its messages for the operator.
+// The logging interface of a node.
 
 import { escapeControls } from './escape.ts';
 
@@ -6,7 +6,7 @@ export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
 
 export type Log = (level: LogLevel, message: string) => void;
 
-/** `console` is one. */
+/** An object with any of the four logging methods, such as `console`. */
 export type Logger = { readonly [level in LogLevel]?: (message: string) => void };
 
 /** Each message reaches the logger as one line, whatever names and error texts it quotes. */

@@ -12,7 +12,7 @@ export interface Versions {
   readonly known: number;
 }
 
-/** `what` is the file or the part of it; `rest` begins right behind its version. */
+/** The message for a newer format. `what` names the file or record; `rest` is the bytes after its version. */
 export function newerFormat(
   what: string,
   { found, known }: Versions,

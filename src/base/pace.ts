@@ -1,5 +1,5 @@
-// Keeps long work in small pieces: after a few milliseconds, or a number of pieces where time stands
-// still (in the simulator), it waits for the next turn of the event loop.
+// Splits long work into slices, and yields to the event loop between them. A slice ends after a few milliseconds, or
+// after a fixed number of steps, because virtual time in the simulator does not advance.
 
 import type { Clock } from './clock.ts';
 
@@ -20,7 +20,7 @@ export class Pace {
     this.#startedAt = clock.now();
   }
 
-  /** To be called after each piece: whether to await turn() before the next one. */
+  /** Counts one step, and returns whether the caller should await turn() before the next. */
   get isDue(): boolean {
     this.#pieces += 1;
     return this.#pieces >= this.#piecesATurn || this.#clock.now() - this.#startedAt >= SLICE_MS;
@@ -58,7 +58,7 @@ export async function mapPaced<T, R>(
   return results;
 }
 
-/** Paces many tasks together: only so many of them go on in one turn, in the order in which they came. */
+/** Limits how many tasks may continue in one event loop turn. Waiting tasks continue in arrival order. */
 export class Turnstile {
   readonly #clock: Turns;
   readonly #tasksATurn: number;

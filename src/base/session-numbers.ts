@@ -11,7 +11,7 @@ export class SessionNumbers {
     this.#max = max;
   }
 
-  /** How many commands may begin now. */
+  /** The number of commands that may start now without leaving the window. */
   get room(): number {
     const next = this.#last + 1;
     const [lowest = next] = this.#open;

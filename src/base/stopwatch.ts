@@ -1,4 +1,4 @@
-/** Times work that is done one piece after the other, for a layer that has no clock. */
+/** Times operations that never overlap, for a layer that has no clock of its own. */
 export interface Stopwatch {
   start(): void;
   stop(): void;

@@ -13,8 +13,8 @@ export const systemClock: Clock = {
     const timer = setTimeout(fire, delayMs);
     return { cancel: () => clearTimeout(timer) };
   },
-  // libuv runs immediates right after the poll phase, in which the callbacks of all sockets and
-  // files that are ready run: by then everything that has arrived was handed in.
+  // libuv runs immediates right after the poll phase, which runs the callbacks of all ready sockets and files. By then
+  // all input that has arrived was delivered.
   endOfTurn(run) {
     setImmediate(run);
   },

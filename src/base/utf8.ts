@@ -1,5 +1,5 @@
-// Text as UTF-8, for the path of each command. TextEncoder gives every result memory of its own outside of V8's heap,
-// which costs more than all the rest of a small command.
+// Fast UTF-8 encoding for the hot path of commands. TextEncoder allocates each result outside of V8's heap, which costs
+// more than all the rest of a small command.
 
 /** V8 keeps arrays up to this size in its heap. */
 export const IN_HEAP_BYTES_MAX = 64;
@@ -11,7 +11,7 @@ const ASCII_MAX = 0x7f;
 const encoder = new TextEncoder();
 let free = new Uint8Array(0);
 
-/** The result has a buffer of its own. */
+/** Encodes text as UTF-8, in a buffer of its own. */
 export function utf8Of(text: string): Uint8Array {
   if (text.length > IN_HEAP_BYTES_MAX) return encoder.encode(text);
   const bytes = new Uint8Array(text.length);
@@ -23,7 +23,7 @@ export function utf8Of(text: string): Uint8Array {
   return bytes;
 }
 
-/** The result may share its buffer with others: for bytes that go at about the same time, as entries of a log do. */
+/** Encodes text as UTF-8, possibly in a shared buffer. For bytes that are freed together, such as log entries. */
 export function packedUtf8Of(text: string): Uint8Array {
   if (text.length > SLAB_CHARACTERS_MAX) return encoder.encode(text);
   if (free.length < BYTES_A_CHARACTER_MAX * text.length) free = new Uint8Array(SLAB_BYTES);

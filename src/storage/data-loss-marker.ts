@@ -1,5 +1,6 @@
-// A data directory that has lost what its node had acknowledged. The file `condemned` says so, for a
-// supervisor starts a server that stopped again and again, and each time it could vote.
+// The data-loss marker: the file `condemned` keeps a data directory from being opened after it has lost acknowledged
+// data, or its node was removed. Without it a supervisor would restart the node again and again, and the node could
+// vote each time.
 
 import type { Disk } from './disk.ts';
 import { StorageError } from './log-store.ts';
@@ -10,7 +11,7 @@ const REASON_BYTES_MAX = 4096;
 const NO_REASON =
   'this node was removed, or its data is unfit; the log of its last run says which.';
 
-/** Durable when it returns. */
+/** Writes the marker file durably. */
 export async function condemn(disk: Disk, reason: string): Promise<void> {
   const file = await disk.open(FILE, 'ifMissing');
   await file.write(0, new TextEncoder().encode(reason));
@@ -19,7 +20,7 @@ export async function condemn(disk: Disk, reason: string): Promise<void> {
   await disk.syncDir('');
 }
 
-/** Rejects with a StorageError `LOST` that gives the reason. `names` is what the directory has. */
+/** Rejects with a StorageError `LOST` if the marker exists. `names` lists the data directory. */
 export async function checkNotCondemned(disk: Disk, names: readonly string[]): Promise<void> {
   if (!names.includes(FILE)) return;
   const file = await disk.open(FILE, 'never');

@@ -1,11 +1,11 @@
-// The few things that storage asks of a file system. Real files, memory and the simulator's faulty
-// disk implement it and pass one conformance suite (test/conformance/disk.ts).
+// The file system interface of the storage layer. Real files, the memory disk and the simulator's faulty disk implement
+// it, and pass one conformance suite (test/conformance/disk.ts).
 //
-// Durability rules that every implementation keeps, because callers lean on them:
-// - bytes written are durable only after writeAndSync() or sync() has completed on that file;
+// Callers rely on these durability rules:
+// - written bytes are durable only after writeAndSync() or sync() has completed on that file;
 // - a created, renamed or removed name is durable only after syncDir() of its directory;
-// - a failed write or sync leaves the file in an unknown state: the caller stops (never retries). What
-//   was written may be seen from then on, and be taken for durable by later syncs, without being it.
+// - a failed write or sync leaves the file in an unknown state, so the caller stops and never retries. The written
+//   bytes may be readable and later syncs may succeed, although the bytes are not durable.
 
 /** Paths are relative to the disk's root, with `/` between parts and no `..`. */
 export type Path = string;
@@ -23,14 +23,14 @@ export interface Disk {
   /** Replaces the target atomically. */
   rename(from: Path, to: Path): Promise<void>;
   syncDir(dir: Path): Promise<void>;
-  /** Held until release() or the end of the process; a second holder gets a StorageError. */
+  /** Takes an exclusive lock until release() or process exit. Rejects with a StorageError if it is already held. */
   lock(path: Path): Promise<DiskLock>;
   /**
-   * Free bytes that writes which can wait, such as those of a snapshot, may use. The rest is
-   * reserved for the log and the state machine, which can't wait. Infinity when nobody can say.
+   * The free space available to writes that can be postponed, such as snapshots. The rest is reserved for the log and
+   * the state machine. Infinity if unknown.
    */
   spareBytes(): Promise<number>;
-  /** How the root is named in messages to people. */
+  /** The full name of a path, for messages. */
   describe(path: Path): string;
 }
 
@@ -46,8 +46,8 @@ export interface DiskFile {
   write(offset: number, bytes: Uint8Array): Promise<void>;
   sync(): Promise<void>;
   /**
-   * The log's hot path: all bytes written and durable, then `done`. One call at a time; the bytes
-   * must not change until then. No promise, so that a batch costs one callback.
+   * Writes all bytes durably, then calls `done`. Only one call may be in flight, and the bytes must not change
+   * meanwhile. This is the log's hot path, so it takes a callback instead of returning a promise.
    */
   writeAndSync(offset: number, bytes: Uint8Array, done: Done): void;
   /**
@@ -59,7 +59,7 @@ export interface DiskFile {
   close(): Promise<void>;
 }
 
-/** For callers that wait and write rarely. */
+/** DiskFile.writeAndSync() as a promise, for callers outside the hot path. */
 export function writeAndSync(file: DiskFile, offset: number, bytes: Uint8Array): Promise<void> {
   return new Promise((resolve, reject) => {
     file.writeAndSync(offset, bytes, error => (error === null ? resolve() : reject(error)));

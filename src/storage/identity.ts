@@ -1,7 +1,7 @@
-// The file `identity` says whose data a directory holds, in a few lines that people can read. It
-// also says whether the node has ever begun, so that a log that somebody deleted is noticed: a node
-// that forgot its vote must not come back under its old name. The birth tells this directory from any
-// other that the same node had or will have.
+// The file `identity` records, in a few human-readable lines, which node and cluster a data directory belongs to. It
+// also records whether the node has ever had a log, so that a deleted log is noticed: a node that has forgotten its
+// vote must not return under its old identity. The replica id (`birth`) distinguishes this directory from any other
+// directory of the same node.
 
 import { crc32c } from '../wire/crc32c.ts';
 import { givenBirth } from '../wire/given-identity.ts';
@@ -11,7 +11,7 @@ import { type Identity, StorageError } from './log-store.ts';
 
 const FILE = 'identity';
 const FILE_BYTES_MAX = 4096;
-/** Of directories in which nothing stands that the release before could not read. */
+/** The format of a directory whose content the previous release can still read. */
 const FIRST_FORMAT = 1;
 const NEWEST_FORMAT = WIRE_VERSION;
 const VERSION = /^kontiki data directory\nformat (\d{1,9})\n/;
@@ -23,7 +23,7 @@ export interface StoredIdentity extends Identity {
   readonly begun: boolean;
 }
 
-/** Null in a directory without an identity; `names` is what the directory has. */
+/** Reads the identity file; null if there is none. `names` lists the data directory. */
 export async function readIdentity(
   disk: Disk,
   names: readonly string[],
@@ -53,7 +53,7 @@ export async function readIdentity(
   };
 }
 
-/** A flipped bit can raise the number of the format. Then the checksum still fits the number that stood there. */
+/** Detects a version number raised by a flipped bit: the checksum then matches one of the known versions. */
 function hasDamagedFormat(text: string): boolean {
   const [checked = '', sum] = text.split('checksum ');
   const known = Array.from({ length: NEWEST_FORMAT }, (_, i) => `format ${i + 1}`);
@@ -71,7 +71,8 @@ function newerError(disk: Disk, version: number): StorageError {
 /** Writes or replaces the file, atomically and durably. */
 export async function writeIdentity(disk: Disk, identity: StoredIdentity): Promise<void> {
   const { clusterId, nodeId, birth, begun, formats = FIRST_FORMAT } = identity;
-  // The first release calls a file with a birth damaged, and advises to empty the directory.
+  // Omit a derived replica id: the first release rejects a file with a `birth` line as damaged, and advises the
+  // operator to empty the directory.
   const isImplied = birth === undefined || birth === givenBirth(clusterId, nodeId);
   const lines =
     `kontiki data directory\nformat ${formats}\ncluster ${clusterId}\nnode ${nodeId}\n` +
@@ -79,7 +80,7 @@ export async function writeIdentity(disk: Disk, identity: StoredIdentity): Promi
   await replaceFile(disk, FILE, `${lines}checksum ${checksum(lines)}\n`);
 }
 
-/** Atomically and durably. */
+/** Replaces a file's content atomically and durably. */
 export async function replaceFile(disk: Disk, name: string, text: string): Promise<void> {
   const temporary = `${name}.tmp`;
   const file = await disk.open(temporary, 'ifMissing');
@@ -91,7 +92,7 @@ export async function replaceFile(disk: Disk, name: string, text: string): Promi
   await disk.syncDir('');
 }
 
-/** What may differ from the identity that a directory is opened with: then the data is believed. */
+/** The stored ids that may differ from the requested ones. If they do, the stored ids are used. */
 export type Adopts = 'nothing' | 'cluster' | 'clusterAndNode';
 
 export function checkIdentity(disk: Disk, stored: Identity, asked: Identity, adopts: Adopts): void {

@@ -1,5 +1,5 @@
-// What the driver needs of durable storage: one ordered stream of log records, and snapshot files.
-// log/wal.ts implements it over a Disk; the driver and the simulator see only this.
+// The driver's interface to durable storage: one ordered stream of log records, and snapshot files. open.ts implements
+// it over a Disk; the driver and the simulator see only this interface.
 
 import type { Stopwatch } from '../base/stopwatch.ts';
 import type {
@@ -17,17 +17,17 @@ import type { Done } from './disk.ts';
 export interface Identity {
   readonly clusterId: number;
   readonly nodeId: NodeId;
-  /** Made at random for a new directory and kept with it: one replica in all the life of a cluster. */
+  /** The replica id: a random number created with the data directory, unique over the life of a cluster. */
   readonly birth?: number;
-  /** What may be written here; 0 or left out: what every release reads (wire/message.ts). */
+  /** The format version that may be written; 0 or omitted means one that every release reads (wire/message.ts). */
   readonly formats?: number;
-  /** Null while this node's own cluster goes on, as far as it was told. */
+  /** Set if this node has learned that a recovered cluster has replaced its own; otherwise null. */
   readonly heir?: Heir | null;
 }
 
-/** Whose data went on as another cluster, and from which index. */
+/** A recovery record: the replica from whose data a new cluster was recovered, and at which index. */
 export interface Heir extends Origin {
-  /** The identity of the cluster that is over. */
+  /** The identity of the cluster that was replaced. */
   readonly of: number;
 }
 
@@ -35,7 +35,7 @@ export interface Heir extends Origin {
 export type NoteName = 'diverged' | 'answers';
 export type Notes = { readonly [name in NoteName]?: string };
 
-/** What one Ready asks to be made durable. */
+/** The part of one Ready that must be made durable. */
 export interface LogBatch {
   readonly hardState: HardState | null;
   readonly entries: readonly Entry[];
@@ -45,11 +45,11 @@ export interface LogBatch {
 
 export interface LogStore {
   readonly identity: Identity;
-  /** As recovered at open(); not updated afterwards. Null in a directory that was new. */
+  /** The state recovered when the store was opened; not updated afterwards. Null for a new directory. */
   readonly recovered: PersistentState | null;
   /**
-   * Called once when the store dies, between appends too: the node stops at once (rule 5), for what
-   * it says afterwards would come from a disk that has failed.
+   * Called once when the store fails, even if no append is in flight. The node must stop at once (rule 5 in
+   * raft/io.ts), because its later messages would rely on a failed disk.
    */
   onFailure: ((error: Error) => void) | null;
   /** From now on each synced write is timed. */
@@ -60,23 +60,22 @@ export interface LogStore {
   /** Writes the first state of a new node: its initial configuration as a snapshot at index 0. */
   bootstrap(state: PersistentState): Promise<void>;
   /**
-   * Queues a batch. All that waits while a write is in progress goes out in one write and one sync.
-   * Completions come in order. After an error the store is dead: every later call fails too.
+   * Queues a batch. Batches queued during a write share the next write and sync. Callbacks are called in order. After
+   * an error, every later call fails too.
    */
   append(batch: LogBatch, done: Done): void;
-  /** The end of a turn: what was appended goes out now, if the disk is free. Without it: soon. */
+  /** Starts writing the queued batches now, unless a write is in flight. Without this call the write starts soon. */
   flush(): void;
   /**
-   * Lets go of the log up to `meta.last`: the state machine's own durable state or a snapshot
-   * file covers it. Records the meta durably first, then removes whole segments; keeps
-   * `trailing` entries before `meta.last` readable to followers that are a little behind, but nothing
-   * before `from`.
+   * Discards the log up to `meta.last`, which the state machine's durable state or a snapshot file covers. Records
+   * `meta` durably first, then removes whole segments. Keeps the trailing entries before `meta.last` for followers that
+   * lag slightly, but none before `from`.
    */
   compact(meta: SnapshotMeta, from?: LogIndex): Promise<void>;
 
   /** A new snapshot file of the local state machine. Visible only after finish(). */
   createSnapshot(meta: SnapshotMeta): Promise<SnapshotWriter>;
-  /** The file that receives a peer's snapshot; takes up a partial one of the same sender. */
+  /** Opens a file to receive a peer's snapshot. Resumes a partial file from the same sender. */
   receiveSnapshot(from: NodeId, meta: SnapshotMeta): Promise<SnapshotWriter>;
   /** Opens a complete snapshot for reading; the file stays readable until close(). */
   openSnapshot(meta: SnapshotMeta): Promise<SnapshotReader | null>;
@@ -84,20 +83,20 @@ export interface LogStore {
   removeSnapshotsExcept(keep: LogId | null): Promise<void>;
 
   /**
-   * This data has lost what the node had acknowledged: it is never opened again, and `reason` is what
-   * an attempt to open it reports (a StorageError `LOST`).
+   * Marks this data as permanently unusable, for example because acknowledged writes were lost. Every later attempt to
+   * open it fails with a StorageError `LOST` that contains `reason`.
    */
   condemn(reason: string): Promise<void>;
 
-  /** Keeps `identity.heir` for the next start; durable once it resolves. */
+  /** Persists the recovery record (`identity.heir`) for the next start; null deletes it. */
   keepHeir(heir: Heir | null): Promise<void>;
 
-  /** From now on the directory is for releases that read these formats; durable once it resolves. */
+  /** Durably records the directory's format version. Releases that can't read that version will refuse to open it. */
   useFormats?(formats: number): Promise<void>;
 
-  /** As found at open(). */
+  /** The content of the small files beside the log, as read when the store was opened. */
   readonly notes?: Notes;
-  /** Durable once it resolves; null removes the note. */
+  /** Durably replaces one of the small files beside the log; null removes it. */
   keepNote?(name: NoteName, text: string | null): Promise<void>;
 
   /** Bytes of log on disk, for report() and metrics. */
@@ -106,7 +105,7 @@ export interface LogStore {
 }
 
 export interface SnapshotWriter {
-  /** Bytes written so far; a taken-up partial file starts above 0. */
+  /** The number of bytes written so far; above 0 when a partial file is resumed. */
   readonly offset: number;
   write(bytes: Uint8Array): Promise<void>;
   /** Makes the file durable and visible under its final name. Checks its checksum. */
@@ -136,7 +135,7 @@ export type StorageErrorCode =
   | 'FULL'
   | 'IO';
 
-/** Names the file, the offset and what to do, in words for the person who runs the node. */
+/** A storage failure. Its message names the file and the offset, and tells the operator what to do. */
 export class StorageError extends Error {
   readonly code: StorageErrorCode;
   /** The file that could not grow. Set on some errors with the code `FULL`. */

@@ -1,7 +1,7 @@
-// Small files that a node keeps beside its log. Releases that do not know them start without them.
+// Small optional files beside the log. Releases that do not know them ignore them.
 //
-//   diverged   why this data takes no part in its cluster (docs/adr/0023); `kontiki recover` removes it
-//   answers    what the state machine answered lately, to compare after a restart (docs/adr/0015)
+//   diverged   why this node's history conflicts with its cluster's (docs/adr/0023); `kontiki recover` removes it
+//   answers    checksums of the state machine's recent results, compared after a restart (docs/adr/0015)
 
 import type { Disk } from './disk.ts';
 import { replaceFile } from './identity.ts';
@@ -10,7 +10,7 @@ import type { NoteName, Notes } from './log-store.ts';
 const NAMES: readonly NoteName[] = ['diverged', 'answers'];
 const NOTE_BYTES_MAX = 4 * 1024 * 1024;
 
-/** `names` is what the directory has. */
+/** Reads the files that exist. `names` lists the data directory. */
 export async function readNotes(disk: Disk, names: readonly string[]): Promise<Notes> {
   const notes: { [name in NoteName]?: string } = {};
   for (const name of NAMES) {
@@ -23,7 +23,7 @@ export async function readNotes(disk: Disk, names: readonly string[]): Promise<N
   return notes;
 }
 
-/** Durable when it returns. Null removes the file. */
+/** Durably replaces the file; null removes it. */
 export async function writeNote(disk: Disk, name: string, text: string | null): Promise<void> {
   if (text !== null) return replaceFile(disk, name, text);
   if (!(await disk.list('')).includes(name)) return;

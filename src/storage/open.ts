@@ -1,10 +1,10 @@
-// Opens a data directory: takes the lock, proves whose it is, recovers the log, lists the snapshots.
+// Opens a data directory: takes its lock, checks its identity, recovers the log, and lists the snapshots.
 //
-//   identity       cluster id, node id, birth, whether the node has begun
-//   followed       whose data went on as another cluster, if this node was told so (recovery-note.ts)
+//   identity       cluster id, node id, replica id, whether the node has had a log
+//   followed       the recovered cluster that has replaced this node's, if any (recovery-note.ts)
 //   condemned      why this data must never be used again, if so (data-loss-marker.ts)
-//   diverged       why this data takes no part in its cluster, if so (notes.ts)
-//   answers        checksums of what the state machine answered lately (notes.ts)
+//   diverged       why this node's history conflicts with its cluster's, if so (notes.ts)
+//   answers        checksums of the state machine's recent results (notes.ts)
 //   lock           held while the store is open
 //   log/           segments of the write-ahead log (log/segment.ts, log/recovery.ts)
 //   snapshots/     snapshot files (snapshots/files.ts)
@@ -43,25 +43,25 @@ import { removeReceivedParts, SNAPSHOT_DIR, SnapshotFiles } from './snapshots/fi
 
 export interface LogStoreOptions {
   /**
-   * Size of a log file once the log is busy; the first ones of a process are smaller. Larger ones
-   * roll less often; smaller ones give space back sooner.
+   * The full size of a log segment; the first segments of a process are smaller. Larger segments roll over less often,
+   * and smaller ones release disk space sooner.
    */
   readonly segmentBytes?: number;
   /** Every write begins at a multiple of this: the disk's page, at least a sector. */
   readonly alignBytes?: number;
   /** Entries before the newest compaction that a restart still returns, if they are on disk. */
   readonly trailingEntries?: number;
-  /** What waits is written and synced in parts of about this size. */
+  /** Queued data is written and synced in batches of about this size. */
   readonly batchBytesTarget?: number;
 }
 
 export interface OpenLogStore {
   readonly disk: Disk;
-  /** Of a new directory; one that has data must agree, but for what `adopts` says. */
+  /** The identity for a new directory. An existing directory must match it, except for the ids in `adopts`. */
   readonly identity: Identity;
   readonly adopts?: Adopts;
   readonly options?: LogStoreOptions;
-  /** Gets a line for whatever a person should know: a tail that was cut, a file that was ignored. */
+  /** Receives warnings for the operator, such as a truncated log tail or an ignored file. */
   readonly log?: (line: string) => void;
 }
 
@@ -89,7 +89,7 @@ export async function openLogStore(request: OpenLogStore): Promise<FileLogStore>
     const { begun: _, ...identity } = stored;
     const recover = () => recoverFiles(request, options, stored);
     const files = await recover().catch(async error => {
-      // The log can't do without room, while a peer sends its snapshot again.
+      // Free space by deleting partly received snapshots: the log needs the room, and a peer can send them again.
       if (!isFull(error) || !(await removeReceivedParts(disk))) throw error;
       return recover();
     });
@@ -145,8 +145,8 @@ async function claimDirectory({
   const known = await ownerOf(disk, names);
   if (known !== null) checkIdentity(disk, known, identity, adopts);
   const stored = known === null ? null : { ...withBirth(known), heir: await readHeir(disk, names) };
-  // Once a log has begun, the first identity and the directories beside it are durable. Before that, a
-  // process that was killed may have left them to be seen only.
+  // Once a log exists, the identity file and the subdirectories are durable. Before that, a killed process may have
+  // left them unsynced.
   const isWhole = names.includes(LOG_DIR) && names.includes(SNAPSHOT_DIR);
   if (stored?.begun === true && isWhole) return stored;
   await disk.makeDir(LOG_DIR);
@@ -166,7 +166,10 @@ async function claimDirectory({
   return fresh;
 }
 
-/** A refused recovery leaves an identity without a cluster's id in an empty directory. It binds no node. */
+/**
+ * The stored identity, or null. One that a refused recovery left in an empty directory has no cluster id, and is
+ * ignored.
+ */
 async function ownerOf(disk: Disk, names: readonly string[]): Promise<StoredIdentity | null> {
   const known = await readIdentity(disk, names);
   if (known === null || known.clusterId !== 0 || known.begun) return known;
@@ -187,7 +190,7 @@ async function checkBegun(
   recovered: RecoveredLog,
 ): Promise<void> {
   if (recovered.state !== null && !stored.begun) {
-    // A crash came between the first batch of the log and this mark.
+    // The node crashed after writing the log's first batch, before it updated the identity file.
     return writeIdentity(disk, { ...stored, begun: true });
   }
   if (recovered.state !== null || !stored.begun) return;
@@ -219,7 +222,7 @@ export class FileLogStore implements LogStore {
   readonly #wal: Wal;
   readonly #unwritten = new Map<NoteName, string | null>();
   #closed: Promise<void> | null = null;
-  /** Resolves when the newest write of a small file is through: one goes after the other. */
+  /** Serializes the writes of small files: resolves when the latest one has finished. */
   #noted: Promise<void> = Promise.resolve();
 
   constructor({ disk, identity, lock, notes, snapshots, wal, recovered }: Parts) {
@@ -308,7 +311,7 @@ export class FileLogStore implements LogStore {
   }
 
   keepNote(name: NoteName, text: string | null): Promise<void> {
-    // A disk that stalls gets the newest text only.
+    // Coalesce queued writes: if the disk stalls, only the newest text is written.
     const isWaiting = this.#unwritten.has(name);
     this.#unwritten.set(name, text);
     if (isWaiting) return this.#noted;

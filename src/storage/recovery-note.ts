@@ -1,6 +1,6 @@
-// A node that was told that its cluster is over, for one member's data went on alone, keeps that in the file
-// `followed`: it has to know it at its next start, when nobody may tell it. Releases that do not know of this
-// file start without it.
+// The recovery record, in the file `followed`: the node has learned that a cluster recovered from one member's data has
+// replaced its own. It must still know this after a restart, when no peer may be there to report it. Releases that do
+// not know this file ignore it.
 
 import type { Disk } from './disk.ts';
 import { checksum } from './identity.ts';
@@ -12,7 +12,7 @@ const FILE_BYTES_MAX = 256;
 const FORMAT =
   /^cluster (\d{1,16})\nfollowed by (\d{1,16}) from (\d{1,16})\nchecksum ([0-9a-f]{8})\n$/;
 
-/** `names` is what the directory has. */
+/** Reads the record; null if there is none. `names` lists the data directory. */
 export async function readHeir(disk: Disk, names: readonly string[]): Promise<Heir | null> {
   if (!names.includes(FILE)) return null;
   const file = await disk.open(FILE, 'never');
@@ -29,7 +29,7 @@ export async function readHeir(disk: Disk, names: readonly string[]): Promise<He
   );
 }
 
-/** Durable when it returns. */
+/** Durably replaces the record; null removes it. */
 export async function writeHeir(disk: Disk, heir: Heir | null): Promise<void> {
   if (heir === null) return writeNote(disk, FILE, null);
   const lines = `cluster ${heir.of}\nfollowed by ${heir.birth} from ${heir.index}\n`;

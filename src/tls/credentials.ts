@@ -16,7 +16,7 @@ import { CHAIN_LENGTH_MAX, oneLine, Revocations } from './revocations.ts';
 import { certificatesIn, isValidNow, nextValidityChangeMs, trustedAuthorities } from './trust.ts';
 
 export interface TlsFiles extends AllowedNames {
-  /** PEM: the certificate, and those between it and the authority. */
+  /** A PEM file with the certificate, followed by its intermediate CAs. */
   readonly certFile: string;
   readonly keyFile: string;
   /** PEM: the root or intermediate CAs by which the other side's certificate is checked. */
@@ -25,12 +25,12 @@ export interface TlsFiles extends AllowedNames {
   readonly crlFile?: string | undefined;
 }
 
-/** The settings of TLS that are values, not files. */
+/** The TLS settings that do not name files. */
 export type TlsLimits = Pick<SecureContextOptions, 'ciphers' | 'minVersion' | 'maxVersion'>;
 
 export interface Credentials {
   readonly options: SecureContextOptions;
-  /** The same, ready for use. */
+  /** The secure context created from `options`. */
   readonly context: SecureContext;
   /** At this time a CA becomes valid or expires, which changes `options`. */
   readonly staleAtMs: number;
@@ -82,7 +82,7 @@ function refusalOf(socket: TLSSocket, allowed: AllowedNames, revocations: Revoca
   }
 }
 
-/** OpenSSL takes a CA file without certificates, and would then trust nobody. */
+/** Throws if the file has no certificate. OpenSSL would accept such a CA file, and then reject every peer. */
 function readCertificates(file: string, pem: string): X509Certificate[] {
   const certificates = certificatesIn(pem);
   if (certificates.length === 0) throw new TlsFileError(`${file} holds no certificate in PEM`);

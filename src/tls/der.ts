@@ -1,6 +1,6 @@
-// As much of DER, the notation of certificates, as a self-signed one is written in.
+// A minimal DER encoder, enough to write a self-signed certificate.
 
-/** The tags that are needed, with the bit of those that hold others. */
+/** The ASN.1 tags in use. Those of sequence and set include the "constructed" bit. */
 export const Tag = {
   integer: 0x02,
   bits: 0x03,
@@ -17,7 +17,7 @@ export function der(tag: number, ...parts: readonly Uint8Array[]): Buffer {
   return Buffer.concat([Buffer.from([tag, ...lengthOf(body)]), body]);
 }
 
-/** The number `[n]` that tells apart the fields of a sequence; its content is whole values. */
+/** An explicitly tagged field `[number]` of a sequence; `parts` are encoded values. */
 export function field(number: number, ...parts: readonly Uint8Array[]): Buffer {
   return der(0xa0 | number, ...parts);
 }
@@ -27,7 +27,7 @@ export function oid(dotted: string): Buffer {
   return der(0x06, Buffer.from([40 * first + second, ...rest.flatMap(base128)]));
 }
 
-/** In UTC; until 2049 certificates have years of two digits. */
+/** Encodes a time in UTC. Certificates use two-digit years until 2049. */
 export function time(date: Date): Buffer {
   const digits = date.toISOString().replace(/\.\d+Z$|[-:T]/g, '');
   if (date.getUTCFullYear() >= 2050) return der(Tag.longTime, Buffer.from(`${digits}Z`));

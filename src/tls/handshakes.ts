@@ -1,5 +1,5 @@
-// The answering side of TLS for sockets that a listener has accepted: they go in as they come, and come out
-// when both sides have agreed.
+// Server-side TLS handshakes: takes the raw sockets that a listener has accepted, and emits them as TLS sockets once
+// their handshake has succeeded.
 
 import type { Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket, type TlsOptions } from 'node:tls';
@@ -9,7 +9,7 @@ import type { Reread } from './reread.ts';
 
 export interface HandshakeEvents {
   agreed(socket: TLSSocket): void;
-  /** Told once in five seconds at most, for anybody can cause it. The socket is closed already. */
+  /** Called at most once in five seconds, because anyone can cause a failure. The socket is already closed. */
   failed(why: string, remote: string | undefined): void;
 }
 
@@ -24,7 +24,7 @@ export class Handshakes {
   readonly #events: HandshakeEvents;
   #failedAtMs = Number.NEGATIVE_INFINITY;
 
-  /** Beyond `pendingMax` the oldest handshake makes room. */
+  /** @param pendingMax With this many handshakes in progress, the oldest is closed to make room for a new one. */
   constructor(
     options: TlsOptions,
     credentials: Reread<Credentials> | null,
@@ -47,10 +47,10 @@ export class Handshakes {
     this.#server.on('tlsClientError', (error: NodeJS.ErrnoException, socket) => {
       const remote = socket.remoteAddress;
       socket.destroy();
-      // A certificate that is refused ends the connection as if the other side had hung up.
+      // A rejected certificate looks like a disconnect by the peer, except for `authorizationError`.
       const refused = socket.authorizationError as unknown as string | null | undefined;
       if (refused) this.#failed(reasonOf({ code: refused, message: refused }), remote);
-      // Probes that only look whether somebody listens hang up.
+      // A reset is not reported: TCP health checks connect and disconnect at once.
       else if (error.code !== 'ECONNRESET') this.#failed(reasonOf(error), remote);
     });
   }
@@ -69,7 +69,7 @@ export class Handshakes {
     this.#server.emit('connection', socket);
   }
 
-  /** Ends those that have not agreed yet. */
+  /** Closes the sockets whose handshake is still in progress. */
   close(): void {
     for (const socket of this.#pending.values()) socket.destroy();
   }
@@ -89,12 +89,12 @@ export class Handshakes {
   }
 }
 
-/** One name for a socket and for the TLS socket that is made of it. */
+/** A key that is the same for a raw socket and the TLS socket that wraps it. */
 function nameOf({ remoteAddress, remotePort, localAddress, localPort }: Socket): string {
   return `${remoteAddress} ${remotePort} ${localAddress} ${localPort}`;
 }
 
-/** OpenSSL's errors have their words in `reason`, and file names and numbers in the message. */
+/** Prefers `reason` for OpenSSL's errors, whose message is cluttered with source file names and numbers. */
 function reasonOf(error: { code?: string | undefined; message: string; reason?: string }): string {
   return tlsProblem(error) ?? error.reason ?? error.message;
 }

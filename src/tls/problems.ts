@@ -1,5 +1,5 @@
-// What keeps two sides from agreeing on TLS, in words that say what to compare. OpenSSL names functions of
-// its own instead.
+// Translates TLS handshake errors into messages that tell the operator what to check. OpenSSL's own messages name its
+// internal functions.
 
 const OTHER_AUTHORITY = 'its certificate is not of the authority that this side trusts';
 const UNKNOWN_ISSUER =
@@ -7,7 +7,7 @@ const UNKNOWN_ISSUER =
 const OTHER_VERSION = 'the two sides have no TLS version in common';
 const NO_CIPHER = 'both know no common cipher. Has one a secret, and the other a certificate?';
 
-/** By the code of an error: what this side finds wrong about the other's certificate. */
+/** Messages by error code, for problems that this side finds in the peer's certificate. */
 const CODES: Readonly<Record<string, string>> = {
   UNABLE_TO_GET_ISSUER_CERT:
     'its certificate chain ends at a CA that is not trusted. Has an intermediate CA in the CA file expired?',
@@ -30,7 +30,7 @@ const CODES: Readonly<Record<string, string>> = {
   ERR_TLS_HANDSHAKE_TIMEOUT: 'it did not finish the TLS handshake in time',
 };
 
-/** By words of its message. An alert is what the other side says of this one. */
+/** Messages by a fragment of OpenSSL's error text. An alert is a problem that the peer has found with this side. */
 const MESSAGES: readonly (readonly [said: string, meant: string])[] = [
   ['psk identity not found', 'it has another secret'],
   ['alert unknown psk identity', 'it has another secret'],
@@ -60,7 +60,7 @@ const MESSAGES: readonly (readonly [said: string, meant: string])[] = [
 /** This side refuses the other one after the handshake. The message says why. */
 export class TlsRefusal extends Error {}
 
-/** Null for an error that has nothing to do with TLS, or says enough by itself. */
+/** The message for a TLS error; null if the error is unrelated to TLS, or is clear as it is. */
 export function tlsProblem(error: unknown): string | null {
   if (error instanceof TlsRefusal) return error.message;
   const { code = '', message = '' } = (error ?? {}) as { code?: string; message?: string };

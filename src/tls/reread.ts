@@ -1,4 +1,4 @@
-// What is made of files that an operator replaces while the process runs: certificates, keys, secrets.
+// A value built from files that an operator may replace while the process runs: certificates, keys, secrets.
 
 import { readFileSync } from 'node:fs';
 
@@ -7,7 +7,7 @@ export class TlsFileError extends Error {
   override readonly name = 'TlsFileError';
 }
 
-/** Looking at four small files costs a tenth of a millisecond: not for each of a thousand connections. */
+/** Reading four small files takes about 0.1 ms, too much to repeat for each of a thousand connections. */
 const READ_AGAIN_MS = 1000;
 
 export class Reread<T> {
@@ -21,9 +21,9 @@ export class Reread<T> {
   #problem = '';
 
   /**
-   * `make` gets the content of the files in their order, and throws a TlsFileError if they are no good:
-   * here it is thrown on, later it is logged once and the old value stays. A value that `isStale` is made again
-   * even if no file has changed.
+   * `make` gets the contents of the files in order, and throws a TlsFileError if they are unusable. The constructor
+   * rethrows that error; on a later reload it is logged once and the old value is kept. A value that `isStale` is
+   * rebuilt even if no file has changed.
    */
   constructor(
     files: readonly (string | undefined)[],
@@ -39,7 +39,7 @@ export class Reread<T> {
     this.#value = make(this.#content);
   }
 
-  /** For the next connection: the same value as last time unless a file has changed. */
+  /** The current value. The files are checked for changes at most once a second. */
   get current(): T {
     const now = performance.now();
     if (now - this.#readAtMs < READ_AGAIN_MS) return this.#value;

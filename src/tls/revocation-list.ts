@@ -10,13 +10,13 @@ const DIGESTS = ['sha256', 'sha384', 'sha512', 'sha224', 'sha1', null];
 const PADDINGS = [{}, { padding: constants.RSA_PKCS1_PSS_PADDING }];
 
 export class RevocationList {
-  /** See readName(). */
+  /** The issuer's distinguished name, normalized by readName(). */
   readonly issuer: string;
   readonly expiresAtMs: number;
   readonly #serials: ReadonlySet<string>;
   readonly #signed: Buffer;
   readonly #signature: Buffer;
-  /** By the fingerprint of a CA's certificate. */
+  /** Cached results of isSignedBy(), keyed by the fingerprint of the CA's certificate. */
   readonly #verified = new Map<string, boolean>();
 
   /** Throws if the value is not a revocation list. */

@@ -1,12 +1,12 @@
-// Secrets that both ends of a connection know, in the place of certificates. Several may be valid at a
-// time, so that they can be changed one machine after the other.
+// Shared secrets, as an alternative to certificates. Several may be valid at once, so that they can be rotated one
+// machine at a time.
 
 import { createHash, scryptSync } from 'node:crypto';
 import { decodeText } from './pem.ts';
 import { Reread, TlsFileError } from './reread.ts';
 
 export interface SharedKey {
-  /** Tells the other side which of its secrets is meant. Too short to tell a listener anything. */
+  /** The PSK identity, which tells the peer which secret is used. Too short to reveal anything to an eavesdropper. */
   readonly identity: string;
   readonly key: Buffer;
 }

@@ -1,6 +1,6 @@
-// A certificate that vouches for itself, for servers that nobody gave one. Node can check certificates but
-// not write them, and the libraries that can bring a dozen packages and change global objects: for the one
-// kind that is needed here, a page of DER is less to trust.
+// Creates a self-signed certificate for a server that was given none. Node can verify certificates but not create them,
+// and the libraries that can add a dozen dependencies and patch global objects. For the one kind needed here, a page of
+// DER encoding is the smaller risk.
 
 import {
   createPublicKey,
@@ -15,7 +15,7 @@ import { join } from 'node:path';
 import { der, field, oid, Tag, time } from './der.ts';
 
 const YEAR_MS = 365 * 24 * 3600 * 1000;
-/** A certificate that ends within this time is made again. */
+/** A certificate that expires within this time is replaced. */
 const RENEWED_MS = 7 * 24 * 3600 * 1000;
 /** Clocks of clients may be behind. */
 const CLOCK_SKEW_MS = 3600 * 1000;
@@ -25,7 +25,7 @@ export interface CertificateFiles {
   readonly keyFile: string;
 }
 
-/** The pair in this directory; made when there is none that names these hosts and is valid for long. */
+/** The certificate and key in this directory. Creates them if they are missing, lack a host, or expire soon. */
 export function selfSignedFiles(
   dir: string,
   hosts: readonly string[],
@@ -71,7 +71,7 @@ function extension(id: string, ...content: readonly Uint8Array[]): Buffer {
   return der(Tag.sequence, oid(id), der(Tag.bytes, der(Tag.sequence, ...content)));
 }
 
-/** For both ends of a connection. */
+/** The extended key usages serverAuth and clientAuth. */
 function usages(): Buffer {
   return extension('2.5.29.37', oid('1.3.6.1.5.5.7.3.1'), oid('1.3.6.1.5.5.7.3.2'));
 }
@@ -85,7 +85,7 @@ function alternativeNames(hosts: readonly string[]): Buffer {
 
 function addressBytes(address: string): Buffer {
   if (!isIPv6(address)) return Buffer.from(address.split('.').map(Number));
-  // A URL has it in lower case, without an IPv4 part; `::` stands for the groups that are missing.
+  // The URL parser normalizes the address to hex groups, without an IPv4 part. `::` stands for groups of zeros.
   const [head = '', tail] = new URL(`http://[${address}]`).hostname.slice(1, -1).split('::');
   const groups = (text: string) => (text === '' ? [] : text.split(':'));
   const [before, after] = [groups(head), groups(tail ?? '')];
@@ -106,7 +106,7 @@ function isUsable({ certFile, keyFile }: CertificateFiles, hosts: readonly strin
   }
 }
 
-/** Never a part of a file, whenever the process ends. */
+/** Replaces the file atomically, so that a crash never leaves a partial one. */
 function replace(file: string, text: string): void {
   writeFileSync(`${file}.new`, text, { mode: 0o600 });
   renameSync(`${file}.new`, file);

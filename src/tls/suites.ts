@@ -2,7 +2,7 @@
 
 import type { SecureVersion } from 'node:tls';
 
-/** For TLS 1.2, in OpenSSL's words. */
+/** The TLS 1.2 suites: IANA name to OpenSSL name. */
 const SUITES: Readonly<Record<string, string>> = {
   TLS_RSA_WITH_AES_128_CBC_SHA: 'AES128-SHA',
   TLS_RSA_WITH_AES_256_CBC_SHA: 'AES256-SHA',
@@ -25,7 +25,7 @@ const SUITES: Readonly<Record<string, string>> = {
   TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305: 'ECDHE-RSA-CHACHA20-POLY1305',
 };
 
-/** Those of TLS 1.3 are all good, and no setting concerns them. */
+/** The TLS 1.3 suites, which are all secure and always enabled. */
 const TLS_13 = ['TLS_AES_128_GCM_SHA256', 'TLS_AES_256_GCM_SHA384', 'TLS_CHACHA20_POLY1305_SHA256'];
 
 const VERSIONS: Readonly<Record<string, SecureVersion>> = {
@@ -41,7 +41,7 @@ export function ciphersOf(names: readonly string[]): string {
   return [...TLS_13, ...older.map(name => SUITES[name]!)].join(':');
 }
 
-/** Throws an Error for what is neither TLS1.2 nor TLS1.3. */
+/** Converts etcd's name of a TLS version to Node's. Throws unless it is TLS1.2 or TLS1.3. */
 export function versionOf(name: string): SecureVersion {
   const version = Object.hasOwn(VERSIONS, name) ? VERSIONS[name] : undefined;
   if (version === undefined)

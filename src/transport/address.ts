@@ -21,7 +21,7 @@ export function parseAddress(address: string): HostPort {
   return { host, port };
 }
 
-/** Empty for what is no address. */
+/** The host of an address; empty if the address is invalid. */
 export function hostOf(address: string): string {
   try {
     return parseAddress(address).host;
@@ -30,7 +30,7 @@ export function hostOf(address: string): string {
   }
 }
 
-/** Reached from this machine only. */
+/** Whether the host is reachable only from this machine. */
 export function isLoopback(host: string): boolean {
   return host === 'localhost' || host === '::1' || /^127(\.\d{1,3}){3}$/.test(host);
 }

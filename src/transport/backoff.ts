@@ -1,5 +1,5 @@
-// How long to wait before the next dial: doubling with jitter, so that a cluster whose node comes
-// back is whole again within a second, and a hundred dialers do not knock in step.
+// Exponential backoff with jitter between dials. A node that comes back is reconnected within a second, and a hundred
+// dialers do not retry in lockstep.
 
 export interface BackoffLimits {
   readonly minMs: number;
@@ -19,7 +19,7 @@ export class Backoff {
     this.#nextMs = limits.minMs;
   }
 
-  /** Between half of the ceiling and the ceiling: never zero, or a dead peer costs a busy loop. */
+  /** The next delay, between half the ceiling and the ceiling. Never zero, or a dead peer would cause a busy loop. */
   next(): number {
     const ceiling = this.#nextMs;
     this.#nextMs = Math.min(ceiling * 2, this.#limits.maxMs);

@@ -1,5 +1,5 @@
-// Passes link events to the log at a bearable rate. A peer that is down fails a dial every second
-// and a port scanner much more often: one line in five seconds tells the same.
+// Rate-limits the logging of link events. A peer that is down fails a dial every second, and a port scanner connects
+// much more often; one line in five seconds is enough.
 
 import type { NodeId } from '../raft/types.ts';
 import type { LinkEvent, LinkEventCode } from './transport.ts';

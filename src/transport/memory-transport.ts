@@ -1,4 +1,4 @@
-// One node's end of the links within a process: its handshakes, its queues and what it tells of them.
+// One node's in-process transport: its handshakes, queues and link events.
 
 import type { Message } from '../raft/messages.ts';
 import type { NodeId } from '../raft/types.ts';
@@ -38,7 +38,7 @@ class MemoryLink {
     this.since = since;
   }
 
-  /** What waited is lost; counted, so that nothing vanishes unseen. */
+  /** Drops the queued messages, counts them as dropped, and returns their number. */
   discard(): number {
     const lost = this.lanes.messages.length + this.lanes.snapshot.length;
     this.lanes.messages.length = 0;
@@ -156,7 +156,7 @@ export class MemoryTransport implements GuardedTransport {
       link.since = this.#network.options.now();
       if (state === 'connected') this.#notices.add('connected', link.peer.id);
       else this.#linkDown(link, was);
-      // A node without data says by itself what it waits for.
+      // Do not log the refusal `undecided`: a node without data logs what it is waiting for itself.
       const isNews = problem !== refusalInWords('undecided', link.peer.id, this.nodeId);
       if (state === 'refused' && isNews) this.#report('PEER_REFUSED', link.peer.id, problem ?? '');
     }
@@ -173,7 +173,7 @@ export class MemoryTransport implements GuardedTransport {
     if (was === 'connected') this.#notices.add('unreachable', link.peer.id);
   }
 
-  /** The handshake: the same questions in the same order as on a TCP link. */
+  /** Simulates the handshake, with the same checks in the same order as on a TCP link. */
   #linkState(link: MemoryLink): [PeerState, string | null] {
     const { id, address } = link.peer;
     const other = this.#network.at(address);
@@ -189,7 +189,7 @@ export class MemoryTransport implements GuardedTransport {
     return ['refused', refusalInWords(refusal, id, this.nodeId)];
   }
 
-  /** As the answering side. */
+  /** The reason why this node, as the accepting side, refuses the dialer; null if it accepts it. */
   refusalOf(dialer: MemoryTransport): HelloRefusal | null {
     if (this.doorkeeper !== null && dialer.doorkeeper !== null) {
       const refusal = this.doorkeeper.refusal(dialer.nodeId, dialer.doorkeeper.introduction);
@@ -212,7 +212,7 @@ export class MemoryTransport implements GuardedTransport {
     return this.doorkeeper.refusal(nodeId, doorkeeper.introduction);
   }
 
-  /** Why the other node is none of this cluster; null when it is. */
+  /** A message if the other node belongs to another cluster; null if it belongs to this one. */
   #foreign(other: MemoryTransport): string | null {
     const mine = this.doorkeeper?.introduction.cluster ?? 0;
     const theirs = other.doorkeeper?.introduction.cluster ?? 0;
@@ -225,7 +225,7 @@ export class MemoryTransport implements GuardedTransport {
     return `${other.address} belongs to ${names}${sameIdAdvice(other.clusterId, this.clusterId)}`;
   }
 
-  /** One of another cluster, too, if both have been founded: one may have come out of the other. */
+  /** Whether to pass on the other node's handshake. Two existing clusters do: one may be recovered from the other. */
   #mayHearOf(other: MemoryTransport): boolean {
     const areFounded = [this, other].every(({ doorkeeper }) => {
       return (doorkeeper?.introduction.cluster ?? 0) !== 0;
@@ -233,14 +233,14 @@ export class MemoryTransport implements GuardedTransport {
     return areFounded || this.#foreign(other) === null;
   }
 
-  /** Both sides of a handshake introduce themselves, whether or not messages may pass. */
+  /** Delivers each side's handshake to the other, whether or not the link is accepted. */
   #introduce(other: MemoryTransport | undefined): void {
     if (other === undefined || other === this || !this.#mayHearOf(other)) return;
     this.#network.options.schedule(() => {
       if (this.#closed || other.#closed) return;
       if (this.doorkeeper === null || other.doorkeeper === null) return;
       const refusal = other.refusalOf(this);
-      // The introduction of a copy says where the copy is.
+      // Ignore the handshake of a duplicate process: its address must not be mistaken for the member's.
       if (refusal !== 'twin') {
         other.doorkeeper.met(this.nodeId, this.doorkeeper.introduction, null);
       }
@@ -333,7 +333,7 @@ export class MemoryTransport implements GuardedTransport {
     if (messages.length > 0) this.#events?.receive(messages);
   }
 
-  /** The peer hung up on us: what waited is lost, and the link comes up again. */
+  /** Simulates a connection that the peer closed: queued messages are lost, and the link reconnects. */
   #reset(link: MemoryLink, lost: number): void {
     link.droppedMessages += lost;
     link.discard();

@@ -1,9 +1,9 @@
-// Links between nodes of one process: devCluster and tests. Any number of transports hang on one
-// MemoryNetwork, which also is the hand that cuts and stalls their links. It keeps the promises of
-// transport.ts, loss included: what waits on a link that goes down is gone.
+// An in-process network, for devCluster() and tests. Any number of transports share one MemoryNetwork, which can also
+// cut and stall their links. It keeps the contract of transport.ts, including loss: messages queued on a link that goes
+// down are dropped.
 //
-// Nothing is delivered from inside send(): deliveries go through the caller's scheduler, so that a
-// test or a simulator decides when time goes on.
+// Nothing is delivered from inside send(). Deliveries go through the caller's scheduler, so that a test or the
+// simulator controls time.
 
 import type { NodeId } from '../raft/types.ts';
 import type { LinkPurpose } from '../wire/handshake.ts';
@@ -13,9 +13,9 @@ import { type GuardedTransport, type LinkEvent, TransportError } from './transpo
 export interface MemoryNetworkOptions {
   /** Runs the function later, never at once: a microtask, or the end of the clock's turn. */
   readonly schedule: (run: () => void) => void;
-  /** Passes each message through the wire codec: real isolation and real limits, at its price. */
+  /** Encodes and decodes each message, which isolates the nodes and enforces the wire limits, but is slower. */
   readonly encode?: boolean;
-  /** For PeerLink.since; without it every link dates from 0. */
+  /** The clock for `PeerLink.since`. Default: always 0. */
   readonly now?: () => number;
   /** Messages that may wait on one lane of one link; more are dropped. */
   readonly queueMessagesMax?: number;
@@ -24,7 +24,7 @@ export interface MemoryNetworkOptions {
 export interface MemoryTransportOptions {
   readonly clusterId: number;
   readonly nodeId: NodeId;
-  /** By which peers find it; `memory:<nodeId>` when left out. */
+  /** The address at which peers find this transport. Default: `memory:<nodeId>`. */
   readonly address?: string;
   readonly log?: (event: LinkEvent) => void;
 }
@@ -35,7 +35,7 @@ export function memoryAddress(nodeId: NodeId): string {
   return `memory:${nodeId}`;
 }
 
-/** The wires. Links are one way: cutting both ways takes two calls, or isolate(). */
+/** Connects memory transports. Links are one-way: cutting both directions takes two calls, or isolate(). */
 export class MemoryNetwork {
   readonly options: Required<MemoryNetworkOptions>;
   readonly #byAddress = new Map<string, MemoryTransport>();
@@ -82,7 +82,7 @@ export class MemoryNetwork {
     for (const transport of this.#byAddress.values()) transport.scheduleDelivery();
   }
 
-  /** What is sent waits, as behind a reader that does not read, until resume() or loss. */
+  /** Holds back messages on this lane, as if the receiver had stopped reading, until resume() or the link goes down. */
   stall(from: NodeId, to: NodeId, lane: LinkPurpose): void {
     this.#stalls.add(`${from}>${to} ${lane}`);
   }
@@ -94,7 +94,7 @@ export class MemoryNetwork {
     }
   }
 
-  /** For the transports only. */
+  /** Called by a transport when it starts. */
   register(transport: MemoryTransport): void {
     if (this.#byAddress.has(transport.address)) {
       throw new TransportError('ADDRESS_IN_USE', `${transport.address} is already in use`);
@@ -103,7 +103,7 @@ export class MemoryNetwork {
     this.refresh();
   }
 
-  /** For the transports only. */
+  /** Called by a transport when it closes. */
   unregister(transport: MemoryTransport): void {
     if (this.#byAddress.get(transport.address) === transport) {
       this.#byAddress.delete(transport.address);
@@ -111,12 +111,12 @@ export class MemoryNetwork {
     this.refresh();
   }
 
-  /** For the transports only: recomputes which links are up, after any change. */
+  /** Recomputes the state of all links. Called after any change. */
   refresh(): void {
     for (const transport of this.#byAddress.values()) transport.refreshLinks();
   }
 
-  /** For the transports only. */
+  /** The started transport at this address, if any. */
   at(address: string): MemoryTransport | undefined {
     return this.#byAddress.get(address);
   }

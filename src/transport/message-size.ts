@@ -1,5 +1,4 @@
-// How large a message will be on the wire, without encoding it: for bounding queues. Exact enough
-// that a queue of so many bytes is one; a little too much rather than too little.
+// Estimates the encoded size of a message without encoding it, to bound queues. The estimate errs on the high side.
 
 import type { Message } from '../raft/messages.ts';
 import { ENTRY_OVERHEAD_BYTES } from '../wire/entry.ts';

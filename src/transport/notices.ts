@@ -1,5 +1,5 @@
-// News of links that wait to be told. A drop is noticed inside send(), but the driver must not be
-// called back from there; and a thousand drops in a turn are one piece of news.
+// Defers and coalesces link events. A dropped message is noticed inside send(), which must not call back into the
+// driver, and a thousand drops in one turn should be one event.
 
 import type { NodeId } from '../raft/types.ts';
 import type { TransportEvents } from './transport.ts';
@@ -9,9 +9,9 @@ type News = 'connected' | 'unreachable';
 export class Notices {
   readonly #schedule: (run: () => void) => void;
   readonly #events: () => TransportEvents | null;
-  /** In the order of happening; two in a row of one peer always differ. */
+  /** The queued events in order. Two consecutive events of one peer always differ. */
   #waiting: { readonly peer: NodeId; readonly news: News }[] = [];
-  /** The last news of each peer in #waiting. */
+  /** The last queued event of each peer. */
   readonly #last = new Map<NodeId, News>();
   readonly #tell = (): void => this.#tellAll();
 

@@ -1,4 +1,4 @@
-// Why a peer will not talk, in the words of the one that it refuses.
+// The messages that a node logs when a peer refuses its handshake.
 
 import type { NodeId } from '../raft/types.ts';
 import type { HelloRefusal } from '../wire/handshake.ts';
@@ -23,7 +23,7 @@ export function refusalInWords(refusal: HelloRefusal, peer: NodeId, self: NodeId
   }
 }
 
-/** Follows the names of two different clusters; empty if their ids tell them apart. */
+/** Advice to append when two different clusters have the same configured id; empty if their ids differ. */
 export function sameIdAdvice(theirs: number, mine: number): string {
   if (theirs !== mine) return '';
   return (
@@ -32,7 +32,7 @@ export function sameIdAdvice(theirs: number, mine: number): string {
   );
 }
 
-/** A node that only asks, or looks for the place that others gave it, need not know its cluster's id. */
+/** An id of 0 matches any other: a node that only probes, or is about to join, need not know the cluster's id. */
 export function isSameClusterId(theirs: number, mine: number): boolean {
   return theirs === mine || theirs === 0 || mine === 0;
 }

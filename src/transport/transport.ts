@@ -7,15 +7,15 @@ import type { NodeId } from '../raft/types.ts';
 import type { HelloRefusal } from '../wire/handshake.ts';
 import type { Introduction, PeerAddress } from '../wire/introduction.ts';
 
-/** None of these is ever called from inside a method of the transport, so no caller is re-entered. */
+/** A transport's callbacks. They are never called from inside one of its methods, so callers are not re-entered. */
 export interface TransportEvents {
-  /** Messages of one arrival together, in order. Their `from` is the link's proven peer. */
+  /** Delivers messages that arrived together, in order. Their `from` has been checked against the link's peer. */
   receive(messages: readonly Message[]): void;
-  /** Messages to this peer were dropped or its link went down. At most once a peer and turn. */
+  /** Messages to this peer were dropped, or its link went down. Called at most once per peer and turn. */
   unreachable(peer: NodeId): void;
   /**
-   * A message that takes long is on its way from or to this peer, and gets on. All that is sent after it
-   * waits behind it, heartbeats and their answers too.
+   * A large message from or to this peer is making progress. All later messages wait behind it, including heartbeats
+   * and their replies.
    */
   moving?(peer: NodeId): void;
   /** The link came up, after a successful handshake. */
@@ -27,15 +27,15 @@ export type PeerState = 'connecting' | 'connected' | 'refused';
 export interface PeerLink {
   readonly id: NodeId;
   readonly address: string;
-  /** Of our sending direction. `refused`: the two sides disagree on who they are; still retried. */
+  /** The state of the outgoing connection. `refused`: the handshake was rejected; dialing is still retried. */
   readonly state: PeerState;
-  /** Why it isn't connected, in words: refused, timed out, foreign cluster id, ... */
+  /** The reason why the link is not connected, as a message; null if it is connected. */
   readonly problem: string | null;
-  /** Since the current state began, in the clock's milliseconds. */
+  /** The time at which the current state began, in the clock's milliseconds. */
   readonly since: number;
-  /** True while the peer holds a connection to us: the other direction of the pair. */
+  /** Whether the peer has an incoming connection to this node. */
   readonly hears: boolean;
-  /** Of the last ping of an otherwise idle connection; null before the first answer. */
+  /** The round-trip time of the last ping on an otherwise idle connection; null before the first pong. */
   readonly roundTripMs: number | null;
   readonly sentBytes: number;
   readonly receivedBytes: number;
@@ -47,24 +47,24 @@ export interface PeerLink {
 export interface Transport {
   /** Begins to listen and connect. Rejects when it can't listen. */
   start(events: TransportEvents): Promise<void>;
-  /** The whole set of peers, the own node left out; links to others are closed. */
+  /** Sets the complete list of peers, without this node. Links to any others are closed. */
   setPeers(peers: readonly PeerAddress[]): void;
   /**
    * Queues messages for their `to`; never blocks. Called once for all that one turn produced, so
    * each link gets one write a turn. The messages must not change afterwards.
    */
   send(messages: readonly Message[]): void;
-  /** False: there is no connection to this peer, and what is sent to it now is dropped. */
+  /** Whether there is a connection to this peer. Messages to a peer without one are dropped. */
   isUp(peer: NodeId): boolean;
   links(): PeerLink[];
   close(): Promise<void>;
 }
 
-/** What a question to an address has brought: the node there, or why none answered. */
+/** The result of a probe: the node that answered at an address, or why none did. */
 export type Answer =
   | {
       readonly node: NodeId;
-      /** What its settings call the cluster. */
+      /** The cluster id in that node's settings. */
       readonly clusterId: number;
       readonly introduction: Introduction;
       readonly problem: null;
@@ -73,34 +73,34 @@ export type Answer =
     }
   | {
       readonly problem: string;
-      /** Somebody listens there, but gave no answer that this node could use. */
+      /** A process listens at the address, but gave no usable answer. */
       readonly isThere?: boolean;
       /** The node at that address belongs to another cluster. */
       readonly isOtherCluster?: boolean;
     };
 
 /**
- * Knows who this node is and whom it takes for whom. Asked in every handshake, on both sides; without
- * one a transport checks ids and nothing else.
+ * Supplies this node's handshake data and validates its peers'. Both sides call it in every handshake. A transport
+ * without one checks only node and cluster ids.
  */
 export interface Doorkeeper {
   readonly introduction: Introduction;
-  /** Where that node is, by what this one knows for itself; none for a node that is new. */
+  /** The peer's addresses according to this node's own data and settings; empty for an unknown node. */
   addressesOf(peer: NodeId): readonly string[];
-  /** Null: messages may pass between this node and that one. */
+  /** The reason to refuse a link with this peer; null if messages may pass. */
   refusal(peer: NodeId, theirs: Introduction): HelloRefusal | null;
   /**
-   * A peer introduced itself, let in or not, also one of another cluster; `refusal` is what it says to
-   * this node. Never called from inside a method of the transport.
+   * Reports a peer's handshake, whether or not it was accepted, and even from another cluster. `refusal` is the peer's
+   * reason for refusing this node. Never called from inside a method of the transport.
    */
   met(peer: NodeId, theirs: Introduction, refusal: HelloRefusal | null): void;
 }
 
 /** A transport whose links are bound to replicas, not to ids alone. */
 export interface GuardedTransport extends Transport {
-  /** Before start(). */
+  /** Installs the handshake validator. Must be called before start(). */
   guard(doorkeeper: Doorkeeper): void;
-  /** Exchanges introductions with the node at an address. Needs no link and leaves none. */
+  /** Probes an address: exchanges handshakes with the node there, without using or creating a link. */
   ask(address: string, answered: (answer: Answer) => void): void;
 }
 
@@ -114,10 +114,10 @@ export type LinkEventCode =
   | 'QUEUE_FULL'
   | 'ACCEPT_FAILED';
 
-/** For the log of the person who runs the node; limited in rate per peer and code. */
+/** An event for the operator's log, rate-limited per peer and code. */
 export interface LinkEvent {
   readonly code: LinkEventCode;
-  /** NO_NODE when it is not known who was on the other end. */
+  /** NO_NODE if the other end is unidentified. */
   readonly peer: NodeId;
   /** One line that names the peer, its address, the cause and, if there is one, the next step. */
   readonly message: string;
@@ -134,7 +134,7 @@ export class TransportError extends Error {
   }
 }
 
-/** What a link needs of time; node's Clock fits. */
+/** The part of `Clock` (base/clock.ts) that links need. */
 export interface LinkClock {
   /** Monotonic milliseconds. */
   now(): number;

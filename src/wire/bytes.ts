@@ -2,7 +2,7 @@
 // allocates nothing; the reader checks every bound, so that no input can make it crash or over-read.
 // Numbers are varints (7 bits a byte, low bits first) of safe integers, or fixed little-endian.
 
-/** Bytes from outside that are not what the format says. The connection or file is not usable. */
+/** Input that violates its format. The connection or file that it came from is not usable. */
 export class WireError extends Error {
   constructor(message: string) {
     super(message);
@@ -47,7 +47,7 @@ export class ByteWriter {
     return this.#bytes.slice(0, this.#length);
   }
 
-  /** Begins again in the same memory. */
+  /** Empties the writer, and keeps its memory for reuse. */
   reset(): void {
     this.#length = 0;
   }
@@ -119,7 +119,7 @@ export class ByteWriter {
     this.#length = at;
   }
 
-  /** The bytes alone; the reader has to know how many. */
+  /** Writes the bytes without a length prefix. */
   raw(data: Uint8Array): void {
     const count = data.length;
     const at = this.reserve(count);
@@ -217,8 +217,8 @@ export class ByteReader {
   }
 
   /**
-   * How many items follow, refused when they could not fit into the bytes that are left; so a bad
-   * count can't cause an allocation larger than the input.
+   * Reads an item count, and rejects one whose items could not fit into the remaining bytes. So a bad count can't cause
+   * an allocation larger than the input.
    */
   count(itemBytesMin: number, max: number): number {
     const count = this.varint();
@@ -242,7 +242,7 @@ export class ByteReader {
     return this.raw(this.varint());
   }
 
-  /** The format ends here; more bytes are an error. */
+  /** Throws if any bytes are left unread. */
   finish(): void {
     if (this.#at !== this.#end) throw new WireError(`${this.remaining} bytes too many`);
   }

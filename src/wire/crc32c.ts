@@ -12,7 +12,9 @@ const FOLDED_BYTES_MIN = 5 * 1024;
 /** Table k at offset 256*k: the effect of a byte that is followed by k zero bytes. */
 const TABLE = buildTable();
 
-/** One long loop would start V8's optimizing compiler in every process, which maps 5 MB of Node.js. */
+/**
+ * Builds the table in short passes: one long loop would start V8's optimizing compiler, which maps 5 MB per process.
+ */
 function buildTable(): Int32Array {
   const table = new Int32Array(256 * SLICES);
   let slice = Int32Array.from({ length: 256 }, (_, byte) => byte);
@@ -73,7 +75,7 @@ function byTables(bytes: Uint8Array, from: number, to: number, previous: number)
 /** More zeros than this in a row take more than one call of crc32cZeros(). */
 export const ZEROS_MAX = 511;
 
-/** What n zero bytes make of each of the 32 bits of a checksum: row n, column of the bit. */
+/** The effect of n zero bytes on each of the 32 bits of a checksum: row n, one column per bit. */
 const ZEROS = new Int32Array((ZEROS_MAX + 1) * 32);
 
 /** A row is filled at its first use. Each bit is the next higher one after a zero bit, so no column is 0. */

@@ -22,7 +22,7 @@ import { type ByteReader, type ByteWriter, WireError } from './bytes.ts';
 /** Bounds what one message or log record can make a decoder allocate. */
 export const ENTRIES_PER_RUN_MAX = 65_536;
 const NODES_PER_LIST_MAX = 4096;
-/** Stands where a snapshot's count of voters would, and is too large for one: marks come first. */
+/** An impossible voter count in snapshot metadata, which signals that leadership marks come first. */
 const MARKS_FOLLOW = NODES_PER_LIST_MAX + 1;
 const MARK_BYTES_MIN = 3;
 /** An upper bound of what an entry costs beside its data and configuration. */
@@ -152,7 +152,7 @@ function decodeNodes(reader: ByteReader, count = reader.varint()): NodeId[] {
   return nodes;
 }
 
-/** Without marks these are the bytes that every release reads. */
+/** Without leadership marks, the encoding is the one that every release can read. */
 export function encodeSnapshotMeta(writer: ByteWriter, meta: SnapshotMeta): void {
   writer.varint(meta.last.term);
   writer.varint(meta.last.index);

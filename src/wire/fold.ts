@@ -29,15 +29,15 @@ declare const WebAssembly: {
 let folder: Folder | null | undefined;
 
 /**
- * Bytes that leave a CRC register of zero as `input` leaves `register`; good until the next call. `input` has whole
- * words, more than 209. Null where WebAssembly or its vector instructions are not to be had.
+ * Returns a short array whose CRC from a zero register equals that of `input` from `register`; valid until the next
+ * call. `input` must be more than 209 whole words. Null if WebAssembly or its SIMD instructions are unavailable.
  */
 export function folded(input: Uint8Array, register: number): Uint8Array | null {
   if (folder === undefined) folder = load();
   if (folder === null) return null;
   const { memory, fold } = folder;
   takeAway(folder, input.subarray(0, -WINDOW_BYTES), register);
-  // Words of the tail stay, so they pass nothing on to each other.
+  // The tail's words are kept, so they are not XORed into each other.
   memory.fill(0, WINDOW_BYTES, 2 * WINDOW_BYTES);
   memory.set(input.subarray(-WINDOW_BYTES), TAIL_AT);
   fold(0, TAIL_AT, TAIL_AT + WINDOW_BYTES);

@@ -8,7 +8,7 @@ import { crc32c } from './crc32c.ts';
 export const FRAME_HEADER_BYTES = 8;
 export const FRAME_BYTES_MAX = 64 * 1024 * 1024;
 
-/** What a declared length alone may make us allocate; more only as bytes really arrive. */
+/** The most that is allocated on the strength of a declared length. The buffer grows further only as bytes arrive. */
 const FIRST_BUFFER_BYTES_MAX = 1024 * 1024;
 
 const NOTHING = new Uint8Array(0);
@@ -29,7 +29,7 @@ export function endFrame(writer: ByteWriter, start: number): void {
 
 export type OnFrame = (body: Uint8Array) => void;
 
-/** After a WireError the stream has lost its frame boundaries: close the connection. */
+/** Splits a stream into frames. After a WireError the frame boundaries are lost, so close the connection. */
 export class FrameSplitter {
   readonly #bytesMax: number;
   /** An incomplete frame, header included: the first `#held` bytes of `#buffer`. */

@@ -1,14 +1,14 @@
-// The first release founded clusters without an identity, and its replicas have no birth. Both are computed from ids
-// that every member has on disk, so all members agree without a message. Later replicas get random births.
+// Clusters of the first release have no identity, and their replicas no replica id (`birth`). Both are derived from ids
+// that every member has on disk, so all members agree without a message. Later replicas get random ids.
 
 import { crc32c } from './crc32c.ts';
 
-/** The identity of a cluster that was founded without one. */
+/** The derived identity of a cluster that was bootstrapped without one. */
 export function givenCluster(clusterId: number): number {
   return numberOf(`cluster ${clusterId}`);
 }
 
-/** The birth of a replica whose data directory names none. */
+/** The derived replica id of a data directory that records none. */
 export function givenBirth(clusterId: number, nodeId: number): number {
   return numberOf(`node ${nodeId} of cluster ${clusterId}`);
 }

@@ -1,13 +1,13 @@
-// The first record on a peer link, in both directions, before any frame. Its head has a fixed size, so
-// that it can be read before a version is agreed on. It keeps strangers out by mistake (another
-// cluster, another version, a reused address), not by force: that is what TLS is for.
+// The hello: the first record on a peer connection, in both directions, before any frame. Its head has a fixed size, so
+// that it can be read before a version is agreed on. It guards against mistakes (another cluster, another version, a
+// reused address), not against attackers: that is the job of TLS.
 //
 //   0 magic "KNTK"  4 version min  5 version max  6 purpose  7 refusal
 //   8 cluster id u64  16 node id u64  24 expected peer u64  32 length of the introduction u32
 //   36 CRC-32C of bytes 0-35 and of the introduction, which follows (introduction.ts)
 //
-// The first release ends after the expected peer, with the CRC-32C of bytes 0-31 at 32. It can't work with
-// later ones, and is told so in its own form.
+// The first release's hello ends after the expected peer, with the CRC-32C of bytes 0-31 at 32. That release is
+// incompatible with later ones, and is refused in its own format.
 
 import type { NodeId } from '../raft/types.ts';
 import { ByteReader, ByteWriter, WireError } from './bytes.ts';
@@ -21,7 +21,7 @@ import {
 
 export { WIRE_VERSION as WIRE_VERSION_MAX, WIRE_VERSION_MIN } from './message.ts';
 
-/** The head; all there is of a hello without an introduction. */
+/** The size of the fixed head, which is the whole hello if it has no introduction. */
 export const HELLO_BYTES = 40;
 const FIRST_RELEASE_HELLO_BYTES = 36;
 const FIRST_RELEASE_CHECKSUM_AT = 32;
@@ -31,22 +31,22 @@ const LENGTH_AT = 32;
 const CHECKSUM_AT = 36;
 
 const MAGIC = 0x4b544e4b;
-/** With these two bytes a TLS connection begins. */
+/** The first two bytes of a TLS connection. */
 const TLS_HANDSHAKE = 0x0316;
 
 /** `messages`: consensus traffic. `snapshot`: bulk chunks on a connection of their own. */
 export type LinkPurpose = 'messages' | 'snapshot';
-/** `question`: only the two hellos are exchanged, to learn who is there. */
+/** `question`: a probe, in which only the two hellos are exchanged. */
 export type HelloPurpose = LinkPurpose | 'question';
 const PURPOSES: readonly HelloPurpose[] = ['messages', 'snapshot', 'question'];
 
 /**
- * Why the answering side will not talk; it closes after sending this.
- * - `unknownPeer`: the dialer is no member that it knows of;
- * - `undecided`: one of the two has no data yet, and does not know its place;
+ * The reason why the accepting side refuses a connection; it closes after sending this.
+ * - `unknownPeer`: it does not know the dialer as a member;
+ * - `undecided`: one of the two has no data, and has not joined a cluster yet;
  * - `removed`: the dialer was a member, and its removal is committed;
- * - `aside`: the answering side was refused as a twin, and says nothing about the dialer;
- * - `twin`: another process with the same id and the same data is connected.
+ * - `aside`: the accepting side is fenced as a duplicate process, which says nothing about the dialer;
+ * - `twin`: another process with the dialer's id and data is already connected.
  */
 export type HelloRefusal =
   | 'version'
@@ -74,7 +74,7 @@ export interface Hello {
   readonly versionMax: number;
   readonly clusterId: number;
   readonly nodeId: NodeId;
-  /** Whom the sender means to talk to; NO_NODE when it can't know. */
+  /** The node that the sender expects to reach; NO_NODE if it does not know. */
   readonly expected: NodeId;
   readonly purpose: HelloPurpose;
   readonly refusal: HelloRefusal | null;
@@ -101,7 +101,7 @@ export function encodeHello(hello: Hello): Uint8Array {
   return writer.copy();
 }
 
-/** How many bytes the whole hello has, from its head; more are never waited for. */
+/** The size of the whole hello, read from its head. Throws a WireError for a foreign or oversized one. */
 export function helloBytes(head: Uint8Array): number {
   const reader = new ByteReader(head);
   const magic = reader.u32();
@@ -122,7 +122,7 @@ export function nodeOfFirstRelease(head: Uint8Array): NodeId | null {
   return isIntact ? new ByteReader(head, NODE_ID_AT).u64() : null;
 }
 
-/** The answer to the first release: it asks people to upgrade the older side. */
+/** Encodes a version refusal in the first release's format, which makes that node log advice to upgrade. */
 export function refuseFirstRelease(hello: Hello): Uint8Array {
   const said = encodeHello({ ...hello, refusal: 'version', introduction: null });
   const answer = said.slice(0, FIRST_RELEASE_HELLO_BYTES);
@@ -162,7 +162,7 @@ export function decodeHello(bytes: Uint8Array): Hello {
   };
 }
 
-/** Of everything but the checksum itself. */
+/** The checksum of the whole hello, except the checksum field itself. */
 function checksum(hello: Uint8Array): number {
   return crc32c(hello, HELLO_BYTES, hello.length, crc32c(hello, 0, CHECKSUM_AT));
 }

@@ -1,38 +1,40 @@
-// How a node introduces itself in each handshake: whose data it holds, since when, where it can be
-// dialed, and whom it knows. A node that was away learns from it where the others are by now.
+// The membership data in each handshake: the node's cluster, replica id and address, and the members that it knows. A
+// node that was down learns the others' current addresses from it.
 
 import type { LogIndex, NodeId } from '../raft/types.ts';
 import type { ByteReader, ByteWriter } from './bytes.ts';
 
 export interface Introduction {
-  /** Made at random when the cluster was founded; 0 for a node that belongs to none yet. */
+  /** The cluster's identity, a random number chosen at bootstrap; 0 if the node has not joined a cluster. */
   readonly cluster: number;
-  /** Made at random with the data: the same id with another birth is another replica. */
+  /** The replica id, a random number created with the data directory. A node that loses its data gets a new one. */
   readonly birth: number;
-  /** Made at random at each start: two at a time with one birth are a node and its copy. */
+  /** A random id for each start. Two live processes with the same replica id run on copies of the same data. */
   readonly run: number;
-  /** Where others reach this node. */
+  /** This node's advertised address. */
   readonly address: string;
-  /** A node without data that asks to be taken back in its former place. */
+  /** The node has no data, and asks to rejoin in place of its former replica. */
   readonly returns: boolean;
-  /** It knows a leader: its cluster works. */
+  /** The node knows of a leader, so its cluster is working. */
   readonly isLed: boolean;
-  /** The configuration entry that `members` are from; 0: they are the settings of a new node. */
+  /** The index of the configuration entry that `members` come from; 0 if they come from a new node's settings. */
   readonly index: LogIndex;
   readonly members: readonly KnownMember[];
-  /** Null unless the cluster was made from what was left of another one. */
+  /** Null unless the cluster was recovered from another one after a lost quorum. */
   readonly origin: Origin | null;
   /**
-   * The formats that its cluster uses, and the newest ones that its release reads. The head of the hello has
-   * them, as the range of versions that it speaks.
+   * The format version that the node's cluster uses, and (`reads`) the newest that its release can read. Both are
+   * encoded in the head of the hello, as its version range.
    */
   readonly formats: number;
   readonly reads: number;
-  /** Only interchangeable instances have one (members/instances/card.ts). */
+  /** The instance's status as JSON; set only by interchangeable instances (members/instances/card.ts). */
   readonly card?: string;
 }
 
-/** The replica whose data went on alone when the quorum of its cluster was lost, and from which index. */
+/**
+ * The source of a recovered cluster: the replica whose data was used, and the index at which the new cluster begins.
+ */
 export interface Origin {
   readonly birth: number;
   readonly index: LogIndex;
@@ -41,7 +43,7 @@ export interface Origin {
 export interface KnownMember {
   readonly id: NodeId;
   readonly address: string;
-  /** 0 while it is not known. */
+  /** The replica id; 0 if it is not known yet. */
   readonly birth: number;
 }
 
@@ -73,7 +75,7 @@ export function encodeIntroduction(writer: ByteWriter, introduction: Introductio
     writer.bytes(encodeAddress(member.address));
     writer.varint(member.birth);
   }
-  // Left out for the sake of releases that end here.
+  // The remaining fields are optional, because older releases end the record here.
   if (origin === null && introduction.card === undefined) return;
   writer.varint(origin?.birth ?? 0);
   writer.varint(origin?.index ?? 0);
@@ -96,7 +98,7 @@ export function decodeIntroduction(reader: ByteReader): Omit<Introduction, 'form
   const hasOrigin = reader.remaining > 0;
   const origin = hasOrigin ? { birth: reader.varint(), index: reader.varint() } : null;
   const plain = { cluster, birth, run, address, returns, isLed, index, members, origin };
-  // An empty origin announces a card: a cluster of instances is never recovered by hand.
+  // An empty origin signals that an instance status follows. A cluster of instances is never recovered by hand.
   if (origin?.index !== 0 || reader.remaining === 0) return plain;
   return { ...plain, origin: null, card: text.decode(reader.bytes()) };
 }

@@ -18,19 +18,20 @@ import {
 import { beginFrame, endFrame } from './frame.ts';
 
 /**
- * All that a release writes, to its peers, into its log and into its files, has this one number. What is new in
- * the log and in files comes into use when an upgrade is finished (ADR 16).
+ * The newest format version of this release. One number covers its peer messages, log and files. New log and file
+ * formats are used only once an upgrade is finished (ADR 16).
  *
- * 2: an append says how far acknowledgements were counted. 3: its answer says for how long to count on it,
- * and whether a snapshot is needed. 4: a cluster knows which formats it uses, and leaderships have marks.
+ * - 2: appends carry the highest index that the follower has acknowledged.
+ * - 3: their replies carry the follower's election timeout, and whether it needs a snapshot.
+ * - 4: the cluster records its format version, and leaderships have marks.
  */
 export const WIRE_VERSION = 4;
-/** What a cluster uses that says nothing of its formats. */
+/** The format version of a cluster that does not record one. */
 export const FORMATS_UNSAID = 3;
-/** Members of all releases since this one was current are understood (ADR 16). */
+/** The oldest version that this release can still talk to (ADR 16). */
 export const WIRE_VERSION_MIN = 2;
 export const MESSAGES_PER_FRAME_MAX = 16_384;
-/** `next` of a snapshot reply is an offset, or one of two answers below zero. */
+/** Added to `next` of a snapshot reply, which is an offset or one of two negative codes. */
 const SNAPSHOT_NEXT_BIAS = 2;
 const PROPOSALS_PER_MESSAGE_MAX = 65_536;
 const CHANGES_PER_MESSAGE_MAX = 4096;
@@ -57,7 +58,7 @@ const CODE = {
 
 const PROPOSAL_KINDS: readonly Proposal['kind'][] = ['command', 'openSession', 'closeSession'];
 const CHANGE_KINDS: readonly ConfigChange['kind'][] = ['addVoter', 'addLearner', 'remove'];
-/** The order is the format: append only. */
+/** The index in this list is the wire code, so only append to it. */
 const REFUSALS: readonly RefusalReason[] = [
   'noLeader',
   'notLeader',
@@ -195,7 +196,7 @@ function decodeMessage(r: ByteReader, version: number): Message {
         term,
         match: r.varint(),
         round: r.varint(),
-        // Before version 3 a follower states no patience, and so promises none.
+        // Before version 3 a follower does not report its election timeout, so it grants no lease.
         patienceMs: version >= 3 ? r.varint() : 0,
         lacksState: version >= 3 && r.bool(),
       };
@@ -244,7 +245,7 @@ function decodeAppend(
   if (entries.length > 0 && entries[0]!.index !== prev.index + 1) {
     throw new WireError('entries do not follow prev');
   }
-  // In the order in which the core makes them: then the core sees objects of one shape only.
+  // Keep the core's property order, so that V8 sees only one hidden class.
   const append: AppendRequest = {
     kind: 'append',
     from,

@@ -1,17 +1,17 @@
-// A batch is what one write and one sync make durable: a header, log records, and padding up to a
-// multiple of the alignment, so that no later write touches a sector with acknowledged bytes.
+// A batch is the unit of one write and one sync: a header, log records, and padding up to a multiple of the alignment,
+// so that no later write touches a sector with acknowledged bytes.
 //
 //   0 magic  4 header CRC (of 8-39)  8 body CRC (of 40-end)  12 segment CRC  16 previous header CRC
 //   20 payload bytes  24 sequence u64  32 reserved u64  40 payload, moved bytes, zeros
 //
-// Batches form a chain: a header contains its sequence number, the CRC of the segment's header and
-// that of the batch before, so a stale, misdirected or foreign batch is told from the right one.
+// Batches form a chain: a header contains its sequence number, the CRC of the segment's header and that of the previous
+// batch, so a stale, misdirected or foreign batch is detected.
 //
-// The last byte of every 512-byte sector is a stamp; the payload bytes that would stand there are
-// moved behind the payload. Segments are zero before use, and a disk writes a sector either whole
-// or as a prefix. So after a power loss a batch with a sector lacking its stamp was torn, and never
-// acknowledged; a batch with all its stamps was written completely, and if its checksum fails, the
-// damage came later. That tells the two apart even for the very last batch.
+// The last byte of every 512-byte sector is a non-zero stamp; the payload bytes that it displaces are moved after the
+// payload. Segments are zeroed before use, and a disk writes either a whole sector or a prefix of it. So after a power
+// loss, a batch with a missing stamp was torn and never acknowledged. A batch with all its stamps was written
+// completely, so a checksum failure means later damage. This distinguishes a torn write from damage even in the last
+// batch.
 
 import type { ByteWriter } from '../../wire/bytes.ts';
 import { crc32c, crc32cZeros } from '../../wire/crc32c.ts';
@@ -27,10 +27,10 @@ const STAMP = 0xb5;
 const STAMP_AT = SECTOR_BYTES - 1;
 const TWO_32 = 0x1_0000_0000;
 const WORD_BYTES = 4;
-/** Up to here a loop copies faster than a call. */
+/** Up to this size, a loop copies faster than TypedArray.set(). */
 const LOOP_BYTES_MAX = 256;
 
-/** What ties a batch to its place. */
+/** The fields that link a batch to its segment and to the previous batch. */
 export interface BatchLink {
   readonly sequence: number;
   readonly segmentCrc: number;
@@ -43,7 +43,7 @@ export interface BatchHeader extends BatchLink {
   readonly payloadBytes: number;
 }
 
-/** Bytes as they were read, and the same memory in words where it is aligned: padding is looked at in these. */
+/** Bytes read from disk, with a 32-bit view of them if they are aligned, which speeds up the check of padding. */
 export interface ReadBytes {
   readonly bytes: Uint8Array;
   readonly words: Int32Array | null;
@@ -99,7 +99,7 @@ export function sealBatch(writer: ByteWriter, link: BatchLink, alignBytes: numbe
   return headerCrc;
 }
 
-/** Null unless a header with a right checksum of its own stands at `at`. */
+/** Reads the batch header at `at`; null if there is none with a valid checksum. */
 export function readBatchHeader(bytes: Uint8Array, at: number): BatchHeader | null {
   if (at + BATCH_HEADER_BYTES > bytes.length || u32(bytes, at) !== MAGIC) return null;
   const headerCrc = u32(bytes, at + 4);
@@ -148,8 +148,8 @@ function copyInto(target: Uint8Array, bytes: Uint8Array, from: number): void {
 }
 
 /**
- * The checksum of the body of a batch whose content ends at `used`. Most of a small batch is padding,
- * zeros and stamps: it is not read for this, so a caller that can't trust it must check it first.
+ * The checksum of the body of a batch whose content ends at `used`. The padding, which is most of a small batch, is
+ * assumed to be zeros and not read, so a caller that can't trust it must check it first.
  */
 function bodyCrc(bytes: Uint8Array, at: number, used: number, total: number): number {
   let crc = crc32c(bytes, at + BATCH_HEADER_BYTES, at + used);
@@ -163,8 +163,8 @@ function bodyCrc(bytes: Uint8Array, at: number, used: number, total: number): nu
 }
 
 /**
- * True when there are only zeros and stamps between `used` and the end. A log of small batches is
- * mostly padding, so it is looked at in words where memory allows it.
+ * Whether there are only zeros and stamps between `used` and the end. A log of small batches is mostly padding, so it
+ * is checked in 32-bit words if the memory is aligned.
  */
 function isPadding({ bytes, words }: ReadBytes, at: number, used: number, total: number): boolean {
   if (words === null || at % WORD_BYTES !== 0) return isZero(bytes, at, used, total);
@@ -197,7 +197,7 @@ export function isStamped(bytes: Uint8Array, at: number, length: number): boolea
   return true;
 }
 
-/** Stamps the first sector of a block that is no batch (a segment's header). */
+/** Stamps the first sector of a block that is not a batch (a segment's header). */
 export function stampSector(bytes: Uint8Array): void {
   bytes[STAMP_AT] = STAMP;
 }

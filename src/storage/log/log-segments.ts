@@ -1,9 +1,9 @@
-// The segment files of a running log: the one that is written, the next one made ready in advance,
-// and the complete ones until compaction makes them superfluous.
+// The segment files of a running log: the active one, the preallocated next one, and the complete ones until compaction
+// removes them.
 //
-// A start needs a segment at once and waits for it, so the first one of a process is small; each next
-// one is four times as large up to the full size, and is made ready in the background when a quarter
-// of the one before is used. An idle node thus never writes a large one.
+// Startup has to wait for a segment, so the first one of a process is small. Each following one is four times as large,
+// up to the full size, and is preallocated in the background once a quarter of the previous one is used. An idle node
+// therefore never writes a large segment.
 
 import type { LogIndex } from '../../raft/types.ts';
 import { ByteWriter } from '../../wire/bytes.ts';
@@ -16,20 +16,20 @@ import { encodeSegmentHeader, LOG_DIR, segmentPath } from './segment.ts';
 
 const FIRST_BYTES_MAX = 1024 * 1024;
 const GROWTH = 4;
-/** The next segment is made ready when this part of the active one is used. */
+/** The next segment is preallocated once this fraction of the active one is used. */
 const PREPARE_AT = 1 / 4;
-/** From this mean size of batches on, zeros written in advance cost more than an update of metadata with each batch. */
+/** From this mean batch size on, writing zeros in advance costs more than a metadata update with each batch. */
 const LARGE_BATCH_BYTES = 64 * 1024;
-/** The mean is that of about so many of the last batches. */
+/** The moving average of the batch size covers about this many batches. */
 const MEAN_BATCHES = 8;
 
 interface ActiveSegment {
   readonly number: number;
   readonly file: DiskFile;
-  /** Zeros that were written in advance; only a batch larger than all of it goes beyond. */
+  /** The preallocated size. Only a single batch that is larger than the whole segment extends the file. */
   readonly capacityBytes: number;
   readonly headerCrc: number;
-  /** Where batches after the checkpoint begin. */
+  /** The offset of the first batch after the checkpoint. */
   readonly startBytes: number;
   usedBytes: number;
   maxIndex: LogIndex;
@@ -47,7 +47,7 @@ interface Chain {
 }
 
 export interface SegmentOptions {
-  /** Of a segment of full size. */
+  /** The full size of a segment. */
   readonly segmentBytes: number;
   readonly alignBytes: number;
 }
@@ -63,9 +63,9 @@ export class LogSegments {
   #nextNumber: number;
   #meanBatchBytes = 0;
   #active: ActiveSegment | null = null;
-  /** Null when it is too early to make one ready; resolves to null when there was no room. */
+  /** The next segment: null until preallocation starts, and resolves to null if the disk was full. */
   #prepared: Promise<PreparedSegment | null> | null = null;
-  /** Why the next one could not be made ready, other than for want of room. */
+  /** The error that preallocation failed with, unless it was a full disk. */
   #failure: StorageError | null = null;
 
   constructor(
@@ -88,7 +88,7 @@ export class LogSegments {
     return this.#active;
   }
 
-  /** Bytes in use, without the preallocated space behind them. */
+  /** The bytes in use, not counting preallocated space. */
   get usedBytes(): number {
     let bytes = this.#active?.usedBytes ?? 0;
     for (const segment of this.#complete) bytes += segment.usedBytes;
@@ -112,7 +112,7 @@ export class LogSegments {
     this.#prepared = this.#prepare();
   }
 
-  /** Puts the next segment into use, begun by the checkpoint (and more records of that batch). */
+  /** Switches to the next segment. Its first batch holds the checkpoint, and any records from `addRecords`. */
   async roll(
     checkpoint: Checkpoint,
     chain: Chain,
@@ -177,7 +177,7 @@ export class LogSegments {
     }
   }
 
-  /** With `trim` the preallocated space is given back, which the next start would have to read. */
+  /** Closes the files. `trim` releases the preallocated space, which the next start would otherwise have to read. */
   async close({ trim }: { readonly trim: boolean }): Promise<void> {
     await this.#removal;
     const active = this.#active;
@@ -216,10 +216,10 @@ export class LogSegments {
     if (this.#prepared === null) return this.#create(this.#nextBytes());
     const prepared = await this.#prepared;
     this.#prepared = null;
-    // After a failure no further segment is made: the file that failed may just be being removed,
-    // and would be taken for a prepared one.
+    // Create no segment after a failure: the failed file may still be in the middle of its removal, and would be
+    // mistaken for a preallocated one.
     if (this.#failure !== null) throw this.#failure;
-    // There was no room for a large one. A small one keeps the node alive a little longer.
+    // The disk had no room for a large segment. A small one keeps the node running a little longer.
     return prepared ?? this.#create(this.#firstBytes());
   }
 
@@ -244,8 +244,8 @@ export class LogSegments {
     } catch (error) {
       const failure = asStorageError(error);
       const cleanup = file.close().then(() => this.#disk.remove(path));
-      // Only a full disk lets the log go on, in a smaller file of this number. Any other failure is
-      // told at once: while files are being tidied up, batches would still be acknowledged.
+      // Only after a full disk does the log continue, in a smaller file with this number. Any other failure is reported
+      // without waiting for the cleanup, during which batches would still be acknowledged.
       if (failure.code === 'FULL') await cleanup.catch(() => {});
       else cleanup.catch(() => {});
       throw lackingRoom(failure, capacityBytes);
@@ -261,7 +261,7 @@ function lackingRoom(error: StorageError, bytes: number): StorageError {
   return new StorageError('FULL', `${what}: ${error.message}`, { cause: error });
 }
 
-/** An error of the disk as a StorageError, which a disk should give already. */
+/** Wraps any error in a StorageError. A Disk should throw only those, so this is a safeguard. */
 export function asStorageError(error: unknown): StorageError {
   if (error instanceof StorageError) return error;
   const message = error instanceof Error ? error.message : String(error);

@@ -1,6 +1,6 @@
-// The outline of the stored log: where it begins and ends and which terms it has, without entries.
-// The running log and recovery both keep it by the same rules, so that what one decided (does a
-// snapshot match the log?) the other reproduces.
+// An outline of the stored log without its entries: its first and last index, and its terms. The running log and
+// recovery maintain it by the same rules, so recovery reproduces each decision, such as whether a snapshot matches the
+// log.
 
 import type { Entry, LogId, LogIndex, SnapshotMeta, Term } from '../../raft/types.ts';
 
@@ -13,7 +13,7 @@ interface TermRun {
 export class LogShape {
   #base: SnapshotMeta;
   #last: LogId;
-  /** Rising indexes and terms; covers base.last to last where the log knows the terms. */
+  /** Ascending in index and term. Covers `base.last` to `last`, as far as the terms are known. */
   #runs: TermRun[];
 
   constructor(base: SnapshotMeta, last: LogId) {
@@ -54,7 +54,7 @@ export class LogShape {
     return null;
   }
 
-  /** entries[from, to) replace everything from the first of them on. */
+  /** Appends entries[from, to), replacing any existing entries from the first one's index on. */
   append(entries: readonly Entry[], from = 0, to = entries.length): void {
     if (from === to) return;
     const first = entries[from]!;
@@ -70,18 +70,17 @@ export class LogShape {
     this.#last = { term: last.term, index: last.index };
   }
 
-  /** IS6: does the log hold the snapshot's last entry, so that what follows it may stay? */
+  /** Whether the log has the snapshot's last entry, so that later entries may stay (InstallSnapshot rule 6). */
   matches(last: LogId): boolean {
     return last.index <= this.#last.index && this.#termAt(last.index) === last.term;
   }
 
-  /** How many of these, from the first on, need not be written for the log to end with the last of them. */
+  /** The number of leading entries that the log already has, and that need not be written again. */
   countHeld(entries: readonly Entry[]): number {
     let held = 0;
     while (held < entries.length && this.matches(entries[held]!)) held += 1;
     const isAll = held > 0 && held === entries.length;
-    // When the log goes on behind these entries, the last of them is written once more: that cuts
-    // off what follows.
+    // If the log continues after these entries, the last one is written again, which truncates the rest.
     return isAll && entries[held - 1]!.index < this.#last.index ? held - 1 : held;
   }
 

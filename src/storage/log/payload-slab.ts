@@ -1,6 +1,6 @@
-// Memory for payloads that are kept for a while, as by recovery. Most are small, and a typed array with
-// a buffer of its own costs more than reading one: many share one buffer. Their entries leave the log in
-// order, so a buffer is not held for long by the last of them.
+// A slab allocator for the payloads that recovery reads. Most are small, and allocating a buffer for each would cost
+// more than reading it, so many share one buffer. Entries leave the log in order, so a slab is not kept alive for long
+// by its last entry.
 
 const SLAB_BYTES = 16 * 1024;
 /** Larger payloads get a buffer of their own. */
@@ -10,7 +10,7 @@ export class PayloadSlab {
   #slab: Uint8Array | null = null;
   #used = 0;
 
-  /** `length` zero bytes that nobody else uses. */
+  /** Allocates `length` zero bytes. */
   take(length: number): Uint8Array {
     if (length > SHARED_BYTES_MAX) return new Uint8Array(length);
     if (this.#slab === null || this.#used + length > SLAB_BYTES) {

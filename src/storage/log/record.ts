@@ -10,7 +10,7 @@ import {
   encodeSnapshotMeta,
 } from '../../wire/entry.ts';
 
-/** All that the log's older segments amount to; each segment begins with one. */
+/** A summary of all older segments. Each segment begins with a checkpoint. */
 export interface Checkpoint {
   readonly hardState: HardState;
   readonly base: SnapshotMeta;
@@ -18,15 +18,15 @@ export interface Checkpoint {
 }
 
 export type LogRecord =
-  /** Replaces what the log has from the first entry's index on. */
+  /** Appends entries, replacing any existing ones from the first entry's index on. */
   | { readonly kind: 'entries'; readonly entries: readonly Entry[] }
   | { readonly kind: 'hardState'; readonly hardState: HardState }
-  /** A received snapshot became the log's base; `keepSuffix`: what followed it matched (IS6). */
+  /** A received snapshot became the log's base. `keepSuffix` is true if it matched the log, so later entries stay. */
   | { readonly kind: 'install'; readonly meta: SnapshotMeta; readonly keepSuffix: boolean }
   /** The entries up to `meta.last` are no longer needed. */
   | { readonly kind: 'compact'; readonly meta: SnapshotMeta }
   | ({ readonly kind: 'checkpoint' } & Checkpoint)
-  /** The store was closed in good order; everything before was complete. */
+  /** The store was closed cleanly, so all earlier batches are complete. */
   | { readonly kind: 'closed' };
 
 const ENTRIES = 1;

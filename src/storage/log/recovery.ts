@@ -1,24 +1,22 @@
-// Reads the log after a restart and tells apart what a crash leaves and what damage leaves.
+// Reads the log after a restart, and distinguishes a torn write from damage.
 //
-// Writes go out one at a time: batch n+1 is written after batch n was durable. So of all batches
-// only the last one written can be incomplete through a crash, and nobody was told that it was
-// durable. At the first place without an intact batch the question is which case this is:
+// Batch n+1 is written only after batch n is durable. So a crash can leave only the last batch incomplete, and that
+// batch was never acknowledged. At the first position without an intact batch, there are two cases:
 //
-// - Damage, if anything proves that this batch was once complete: an intact batch with a higher
-//   sequence number further on, a following segment, or its own stamps (see batch.ts).
-//   The node refuses to start (CORRUPT); nothing is cut, nothing is guessed.
-// - A torn tail or the end of the log otherwise: at least one of its sectors was never written. The
-//   tail is cut off, the cut made durable, and the log goes on in a new segment.
+// - Damage, if anything proves that this batch was once complete: an intact batch with a higher sequence number further
+//   on, a following segment, or its own stamps (see batch.ts). The node refuses to start (CORRUPT), and nothing is
+//   truncated.
+// - Otherwise a torn tail or the end of the log: at least one of its sectors was never written. The tail is truncated
+//   durably, and the log continues in a new segment.
 //
-// The guarantee: no acknowledged batch is ever dropped silently, with one exception that no single
-// disk can exclude: the last batch before the crash, if a whole sector of it reads as zeros, or if
-// the disk never wrote it although it said so. A clean close and every restart write another batch
-// behind it, so the exception is limited to the last write before a crash. A disk that loses more,
-// back to some earlier batch, is noticed by what the leader has counted: raft/evidence.ts.
+// No acknowledged batch is ever dropped silently, with one exception that no single disk can exclude: the last batch
+// before the crash, if a whole sector of it reads as zeros, or if the disk confirmed the write and lost it. A clean
+// close and every restart write another batch after it, so the exception is limited to the last write before a crash. A
+// disk that loses more is detected by the leader's record of acknowledgements (raft/evidence.ts).
 //
-// The last batch that is accepted is written again before the log is used: after a mere process crash it
-// may have been in the page cache only, and what a node acts upon must survive the next power loss. A
-// sync alone would not do: after one that failed, Linux takes the pages for written.
+// The last accepted batch is written again before the log is used: after a process crash it may be only in the page
+// cache, and the node must not act on data that the next power loss could remove. A sync alone is not enough, because
+// Linux marks the pages as clean after a failed sync.
 
 import type { LogIndex, PersistentState } from '../../raft/types.ts';
 import { WireError } from '../../wire/bytes.ts';
@@ -63,7 +61,7 @@ export interface RecoveredLog {
   readonly nextNumber: number;
   readonly nextSequence: number;
   readonly previousCrc: number;
-  /** What was found and done, for the log of the program; empty after a clean close. */
+  /** Messages for the operator about what recovery found and did; empty after a clean close. */
   readonly notes: readonly string[];
 }
 
@@ -96,7 +94,7 @@ class Recovery {
   /** The number of the batch that is expected next. */
   #sequence = FIRST_SEQUENCE;
   #previousCrc = 0;
-  /** Where the last write that was accepted begins in its segment. */
+  /** The offset of the last accepted write in its segment. */
   #lastAt = 0;
 
   constructor(disk: Disk, identity: Identity, trailingEntries: number) {
@@ -124,8 +122,7 @@ class Recovery {
       // Only now is it known which batch the unused segment would have begun with.
       if (unused !== null) await this.#discardUnused(unused);
       if (current !== null) await this.#finishLast(current, end);
-      // Nobody waits for a sync of this removal: the file held nothing, and the next segment syncs
-      // the directory.
+      // The removal need not be synced: the file was empty, and creating the next segment syncs the directory.
       return this.#result();
     } finally {
       for (const file of this.#files) await file.close();
@@ -173,8 +170,8 @@ class Recovery {
   }
 
   /**
-   * A segment without a header holds nothing that was acknowledged, or else is damaged. Its first
-   * batch is written with the header, and may stand there although a crash took the header.
+   * Removes a segment without a header, or throws if a later batch in it shows that it is damaged. Its first batch is
+   * written together with the header, so that batch may exist even if a crash lost the header.
    */
   async #discardUnused(segment: OpenSegment): Promise<void> {
     const later = await this.#findLater(segment, SECTOR_BYTES, null);
@@ -204,7 +201,7 @@ class Recovery {
     await this.#close(segment);
   }
 
-  /** Where the log ends in its last segment. */
+  /** Replays the last segment, and returns the offset at which the log ends. */
   async #readLast(segment: OpenSegment): Promise<number> {
     const end = await this.#readBatches(segment, Number.POSITIVE_INFINITY);
     await this.#checkTail(segment, end);
@@ -220,7 +217,7 @@ class Recovery {
       return;
     }
     await segment.file.truncate(end);
-    // The same bytes again: whatever becomes of this write, none that was durable changes.
+    // Rewriting identical bytes is safe: even if this write is torn, no durable byte changes.
     const from = this.#lastAt;
     const bytes = await bytesAt(segment.reader, from, end - from);
     await writeAndSync(segment.file, from, bytes);
@@ -282,7 +279,7 @@ class Recovery {
     }
   }
 
-  /** Decides whether the place where intact batches end is the log's end; throws if not. */
+  /** Checks that the log really ends at the first batch that is not intact; throws if it is damaged there. */
   async #checkTail(segment: OpenSegment, at: number): Promise<void> {
     const { header, crc } = segment.head!;
     const { reader } = segment;
@@ -311,7 +308,7 @@ class Recovery {
     }
   }
 
-  /** Looks for an intact header of a batch after the one expected; says where it is. */
+  /** Searches for an intact header of a batch after the expected one. Returns a description of it, or null. */
   async #findLater(
     segment: OpenSegment,
     from: number,
@@ -351,7 +348,7 @@ class Recovery {
   }
 }
 
-/** Fewer at the end of the file; valid until the window moves. */
+/** Reads `length` bytes, or fewer at the end of the file. The result is valid until the window moves. */
 async function bytesAt(reader: WindowReader, at: number, length: number): Promise<Uint8Array> {
   if (!reader.holds(at, length)) await reader.load(at, length);
   const from = at - reader.start;

@@ -1,5 +1,5 @@
-// Turns log records, in order, back into a node's persistent state. Entries that a later record
-// overwrote or compacted are let go at once, so that memory holds no more than the live log.
+// Replays log records into a node's persistent state. Entries that a later record overwrites or compacts are dropped at
+// once, so that memory holds no more than the live log.
 
 import type { Entry, HardState, LogId, LogIndex, PersistentState } from '../../raft/types.ts';
 import { ByteReader, WireError } from '../../wire/bytes.ts';
@@ -11,7 +11,7 @@ export class Replay {
   #hardState: HardState = { currentTerm: 0, votedFor: 0, commitIndex: 0 };
   /** Null until the first checkpoint. */
   #shape: LogShape | null = null;
-  /** Consecutive; up to shape.last if not empty. */
+  /** Consecutive entries that end at `shape.last`, unless there are none. */
   #entries: Entry[] = [];
   /** The highest index of an entry in the current segment. */
   #maxIndex: LogIndex = 0;
@@ -30,7 +30,7 @@ export class Replay {
     return this.#hardState;
   }
 
-  /** Called between segments: what the finished one held. */
+  /** Returns and resets the summary of the segment that was just replayed. */
   takeSegmentFacts(): { maxIndex: LogIndex; droppedAll: boolean } {
     const facts = { maxIndex: this.#maxIndex, droppedAll: this.#droppedAll };
     this.#maxIndex = 0;

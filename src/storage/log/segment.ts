@@ -21,7 +21,7 @@ export const ALIGN_BYTES_MAX = 65_536;
 
 const MAGIC = 0x53544e4b;
 const HEADER_BYTES = 64;
-/** With the checksum and the version the only part that no later version may move. */
+/** The offset of the release name. Later format versions must not move this field, the checksum or the version. */
 const RELEASE_AT = HEADER_BYTES - RELEASE_BYTES;
 const NAME = /^(\d{10})\.log$/;
 
@@ -29,7 +29,7 @@ export interface SegmentHeader {
   readonly alignBytes: number;
   readonly identity: Identity;
   readonly number: number;
-  /** Of the checkpoint batch; every batch before it was durable when this segment began. */
+  /** The sequence number of the checkpoint batch. All earlier batches were durable when this segment began. */
   readonly firstSequence: number;
   readonly previousCrc: number;
 }
@@ -38,7 +38,7 @@ export function segmentPath(number: number): Path {
   return `${LOG_DIR}/${String(number).padStart(10, '0')}.log`;
 }
 
-/** Null for a name that is no segment's. */
+/** Parses a segment's number from its file name; null for other names. */
 export function segmentNumber(name: string): number | null {
   const match = NAME.exec(name);
   return match === null ? null : Number(match[1]);
@@ -65,8 +65,8 @@ export function encodeSegmentHeader(header: SegmentHeader): { block: Uint8Array;
 }
 
 /**
- * Null when no intact header stands in this first sector. Throws for one of another version, and
- * for an intact header that is not what `expected` says: a file in the wrong place.
+ * Decodes the header in a segment's first sector; null if it is not intact. Throws for a newer format version, and for
+ * an intact header that does not match `expected`, which means a misplaced file.
  */
 export function decodeSegmentHeader(
   sector: Uint8Array,

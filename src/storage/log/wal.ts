@@ -1,12 +1,11 @@
-// The durable log of a running node: batches in, one write and one sync for all that is waiting,
-// completions out. While a write is in progress the next batch fills, so the disk is always busy with
-// as much as there is (group commit), and an append costs neither a promise nor a timer.
+// The write-ahead log of a running node, with group commit: the next batch fills while a write is in progress, and is
+// then written with one write and one sync. An append allocates neither a promise nor a timer.
 //
 //   append ─> filling ──> queue ──> write + sync ──> done, done, done
 //             (encode)   (sealed)   (one at a time)
 //
-// After the first failed write or sync nothing is ever acknowledged again: what reached the disk is
-// unknown, and a second sync that succeeds would prove nothing.
+// After the first failed write or sync nothing is ever acknowledged again: the state of the disk is unknown, and a
+// second sync that succeeds would prove nothing.
 
 import type { Stopwatch } from '../../base/stopwatch.ts';
 import type { Entry, HardState, LogIndex, SnapshotMeta } from '../../raft/types.ts';
@@ -35,7 +34,7 @@ export interface WalOptions extends SegmentOptions {
 }
 
 const ENTRY_BYTES_MAX = 64 * 1024 * 1024;
-/** The driver holds back long before; this only keeps a broken one from filling the memory. */
+/** The driver applies backpressure much earlier. This limit only keeps a faulty driver from exhausting memory. */
 const QUEUED_BYTES_MAX = 512 * 1024 * 1024;
 /** Larger buffers are given back to the garbage collector after use. */
 const SPARE_BYTES_MAX = 8 * 1024 * 1024;
@@ -48,9 +47,9 @@ interface Pending {
   dones: Done[];
   /** The log's state once this batch is durable; set when the batch is closed. */
   after: Checkpoint | null;
-  /** The highest index of an entry in it, after the last install if there is one. */
+  /** The highest entry index in the batch, after its last snapshot install if it has one. */
   maxIndex: LogIndex;
-  /** It contains an install that drops the whole log before it. */
+  /** The batch contains a snapshot install that discards the whole log before it. */
   dropsAll: boolean;
 }
 
@@ -62,7 +61,7 @@ function newPending(writer: ByteWriter): Pending {
 export class Wal {
   readonly #segments: LogSegments;
   readonly #options: WalOptions;
-  /** The outline of the log with all that was handed in, durable or not. Null before bootstrap(). */
+  /** The outline of the log including all appended batches, durable or not. Null before bootstrap(). */
   #shape: LogShape | null;
   #hardState: HardState;
   /** The outline of the log with the batches written so far; a new segment begins with it. */
@@ -75,7 +74,7 @@ export class Wal {
   #inFlight: Pending | null = null;
   #spare: ByteWriter | null = null;
   #flushScheduled = false;
-  /** A write is with the disk; its file must stay open. */
+  /** A write is in flight, so its file must stay open. */
   #writing = false;
   #onIdle: (() => void) | null = null;
   #rolling: Promise<void> = Promise.resolve();
@@ -101,7 +100,7 @@ export class Wal {
     return this.#segments.usedBytes;
   }
 
-  /** Bytes handed in and not yet durable. */
+  /** The bytes that were appended and are not durable yet. */
   get queuedBytes(): number {
     return this.#queuedBytes + this.#filling.writer.length - BATCH_HEADER_BYTES;
   }
@@ -149,15 +148,15 @@ export class Wal {
     const problem = this.#shape!.problemWith(batch.entries) ?? tooLarge(batch.entries);
     if (problem !== null)
       return this.#refuse(new StorageError('IO', `no append: ${problem}`), done);
-    // What a snapshot leaves stays where it is: acknowledged long ago, it would be taken back by a crash
-    // between two batches of a second copy.
+    // Do not rewrite the entries that survive a snapshot install. They were acknowledged long ago, and a crash between
+    // two batches of the rewrite would truncate them.
     const held = batch.snapshot === null ? 0 : this.#shape!.countHeld(batch.entries);
     this.#appendEntries(batch.entries, held);
     this.#filling.dones.push(done);
     this.#scheduleFlush();
   }
 
-  /** `done` comes once the compaction is durable and the superfluous segments are gone. */
+  /** Resolves once the compaction is durable and the obsolete segments are removed. */
   async compact(meta: SnapshotMeta, from: LogIndex = 0): Promise<void> {
     const shape = this.#shape;
     if (shape === null) throw this.#failure ?? new StorageError('IO', 'the log is empty');
@@ -179,7 +178,7 @@ export class Wal {
     }
   }
 
-  /** Lets all that was handed in become durable, then closes the files. */
+  /** Waits until all appended batches are durable, then closes the files. */
   async close(): Promise<void> {
     try {
       if (this.#shape !== null && this.#failure === null && !this.#closing) {
@@ -214,7 +213,7 @@ export class Wal {
     return new StorageError('IO', `${this.queuedBytes} bytes wait to be written; giving up`);
   }
 
-  /** An append that can't be done is the end: the log would miss what the core believes it has. */
+  /** A rejected append fails the whole log, which would otherwise lack entries that the core believes it has. */
   #refuse(error: StorageError, done: Done): void {
     this.#filling.dones.push(done);
     this.#fail(error);
@@ -223,7 +222,7 @@ export class Wal {
   #appendInstall(meta: SnapshotMeta): void {
     const shape = this.#shape!;
     if (meta.last.index <= shape.base.last.index) return;
-    // IS6: if the log has the snapshot's last entry, what follows it stays; IS7: else all goes.
+    // InstallSnapshot rules 6 and 7: keep the later entries if the log has the snapshot's last entry, else drop all.
     const keepSuffix = shape.matches(meta.last);
     writeInstallRecord(this.#filling.writer, meta, keepSuffix);
     shape.install(meta, keepSuffix);
@@ -264,7 +263,7 @@ export class Wal {
     return { hardState: this.#hardState, base: this.#shape.base, last: this.#shape.last };
   }
 
-  /** Writes once the running code has come to its end, so that all its appends share one write. */
+  /** Schedules the write in a microtask, so that all appends of the running code share it. */
   #scheduleFlush(): void {
     if (this.#flushScheduled || this.#inFlight !== null) return;
     this.#flushScheduled = true;
@@ -275,7 +274,7 @@ export class Wal {
     if (this.#flushScheduled) this.flush();
   };
 
-  /** Begins a write of what waits, unless one is in progress: its end begins the next. */
+  /** Starts writing the next batch. Does nothing if a write is in flight, whose completion starts the next one. */
   flush(): void {
     this.#flushScheduled = false;
     if (this.#inFlight !== null || this.#failure !== null) return;
@@ -337,7 +336,7 @@ export class Wal {
     active.maxIndex = Math.max(active.maxIndex, pending.maxIndex);
     this.#written = pending.after;
     if (pending.writer.capacity <= SPARE_BYTES_MAX) this.#spare = pending.writer;
-    // The disk goes on with the next batch before anyone hears of this one.
+    // Start the next write before calling this batch's callbacks, to keep the disk busy.
     this.flush();
     const { dones } = pending;
     for (let i = 0; i < dones.length; i++) dones[i]!(null);
@@ -353,7 +352,7 @@ export class Wal {
     const failure = this.#failure;
     const tell = this.onFailure;
     this.onFailure = null;
-    // Never from within append(): a caller may not expect its answer before the call returns.
+    // Call back asynchronously: a caller of append() may not expect its callback before the call returns.
     void Promise.resolve().then(() => {
       for (const pending of waiting) {
         if (pending !== null) for (const done of pending.dones) done(failure);
@@ -363,7 +362,7 @@ export class Wal {
   }
 }
 
-/** Where the entries that fit into `room` bytes end; `from` when not even one does. */
+/** The end index of the entries that fit into `room` bytes; `from` if none fits. */
 function endOfRun(entries: readonly Entry[], from: number, room: number): number {
   const end = Math.min(entries.length, from + ENTRIES_PER_RUN_MAX);
   let to = from;

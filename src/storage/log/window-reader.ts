@@ -1,6 +1,6 @@
-// Reads a file front to back through one window, so that recovery of a large log costs few reads
-// and little memory. What is inside of the window is had without a promise: recovery looks at every
-// sector, and a chain of ten thousand promises is slow and holds up work that waits for a quiet moment.
+// Reads a file sequentially through a sliding window, so that recovery of a large log needs few reads and little
+// memory. The window's content is available synchronously: recovery inspects every sector, and a chain of ten thousand
+// promises would be slow and starve other work.
 
 import type { DiskFile } from '../disk.ts';
 import { StorageError } from '../log-store.ts';
@@ -20,19 +20,19 @@ export class WindowReader {
     this.#window = readBytes(window);
   }
 
-  /** Most files end within their first window, which then tells how large they are. */
+  /** Reads the first window. Most files fit into it, which saves a call to size(). */
   static async open(file: DiskFile): Promise<WindowReader> {
     const window = await file.read(0, WINDOW_BYTES);
     const isWhole = window.length < WINDOW_BYTES;
     return new WindowReader(file, isWhole ? window.length : await file.size(), window);
   }
 
-  /** What the window holds now, from `start` in the file on. */
+  /** The bytes in the window, which begin at the file offset `start`. */
   get window(): Uint8Array {
     return this.#window.bytes;
   }
 
-  /** For readPayload(). */
+  /** The window in the form that readPayload() takes. */
   get read(): ReadBytes {
     return this.#window;
   }
@@ -41,7 +41,7 @@ export class WindowReader {
     return this.#start;
   }
 
-  /** Whether the window holds `length` bytes at `at`, or what the file has of them: else load(). */
+  /** Whether the window holds `length` bytes at `at`, or all up to the end of the file. If not, call load(). */
   holds(at: number, length: number): boolean {
     const from = at - this.#start;
     return from >= 0 && from + this.#available(at, length) <= this.window.length;
@@ -52,7 +52,7 @@ export class WindowReader {
     const wanted = this.#available(at, length);
     this.#window = readBytes(await this.#file.read(at, Math.max(wanted, WINDOW_BYTES)));
     this.#start = at;
-    // Only a file that somebody else cuts while we read it.
+    // This happens only if another process truncates the file during the read.
     if (this.window.length < wanted) throw new StorageError('IO', 'a file ended too early');
   }
 

@@ -1,11 +1,11 @@
-// A disk in memory that keeps apart what programs see and what a power loss leaves. The exhaustive crash
-// tests stand on it, and the simulator's disk on the same files and names, so they are nastier than real ones:
+// An in-memory disk that tracks visible and durable content separately. The exhaustive crash tests use it, and the
+// simulator's disk shares its files and directories. It is harsher than a real disk:
 //
-// - an unsynced write may survive whole, in part (any subset of its 512-byte sectors, the last of
-//   them cut at any byte), or not at all, independently of other unsynced writes;
+// - an unsynced write may survive whole, in part (any subset of its 512-byte sectors, the last of them cut at any
+//   byte), or not at all, independently of other unsynced writes;
 // - an unsynced creation, rename or removal may survive or not, independently of the others;
-// - after a failed sync the file is as Linux leaves it: new bytes are seen, and no other sync writes them;
-// - every operation can be made to fail, to lie, or to be the last one before the crash.
+// - after a failed sync the file is as Linux leaves it: the new bytes are visible, and no later sync writes them;
+// - every operation can be made to fail, to report false success, or to be the last one before a crash.
 
 import type { Disk, DiskFile, DiskLock, Path } from '../disk.ts';
 import { StorageError } from '../log-store.ts';
@@ -54,15 +54,15 @@ export type Verdict =
 export interface MemoryDiskOptions {
   /** Decides when an operation completes; must not call `complete` before it returns. */
   readonly schedule?: (complete: () => void, op: DiskOp) => void;
-  /** Asked once before each operation. */
+  /** Called once before each operation; returns the fault to inject, or null. */
   readonly fault?: (op: DiskOp) => Verdict | null;
-  /** Stands before paths in messages. */
+  /** The prefix of paths in messages. */
   readonly name?: string;
 }
 
 /**
- * What a power loss does to unsynced changes. `random`: as said above. `tornTail`: all are kept but the last
- * write of each file, of which only a part of random length is.
+ * The effect of a power loss on unsynced changes. `random`: any subset survives, as described above. `tornTail`: all
+ * survive except the last write of each file, of which only a random prefix does.
  */
 export type LossModel =
   | { readonly unsynced: 'lost' | 'kept' }
@@ -73,14 +73,14 @@ function microtask(complete: () => void): void {
 }
 
 export class MemoryDisk implements Disk {
-  /** May be exchanged at any time. */
+  /** This hook and `fault` may be replaced at any time. */
   schedule: (complete: () => void, op: DiskOp) => void;
   fault: ((op: DiskOp) => Verdict | null) | null;
   readonly #name: string;
   #names = new MemoryNames();
   #locks = new Set<Path>();
   #operations = 0;
-  /** Raised by a crash: files opened before belong to a dead process. */
+  /** Incremented by each crash. Files opened in an earlier generation belong to a dead process. */
   #generation = 0;
   #halted = false;
 
@@ -99,7 +99,7 @@ export class MemoryDisk implements Disk {
     return this.#halted;
   }
 
-  /** Power loss: what was not synced suffers, all open files and locks are gone. */
+  /** Simulates a power loss: unsynced changes are lost according to `loss`, and all open files and locks are gone. */
   crash(loss: LossModel = { unsynced: 'lost' }): void {
     const { unsynced } = loss;
     const chance = chanceOf('random' in loss ? loss.random : () => 0);
@@ -107,7 +107,7 @@ export class MemoryDisk implements Disk {
     this.#afterDeath();
   }
 
-  /** The process dies (kill -9) and the machine goes on: what was written stays, synced or not. */
+  /** Simulates kill -9: everything written stays, synced or not. */
   killProcess(): void {
     this.#afterDeath();
   }
@@ -118,7 +118,7 @@ export class MemoryDisk implements Disk {
     this.#locks = new Set();
   }
 
-  /** An independent copy of both images, without open files, locks and faults. */
+  /** An independent copy of the visible and the durable content, without open files, locks and faults. */
   clone(options: MemoryDiskOptions = {}): MemoryDisk {
     const copy = new MemoryDisk({ name: this.#name, ...options });
     copy.#names = this.#names.clone();
@@ -136,7 +136,7 @@ export class MemoryDisk implements Disk {
     return file?.read(0, file.size).slice() ?? null;
   }
 
-  /** Bit rot: changes bytes behind everyone's back, in the durable image too. */
+  /** Simulates bit rot: changes both the visible and the durable bytes. */
   poke(path: Path, offset: number, bytes: Uint8Array): void {
     this.#inode(path).poke(offset, bytes);
   }

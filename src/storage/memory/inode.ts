@@ -1,7 +1,6 @@
-// One file of a disk in memory: the durable bytes, and the changes that a power loss may take back. Reads are rare
-// (recovery, snapshots) and writes are the log's hot path, so what programs see is put together only when somebody
-// reads. A sync that fails leaves its changes as Linux does: they are seen, and count as written, so that no later
-// sync makes them durable.
+// One file of the memory disk: its durable bytes, and the pending changes that a power loss may undo. Writes are the
+// log's hot path and reads are rare, so the visible content is assembled only on a read. As on Linux, the changes of a
+// failed sync stay visible and count as clean, so no later sync makes them durable.
 
 export const SECTOR_BYTES = 512;
 const SIZE_MAX = 1024 * 1024 * 1024;
@@ -16,8 +15,8 @@ interface Write {
 type Change = Write | number;
 
 /**
- * What a power loss does to a change that was not synced. `torn`: any subset of its sectors stays, the last of
- * them cut at any byte. `tornTail`: all stays but the last write of each file, of which a part does.
+ * The effect of a power loss on an unsynced change. `torn`: any subset of its sectors survives, the last of them cut at
+ * any byte. `tornTail`: all changes survive except the last write of each file, of which a prefix does.
  */
 export type Loss = 'lost' | 'kept' | 'torn' | 'tornTail';
 
@@ -33,18 +32,18 @@ interface Kept {
   all: boolean;
 }
 
-/** Bytes beyond the array up to `size` are zeros, so that preallocation costs nothing. */
+/** The content of a file. Bytes between the end of the array and `size` are zeros, so preallocation is free. */
 class Image {
   size = 0;
   #bytes: Uint8Array = NOTHING;
-  /** Another image has the same bytes: a write copies them first. */
+  /** Copy-on-write: the bytes are shared with another image or a reader, so a write must copy them first. */
   #isShared = false;
 
   get written(): Uint8Array {
     return this.#bytes;
   }
 
-  /** Shares the bytes where it can: the next write then copies them. */
+  /** Returns a view of the bytes if possible, and marks them as shared. */
   read(offset: number, length: number): Uint8Array {
     const end = Math.max(offset, Math.min(this.size, offset + length));
     if (end <= this.#bytes.length) {
@@ -85,7 +84,7 @@ class Image {
     return copy;
   }
 
-  /** Bytes of its own, at least up to `end`. */
+  /** Copies the bytes into an unshared array of at least `end` bytes. */
   #reserve(end: number): void {
     if (end > SIZE_MAX) throw new RangeError('a disk in memory has no room for files this large');
     const { length } = this.#bytes;
@@ -102,13 +101,13 @@ class Image {
 
 export class MemoryInode {
   #durable = new Image();
-  /** After a failed sync: what is seen instead of the durable bytes. */
+  /** The page cache after a failed sync: readers see this image instead of the durable one. */
   #cached: Image | null = null;
   #pending: Change[] = [];
-  /** Changes that became durable so far; pending ones are numbered on from here. */
+  /** The number of changes that are no longer pending. Pending changes are numbered from here. */
   #settled = 0;
   #size = 0;
-  /** What programs see, while somebody reads and something is pending. */
+  /** The visible content, cached between reads while changes are pending. */
   #seen: Image | null = null;
 
   get size(): number {
@@ -125,7 +124,7 @@ export class MemoryInode {
     return this.#seen.read(offset, length);
   }
 
-  /** The caller never changes the bytes before they are durable. */
+  /** Adds a pending write. The caller must not change the bytes until they are durable. */
   write(offset: number, bytes: Uint8Array): void {
     this.#pending.push({ offset, bytes });
     this.#size = Math.max(this.#size, offset + bytes.length);
@@ -138,7 +137,7 @@ export class MemoryInode {
     this.#seen = null;
   }
 
-  /** Names the changes made so far, for settle(). */
+  /** Returns a position after all changes so far, for settle() or fail(). */
   mark(): number {
     return this.#settled + this.#pending.length;
   }
@@ -159,7 +158,7 @@ export class MemoryInode {
     this.#forget(count);
   }
 
-  /** The first pending changes are clean, durable or not. */
+  /** Removes the first `count` changes from the pending list, whether or not they became durable. */
   #forget(count: number): void {
     if (this.#cached !== null) {
       for (let i = 0; i < count; i++) this.#cached.apply(this.#pending[i]!);
@@ -170,7 +169,7 @@ export class MemoryInode {
     this.#seen = null;
   }
 
-  /** What stayed of the writes that were not synced, if the loss left it to chance. */
+  /** Simulates a power loss. Returns how much of the unsynced writes survived, for the loss model `torn`. */
   crash(loss: Loss, chance: Chance): Kept {
     const kept = { some: false, all: true };
     const last = loss === 'tornTail' ? this.#pending.findLast(isWrite) : undefined;
@@ -187,21 +186,21 @@ export class MemoryInode {
     return kept;
   }
 
-  /** A dead process may have handed over buffers that its ghosts still write to. */
+  /** Copies the buffers of pending writes, which leftover callbacks of a killed process may still modify. */
   detach(): void {
     this.#pending = this.#pending.map(change =>
       typeof change === 'number' ? change : { offset: change.offset, bytes: change.bytes.slice() },
     );
   }
 
-  /** Damage behind everyone's back. */
+  /** Simulates bit rot: changes the durable bytes directly. */
   poke(offset: number, bytes: Uint8Array): void {
     this.#durable.write(offset, bytes);
     this.#cached?.write(offset, bytes);
     this.#seen = null;
   }
 
-  /** Where there is anything to damage: offsets of durable bytes that are not zero. */
+  /** The offsets of the non-zero durable bytes, as targets for injected damage. */
   usedOffsets(): number[] {
     const used: number[] = [];
     const { written } = this.#durable;
@@ -211,7 +210,7 @@ export class MemoryInode {
     return used;
   }
 
-  /** A copy. */
+  /** Returns a copy of durable bytes. */
   peekDurable(offset: number, length: number): Uint8Array {
     return this.#durable.read(offset, length).slice();
   }
@@ -225,7 +224,7 @@ export class MemoryInode {
     return copy;
   }
 
-  /** A copy without what is not durable. */
+  /** A copy of the file with only its durable content. */
   cloneDurable(): MemoryInode {
     const copy = new MemoryInode();
     copy.#durable = this.#durable.clone();
@@ -242,7 +241,7 @@ export class MemoryInode {
       if (chance.chance(0.5)) this.#durable.resize(change);
       return;
     }
-    // Nothing, everything and anything between are equally worth a try.
+    // Losing all sectors, none and some are all worth testing.
     const share = chance.pick([0, 0.5, 0.9, 1]);
     const end = change.offset + change.bytes.length;
     for (let from = change.offset; from < end; ) {

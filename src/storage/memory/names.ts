@@ -1,6 +1,5 @@
-// The names of a disk in memory: which file stands under which path, as programs see it and as it
-// is durable. A name is durable only after its directory was synced; a crash keeps any subset of
-// the changes in between.
+// The directory tree of the memory disk, in its visible and its durable state. A name is durable only after its
+// directory was synced; a crash keeps any subset of the unsynced changes.
 
 import type { Path } from '../disk.ts';
 import { type Chance, type Loss, MemoryInode } from './inode.ts';
@@ -17,13 +16,13 @@ interface Pending {
   readonly change: NameChange;
 }
 
-/** What a power loss left behind that is worth a note. */
+/** The effects of a simulated power loss, for coverage statistics. */
 export interface CrashTraces {
-  /** Renames that were taken back. */
+  /** The number of renames that were undone. */
   readonly renamesLost: number;
-  /** By chance something that was not synced stayed. */
+  /** Some unsynced data survived. */
   readonly keptSome: boolean;
-  /** Of some file that stayed, only a part did. */
+  /** In some file, only a part of the unsynced data survived. */
   readonly toreSome: boolean;
 }
 
@@ -123,13 +122,15 @@ export class MemoryNames {
     return names.sort();
   }
 
-  /** What a sync of the directory that begins now will cover; call the result at its end. */
+  /**
+   * Starts a sync of the directory. Call the returned function when it completes, to make the covered changes durable.
+   */
   beginSync(dir: Path): () => void {
     const covered = new Set(this.#pending.filter(pending => pending.dir === dir));
     return () => {
       const left: Pending[] = [];
-      // Only what no other sync has settled meanwhile: done again, an old removal would take away a
-      // file that was made again since.
+      // Skip changes that another sync has made durable meanwhile: repeating an old removal would delete a file that
+      // has been created again.
       for (const pending of this.#pending) {
         if (covered.has(pending)) this.#durable.apply(pending.change);
         else left.push(pending);
@@ -182,7 +183,7 @@ export class MemoryNames {
     return copy;
   }
 
-  /** Only what would be there after a power loss that takes everything it can. */
+  /** A copy of only the durable state: the result of a power loss that loses everything unsynced. */
   cloneDurable(): MemoryNames {
     const copy = new MemoryNames();
     for (const [path, file] of this.#durable.files) {
@@ -196,7 +197,7 @@ export class MemoryNames {
     return copy;
   }
 
-  /** Under this prefix everything is as in the image again: newer files are gone, removed ones are back. */
+  /** Restores all paths with this prefix from `image`: newer files disappear, and removed ones come back. */
   putBack(image: MemoryNames, prefix: string): void {
     const { files, dirs } = image.cloneDurable().#durable;
     for (const view of [this.#seen, this.#durable]) {

@@ -1,6 +1,6 @@
-// The snapshot files of a node: snapshots/<index>-<term>.snap when complete; own-*.tmp and
-// from-<node>-*.part while they are written. A file gets its final name only after all of it is
-// durable, so whatever has that name is complete, and anything else can go.
+// The snapshot files of a node: snapshots/<index>-<term>.snap when complete; own-*.tmp and from-<node>-*.part while
+// they are written. A file gets its final name only after all of it is durable, so a file with such a name is complete,
+// and any other may be deleted.
 
 import type { LogId, NodeId, SnapshotMeta } from '../../raft/types.ts';
 import { WireError } from '../../wire/bytes.ts';
@@ -12,7 +12,7 @@ import { OwnSnapshotWriter, ReceivedSnapshotWriter, type SnapshotPlace } from '.
 export const SNAPSHOT_DIR: Path = 'snapshots';
 const COMPLETE = /^(\d{16})-(\d{1,16})\.snap$/;
 const READ_BYTES = 256 * 1024;
-/** Enough for the beginning of most files, which says what they hold. */
+/** Enough to hold the header of most snapshot files. */
 const HEAD_BYTES = 512;
 
 export class SnapshotFiles {
@@ -23,9 +23,9 @@ export class SnapshotFiles {
   readonly #complete = new Map<string, SnapshotMeta>();
   /** Names of the files being written. */
   readonly #unfinished = new Set<string>();
-  /** The transfer that is in progress; a new one takes its place. */
+  /** The incoming transfer in progress. A new transfer replaces it. */
   #receiving: ReceivedSnapshotWriter | null = null;
-  /** Resolves when no name is being changed. */
+  /** Serializes changes of the directory: resolves when the latest one has finished. */
   #changes: Promise<unknown> = Promise.resolve();
 
   constructor(disk: Disk, clusterId: number) {
@@ -33,7 +33,7 @@ export class SnapshotFiles {
     this.#clusterId = clusterId;
   }
 
-  /** What open() found amiss, for the log of the program. */
+  /** Warnings for the operator about the files that open() ignored. */
   get notes(): readonly string[] {
     return this.#notes;
   }
@@ -46,7 +46,7 @@ export class SnapshotFiles {
     return newest;
   }
 
-  /** Lists the directory and removes what a crash left half written, but a peer's transfer. */
+  /** Lists the snapshots and removes unfinished files, except partly received ones, which can be resumed. */
   async open(): Promise<void> {
     const names = await this.#disk.list(SNAPSHOT_DIR);
     for (const name of names) {
@@ -84,14 +84,16 @@ export class SnapshotFiles {
     });
   }
 
-  /** A removal must not meet a file that is just being begun, finished or opened. */
+  /**
+   * Runs directory operations one at a time, so that no removal races with the creation, rename or opening of a file.
+   */
   #inTurn<T>(change: () => Promise<T>): Promise<T> {
     const changed = this.#changes.then(change);
     this.#changes = changed.catch(() => {});
     return changed;
   }
 
-  /** Keeps the intact blocks of a partial file, so that the peer goes on sending behind them. */
+  /** Truncates a partial file to its intact blocks, so that the peer can resume after them. */
   async #takeUp(file: DiskFile, meta: SnapshotMeta) {
     const found = new SnapshotParser(this.#clusterId);
     await parseFile(file, found);
@@ -165,7 +167,7 @@ export class SnapshotFiles {
     this.#complete.set(final, meta);
   }
 
-  /** Takes a complete file into the list if its beginning and its end are intact. */
+  /** Adds a complete file to the list if its header is intact. */
   async #admit(name: string): Promise<void> {
     const file = await this.#disk.open(pathOf(name), 'never');
     try {
@@ -184,7 +186,7 @@ export class SnapshotFiles {
     } catch (error) {
       if (error instanceof NewerSnapshot) throw error.called(this.#disk.describe(pathOf(name)));
       if (!(error instanceof WireError)) throw error;
-      // Kept for inspection, and so that nobody takes a damaged snapshot for one never made.
+      // The file is kept for inspection, and so that a damaged snapshot is not mistaken for a missing one.
       this.#notes.push(
         `${this.#disk.describe(pathOf(name))} is damaged: ${error.message}; ignored`,
       );
@@ -194,7 +196,7 @@ export class SnapshotFiles {
   }
 }
 
-/** For a directory that is not in use; false when peers have left nothing unfinished there. */
+/** Removes partly received snapshots from a directory that is not in use. Returns false if there were none. */
 export async function removeReceivedParts(disk: Disk): Promise<boolean> {
   const parts = (await disk.list(SNAPSHOT_DIR)).filter(isPart);
   for (const name of parts) await disk.remove(pathOf(name));
@@ -258,8 +260,8 @@ class FileReader implements SnapshotReader {
 }
 
 /**
- * Feeds a file to the parser, as far as it is intact. `again` writes what is read: a sync may have failed
- * here, after which only what is written again becomes durable.
+ * Feeds the intact part of a file to the parser. With `again`, the bytes are also rewritten: an earlier sync may have
+ * failed, and after that only rewritten bytes become durable.
  */
 async function parseFile(file: DiskFile, parser: SnapshotParser, again = false): Promise<void> {
   try {

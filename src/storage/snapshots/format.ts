@@ -47,7 +47,7 @@ export function beginSnapshotBlock(writer: ByteWriter): number {
   return writer.reserve(BLOCK_HEADER_BYTES);
 }
 
-/** How much content the block that began at `start` has so far. */
+/** The content size so far of the block that begins at `start`. */
 export function blockContentBytes(writer: ByteWriter, start: number): number {
   return writer.length - start - BLOCK_HEADER_BYTES;
 }
@@ -68,12 +68,12 @@ export function writeSnapshotEnd(writer: ByteWriter, contentBytes: number, previ
   writer.raw(total.view());
 }
 
-/** A file of a later release is whole, and no use to this one. */
+/** The snapshot is intact, but has a newer format than this release reads. */
 export class NewerSnapshot extends WireError {
   readonly #found: number;
   readonly #rest: Uint8Array;
 
-  /** `rest` is what stands behind the version. */
+  /** `rest` is the bytes after the version. */
   constructor(found: number, rest: Uint8Array) {
     super(`snapshot version ${found}`);
     this.#found = found;
@@ -88,7 +88,7 @@ export class NewerSnapshot extends WireError {
 
 type Part = 'header' | 'headerBody' | 'block' | 'content' | 'end' | 'done';
 
-/** Checks a snapshot file as its bytes come in, in any pieces. Throws a WireError at damage. */
+/** Validates a snapshot file incrementally, from chunks of any size. Throws a WireError if it is damaged. */
 export class SnapshotParser {
   readonly #clusterId: number;
   readonly #onContent: ((content: Uint8Array) => void) | null;
@@ -114,7 +114,7 @@ export class SnapshotParser {
     return this.#meta;
   }
 
-  /** Where the last complete and intact part ends: a transfer can be taken up here. */
+  /** The end offset of the last complete and intact part, from which a transfer can be resumed. */
   get validBytes(): number {
     return this.#validBytes;
   }
@@ -133,7 +133,7 @@ export class SnapshotParser {
       at += count;
       this.#offset += count;
       if (!whole && this.#held < this.#needed) return;
-      // The buffer is used again at once, while the content's receiver may still hold the part.
+      // Copy the part: the buffer is reused at once, while the consumer of the content may still hold it.
       const part = whole ? bytes.subarray(at - count, at) : this.#buffer.slice(0, this.#needed);
       this.#held = 0;
       this.#take(part);
@@ -183,7 +183,7 @@ export class SnapshotParser {
     const version = reader.varint();
     if (version > VERSION) throw new NewerSnapshot(version, part.subarray(-reader.remaining));
     const clusterId = reader.varint();
-    // A member whose log was begun without a cluster's id has 0, which its links accept as well.
+    // A member whose log was created without a cluster id has 0, which the transport accepts as well.
     const isForeign = clusterId !== this.#clusterId && clusterId !== 0 && this.#clusterId !== 0;
     if (isForeign) throw new WireError(`snapshot of cluster ${clusterId}`);
     this.#meta = decodeSnapshotMeta(reader);

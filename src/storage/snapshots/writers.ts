@@ -1,6 +1,5 @@
-// Writing a snapshot file: from the local state machine's content, or from a peer's raw bytes. Both
-// write under a temporary name and sync now and then, so that the log's syncs never wait behind
-// gigabytes that the kernel has put off.
+// Snapshot file writers, for the local state machine's content and for a peer's raw bytes. Both write under a temporary
+// name and sync periodically, so that the log's syncs never wait behind gigabytes of dirty pages.
 
 import type { SnapshotMeta } from '../../raft/types.ts';
 import { ByteWriter, WireError } from '../../wire/bytes.ts';
@@ -20,10 +19,10 @@ import {
 const SYNC_EVERY_BYTES = 8 * 1024 * 1024;
 const LOOK_EVERY_BYTES = 1024 * 1024;
 
-/** Where a file stands until it is complete, and what becomes of it. */
+/** The temporary file that a snapshot is written to, and the operations that finish or remove it. */
 export interface SnapshotPlace {
   readonly describe: string;
-  /** Of the disk. */
+  /** The disk's free space, as in Disk.spareBytes(). */
   spareBytes(): Promise<number>;
   /** Gives the file, which is durable, its final name. */
   finish(): Promise<void>;
@@ -35,7 +34,7 @@ class SyncedFile {
   readonly #place: SnapshotPlace;
   #offset: number;
   #unsynced = 0;
-  /** Bytes written since the free space of the disk was last looked at. */
+  /** The bytes written since the last check of the disk's free space. */
   #unseen = LOOK_EVERY_BYTES;
   #closed = false;
 
@@ -61,7 +60,7 @@ class SyncedFile {
     await this.#file.sync();
   }
 
-  /** A copy that just fits is as bad as one that does not: the log would have no room to go on. */
+  /** Throws FULL if the write would use the space that is reserved for the log. */
   async #checkRoom(bytes: number): Promise<void> {
     this.#unseen = 0;
     if ((await this.#place.spareBytes()) >= bytes) return;
@@ -84,9 +83,9 @@ class SyncedFile {
 export class OwnSnapshotWriter implements SnapshotWriter {
   readonly #file: SyncedFile;
   readonly #place: SnapshotPlace;
-  /** Grows to what a block needs: many states are small. */
+  /** The output buffer. It grows on demand, because many states are smaller than a block. */
   readonly #out = new ByteWriter();
-  /** Where the block that takes content begins in it; null before there is any. */
+  /** The offset of the current block in the buffer; null if no block is open. */
   #block: number | null = null;
   #contentBytes = 0;
   #crc: number;
@@ -97,7 +96,7 @@ export class OwnSnapshotWriter implements SnapshotWriter {
     this.#crc = writeSnapshotHeader(this.#out, clusterId, meta);
   }
 
-  /** Bytes of content. */
+  /** The number of content bytes written, not counting headers. */
   get offset(): number {
     return this.#contentBytes;
   }
@@ -138,14 +137,14 @@ export class OwnSnapshotWriter implements SnapshotWriter {
 
 interface GuestServer {
   readonly file: DiskFile;
-  /** Has seen the file's first `offset` bytes. */
+  /** A parser that has already been fed the file's first `offset` bytes. */
   readonly parser: SnapshotParser;
   readonly meta: SnapshotMeta;
   readonly offset: number;
   readonly place: SnapshotPlace;
 }
 
-/** Takes a peer's file as raw bytes; refuses the first one that is not right. */
+/** Writes a peer's snapshot file from raw bytes, and throws as soon as they fail validation. */
 export class ReceivedSnapshotWriter implements SnapshotWriter {
   readonly #file: SyncedFile;
   readonly #parser: SnapshotParser;
@@ -188,7 +187,7 @@ export class ReceivedSnapshotWriter implements SnapshotWriter {
     await this.#place.remove();
   }
 
-  /** Leaves the partial file, to be taken up again. */
+  /** Closes the partial file and keeps it, so that the transfer can be resumed. */
   close(): Promise<void> {
     return this.#file.close();
   }

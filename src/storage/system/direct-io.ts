@@ -1,5 +1,5 @@
-// Writes past the page cache. The log is read only at a start, so cached pages of it are of no use, and a synced
-// write through them costs the kernel far more than its bytes. O_DSYNC makes these writes durable, as it does the others.
+// Direct I/O (O_DIRECT) for the log. The log is read only at startup, so caching it is useless, and a synced write
+// through the page cache costs the kernel much more. O_DSYNC makes these writes durable, as it does buffered ones.
 
 import fs from 'node:fs';
 import { promisify } from 'node:util';
@@ -12,13 +12,13 @@ const write = promisify(fs.write);
 const BLOCK_BYTES = 4096;
 const STAGE_BYTES = 4 * 1024 * 1024;
 const PLENTY_BYTES = 1024 ** 3;
-/** By statfs. Other file systems differ in what a direct write promises. */
+/** The statfs types of the supported file systems. Others give different guarantees for direct writes. */
 const EXT4_AND_XFS = [0xef53, 0x5846_5342];
 
-/** Of a closed file, for the next segment: its pages are mapped already. */
+/** The staging buffer of a closed file, kept for the next segment because its pages are already mapped. */
 let spareStage: Uint8Array | null = null;
 
-/** V8 maps a buffer that can be resized, so it begins at a page and takes memory only where it is written. */
+/** Allocates a page-aligned buffer. V8 uses mmap for resizable buffers, so pages take memory only once written. */
 export function pageAligned(bytes: number): Uint8Array {
   return new Uint8Array(
     Reflect.construct(ArrayBuffer, [bytes, { maxByteLength: bytes }]),
@@ -29,7 +29,7 @@ export function pageAligned(bytes: number): Uint8Array {
 
 export class DirectFile {
   readonly fd: number;
-  /** When the file was opened. */
+  /** Whether the disk had more than PLENTY_BYTES free when the file was opened. */
   readonly hasPlentyOfRoom: boolean;
   #stage: Uint8Array | null = null;
 
@@ -39,8 +39,8 @@ export class DirectFile {
   }
 
   /**
-   * For an empty file that is to have `size` bytes; null where direct writes are not to be had. A block of zeros is
-   * written to find that out, because a write of the log is never tried twice.
+   * Opens an empty file that will grow to `size` bytes; null if direct I/O is unavailable. That is tested by writing a
+   * block of zeros, because a failed write of the log is never retried.
    */
   static async open(name: string, size: number): Promise<DirectFile | null> {
     const system = size > 0 && isWhole(size) ? await suitableSystem(name) : null;
@@ -62,7 +62,7 @@ export class DirectFile {
     return isWhole(from) && isWhole(to);
   }
 
-  /** A copy that `fd` takes, good until the next call; null for bytes that have to go through the cache. */
+  /** Copies the bytes into an aligned buffer, valid until the next call; null if they can't be written directly. */
   staged(offset: number, bytes: Uint8Array): Uint8Array | null {
     const { length } = bytes;
     if (length > STAGE_BYTES || !this.takes(offset, offset + length)) return null;
@@ -71,7 +71,7 @@ export class DirectFile {
     return this.#stage.subarray(0, length);
   }
 
-  /** No write may be in progress: another file gets the memory that it reads. */
+  /** No write may be in flight, because the staging buffer is handed to the next file. */
   close(): Promise<void> {
     spareStage ??= this.#stage;
     return close(this.fd);

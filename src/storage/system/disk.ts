@@ -20,10 +20,10 @@ const ftruncate = promisify(fs.ftruncate);
 const fstat = promisify(fs.fstat);
 
 const ZEROS = pageAligned(1024 * 1024);
-/** Of one call, as far as every system goes. */
+/** The number of buffers in one writev() call that every operating system accepts. */
 const BUFFERS_MAX = 64;
 const READ_BYTES_MAX = 1024 * 1024 * 1024;
-/** Two segments of the log of full size, and as much again for the state machine; less on a small disk. */
+/** Space reserved for two full log segments, and as much again for the state machine; less on a small disk. */
 const RESERVE_BYTES_MAX = 64 * 1024 * 1024;
 const RESERVE_SHARE = 16;
 const FILE_MODE = 0o600;
@@ -83,7 +83,7 @@ export class NodeDisk implements Disk {
     const full = this.#full(dir);
     return guard(full, async () => {
       await syncDirectory(full);
-      // The data directory may be as new as what is in it: its own name has to stay as well.
+      // The data directory itself may be new, so its entry in its parent directories must be durable too.
       if (dir === '') for (const above of directoriesAbove(full)) await syncIfReadable(above);
     });
   }
@@ -118,13 +118,13 @@ export class NodeDisk implements Disk {
   }
 }
 
-/** From the nearest one up to the root of the file system. */
+/** The ancestors of a path, from its parent up to the root of the file system. */
 export function directoriesAbove(full: string): string[] {
   const above = path.dirname(full);
   return above === full ? [] : [above, ...directoriesAbove(above)];
 }
 
-/** What may not be read was not made by this program. */
+/** Syncs a directory, unless access is denied: this process can't have created such a directory. */
 async function syncIfReadable(full: string): Promise<void> {
   try {
     await syncDirectory(full);
@@ -138,7 +138,7 @@ class NodeFile implements DiskFile {
   readonly #fd: number;
   /** The same file opened with O_DSYNC, at the first writeAndSync(). */
   #syncedFd: number | null = null;
-  /** The same file once more, if allocate() has found that it takes direct writes. */
+  /** The same file opened with O_DIRECT, if allocate() has found that this works. */
   #direct: DirectFile | null = null;
   #closed = false;
 
@@ -183,8 +183,8 @@ class NodeFile implements DiskFile {
 
   allocate(size: number, expectsLargeWrites = false): Promise<void> {
     return this.#guard(async () => {
-      // Zeros are written, not only promised: a later write then changes no metadata, and the disk
-      // is full now rather than in the middle of the log.
+      // Write real zeros instead of leaving a hole: later writes then change no metadata, and a full disk is noticed
+      // now rather than in the middle of the log.
       let at = (await fstat(this.#fd)).size;
       if (at === 0) this.#direct ??= await DirectFile.open(this.#name, size);
       if (at === 0 && expectsLargeWrites && this.#direct?.hasPlentyOfRoom)
@@ -220,7 +220,7 @@ class NodeFile implements DiskFile {
     });
   }
 
-  /** Writes may be short (a signal, a nearly full disk): go on until all is there or it fails. */
+  /** Repeats short writes (a signal, a nearly full disk) until all bytes are written or one fails. */
   #writeFully(fd: number, offset: number, bytes: Uint8Array, done: Done): void {
     fs.write(fd, bytes, 0, bytes.length, offset, (error, written) => {
       if (error !== null) return done(storageError(this.#name, error));
@@ -239,7 +239,9 @@ class NodeFile implements DiskFile {
   }
 }
 
-/** For one call: where the event loop is busy, each costs the log that waits for its next file a turn. */
+/**
+ * Zero buffers for one writev() call. Few calls matter: on a busy event loop each delays the next segment by a turn.
+ */
 function zeros(bytes: number): Uint8Array[] {
   const whole = Math.min(Math.floor(bytes / ZEROS.length), BUFFERS_MAX - 1);
   const rest = Math.min(bytes - whole * ZEROS.length, ZEROS.length);
@@ -311,7 +313,7 @@ function noProgress(name: string): StorageError {
 
 function codeOf(error: unknown): string | undefined {
   const code = (error as { code?: unknown } | null)?.code;
-  // LMDB tells the number alone.
+  // LMDB reports only the numeric errno.
   if (typeof code === 'number') return code > 0 ? getSystemErrorName(-code) : undefined;
   return code as string | undefined;
 }

@@ -1,9 +1,9 @@
-// A lock of the kernel, taken through LMDB. A process that reads a database has a row in a table beside it,
-// and a file lock keeps that row from outliving the process. So the reader of an empty database is the holder:
+// A kernel file lock, taken through LMDB. Each process that reads a database has a row in LMDB's reader table, and a
+// file lock keeps that row from outliving the process. So the reader of an empty database holds the lock:
 //
-//     1. look at the table: a process that is there has the lock
-//     2. begin to read, which makes a row
-//     3. look again: two processes that came at the same time see each other, and both try again later
+//     1. check the table: a process listed there holds the lock
+//     2. start a read transaction, which adds a row
+//     3. check again: two processes that came at the same time see each other, and both retry later
 //
 // Such a lock ends when its process closes any descriptor of the file, so that process must not copy the file.
 
@@ -15,7 +15,7 @@ import { type Attempt, lookForHolder } from './os-lock.ts';
 
 const TRIES = 10;
 const TRY_AGAIN_MS = 50;
-/** Nothing is ever written to it. */
+/** The map size of the database, which stays empty. */
 const MAP_BYTES = 64 * 1024;
 const KEY_BYTES = 8192;
 const FILE_MODE = 0o600;
@@ -23,15 +23,15 @@ const FILE_MODE = 0o600;
 const NO_SUBDIRECTORY = 0x4000;
 const NO_SYNC = 0x10000;
 const READ_ONLY = 0x20000;
-/** The database is two pages of the system's size, each with LMDB's mark at the same place. */
+/** LMDB's magic number. The database is two system pages, each with this number at the same offset. */
 const MARK = 0xbeefc0de;
 const MARK_BYTES = 4;
-/** What LMDB says when the last user closed the database while we opened it: it needs to be opened again. */
+/** LMDB's error if the last user closed the database while this process was opening it. Opening is then retried. */
 const EINVAL = 22;
 /** A row of the table: process, thread, transaction. */
 const ROW = /^ *(\d+) +[0-9a-f]+ /;
 
-/** lmdb's own layer below its stores, which would write to the database. */
+/** The native layer of the `lmdb` package. Its higher-level API would write to the database. */
 interface Native {
   readonly Env: new () => Environment;
   readonly Txn: new (environment: Environment, flags: number) => { abort(): void };
@@ -71,8 +71,8 @@ async function loadNative(): Promise<Native | null> {
 const RIVAL = '';
 
 /**
- * LMDB looks into the file without a look at it: a damaged one would end this process without a word. It is
- * changed in place, for somebody may hold the lock.
+ * Recreates a damaged database file: LMDB maps it without validation, and would crash this process. The file is
+ * overwritten in place, because another process may hold the lock.
  */
 function mend(native: Native, file: string): void {
   if (isWhole(file)) return;
@@ -87,7 +87,7 @@ export function isWhole(file: string): boolean {
   try {
     content = readFileSync(file);
   } catch {
-    return true; // There is none yet, or opening it says what is the matter.
+    return true; // The file does not exist yet, or opening it will report the problem.
   }
   if (content.length === 0) return true;
   const pageBytes = content.length >>> 1;
@@ -105,7 +105,7 @@ function open({ Env }: Native, file: string): Environment {
   return table;
 }
 
-/** The lock, or else the process that has it. */
+/** Returns the lock, the process id of its holder, or CONTENDED. */
 function tryLock(native: Native, file: string): DiskLock | string {
   const table = open(native, file);
   try {

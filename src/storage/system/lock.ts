@@ -54,7 +54,7 @@ async function writeHolder(file: FileHandle): Promise<void> {
     await file.truncate(0);
     await file.write(`${process.pid}\n`, 0);
   } catch {
-    // The process id serves an error's text only. A node on a full disk starts without it.
+    // The process id is used only in error messages, so a node on a full disk starts without writing it.
   }
 }
 
@@ -64,7 +64,7 @@ async function writtenHolder(name: string): Promise<string | null> {
 }
 
 function held(name: string, holder: string | null): StorageError {
-  // Tools for development load a program again within one process.
+  // The holder can be this process: development tools reload a program without restarting it.
   const own = holder === `${process.pid}` ? ', which is this one' : '';
   const who = holder === null ? 'another process' : `process ${holder}${own}`;
   return new StorageError(

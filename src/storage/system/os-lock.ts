@@ -22,7 +22,7 @@ const FLOCK_HELD = 1;
 const FILE_MODE = 0o600;
 const UNTIL_FILE_CLOSES: Attempt = { kind: 'taken', release: async () => {} };
 
-/** The flags by which open() itself takes a lock; 0 where it can't. */
+/** The flags that make open() take a lock; 0 on systems without such flags. */
 function lockingFlags(): number {
   if (process.platform === 'win32') return WINDOWS_LOCK;
   return process.platform === 'darwin' || process.platform.endsWith('bsd') ? BSD_LOCK : 0;
@@ -75,7 +75,7 @@ export async function lockBySocket(file: FileHandle): Promise<Attempt> {
   return { kind: 'taken', release: () => new Promise(resolve => server.close(() => resolve())) };
 }
 
-/** For a lock that this process can't take: Linux lists its holder, if that runs in the same container. */
+/** Looks up the holder of a lock in /proc/locks, which lists only processes of the same container. */
 export async function lookForHolder(name: string): Promise<Attempt> {
   try {
     const file = listedAs(await fs.promises.stat(name, { bigint: true }));
@@ -87,7 +87,7 @@ export async function lookForHolder(name: string): Promise<Attempt> {
   }
 }
 
-/** As /proc/locks names a file: the major and minor number of its device, and its inode. */
+/** A file's name in /proc/locks: the major and minor number of its device, and its inode. */
 function listedAs({ dev, ino }: fs.BigIntStats): string {
   const device = [(dev >> 8n) & 0xfffn, (dev & 0xffn) | ((dev >> 12n) & 0xfff00n)];
   return [...device.map(part => part.toString(16).padStart(2, '0')), ino].join(':');

@@ -1,11 +1,11 @@
-// Whether two addresses are one place under two names, as when a member's URL changes from an IP address to a
-// host name. A handshake can't wait for a look-up: it is refused, and the next dial finds the answer.
+// Checks whether two addresses resolve to the same endpoint, as when a member's URL changes from an IP address to a
+// host name. A handshake can't wait for a DNS lookup, so it is refused and the next dial uses the cached result.
 
 import type { LookupAddress } from 'node:dns';
 import { hostOf, parseAddress } from '../address.ts';
 import { names } from './sockets.ts';
 
-/** Beyond so many all are forgotten. */
+/** The cache is cleared when it reaches this size. */
 const HOSTS_MAX = 256;
 
 export class Aliases {
@@ -18,7 +18,7 @@ export class Aliases {
     return this.#addressesOf(hostOf(one)).some(address => others.includes(address));
   }
 
-  /** By the last look-up. Begins the next one. */
+  /** Returns the cached addresses of the host, and starts a lookup that refreshes them. */
   #addressesOf(host: string): readonly string[] {
     names.lookup(host, { all: true }, (_, all) => {
       if (this.#found.size >= HOSTS_MAX) this.#found.clear();

@@ -1,6 +1,6 @@
-// How peers identify themselves. The dialing side says hello, the answering side says hello back, with its
-// refusal if it has one; each side checks the other. Here are the checks and their words; the bytes
-// are in wire/handshake.ts.
+// The peer handshake. The dialing side sends a hello, and the accepting side replies with its own, which carries a
+// refusal if there is one. Each side validates the other. This file has the checks and their messages; the encoding is
+// in wire/handshake.ts.
 
 import type { NodeId } from '../../raft/types.ts';
 import {
@@ -20,7 +20,7 @@ import type { Doorkeeper } from '../transport.ts';
 export interface Self {
   readonly clusterId: number;
   readonly nodeId: NodeId;
-  /** Null: ids alone are checked. */
+  /** Validates peers by their membership. If null, only their ids are checked. */
   readonly doorkeeper: Doorkeeper | null;
 }
 
@@ -44,7 +44,7 @@ export function hasCluster({ doorkeeper }: Self): boolean {
   return (doorkeeper?.introduction.cluster ?? 0) !== 0;
 }
 
-/** A node that can't read what the cluster writes has no place in it. */
+/** The versions that this node accepts. A peer must be able to read the format that the cluster writes. */
 function versionsOf(introduction: Introduction | null) {
   return { versionMin: introduction?.formats ?? WIRE_VERSION_MIN, versionMax: WIRE_VERSION_MAX };
 }
@@ -54,7 +54,7 @@ export function versionOfLink(theirs: Hello): number {
   return agreeOnVersion(theirs, versionsOf(null)) ?? WIRE_VERSION_MAX;
 }
 
-/** The answering side's verdict on a dialer; null lets it in. */
+/** The reason why the accepting side refuses a dialer; null if it accepts it. */
 export function refusalOf(
   theirs: Hello,
   self: Self,
@@ -74,13 +74,13 @@ export function refusalOf(
   return isPeer(theirs.nodeId) ? null : 'unknownPeer';
 }
 
-/** A removed node of an older release is told of its removal, which ends it, and is not asked to upgrade. */
+/** A removed node on an older release is refused as removed, so that it stops, instead of being asked to upgrade. */
 function isRemoved(theirs: Hello, self: Self): boolean {
   const isLink = theirs.purpose !== 'question' && theirs.expected === self.nodeId;
   return isLink && isSameCluster(theirs, self) && ownRefusal(theirs, self) === 'removed';
 }
 
-/** Once there is data, the random identity in it counts, and not what people have chosen. */
+/** Compares the clusters' random identities if both nodes have one, otherwise the configured cluster ids. */
 export function isSameCluster(
   theirs: { readonly clusterId: number; readonly introduction: Introduction | null },
   { clusterId, doorkeeper }: Self,
@@ -100,7 +100,7 @@ export function isOtherCluster(theirs: Hello, self: Self): boolean {
   return hasCommonVersion(theirs, self) && !isSameCluster(theirs, self);
 }
 
-/** The dialing side's verdict on the answer, in words; null when the link may be used. */
+/** The reason why the dialing side can't use the link, as a message; null if it can. */
 export function problemOf(theirs: Hello, self: Self, peer: NodeId): string | null {
   const mine = hello(self, theirs);
   if (!hasCommonVersion(theirs, self)) {
@@ -123,7 +123,7 @@ function ownRefusal({ nodeId, introduction }: Hello, { doorkeeper }: Self): Hell
   return doorkeeper.refusal(nodeId, introduction);
 }
 
-/** What the answering side writes into its own log about a dialer that it refused. */
+/** The message that the accepting side logs about a dialer that it refused. */
 export function describeRefusal(theirs: Hello, self: Self, refusal: HelloRefusal): string {
   const who = `node ${theirs.nodeId} of ${clusterOf(theirs)}`;
   switch (refusal) {
@@ -149,7 +149,7 @@ export function describeRefusal(theirs: Hello, self: Self, refusal: HelloRefusal
   }
 }
 
-/** People have chosen the number before the stroke; the one behind it was made when it was founded. */
+/** Formats a cluster as its configured id, then a slash and the random identity that it got at bootstrap. */
 function clusterOf({ clusterId, introduction }: Hello): string {
   const identity = introduction?.cluster ?? 0;
   return `cluster ${clusterId}${identity === 0 ? '' : `/${identity.toString(16)}`}`;
@@ -159,7 +159,7 @@ function range(versions: Pick<Hello, 'versionMin' | 'versionMax'>): string {
   return `${versions.versionMin}-${versions.versionMax}`;
 }
 
-/** Gathers the hello from the first chunks; what follows it is handed back. */
+/** Assembles a hello from the first chunks of a connection. */
 export class HelloReader {
   #bytes: Uint8Array = new Uint8Array(HELLO_BYTES);
   #held = 0;
@@ -177,7 +177,7 @@ export class HelloReader {
     return this.#held < this.#bytes.length ? null : { hello: this.#bytes, rest };
   }
 
-  /** The node of the first release that has said all it has to say; null for all others. */
+  /** The peer's id if the bytes so far are a complete hello of the first release; otherwise null. */
   get nodeOfFirstRelease(): NodeId | null {
     const isWaiting = this.#bytes.length === HELLO_BYTES && this.#held < HELLO_BYTES;
     return isWaiting ? nodeOfFirstRelease(this.#bytes.subarray(0, this.#held)) : null;

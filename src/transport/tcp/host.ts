@@ -1,4 +1,4 @@
-// What the single links need of the transport that owns them.
+// The limits of TCP links, and their interface to the transport that owns them.
 
 import type { Socket } from 'node:net';
 import type { Message } from '../../raft/messages.ts';
@@ -12,7 +12,7 @@ import type { SendLimits } from './send-buffer.ts';
 import type { SocketLayer } from './sockets.ts';
 
 export interface TcpLimits extends SendLimits {
-  /** From the first packet of a dial to the end of the handshake, on either side. */
+  /** The time limit from the start of a connection to the end of its handshake, on either side. */
   readonly handshakeTimeoutMs: number;
   /** How often a connection is pinged; pings also measure the round trip. */
   readonly pingIntervalMs: number;
@@ -23,11 +23,11 @@ export interface TcpLimits extends SendLimits {
   readonly backoff: BackoffLimits;
   /** A peer that dials us is dialed back at once, but not more often than this. */
   readonly redialMinMs: number;
-  /** Connections that have not said yet who they are. The next one takes the place of the oldest. */
+  /** The maximum number of connections without a completed handshake. A further one evicts the oldest. */
   readonly strangersMax: number;
-  /** How often the receiver of a long message shows that it gets on. */
+  /** The interval at which the receiver of a large message signals progress to the sender. */
   readonly progressIntervalMs: number;
-  /** At most one line per peer and code in this time. */
+  /** At most one log line per peer and event code is written in this interval. */
   readonly logIntervalMs: number;
 }
 
@@ -52,23 +52,23 @@ export interface LinkHost {
   readonly random: () => number;
   readonly sockets: SocketLayer;
   readonly log: EventLimiter;
-  /** For people: `b 127.0.0.1:7002`. */
+  /** The peer's name and address for messages, such as `b 127.0.0.1:7002`. */
   describe(peer: NodeId): string;
-  /** This address, and then the others of the same node. */
+  /** The addresses to try for a node: this one first, then its others. */
   routesTo(address: string): readonly string[];
-  /** The verdict on a peer that dialed this node; null lets it in. */
+  /** The reason to refuse a peer that dialed this node; null to accept it. */
   refusalOf(theirs: Hello): HelloRefusal | null;
-  /** What speaks against the claim to be that node; null when nothing does. */
+  /** The reason why the peer's certificate does not prove the id that it claims; null if there is none. */
   doubt(socket: Socket, theirs: Hello): string | null;
-  /** The same by its key. Nothing that a node with a wrong key says is used. */
+  /** The reason why the peer's key does not prove its id, or null. Nothing from a peer with a wrong key is used. */
   keyDoubt(socket: Socket, theirs: Hello, side: 'dialed' | 'accepted'): string | null;
-  /** Hands on a peer's hello. */
+  /** Passes a peer's hello on to the membership. */
   met(theirs: Hello): void;
-  /** That node runs the first release, as it has said itself. */
+  /** Records that the peer's hello shows it to run the first release. */
   metFirstRelease(peer: NodeId): void;
   /** Keeps the socket in the set that close() waits for. */
   track(socket: Socket): void;
   receive(messages: readonly Message[]): void;
-  /** A long message from or to this peer is on its way, and gets on. */
+  /** Reports progress of a large message from or to this peer. */
   moving(peer: NodeId): void;
 }

@@ -21,16 +21,16 @@ import type { LinkHost } from './host.ts';
 import { FIRST_RELEASE } from './problems.ts';
 
 export interface InboundEvents {
-  /** The peer is known now and may send. */
+  /** The handshake has succeeded, and the peer may send messages. */
   accepted(link: InboundLink): void;
   ended(link: InboundLink): void;
 }
 
-/** Pongs that a peer does not read are left out, so that it can't make us hold them. */
+/** Pongs are skipped once this many bytes are unsent, so that a peer that does not read can't fill our memory. */
 const UNREAD_PONG_BYTES_MAX = 4096;
 
 const PONG = emptyFrame();
-/** A ping may wait behind the long message, and its sender takes the first pong for the answer. */
+/** Two pongs: a ping may be queued behind the large message, and its sender takes the first pong as its answer. */
 const PROGRESS = new Uint8Array([...PONG, ...PONG]);
 
 export class InboundLink {
@@ -44,13 +44,13 @@ export class InboundLink {
   #phase: 'hello' | 'open' | 'ended' = 'hello';
   #missedPings = 0;
   #shownAtMs = Number.NEGATIVE_INFINITY;
-  /** Of the chunk being read; handed up together. */
+  /** The messages decoded from the current chunk, which are delivered together. */
   #arrived: Message[] = [];
   readonly #onFrame = (body: Uint8Array): void => this.#frame(body);
   /** NO_NODE before the handshake. */
   peer: NodeId = NO_NODE;
   purpose: LinkPurpose = 'messages';
-  /** The start of the peer's process that dialed; 0 when it did not say. */
+  /** The random id of the peer's process (`Introduction.run`); 0 if it sent none. */
   run = 0;
   receivedBytes = 0;
 
@@ -74,7 +74,7 @@ export class InboundLink {
     return this.#phase === 'open' && this.#missedPings <= 1;
   }
 
-  /** Once a ping interval: a living peer pings as often. */
+  /** Called once per ping interval. Closes the connection if the peer's pings have stopped. */
   tick(): void {
     if (this.#phase !== 'open') return;
     this.#missedPings += 1;
@@ -97,7 +97,7 @@ export class InboundLink {
     } catch (error) {
       if (!(error instanceof WireError)) throw error;
       this.#report('WIRE_ERROR', error.message);
-      // What was complete and checked before the bad bytes is as good as ever.
+      // Messages that were complete and valid before the bad bytes are still delivered.
       this.#handUp();
       this.#end();
       return;
@@ -106,7 +106,7 @@ export class InboundLink {
     if (this.#splitter.heldBytes > 0) this.#showProgress();
   }
 
-  /** Pongs that no ping asked for: the other side would hear nothing until the whole message is here. */
+  /** Sends unsolicited pongs. Otherwise the sender would hear nothing until its whole message has arrived. */
   #showProgress(): void {
     const { clock, limits } = this.#host;
     if (this.#phase !== 'open' || clock.now() - this.#shownAtMs < limits.progressIntervalMs) return;
@@ -133,7 +133,7 @@ export class InboundLink {
     const refusal = this.#host.refusalOf(theirs);
     this.#socket.write(this.#answer(theirs, refusal));
     if (refusal !== null) this.#refuse(theirs, refusal);
-    // The introduction of a copy says where the copy is.
+    // Ignore the handshake of a duplicate process: its address must not be mistaken for the member's.
     if (refusal !== 'twin') this.#host.met(theirs);
     if (refusal !== null) return;
     if (theirs.purpose === 'question') return this.#hangUp();
@@ -148,8 +148,8 @@ export class InboundLink {
   }
 
   /**
-   * A joining member and `kontiki recover` ask who is here before they have an id or an address to prove. Such a
-   * question claims no identity and changes nothing on this node, so passing the TLS handshake is enough.
+   * A joining member and `kontiki recover` send probes before they have an id or an address to prove. Such a probe
+   * claims no identity and changes nothing on this node, so passing the TLS handshake is enough.
    */
   #identityProblem(theirs: Hello): string | null {
     if (theirs.purpose === 'question' && theirs.introduction === null) return null;
@@ -180,15 +180,15 @@ export class InboundLink {
 
   #refuse(theirs: Hello, refusal: HelloRefusal): void {
     const said = describeRefusal(theirs, this.#host.self, refusal);
-    // An outsider may claim any id: all refusals share one key of the rate limit.
-    // A node without data asks again and again, and both sides say by themselves what they wait for.
+    // An outsider may claim any id, so all refusals share one key of the rate limit. `undecided` is not logged: a node
+    // without data retries constantly, and both sides log what they are waiting for anyway.
     if (refusal !== 'undecided') {
       this.#host.log.emit('PEER_REFUSED', NO_NODE, `${this.#remote}: ${said}`);
     }
     this.#hangUp();
   }
 
-  /** Once the answer is out. */
+  /** Closes the connection after the reply has been sent. */
   #hangUp(): void {
     this.#socket.end();
     this.#end(false);

@@ -1,21 +1,21 @@
-// Where a server listens. `localhost` is an address of each family: which of them a client tries depends on
-// its hosts file and its libraries, so a server that has only one is not found by some.
+// Starts listeners. `localhost` is bound in both IPv4 and IPv6: which one a client tries depends on its hosts file and
+// libraries, so some clients would not find a server that has only one.
 
 import type { AddressInfo, Server } from 'node:net';
 
 const LOOPBACK = ['127.0.0.1', '::1'];
-/** What a machine without one of the families says. */
+/** The error codes on a machine that lacks one of the two address families. */
 const ABSENT = ['EADDRNOTAVAIL', 'EAFNOSUPPORT'];
 
 export interface ListenPlace {
   readonly host: string;
-  /** 0 takes a free one. */
+  /** With 0, the system picks a free port. */
   readonly port: number;
   /** Connections that the kernel keeps while the process is busy. */
   readonly backlog?: number;
 }
 
-/** One server, or one for each family. Rejects, with nothing left open, when the address can't be had. */
+/** Listens with one server, or one per family for `localhost`. On failure, closes all of them and rejects. */
 export async function listenAt(create: () => Server, place: ListenPlace): Promise<Server[]> {
   if (place.host !== 'localhost') return [await listening(create(), place)];
   const servers: Server[] = [];
@@ -38,7 +38,7 @@ export async function listenAt(create: () => Server, place: ListenPlace): Promis
   return servers;
 }
 
-/** Rejects, with nothing left open, when one of the addresses can't be had. */
+/** Listens at all addresses. If one fails, closes all servers and rejects. */
 export async function listenAtAll(
   create: () => Server,
   places: readonly ListenPlace[],

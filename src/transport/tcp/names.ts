@@ -1,7 +1,7 @@
-// Addresses of named peers. The system's look-up holds one of the few threads that a process lends to such
-// work, for ten seconds and more when the name server is silent, and can't be called off. So there is one at
-// a time for each name, shared by all callers; names that were slow take turns among themselves, and rest as long as
-// they took; and an address that was found is used again while a newer answer is missing.
+// DNS lookups for peers. A system lookup occupies one of the few threads in libuv's pool, for ten seconds or more if
+// the name server is silent, and can't be cancelled. So each name has at most one lookup in flight, shared by all
+// callers. Names that were slow are looked up one at a time, and then pause for as long as they took. A known address
+// is reused until a newer answer arrives.
 
 import dns, { type LookupAddress } from 'node:dns';
 import type { LookupFunction } from 'node:net';
@@ -12,10 +12,10 @@ export type SystemLookup = (
   answered: (error: Error | null, addresses: LookupAddress[]) => void,
 ) => void;
 
-/** A known address is taken when the system has not answered by then. */
+/** A cached address is used if the lookup takes longer than this. */
 const PATIENCE_MS = 1000;
 const REST_MS_MAX = 30_000;
-/** Whatever the hosts file says: a server there may listen in one family only. */
+/** Both loopback addresses, whatever the hosts file says: a local server may listen in only one family. */
 const LOCALHOST: readonly LookupAddress[] = [
   { address: '127.0.0.1', family: 4 },
   { address: '::1', family: 6 },
@@ -42,7 +42,7 @@ export class Names {
     this.#system = system;
   }
 
-  /** For net.connect(). */
+  /** The `lookup` option for net.connect(). */
   readonly lookup: LookupFunction = (hostname, options, callback) => {
     const family = options.family === 4 || options.family === 6 ? options.family : 0;
     this.#find(hostname, (error, all) => {

@@ -39,7 +39,7 @@ export class OutboundLink {
   readonly purpose: LinkPurpose;
   readonly #host: LinkHost;
   readonly #events: OutboundEvents;
-  /** Null when the configured address is not one; then nothing is ever dialed. */
+  /** Null if the configured address is invalid; nothing is dialed then. */
   #target: HostPort | null;
   /** The address of the peer that is dialed now. */
   #route: string;
@@ -55,7 +55,7 @@ export class OutboundLink {
   #problem: Problem | null = null;
   /** Ping intervals in which a ping was due or stuck and nothing came back. */
   #missedPings = 0;
-  /** It dialed this node so; what it can't read it only hangs up on. */
+  /** The peer has dialed this node with a hello of the first release, which just disconnects on a newer hello. */
   #isOfFirstRelease = false;
   #pingedAtMs: number | null = null;
   #idleIntervals = 0;
@@ -130,7 +130,7 @@ export class OutboundLink {
     });
   }
 
-  /** The peer has just dialed us, so it is there: no need to wait out the backoff. */
+  /** Skips the backoff, because the peer has just dialed this node and so is running. */
   dialSoon(): void {
     if (this.#phase !== 'waiting' || this.purpose !== 'messages') return;
     this.#backoff.reset();
@@ -151,7 +151,7 @@ export class OutboundLink {
     return false;
   }
 
-  /** False when some of what was added had to be dropped after all. */
+  /** Writes the queued messages. Returns false if some had to be dropped. */
   flush(): boolean {
     if (this.#overflowed) {
       this.#overflowed = false;
@@ -162,7 +162,7 @@ export class OutboundLink {
     return dropped === 0;
   }
 
-  /** Once a ping interval. */
+  /** Called once per ping interval: sends a ping, or closes a connection that is dead or unused. */
   tick(): void {
     if (this.#phase !== 'open') return;
     const unanswered = this.#pingedAtMs !== null || !this.#buffer.idle;
@@ -207,7 +207,7 @@ export class OutboundLink {
     return encodeHello(hello(this.#host.self, rest));
   }
 
-  /** Every handler first asks whether this socket is still the link's own. */
+  /** Attaches the handlers. Each first checks that this socket is still the link's current one. */
   #listen(socket: Socket): void {
     const reader = new HelloReader();
     // Only pings come back here: any frame with a body is an error, found without buffering it.
@@ -243,7 +243,7 @@ export class OutboundLink {
     const problem = problemOf(theirs, this.#host.self, this.peer);
     this.#host.met(theirs);
     if (problem !== null) {
-      // A node without data says by itself what it waits for.
+      // Do not log the refusal `undecided`: a node without data logs what it is waiting for itself.
       this.#fail(problem, 'refused', theirs.refusal !== 'undecided');
       return;
     }
@@ -265,7 +265,7 @@ export class OutboundLink {
     if (this.#pingedAtMs === null) return this.#host.moving(this.peer);
     this.roundTripMs = this.#host.clock.now() - this.#pingedAtMs;
     this.#pingedAtMs = null;
-    // A link that only came up may fall at once again; one that answers has proven itself.
+    // Reset the backoff only after a pong: a link that has merely connected may fail again at once.
     this.#backoff.reset();
   }
 
@@ -276,7 +276,7 @@ export class OutboundLink {
     return this.#idleIntervals > this.#host.limits.snapshotIdleIntervals;
   }
 
-  /** Ends the connection without any news: nothing was lost. */
+  /** Closes the connection without reporting it as down, because no messages were lost. */
   #hangUp(): void {
     this.#timer?.cancel();
     this.#timer = null;

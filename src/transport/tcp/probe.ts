@@ -1,5 +1,5 @@
-// "Who are you?", asked of an address: both sides say hello, and the connection ends. So a new node
-// learns whether there is a cluster, and a leader whom an operator's address leads to.
+// Probes an address: both sides exchange hellos, and the connection is closed. A new node uses this to learn whether a
+// cluster exists, and a leader to learn which node listens at an address that an operator gave.
 
 import type { Socket } from 'node:net';
 import { NO_NODE } from '../../raft/types.ts';
@@ -11,7 +11,7 @@ import { HelloReader, hasCluster, hello, isOtherCluster, problemOf } from './han
 import type { LinkHost } from './host.ts';
 import { formatProblem, HUNG_UP, socketProblem } from './problems.ts';
 
-/** Answers exactly once, never before it returns. */
+/** Calls `answered` exactly once, and never before this function returns. */
 export function askWho(host: LinkHost, address: string, answered: (answer: Answer) => void): void {
   const routes = host.routesTo(address);
   const answers: Answer[] = [];
@@ -22,7 +22,7 @@ export function askWho(host: LinkHost, address: string, answered: (answer: Answe
     isAnswered = true;
     answered(answers.findLast(one => one.problem === null || one.isThere) ?? answer);
   };
-  // All at once: a network that drops packets would hold up the question for a whole timeout.
+  // Probe all routes at once: on a network that drops packets, each attempt takes a whole timeout.
   for (const route of routes) askAt(host, route, hear);
 }
 
@@ -41,7 +41,7 @@ function askAt(host: LinkHost, address: string, answered: (answer: Answer) => vo
   });
   host.track(socket);
   let isThere = false;
-  // Comes before what may go wrong with certificates and secrets.
+  // The TCP connect precedes any failure of certificates or secrets, so it shows that a process is listening.
   socket.once('connect', () => {
     isThere = true;
   });

@@ -1,4 +1,4 @@
-// What went wrong, in words that tell a person where to look next. Error codes alone do not.
+// Messages for connection errors that tell the operator what to check, which error codes alone do not.
 
 import { tlsProblem } from '../../tls/problems.ts';
 import { TransportError } from '../transport.ts';
@@ -21,18 +21,18 @@ const hints: Readonly<Record<string, string>> = {
   EMFILE: 'too many open files; raise the limit',
 };
 
-/** Of somebody who listens, and ends the connection without a word. */
+/** The message for a peer that accepts the connection, and closes it without sending a hello. */
 export const HUNG_UP =
   'it closed the connection before it said who it is. Does it want a secret or another certificate? Its log says why';
 
-/** Its nodes introduce themselves without saying whose data they have. */
+/** The message for a peer on the first release, whose hello does not identify its data. */
 export const FIRST_RELEASE =
   'it runs the first release, with which this one can not work together. Stop all members, then start all of them ' +
   'with this release: docs/operate/upgrade.md';
 
-/** What keeps a link from being up. */
+/** The reason why a link is down. */
 export interface Problem {
-  /** The system's error code, if it was the system that said no. */
+  /** The system's error code; null if the problem is not a system error. */
   readonly code: string | null;
   readonly text: string;
 }
@@ -44,12 +44,12 @@ export function socketProblem(error: unknown): Problem {
   return { code, text: hints[code] ?? (error instanceof Error ? error.message : '') };
 }
 
-/** `ECONNREFUSED: is it running?` */
+/** Formats a problem like `ECONNREFUSED: is it running?` */
 export function formatProblem({ code, text }: Problem): string {
   return code === null ? text : `${code}: ${text}`;
 }
 
-/** `b 127.0.0.1:7002 (ECONNREFUSED): is it running?` */
+/** Formats a peer's problem like `b 127.0.0.1:7002 (ECONNREFUSED): is it running?` */
 export function formatProblemOf(who: string, { code, text }: Problem): string {
   return code === null ? `${who}: ${text}` : `${who} (${code}): ${text}`;
 }

@@ -1,5 +1,5 @@
-// Links that only members can make: both ends show a certificate, or know a secret. All that passes on the
-// peer port, questions included, goes through here, in both directions.
+// Authenticated peer connections, by mutual TLS or a shared secret. All traffic on the peer port goes through this
+// layer in both directions, including probes.
 
 import { isIP, Server } from 'node:net';
 import {
@@ -25,14 +25,14 @@ import {
   type SocketLayer,
 } from './sockets.ts';
 
-/** Both sides of a link give up after as long. */
+/** The TLS handshake timeout, the same as the link's own handshake timeout. */
 const HANDSHAKE_MS = 3000;
-/** Handshakes with strangers that may be in flight; that of a member takes a few milliseconds. */
+/** The maximum number of TLS handshakes in flight. A member's handshake takes a few milliseconds. */
 const HANDSHAKES_MAX = 64;
 
 export type TellProblem = (problem: string) => void;
 
-/** Certificates of one authority. Their names say at which address a member is. */
+/** Mutual TLS with certificates from a common CA. Each certificate names the host of its member's address. */
 export function certifiedSockets(credentials: Reread<Credentials>, tell: TellProblem): SocketLayer {
   const answering = { requestCert: true, rejectUnauthorized: true };
   const dialing = ({ host }: DialTarget) => ({
@@ -45,7 +45,7 @@ export function certifiedSockets(credentials: Reread<Credentials>, tell: TellPro
   return { ...layer, isFrom: (socket, host) => isNamed(socket as TLSSocket, host) };
 }
 
-/** Each node has a key that no authority vouches for. TLS proves that it holds the key, and `doubt` knows whose it is. */
+/** TLS with self-signed keys. The handshake proves that a peer holds its key, and `doubt` checks whose key it is. */
 export function keyedSockets(
   { pem, limits }: { readonly pem: string; readonly limits: TlsLimits },
   doubt: (claim: KeyClaim) => string | null,
@@ -63,14 +63,14 @@ export function keyedSockets(
 
 /** A peer that knows one of the secrets is a member. */
 export function secretSockets(secrets: () => Secrets, tell: TellProblem): SocketLayer {
-  // No other suite: with one of those an impostor could answer by a certificate.
+  // Allow only this PSK suite: with any other, an impostor could answer with a certificate.
   const common = {
     ciphers: 'ECDHE-PSK-CHACHA20-POLY1305',
     minVersion: 'TLSv1.2',
     maxVersion: 'TLSv1.2',
     ca: [] as string[],
   } as const;
-  // One for all dials, and without the public authorities, which take memory and vouch for nobody here.
+  // One context for all dials, without the public CAs, which take memory and must not be trusted here.
   const secureContext = createSecureContext(common);
   const legacy = new LegacySecrets(secrets, tell);
   const dialing = ({ host, port, hasCluster = false }: DialTarget) => {
@@ -132,7 +132,7 @@ class SecureServer extends Server {
     this.#handshakes = handshakes;
   }
 
-  /** Nobody knows the sockets whose handshake is in progress, and a server waits for all of its sockets. */
+  /** Also closes the sockets in mid-handshake: no link owns them yet, and the server waits for all its sockets. */
   override close(closed?: (error?: Error) => void): this {
     this.#handshakes.close();
     return super.close(closed);

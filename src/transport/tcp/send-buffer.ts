@@ -1,9 +1,8 @@
-// The bounded queue of one connection. A turn's messages gather in an array, are encoded together
-// and written at once. While one buffer is on its way into the socket, later turns are encoded into
-// a second one; then the two swap roles. So there is one write a turn while the peer keeps up, and
-// when it does not, writes grow larger, not more.
+// The bounded send queue of one connection. A turn's messages are collected, encoded together and written at once.
+// While one buffer is being written to the socket, later turns are encoded into a second one; then the two swap roles.
+// So there is one write per turn while the peer keeps up, and fewer, larger writes when it does not.
 //
-// A buffer may be reused as soon as `writableLength` is 0: the kernel (or TLS) has copied it then.
+// A buffer may be reused as soon as `writableLength` is 0: the kernel (or TLS) has copied it by then.
 
 import type { Socket } from 'node:net';
 import type { Message } from '../../raft/messages.ts';
@@ -13,25 +12,25 @@ import { encodeMessages, WIRE_VERSION } from '../../wire/message.ts';
 import { messageBytes } from '../message-size.ts';
 
 export interface SendLimits {
-  /** What may wait for the socket; a message beyond either bound is dropped. */
+  /** The limits of the queue. A message that would exceed either is dropped. */
   readonly queueBytesMax: number;
   readonly queueMessagesMax: number;
 }
 
 export interface SendObserver {
-  /** Bytes that were stuck moved on: the peer, or at least its kernel, is alive. */
+  /** A blocked write has completed, so the peer, or at least its kernel, is alive. */
   progress(): void;
   /** This message can't be encoded and was left out. */
   unencodable(error: WireError): void;
 }
 
 /**
- * One write into the socket. Small enough that a slow but living link shows progress between two
- * pings, and that a large batch does not hold the event loop in one copy.
+ * The maximum size of one socket write. Small enough that a slow link shows progress between two pings, and that
+ * copying a large batch does not block the event loop.
  */
 const WRITE_BYTES_MAX = 256 * 1024;
 
-/** A buffer that a burst has blown up beyond this is not kept. */
+/** A buffer that has grown beyond this size in a burst is not reused. */
 const KEPT_BYTES_MAX = 4 * 1024 * 1024;
 
 export class SendBuffer {
@@ -43,16 +42,16 @@ export class SendBuffer {
   /** Added since the last flush, not encoded yet. */
   #turn: Message[] = [];
   #turnBytes = 0;
-  /** Encoded frames that wait until #flying has landed. */
+  /** Encoded frames that wait until the write in flight has completed. */
   #filling = new ByteWriter();
   #fillingMessages = 0;
   #spare = new ByteWriter();
-  /** What is being written, a view of #spare; null when the socket has taken all of it. */
+  /** The bytes being written, a view of #spare; null once the socket has accepted all of them. */
   #flying: Uint8Array | null = null;
   #flyingMessages = 0;
-  /** Bytes of #flying handed to the socket so far. */
+  /** The number of in-flight bytes that were passed to the socket so far. */
   #offset = 0;
-  /** True from a write that the kernel could not take at once until it has. */
+  /** True while the socket holds bytes that the kernel could not accept at once. */
   #blocked = false;
   readonly #written = (): void => this.#afterWrite();
   sentBytes = 0;
@@ -75,8 +74,8 @@ export class SendBuffer {
   }
 
   /**
-   * The handshake is over: what gathered so far goes out, in the version that both sides speak, and
-   * from now on flush() writes. Returns how many messages could not be encoded.
+   * Attaches the socket after the handshake, and writes the queued messages in the agreed version. Returns the number
+   * of messages that could not be encoded.
    */
   attach(socket: Socket, version: number): number {
     this.#socket = socket;
@@ -109,7 +108,7 @@ export class SendBuffer {
     return added - taken;
   }
 
-  /** A frame without a body. It waits in line like a message: frames must not be cut apart. */
+  /** Queues a ping, which is an empty frame. It waits behind earlier messages, because frames can't be interleaved. */
   ping(): void {
     endFrame(this.#filling, beginFrame(this.#filling));
     this.#write();
@@ -118,7 +117,7 @@ export class SendBuffer {
   /** The connection is gone. Returns how many messages went with it, as far as known here. */
   detach(): number {
     const lost = this.#turn.length + this.#fillingMessages + this.#flyingMessages;
-    // A socket that is being destroyed may still read the flying bytes: let go of their buffer.
+    // A socket that is being destroyed may still read the in-flight bytes, so their buffer is not reused.
     if (this.#flying !== null) this.#spare = new ByteWriter();
     this.#turn.length = 0;
     this.#turnBytes = 0;
@@ -143,7 +142,7 @@ export class SendBuffer {
     }
   }
 
-  /** One message is at fault; the others must not suffer. */
+  /** Encodes the messages separately, so that one that can't be encoded does not drop the others. */
   #encodeOneByOne(): number {
     let taken = 0;
     for (const message of this.#turn) {
@@ -192,8 +191,8 @@ export class SendBuffer {
   }
 
   /**
-   * Node calls this after every write, also after those that were complete at once, when something
-   * newer may be in flight: only an empty socket says that the flying bytes have left.
+   * Node calls this after every write, even one that completed at once, by which time a newer write may be in flight.
+   * So only an empty socket buffer proves that the in-flight bytes have been sent.
    */
   #afterWrite(): void {
     const socket = this.#socket;

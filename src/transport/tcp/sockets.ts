@@ -1,5 +1,5 @@
-// The one seam between the links and the operating system. TLS (secure.ts), a test's slow proxy or a
-// Unix socket replaces these functions and nothing else.
+// The interface between the links and the operating system's sockets. TLS (secure.ts), a test's slow proxy or a Unix
+// socket replaces only these functions.
 
 import net from 'node:net';
 import type { NodeId } from '../../raft/types.ts';
@@ -15,13 +15,13 @@ export interface DialTarget {
   readonly hasCluster?: boolean;
 }
 
-/** A node says who it is, and has shown that it holds a key. */
+/** The id that a peer claims, and the key that it has proved to hold. */
 export interface KeyClaim {
   readonly nodeId: NodeId;
   readonly key: string;
   /** This node has a link to a member of that id, or dials one. */
   readonly isPeer: boolean;
-  /** It answers at an address that this node has dialed. */
+  /** The peer answered at an address that this node dialed. */
   readonly isDialed: boolean;
 }
 
@@ -30,16 +30,18 @@ export interface SocketLayer {
   dial(target: DialTarget, ready: () => void): net.Socket;
   /** A server that hands over each connection once bytes can be exchanged safely. */
   createServer(accepted: (socket: net.Socket) => void): net.Server;
-  /** Whether the other side has shown that it lives at this host. Left out where nobody can tell. */
+  /** Whether the peer's certificate is valid for this host. Omitted by layers without certificates. */
   isFrom?(socket: net.Socket, host: string): boolean;
-  /** Why the other side's key is not that of the node; null if it is. Left out where nodes have no keys of their own. */
+  /**
+   * The reason why the peer's key does not belong to the claimed node, or null. Omitted by layers without node keys.
+   */
   keyDoubt?(socket: net.Socket, claim: Omit<KeyClaim, 'key'>): string | null;
 }
 
-/** After this silence the kernel probes too: it finds dead hosts while the process is stopped. */
+/** The idle time before TCP keep-alive probes, which detect dead hosts even while this process is paused. */
 export const KEEP_ALIVE_MS = 10_000;
 
-/** The process has few threads for look-ups: all its nodes share them. */
+/** One resolver for all nodes in the process, because they share its few lookup threads. */
 export const names = new Names();
 
 export const plainSockets: SocketLayer = {

@@ -1,6 +1,6 @@
-// Peer links over TCP. A node listens once and dials every peer; it sends only on connections that
-// it dialed and receives only on those that it accepted. So each direction of a pair is one ordered
-// stream with its own fate, and two dials that cross need no tie-break.
+// Peer links over TCP. A node listens once and dials every peer. It sends only on connections that it dialed, and
+// receives only on those that it accepted. So each direction is an independent ordered stream, and simultaneous dials
+// need no tie-break.
 
 import type { AddressInfo, Server, Socket } from 'node:net';
 import type { Message } from '../../raft/messages.ts';
@@ -33,16 +33,16 @@ import { plainSockets, type SocketLayer } from './sockets.ts';
 export interface TcpOptions {
   readonly clusterId: number;
   readonly nodeId: NodeId;
-  /** `host:port`; port 0 takes a free one, see TcpTransport.address. */
+  /** The `host:port` to listen on. With port 0 the system picks a free one; see TcpTransport.address. */
   readonly listen: string;
   /** Further addresses to listen on. */
   readonly alsoListen?: readonly string[];
-  /** Where an operator has said that a peer is, or will be after its next start. */
+  /** The addresses that an operator has announced for a peer, now or from its next start. */
   readonly announcedAddresses?: (peer: NodeId) => readonly string[];
-  /** All addresses of the node at this one. They are dialed in turn when it fails. */
+  /** All addresses of the node at `address`. They are dialed in turn when a dial fails. */
   readonly addressesBeside?: (address: string) => readonly string[];
   readonly log?: (event: LinkEvent) => void;
-  /** How log lines call a peer; its id when left out. */
+  /** The name of a peer in log lines. Default: its id. */
   readonly nameOf?: (peer: NodeId) => string;
   readonly limits?: Partial<TcpLimits>;
   readonly sockets?: SocketLayer;
@@ -86,10 +86,10 @@ export class TcpTransport implements GuardedTransport {
     accepted: (link: InboundLink) => this.#accepted(link),
     ended: (link: InboundLink) => this.#ended(link),
   };
-  /** One for each address, and family of addresses (listen.ts). */
+  /** One server for each listen address and address family (listen.ts). */
   #servers: Server[] = [];
   #isStarted = false;
-  /** Settles, without an error, once the servers listen or can't; close() must not overtake it. */
+  /** Resolves once listening has succeeded or failed. close() waits for it. */
   #starting: Promise<unknown> = Promise.resolve();
   #events: TransportEvents | null = null;
   #address: string | null = null;
@@ -129,7 +129,7 @@ export class TcpTransport implements GuardedTransport {
     };
   }
 
-  /** Where this node really listens; null before start(). */
+  /** The address that this node actually listens on; null before start(). */
   get address(): string | null {
     return this.#address;
   }
@@ -190,7 +190,7 @@ export class TcpTransport implements GuardedTransport {
     for (let i = 0; i < messages.length; i++) {
       const message = messages[i]!;
       const peer = this.#peers.get(message.to);
-      // Not a peer any more, or not yet: there is no link that could be told unreachable.
+      // The recipient is not a peer, any more or yet, so there is no link to report as unreachable.
       if (peer === undefined) continue;
       const link = message.kind === 'snapshot' ? peer.snapshot : peer.messages;
       if (!link.add(message)) this.#notices.add('unreachable', message.to);
@@ -269,8 +269,8 @@ export class TcpTransport implements GuardedTransport {
   }
 
   /**
-   * Silent connections would keep members out. A member says hello at once, so the one that has been
-   * silent for longest goes first.
+   * Closes the oldest connection that has not completed its handshake, so that silent connections can't lock members
+   * out. A member sends its hello at once. Returns false if there is no such connection.
    */
   #makePlace(): boolean {
     for (const link of this.#inbound) {
@@ -294,8 +294,8 @@ export class TcpTransport implements GuardedTransport {
   }
 
   /**
-   * Another process with the same data holds a connection that is alive. One that was only started
-   * again has lost its old connection, or will within two ping intervals.
+   * Whether another process with the same data has a live connection. A node that merely restarted has lost its old
+   * connection, or will within two ping intervals.
    */
   #hasTwin({ nodeId, purpose, introduction }: Hello): boolean {
     if (introduction === null || purpose === 'question') return false;
@@ -306,8 +306,8 @@ export class TcpTransport implements GuardedTransport {
   }
 
   /**
-   * A certificate speaks for the addresses that it names. So it speaks for a node that is at one of them,
-   * and the certificate of one member is not good for all.
+   * Checks that the peer's certificate names one of the claimed node's addresses, so that one member's certificate
+   * can't be used to impersonate another. Returns the problem, or null.
    */
   #doubt(
     socket: Socket,
@@ -339,7 +339,7 @@ export class TcpTransport implements GuardedTransport {
     const { nodeId, introduction, refusal } = theirs;
     if (introduction === null || doorkeeper === null || this.#events === null) return;
     if (refusal === 'version') return;
-    // A new cluster may have come out of this one. What people have chosen tells nothing of that.
+    // Pass on the handshake of another existing cluster, whatever its configured id: it may be recovered from this one.
     const areFounded = introduction.cluster !== 0 && doorkeeper.introduction.cluster !== 0;
     if (!areFounded && !isSameCluster(theirs, this.#self)) return;
     doorkeeper.met(nodeId, introduction, refusal);

@@ -1,13 +1,12 @@
-// Calendars from cron expressions, in any time zone. Each day has a run that is set for a time of day, also
-// when clocks are changed: at the first moment after the hour that is left out, and once in the hour that comes
-// twice.
+// Calendars from cron expressions, in any time zone. A job with a fixed time of day runs once even on the day of a
+// daylight saving change: right after a skipped hour, and on the first pass through a repeated hour.
 
 import { Cron } from 'croner';
 import type { Calendar } from './schedules/calendar.ts';
 import { remembering } from './schedules/calendar.ts';
 import { inZone, type Times } from './schedules/set-times.ts';
 
-/** Schedules with the same times share a calendar. Beyond this many expressions the sharing begins again. */
+/** Schedules with the same expression and zone share a calendar. The cache is cleared when it exceeds this size. */
 const SHARED_MAX = 2000;
 const shared = new Map<string, Calendar>();
 
@@ -26,7 +25,7 @@ function calendarOf(cron: string, timeZone: string): Calendar {
     next: dates.after,
     newest(countMax, from, until) {
       const times: number[] = [];
-      // One by one: a hundred times of a leap day go back for centuries, and hold the event loop.
+      // Fetch one at a time: a hundred occurrences of a leap day span centuries, and would block the event loop.
       for (let before = until + 1; times.length < countMax; before = times.at(-1)!) {
         const time = dates.before(before);
         if (time === null || time <= from) break;
@@ -37,7 +36,7 @@ function calendarOf(cron: string, timeZone: string): Calendar {
   };
 }
 
-/** With a star in the minutes or the hours an expression means "so often", and follows real time. */
+/** Whether the hour and minute are fixed. With a wildcard in either, the expression is an interval in real time. */
 function hasSetTimes(cron: string): boolean {
   const fields = cron.trim().split(/\s+/);
   const [minutes, hours] = fields.length > 5 ? fields.slice(1) : fields;
@@ -45,7 +44,7 @@ function hasSetTimes(cron: string): boolean {
 }
 
 function timesOf(cron: string, timezone: string): Times {
-  // The tables of time zones take 8 MB once they are touched.
+  // Avoid loading the time zone tables for UTC: they take 8 MB.
   const zone = timezone === 'UTC' ? { utcOffset: 0 } : { timezone };
   const dates = new Cron(cron, { ...zone, paused: true });
   return {

@@ -35,7 +35,7 @@ export interface DevClusterOptions<M extends AnyStateMachine> extends Settings {
   readonly dir?: string;
 }
 
-/** What the nodes take from the process that they share. */
+/** The process-level dependencies that all nodes of the cluster share. */
 interface ClusterProcess extends Surroundings {
   /** Schedules the delivery of a message between nodes. */
   schedule(run: () => void): void;
@@ -110,7 +110,7 @@ export class DevCluster<M extends AnyStateMachine> {
     }
   }
 
-  /** The nodes that run. */
+  /** The running nodes. */
   get nodes(): KontikiNode<M>[] {
     return [...this.#nodes.values()];
   }
@@ -140,12 +140,12 @@ export class DevCluster<M extends AnyStateMachine> {
     }
   }
 
-  /** In a session, through any running node: applied exactly once, also when a leader dies. */
+  /** Proposes a command in a session, through any running node. It is applied exactly once, even across a failover. */
   propose(command: CommandOf<M>): Promise<ResultOf<M>> {
     return this.#session.propose(command);
   }
 
-  /** Through any running node; see KontikiNode.read(). */
+  /** Performs a linearizable read through any running node; see KontikiNode.read(). */
   async read<T>(query: (machine: M) => T, options: CallOptions = {}): Promise<T> {
     try {
       return await this.#any().read(query, options);
@@ -162,7 +162,7 @@ export class DevCluster<M extends AnyStateMachine> {
     await running.kill();
   }
 
-  /** Starts a node that does not run, from what its disk holds. */
+  /** Restarts a stopped node from its storage. */
   async restart(id: NodeId): Promise<KontikiNode<M>> {
     const storage = this.#storage.get(id);
     if (storage === undefined) throw invalid(`the cluster has no node ${id}.`);
@@ -181,7 +181,7 @@ export class DevCluster<M extends AnyStateMachine> {
   async close(): Promise<void> {
     const nodes = this.nodes;
     this.#nodes.clear();
-    // All stop at once: nobody stays to whom a leader could hand over.
+    // All nodes stop at once, so there is no point in transferring leadership.
     await Promise.all(nodes.map(node => node.driver.stop()));
   }
 
@@ -225,8 +225,8 @@ class AnyNode implements SessionTarget {
   readonly #broken: () => KontikiError | null;
 
   /**
-   * @param pick throws a KontikiError when no node runs.
-   * @param broken why no node will answer, if that is known.
+   * @param pick Returns a running node, or throws a KontikiError if there is none.
+   * @param broken Returns the error that keeps all nodes from answering, if one is known.
    */
   constructor(pick: () => SessionTarget, broken: () => KontikiError | null) {
     this.#pick = pick;

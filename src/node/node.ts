@@ -1,5 +1,5 @@
-// One node of a replicated state machine, as an application holds it: typed commands in, results
-// out. The driver below works on bytes and callbacks; here they become values and promises.
+// The application's interface to one node of a replicated state machine. It wraps the driver, which works with bytes
+// and callbacks, in typed commands and promises.
 
 import { type CallOptions, call } from '../base/call.ts';
 import { checkId, checkNames } from '../base/check-options.ts';
@@ -112,7 +112,7 @@ export class KontikiNode<M extends AnyStateMachine> {
   readonly #machine: TypedMachine<M>;
   /** The layer below: bytes and callbacks, for tools and tests. */
   readonly driver: NodeDriver;
-  /** The driver with results in place of bytes, for sessions. */
+  /** The driver wrapped to decode results. Used by sessions. */
   readonly commands: TypedDriver;
   readonly #clock: Clock;
   readonly #replica: NodeReplica;
@@ -168,7 +168,7 @@ export class KontikiNode<M extends AnyStateMachine> {
     this.closed = this.driver.closed.then(error => {
       if (error !== null) throw error;
     });
-    // Nobody has to wait for it: a failure also fails every call, and is logged.
+    // A program need not await `closed`: a failure is also logged, and fails every call.
     this.closed.catch(() => {});
   }
 
@@ -412,7 +412,9 @@ export class KontikiNode<M extends AnyStateMachine> {
     await this.close();
   }
 
-  /** Without this the first localRead() would see the last snapshot, and changes() old commands. */
+  /**
+   * Waits for the log replay. Otherwise the first localRead() would see the last snapshot, and changes() old commands.
+   */
   async #recovered(): Promise<void> {
     const { commitIndex, lacksState } = this.report().raft;
     // The state must come from a leader, and electing one may need this node, so do not wait.

@@ -85,7 +85,7 @@ export const OPEN_OPTIONS = Object.keys({
   logger: true,
 } satisfies Record<keyof OpenOptions<AnyStateMachine>, true>);
 
-/** What a node takes from the process that it runs in. */
+/** The process-level dependencies of a node, which tests and the simulator replace. */
 export interface Surroundings {
   readonly clock: Clock;
   readonly random: Random;
@@ -94,7 +94,7 @@ export interface Surroundings {
   /** Enables the development checks of the state machine. */
   readonly proof?: DevChecksParts;
   readonly createCalendar: CreateCalendar;
-  /** Gives the diagnostics channel of a name; nobody listens when left out. */
+  /** Returns the diagnostics channel with this name. If omitted, no events are published. */
   readonly channel?: (name: string) => Channel;
   /** Reports security warnings and errors in the user's own functions when there is no logger. */
   readonly warn?: (text: string) => void;
@@ -192,7 +192,7 @@ export function createNodeOn<M extends AnyStateMachine>(
   return new KontikiNode({ id, ...user, ...system, createReplica, tellsTime });
 }
 
-/** Once the node exists, it closes what it was given. */
+/** Closes the store if `create` throws. Once the node exists, it is responsible for closing the store. */
 async function closingOnError<T>(store: LogStore, create: () => T): Promise<T> {
   try {
     return create();

@@ -1,5 +1,5 @@
-// A transport written for release 0.1 carries messages and nothing else: it can't ask which replica lives at an
-// address. Its nodes go by ids alone, as that release did, and found their cluster from `peers`.
+// Supports custom transports written for release 0.1, which only carry messages and can't ask which replica runs at an
+// address. As in that release, their nodes are identified by node id alone, and bootstrap from `peers`.
 
 import type { NodeId } from '../raft/types.ts';
 import type { ReplicaParts } from '../replica/replica.ts';
@@ -10,7 +10,7 @@ const WARNING =
   'this transport has no guard() and ask(), so a node that lost its data is not recognised and could vote twice. ' +
   'Remove such a node, and add it under a new id.';
 
-/** The parts as they are, unless their transport lacks the calls that tell replicas apart. */
+/** Adapts the replica's parts to a transport without guard() and ask(). Returns them unchanged for other transports. */
 export function fittedToTransport(parts: ReplicaParts): ReplicaParts {
   const { transport, driver, peers, join, store, log } = parts;
   if (typeof transport.guard === 'function') return parts;
@@ -24,7 +24,7 @@ function completed({ transport, peers, driver, clock }: ReplicaParts): GuardedTr
   const others = peers.filter(({ id }) => id !== driver.raft.id);
   return {
     start: events => transport.start(events),
-    // A node that joins knows no members yet, and has to answer its leader.
+    // A joining node knows no members yet, but must be able to answer its leader.
     setPeers: members => transport.setPeers(members.length > 0 ? members : others),
     send: messages => transport.send(messages),
     links: () => transport.links(),

@@ -13,7 +13,7 @@ import { readImage, takeNames } from './machine/machine-image.ts';
 import type { AnyStateMachine } from './machine/state-machine.ts';
 import type { OpenOptions } from './open-node.ts';
 
-/** As for createNode(); the node must not run. */
+/** The same options as for createNode(). The node must be stopped. */
 export interface RecoverOptions
   extends Pick<OpenOptions<AnyStateMachine>, 'id' | 'peers' | 'storage' | 'transport' | 'logger'> {
   /**
@@ -34,7 +34,7 @@ export async function recoverCluster(options: RecoverOptions, accept: Accept): P
   const log = logTo(logger);
   const request = { trailingEntries: Number.MAX_SAFE_INTEGER, log };
   const store = await storage
-    // An empty directory is refused below, but opening it writes an identity, which needs a birth.
+    // An empty directory is refused below, but opening it writes an identity, which needs a replica id (`birth`).
     .open({ clusterId: 0, nodeId: id, birth: randomId(Math.random) }, request)
     .catch(error => Promise.reject(startError(error)));
   const page = await storedPage(store).catch(async error => {
@@ -48,7 +48,7 @@ export async function recoverCluster(options: RecoverOptions, accept: Accept): P
   return goOnAlone({ store, transport: links, page, settings, ...choices, ...words }, accept);
 }
 
-/** The address book in the member's data. The settings may be out of date, or name this node alone. */
+/** Reads the membership from the member's data. The `peers` option may be out of date, or list only this node. */
 async function storedPage(store: LogStore): Promise<Page> {
   const { newestSnapshot: meta } = store;
   const reader = meta === null ? null : await store.openSnapshot(meta);

@@ -1,4 +1,4 @@
-// An instance in this process: it finds its own address among those that its source lists.
+// Opens an instance in this process, after finding its own address among those that service discovery lists.
 
 import { lookup } from 'node:dns/promises';
 import { networkInterfaces } from 'node:os';
@@ -13,7 +13,7 @@ import type { AnyStateMachine } from './machine/state-machine.ts';
 import type { KontikiNode } from './node.ts';
 import { systemSurroundings } from './system-surroundings.ts';
 
-/** Twice the time for which the DNS of Kubernetes keeps an answer. */
+/** How long to wait until this instance is listed: twice the time for which Kubernetes DNS caches an answer. */
 const UNLISTED_MS_MAX = 60_000;
 const LOOK_MS = 250;
 

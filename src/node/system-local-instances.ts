@@ -1,4 +1,4 @@
-// Processes of one machine find each other by a directory. Each has an empty file there: `<pid>-<port>`.
+// Service discovery on one machine. Each process registers an empty file named `<pid>-<port>` in a shared directory.
 
 import { randomInt } from 'node:crypto';
 import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
@@ -55,7 +55,7 @@ class Directory {
   async list(): Promise<string[]> {
     const names = await readdir(this.#dir).catch((): string[] => []);
     const files = names.filter(name => FILE.test(name));
-    // A release or a cleaner of temporary files may have removed the directory.
+    // A deployment or a temp file cleaner may have removed the directory.
     for (const file of this.#own) if (!files.includes(file)) await this.#write(file);
     this.#closedSince = new Map([...this.#closedSince].filter(([file]) => files.includes(file)));
     return (await Promise.all(files.map(file => this.#addressIn(file)))).flat();
@@ -69,7 +69,9 @@ class Directory {
     return [];
   }
 
-  /** After a restart of the machine or the container, the process id of an old file may be another program's. */
+  /**
+   * Checks the port too: after a restart of the machine or container, a stale file's pid may belong to another program.
+   */
   async #mayListen(file: string, port: number): Promise<boolean> {
     const known = this.#closedSince.get(file);
     const since = known !== null && (await isClosed(port)) ? (known ?? performance.now()) : null;

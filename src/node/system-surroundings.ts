@@ -1,4 +1,4 @@
-// What the nodes of this process take from it.
+// The real clock, random source, calendars and diagnostics for the nodes of this process.
 
 import { channel } from 'node:diagnostics_channel';
 import { escapeControls } from '../base/escape.ts';

@@ -1,4 +1,4 @@
-// What a node's thread gets when it is started.
+// The data passed to a node's worker thread at startup.
 
 import type { MessagePort } from 'node:worker_threads';
 import type { TcpTransportOptions } from '../replica/system-transport.ts';
@@ -8,7 +8,7 @@ import type { SharedClocks } from './thread/shared-status.ts';
 export interface ThreadOptions extends Omit<ReplicaOptions, 'storage' | 'transport'> {
   readonly directory: string;
   readonly links: TcpTransportOptions;
-  /** The node has a logger that takes warnings. */
+  /** Whether the node's logger has a warn() method. */
   readonly logsWarnings: boolean;
 }
 
@@ -16,11 +16,11 @@ export interface ThreadData {
   readonly options: ThreadOptions;
   /** The memory of the SharedStatus. */
   readonly memory: SharedArrayBuffer;
-  /** Answers questions while the calling thread is blocked. */
+  /** The port for synchronous queries, during which the calling thread blocks. */
   readonly questions: MessagePort;
 }
 
-/** performance.now() begins again in each thread. */
+/** Uses hrtime, because performance.now() has a different origin in each thread. */
 export const sharedClocks: SharedClocks = {
   now: () => Number(process.hrtime.bigint()) / 1e6,
   wall: () => Date.now(),

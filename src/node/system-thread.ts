@@ -1,4 +1,4 @@
-// Starts the thread in which a node's replica runs, and puts the node on top of it.
+// Starts the worker thread that runs a node's replica, and creates the node on top of it.
 
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -25,12 +25,12 @@ import { ReplicaProxy, type ReplicaThread } from './thread/replica-proxy.ts';
 import { Line } from './thread/rpc.ts';
 import { SharedStatus } from './thread/shared-status.ts';
 
-/** The program of a node's thread says a first word as soon as it is loaded, also on a busy machine. */
+/** The timeout for the worker's first message, which it sends as soon as it is loaded. Generous for busy machines. */
 const FIRST_WORD_MS = 30_000;
-/** The other thread answers between two turns of its event loop. */
+/** The timeout of a synchronous query. The worker answers between two turns of its event loop. */
 const ANSWER_MS = 500;
 
-/** @param file the worker's, where it does not lie beside this module. */
+/** @param file The worker's script, if it is not at its default location. */
 export async function openNodeInThread<M extends AnyStateMachine>(
   options: OpenOptions<M>,
   file = workerFile(),
@@ -75,7 +75,7 @@ export async function openNodeInThread<M extends AnyStateMachine>(
 class ReplicaWorker implements ReplicaThread {
   readonly glance = new SharedStatus(sharedClocks);
   readonly line: Line<ReplicaCalls>;
-  /** Rejects when the program in the thread turns out to be another one, which would not answer. */
+  /** Rejects if the worker sends no first message, which means that it runs the wrong script. */
   readonly isAnother: Promise<never>;
   readonly #worker: Worker;
   readonly #questions = new MessageChannel();
@@ -116,7 +116,7 @@ class ReplicaWorker implements ReplicaThread {
         this.glance.awaitAnswer(answers, leftMs);
         continue;
       }
-      // Other answers may lie in the port, from questions that timed out.
+      // The port may still hold answers to earlier queries that timed out.
       const [answered, answer] = next.message as [number, never];
       if (answered === number) return answer;
     }
@@ -136,8 +136,8 @@ class ReplicaWorker implements ReplicaThread {
 }
 
 /**
- * What a service has loaded before its program (`--import ./tracing.js`) would run again in the thread, and open its
- * ports a second time. TypeScript and Yarn's PnP can't do without.
+ * Keeps the service's preloads (`--import ./tracing.js`) out of the worker, where they would run again and open their
+ * ports a second time. TypeScript sources and Yarn PnP need their preloads, so they keep the flags.
  */
 function ownFlags(file: URL): WorkerOptions {
   if (file.pathname.endsWith('ts') || process.versions['pnp'] !== undefined) return {};
@@ -145,7 +145,7 @@ function ownFlags(file: URL): WorkerOptions {
   return { execArgv: [], env };
 }
 
-/** Beside this file in the source; in dist/ all modules are one folder below it. */
+/** The worker's script: next to this file in src/, and in a sibling folder of every module in dist/. */
 function workerFile(): URL {
   const isSource = import.meta.url.endsWith('.ts');
   return new URL(isSource ? './thread.ts' : '../node/thread.js', import.meta.url);

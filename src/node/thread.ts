@@ -1,4 +1,5 @@
-// The thread of a node with `thread`: log, agreement and links, without the user's state machine.
+// The entry point of the worker for the `thread` option. It runs the log, consensus and peer connections, but not the
+// user's state machine.
 
 import { parentPort, workerData } from 'node:worker_threads';
 import type { Log } from '../base/log.ts';
@@ -43,7 +44,7 @@ function failed(error: unknown): void {
   line.serve({ keptAnswers: fail, start: fail, ready: fail });
 }
 
-// Not awaited at the top: a bundle in CommonJS can't do that.
+// No top-level await, because CommonJS bundles don't support it.
 void open()
   .catch(failed)
   .then(() => {

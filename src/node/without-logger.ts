@@ -1,10 +1,10 @@
-// A node without a logger would wait for ever, or fail, without a word. Its process hears of that much.
+// Emits process warnings for a node without a logger, which would otherwise wait forever, or fail, silently.
 
 import type { AnyStateMachine } from './machine/state-machine.ts';
 import type { KontikiNode } from './node.ts';
 import type { Surroundings } from './open-node.ts';
 
-/** Founders are started one after the other, often by hand. */
+/** The delay before warning that a node is not ready. Initial members are often started one by one, by hand. */
 const PATIENCE_MS = 10_000;
 
 export function warnOf<M extends AnyStateMachine>(

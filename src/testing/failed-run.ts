@@ -1,4 +1,4 @@
-// A failed run as a file for the playground, which knows no state machine but ours and can't run it again.
+// Records a failed run in a trace file for the playground, which can't rerun a user's state machine itself.
 
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { stepLine, verdictLine } from '../sim/trace-text.ts';
 import type { SimResult, SimulateOptions } from '../sim/types.ts';
 
-/** Runs it once more, and gives the path. Null when it does not fail again: chance from outside is in it. */
+/** Repeats the run with tracing, and returns the file's path. Returns null if the failure is not reproducible. */
 export async function fileOfFailure(
   run: (options: SimulateOptions) => Promise<SimResult>,
   options: SimulateOptions,

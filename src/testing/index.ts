@@ -1,4 +1,4 @@
-// kontiki/testing: tests of a state machine of one's own, for vitest, node:test and any other runner.
+// kontiki/testing: helpers for testing your own state machine, with vitest, node:test or any other runner.
 
 export type { OwnMachine } from '../sim/workloads/own-machine.ts';
 export { type CheckOptions, checkMachine } from './machine-check.ts';

@@ -1,4 +1,4 @@
-// A state machine of one's own under every fault that the simulator knows, as one test.
+// Tests a user's state machine under all the faults that the simulator can inject.
 
 import type { AnyStateMachine } from '../node/machine/state-machine.ts';
 import { failureReport } from '../sim/report.ts';

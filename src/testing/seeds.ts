@@ -58,7 +58,7 @@ function runner(): string {
 
 const HERE = import.meta.url.slice(0, import.meta.url.lastIndexOf('/') + 1);
 
-/** The first file in the stack that is neither of this folder nor of a package. */
+/** The test file that made this call: the first file in the stack outside this folder and node_modules. */
 export function callingFile(): string {
   const places = new Error().stack?.split('\n').slice(1) ?? [];
   const files = places.map(

@@ -80,7 +80,7 @@ export class TestCluster<M extends AnyStateMachine> {
     return this.run(this.#cluster.propose(command));
   }
 
-  /** Linearizable, through any running node. */
+  /** Performs a linearizable read through any running node. */
   read<T>(query: (machine: M) => T): Promise<T> {
     return this.run(this.#cluster.read(query));
   }

@@ -1,5 +1,5 @@
-// Time for tests: it advances only when a test says so. Promises of the code under test are let
-// run between events, so asynchronous storage works in virtual time as well.
+// A clock for tests that advances only on request. Pending promises run between events, so asynchronous storage works
+// in virtual time too.
 
 import type { Clock, Timer } from '../base/clock.ts';
 
@@ -9,11 +9,11 @@ interface Waiting {
   readonly fire: () => void;
 }
 
-/** Kept, for a test may put other timers in the place of the real ones. */
+/** Captured at load time, because a test may install fake timers. */
 const endOfRealTurn = setImmediate;
 
 export class VirtualClock implements Clock {
-  /** settle() ends after so many turns without work. Real I/O and messages between threads need more than one. */
+  /** settle() ends after this many idle turns. Real I/O and messages between threads need more than one. */
   protected readonly quietTurns: number = 3;
   #now: number;
   #suspendedMs = 0;
@@ -50,17 +50,17 @@ export class VirtualClock implements Clock {
     this.#turns.push(run);
   }
 
-  /** Time passes without anybody noticing: the event loop is held. */
+  /** Advances time without firing timers, as when the event loop is blocked. */
   skip(ms: number): void {
     this.#now += ms;
   }
 
-  /** The machine was paused, and its monotonic clock with it. */
+  /** Simulates a suspended machine: the wall clock advances, and the monotonic clock does not. */
   suspend(ms: number): void {
     this.#suspendedMs += ms;
   }
 
-  /** Runs turns, and what they lead to, until all is quiet. Time does not advance. */
+  /** Runs end-of-turn callbacks and promises until none are left. Time does not advance. */
   async settle(): Promise<void> {
     for (let quiet = 0, turns = 0; quiet < this.quietTurns; quiet++) {
       await new Promise<void>(this.#afterPromises);
@@ -72,7 +72,7 @@ export class VirtualClock implements Clock {
     }
   }
 
-  /** Runs the turns that are due, once. */
+  /** Runs the pending end-of-turn callbacks once. */
   async turn(): Promise<void> {
     await new Promise<void>(this.#afterPromises);
     const due = this.#turns;
@@ -80,7 +80,7 @@ export class VirtualClock implements Clock {
     for (const run of due) run();
   }
 
-  /** Time passes, event by event. */
+  /** Advances time, firing the timers in order. */
   async advance(ms: number): Promise<void> {
     const until = this.#now + ms;
     await this.settle();
@@ -93,7 +93,7 @@ export class VirtualClock implements Clock {
     this.#now = until;
   }
 
-  /** Lets time pass until the condition holds; fails when it does not within `withinMs`. */
+  /** Advances time until the condition holds. Throws if that takes longer than `withinMs`. */
   async until(condition: () => boolean, withinMs = 20_000): Promise<void> {
     const end = this.#now + withinMs;
     await this.settle();

@@ -1,21 +1,21 @@
-// What a cluster grants a process for a time: a position in the wait queue of a lock, or a lease. The process renews it, and
-// gives it up before the cluster can think that it has ended.
+// A time-limited grant from the cluster: a position in a lock's wait queue, or a lease. The process renews the grant,
+// and treats it as lost before the cluster can expire it.
 
 import type { Clock, Timer } from '../../base/clock.ts';
 import { HeldTime, type Moment } from './held-time.ts';
 
-/** Renewals within one time to live. */
+/** The number of renewals per TTL. */
 export const RENEWALS = 3;
 export const RETRY_MS = 50;
 
 export interface Grantor {
   readonly clock: Clock;
-  /** Resolves to the milliseconds that the claim has again, 0 when it has ended. */
+  /** Renews the grant. Resolves to the new TTL in milliseconds, or to 0 if the grant has expired. */
   renew(ttlMs: number): Promise<number>;
-  /** Ends the claim in the cluster. Never rejects. */
+  /** Releases the grant in the cluster. Never rejects. */
   giveBack(ttlMs: number): Promise<void>;
   lostError(why: string): Error;
-  /** A renewal was answered, or the claim has failed. */
+  /** Called when a renewal was answered or the grant has failed. */
   changed?(): void;
 }
 
@@ -24,7 +24,7 @@ export class Claim {
   readonly #time: HeldTime;
   readonly #lost = new AbortController();
   #ttlMs: number;
-  /** Work relies on the claim, so its end is a failure. Until then the process may ask for it again. */
+  /** Whether work relies on the grant, which makes its expiry a failure. Until then it can be requested again. */
   #isHeld = false;
   #error: Error | null = null;
   #released: Promise<void> | null = null;
@@ -36,7 +36,7 @@ export class Claim {
     this.#time = new HeldTime(grantor.clock, () => this.#expire());
   }
 
-  /** To be read before the cluster is asked, and given to granted(). */
+  /** The current time. Read it before sending the request, and pass it to granted(). */
   get moment(): Moment {
     return this.#time.moment;
   }
@@ -55,7 +55,7 @@ export class Claim {
     this.#renewAfter(this.#ttlMs / RENEWALS);
   }
 
-  /** Work begins to rely on the claim. False when its last grant is too old for that. */
+  /** Marks the grant as in use. Returns false if its last confirmation is too old to rely on. */
   hold(): boolean {
     if (this.#time.isOver) return false;
     this.#isHeld = true;
@@ -63,7 +63,7 @@ export class Claim {
     return true;
   }
 
-  /** Asks the clock, since timers are late after the process or its machine was paused. */
+  /** Checks for expiry by reading the clock, because timers fire late after a pause of the process or its machine. */
   look(): void {
     if (this.#isHeld && !this.#hasEnded && this.#time.isOver) this.#expire();
   }
@@ -74,7 +74,7 @@ export class Claim {
     if (this.#released !== null) throw this.#grantor.lostError('was released');
   }
 
-  /** Tells the holder to stop. The cluster keeps the claim until it is released or its time is over. */
+  /** Aborts the holder's signal. The cluster keeps the grant until it is released or expires. */
   fail(error: Error): void {
     if (this.#hasEnded) return;
     this.#error = error;
@@ -98,7 +98,7 @@ export class Claim {
     if (!this.#hasEnded) this.#renewal = this.#grantor.clock.after(ms, () => this.#renew());
   }
 
-  /** A later attempt may be answered in time; if none is, the clock ends the claim. */
+  /** Retries after a failure. If no attempt succeeds in time, the grant expires by the local clock. */
   #renew(): void {
     const asked = this.moment;
     this.#grantor.renew(this.#ttlMs).then(

@@ -35,7 +35,7 @@ export async function runElected<L extends Lock, T>(
   return undefined;
 }
 
-/** Gives `work` the lock with a signal that `stop` aborts as well, and releases the lock afterwards. */
+/** Runs `work` with the lock, whose signal is also aborted by `stop`, and releases the lock afterwards. */
 export async function holding<L extends Lock, T>(
   lock: L,
   stop: Signal | undefined,
@@ -60,7 +60,7 @@ async function stand<L extends Lock>(candidacy: Candidacy<L>): Promise<L | null>
   }
 }
 
-/** Null when the work was told to stop: then neither its result nor its error counts. */
+/** Runs the leader's work. Returns null if the work was aborted; its result or error is then ignored. */
 async function lead<L extends Lock, T>(
   candidacy: Candidacy<L>,
   held: L,
@@ -81,7 +81,7 @@ function withSignal<L extends Lock>(lock: L, signal: AbortSignal): L {
   return {
     ...lock,
     get signal() {
-      // A lock may look at the clock when its signal is read.
+      // Reading the original signal lets the lock check whether it has expired.
       void lock.signal;
       return signal;
     },

@@ -1,12 +1,12 @@
-// How long this process may count on what the cluster has granted it for a time: by its own clocks it is over before
-// anybody else can have it.
+// Tracks how long this process may rely on a time-limited grant. By the local clocks, the grant expires before the
+// cluster can give it to anyone else.
 //
-// The time begins before the call that the cluster has confirmed last. The cluster counts it from when it has heard of
-// that call, which is later, and by a clock that goes no faster.
+// The local TTL starts just before the last confirmed request was sent. The cluster starts counting when it receives
+// that request, which is later, and its clock runs no faster.
 
 import { type Clock, type Timer, wallOf } from '../../base/clock.ts';
 
-/** Clocks of two machines differ by far less; the rest is the holder's, to stop what it does. */
+/** The usable fraction of the TTL. Clock drift is far below the remaining 10%, which lets the holder stop its work. */
 const USABLE_PART = 0.9;
 
 export interface Moment {
@@ -21,13 +21,13 @@ export class HeldTime {
   #since: Moment = { now: Number.NEGATIVE_INFINITY, wall: 0 };
   #timer: Timer | null = null;
 
-  /** @param over called once the time is over, as long as somebody watches it. */
+  /** @param over Called on expiry, provided watch() was called. */
   constructor(clock: Clock, over: () => void) {
     this.#clock = clock;
     this.#over = over;
   }
 
-  /** To be asked before a call, and given to begin() once that is confirmed. */
+  /** The current time. Read it before sending a request, and pass it to begin() once the request is confirmed. */
   get moment(): Moment {
     return { now: this.#clock.now(), wall: wallOf(this.#clock) };
   }
@@ -41,7 +41,7 @@ export class HeldTime {
     return this.#leftMs <= 0;
   }
 
-  /** Timers stop while the machine is suspended, and are late afterwards: isOver knows better. */
+  /** Starts the expiry timer. Timers fire late after the machine was suspended, so `isOver` is more reliable. */
   watch(): void {
     this.#timer?.cancel();
     const leftMs = this.#leftMs;
@@ -55,7 +55,7 @@ export class HeldTime {
 
   get #leftMs(): number {
     const { now, wall } = this.moment;
-    // The monotonic clock stops while the machine is suspended; the other one may be set back.
+    // The monotonic clock stops while the machine is suspended, and the wall clock may be set back. So use both.
     const passedMs = Math.max(now - this.#since.now, wall - this.#since.wall);
     return this.#ttlMs * USABLE_PART - passedMs;
   }

@@ -1,4 +1,4 @@
-// A position in the wait queue of a lock that the log keeps.
+// One request for a lock, on the requesting node: it joins the lock's replicated wait queue and renews its position.
 
 import { type Clock, pause } from '../../base/clock.ts';
 import { KontikiError, PASSING } from '../../base/errors.ts';
@@ -9,7 +9,7 @@ import type { LockOrder, LockTable } from './lock-table.ts';
 export interface ClaimHost {
   readonly clock: Clock;
   readonly table: LockTable;
-  /** Resolves to the token of the claim. */
+  /** Proposes a lock command, and resolves to the request's fencing token. */
   order(order: LockOrder, timeoutMs: number): Promise<number>;
   /** Resolves to whether the lock request is still queued or granted. */
   renew(claim: LockClaim): Promise<boolean>;
@@ -21,7 +21,7 @@ export class LockClaim {
   readonly id: string;
   readonly ttlMs: number;
   readonly kept: Claim;
-  /** 0 while there is no position in the wait queue. */
+  /** The fencing token; 0 while the request is not in the wait queue. */
   token = 0;
   readonly #host: ClaimHost;
   #obstacle: unknown = null;
@@ -35,12 +35,12 @@ export class LockClaim {
     this.kept = new Claim(this.#grantor(), ttlMs);
   }
 
-  /** Why the cluster does not confirm the place in the line; null while it does. */
+  /** The error that keeps the cluster from confirming this request; null while the request is confirmed. */
   get obstacle(): unknown {
     return this.#obstacle ?? (this.token === 0 ? unanswered() : null);
   }
 
-  /** The claim may have become the first in its line, or its caller has given up. */
+  /** Wakes acquire(), because the request may have reached the head of the queue or its caller has given up. */
   nudge(): void {
     this.#wake();
   }
@@ -49,7 +49,7 @@ export class LockClaim {
     this.kept.fail(error);
   }
 
-  /** Resolves once the claim holds the lock, or to false when it has given up. Rejects when the node has ended. */
+  /** Resolves to true once the lock is held, or to false once `mayWait` says no. Rejects if the node has stopped. */
   async take(mayWait: () => boolean): Promise<boolean> {
     for (;;) {
       if (this.kept.error === null && this.token === 0) await this.#enter(mayWait);
@@ -90,13 +90,13 @@ export class LockClaim {
       this.#obstacle = null;
       return this.token === 0 ? 0 : this.ttlMs;
     } catch (error) {
-      // The caller of lock() holds nothing, whatever became of the renewal.
+      // Report 'not-applied': the caller of lock() holds no lock, whether or not the renewal was applied.
       this.#obstacle = unanswered(error);
       throw error;
     }
   }
 
-  /** Tries until the claim has ended by itself. */
+  /** Retries the release for one TTL, after which the request has expired anyway. */
   async #leave(): Promise<void> {
     const { clock } = this.#host;
     for (const until = clock.now() + this.ttlMs; clock.now() < until; ) {

@@ -1,4 +1,4 @@
-// A leader's part in locks: it writes into the log how much time has passed. Claims end by that time.
+// Advances the replicated lock clock: the leader proposes how much time has elapsed, and locks expire by that clock.
 
 import type { Clock, Timer } from '../../base/clock.ts';
 import type { TimeTeller } from '../host.ts';
@@ -7,13 +7,13 @@ import { type LockTable, PASSED_MS_MAX } from './lock-table.ts';
 const LOOK_MS = 200;
 
 export class LockClock {
-  /** Called at each look, on leaders and followers. */
+  /** Called at each tick, on leaders and followers. */
   ticked: () => void = () => {};
   readonly #clock: Clock;
   readonly #table: LockTable;
   #teller: TimeTeller | null = null;
   #timer: Timer | null = null;
-  /** When this node, as the leader of a term, looked at its clock last. */
+  /** The time of the last tick, and the term in which this node was then the leader (0 if it was not). */
   #looked = { term: 0, at: 0 };
 
   constructor(clock: Clock, table: LockTable) {
@@ -26,7 +26,7 @@ export class LockClock {
     this.wake();
   }
 
-  /** The clock sleeps while the table has no claims. */
+  /** Resumes ticking. The clock does not tick while the lock table is empty. */
   wake(): void {
     if (this.#timer === null) this.#look();
   }
@@ -45,7 +45,7 @@ export class LockClock {
     this.#tell(teller);
   }
 
-  /** An entry that seems lost is not repeated: it may be in the log, and its time must not pass twice. */
+  /** Proposes the elapsed time. Never retries: an entry that seems lost may be in the log, and would count twice. */
   #tell(teller: TimeTeller): void {
     const term = teller.isLeader ? teller.term : 0;
     const now = this.#clock.now();

@@ -1,8 +1,8 @@
-// The lock table in a snapshot: the JSON that jsonCodec makes of it, broken into lines that are written one at a time.
+// Serializes the lock table for a snapshot, as jsonCodec would, but in lines that can be written one at a time.
 
 const LOCKS_A_LINE = 32;
 
-/** `fields` are the table's fields beside its locks. */
+/** @param fields The table's fields other than its locks. */
 export function* imageLines(
   fields: { readonly clock: number },
   locks: readonly (readonly [name: string, claims: readonly object[]])[],

@@ -1,49 +1,49 @@
-// The holder and the waiters of each lock: replicated state beside the user's machine, changed by log
-// entries alone. For each name there is a line; its first claim holds the lock, and the index of the entry
-// that put a claim there is its fencing token, so tokens only grow.
+// The holder and the waiters of each lock. This is replicated state next to the user's state machine, changed only by
+// log entries. Each lock has a wait queue, whose first request holds the lock. A request's fencing token is the index
+// of the entry that queued it, so tokens only grow.
 //
-// Time here is a clock of the log's own. A leader tells the time that passes while it leads, so every
-// node has the same time at the same index, and a new leader neither renews nor shortens a claim.
+// Requests expire by a replicated clock, which the leader advances through the log. Every node therefore has the same
+// time at the same index, and a leader change neither extends nor shortens a TTL.
 
 import { jsonCodec } from '../../base/json-codec.ts';
 import type { LogIndex, Term } from '../../raft/types.ts';
 import { imageLines } from './lock-image.ts';
 
-/** No leader moves the clock on by more than this at a time. */
+/** The most that one command may advance the replicated clock. */
 export const PASSED_MS_MAX = 300;
 /**
- * Two steps of the clock that come after a claim may speak of time before it: the one in progress, and the
- * one whose leader was held up between its look at its watch and the log.
+ * Added to every TTL, because two clock steps committed after a request may cover time before it: the step in progress,
+ * and a step that was delayed between the leader's reading of its clock and the append.
  */
 const EARLIER_MS_MAX = 2 * PASSED_MS_MAX;
 /** The table's name in a snapshot. */
 export const LOCKS = 'locks';
 
 export type LockOrder =
-  /** Into the line, or longer in it; a claim that is repeated keeps its place. Gives its token. */
+  /** Joins the wait queue. A repeated request is renewed and keeps its position. Returns the fencing token. */
   | { readonly do: 'claim'; readonly name: string; readonly id: string; readonly ttlMs: number }
-  /** The whole time again. Gives the token, 0 when the claim has ended. */
+  /** Restarts the TTL. Returns the token, or 0 if the request has expired. */
   | { readonly do: 'renew'; readonly name: string; readonly id: string }
-  /** The same for several claims, from formats 4 on. Gives the tokens of those that have ended. */
+  /** Renews several requests; needs cluster format 4 or later. Returns the tokens of those that have expired. */
   | { readonly do: 'renewMany'; readonly tokens: readonly number[] }
   | { readonly do: 'release'; readonly name: string; readonly id: string }
-  /** Among instances only: the present claims run out, and later tokens are above this one. */
+  /** Only used by instances: existing requests can no longer be renewed, and later tokens exceed `above`. */
   | { readonly do: 'lift'; readonly above: number }
-  /** Time that has passed, told by a leader; it counts only as long as that one appends. */
+  /** Advances the replicated clock. Ignored unless the entry is appended in `term`, by the leader that proposed it. */
   | { readonly do: 'pass'; readonly term: Term; readonly ms: number };
 
-/** What a command is bound to: it is refused when this claim does not hold the lock. */
+/** A lock's name and fencing token. A fenced command is refused unless this token still holds the lock. */
 export interface Fence {
   readonly name: string;
   readonly token: number;
 }
 
 interface Claim {
-  /** The claimer's own choice. */
+  /** A unique id chosen by the requester. */
   readonly id: string;
   readonly token: LogIndex;
   readonly ttlMs: number;
-  /** When the claim ends, by the log's clock. */
+  /** The expiry time on the replicated clock. */
   endsAt: number;
 }
 
@@ -54,21 +54,21 @@ interface Image {
 }
 
 interface Lift {
-  /** Claims with tokens up to here are not renewed. */
+  /** Requests with tokens up to this value are not renewed. */
   readonly floor: number;
-  /** What is added to an index to make a token. */
+  /** Added to a log index to make a token. */
   readonly offset: number;
 }
 
 const NO_LIFT: Lift = { floor: 0, offset: 0 };
 
 export class LockTable {
-  /** Called with the id of a claim that may have become the first in its line; with null after a new state. */
+  /** Called with the id of a request that may have reached the head of its queue; with null after a restore. */
   moved: (id: string | null) => void = () => {};
   #clock = 0;
   #lines = new Map<string, Claim[]>();
   #byToken = new Map<LogIndex, Claim>();
-  /** No claim ends before this time. */
+  /** No request expires before this time. */
   #soonestEnd = 0;
   #lift = NO_LIFT;
 
@@ -76,7 +76,7 @@ export class LockTable {
     return this.#lines.size === 0;
   }
 
-  /** The first claim in the line; undefined while the lock is free. */
+  /** The request that holds the lock; undefined while the lock is free. */
   holder(name: string): Readonly<Claim> | undefined {
     return this.#lines.get(name)?.[0];
   }
@@ -85,12 +85,15 @@ export class LockTable {
     return this.holder(name)?.token === token;
   }
 
-  /** The token of a claim at this index. */
+  /** The token that a request at this log index gets. */
   tokenAt(index: LogIndex): number {
     return index + this.#lift.offset;
   }
 
-  /** Waiting claims lose their places. A holder may not hear of this order, so its claim stays until it runs out. */
+  /**
+   * Makes later tokens exceed `above`, and drops all waiters. Holders may not learn of this command, so they keep their
+   * locks until the TTL expires.
+   */
   lift({ index, above }: { readonly index: LogIndex; readonly above: number }): void {
     this.#lift = { floor: above, offset: above - index };
     for (const [name, [first]] of this.#lines) this.#keep(name, claim => claim === first);
@@ -102,7 +105,7 @@ export class LockTable {
   ): number | number[] {
     if (order.do === 'renewMany') return order.tokens.filter(token => !this.#renew(token));
     if (order.do === 'pass') {
-      // A leader that was replaced hands its entry to the next one, whose own steps cover that time.
+      // A deposed leader forwards its entry to the new leader, whose own clock steps already cover that time.
       if (order.term === term) this.#pass(order.ms);
       return 0;
     }
@@ -119,7 +122,7 @@ export class LockTable {
     return order.do === 'claim' ? this.#join(this.tokenAt(index), order) : 0;
   }
 
-  /** The table as it is now, whenever the lines are taken. Null for a table that was never used. */
+  /** Serializes a copy of the current table lazily, in lines. Returns null if the table was never used. */
   image(): Iterable<string> | null {
     const isLifted = this.#lift !== NO_LIFT;
     if (this.#clock === 0 && this.isEmpty && !isLifted) return null;

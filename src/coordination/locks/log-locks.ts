@@ -31,7 +31,7 @@ interface LocksParts extends RenewalParts {
 }
 
 const OPTIONS = ['ttlMs', 'waitMs', 'signal'];
-/** Elections, runs and the node itself have their locks under names that begin so. */
+/** Name prefixes reserved for the locks of elections, schedules and the node itself. */
 const TAKEN = /^(?:elections|schedules|locks)\//;
 
 /** A user's lock never collides with an election's, even under the same name. */
@@ -45,7 +45,7 @@ export class Locks {
   readonly #renewals: Renewals;
   readonly #time: LockClock;
   readonly #host: ClaimHost;
-  /** Why this node takes no more locks. */
+  /** The error with which new lock requests fail; null while the node runs. */
   #end: KontikiError | null = null;
 
   constructor(parts: LocksParts) {
@@ -59,7 +59,7 @@ export class Locks {
     parts.table.moved = id => this.#moved(id);
   }
 
-  /** Called when the node runs. */
+  /** Called once the node has started. */
   begin(teller: TimeTeller): void {
     this.#time.begin(teller);
   }
@@ -76,7 +76,7 @@ export class Locks {
     try {
       if (await this.#isTaken(claim, waitMs, signal)) return handleOf(claim);
     } catch (error) {
-      // A caller that only waited has lost nothing by forfeit(), and joins the wait queue again.
+      // A waiter held nothing that forfeit() could take away, so it joins the wait queue again.
       if (!(error instanceof KontikiError) || error.code !== 'LOCK_LOST') throw error;
       return this.lock(name, { ...options, waitMs: Math.max(0, until - this.#parts.clock.now()) });
     }
@@ -101,14 +101,14 @@ export class Locks {
     );
   }
 
-  /** The node has lost its place, and may go on in another cluster: its claims count no longer. */
+  /** Fails all lock requests, because this instance has left its cluster and may join another one. */
   forfeit(why: string): void {
     for (const claim of [...this.#claims.values()]) {
       claim.fail(new KontikiError('LOCK_LOST', 'not-applied', lostText(claim.name, why)));
     }
   }
 
-  /** Tells all holders to stop, and gives them a moment to release what they have. */
+  /** Aborts the signals of all holders, and waits briefly for them to release their locks. */
   async close(): Promise<void> {
     this.#endWith(stoppedError('not-applied'));
     const released = this.#claims.whenReleased(this.#parts.clock);
@@ -121,7 +121,7 @@ export class Locks {
     this.#endWith(endedError(error, 'not-applied'));
   }
 
-  /** Whether the node was told to end, as opposed to running or having failed. */
+  /** Whether the node was closed, as opposed to still running or having failed. */
   get isClosed(): boolean {
     return this.#end !== null && this.#end.cause === undefined;
   }
@@ -151,7 +151,7 @@ export class Locks {
     return claim;
   }
 
-  /** A claim that does not get the lock in time leaves the line, without its caller. */
+  /** Waits for the lock. If the wait times out or is aborted, the request leaves the queue in the background. */
   async #isTaken(claim: LockClaim, waitMs: number, signal: Signal | undefined): Promise<boolean> {
     const { clock } = this.#parts;
     const until = clock.now() + waitMs;
@@ -187,7 +187,7 @@ function held(name: string, claim: string | undefined): KontikiError {
   return new KontikiError('LOCK_HELD', 'not-applied', heldText(name, holder));
 }
 
-/** `over` resolves to false after the time, or when the signal says so. */
+/** Returns a promise, `over`, that resolves to false after `waitMs` or when the signal is aborted. */
 function patience(clock: Clock, waitMs: number, signal: Signal | undefined) {
   let end: () => void = () => {};
   const over = new Promise<false>(resolve => {

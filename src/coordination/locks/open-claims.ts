@@ -1,9 +1,9 @@
-// The claims of a node or a client that are not released yet, so that close() can wait for their holders.
+// The unreleased locks and leases of a node or a client, tracked so that close() can wait for their holders.
 
 import type { Clock } from '../../base/clock.ts';
 import type { Claim } from './claim.ts';
 
-/** Holders get this long to stop in order. */
+/** How long close() waits for holders to stop gracefully. */
 const CLOSE_MS = 1000;
 
 export class OpenClaims<Id, C extends Pick<Claim, 'fail'>> extends Map<Id, C> {
@@ -18,7 +18,7 @@ export class OpenClaims<Id, C extends Pick<Claim, 'fail'>> extends Map<Id, C> {
     for (const claim of this.values()) claim.fail(error);
   }
 
-  /** Resolves when all are released, or after a moment; null when there are none. */
+  /** Resolves when all grants are released, or after CLOSE_MS. Returns null if there are none. */
   whenReleased(clock: Clock): Promise<void> | null {
     if (this.size === 0) return null;
     return new Promise(resolve => {

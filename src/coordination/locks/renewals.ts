@@ -1,4 +1,4 @@
-// Renews the claims of a node together, so that a thousand locks at rest cost the log about as much as ten.
+// Batches the lock renewals of a node, so that a thousand idle locks need about as many log entries as ten.
 
 import type { Clock, Timer } from '../../base/clock.ts';
 import { KontikiError } from '../../base/errors.ts';
@@ -6,9 +6,9 @@ import type { Give } from '../host.ts';
 import { RENEWALS } from './claim.ts';
 import type { LockClaim } from './lock-claim.ts';
 
-/** An entry with more would take more than some milliseconds to answer. */
+/** A larger batch would take more than a few milliseconds to apply. */
 const CLAIMS_AN_ENTRY_MAX = 500;
-/** A renewal waits for others for this part of its time to live, counted from the node's last entry. */
+/** A renewal waits for a batch for up to this fraction of its TTL, counted from when the last batch was sent. */
 const WAITING_PART = 1 / 20;
 
 export interface RenewalParts {
@@ -84,7 +84,7 @@ export class Renewals {
     for (const timer of timers) timer.cancel();
   }
 
-  /** A short claim has to try again early. A long one in the same entry must not fail with it. */
+  /** Times out one renewal of a batch. A lock with a short TTL must retry early, without failing the others. */
   #limit(waiting: Waiting): Timer {
     return this.#parts.clock.after(patienceMs(waiting), () =>
       waiting.reject(new KontikiError('TIMEOUT', 'unknown', 'a renewal was not answered in time.')),

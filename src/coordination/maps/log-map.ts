@@ -1,4 +1,4 @@
-// A map that the log keeps. It is in memory on every node, and goes into each snapshot.
+// The storage backend of a shared map on embedded nodes. The map is in memory on every node, and in each snapshot.
 
 import { onAbort, type Signal } from '../../base/abort.ts';
 import type { CallOptions } from '../../base/call.ts';
@@ -13,7 +13,7 @@ interface LogMapParts extends Required<Pick<MapStore, 'clock' | 'encode' | 'warn
   readonly table: MapTable;
   readonly give: Give;
   read<R>(query: () => R, options: CallOptions): Promise<R>;
-  /** Whether the table passes through its past, as on an instance that fetches the state. */
+  /** Whether the table may still show outdated values, as on an instance that is fetching the state. */
   isFetching(): boolean;
 }
 
@@ -59,7 +59,7 @@ async function* watch(
   }
 }
 
-/** A read waits for the present state. A watch has no time limit, so it outlasts failed reads. */
+/** Waits until the instance has fetched the current state. A watch has no timeout, so failed reads are retried. */
 async function fetched(
   { read, clock, isFetching }: LogMapParts,
   signal: Signal | undefined,

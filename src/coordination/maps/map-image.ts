@@ -1,16 +1,16 @@
-// The maps in a snapshot: the JSON that jsonCodec makes of them, broken into lines, so that a node can write and
-// read it a line at a time. JSON has no line break within a text, and releases that read it whole pass over them.
+// Serializes the shared maps for a snapshot, as jsonCodec would, but in lines that a node can write and read one at a
+// time. JSON strings contain no raw line breaks, and older releases parse the whole value and ignore the breaks.
 //
 //     {"$map":[
-//     ["settings",{"$map":[             a map begins, behind a comma unless it is the first
-//     ["key","text"],["key","text"]     some entries, behind a comma unless they are the first
+//     ["settings",{"$map":[             a map begins, after a comma unless it is the first
+//     ["key","text"],["key","text"]     some entries, after a comma unless they are the first
 //     ]}]                               the map ends
 //     ]}
 
 import { jsonCodec } from '../../base/json-codec.ts';
 import { mapPaced, type Pace } from '../../base/pace.ts';
 
-/** The texts by the name of the map, then by key. */
+/** The encoded values, by map name and then by key. */
 export type Maps = Map<string, Map<string, string>>;
 
 type Copy = readonly [name: string, keys: readonly string[], texts: readonly string[]];
@@ -21,7 +21,7 @@ const LINE_BREAK = 0x0a;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-/** The maps as they are now, whenever the lines are taken. */
+/** Copies the maps now, and serializes the copy lazily. */
 export function linesOf(maps: Maps): Iterable<string> {
   return lines([...maps].map(([name, map]) => [name, [...map.keys()], [...map.values()]]));
 }
@@ -66,7 +66,7 @@ function* entryLines(keys: readonly string[], texts: readonly string[]): Iterabl
   }
 }
 
-/** Without their leading commas, and without the lines that only close brackets. */
+/** Yields the lines without their leading commas, and skips lines that only close brackets. */
 function* linesIn(bytes: Uint8Array): Iterable<string> {
   let at = 0;
   for (let end = bytes.indexOf(LINE_BREAK); end >= 0; end = bytes.indexOf(LINE_BREAK, at)) {

@@ -1,4 +1,4 @@
-// The keys of a map that a reader has not seen since they changed.
+// Tracks, for one watcher of a map, which keys have changed since the watcher last saw them.
 
 import type { MapTable } from './map-table.ts';
 
@@ -6,11 +6,11 @@ export class MapNews {
   readonly close: () => void;
   readonly #table: MapTable;
   readonly #map: string;
-  /** Keys that the reader has a value of: a new state may lack them. */
+  /** Keys for which the watcher has seen a value. A restored snapshot may lack them. */
   readonly #known = new Set<string>();
-  /** Keys that have changed since the round began. */
+  /** Keys that have changed since the current round began. */
   readonly #changed = new Set<string>();
-  /** The keys that are handed out now, the last one first. */
+  /** The keys still to be delivered in the current round, in reverse order. */
   #round: string[];
   #end: { readonly error: unknown } | null = null;
   #wake: () => void = () => {};
@@ -34,7 +34,7 @@ export class MapNews {
     this.#wake();
   }
 
-  /** Waits for news; false at the end. */
+  /** Waits for a changed key. Returns false once the watch has ended. */
   async goesOn(): Promise<boolean> {
     while (this.#end === null) {
       if (this.#round.length + this.#changed.size > 0) return true;
@@ -46,7 +46,7 @@ export class MapNews {
     return false;
   }
 
-  /** The reader must get the value that the key has now. A new state may have left no news. */
+  /** Returns the next changed key, whose current value the caller must deliver. After a restore there may be none. */
   take(): string | undefined {
     if (this.#round.length === 0) this.#round = [...this.#changed].reverse();
     const key = this.#round.pop();

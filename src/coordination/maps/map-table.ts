@@ -1,21 +1,23 @@
-// The maps of a service: replicated state beside the user's machine, changed by log entries alone. Values
-// are kept as the text they have in the log, so no reader can change what is in here.
+// The shared maps: replicated state next to the user's state machine, changed only by log entries. Values are kept as
+// encoded strings, so readers can't mutate them.
 
 import { linesOf, type Maps } from './map-image.ts';
 
-/** A key without a text has no value. */
+/** Sets a key to the encoded value `text`, or deletes the key if `text` is omitted. */
 export interface MapOrder {
   readonly map: string;
   readonly key: string;
   readonly text?: string;
-  /** What must be there now for the order to count; null: nothing. Left out, it always counts. */
+  /**
+   * Compare-and-set: the encoded value that the key must have, or null if it must be absent. Omitted for a plain write.
+   */
   readonly expected?: string | null;
 }
 
 export interface MapListener {
-  /** One key of a map has, or, with null, all of them may have another value. */
+  /** Called when a key has changed. `map` is null after a restore, when any key may have changed. */
   changed(map: string | null, key: string): void;
-  /** The node has ended. */
+  /** Called when the node has stopped. */
   ended(error: Error | null): void;
 }
 
@@ -33,7 +35,7 @@ export class MapTable {
     return [...(this.#maps.get(map)?.keys() ?? [])];
   }
 
-  /** In the order of keys(). */
+  /** The encoded values, in the order of keys(). */
   texts(map: string): string[] {
     return [...(this.#maps.get(map)?.values() ?? [])];
   }
@@ -44,13 +46,13 @@ export class MapTable {
     return () => this.#listeners.delete(listener);
   }
 
-  /** Nothing changes any more; null: the node was told to end. */
+  /** Ends all watches because the node has stopped. The error is null after close(). */
   end(error: Error | null): void {
     this.#end = { error };
     for (const listener of this.#listeners) listener.ended(error);
   }
 
-  /** Whether the order counted. */
+  /** Applies a command, and returns false if its comparison failed. */
   apply({ map, key, text, expected }: MapOrder): boolean {
     const before = this.get(map, key);
     if (expected !== undefined && (before ?? null) !== expected) return false;
@@ -60,7 +62,7 @@ export class MapTable {
     return true;
   }
 
-  /** For a snapshot; null when there is no map. */
+  /** Serializes the maps for a snapshot. Returns null if there are none. */
   lines(): Iterable<string> | null {
     return this.#maps.size === 0 ? null : linesOf(this.#maps);
   }

@@ -1,5 +1,5 @@
-// A map that all processes of a service share, for settings and other small things: in the log of embedded nodes
-// (log-map.ts), or as keys of a server.
+// A map shared by all processes of a service, for settings and other small values. It is stored in the log of embedded
+// nodes (log-map.ts), or as keys on a server.
 
 import type { Signal } from '../../base/abort.ts';
 import type { CallOptions } from '../../base/call.ts';

@@ -1,20 +1,20 @@
-// When a schedule is due. The rules of calendars and time zones come from outside (coordination/system-calendar.ts).
+// The interface for computing a schedule's due times. system-calendar.ts implements cron expressions and time zones.
 
 /** Times are milliseconds since 1970. */
 export interface Calendar {
-  /** The first due time after this one; null: none ever comes. */
+  /** The first due time after `after`, or null if there is none. */
   next(after: number): number | null;
   /** The newest due times after `from`, up to `until`, oldest first. */
   newest(countMax: number, from: number, until: number): number[];
 }
 
-/** Throws an Error that says what is wrong with the expression or the zone. */
+/** Throws an Error that explains an invalid cron expression or time zone. */
 export type CreateCalendar = (cron: string, timeZone: string) => Calendar;
 
-/** Due times that a calendar remembers, and steps forward through before it searches backwards. */
+/** The most due times to step forward through before searching backwards instead. The cache holds twice as many. */
 const REMEMBERED_MAX = 8;
 
-/** A calendar for many schedules with the same times: `slow` is asked once for each due time. */
+/** Adds a cache to a calendar that many schedules share, so that `slow` computes each due time once. */
 export function remembering(slow: Calendar): Calendar {
   const known: { readonly after: number; readonly time: number }[] = [];
   const next = (after: number): number | null => {
@@ -29,7 +29,7 @@ export function remembering(slow: Calendar): Calendar {
   return { next, newest };
 }
 
-/** Null when there are many, as after an outage. */
+/** Lists the due times in a range. Returns null if there are many, as after an outage. */
 function fewBetween(next: Calendar['next'], from: number, until: number): number[] | null {
   const times: number[] = [];
   for (let time = next(from); time !== null && time <= until; time = next(time)) {

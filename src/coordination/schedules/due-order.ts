@@ -1,20 +1,23 @@
-// Makes the order that advances a schedule as time passes. It is proposed by the leader, or by the client elected for
-// the schedule.
+// Builds the command that advances a schedule as time passes. It is proposed by the leader, or by the client elected
+// for the schedule.
 
 import type { Calendar } from './calendar.ts';
 import { hasLateRun, type Schedule, type ScheduleOrder, WAITING_MAX } from './schedule-table.ts';
 
-/** A clock that is set back by more was wrong before: its schedules go on by the right one. */
+/**
+ * If the clock is set back by more than this, it is assumed to have been wrong, and schedules restart from the new
+ * time.
+ */
 const SET_BACK_MS = 3_600_000;
 
-/** Whether the schedule changes by now: a time is due, a run is too late, or the schedule has no time yet. */
+/** Whether the schedule needs a `due` command: a due time has passed, a run is too late, or `until` must be reset. */
 export function isBehind(schedule: Readonly<Schedule>, next: number, now: number): boolean {
   const { until } = schedule;
   const isNew = until === null || now < until - SET_BACK_MS;
   return next <= now || isNew || hasLateRun(schedule, now);
 }
 
-/** Brings the schedule up to now. */
+/** Returns the command that advances the schedule to `now`. */
 export function dueOrder(
   { until, definition }: Readonly<Schedule>,
   { name, term, now }: { readonly name: string; readonly term: number; readonly now: number },

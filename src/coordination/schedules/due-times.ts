@@ -1,5 +1,5 @@
-// A leader's part in schedules: it says which due times have passed by its clock on the wall. What it says
-// counts only while it leads, and only once, so each due time is seen to by one leader.
+// The leader's side of schedules: it proposes which due times have passed by its wall clock. A proposal takes effect
+// only in the leader's own term, and only once, so no due time is queued twice.
 
 import { type Clock, type Timer, wallOf } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
@@ -17,7 +17,7 @@ export interface DueParts {
   readonly log: Log;
 }
 
-/** The calendar and next due time of a schedule, kept until its state changes: both are costly to find. */
+/** The calendar and next due time of a schedule, cached until its state changes because both are costly to compute. */
 interface Sight {
   readonly from: number | null;
   readonly definition: Definition;
@@ -28,9 +28,9 @@ interface Sight {
   toldAt: number;
 }
 
-/** A node that begins to lead notices within this time. */
+/** The longest interval between scans, and so the longest delay before a new leader starts announcing due times. */
 const LOOK_MS = 500;
-/** The table is walked no more often than this, however many entries change it. */
+/** The shortest interval between scans, however many entries change the table. */
 const LOOK_MS_MIN = 20;
 export const CALENDARS_A_TURN = 128;
 
@@ -56,7 +56,7 @@ export class DueTimes {
     this.#teller = null;
   }
 
-  /** The table has changed. */
+  /** Schedules a scan because the table has changed. */
   lookSoon(): void {
     this.#lookWithin(LOOK_MS_MIN);
   }
@@ -79,7 +79,7 @@ export class DueTimes {
     this.#lookWithin(Math.min(Math.max(inMs, LOOK_MS_MIN), LOOK_MS));
   }
 
-  /** Tells what is due. Resolves to the time on the wall at which there is more to tell. */
+  /** Proposes all due times that have passed. Resolves to the wall-clock time at which the next scan is needed. */
   async #walk(): Promise<number> {
     const { clock, table } = this.#parts;
     const pace = new Pace(clock, CALENDARS_A_TURN);
@@ -92,13 +92,13 @@ export class DueTimes {
     return soonest;
   }
 
-  /** @returns when to look at this schedule again. */
+  /** Proposes the schedule's due times, if any have passed. Returns when to check the schedule again. */
   #see(teller: TimeTeller, name: string, schedule: Readonly<Schedule>): number {
     const now = Math.floor(wallOf(this.#parts.clock));
     const sight = this.#sightOf(schedule);
     if (!isBehind(schedule, sight.next, now)) return sight.next;
     const { term } = teller;
-    // The entry may still be on its way through the log.
+    // The previous proposal may still be in flight.
     if (sight.term === term && Math.abs(now - sight.toldAt) < LOOK_MS) return now;
     Object.assign(sight, { term, toldAt: now });
     teller.tell({

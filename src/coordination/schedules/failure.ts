@@ -1,14 +1,14 @@
-// What a run's function threw, on its way to its author and into the log.
+// Reports the error of a scheduled function to the user, and turns it into a result for the log.
 
 import { messageOf } from '../../base/errors.ts';
 import type { LastRun } from './schedule-table.ts';
 
-/** Every node keeps the text; that of a failed query may have all that it was to write. */
+/** Error messages are truncated: every node stores them, and a database error may quote a whole query with its data. */
 const TEXT_LENGTH_MAX = 1000;
 
 /**
- * @param tell tells the author. What it throws in turn, or rejects with, must not end the schedule, nor the process.
- * @param warn hears of that.
+ * @param onError Calls the user's error handler. If that throws or rejects, the schedule and the process continue.
+ * @param warn Receives the error of a failing `onError`.
  */
 export function failureOf(
   error: unknown,

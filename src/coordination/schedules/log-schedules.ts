@@ -1,4 +1,4 @@
-// Work at set times: the schedules of one node, kept in its cluster's log.
+// The distributed cron jobs of one embedded node, stored in its cluster's log.
 
 import { invalid } from '../../base/check-options.ts';
 import { pause, wallOf } from '../../base/clock.ts';
@@ -73,10 +73,10 @@ interface Work {
 
 const ORDER_MS = 5000;
 const RETRY_MS = 500;
-/** Clocks that are looked after differ by far less. */
+/** Warn if the leader's clock is ahead by this much. Synchronized clocks differ by far less. */
 const APART_MS = 5000;
 const COMPARE_MS = 600_000;
-/** Steps of runs: one slice of applied entries may wake a thousand of them. */
+/** Limits how many runs advance per turn of the event loop: one batch of applied entries may wake a thousand. */
 const STEPS_A_TURN = 32;
 
 export class Schedules {
@@ -110,7 +110,7 @@ export class Schedules {
     this.#dueTimes.stop();
   }
 
-  /** Throws a KontikiError for options that make no schedule; the rest happens by itself. */
+  /** Registers a schedule. Throws a KontikiError for invalid options; the definition is proposed in the background. */
   add(
     name: string,
     options: ScheduleOptions,
@@ -134,7 +134,7 @@ export class Schedules {
     return { name, stop, [Symbol.asyncDispose]: stop };
   }
 
-  /** The node's next cluster may never have heard of its schedules. A removed schedule stays removed. */
+  /** Defines the schedules again in the instance's next cluster, if it lacks them. Removed schedules stay removed. */
   carryOver(): void {
     for (const work of this.#work.values()) {
       const known = this.#parts.table.get(work.name);
@@ -155,7 +155,7 @@ export class Schedules {
     throw invalid(`there is no schedule ${JSON.stringify(name)}. list() names them.`);
   }
 
-  /** Repeats the definition until the others have heard of it: the cluster may not even be founded yet. */
+  /** Proposes the definition, and retries until it is committed: the cluster may not have bootstrapped yet. */
   async #define(work: Work, carried: { readonly isPaused: boolean } | null): Promise<void> {
     const { name, stop } = work;
     const { table, read } = this.#parts;
@@ -174,7 +174,7 @@ export class Schedules {
     }
   }
 
-  /** Both orders leave together, so that a paused schedule does not come due between them. */
+  /** Proposes `define` and `pause` together, so that a paused schedule can't become due between them. */
   #enter({ name, definition }: Work, isPaused: boolean): Promise<unknown> {
     const defined = this.#order({ do: 'define', name, definition }, ORDER_MS);
     if (!isPaused) return defined;
@@ -187,7 +187,9 @@ export class Schedules {
     if (this.#work.get(work.name) === work) this.#work.delete(work.name);
   }
 
-  /** Only a leader that is ahead is noticed: old entries that are applied after a start are always behind. */
+  /**
+   * Warns if the leader's clock is ahead. A clock that is behind can't be told apart from old entries being replayed.
+   */
   #compareClocks(wall: number): void {
     const { clock, log } = this.#parts;
     const aheadMs = wall - wallOf(clock);
@@ -220,7 +222,7 @@ export class Schedules {
     return (this.#parts.table.get(name)?.runs.length ?? 0) > 0;
   }
 
-  /** Every node that has the function waits for the lock, so that the next one is there when the first dies. */
+  /** Waits for the schedule's lock, then executes its runs. Every node with the function waits, for quick failover. */
   async #standInLine(work: Work): Promise<void> {
     const { name, ttlMs, stop, run } = work;
     const options = { ttlMs, waitMs: Number.POSITIVE_INFINITY, signal: stop.signal };
@@ -232,9 +234,9 @@ export class Schedules {
         while (this.#hasWork(work) && (await runNext(run, held, ttlMs)));
       });
     } catch {
-      // The node is closed or failed, or the function was taken back.
+      // The node was closed or has failed, or the schedule was stopped in this process.
     }
-    // Whatever keeps a run from being taken must not keep this process busy.
+    // Pause, so that a run which can't be claimed does not cause a busy loop.
     if (this.#hasWork(work)) await pause(this.#parts.clock, RETRY_MS);
   }
 

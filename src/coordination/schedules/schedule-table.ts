@@ -1,6 +1,6 @@
-// What runs at set times, and how far that has come: replicated state beside the user's machine, changed by
-// log entries alone. The leader tells which due times have passed; which of them are run, and by whom, is
-// decided here, the same on every node.
+// The schedules and their runs: replicated state next to the user's state machine, changed only by log entries. The
+// leader announces which due times have passed. This table decides, identically on every node, which of them run and on
+// which node.
 
 import { jsonCodec } from '../../base/json-codec.ts';
 import type { LogIndex, NodeId, Term } from '../../raft/types.ts';
@@ -10,12 +10,12 @@ export interface Definition {
   readonly cron: string;
   readonly timeZone: string;
   /**
-   * What becomes of due times that come while no run can begin: no majority of the nodes is there, or the run
-   * before is not over. `run-once`: one run for all of them, the newest. `skip`: none, if the newest is more
-   * than a minute late. `run-all`: each is run, in order, the newest hundred.
+   * The policy for due times that pass while no run can start, because there is no quorum or the previous run is still
+   * going. `run-once`: run only the latest. `skip`: the same, but not if it is more than a minute late. `run-all`: run
+   * each in order, up to the latest hundred.
    */
   readonly missed: 'run-once' | 'skip' | 'run-all';
-  /** What becomes of a run whose node dies or loses touch: `run-again` on another one, or `skip`. */
+  /** The policy for a run whose node crashes or is partitioned: `run-again` on another node, or `skip`. */
   readonly crashed: 'run-again' | 'skip';
 }
 
@@ -25,21 +25,21 @@ export type ScheduleOrder =
   | { readonly do: 'define'; readonly name: string; readonly definition: Definition }
   | { readonly do: 'pause' | 'resume' | 'remove'; readonly name: string }
   | DueOrder
-  /** Takes the next run, under the lock with this token. Counts once, however often it is repeated. */
+  /** Claims the next run under the lock with this token. Idempotent. */
   | (Held & { readonly do: 'begin'; readonly node: NodeId })
   | EndOrder
   /**
-   * Said by a node that took a run and never began it. Counts also when its lock is lost, as it
-   * mostly is then.
+   * Gives back a run that a node claimed but never started. Valid even if the node has lost its lock, as it usually has
+   * by then.
    */
   | (Held & { readonly do: 'unbegun' });
 
-/** What a leader says is due; it counts only as long as that leader is the one that appends. */
+/** Announces due times. Ignored unless the entry is appended in `term`, by the leader that proposed it. */
 interface DueOrder {
   readonly do: 'due';
   readonly name: string;
   readonly term: Term;
-  /** Up to where the leader knew the due times to be seen to; the order counts only if that still holds. */
+  /** The schedule's `until` as the leader saw it. The command is ignored if that value has changed since. */
   readonly from: number | null;
   readonly until: number;
   /** The newest due times between `from` and `until`, oldest first. */
@@ -53,7 +53,7 @@ interface Held {
 
 interface EndOrder extends Held {
   readonly do: 'end';
-  /** The next run may be under the same token when this order comes once more. */
+  /** Identifies the run: by the time this command is retried, the next run may be going under the same token. */
   readonly due: number;
   readonly end: RunEnd;
   readonly error?: string;
@@ -62,19 +62,19 @@ interface EndOrder extends Held {
 /** Times are milliseconds since 1970. */
 export interface Run {
   readonly due: number;
-  /** The token of the lock under which it runs; 0 while it waits. */
+  /** The token of the lock under which the run executes; 0 while the run waits. */
   token: LogIndex;
   node: NodeId;
-  /** How often it has begun. */
+  /** The number of times that the run was started. */
   attempt: number;
-  /** Under which tokens it was taken by nodes that were lost with it. */
+  /** The tokens of the attempts whose nodes crashed or lost the lock during this run. */
   lost: readonly LogIndex[];
 }
 
 export interface Schedule {
   definition: Definition;
   isPaused: boolean;
-  /** Due times up to here are handled; null until a leader first looks at the schedule. */
+  /** Due times up to this time are handled; null until a leader first checks the schedule. */
   until: number | null;
   /** Oldest first; only the first one may run. */
   runs: Run[];
@@ -88,23 +88,23 @@ export interface LastRun {
   readonly error?: string;
 }
 
-/** Runs of a `run-all` schedule that may wait; later ones are left out. */
+/** The most runs that a `run-all` schedule queues. Beyond that, the oldest are dropped. */
 export const WAITING_MAX = 100;
-/** A due time of a `skip` schedule is run this late at the most: as after a restart of the nodes. */
+/** How late a run of a `skip` schedule may still start, for example after a restart of the nodes. */
 const LATE_MS = 60_000;
-/** A run during which so many nodes have died is given up: it may be what kills them. */
+/** A run is abandoned after this many nodes have crashed during it, because the run may be the cause. */
 const LOST_MAX = 3;
 const NAME = 'schedules';
 
-/** The runs of a schedule have a lock: there are never two at a time. */
+/** The name of the lock that keeps the runs of a schedule from overlapping. */
 export function lockOf(name: string): string {
   return `schedules/${name}`;
 }
 
 export class ScheduleTable {
-  /** Called when a schedule may have something to run; with null after a new state. */
+  /** Called with the name of a schedule that may have a run to execute; with null after a restore. */
   moved: (name: string | null) => void = () => {};
-  /** Called with the time by the leader's clock, when it tells what is due. */
+  /** Called with the leader's wall-clock time whenever a `due` command is applied. */
   told: (wall: number) => void = () => {};
   #schedules = new Map<string, Schedule>();
 
@@ -120,18 +120,18 @@ export class ScheduleTable {
     return this.#schedules.get(name);
   }
 
-  /** The run that was taken under this token, as long as it is not over. */
+  /** The unfinished run that was claimed under this token, if any. */
   runUnder({ name, token }: Held): Readonly<Run> | undefined {
     return this.#schedules.get(name)?.runs.find(run => run.token === token);
   }
 
-  /** Whether a run was taken under this token, also when another node holds the lock by now. */
+  /** Whether the current run was claimed under this token, even if another node holds the lock by now. */
   wasTaken({ name, token }: Held): boolean {
     const [run] = this.#schedules.get(name)?.runs ?? [];
     return run !== undefined && (run.token === token || run.lost.includes(token));
   }
 
-  /** Whether the order counted. */
+  /** Applies a command, and returns false if it was ignored. */
   apply(
     { term }: { readonly term: Term },
     order: ScheduleOrder,
@@ -150,7 +150,7 @@ export class ScheduleTable {
     return pause(schedule, order.do === 'pause');
   }
 
-  /** Into the bookkeeping that goes into a snapshot. */
+  /** Stores the table among the named values that go into a snapshot. */
   save(names: Map<string, Uint8Array>): void {
     if (this.isEmpty) names.delete(NAME);
     else names.set(NAME, jsonCodec.encode(this.#schedules));
@@ -169,7 +169,7 @@ export class ScheduleTable {
       this.#schedules.set(name, schedule);
     } else {
       const { cron, timeZone } = known.definition;
-      // Times of the new calendar that have passed already were never promised.
+      // A changed schedule starts from now: its past due times are not run.
       if (cron !== definition.cron || timeZone !== definition.timeZone) known.until = null;
       known.definition = definition;
     }
@@ -189,14 +189,14 @@ export class ScheduleTable {
   #end(schedule: Schedule, { name, token, due, end, error }: EndOrder): boolean {
     const [run] = schedule.runs;
     if (run?.token !== token || run.due !== due) return schedule.last?.due === due;
-    // The run was told to stop: the next node goes on with it.
+    // The run was aborted, so queue it again for another node.
     if (end === 'interrupted' && schedule.definition.crashed === 'run-again') run.token = 0;
     else finish(schedule, end, error);
     this.moved(name);
     return true;
   }
 
-  /** The node that took the run lives, so it does not count as lost with it. */
+  /** Returns an unstarted run to the queue. Its node is alive, so the attempt does not count as a crash. */
   #giveBack({ runs: [run] }: Schedule, { name, token }: Held): boolean {
     if (run === undefined) return false;
     run.lost = run.lost.filter(other => other !== token);
@@ -208,7 +208,7 @@ export class ScheduleTable {
   }
 }
 
-/** A run that has begun once stays, on whichever node it goes on. */
+/** Applies the `missed` policy to the waiting runs and the new due times. A run that has started is always kept. */
 function chosen({ definition, runs }: Schedule, times: readonly number[], now: number): Run[] {
   const begun = runs.filter(({ attempt }) => attempt > 0);
   const waiting = runs.filter(({ attempt }) => attempt === 0).concat(times.map(waitingRun));
@@ -218,7 +218,7 @@ function chosen({ definition, runs }: Schedule, times: readonly number[], now: n
   return begun.length > 0 ? begun : newest.filter(({ due }) => now - due <= LATE_MS);
 }
 
-/** Whether a run has waited too long. No due time need come for that, so the leader has to look. */
+/** Whether a waiting run is too late to start. That can happen between due times, so the leader checks for it. */
 export function hasLateRun({ definition, runs }: Readonly<Schedule>, now: number): boolean {
   if (definition.missed !== 'skip') return false;
   return runs.some(({ attempt, due }) => attempt === 0 && now - due > LATE_MS);
@@ -250,7 +250,7 @@ function finish(schedule: Schedule, end: RunEnd, error?: string): void {
   schedule.last = { due, end, node, ...(error === undefined ? {} : { error }) };
 }
 
-/** Due times that pass during a pause are left out. */
+/** Pauses or resumes a schedule. Due times during the pause are skipped. */
 function pause(schedule: Schedule, isPaused: boolean): boolean {
   if (schedule.isPaused === isPaused) return true;
   schedule.isPaused = isPaused;

@@ -1,5 +1,5 @@
-// Calendars whose times are set on a wall clock. Each set time comes once: in an hour that is repeated at its
-// first passing, and in an hour that is left out at the moment at which the clocks jump.
+// Daylight saving rules for schedules with a fixed time of day. Each time occurs once: on the first pass through a
+// repeated hour, and at the moment of the clock change if its hour is skipped.
 
 /** Milliseconds since 1970; null when there is no such time. */
 export interface Times {
@@ -10,7 +10,7 @@ export interface Times {
 const SECOND_MS = 1000;
 const DAY_MS = 86_400_000;
 
-/** @param wall the set times, read as if the zone were UTC. */
+/** @param wall The schedule's times of day, computed as if the time zone were UTC. */
 export function inZone(wall: Times, timeZone: string): Times {
   const zone = new Zone(timeZone);
   return {
@@ -20,7 +20,7 @@ export function inZone(wall: Times, timeZone: string): Times {
       return set === null ? null : zone.momentOf(set);
     },
     before(time) {
-      // After the clocks were put back, later times of the day have passed already.
+      // After the clocks were set back, later times of the day have already passed.
       let set = wall.before(time + Math.max(zone.offsetAt(time), zone.offsetAt(time - DAY_MS)));
       while (set !== null && zone.momentOf(set) >= time) set = wall.before(set);
       return set === null ? null : zone.momentOf(set);
@@ -28,7 +28,7 @@ export function inZone(wall: Times, timeZone: string): Times {
   };
 }
 
-/** A format takes tens of kilobytes, so all schedules of a zone share one. */
+/** A formatter takes tens of kilobytes, so all schedules in a time zone share one. */
 const FORMATS = new Map<string, Intl.DateTimeFormat>();
 
 class Zone {

@@ -1,5 +1,5 @@
-// The applied commands as an async iterator, for caches and feeds. A reader that falls behind must
-// not hold the node or its memory: its buffer is bounded, and it is told that it lost touch.
+// The applied commands as an async iterator, for caches and feeds. A slow reader must not stall the node or exhaust its
+// memory, so the buffer is bounded, and the stream fails with READER_TOO_SLOW when it overflows.
 
 import { KontikiError } from '../../base/errors.ts';
 import type { LogIndex, Term } from '../../raft/types.ts';
@@ -72,7 +72,7 @@ export class ChangeStream<T> implements AsyncIterableIterator<T, undefined> {
     for (const waiter of waiters) waiter.resolve({ done: true, value: undefined });
   }
 
-  /** The node has failed or was closed. */
+  /** Ends the stream because the node has failed, or was closed (null). */
   endWith(error: KontikiError | null): void {
     if (error === null) this.finish();
     else this.fail(error);

@@ -8,9 +8,9 @@ import { LIMITS } from '../../replica/driver/driver-types.ts';
 const RESERVE_BYTES = 1024 * 1024;
 
 export class PendingBytes {
-  /** Of the commands of all sessions, queued or in flight. */
+  /** The bytes of all session commands, queued or in flight. */
   inSessions = 0;
-  /** Of all other commands. */
+  /** The bytes of all commands proposed outside a session. */
   direct = 0;
 
   hasRoomFor(bytes: number): boolean {

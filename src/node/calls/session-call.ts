@@ -1,18 +1,18 @@
-// One command of a session, over all attempts at it: what is known of its fate.
+// One command of a session. Tracks across all retries whether the command may have been applied.
 
 import { KontikiError } from '../../base/errors.ts';
 
 export class SessionCall<Result> {
   readonly data: Uint8Array;
-  /** In the clock's milliseconds. */
+  /** The time at which the command times out, on the monotonic clock. */
   readonly deadline: number;
   readonly resolve: (result: Result) => void;
   readonly reject: (error: KontikiError) => void;
-  /** An attempt has no answer yet. */
+  /** Whether an attempt is in flight. */
   isUnderWay = false;
-  /** Some attempt ended without a definite answer. */
+  /** Whether any attempt failed with the outcome 'unknown'. */
   #isUncertain = false;
-  /** The refusal of the last attempt. */
+  /** The error of the last failed attempt. */
   #refusal: KontikiError | null = null;
 
   constructor(
@@ -36,7 +36,7 @@ export class SessionCall<Result> {
     if (error.outcome === 'unknown') this.#isUncertain = true;
   }
 
-  /** The last refusal, with an outcome that speaks for all attempts. */
+  /** Returns the error, with the outcome 'unknown' if any attempt may have been applied. */
   verdict(error: KontikiError): KontikiError {
     return this.mayBeApplied ? error.withOutcome('unknown') : error;
   }

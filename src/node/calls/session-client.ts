@@ -26,7 +26,7 @@ export interface SessionCallOptions {
   readonly trace?: TraceContext;
 }
 
-/** Takes a session's commands and keeps the session: a driver, or a choice of several. */
+/** The destination of a session's commands: one node's driver, or a wrapper that picks among several nodes. */
 export interface SessionTarget {
   openSession(sink: ProposalSink): void;
   proposeInSession(
@@ -36,7 +36,7 @@ export interface SessionTarget {
     sink: ProposalSink,
   ): void;
   closeSession(session: SessionId, sink: ProposalSink): void;
-  /** Why nobody will answer any more, if that is known. */
+  /** The error that keeps every command from being answered, if one is known. */
   readonly problem?: KontikiError | null;
 }
 
@@ -52,7 +52,7 @@ export class SessionClient<Command, Result> {
   readonly #timeoutMs: number;
   /** Shared by all sessions of the node. */
   readonly #pending: PendingBytes;
-  /** Null before the first command, and after the cluster has forgotten it. */
+  /** Null before the first command, and after the session has expired. */
   #numbers: SessionNumbers | null = null;
   #isOpening = false;
   /** Commands without an answer, in the order of their deadlines. */
@@ -112,7 +112,7 @@ export class SessionClient<Command, Result> {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    // A session that can't be closed is evicted in the end.
+    // A session that can't be closed is evicted eventually.
     await this.close().catch(() => {});
   }
 
@@ -167,7 +167,7 @@ export class SessionClient<Command, Result> {
     this.#begin();
   }
 
-  /** A lost answer leaves a session that nobody uses; it is evicted in the end. */
+  /** Opens the session. If the response is lost, an unused session remains, which the cluster evicts eventually. */
   #open(): void {
     if (this.#isOpening) return;
     this.#isOpening = true;
@@ -182,7 +182,7 @@ export class SessionClient<Command, Result> {
     });
   }
 
-  /** Without a session the commands were never proposed. */
+  /** Handles a failure to open the session. The waiting commands were never proposed, so they are 'not-applied'. */
   #notOpened(error: KontikiError): void {
     const definite = error.withOutcome('not-applied');
     if (!PASSING.has(error.code)) {
@@ -197,7 +197,7 @@ export class SessionClient<Command, Result> {
     });
   }
 
-  // -------------------------------------------------------------------------- time
+  // -------------------------------------------------------------------------- timeouts
 
   #watchTime(): void {
     const [first] = this.#calls;

@@ -1,5 +1,5 @@
-// The driver as callers of a typed machine need it: its results are replies (reply.ts), read here for
-// the waiting caller. A refusal by apply() becomes an error of the caller's.
+// Wraps the driver for callers of a typed state machine. It decodes each reply (reply.ts) into a result, or into an
+// error if apply() refused the command.
 
 import { call } from '../../base/call.ts';
 import type { Clock } from '../../base/clock.ts';
@@ -129,8 +129,9 @@ function unread(error: unknown): KontikiError {
 }
 
 /**
- * Throws TOO_LARGE, or INVALID_COMMAND: what can't be read again must not get into the log, where all would stop.
- * The driver checks the exact size. The check here keeps an oversized value from exhausting the heap first.
+ * Encodes a command, or throws TOO_LARGE or INVALID_COMMAND. A command that can't be decoded must not enter the log,
+ * where it would stop every node. The driver checks the exact size; the check here keeps an oversized value from
+ * exhausting the heap first.
  */
 export function encodeCommand(command: unknown, codec: Codec<unknown>): Uint8Array {
   const { entryBytesMax } = DEFAULTS;

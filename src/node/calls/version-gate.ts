@@ -1,5 +1,5 @@
-// The session of an instance outlives its cluster, and the next one may have members of an older release. So the
-// version of a command is checked at each attempt.
+// Checks a session command's version at each attempt. An instance's session outlives its cluster, and the next cluster
+// may have members that run an older state machine.
 
 import type { Clock } from '../../base/clock.ts';
 import type { KontikiError } from '../../base/errors.ts';
@@ -15,13 +15,13 @@ export function versionGate(target: SessionTarget, herald: Announcer, clock: Clo
     proposeInSession(session, sequence, data, sink) {
       const error = refusalOf(herald, (contentOf(data) as Written).version);
       if (error === null) return target.proposeInSession(session, sequence, data, sink);
-      // Each failure starts the next waiting command, and thousands of them would overflow the stack.
+      // Fail asynchronously: each failure starts the next waiting command, so thousands would overflow the stack.
       clock.endOfTurn(() => sink.failed(error));
     },
   };
 }
 
-/** A session tries again after NO_LEADER. */
+/** The error for an unsupported version. Between clusters it is NO_LEADER, which makes the session retry. */
 function refusalOf(herald: Announcer, version: number): KontikiError | null {
   try {
     herald.checkVersion(version);

@@ -1,5 +1,5 @@
-// Writes this node's notes into the log and reads the other nodes': which versions the state machines of the members
-// have, and whether all answer alike (divergence-check.ts).
+// Proposes this node's announcements: the version of its state machine, and the checksums for the divergence check
+// (divergence-check.ts). Also checks that all members support a command's version.
 
 import type { Clock, Timer } from '../../base/clock.ts';
 import { KontikiError } from '../../base/errors.ts';
@@ -14,13 +14,16 @@ import type { TypedMachine } from '../machine/typed-machine.ts';
 import { DivergenceCheck, SPAN_COMMANDS_MAX } from './divergence-check.ts';
 import { keptAnswers, keptText } from './result-checksums.ts';
 
-/** A note that may not have reached the log is proposed again after this long. */
+/** An announcement that may not have reached the log is proposed again after this long. */
 const REPEAT_MS = 1000;
-/** The least time between two marks, so that a leader proposes no second mark while one is on its way. */
+/** The minimum interval between marks, so that a leader proposes no second mark while the first is in flight. */
 const MARK_MS_MIN = 100;
-/** Statements of the audit that wait for another try; older ones are dropped. */
+/** The most failed announcements that are kept for a retry; older ones are dropped. */
 const UNSAID_MAX = 8;
-/** From this load on spans are compared within four ticks, and the file would cost some percent of the rate. */
+/**
+ * Above this load the checksums are not saved: windows are compared within four ticks anyway, and writing the file
+ * would cost a few percent of throughput.
+ */
 const BUSY_COMMANDS_A_TICK = SPAN_COMMANDS_MAX / 4;
 
 export interface AnnouncerParts {
@@ -28,7 +31,7 @@ export interface AnnouncerParts {
   /** The version of this node's state machine. */
   readonly version: number;
   readonly clock: Clock;
-  /** How often the nodes compare their answers. */
+  /** The interval at which the nodes compare checksums of their results. */
   readonly compareMs: number;
   readonly log: NonNullable<DriverEvents['log']>;
 }
@@ -45,7 +48,7 @@ export class Announcer {
   #timer: Timer | null = null;
   #markedAt = 0;
   #replica: HeraldReplica | null = null;
-  /** The audit's count of changes when the file was written, and at the last tick. */
+  /** The divergence check's `changes` counter when the file was last written, and at the last tick. */
   #keptChanges = 0;
   #seenChanges = 0;
   #unsaid: Note[] = [];
@@ -60,7 +63,7 @@ export class Announcer {
     });
   }
 
-  /** The driver runs. */
+  /** Called once the driver has started. */
   begin(
     driver: HeraldDriver,
     machine: TypedMachine<AnyStateMachine>,
@@ -79,7 +82,7 @@ export class Announcer {
     return this.#replica?.versions?.() === null;
   }
 
-  /** Throws VERSION_AHEAD while a member does not know such commands: it would stop at this one. */
+  /** Throws VERSION_AHEAD if a member does not support this command version, because it would stop at the command. */
   checkVersion(version: number): void {
     if (version === 1 || this.#driver === null) return;
     const versions = this.#versions(this.#driver);
@@ -94,17 +97,17 @@ export class Announcer {
     throw aheadError(version, `node ${next}`);
   }
 
-  /** There may be a leader now who takes what this node has to say. */
+  /** Announces this node's version if necessary, since there may be a leader now. */
   leaderChanged(): void {
     this.#introduce();
   }
 
-  /** Under heavy load a span ends before its time. */
+  /** Called after commands were applied. Under heavy load, ends the current window early. */
   applied(): void {
     if (this.audit.unmarked >= SPAN_COMMANDS_MAX) this.#mark();
   }
 
-  /** Writes the answers that are still to be compared, if there are new ones. */
+  /** Saves the checksums that have not been compared yet, if they have changed. */
   keep(): void {
     if (this.#driver === null || this.#keptChanges === this.audit.changes) return;
     this.#keptChanges = this.audit.changes;
@@ -143,7 +146,7 @@ export class Announcer {
     this.#seenChanges = audit.changes;
   }
 
-  /** Proposes the note again at the next tick if it may be lost; a duplicate does no harm. */
+  /** Proposes an announcement, and retries at the next tick if it fails. A duplicate does no harm. */
   #insist(note: Note): void {
     const failed = () => {
       this.#unsaid = [...this.#unsaid, note].slice(-UNSAID_MAX);

@@ -1,17 +1,18 @@
-// Notices replicas that drift apart: an apply() that looks at the clock, at chance or at anything else
-// that differs between nodes gives different answers, and one day a client reads the wrong one.
+// Detects replicas that diverge. An apply() that depends on the clock, on randomness or on anything else that differs
+// between nodes returns different results, and eventually a client reads a wrong one. The check uses three kinds of log
+// entries:
 //
-//     mark      every so often the leader ends a span of commands with a mark in the log
-//     digest    each node says what its answers in that span amount to, through the log as well
-//     answers   once two digests differ, each node lists its answers, one number each
+//     mark      the leader periodically ends a window of commands
+//     digest    each node reports one checksum over all its results in that window
+//     answers   if two digests differ, each node lists one checksum per result
 //
-// So all know the first command that was answered differently. A node that a majority of the voters
-// contradicts with one voice stops; without such a majority nobody knows who is right, and all go on.
+// Every node then knows the first command whose results differ. A node stops if a majority of the voters agree with
+// each other and disagree with it. Without such a majority the correct result is unknown, and all nodes continue.
 //
-// Only a node's first answer to a command counts: in a replay an apply() that was fixed may answer in a new
-// way. So a restart leaves a node with parts of spans. It lists those at once, for they have no digest.
-// A node that catches up answers old commands for the first time, perhaps with a newer program than the
-// others had. So lists are compared only between processes that ran at the same time.
+// Only the first time that a node applies a command counts, because a fixed apply() may return a new result in a
+// replay. A restart therefore leaves partial windows, which have no digest and are listed at once. A node that catches
+// up applies old commands for the first time, perhaps with newer code than the others had. So lists are compared only
+// between processes that ran at the same time.
 
 import { KontikiError } from '../../base/errors.ts';
 import type { LogIndex, NodeId } from '../../raft/types.ts';
@@ -21,41 +22,41 @@ import type { Statement } from '../machine/envelope.ts';
 import { type Answers, pack, packHashes, unpack, unpackHashes } from './result-checksums.ts';
 import { Span } from './span.ts';
 
-/** The leader marks the end of a span at the latest here. */
+/** The leader ends a window early once it has this many commands. */
 export const SPAN_COMMANDS_MAX = 16 * 1024;
 const SPANS_KEPT_MAX = 32;
 const ANSWERS_KEPT_MAX = 5 * SPAN_COMMANDS_MAX;
-/** Ticks after which a difference is told although no majority has decided it. */
+/** The number of ticks after which a difference is logged even though no majority has decided it. */
 const WAITS_MAX = 2;
 
 type List = Extract<Statement, { kind: 'answers' }>;
 
 export interface DivergenceCheckHost {
   readonly id: NodeId;
-  /** The version of the state machine: answers of different versions may differ. */
+  /** The version of the state machine. Results of different versions may differ. */
   readonly version: number;
   voters(): readonly NodeId[];
-  /** Puts a statement into the log; it may get lost. */
+  /** Proposes an announcement, which may get lost. */
   say(note: Statement): void;
   readonly log: NonNullable<DriverEvents['log']>;
-  /** The command at an index, in words for people. */
+  /** Describes the command at an index, for a log message. */
   commandAt(index: LogIndex): string;
 }
 
 export class DivergenceCheck {
   readonly #host: DivergenceCheckHost;
   #current: Span;
-  /** Every answer since the last mark is in the current span. */
+  /** Whether the current window has the checksum of every result since the last mark. */
   #isWhole = true;
-  /** Oldest first. */
+  /** The closed windows, oldest first. */
   #ended: Span[] = [];
-  /** Entries up to here may have been answered before: this time is a replay. */
+  /** Entries up to this index may have been applied before, so they are being replayed and are not compared. */
   #liveAfter: LogIndex = 0;
-  /** How far the cluster's log reached when this process began; final with its first answer. */
+  /** The last index of the cluster's log when this process started. Fixed once the first result is recorded. */
   #since: LogIndex = 0;
   #unmarked = 0;
   #changes = 0;
-  /** Asked for once a span: with a thread of its own, the question holds up the event loop. */
+  /** The other voters, cached per window: with the `thread` option, fetching them blocks the event loop. */
   #others: NodeId[] | null = null;
 
   constructor(host: DivergenceCheckHost) {
@@ -63,17 +64,17 @@ export class DivergenceCheck {
     this.#current = this.#newSpan();
   }
 
-  /** How many commands came since the last mark. */
+  /** The number of commands applied since the last mark. */
   get unmarked(): number {
     return this.#unmarked;
   }
 
-  /** Grows whenever `unconfirmed()` has an answer more, or must lose one. */
+  /** A counter that grows whenever `unconfirmed()` gains a checksum or must drop one. */
   get changes(): number {
     return this.#changes;
   }
 
-  /** The answers that some voter has still to be compared with: what a restart must not lose. */
+  /** The checksums that some voter has not confirmed yet. They must survive a restart. */
   unconfirmed(): Answers[] {
     const others = this.#otherVoters();
     const spans = [...this.#ended, this.#current].filter(({ size }) => size > 0);
@@ -84,31 +85,33 @@ export class DivergenceCheck {
     return open.map(({ answers }) => answers);
   }
 
-  /** The node starts with a log that ends at `last`, and with what earlier processes have kept. */
+  /** Initializes the check at startup, from the log's last index and the checksums that earlier processes saved. */
   recall(last: LogIndex, kept: readonly Answers[]): void {
-    // In a thread of its own the replay may have begun already.
+    // With the `thread` option, the replay may have begun already.
     if (this.#changes > 0) this.restored(Infinity);
     this.beginAfter(last);
     this.joined(last);
-    // A log that ends before the answers was set back, and other commands will get their indexes.
+    // If the log ends before the saved checksums, it was rolled back, and other commands will get those indexes.
     const usable = kept.filter(({ indexes }) => indexes.at(-1)! <= last);
     if (usable.length < kept.length) this.#changes += 1;
     for (const answers of usable) this.#end(new Span(answers, true));
   }
 
-  /** The entries up to `index` were written before this process took part. */
+  /** Records that the entries up to `index` were written before this process joined the cluster. */
   joined(index: LogIndex): void {
     if (this.#current.size > 0 || this.#ended.some(span => !span.isKept)) return;
     this.#since = Math.max(this.#since, index);
     this.#current = this.#newSpan();
   }
 
-  /** The state is rebuilt, by a replay up to `last`. */
+  /** Records that the state is being rebuilt by replaying the entries up to `last`. */
   beginAfter(last: LogIndex): void {
     this.#liveAfter = Math.max(this.#liveAfter, last);
   }
 
-  /** The state is that of a snapshot. If that is a leader's, this node's answers say nothing about it. */
+  /**
+   * Called after a snapshot was restored. A leader's snapshot replaces this node's state, so the checksums are dropped.
+   */
   restored(index: LogIndex): void {
     this.#isWhole = false;
     if (index <= this.#liveAfter) return;
@@ -127,11 +130,11 @@ export class DivergenceCheck {
     indexes.push(index);
     hashes.push(crc32c(reply));
     this.#changes += 1;
-    // No leader has marked for long, and memory is bounded.
+    // Bounds memory use when no leader has proposed a mark for a long time.
     if (hashes.length > 2 * SPAN_COMMANDS_MAX) this.#endCurrent(0);
   }
 
-  /** Throws NON_DETERMINISTIC_APPLY when this node is the odd one. */
+  /** Applies an announcement from the log. Throws NON_DETERMINISTIC_APPLY if a majority contradicts this node. */
   heard(index: LogIndex, note: Statement): void {
     if (note.kind === 'mark') return this.#mark(index);
     if (note.kind === 'version') return;
@@ -142,7 +145,7 @@ export class DivergenceCheck {
     if (index > this.#liveAfter) for (const span of this.#ended) this.#judge(span);
   }
 
-  /** Called every second or so. Voters that say nothing must not keep a difference from being told. */
+  /** Called about once a second, so that a difference is logged even if some voters never report. */
   tick(): void {
     for (const span of this.#ended) {
       if (span.dissents.length === 0) continue;
@@ -207,13 +210,13 @@ export class DivergenceCheck {
   #judge(span: Span): void {
     if (!span.isDisputed) return;
     this.#list(span);
-    // The others need this node's list to name the command, so it stops only once that is in the log.
+    // The other nodes need this node's list to identify the command, so stop only once the list is in the log.
     const index = span.list === 'heard' ? span.outvotedAt(this.#host.voters()) : undefined;
     if (index !== undefined) throw oddError(index, this.#host);
     this.#report(span);
   }
 
-  /** Logs that another node answers differently. That node stops itself if a majority contradicts it. */
+  /** Logs that another node's result differs. That node stops itself if a majority contradicts it. */
   #report(span: Span): void {
     const [first] = span.dissents;
     if (first === undefined || span.isReported) return;
@@ -235,7 +238,7 @@ export class DivergenceCheck {
   }
 }
 
-/** The release before names no indexes: its list is of all commands up to the mark. */
+/** Decodes a list of checksums. Older releases send no indexes; their list covers all commands of the marked window. */
 function listIn(note: List, marked: Span | undefined): Answers {
   const { version, indexes, hashes } = note;
   if (indexes !== undefined) return unpack({ ...note, indexes });

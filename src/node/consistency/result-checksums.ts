@@ -1,5 +1,5 @@
-// What one state machine answered to a run of commands: a checksum for each reply. As bytes for the log, and
-// as text for the file that keeps them over a restart.
+// The checksums of a state machine's results, one per command. They are encoded as bytes for the log, and as text for
+// the file that preserves them across a restart.
 
 import { jsonCodec } from '../../base/json-codec.ts';
 import type { LogIndex } from '../../raft/types.ts';
@@ -9,11 +9,11 @@ import { ByteReader, ByteWriter } from '../../wire/bytes.ts';
 const PROCESSES_KEPT_MAX = 8;
 
 export interface Answers {
-  /** Of the state machine that gave them: answers of different versions may differ. */
+  /** The version of the state machine. Results of different versions may differ. */
   readonly version: number;
-  /** How far the cluster's log reached when the process that gave them began. */
+  /** The last index of the cluster's log when the process that computed the results started. */
   readonly since: LogIndex;
-  /** Ascending. */
+  /** The log indexes of the commands, in ascending order. */
   readonly indexes: LogIndex[];
   readonly hashes: number[];
 }
@@ -21,13 +21,13 @@ export interface Answers {
 export interface PackedAnswers {
   readonly version: number;
   readonly since?: LogIndex;
-  /** The distance of each from the one before, as varints. */
+  /** The difference between each index and the previous one, as varints. */
   readonly indexes: Uint8Array;
-  /** Four bytes each, low byte first. */
+  /** Four bytes per checksum, little-endian. */
   readonly hashes: Uint8Array;
 }
 
-/** The first command that both have answered, and differently; undefined when there is none. */
+/** The first index that is in both lists with different checksums; undefined if there is none. */
 export function firstDifference(a: Answers, b: Answers): LogIndex | undefined {
   for (let i = 0, j = 0; i < a.indexes.length && j < b.indexes.length; ) {
     const lead = a.indexes[i]! - b.indexes[j]!;
@@ -63,7 +63,7 @@ export function unpack(packed: PackedAnswers): Answers {
   return { version, since, indexes, hashes: unpackHashes(packed.hashes) };
 }
 
-/** Joins the runs of each process, so that a start says few lists. */
+/** Encodes checksums for the file. Merges the lists of each process, so that few lists are proposed after a restart. */
 export function keptText(runs: readonly Answers[]): string {
   const processes = new Map(runs.map(run => [`${run.version} ${run.since}`, run]));
   const joined = [...processes.values()].slice(-PROCESSES_KEPT_MAX).map(({ version, since }) => {
@@ -76,7 +76,9 @@ export function keptText(runs: readonly Answers[]): string {
   return `${json}\n${checksum(json)}\n`;
 }
 
-/** Nothing of a damaged text: a changed bit would accuse a sound node. */
+/**
+ * Decodes the file. Returns nothing if it is corrupt, because a flipped bit would make a healthy node look diverged.
+ */
 export function keptAnswers(text: string): Answers[] {
   const [json = '', sum] = text.split('\n');
   if (json === '' || sum !== checksum(json)) return [];

@@ -1,9 +1,10 @@
-// This node's answers between two marks of the audit, and what the other nodes have said of the same commands.
+// One window of the divergence check: this node's result checksums between two marks, and the other nodes' reports
+// about the same commands.
 
 import type { LogIndex, NodeId } from '../../raft/types.ts';
 import { type Answers, firstDifference } from './result-checksums.ts';
 
-/** Another node's list, and where it first differs from this node's answers. */
+/** Another node's list of checksums, and the first index at which it differs from this node's. */
 export interface Dissent {
   readonly node: NodeId;
   readonly index: LogIndex;
@@ -12,15 +13,17 @@ export interface Dissent {
 
 export class Span {
   readonly answers: Answers;
-  /** An earlier process gave these answers. */
+  /** Whether the checksums were saved by an earlier process of this node. */
   readonly isKept: boolean;
-  /** The index of the mark that ended it; 0 unless this process has given every answer since the mark before. */
+  /**
+   * The index of the mark that ended the window; 0 unless this process computed every result since the previous mark.
+   */
   mark: LogIndex = 0;
   digest = 0;
-  /** Whether this node's own list is in the log. */
+  /** The progress of this node's own list of checksums into the log. */
   list: 'unsaid' | 'said' | 'heard' = 'unsaid';
   isReported = false;
-  /** How often the clock has found a difference without a verdict. */
+  /** The number of ticks for which a difference has been known. */
   waits = 0;
   readonly #sameDigest = new Set<NodeId>();
   readonly #agreeing = new Map<NodeId, Answers>();
@@ -49,7 +52,9 @@ export class Span {
     else this.#hasOtherDigest = true;
   }
 
-  /** Whether the two processes ran at the same time; the other one is known to have run up to `until`. */
+  /**
+   * Whether this window's process and the other list's process overlapped in time. The latter ran up to index `until`.
+   */
   ranBeside({ since }: Answers, until: LogIndex): boolean {
     return this.answers.since < until && (!this.isKept || since < this.answers.indexes.at(-1)!);
   }
@@ -69,7 +74,7 @@ export class Span {
     return this.isConfirmedBy(node) || this.#agreeing.get(node)?.indexes.includes(index) === true;
   }
 
-  /** Where more than half of the voters contradict this node, and nowhere each other. */
+  /** The index at which a majority of the voters contradict this node while agreeing with each other, if any. */
   outvotedAt(voters: readonly NodeId[]): LogIndex | undefined {
     const votes = this.dissents.filter(({ node }) => voters.includes(node));
     return votes.find(vote => 2 * chorusOf(vote, votes).length > voters.length)?.index;
@@ -80,7 +85,7 @@ function overlap({ indexes: a }: Answers, { indexes: b }: Answers): boolean {
   return a.length > 0 && b.length > 0 && a[0]! <= b.at(-1)! && b[0]! <= a.at(-1)!;
 }
 
-/** The lists that have the command of `first` and agree with it, and with each other. */
+/** The lists that include the disputed command of `first`, and that agree with `first` and with each other. */
 function chorusOf(first: Dissent, all: readonly Dissent[]): Answers[] {
   const chorus = [first.answers];
   for (const { node, answers } of all) {

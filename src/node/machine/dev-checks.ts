@@ -1,7 +1,6 @@
-// Holds a user's state machine to what the cluster will need of it much later: that a restarted node
-// gets back the state it had, that a refused command has changed nothing, and that all nodes have the
-// same state. A machine that fails here would lose data after its first 100,000 commands. devCluster()
-// does this while the state is small.
+// Development checks of a user's state machine: a snapshot restores the same state, a refused command changes nothing,
+// and all nodes have the same state. In production such a bug may show only at the first snapshot, after 100,000
+// commands, and lose data. devCluster() runs these checks while the state is small.
 
 import { KontikiError, messageOf } from '../../base/errors.ts';
 import type { Codec } from '../../base/json-codec.ts';
@@ -9,17 +8,17 @@ import type { LogIndex } from '../../raft/types.ts';
 import { crc32c } from '../../wire/crc32c.ts';
 import type { AnyStateMachine, StateMachine } from './state-machine.ts';
 
-/** Larger states are looked at after the 1st, 2nd, 4th, 8th, ... command only. */
+/** Larger states are checked only after the 1st, 2nd, 4th, 8th, ... command. */
 const STATE_BYTES_MAX = 16 * 1024;
 
-/** Commands whose states are remembered, for nodes that come to them later. */
+/** The number of state checksums that are kept for nodes that lag behind. */
 const STATES_KEPT = 1024;
 
-/** The states of all nodes of a process, by the command that led to them. */
+/** Checksums of the state after each command, shared by all nodes in the process. */
 export class SharedStates {
   readonly #hashes = new Map<LogIndex, number>();
 
-  /** Throws when another node had another state after this command. */
+  /** Throws if another node had a different state after this command. */
   compare({ index, describe }: ProvenCommand, state: Uint8Array): void {
     const hash = crc32c(state);
     const known = this.#hashes.get(index);
@@ -33,12 +32,12 @@ export class SharedStates {
 interface ProvenCommand {
   readonly index: LogIndex;
   readonly wasRefused: boolean;
-  /** For people. */
+  /** Describes the command for an error message. */
   describe(): string;
 }
 
 export interface DevChecksParts {
-  /** Makes a machine as it is before the first command. */
+  /** Creates a state machine in its initial state. */
   readonly create: () => AnyStateMachine;
   readonly states: SharedStates;
 }
@@ -49,7 +48,7 @@ export class DevChecks {
   readonly #parts: DevChecksParts;
   readonly #state: Codec<unknown>;
   #commands = 0;
-  /** The state after the last command, null when that was not looked at. */
+  /** The encoded state after the last command; null if it was not checked or is too large. */
   #known: Uint8Array | null = null;
 
   constructor(parts: DevChecksParts, state: Codec<unknown>) {
@@ -57,7 +56,7 @@ export class DevChecks {
     this.#state = state;
   }
 
-  /** Throws a KontikiError that says which method is the matter. */
+  /** Runs the checks. Throws a KontikiError that names the method at fault. */
   afterCommand(user: AnyStateMachine, command: ProvenCommand): void {
     if (!('snapshot' in user)) return;
     const before = this.#known;
@@ -71,7 +70,7 @@ export class DevChecks {
     this.#known = state.length <= STATE_BYTES_MAX ? state : null;
   }
 
-  /** The state was replaced. */
+  /** Called when the state was replaced by a snapshot. */
   forget(): void {
     this.#known = null;
   }

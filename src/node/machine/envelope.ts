@@ -1,11 +1,11 @@
-// What the nodes tell each other through the log, among the commands of a typed machine, and how the
-// two are told apart. A command stands there as its codec made it, unless it needs a newer apply():
+// The format of a log entry's data, which holds either a user's command or an internal command. A user's command is
+// stored as its codec encoded it, unless it needs one of these envelopes:
 //
-//     1 0 command              a command that begins with a 1 itself
-//     1 1 version command      one that only state machines of this version know
-//     1 2 note                 of a node to the others, never shown to the user's machine
-//     1 3 fence command        one that counts only while its proposer holds a lock; may begin with a 1 too
-//     1 4 trace command        one that was proposed within a trace; may begin with a 1 too
+//     1 0 command              a command whose own first byte is 1
+//     1 1 version command      a command that needs this version of the state machine
+//     1 2 json                 an internal command, never passed to the user's state machine
+//     1 3 fence command        applied only while the proposer holds a lock; may contain another envelope
+//     1 4 trace command        proposed with a trace context; may contain another envelope
 
 import { KontikiError } from '../../base/errors.ts';
 import { jsonCodec } from '../../base/json-codec.ts';
@@ -15,7 +15,7 @@ import type { Fence } from '../../coordination/locks/lock-table.ts';
 import type { LogIndex, NodeId } from '../../raft/types.ts';
 import { ByteReader, ByteWriter } from '../../wire/bytes.ts';
 
-/** No JSON begins with it. */
+/** The first byte of an envelope. No JSON text starts with it. */
 const MARK = 1;
 const PLAIN = 0;
 const VERSIONED = 1;
@@ -28,22 +28,22 @@ const TRACESTATE_LENGTH_MAX = 512;
 
 export type Note = Statement | Order;
 
-/** What a node says of itself. */
+/** An internal command by which a node reports its version or takes part in the divergence check. */
 export type Statement =
   /** A node runs a state machine of this version. */
   | { readonly kind: 'version'; readonly node: NodeId; readonly version: number }
-  /** Ends a span of commands, whose answers are to be compared. */
+  /** Ends a window of commands whose results are to be compared. */
   | { readonly kind: 'mark' }
-  /** All answers of the span that ends with the mark at this index, as one number. */
+  /** One checksum over all results in the window that ends at the index `mark`. */
   | Report<'digest', { readonly hash: number }>
-  /** One number for each answer, to find the first that differs (node/consistency/result-checksums.ts). Mark 0: of a part of a span. */
+  /** One checksum per result, to find the first difference (result-checksums.ts). `mark` is 0 for a partial window. */
   | Report<
       'answers',
       {
         readonly hashes: Uint8Array;
         readonly indexes?: Uint8Array;
         readonly since?: LogIndex;
-        /** An earlier process of the node gave these answers. */
+        /** Whether the checksums were saved by an earlier process of the node. */
         readonly isKept?: boolean;
       }
     >;
@@ -59,7 +59,7 @@ const KINDS: ReadonlySet<string> = new Set<Note['kind']>([
   ...(['lock', 'map', 'schedule', 'version', 'mark', 'digest', 'answers'] as const),
 ]);
 
-/** As W3C Trace Context has it, and as the carriers of OpenTelemetry do. */
+/** The W3C Trace Context headers, in the form that OpenTelemetry's carriers use. */
 export interface TraceContext {
   /** `00-<trace id>-<span id>-<flags>` */
   readonly traceparent?: string;
@@ -71,12 +71,12 @@ export interface Written {
   readonly note: null;
   readonly version: number;
   readonly command: Uint8Array;
-  /** Null for a command that anybody may propose. */
+  /** The lock that must be held for the command to apply; null for an unfenced command. */
   readonly fence: Fence | null;
   readonly trace?: TraceContext;
 }
 
-/** What an entry's data holds. */
+/** The decoded data of a log entry. */
 export type Content = Written | { readonly note: Note };
 
 export function noteData(note: Note): Uint8Array {
@@ -87,7 +87,7 @@ export function encodedNoteData(json: Uint8Array): Uint8Array {
   return framed(json, writer => writer.u8(NOTE));
 }
 
-/** Version 1 is what every state machine knows. */
+/** Wraps an encoded command if necessary. Every state machine supports version 1, so that version is not stored. */
 export function commandData(command: Uint8Array, version: number): Uint8Array {
   if (version === 1 && command[0] !== MARK) return command;
   return framed(command, writer => {
@@ -96,7 +96,7 @@ export function commandData(command: Uint8Array, version: number): Uint8Array {
   });
 }
 
-/** @param data as commandData() made it. */
+/** Adds a fence to the output of commandData(). */
 export function fencedData(data: Uint8Array, { name, token }: Fence): Uint8Array {
   if (!Number.isSafeInteger(token)) {
     const text = 'lock must be what lock() resolves to: `const lock = await node.lock(name)`.';
@@ -141,18 +141,18 @@ function noteIn(bytes: Uint8Array): Note {
   return note;
 }
 
-/** A replica that passed over it would have another state than the others from then on. */
+/** The error for an unknown kind of command. A replica that skipped the command would diverge from the others. */
 function newerCommand(kind: string): KontikiError {
   const text = newerData('a command in the log', `this release has no commands of ${kind}`);
   return new KontikiError('STORAGE_VERSION', 'unknown', `${text}.`);
 }
 
-/** Null for a command of the user's. */
+/** Decodes an internal command. Returns null for a user's command. */
 export function noteOf(data: Uint8Array): Note | null {
   return data[0] === MARK && data[1] === NOTE ? contentOf(data).note : null;
 }
 
-/** Whether it is a command of the user's with a version above 1. */
+/** Whether the data is a user's command with a version above 1. */
 export function isNewCommand(data: Uint8Array): boolean {
   return data[0] === MARK && data[1] !== NOTE && (contentOf(data) as Written).version > 1;
 }

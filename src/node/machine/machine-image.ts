@@ -1,13 +1,13 @@
-// The image of a user's state machine as a stream of bytes: what a snapshot file holds.
+// The format of a state machine's snapshot, as a stream of frames:
 //
-//     "KMS2"                              the last character is the version
-//     1 length name, 2 length value       for each name of the bookkeeping
-//     3 length state                      the state as a whole, or
-//     4 length part                       as many parts as it was handed out in
-//     0 frames                            the end; frames counts all before it
+//     "KMS2"                              the last character is the format version
+//     1 length name, 2 length value       one pair for each named value of the bookkeeping
+//     3 length state                      the whole state, or
+//     4 length part                       one frame for each part of the state
+//     0 count                             the end, with the number of preceding frames
 //
-// Lengths and the count are 4 bytes, low byte first. An image is read frame by frame, so that no more
-// than a frame of it is in memory, and its end is known to be good before it is reported.
+// Lengths and the count are 4 bytes, little-endian. A snapshot is read frame by frame, so at most one frame is in
+// memory. The end is validated before it is reported.
 
 import { KontikiError } from '../../base/errors.ts';
 import { newerFormat, RELEASE_BYTES } from '../../base/newer-data.ts';
@@ -39,7 +39,7 @@ export function* chain(...lists: Iterable<Frame>[]): Iterable<Frame> {
   for (const list of lists) yield* list;
 }
 
-/** Pieces of at most 64 KiB; a frame is asked for only when the one before it is handed on. */
+/** Encodes frames as chunks of at most 64 KiB. Each frame is pulled only after the previous one has been written. */
 export async function* writeImage(frames: Iterable<Frame>): AsyncGenerator<Uint8Array, void> {
   const pieces = new PieceWriter();
   pieces.write(Uint8Array.of(...MAGIC, DIGITS_FROM + VERSION));
@@ -57,7 +57,7 @@ export async function* writeImage(frames: Iterable<Frame>): AsyncGenerator<Uint8
   yield pieces.rest();
 }
 
-/** The frames, the END last, and that only once the content is known to be complete. */
+/** Decodes the frames. The END frame is yielded last, and only if the content is complete. */
 export async function* readImage(
   content: AsyncIterable<Uint8Array>,
 ): AsyncGenerator<Frame, undefined> {
@@ -91,7 +91,7 @@ export async function nextFrame(frames: AsyncGenerator<Frame>, wanted?: FrameKin
   return step.value;
 }
 
-/** The bookkeeping, and the frame that follows it. */
+/** Reads the named values of the bookkeeping, and returns them with the frame that follows. */
 export async function takeNames(
   frames: AsyncGenerator<Frame>,
 ): Promise<{ names: Map<string, Uint8Array>; frame: Frame }> {
@@ -127,7 +127,7 @@ function takeMagic(received: ByteQueue): boolean {
   return true;
 }
 
-/** False while the release that follows the version is not there. */
+/** Throws for a newer format. Returns false until the release number, which follows the version, has arrived. */
 function refuseNewer(found: number, received: ByteQueue): false {
   const head = received.peek(MAGIC.length + 1 + RELEASE_BYTES);
   if (head === null) return false;
@@ -136,7 +136,7 @@ function refuseNewer(found: number, received: ByteQueue): false {
   throw new KontikiError('STORAGE_VERSION', 'unknown', text);
 }
 
-/** Null while a part of it is missing. `count` is that of an END frame, which has no bytes. */
+/** Returns the next frame, or null if it is incomplete. `count` is the frame count of an END frame. */
 function takeFrame(received: ByteQueue, isBegun: boolean): (Frame & { count: number }) | null {
   const header = isBegun ? received.peek(FRAME_HEADER_BYTES) : null;
   if (header === null) return null;
@@ -149,7 +149,7 @@ function takeFrame(received: ByteQueue, isBegun: boolean): (Frame & { count: num
   return { kind, bytes: received.take(length), count: number };
 }
 
-/** Joins what is written and cuts it into pieces of one size. */
+/** Collects written bytes into chunks of a fixed size. */
 class PieceWriter {
   readonly #ready: Uint8Array[] = [];
   #piece = new Uint8Array(PIECE_BYTES);
@@ -181,10 +181,10 @@ class PieceWriter {
   }
 }
 
-/** Bytes that come in pieces and leave in others. Copies once; what it gives out is the taker's. */
+/** A queue of bytes that is written and read in chunks of any size. The reader owns the arrays that it gets. */
 class ByteQueue {
   #pieces: Uint8Array[] = [];
-  /** Of the first piece, those that are taken. */
+  /** The number of bytes already consumed from the first chunk. */
   #taken = 0;
   length = 0;
 

@@ -1,4 +1,4 @@
-// For services that need locks, elections and maps, and have no commands of their own.
+// An empty state machine, for services that use only locks, elections, schedules and maps.
 
 import type { StateMachine } from './state-machine.ts';
 

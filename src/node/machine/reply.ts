@@ -1,10 +1,9 @@
-// What a command led to, as bytes: one byte that says which, then the result or the refusal. Every
-// node makes the same bytes at the same index. Sessions remember them, so a repeated command is
-// answered as it was the first time, and each caller gets a copy that it may change.
+// The encoded outcome of a command: a tag byte, followed by the result or the refusal. Every node produces the same
+// bytes at the same index. Sessions cache them, so a retried command gets its original reply, and each caller decodes
+// its own copy.
 //
-// apply() refuses by throwing. That is part of the state machine's logic, and equal on all nodes. An
-// error that the language or the system throws is not: it shows that apply() itself is broken, perhaps
-// half way through its changes.
+// apply() refuses a command by throwing, which is part of the state machine's logic and the same on all nodes. A
+// built-in or system error is different: it indicates a bug in apply(), which may have made only half of its changes.
 
 import { KontikiError, messageOf, type Outcome } from '../../base/errors.ts';
 import type { Codec } from '../../base/json-codec.ts';
@@ -21,7 +20,7 @@ const NOTED = 4;
 const LOCK_LOST = 5;
 const ORDER_DONE = 6;
 
-/** Thrown by the language itself. A class of the user's that extends one of them is a refusal. */
+/** Built-in error classes, which indicate a bug. A user's subclass of one of them counts as a refusal. */
 const BROKEN: ReadonlySet<string> = new Set([
   'AssertionError',
   'DOMException',
@@ -36,7 +35,7 @@ const BROKEN: ReadonlySet<string> = new Set([
 interface Refusal {
   readonly name: string;
   readonly message: string;
-  /** Fields of the error that the codec can keep. */
+  /** The fields of the error that can be serialized. */
   readonly details: Record<string, unknown>;
 }
 
@@ -52,7 +51,7 @@ export class RefusedError extends KontikiError {
     this.details = details;
   }
 
-  /** The log says what became of the command, whatever was unknown before. */
+  /** A refusal is recorded in the log, so its outcome is certain even if earlier attempts were not. */
   override withOutcome(_: Outcome): KontikiError {
     return this;
   }
@@ -74,7 +73,7 @@ export function refusalReply(error: unknown): Uint8Array {
   return tagged(REFUSED, jsonCodec.encode({ name, message, details: detailsOf(error) }));
 }
 
-/** Anything may be thrown, and what is asked of it may throw again. */
+/** Reads a property of a thrown value safely: any value may be thrown, and its getters may throw too. */
 function textOf(get: () => unknown): string {
   try {
     return String(get());
@@ -84,19 +83,19 @@ function textOf(get: () => unknown): string {
 }
 
 export const LEFT_OUT_REPLY = Uint8Array.of(LEFT_OUT);
-/** The reply to what the nodes tell each other. */
+/** The reply to an announcement, which has no result. */
 export const NOTED_REPLY = Uint8Array.of(NOTED);
 
 export function lockLostReply({ name }: Fence): Uint8Array {
   return tagged(LOCK_LOST, jsonCodec.encode(name));
 }
 
-/** The reply to an order for a lock or a map. */
+/** The reply to a lock, map or schedule command. */
 export function orderReply(answer: number | boolean | number[]): Uint8Array {
   return tagged(ORDER_DONE, jsonCodec.encode(answer));
 }
 
-/** The result; throws a KontikiError for a command that has none. */
+/** Decodes the result, or throws a KontikiError if the command has none. */
 export function readReply(reply: Uint8Array, codec: Codec<unknown>): unknown {
   // A view would move a small array out of V8's heap.
   const content = reply.length <= IN_HEAP_BYTES_MAX ? reply.slice(1) : reply.subarray(1);
@@ -118,24 +117,24 @@ export function readReply(reply: Uint8Array, codec: Codec<unknown>): unknown {
   }
 }
 
-/** Whether apply() took the command, so that readers of the changes need it. */
+/** Whether apply() accepted the command, so that it belongs in changes(). */
 export function tookEffect(reply: Uint8Array): boolean {
   return reply[0] === RESULT || reply[0] === RESULT_REFUSED;
 }
 
-/** The result of a command that took effect; undefined where it could not be kept. */
+/** The result of a command that took effect; undefined if the result could not be encoded. */
 export function resultOf(reply: Uint8Array, codec: Codec<unknown>): unknown {
   return reply[0] === RESULT ? readReply(reply, codec) : undefined;
 }
 
-/** apply() did not refuse but break: nobody knows how much of the command is in the state. */
+/** Whether the error indicates a bug in apply() rather than a refusal. The command may then be half applied. */
 export function isBroken(error: unknown): boolean {
   if (typeof error !== 'object' || error === null) return false;
-  // A failed call of the system fails on one node alone.
+  // A system call may fail on one node only, so its error can't count as a refusal.
   return BROKEN.has(error.constructor?.name) || 'syscall' in error;
 }
 
-/** Whether another node would have met this error too. A failed call of the system may be of this one alone. */
+/** Whether all nodes get this error. A failed system call may affect this node alone. */
 export function isEverywhere(error: unknown): boolean {
   return !('syscall' in (error as object));
 }
@@ -164,14 +163,14 @@ export function promiseError(index: LogIndex, command: unknown): KontikiError {
   return stopError(`${text} ${next} synchronous, and do what takes time before propose().`, index);
 }
 
-/** The program of this node is older than the command: no way out but a newer one. */
+/** The error for a command that is newer than this node's state machine. Only an upgrade helps. */
 export function tooNewError(index: LogIndex, version: number, known: number): KontikiError {
   const text = `the command at index ${index} is of version ${version}, and the state machine of this`;
   const next = `node knows versions up to ${known}. Start the node with the newer program.`;
   return new KontikiError('VERSION_AHEAD', 'unknown', `${text} ${next}`);
 }
 
-/** The ways out of a command that stops every node. */
+/** The error for a command that stops every node, with advice on how to recover. */
 function stopError(text: string, index: LogIndex, cause?: unknown): KontikiError {
   const repair = 'Nothing is lost: mend that and start the nodes again.';
   const skip = `To leave this command out instead, start all of them with skipCommands: [${index}].`;
@@ -185,7 +184,7 @@ function tagged(tag: number, content: Uint8Array): Uint8Array {
   return reply;
 }
 
-/** An error may carry anything; what can't be read or kept is no part of the answer. */
+/** Copies the error's own fields, except those that can't be read or serialized. */
 function detailsOf(error: unknown): Record<string, unknown> {
   const details: Record<string, unknown> = {};
   if (typeof error !== 'object' || error === null) return details;
@@ -217,7 +216,7 @@ function leftOut(): KontikiError {
 
 const TEXT_MAX = 200;
 
-/** A command in a few words, for people. */
+/** Formats a command for a message, truncated to TEXT_MAX characters. */
 export function show(command: unknown): string {
   let text: string;
   try {

@@ -1,8 +1,8 @@
-// Guesses from a sample how long a state takes to encode, without walking all of it.
+// Estimates how long a state takes to encode, by sampling it instead of traversing all of it.
 
 const CHARACTERS_A_MS = 100_000;
 const VALUES_A_MS = 2000;
-/** Elements that stand for all of a collection, and values that are looked at in all. */
+/** The number of elements sampled per collection, and the budget of values to visit in total. */
 const SAMPLE = 32;
 const LOOKS_MAX = 4096;
 

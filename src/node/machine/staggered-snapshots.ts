@@ -1,6 +1,6 @@
-// A state that leaves as a whole holds the event loop while it is encoded, and all nodes are due at the same index.
-// If that pause comes near an election timeout, the nodes take turns by a lock, and a leader hands over before its
-// turn: the cluster always has a leader and a majority that answers.
+// Staggers slow snapshots across the nodes. Encoding a whole state blocks the event loop, and all nodes would do so at
+// the same index. If that pause approaches an election timeout, the nodes take turns using a lock, and a leader
+// transfers leadership before its turn. The cluster then always has a leader and a responsive majority.
 
 import { onAbort } from '../../base/abort.ts';
 import { type Clock, pause, type Timer } from '../../base/clock.ts';
@@ -9,9 +9,9 @@ import type { Lock, LockOptions } from '../../coordination/locks/lock.ts';
 export interface TurnHost {
   readonly clock: Clock;
   readonly electionMs: number;
-  /** How long the next snapshot will hold the event loop; see UserState. */
+  /** How long the next snapshot will block the event loop; see UserState. */
   expectedMs(knownFromMs: number): number;
-  /** False in a cluster that has no majority without this node, or whose upgrade is not finished. */
+  /** False if the cluster has no quorum without this node, or its rolling upgrade is not finished. */
   canTakeTurns(): boolean;
   isLeader(): boolean;
   handOver(): Promise<unknown>;
@@ -19,12 +19,12 @@ export interface TurnHost {
   lock(name: string, options: LockOptions): Promise<Lock>;
 }
 
-/** No lock of a user has this name: see userLockName(). */
+/** This name can't collide with a user's lock: see userLockName(). */
 const LOCK = 'locks/snapshot';
 const HARMLESS_PART = 1 / 4;
-/** The log grows while a node waits, so after this long it makes its snapshot out of turn. */
+/** The log grows while a node waits, so after this long it takes its snapshot without the lock. */
 const WAIT_MS = 600_000;
-/** A node can't renew the lock during its pause, which on a busy machine is many times as long as expected. */
+/** A node can't renew the lock during its snapshot, which on a busy machine takes many times longer than expected. */
 const TTL_MS_MIN = 30_000;
 const PAUSE_FACTOR = 20;
 const UNUSED_MS = 10_000;
@@ -42,7 +42,10 @@ export class StaggeredSnapshots {
     this.#host = host;
   }
 
-  /** Asked after each batch while a snapshot is due. The entries of the lock's clock keep the batches coming. */
+  /**
+   * Whether to take the snapshot now. Called after each applied batch while one is due; the entries of the lock clock
+   * ensure that batches keep coming.
+   */
   isNow(): boolean {
     if (this.#state.is === 'idle') return this.#isHarmless();
     if (this.#state.is === 'waiting') return false;
@@ -50,7 +53,7 @@ export class StaggeredSnapshots {
     return true;
   }
 
-  /** The next node may pause once this one has caught up again. Also called when a leader's snapshot was restored. */
+  /** Releases the lock once this node has caught up again. Also called after a leader's snapshot was restored. */
   passOn(): void {
     const state = this.#state;
     this.#state = { is: 'idle' };
@@ -73,7 +76,7 @@ export class StaggeredSnapshots {
     const host = this.#host;
     const waiting = { is: 'waiting' } as const;
     this.#state = waiting;
-    // The leader comes last, so that its successor has had its turn.
+    // The leader goes last, so that its successor has already taken its snapshot.
     if (host.isLeader()) await pause(host.clock, host.electionMs);
     const lock = await host.lock(LOCK, { ttlMs, waitMs: WAIT_MS }).catch(() => null);
     if (this.#state === waiting) await host.handOver();
@@ -81,7 +84,10 @@ export class StaggeredSnapshots {
     else await lock?.release();
   }
 
-  /** After a snapshot for a follower none is due, and an unused turn would keep the other nodes waiting. */
+  /**
+   * Starts this node's turn, with a timeout: if a snapshot was meanwhile taken for a follower, none is due any more,
+   * and the unused turn would block the other nodes.
+   */
   #grant(lock: Lock | null): void {
     this.#state = { is: 'granted', lock };
     if (lock === null || lock.signal.aborted) return;

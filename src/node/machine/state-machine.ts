@@ -1,5 +1,5 @@
-// A user's state machine, and how its commands, results and states become bytes. This is all that
-// somebody who embeds a node has to write.
+// The interfaces that a user implements to embed a node: the state machine, and the codecs for its commands, results
+// and snapshots.
 
 import type { Codec } from '../../base/json-codec.ts';
 import type { LogIndex, Term } from '../../raft/types.ts';

@@ -1,6 +1,5 @@
-// Makes a user's state machine one that the driver can run: bytes to commands and back, bookkeeping
-// beside the state, images of both. It lives in memory, so the log and its snapshots are all that
-// survives a restart.
+// Adapts a user's state machine to the driver: decodes commands, encodes results, applies internal commands, and writes
+// and restores snapshots. The state is in memory, so only the log and its snapshots survive a restart.
 
 import type { KontikiError } from '../../base/errors.ts';
 import type { Codec } from '../../base/json-codec.ts';
@@ -48,27 +47,27 @@ import { UserState } from './user-state.ts';
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-/** What a machine needs of its node. */
+/** The settings and services that a node passes to its TypedMachine. */
 export interface MachineSettings {
   /** Times the user's methods, to warn when they block the event loop. */
   now(): number;
-  /** Lets the event loop turn during long work. */
+  /** Yields to the event loop during long work. */
   readonly endOfTurn?: (run: () => void) => void;
   readonly log: NonNullable<DriverEvents['log']>;
-  /** Commands that broke apply(), see Settings. */
+  /** The indexes of commands to skip because apply() failed on them; see OpenOptions. */
   readonly skipCommands?: readonly LogIndex[];
-  /** Then the user's machine is held to a DevChecks. */
+  /** Enables the development checks (dev-checks.ts). */
   readonly proof?: DevChecksParts | undefined;
   readonly audit?: Pick<DivergenceCheck, 'answered' | 'heard' | 'restored' | 'beginAfter'>;
 }
 
-/** A note that changes what guests keep as well: locks and schedules. */
+/** A lock or schedule command. Guests receive these too, to update their copies of the tables. */
 export interface SharedNote extends LogId {
   readonly note: Note;
 }
 
 const SHARED: ReadonlySet<Note['kind']> = new Set(['lock', 'schedule']);
-/** Followed by a node's id: the version of its state machine. */
+/** The prefix of the bookkeeping names that store each node's state machine version. The node id follows it. */
 const VERSION_PREFIX = 'versions/';
 const MAPS = 'maps';
 const LINES_A_TURN = 32;
@@ -78,11 +77,11 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
   readonly user: M;
   readonly state: UserState;
   isReadyForSnapshot: () => boolean = () => true;
-  /** Hears each shared note, with the `sharedIndex` before it. */
+  /** Called with each lock or schedule command, and the previous value of `sharedIndex`. */
   onShared: ((note: SharedNote, after: LogIndex) => void) | null = null;
-  /** The index of the last shared note, or of the snapshot after it. */
+  /** The index of the last lock or schedule command, or of a later restored snapshot. */
   sharedIndex: LogIndex = 0;
-  /** Part of the state, and of its snapshots, that the user's machine knows nothing of. */
+  /** The coordination tables. They are replicated and snapshotted, but hidden from the user's state machine. */
   readonly locks = new LockTable();
   readonly maps = new MapTable();
   readonly schedules = new ScheduleTable();
@@ -92,9 +91,9 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
   readonly #skipped: ReadonlySet<LogIndex>;
   readonly #proof: DevChecks | null;
   readonly #names = new Map<string, Uint8Array>();
-  /** The state before the first command; null when it could not be kept. */
+  /** A snapshot of the state before the first command; null if that state could not be encoded. */
   readonly #initial: readonly Frame[] | null;
-  /** The reply for each command on which apply() broke, by its index. */
+  /** The reply for each command on which apply() crashed, by log index. */
   readonly #broken = new Map<LogIndex, Uint8Array>();
   #applied: LogId = ORIGIN;
 
@@ -120,23 +119,23 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     return ORIGIN;
   }
 
-  /** The newest commands that the user's machine knows. */
+  /** The highest command version that the user's state machine supports. */
   get version(): number {
     return this.user.commandVersion ?? 1;
   }
 
-  /** Of another node's machine, as far as it has said so. */
+  /** The state machine version that a node has announced; 1 if it has announced none. */
   versionAt(node: NodeId): number {
     const told = this.#names.get(`${VERSION_PREFIX}${node}`);
     return told === undefined ? 1 : Number(decoder.decode(told));
   }
 
-  /** A command in a few words. */
+  /** Formats an encoded command for a message. */
   describe(data: Uint8Array): string {
     return show(this.#command.decode(data));
   }
 
-  /** Returns replies, see reply.ts. */
+  /** Applies the entries, and returns their encoded replies (reply.ts). */
   apply(commands: readonly Entry[]): Uint8Array[] {
     const replies: Uint8Array[] = [];
     for (let i = 0; i < commands.length; i++) {
@@ -221,7 +220,7 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     return jsonCodec.encode(names);
   }
 
-  /** Only for a machine that has applied nothing. */
+  /** Loads a guest's lock and schedule tables. Only valid while the state machine has applied nothing. */
   loadShared(index: LogIndex, image: Uint8Array): void {
     const names = jsonCodec.decode(image) as Map<string, Uint8Array>;
     this.sharedIndex = index;
@@ -294,7 +293,7 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     throw promiseError(index, command);
   }
 
-  /** The state may hold half of the command: it is rebuilt without it, as on all nodes. */
+  /** Handles a crash of apply(). The command may be half applied, so every node rebuilds its state without it. */
   #broke(error: unknown, index: LogIndex, command: unknown): KontikiError {
     const text = brokenText(error, index, command);
     if (this.#initial === null || !isEverywhere(error)) return brokenError(text, index, error);
@@ -316,8 +315,8 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
 }
 
 /**
- * A command as it came from the network lies in a frame with many others. A codec may hand out a view of
- * it, and a state that keeps one must not keep the frame.
+ * Copies a command out of a large network buffer. A codec may return a view of its input, and a state that keeps the
+ * view must not keep the whole buffer alive.
  */
 function alone(data: Uint8Array): Uint8Array {
   return data.buffer.byteLength <= 2 * data.length ? data : data.slice();

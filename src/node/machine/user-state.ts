@@ -1,4 +1,4 @@
-// The state of a user's machine on its way into a snapshot and out of one, whole or in parts.
+// Writes the state of a user's state machine to a snapshot and restores it, either whole or in parts.
 
 import { KontikiError, messageOf } from '../../base/errors.ts';
 import type { Codec } from '../../base/json-codec.ts';
@@ -7,9 +7,9 @@ import { type Frame, FrameKind, foreignImage, nextFrame } from './machine-image.
 import { encodingMs } from './snapshot-cost.ts';
 import { type AnyStateMachine, leavesInParts, type StateMachine } from './state-machine.ts';
 
-/** Work on a state, or on a part of it, that takes longer in one go is told to its author, once. */
+/** A warning is logged, once, if encoding or restoring a state or one of its parts blocks for longer than this. */
 const HELD_MS = 10;
-/** A new machine's state is encoded after its 1st, 2nd, 4th, ... command, up to this one. */
+/** As a test, a new state is encoded after the 1st, 2nd, 4th, ... command, up to this count. */
 const TRIALS_MAX = 1024;
 
 interface Settings {
@@ -25,7 +25,7 @@ export class UserState {
   #hasWarned = false;
   /** How long the last snapshot() or restore() took with its codec. */
   #tookMs = 0;
-  /** Commands since the state was empty; too many to matter once it was restored. */
+  /** The number of commands applied since the state was empty. Set to TRIALS_MAX to end the test encodings. */
   #answered = 0;
 
   constructor(
@@ -39,7 +39,7 @@ export class UserState {
     this.#settings = settings;
   }
 
-  /** The state as it is now. */
+  /** Returns the current state as snapshot frames. */
   frames(): Iterable<Frame> {
     const { user } = this;
     if (!leavesInParts(user)) return [this.#stateFrame(user)];
@@ -55,19 +55,24 @@ export class UserState {
       : this.#restoreParts(first, rest);
   }
 
-  /** How long frames() will hold the event loop. snapshot() is not asked once it has taken `knownFromMs`. */
+  /**
+   * Estimates how long frames() will block the event loop. Reuses the last measurement if that was `knownFromMs` or
+   * more.
+   */
   expectedMs(knownFromMs: number): number {
     const { user } = this;
     if (leavesInParts(user)) return 0;
     try {
       return this.#tookMs >= knownFromMs ? this.#tookMs : encodingMs(user.snapshot());
     } catch {
-      // frames() meets the same error, and reports it.
+      // frames() will get the same error, and report it.
       return 0;
     }
   }
 
-  /** Finds a state that can't be encoded after the first commands, long before a snapshot is needed. */
+  /**
+   * Test-encodes the state after the first commands, to report an unserializable state long before the first snapshot.
+   */
   tryAfterCommand(): void {
     this.#answered += 1;
     const isDoubled = (this.#answered & (this.#answered - 1)) === 0;
@@ -81,7 +86,7 @@ export class UserState {
     }
   }
 
-  /** Null when it can't be encoded, which tryAfterCommand() reports. */
+  /** Encodes the initial state. Returns null if that fails, which tryAfterCommand() reports later. */
   tryInitial(): readonly Frame[] | null {
     try {
       return [...this.frames()];
@@ -95,7 +100,7 @@ export class UserState {
     return { kind: FrameKind.STATE, bytes: this.#timed('snapshot()', encode) };
   }
 
-  /** The first part is made now: whatever the iterator fixes before it is of the state as it is. */
+  /** Pulls the first part immediately, so that a generator copies the state before the next command is applied. */
   #partFrames(parts: Iterator<unknown>): Iterable<Frame> {
     const following = (): Frame | null => {
       const take = () => {
@@ -163,7 +168,7 @@ export class UserState {
   }
 }
 
-/** What the user's method or its codec throws is no fault of the disk: the node can go on. */
+/** Turns errors of the user's method or codec into INVALID_STATE. Unlike a disk error, that does not stop the node. */
 function keepable<T>(method: string, encode: () => T): T {
   try {
     return encode();

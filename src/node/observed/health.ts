@@ -11,7 +11,7 @@ export interface Health {
    * node does not count towards a quorum, and requests should go elsewhere.
    */
   readonly isReady: boolean;
-  /** Why it is not ready. */
+  /** The reason why the node is not ready; null if it is ready. */
   readonly problem: string | null;
   /** Problems that need an operator although the node works (docs/operate/divergence.md). Omitted if there are none. */
   readonly alarms?: readonly string[];
@@ -32,7 +32,7 @@ function problemOf(report: NodeReport): string | null {
   if (waitsFor !== null) return `the node waits for its place in a cluster: ${waitsFor}`;
   if (isComing) return 'the node catches up before it takes its place';
   if (stalled) return 'the disk does not answer';
-  // A leader that reaches this node but gets no replies carries on without it, and without its callers' commands.
+  // A leader that can reach this node but gets no replies continues without it, and never receives its proposals.
   const problem = leaderProblem(raft.id, raft.leader, links);
   return problem ?? (isBehind ? 'the node catches up with the others' : null);
 }

@@ -1,4 +1,4 @@
-// Counts what a node is asked for, and publishes it on this process's diagnostics channels.
+// Counts a node's proposals and leader changes, and publishes them on the process's diagnostics channels.
 
 import type { Clock } from '../../base/clock.ts';
 import type { KontikiError } from '../../base/errors.ts';
@@ -6,26 +6,26 @@ import type { LogIndex, NodeId, Term } from '../../raft/types.ts';
 import type { ProposalSink } from '../../replica/driver/driver-types.ts';
 import type { TraceContext } from '../machine/envelope.ts';
 
-/** A channel of node:diagnostics_channel, as far as it is needed. */
+/** The part of a node:diagnostics_channel channel that is used here. */
 export interface Channel {
   readonly hasSubscribers: boolean;
   publish(message: unknown): void;
 }
 
-/** What is published on `kontiki.propose` when a proposal has its answer. */
+/** The event published on `kontiki.propose` when a proposal completes. */
 export interface ProposeEvent {
   readonly node: NodeId;
   readonly durationMs: number;
-  /** 0 when it failed. */
+  /** The log index of the command; 0 if the proposal failed. */
   readonly index: LogIndex;
   readonly error: KontikiError | null;
   readonly trace: TraceContext | undefined;
 }
 
-/** What is published on `kontiki.leader`. */
+/** The event published on `kontiki.leader` when the leader changes. */
 export interface LeaderEvent {
   readonly node: NodeId;
-  /** 0 while none is known. */
+  /** The leader's id, or 0 if no leader is known. */
   readonly leader: NodeId;
   readonly term: Term;
 }

@@ -1,4 +1,4 @@
-// A node in numbers, and the same as text for Prometheus and its kin.
+// A node's metrics, as plain numbers and in the OpenMetrics text format that Prometheus scrapes.
 
 import type { NodeReport } from '../../replica/replica.ts';
 import type { AnyStateMachine } from '../machine/state-machine.ts';
@@ -27,7 +27,7 @@ const METRICS = {
   receivedBytes: ['counter', 'received_bytes', 'Bytes received from other nodes.'],
 } as const satisfies Record<string, readonly [Kind, string, string]>;
 
-/** Counters begin at 0 with the process. */
+/** A node's metrics. Counters start at 0 with each process. */
 export type Metrics = Readonly<Record<keyof typeof METRICS, number>>;
 
 export function metricsOf(report: NodeReport, meter: Meter): Metrics {
@@ -35,7 +35,7 @@ export function metricsOf(report: NodeReport, meter: Meter): Metrics {
   const { leaderChanges, proposals, proposalsFailed, proposalSeconds } = meter;
   const sum = (bytes: 'sentBytes' | 'receivedBytes') =>
     links.reduce((total, link) => total + link[bytes], 0);
-  // An ended node's last view of the cluster is out of date.
+  // A stopped node's last view of the cluster is out of date.
   const runs = report.state === 'running';
   return {
     hasLeader: runs && raft.leader !== 0 ? 1 : 0,
@@ -61,7 +61,7 @@ export function metricsOf(report: NodeReport, meter: Meter): Metrics {
 /** The media type of openMetrics(). */
 export const OPEN_METRICS_TYPE = 'application/openmetrics-text; version=1.0.0; charset=utf-8';
 
-/** The numbers of one node, or of several of this process, in the format that Prometheus scrapes. */
+/** Formats the metrics of one or more nodes of this process in the text format that Prometheus scrapes. */
 export function openMetrics<M extends AnyStateMachine>(
   ...nodes: readonly KontikiNode<M>[]
 ): string {

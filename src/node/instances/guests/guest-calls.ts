@@ -105,7 +105,7 @@ export class GuestCalls {
     if (this.#all.size >= LIMITS.pendingMax || this.#bytes + data.length > LETTER_BYTES_MAX)
       return sink.failed(refusalError('overloaded'));
     const timer = clock.after(Math.min(timeoutMs, TIMER_MS_MAX), () => this.#expire(call));
-    // The id includes the birth, because an answer to an earlier incarnation may still be in flight.
+    // The id includes the replica id (`birth`), because an answer to an earlier incarnation may still be in flight.
     const id = `${birth}/${++this.#count}`;
     const call: Pending = { ...errand, id, until: clock.now() + timeoutMs, timer, to: NO_NODE };
     this.#bytes += data.length;

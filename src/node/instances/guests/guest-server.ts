@@ -17,7 +17,7 @@ export interface GuestServerParts {
   readonly state: KeptState;
   readonly driver: Driver;
   page(): Page;
-  /** 0 until the replica has its state. */
+  /** The first log index of the cluster; 0 until the replica has its state. */
   founded(): LogIndex;
 }
 
@@ -42,7 +42,7 @@ export class GuestServer {
     parts.state.onShared = (note, after) => this.#collect(note, after);
   }
 
-  /** Counted from the election of this leader at the earliest. */
+  /** The time since the guest's last heartbeat, counted from this leader's election at the earliest. */
   silentMs(guest: NodeId): number {
     const now = this.#parts.clock.now();
     return now - (this.#visitors.get(guest)?.heardAt ?? now);

@@ -97,7 +97,9 @@ export class Router {
     return Math.max(this.#guest.index, this.#calls.shownIndex);
   }
 
-  /** Its read() waits for the tables of locks and schedules. On a guest it does not wait for the rest of the state. */
+  /**
+   * The target for calls. On a guest, its read() waits only for the lock and schedule tables, not for the whole state.
+   */
   get caller(): Caller {
     return this.#calls.caller;
   }

@@ -129,7 +129,8 @@ export class SharedLinks implements GuardedTransport, Post {
   }
 
   /**
-   * Whether to accept a link. Between a member and an empty replica, the member checks the birth, whichever side dials.
+   * Whether to accept a link. Between a member and an empty replica, the member checks the replica id (`birth`),
+   * whichever side dials.
    */
   #isWelcome(peer: NodeId, { cluster, birth, index }: Introduction): boolean {
     if (!this.#owner.hasState()) return index !== 0 && cluster === this.#owner.card().pledge;

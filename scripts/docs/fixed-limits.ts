@@ -14,8 +14,8 @@ const USAGE = 'a usage error';
 // biome-ignore format: one row a line
 const LIBRARY: readonly Row[] = [
   ['node/calls/session-client', 'commands that queue in one session', '{WAITING_MAX}', '`OVERLOADED`'],
-  ['node/instances/guests/messages', 'bytes of the calls that wait in a guest', '{LETTER_BYTES_MAX bytes}', '`OVERLOADED`'],
-  ['node/instances/guests/messages', 'a result that is sent to a guest', '{LETTER_BYTES_MAX bytes}', '`RESULT_LOST`'],
+  ['node/instances/guests/messages', 'bytes of the calls that wait in a guest', '{GUEST_MESSAGE_BYTES_MAX bytes}', '`OVERLOADED`'],
+  ['node/instances/guests/messages', 'a result that is sent to a guest', '{GUEST_MESSAGE_BYTES_MAX bytes}', '`RESULT_LOST`'],
   ['base/json-codec', 'nesting of a command, result or state in the default codec', '{DEPTH_MAX} levels', "it can't be encoded; for a command, `INVALID_COMMAND`"],
   ['node/node', 'unread changes of a stream (`bufferMax`)', '{CHANGES_BUFFER_MAX}', '`READER_TOO_SLOW`'],
   ['coordination/locks/lock', 'the name of a lock or an election', '{NAME_LENGTH_MAX} characters', INVALID],

@@ -3,8 +3,8 @@
 
 import { Cron } from 'croner';
 import type { Calendar } from './schedules/calendar.ts';
-import { remembering } from './schedules/calendar.ts';
-import { inZone, type Times } from './schedules/set-times.ts';
+import { withCache } from './schedules/calendar.ts';
+import { inZone, type Times } from './schedules/daylight-saving.ts';
 
 /** Schedules with the same expression and zone share a calendar. The cache is cleared when it exceeds this size. */
 const SHARED_MAX = 2000;
@@ -12,7 +12,7 @@ const shared = new Map<string, Calendar>();
 
 export function systemCalendar(cron: string, timeZone: string): Calendar {
   const key = JSON.stringify([cron, timeZone]);
-  const calendar = shared.get(key) ?? remembering(calendarOf(cron, timeZone));
+  const calendar = shared.get(key) ?? withCache(calendarOf(cron, timeZone));
   if (shared.size > SHARED_MAX) shared.clear();
   shared.set(key, calendar);
   return calendar;

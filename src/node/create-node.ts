@@ -9,7 +9,7 @@ import type { KontikiNode } from './node.ts';
 import { OPEN_OPTIONS, type OpenOptions, openNode } from './open-node.ts';
 import { openSystemInstance } from './system-instances.ts';
 import { systemSurroundings } from './system-surroundings.ts';
-import { warnOf } from './without-logger.ts';
+import { warnWithoutLogger } from './without-logger.ts';
 
 export interface NodeOptions<M extends AnyStateMachine> extends OpenOptions<M> {
   /** Closes the node when aborted; createNode() rejects with its reason when that comes first. */
@@ -26,8 +26,8 @@ export interface InstanceNodeOptions<M extends AnyStateMachine>
   extends InstanceOptions<M>,
     Pick<NodeOptions<M>, 'signal'> {}
 
-type Named = Omit<NodeOptions<AnyStateMachine>, 'machine'>;
-type Nameless = Omit<InstanceNodeOptions<AnyStateMachine>, 'machine'>;
+type NamedNodeOptions = Omit<NodeOptions<AnyStateMachine>, 'machine'>;
+type AnyInstanceOptions = Omit<InstanceNodeOptions<AnyStateMachine>, 'machine'>;
 
 /** One of several interchangeable instances: no id, no peers, no disk. */
 export function createNode<M extends AnyStateMachine>(
@@ -45,25 +45,29 @@ export function createNode<M extends AnyStateMachine>(
 export function createNode(
   options: Omit<NodeOptions<NoMachine>, 'machine'>,
 ): Promise<KontikiNode<NoMachine>>;
-export async function createNode(options: Named | Nameless): Promise<KontikiNode<AnyStateMachine>> {
+export async function createNode(
+  options: NamedNodeOptions | AnyInstanceOptions,
+): Promise<KontikiNode<AnyStateMachine>> {
   const signal = options?.signal;
   checkSignal(signal);
   signal?.throwIfAborted();
-  const node = await (isNameless(options)
+  const node = await (isInstanceOptions(options)
     ? openSystemInstance({ machine: noMachine(), ...options })
     : openNamed(options));
   if (signal?.aborted === true) await node.close();
   signal?.throwIfAborted();
   signal?.addEventListener('abort', () => void node.close(), { once: true });
-  if (options.logger?.error === undefined) warnOf(node, systemSurroundings);
+  if (options.logger?.error === undefined) warnWithoutLogger(node, systemSurroundings);
   return node;
 }
 
-function isNameless(options: Named | Nameless): options is Nameless {
+function isInstanceOptions(
+  options: NamedNodeOptions | AnyInstanceOptions,
+): options is AnyInstanceOptions {
   return Object.hasOwn(options ?? {}, 'instances');
 }
 
-async function openNamed(given: Named): Promise<KontikiNode<AnyStateMachine>> {
+async function openNamed(given: NamedNodeOptions): Promise<KontikiNode<AnyStateMachine>> {
   checkNames(given, [...OPEN_OPTIONS, 'signal', 'thread', 'instances']);
   const { signal: _, thread = false, ...rest } = given;
   if (typeof thread !== 'boolean' && !(thread instanceof URL)) {

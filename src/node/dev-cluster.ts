@@ -92,9 +92,9 @@ export class DevCluster<M extends AnyStateMachine> {
       this.#peers[id] = memoryAddress(id);
       this.#storage.set(id, dir === undefined ? memoryStorage() : fileStorage(join(dir, `${id}`)));
     }
-    const encode = (command: CommandOf<M>) => this.#any().encode(command);
-    const target = new AnyNode(
-      () => this.#any().commands,
+    const encode = (command: CommandOf<M>) => this.#anyNode().encode(command);
+    const target = new FailoverTarget(
+      () => this.#anyNode().commands,
       () => this.#brokenMachine(),
     );
     const timeoutMs = this.#requestTimeoutMs;
@@ -148,7 +148,7 @@ export class DevCluster<M extends AnyStateMachine> {
   /** Performs a linearizable read through any running node; see KontikiNode.read(). */
   async read<T>(query: (machine: M) => T, options: CallOptions = {}): Promise<T> {
     try {
-      return await this.#any().read(query, options);
+      return await this.#anyNode().read(query, options);
     } catch (error) {
       throw this.#brokenMachine() ?? error;
     }
@@ -171,8 +171,8 @@ export class DevCluster<M extends AnyStateMachine> {
     const { machine, dir, ...settings } = this.#options;
     const transport = memoryTransport(this.network);
     const where = { id, peers: this.#peers, storage, transport, machine: machine() };
-    const proof = { create: machine, states: this.#states };
-    const surroundings = { ...this.#process, proof };
+    const devChecks = { create: machine, states: this.#states };
+    const surroundings = { ...this.#process, devChecks };
     const node = await openNode<M>({ ...TIMING, ...settings, ...where }, surroundings);
     this.#nodes.set(id, node);
     return node;
@@ -196,7 +196,7 @@ export class DevCluster<M extends AnyStateMachine> {
     return leaders.sort((a, b) => term(b) - term(a))[0];
   }
 
-  #any(): KontikiNode<M> {
+  #anyNode(): KontikiNode<M> {
     const [first] = this.nodes;
     const node = this.nodes.find(({ leader }) => leader !== 0) ?? first;
     if (node !== undefined) return node;
@@ -220,7 +220,7 @@ export class DevCluster<M extends AnyStateMachine> {
 }
 
 /** Moves a session on to another node when its node is killed. */
-class AnyNode implements SessionTarget {
+class FailoverTarget implements SessionTarget {
   readonly #pick: () => SessionTarget;
   readonly #broken: () => KontikiError | null;
 
@@ -238,19 +238,21 @@ class AnyNode implements SessionTarget {
   }
 
   openSession(sink: ProposalSink): void {
-    this.#ask(sink, node => node.openSession(this.#movingOn(sink)));
+    this.#withNode(sink, node => node.openSession(this.#withFailover(sink)));
   }
 
   proposeInSession(id: SessionId, sequence: number, data: Uint8Array, sink: ProposalSink): void {
-    this.#ask(sink, node => node.proposeInSession(id, sequence, data, this.#movingOn(sink)));
+    this.#withNode(sink, node =>
+      node.proposeInSession(id, sequence, data, this.#withFailover(sink)),
+    );
   }
 
   closeSession(id: SessionId, sink: ProposalSink): void {
-    this.#ask(sink, node => node.closeSession(id, sink));
+    this.#withNode(sink, node => node.closeSession(id, sink));
   }
 
   /** Reports errors through the sink: sessions retry from a timer, where nobody would catch an exception. */
-  #ask(sink: ProposalSink, ask: (node: SessionTarget) => void): void {
+  #withNode(sink: ProposalSink, ask: (node: SessionTarget) => void): void {
     let node: SessionTarget;
     try {
       node = this.#pick();
@@ -260,15 +262,15 @@ class AnyNode implements SessionTarget {
     ask(node);
   }
 
-  #movingOn(sink: ProposalSink): ProposalSink {
+  #withFailover(sink: ProposalSink): ProposalSink {
     return {
       applied: (result, index, term) => sink.applied(result, index, term),
-      failed: error => sink.failed(this.#broken() ?? passing(error)),
+      failed: error => sink.failed(this.#broken() ?? asTransient(error)),
     };
   }
 }
 
-function passing(error: KontikiError): KontikiError {
+function asTransient(error: KontikiError): KontikiError {
   if (error.code !== 'STOPPED') return error;
   const text = 'the node that had the command stopped.';
   return new KontikiError('LEADER_CHANGED', error.outcome, text, { cause: error });

@@ -2,9 +2,9 @@
 
 import { expect, test, vi } from 'vitest';
 import { Counter, NodeCluster } from '../../test/support/node-cluster.ts';
-import { Claim } from '../coordination/locks/claim.ts';
-import { LockClaim } from '../coordination/locks/lock-claim.ts';
-import { remembering } from '../coordination/schedules/calendar.ts';
+import { LockRequest } from '../coordination/locks/lock-request.ts';
+import { RenewedGrant } from '../coordination/locks/renewed-grant.ts';
+import { withCache } from '../coordination/schedules/calendar.ts';
 import { ScheduleTable } from '../coordination/schedules/schedule-table.ts';
 
 vi.setConfig({ testTimeout: 90_000 });
@@ -20,11 +20,11 @@ async function threeNodes(options = (_id: number): object => ({ snapshotCount: 1
 
 test('two thousand locks at rest write a few entries a second, and one that is not renewed ends', async () => {
   const { cluster, leader } = await threeNodes();
-  const nudge = vi.spyOn(LockClaim.prototype, 'nudge');
-  const hold = vi.spyOn(Claim.prototype, 'hold');
+  const nudge = vi.spyOn(LockRequest.prototype, 'wake');
+  const hold = vi.spyOn(RenewedGrant.prototype, 'hold');
   const [, ...locks] = await cluster.run(Promise.all(times(2000, i => leader.lock(`lock ${i}`))));
   expect(nudge.mock.calls.length).toBeLessThanOrEqual(2 * 2000);
-  (hold.mock.contexts[0] as Claim).fail(new Error('given up'));
+  (hold.mock.contexts[0] as RenewedGrant).fail(new Error('given up'));
   const before = leader.metrics().commitIndex;
   await cluster.clock.advance(20_000);
   expect((leader.metrics().commitIndex - before) / 20).toBeLessThan(10);
@@ -36,7 +36,7 @@ test('two thousand locks at rest write a few entries a second, and one that is n
 
 test('a release wakes only the next of those in line', async () => {
   const { cluster, leader } = await threeNodes();
-  const nudge = vi.spyOn(LockClaim.prototype, 'nudge');
+  const nudge = vi.spyOn(LockRequest.prototype, 'wake');
   await cluster.run(Promise.all(times(200, async () => (await leader.lock('till')).release())));
   expect(nudge.mock.calls.length).toBeLessThanOrEqual(3 * 200);
   await cluster.close();
@@ -93,7 +93,7 @@ test('of many runs that are due together, few begin in one turn', async () => {
 
 test('schedules with the same times ask their calendar once, and never for former runs', () => {
   const slow = { next: vi.fn(after => after - (after % 1000) + 1000), newest: vi.fn() };
-  const calendar = remembering(slow);
+  const calendar = withCache(slow);
   for (let i = 0; i < 900; i++) expect(calendar.newest(100, i, 2000 + i)).toEqual([1000, 2000]);
   expect([slow.next.mock.calls.length, slow.newest.mock.calls.length]).toEqual([3, 0]);
 });

@@ -35,7 +35,7 @@ import type {
 } from '../replica/replica.ts';
 import { type Change, ChangeStream } from './calls/changes.ts';
 import { SessionClient, type SessionOptions } from './calls/session-client.ts';
-import { encodeCommand, giveTo, TypedDriver, timeTeller } from './calls/typed-driver.ts';
+import { encodeCommand, leaderProposer, proposerFor, TypedDriver } from './calls/typed-driver.ts';
 import { versionGate } from './calls/version-gate.ts';
 import { Announcer } from './consistency/announcer.ts';
 import type { DevChecksParts } from './machine/dev-checks.ts';
@@ -45,10 +45,10 @@ import {
   fencedData,
   type TraceContext,
   tracedData,
-  type Written,
+  type UserCommand,
 } from './machine/envelope.ts';
 import { resultOf, tookEffect } from './machine/reply.ts';
-import { StaggeredSnapshots, type TurnHost } from './machine/staggered-snapshots.ts';
+import { StaggeredSnapshots, type StaggerHost } from './machine/staggered-snapshots.ts';
 import {
   type AnyStateMachine,
   type Codecs,
@@ -85,12 +85,12 @@ export interface NodeParts<M extends AnyStateMachine> {
   readonly random: Random;
   readonly createReplica: (machine: TypedMachine<M>, events: ReplicaEvents) => NodeReplica;
   /** False if the replica itself, while it leads, proposes the commands that advance the replicated clock. */
-  readonly tellsTime: boolean;
+  readonly advancesClock: boolean;
   readonly skipCommands: readonly LogIndex[];
   /** The interval of the divergence check, in which the nodes compare checksums of their results. */
   readonly compareMs: number;
   readonly electionMs: number;
-  readonly proof?: DevChecksParts | undefined;
+  readonly devChecks?: DevChecksParts | undefined;
   readonly log: NonNullable<DriverEvents['log']>;
   readonly createCalendar: CreateCalendar;
   readonly meter: Meter;
@@ -103,7 +103,7 @@ type Changes<M extends AnyStateMachine> = ChangeStream<Change<CommandOf<M>, Resu
 const CHANGES_BUFFER_MAX = 1024;
 const PROPOSE_OPTIONS = ['lock', 'trace', 'timeoutMs', 'signal'];
 /** Keeps locks and schedules from advancing the replicated clock when the replica does that itself. */
-const FOLLOWER = { isLeader: false, term: 0, tell() {} };
+const FOLLOWER = { isLeader: false, term: 0, propose() {} };
 
 export class KontikiNode<M extends AnyStateMachine> {
   readonly id: NodeId;
@@ -116,11 +116,11 @@ export class KontikiNode<M extends AnyStateMachine> {
   readonly commands: TypedDriver;
   readonly #clock: Clock;
   readonly #replica: NodeReplica;
-  readonly #tellsTime: boolean;
-  readonly #herald: Announcer;
+  readonly #advancesClock: boolean;
+  readonly #announcer: Announcer;
   readonly #locks: Locks;
   readonly #schedules: Schedules;
-  readonly #snapshotTurn: StaggeredSnapshots;
+  readonly #staggeredSnapshots: StaggeredSnapshots;
   readonly #meter: Meter;
   readonly #warn: (text: string) => void;
   readonly #command: Codec<unknown>;
@@ -137,34 +137,34 @@ export class KontikiNode<M extends AnyStateMachine> {
     this.#clock = clock;
     this.#meter = parts.meter;
     this.#warn = parts.failed;
-    this.#tellsTime = parts.tellsTime;
+    this.#advancesClock = parts.advancesClock;
     this.#command = (codecs.command as Codec<unknown> | undefined) ?? jsonCodec;
     this.#result = (codecs.result as Codec<unknown> | undefined) ?? jsonCodec;
-    const { log, skipCommands, proof } = parts;
+    const { log, skipCommands, devChecks } = parts;
     const now = () => clock.now();
     const version = machine.commandVersion ?? 1;
-    this.#herald = new Announcer({ ...parts, version });
-    const { audit } = this.#herald;
+    this.#announcer = new Announcer({ ...parts, version });
+    const { divergenceCheck } = this.#announcer;
     const settings = {
       now,
       endOfTurn: (run: () => void) => clock.endOfTurn(run),
       log,
       skipCommands,
-      proof,
-      audit,
+      devChecks,
+      divergenceCheck,
     };
     this.#machine = new TypedMachine(machine, codecs, settings);
     this.#replica = parts.createReplica(this.#machine, this.#replicaEvents(log));
     this.driver = this.#replica.driver;
     this.commands = new TypedDriver(this.driver, this.#result, clock);
-    const give = giveTo(this.commands);
+    const propose = proposerFor(this.commands);
     const canBatch = () => supports(this.#replica.membership.formats, 'batchedRenewals');
-    this.#locks = new Locks({ ...parts, give, canBatch, table: this.#machine.locks });
+    this.#locks = new Locks({ ...parts, propose, canBatch, table: this.#machine.locks });
     const table = this.#machine.schedules;
     const read = <R>(query: () => R) => this.#readOn(this.#replica.guest ?? this.driver, query, {});
-    this.#schedules = new Schedules({ ...parts, give, table, locks: this.#locks, read });
-    this.#snapshotTurn = new StaggeredSnapshots(this.#turnHost(parts.electionMs));
-    this.#machine.isReadyForSnapshot = () => this.#snapshotTurn.isNow();
+    this.#schedules = new Schedules({ ...parts, propose, table, locks: this.#locks, read });
+    this.#staggeredSnapshots = new StaggeredSnapshots(this.#staggerHost(parts.electionMs));
+    this.#machine.isReadyForSnapshot = () => this.#staggeredSnapshots.maySnapshotNow();
     this.closed = this.driver.closed.then(error => {
       if (error !== null) throw error;
     });
@@ -185,8 +185,8 @@ export class KontikiNode<M extends AnyStateMachine> {
 
   /** Must not run on a node that failed during startup: nothing would stop the timers, so the process would hang. */
   #beginTimers(): void {
-    this.#herald.begin(this.driver, this.#machine, this.#replica);
-    const leader = this.#tellsTime ? timeTeller(this.driver) : FOLLOWER;
+    this.#announcer.begin(this.driver, this.#machine, this.#replica);
+    const leader = this.#advancesClock ? leaderProposer(this.driver) : FOLLOWER;
     this.#locks.begin(leader);
     this.#schedules.begin(leader);
   }
@@ -268,7 +268,11 @@ export class KontikiNode<M extends AnyStateMachine> {
 
   /** Returns the replicated map with this name, shared by all nodes. Meant for settings and other small values. */
   map<T>(name: string): SharedMap<T> {
-    const host = { table: this.#machine.maps, give: giveTo(this.commands), clock: this.#clock };
+    const host = {
+      table: this.#machine.maps,
+      propose: proposerFor(this.commands),
+      clock: this.#clock,
+    };
     const encode = (value: unknown) => encodeCommand(value, jsonCodec);
     const read = <R>(query: () => R, options: CallOptions) => this.read(query, options);
     const isFetching = () => this.#end === null && this.#replica.guest?.fetchState() === true;
@@ -315,7 +319,9 @@ export class KontikiNode<M extends AnyStateMachine> {
   /** Opens a client session, whose commands are applied exactly once however often they are retried. */
   session(options: SessionOptions = {}): SessionClient<CommandOf<M>, ResultOf<M>> {
     const isGated = this.#replica.versions !== undefined;
-    const target = isGated ? versionGate(this.commands, this.#herald, this.#clock) : this.commands;
+    const target = isGated
+      ? versionGate(this.commands, this.#announcer, this.#clock)
+      : this.commands;
     const encode = (command: CommandOf<M>) =>
       isGated ? this.#dataOf(command, this.#versionOf(command)) : this.encode(command);
     return new SessionClient(target, this.#clock, encode, options, this.commands.pending);
@@ -396,7 +402,7 @@ export class KontikiNode<M extends AnyStateMachine> {
   async close(): Promise<void> {
     this.#closing ??= this.#locks.close().then(() => {
       // Save now: a replica's thread closes its files before the service's thread learns that it has stopped.
-      this.#herald.keep();
+      this.#announcer.saveChecksums();
       return this.#replica.close();
     });
     await this.#closing;
@@ -404,7 +410,7 @@ export class KontikiNode<M extends AnyStateMachine> {
 
   /** Simulates a crash: nothing more is sent or written. For tests. */
   async kill(): Promise<void> {
-    this.#herald.stop();
+    this.#announcer.stop();
     await this.#replica.kill();
   }
 
@@ -429,7 +435,7 @@ export class KontikiNode<M extends AnyStateMachine> {
   /** Encodes a command as it is stored in the log. Throws a KontikiError if the command can't be accepted now. */
   encode(command: CommandOf<M>): Uint8Array {
     const version = this.#versionOf(command);
-    this.#herald.checkVersion(version);
+    this.#announcer.checkVersion(version);
     return this.#dataOf(command, version);
   }
 
@@ -441,7 +447,7 @@ export class KontikiNode<M extends AnyStateMachine> {
     return commandData(encodeCommand(command, this.#command), version);
   }
 
-  #turnHost(electionMs: number): TurnHost {
+  #staggerHost(electionMs: number): StaggerHost {
     return {
       clock: this.#clock,
       electionMs,
@@ -458,9 +464,9 @@ export class KontikiNode<M extends AnyStateMachine> {
 
   #replicaEvents(log: NonNullable<DriverEvents['log']>): ReplicaEvents {
     return {
-      joined: index => this.#herald.audit.joined(index),
+      joined: index => this.#announcer.divergenceCheck.joined(index),
       leaderChanged: (leader, term) => {
-        this.#herald.leaderChanged();
+        this.#announcer.leaderChanged();
         this.#meter.leaderChanged(leader, term);
         for (const listener of [...this.#leaderListeners]) {
           try {
@@ -471,16 +477,16 @@ export class KontikiNode<M extends AnyStateMachine> {
         }
       },
       applied: (commands, results) => {
-        this.#herald.applied();
+        this.#announcer.applied();
         this.#publish(commands, results);
       },
       restored: meta => {
-        this.#snapshotTurn.passOn();
+        this.#staggeredSnapshots.endTurn();
         for (const stream of [...this.#streams]) stream.fail(skipped(meta.last.index));
       },
       displaced: why => {
         this.#locks.forfeit(why);
-        this.#schedules.carryOver();
+        this.#schedules.redefineAll();
       },
       stopped: error => this.#stopped(error),
     };
@@ -499,7 +505,7 @@ export class KontikiNode<M extends AnyStateMachine> {
 
   #push(stream: Changes<M>, { index, term, data }: Entry, reply: Uint8Array): void {
     try {
-      const { command: written, trace } = contentOf(data) as Written;
+      const { command: written, trace } = contentOf(data) as UserCommand;
       const command = this.#command.decode(written) as CommandOf<M>;
       const result = resultOf(reply, this.#result) as ResultOf<M>;
       const change = { index, term, command, result };
@@ -511,8 +517,8 @@ export class KontikiNode<M extends AnyStateMachine> {
   }
 
   #stopped(error: KontikiError | null): void {
-    if (error === null) this.#herald.keep();
-    this.#herald.stop();
+    if (error === null) this.#announcer.saveChecksums();
+    this.#announcer.stop();
     this.#schedules.stop();
     this.#locks.stop(error);
     this.#end = { error };

@@ -26,7 +26,7 @@ import type { DevChecksParts } from './machine/dev-checks.ts';
 import type { AnyStateMachine, Codecs } from './machine/state-machine.ts';
 import { KontikiNode, type NodeParts } from './node.ts';
 import { type Channel, Meter, NO_CHANNEL } from './observed/meter.ts';
-import { fittedToTransport } from './plain-transport.ts';
+import { adaptToTransport } from './plain-transport.ts';
 
 export interface OpenOptions<M extends AnyStateMachine> extends Settings {
   /** A positive integer, unique to each node. */
@@ -92,7 +92,7 @@ export interface Surroundings {
   /** Lets the simulator substitute a Raft core that it can observe. */
   readonly createCore?: CreateCore;
   /** Enables the development checks of the state machine. */
-  readonly proof?: DevChecksParts;
+  readonly devChecks?: DevChecksParts;
   readonly createCalendar: CreateCalendar;
   /** Returns the diagnostics channel with this name. If omitted, no events are published. */
   readonly channel?: (name: string) => Channel;
@@ -164,16 +164,16 @@ export async function openReplica(
     const transport = options.transport.create({ ...store.identity, address, log, ...unlogged });
     const place = { peers, address, join, returns, words: API_WORDS, finishesUpgrades: true };
     const system = { clock, random, store, transport, log };
-    return fittedToTransport({ ...place, ...system, driver, requestTimeoutMs });
+    return adaptToTransport({ ...place, ...system, driver, requestTimeoutMs });
   });
 }
 
 /** @param createReplica Creates the replica that runs the state machine. */
 export function createNodeOn<M extends AnyStateMachine>(
   options: Omit<OpenOptions<M>, 'peers' | 'storage'>,
-  { clock, random, proof, createCalendar, warn, channel }: Surroundings,
+  { clock, random, devChecks, createCalendar, warn, channel }: Surroundings,
   createReplica: NodeParts<M>['createReplica'],
-  tellsTime = true,
+  advancesClock = true,
 ): KontikiNode<M> {
   const { id, machine, codecs = {}, skipCommands = [], compareMs = COMPARE_MS } = options;
   const log = logTo(options.logger);
@@ -184,12 +184,12 @@ export function createNodeOn<M extends AnyStateMachine>(
     machine,
     codecs,
     skipCommands,
-    proof,
+    devChecks,
     compareMs,
     electionMs: options.electionMs ?? ELECTION_MS,
   };
   const system = { clock, random, log, createCalendar, failed, meter };
-  return new KontikiNode({ id, ...user, ...system, createReplica, tellsTime });
+  return new KontikiNode({ id, ...user, ...system, createReplica, advancesClock });
 }
 
 /** Closes the store if `create` throws. Once the node exists, it is responsible for closing the store. */

@@ -11,16 +11,21 @@ const WARNING =
   'Remove such a node, and add it under a new id.';
 
 /** Adapts the replica's parts to a transport without guard() and ask(). Returns them unchanged for other transports. */
-export function fittedToTransport(parts: ReplicaParts): ReplicaParts {
+export function adaptToTransport(parts: ReplicaParts): ReplicaParts {
   const { transport, driver, peers, join, store, log } = parts;
   if (typeof transport.guard === 'function') return parts;
   log('warn', WARNING);
   const initialConfig = { ...driver.initialConfig, voters: join ? [] : peers.map(({ id }) => id) };
   const birthOf = (node: NodeId): number => givenBirth(store.identity.clusterId, node);
-  return { ...parts, driver: { ...driver, initialConfig }, transport: completed(parts), birthOf };
+  return {
+    ...parts,
+    driver: { ...driver, initialConfig },
+    transport: withStubbedGuard(parts),
+    birthOf,
+  };
 }
 
-function completed({ transport, peers, driver, clock }: ReplicaParts): GuardedTransport {
+function withStubbedGuard({ transport, peers, driver, clock }: ReplicaParts): GuardedTransport {
   const others = peers.filter(({ id }) => id !== driver.raft.id);
   return {
     start: events => transport.start(events),

@@ -6,7 +6,7 @@ import { invalid } from '../base/check-options.ts';
 import { pause } from '../base/clock.ts';
 import { logTo } from '../base/log.ts';
 import { hostOf, isLoopback } from '../transport/address.ts';
-import { Source } from './instances/discovery.ts';
+import { Discovery } from './instances/discovery.ts';
 import { openInstance } from './instances/open-instance.ts';
 import { checkInstanceOptions, type InstanceOptions } from './instances/options.ts';
 import type { AnyStateMachine } from './machine/state-machine.ts';
@@ -15,14 +15,14 @@ import { systemSurroundings } from './system-surroundings.ts';
 
 /** How long to wait until this instance is listed: twice the time for which Kubernetes DNS caches an answer. */
 const UNLISTED_MS_MAX = 60_000;
-const LOOK_MS = 250;
+const POLL_MS = 250;
 
 export async function openSystemInstance<M extends AnyStateMachine>({
   signal,
   ...options
 }: InstanceOptions<M> & { readonly signal?: AbortSignal }): Promise<KontikiNode<M>> {
   checkInstanceOptions(options);
-  const source = new Source(options.instances, systemSurroundings.clock, logTo(options.logger));
+  const source = new Discovery(options.instances, systemSurroundings.clock, logTo(options.logger));
   if (options.address !== undefined)
     return openInstance(options, [options.address], systemSurroundings);
   const waits = (text: string) => logTo(options.logger)('info', `${text} Waiting.`);
@@ -31,7 +31,7 @@ export async function openSystemInstance<M extends AnyStateMachine>({
 }
 
 async function ownAddresses(
-  source: Source,
+  source: Discovery,
   waits: (text: string) => void,
   signal?: AbortSignal,
 ): Promise<string[]> {
@@ -45,7 +45,7 @@ async function ownAddresses(
     if (source.isFixed || clock.now() >= until)
       throw invalid(`${text} List instances before they are ready, or give \`address\`.`);
     if (isFirst) waits(text);
-    await pause(clock, LOOK_MS);
+    await pause(clock, POLL_MS);
     signal?.throwIfAborted();
   }
 }

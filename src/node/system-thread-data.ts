@@ -17,7 +17,7 @@ export interface ThreadData {
   /** The memory of the SharedStatus. */
   readonly memory: SharedArrayBuffer;
   /** The port for synchronous queries, during which the calling thread blocks. */
-  readonly questions: MessagePort;
+  readonly queries: MessagePort;
 }
 
 /** Uses hrtime, because performance.now() has a different origin in each thread. */

@@ -22,11 +22,11 @@ import { sharedClocks, type ThreadData, type ThreadOptions } from './system-thre
 import type { ReplicaCalls } from './thread/calls.ts';
 import { MachineServer } from './thread/machine-server.ts';
 import { ReplicaProxy, type ReplicaThread } from './thread/replica-proxy.ts';
-import { Line } from './thread/rpc.ts';
+import { RpcChannel } from './thread/rpc.ts';
 import { SharedStatus } from './thread/shared-status.ts';
 
 /** The timeout for the worker's first message, which it sends as soon as it is loaded. Generous for busy machines. */
-const FIRST_WORD_MS = 30_000;
+const FIRST_MESSAGE_MS = 30_000;
 /** The timeout of a synchronous query. The worker answers between two turns of its event loop. */
 const ANSWER_MS = 500;
 
@@ -47,7 +47,7 @@ export async function openNodeInThread<M extends AnyStateMachine>(
   const log = logTo(logger);
   const { electionMs = ELECTION_MS, requestTimeoutMs = REQUEST_TIMEOUT_MS } = options;
   const limits = { electionMs, requestTimeoutMs };
-  if (!existsSync(file)) throw missing(file);
+  if (!existsSync(file)) throw missingScriptError(file);
   const thread = new ReplicaWorker(file, threadOptions);
   try {
     const node = createNodeOn(
@@ -55,7 +55,7 @@ export async function openNodeInThread<M extends AnyStateMachine>(
       systemSurroundings,
       (typed, events) => {
         const replica = new ReplicaProxy(thread, events, { clock: systemClock, log, ...limits });
-        const served = new MachineServer(typed, systemClock, thread.line, (commands, replies) =>
+        const served = new MachineServer(typed, systemClock, thread.rpc, (commands, replies) =>
           events.applied(commands, replies),
         );
         thread.begin(replica, served, log);
@@ -63,7 +63,7 @@ export async function openNodeInThread<M extends AnyStateMachine>(
       },
       false,
     );
-    await Promise.race([node.start(), thread.isAnother]);
+    await Promise.race([node.start(), thread.wrongScript]);
     return node;
   } catch (error) {
     const failure = startError(error);
@@ -73,47 +73,50 @@ export async function openNodeInThread<M extends AnyStateMachine>(
 }
 
 class ReplicaWorker implements ReplicaThread {
-  readonly glance = new SharedStatus(sharedClocks);
-  readonly line: Line<ReplicaCalls>;
+  readonly status = new SharedStatus(sharedClocks);
+  readonly rpc: RpcChannel<ReplicaCalls>;
   /** Rejects if the worker sends no first message, which means that it runs the wrong script. */
-  readonly isAnother: Promise<never>;
+  readonly wrongScript: Promise<never>;
   readonly #worker: Worker;
-  readonly #questions = new MessageChannel();
+  readonly #queries = new MessageChannel();
   #replica: ReplicaProxy | null = null;
-  #asked = 0;
+  #lastCallId = 0;
 
   constructor(file: URL, options: ThreadOptions) {
-    const { port1, port2 } = this.#questions;
-    const workerData: ThreadData = { options, memory: this.glance.memory, questions: port2 };
-    this.#worker = new Worker(file, { workerData, transferList: [port2], ...ownFlags(file) });
+    const { port1, port2 } = this.#queries;
+    const workerData: ThreadData = { options, memory: this.status.memory, queries: port2 };
+    this.#worker = new Worker(file, { workerData, transferList: [port2], ...workerOptions(file) });
     // The port is read only after a question, and must not keep the process alive.
     port1.unref();
-    this.line = new Line(messages => this.#worker.postMessage(messages), systemClock.endOfTurn);
-    this.#worker.on('message', messages => this.line.receive(messages));
-    this.isAnother = new Promise((_, reject) => {
-      const timer = setTimeout(() => reject(another(file)), FIRST_WORD_MS);
+    this.rpc = new RpcChannel(
+      messages => this.#worker.postMessage(messages),
+      systemClock.endOfTurn,
+    );
+    this.#worker.on('message', messages => this.rpc.receive(messages));
+    this.wrongScript = new Promise((_, reject) => {
+      const timer = setTimeout(() => reject(wrongScriptError(file)), FIRST_MESSAGE_MS);
       for (const event of ['message', 'exit']) this.#worker.once(event, () => clearTimeout(timer));
     });
-    this.isAnother.catch(() => {});
+    this.wrongScript.catch(() => {});
   }
 
   begin(replica: ReplicaProxy, machine: MachineServer, log: Log): void {
     this.#replica = replica;
-    this.line.serve(machine, { log }, replica);
+    this.rpc.serve(machine, { log }, replica);
     this.#worker.on('error', error => replica.lost(messageOf(error)));
     this.#worker.on('exit', code => replica.lost(`it ended with ${code}`));
   }
 
-  question: ReplicaThread['question'] = (name, ...args) => {
-    const { port1 } = this.#questions;
-    const number = ++this.#asked;
+  querySync: ReplicaThread['querySync'] = (name, ...args) => {
+    const { port1 } = this.#queries;
+    const number = ++this.#lastCallId;
     const until = systemClock.now() + ANSWER_MS;
     port1.postMessage([number, name, args]);
     for (let leftMs = ANSWER_MS; leftMs > 0; leftMs = until - systemClock.now()) {
-      const { answers } = this.glance;
+      const { answers } = this.status;
       const next = receiveMessageOnPort(port1);
       if (next === undefined) {
-        this.glance.awaitAnswer(answers, leftMs);
+        this.status.awaitAnswer(answers, leftMs);
         continue;
       }
       // The port may still hold answers to earlier queries that timed out.
@@ -130,7 +133,7 @@ class ReplicaWorker implements ReplicaThread {
   }
 
   async end(): Promise<void> {
-    this.#questions.port1.close();
+    this.#queries.port1.close();
     await this.#worker.terminate();
   }
 }
@@ -139,7 +142,7 @@ class ReplicaWorker implements ReplicaThread {
  * Keeps the service's preloads (`--import ./tracing.js`) out of the worker, where they would run again and open their
  * ports a second time. TypeScript sources and Yarn PnP need their preloads, so they keep the flags.
  */
-function ownFlags(file: URL): WorkerOptions {
+function workerOptions(file: URL): WorkerOptions {
   if (file.pathname.endsWith('ts') || process.versions['pnp'] !== undefined) return {};
   const { NODE_OPTIONS: _, ...env } = process.env;
   return { execArgv: [], env };
@@ -158,13 +161,13 @@ function recipeOf(option: string, kind: { readonly recipe?: unknown }, known: st
   );
 }
 
-function missing(file: URL): KontikiError {
+function missingScriptError(file: URL): KontikiError {
   const text = `the program of the node's thread is not at ${fileURLToPath(file)}: bundlers leave it behind.`;
   const next = "Bundle 'kontiki/thread' as an entry of its own, and give its URL as `thread`.";
   return new KontikiError('INVALID_OPTION', 'not-applied', `${text} ${next}`);
 }
 
-function another(file: URL): KontikiError {
+function wrongScriptError(file: URL): KontikiError {
   const text = `the program at ${fileURLToPath(file)} says nothing. Is it the bundled 'kontiki/thread'?`;
   return invalid(text);
 }

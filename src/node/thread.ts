@@ -10,38 +10,41 @@ import { tcpTransport } from '../replica/system-transport.ts';
 import { openReplica } from './open-node.ts';
 import { systemSurroundings } from './system-surroundings.ts';
 import { sharedClocks, type ThreadData } from './system-thread-data.ts';
-import type { NodeCalls, Questions } from './thread/calls.ts';
+import type { NodeCalls, SyncQueries } from './thread/calls.ts';
 import { ReplicaServer } from './thread/replica-server.ts';
-import { Line } from './thread/rpc.ts';
+import { RpcChannel } from './thread/rpc.ts';
 import { SharedStatus } from './thread/shared-status.ts';
 
 const port = parentPort!;
 // The first message tells the parent thread that this is the right program.
 port.postMessage([]);
-const { options, memory, questions } = workerData as ThreadData;
-const line = new Line<NodeCalls>(messages => port.postMessage(messages), systemClock.endOfTurn);
-const glance = new SharedStatus(sharedClocks, memory);
+const { options, memory, queries } = workerData as ThreadData;
+const rpc = new RpcChannel<NodeCalls>(
+  messages => port.postMessage(messages),
+  systemClock.endOfTurn,
+);
+const status = new SharedStatus(sharedClocks, memory);
 const waiting: unknown[] = [];
 const keep = (messages: unknown) => void waiting.push(messages);
 port.on('message', keep);
 
 async function open(): Promise<void> {
   const { directory, links, logsWarnings, ...settings } = options;
-  const log: Log = (level, message) => line.tell('log', level, message);
+  const log: Log = (level, message) => rpc.notify('log', level, message);
   const kinds = { storage: fileStorage(directory), transport: tcpTransport(links) };
   const logger = logsWarnings ? { warn: (message: string) => log('warn', message) } : {};
   const parts = await openReplica({ ...settings, ...kinds, logger }, systemSurroundings, log);
-  const replica = new ReplicaServer(line, glance, parts, systemSurroundings.createCalendar);
-  questions.on('message', ([number, name, args]: [number, keyof Questions, never[]]) => {
-    const ask = replica.questions[name] as (...args: never[]) => unknown;
-    questions.postMessage([number, ask(...args)]);
-    glance.answered();
+  const replica = new ReplicaServer(rpc, status, parts, systemSurroundings.createCalendar);
+  queries.on('message', ([number, name, args]: [number, keyof SyncQueries, never[]]) => {
+    const call = replica.queries[name] as (...args: never[]) => unknown;
+    queries.postMessage([number, call(...args)]);
+    status.answered();
   });
 }
 
 function failed(error: unknown): void {
   const fail = () => Promise.reject(startError(error));
-  line.serve({ keptAnswers: fail, start: fail, ready: fail });
+  rpc.serve({ keptAnswers: fail, start: fail, ready: fail });
 }
 
 // No top-level await, because CommonJS bundles don't support it.
@@ -49,6 +52,6 @@ void open()
   .catch(failed)
   .then(() => {
     port.off('message', keep);
-    port.on('message', messages => line.receive(messages));
-    for (const messages of waiting) line.receive(messages as unknown[]);
+    port.on('message', messages => rpc.receive(messages));
+    for (const messages of waiting) rpc.receive(messages as unknown[]);
   });

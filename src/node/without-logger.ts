@@ -5,14 +5,14 @@ import type { KontikiNode } from './node.ts';
 import type { Surroundings } from './open-node.ts';
 
 /** The delay before warning that a node is not ready. Initial members are often started one by one, by hand. */
-const PATIENCE_MS = 10_000;
+const WARN_AFTER_MS = 10_000;
 
-export function warnOf<M extends AnyStateMachine>(
+export function warnWithoutLogger<M extends AnyStateMachine>(
   node: KontikiNode<M>,
   { clock, warn = () => {} }: Pick<Surroundings, 'clock' | 'warn'>,
 ): void {
   const next = 'Give createNode() a `logger` to hear more.';
-  const timer = clock.after(PATIENCE_MS, () => {
+  const timer = clock.after(WARN_AFTER_MS, () => {
     const { problem } = node.health();
     if (problem !== null) warn(`node ${node.id} is not ready: ${problem}. ${next}`);
   });

@@ -7,7 +7,7 @@ import { stepLine, verdictLine } from '../sim/trace-text.ts';
 import type { SimResult, SimulateOptions } from '../sim/types.ts';
 
 /** Repeats the run with tracing, and returns the file's path. Returns null if the failure is not reproducible. */
-export async function fileOfFailure(
+export async function writeFailureTrace(
   run: (options: SimulateOptions) => Promise<SimResult>,
   options: SimulateOptions,
 ): Promise<string | null> {

@@ -4,7 +4,7 @@ import type { AnyStateMachine } from '../node/machine/state-machine.ts';
 import { failureReport } from '../sim/report.ts';
 import type { Plan } from '../sim/types.ts';
 import { type OwnMachine, simulateMachine } from '../sim/workloads/own-machine.ts';
-import { fileOfFailure } from './failed-run.ts';
+import { writeFailureTrace } from './failed-run.ts';
 import { callingFile, commandFor, seedsOf } from './seeds.ts';
 
 export interface CheckOptions {
@@ -29,7 +29,10 @@ export async function checkMachine<M extends AnyStateMachine>(
   for (const seed of seedsOf(seeds)) {
     const result = await simulateMachine(machine, { seed, plan });
     if (result.ok) continue;
-    const trace = await fileOfFailure(options => simulateMachine(machine, options), { seed, plan });
+    const trace = await writeFailureTrace(options => simulateMachine(machine, options), {
+      seed,
+      plan,
+    });
     throw new Error(failureReport(result, { command, trace }));
   }
 }

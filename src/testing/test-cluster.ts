@@ -24,7 +24,7 @@ const DELAY_MS_MAX = 5;
 const TIMING = { heartbeatMs: 200, electionMs: 1000 };
 const CALL_MS_MAX = 60_000;
 /** How long a call may wait in real time, with virtual time stopped, before a warning is emitted. */
-const STILL_MS = 1000;
+const STALL_WARN_MS = 1000;
 
 /** Resolves once the nodes have a leader. */
 export async function testCluster<M extends AnyStateMachine>(
@@ -42,7 +42,7 @@ export class TestCluster<M extends AnyStateMachine> {
   readonly #cluster: DevCluster<M>;
   readonly #size: number;
   #starting: Promise<void> | null = null;
-  #stillness: NodeJS.Timeout | undefined;
+  #stallTimer: NodeJS.Timeout | undefined;
 
   constructor(size: number, options: TestClusterOptions<M>) {
     const { seed = seedOfRun() ?? 1, startAt = START_AT, ...rest } = options;
@@ -98,25 +98,25 @@ export class TestCluster<M extends AnyStateMachine> {
 
   /** Advances virtual time by `ms`. */
   tick(ms: number): Promise<void> {
-    return this.#passes(this.#clock.advance(ms));
+    return this.#advancing(this.#clock.advance(ms));
   }
 
   /** Advances virtual time until the condition is true. */
   until(condition: () => boolean, withinMs = 20_000): Promise<void> {
-    return this.#passes(this.#clock.until(condition, withinMs));
+    return this.#advancing(this.#clock.until(condition, withinMs));
   }
 
   /** Watches for stalled time afterwards: a test that awaits a node's call directly would hang silently. */
-  async #passes(time: Promise<void>): Promise<void> {
+  async #advancing(time: Promise<void>): Promise<void> {
     try {
       await time;
     } finally {
-      clearTimeout(this.#stillness);
-      this.#stillness = setTimeout(this.#lookWhoWaits, STILL_MS, this.#clock.now());
+      clearTimeout(this.#stallTimer);
+      this.#stallTimer = setTimeout(this.#warnIfStalled, STALL_WARN_MS, this.#clock.now());
     }
   }
 
-  readonly #lookWhoWaits = (since: number): void => {
+  readonly #warnIfStalled = (since: number): void => {
     const waits = ({ pendingProposals, pendingReads }: NodeReport) =>
       pendingProposals + pendingReads > 0;
     if (this.#clock.now() > since || !this.nodes.some(node => waits(node.report()))) return;
@@ -159,7 +159,7 @@ export class TestCluster<M extends AnyStateMachine> {
 
   async close(): Promise<void> {
     await this.run(this.#cluster.close());
-    clearTimeout(this.#stillness);
+    clearTimeout(this.#stallTimer);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

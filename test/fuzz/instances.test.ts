@@ -4,7 +4,11 @@ import { expect, test } from 'vitest';
 import { KontikiError } from '../../src/base/errors.ts';
 import { everybodyOn, NOBODY } from '../../src/members/address-book.ts';
 import { type Card, parseCard, pledgedBond, votersOf } from '../../src/members/instances/card.ts';
-import { type GuestMessage, opened, sealed } from '../../src/node/instances/guests/messages.ts';
+import {
+  decodeGuestMessage,
+  encodeGuestMessage,
+  type GuestMessage,
+} from '../../src/node/instances/guests/messages.ts';
 import { callerOf, perform } from '../../src/node/instances/guests/requests.ts';
 import { isVoter } from '../../src/raft/quorum.ts';
 import { NO_DATA } from '../../src/raft/types.ts';
@@ -60,7 +64,7 @@ const LETTERS: readonly GuestMessage[] = [
 ];
 
 const messageOf = (letter: unknown) => ({
-  ...sealed(CLUSTER, letter as GuestMessage),
+  ...encodeGuestMessage(CLUSTER, letter as GuestMessage),
   from: 1,
   to: 2,
 });
@@ -83,7 +87,7 @@ function receive(letter: GuestMessage): unknown {
 
 test('valid messages of guests and leaders are read, also with fields of a later release', () => {
   for (const letter of LETTERS.map(known => ({ ...known, later: 1 })))
-    expect(opened(CLUSTER, messageOf(letter))?.[0]).toEqual(letter);
+    expect(decodeGuestMessage(CLUSTER, messageOf(letter))?.[0]).toEqual(letter);
 });
 
 fuzz('message between a guest and its leader', {
@@ -97,7 +101,7 @@ fuzz('message between a guest and its leader', {
     return { ...message, proposals: [{ ...head!, data }, body!] };
   },
   parse(message) {
-    const content = opened(CLUSTER, message);
+    const content = decodeGuestMessage(CLUSTER, message);
     return content && receive(content[0]);
   },
 });

@@ -50,7 +50,7 @@ export const DIRECTED_MUTANTS: readonly DirectedMutant[] = [
     edits: [
       {
         file: 'src/node/consistency/divergence-check.ts',
-        find: 'this.beginAfter(last);',
+        find: 'this.replayingUpTo(last);',
         replace: '',
       },
     ],
@@ -109,12 +109,12 @@ export const DIRECTED_MUTANTS: readonly DirectedMutant[] = [
     trap: 'a holder counts its time from the answer, not from its question: others may have the lock before it is told',
     edits: [
       {
-        file: 'src/coordination/locks/claim.ts',
+        file: 'src/coordination/locks/renewed-grant.ts',
         find: '    this.#time.begin(asked, this.#ttlMs);',
-        replace: '    void asked;\n    this.#time.begin(this.#time.moment, this.#ttlMs);',
+        replace: '    void asked;\n    this.#time.begin(this.#time.timestamp, this.#ttlMs);',
       },
     ],
-    scene: ['src/coordination/locks/lock-claim.test.ts', 'from the question'],
+    scene: ['src/coordination/locks/lock-request.test.ts', 'from the question'],
   },
   {
     name: 'slow-commands-at-once',

@@ -89,7 +89,7 @@ export const INSTANCE_MUTANTS: readonly DirectedMutant[] = [
     edits: [
       {
         file: 'src/node/instances/guests/guest.ts',
-        find: 'news.after > this.index',
+        find: 'update.after > this.index',
         replace: 'this.index === 0',
       },
     ],

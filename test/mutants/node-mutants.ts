@@ -11,7 +11,7 @@ export const NODE_MUTANTS: readonly Mutant[] = [
       {
         file: 'src/node/calls/session-client.ts',
         find: '      if (call.deadline > now) break;',
-        replace: '      if (call.deadline > now || !call.isUnderWay) break;',
+        replace: '      if (call.deadline > now || !call.isInFlight) break;',
       },
     ],
   },
@@ -57,8 +57,8 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     stack: 'node',
     edits: [
       {
-        file: 'src/coordination/locks/claim.ts',
-        find: '  check(): void {\n    this.look();',
+        file: 'src/coordination/locks/renewed-grant.ts',
+        find: '  check(): void {\n    this.checkExpiry();',
         replace: '  check(): void {',
       },
     ],
@@ -93,7 +93,7 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     stack: 'node',
     edits: [
       {
-        file: 'src/coordination/schedules/due-order.ts',
+        file: 'src/coordination/schedules/due-command.ts',
         find: "definition.missed === 'run-all' ? WAITING_MAX : 1;",
         replace: "definition.missed === 'run-all' ? 1 : 1;",
       },
@@ -107,8 +107,9 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'src/coordination/schedules/schedule-table.ts',
-        find: 'if (!isHeld({ name: lockOf(order.name), token: order.token })) return false;',
-        replace: 'if (order.token === 0 && isHeld({ name: order.name, token: 0 })) return false;',
+        find: 'if (!isHeld({ name: lockNameOf(command.name), token: command.token })) return false;',
+        replace:
+          'if (command.token === 0 && isHeld({ name: command.name, token: 0 })) return false;',
       },
     ],
   },

@@ -5,14 +5,14 @@ import { Pace } from '../../src/base/pace.ts';
 import { systemClock } from '../../src/base/system-clock.ts';
 import { LockTable } from '../../src/coordination/locks/lock-table.ts';
 import { decodeMaps } from '../../src/coordination/maps/map-image.ts';
-import { noteOf } from '../../src/node/machine/envelope.ts';
+import { internalCommandOf } from '../../src/node/machine/envelope.ts';
 
 test('one entry renews several claims, also those that came from a snapshot', () => {
   const table = new LockTable();
   const image =
     '{"clock":900,"lines":{"$map":[["till",[{"id":"1/a","token":7,"ttlMs":1000,"endsAt":950}]]]}}';
   table.load(new Map([['locks', Buffer.from(image)]]));
-  const note = noteOf(
+  const note = internalCommandOf(
     Buffer.from('\x01\x02{"kind":"lock","order":{"do":"renewMany","tokens":[7,8]}}'),
   );
   expect(note?.kind === 'lock' && table.apply({ index: 9, term: 1 }, note.order)).toEqual([8]);

@@ -16,9 +16,14 @@ import { encodeMember } from '../../src/etcd/member/members.ts';
 import { MemoryBackend } from '../../src/kv/backend/memory.ts';
 import { bookData, type Page } from '../../src/members/address-book.ts';
 import type { Card } from '../../src/members/instances/card.ts';
-import { keptText } from '../../src/node/consistency/result-checksums.ts';
+import { encodeChecksumFile } from '../../src/node/consistency/result-checksums.ts';
 import type { GuestMessage } from '../../src/node/instances/guests/messages.ts';
-import { fencedData, type Note, noteData, tracedData } from '../../src/node/machine/envelope.ts';
+import {
+  fencedData,
+  type InternalCommand,
+  internalCommandData,
+  tracedData,
+} from '../../src/node/machine/envelope.ts';
 import { refusalReply } from '../../src/node/machine/reply.ts';
 
 const bytes = Uint8Array.of(1, 2, 3, 4);
@@ -29,7 +34,7 @@ const definition = {
   crashed: 'run-again',
 } as const;
 
-const INTERNAL_COMMANDS: Note[] = [
+const INTERNAL_COMMANDS: InternalCommand[] = [
   { kind: 'version', node: 1, version: 2 },
   { kind: 'mark' },
   { kind: 'digest', node: 1, version: 2, mark: 3, hash: 4 },
@@ -161,7 +166,7 @@ function accessRecords(): Uint8Array[] {
 }
 
 const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
-  'internal command': INTERNAL_COMMANDS.map(noteData),
+  'internal command': INTERNAL_COMMANDS.map(internalCommandData),
   'command prefix': [
     fencedData(bytes, { name: 'l', token: 1 }),
     tracedData(bytes, {
@@ -171,7 +176,7 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
   ],
   'refusal in a session': [refusalReply(Object.assign(new Error('m'), { code: 'C' }))],
   'snapshot record': [lockImage(), scheduleImage(), mapImage()],
-  'result checksums': [keptText([{ version: 1, since: 2, indexes: [3], hashes: [4] }])],
+  'result checksums': [encodeChecksumFile([{ version: 1, since: 2, indexes: [3], hashes: [4] }])],
   'configuration entry': [bookData(MEMBERSHIP)],
   'guest message': GUEST_MESSAGES.map(message => jsonCodec.encode(message)),
   'instance status': [JSON.stringify(INSTANCE_STATUS)],

@@ -1,7 +1,7 @@
 // What formats 4 store for comparing histories and answers, byte for byte.
 
 import { expect, test } from 'vitest';
-import { keptAnswers } from '../../src/node/consistency/result-checksums.ts';
+import { decodeChecksumFile } from '../../src/node/consistency/result-checksums.ts';
 import { markOf } from '../../src/raft/marks.ts';
 import { ByteReader, ByteWriter } from '../../src/wire/bytes.ts';
 import { decodeEntries, decodeSnapshotMeta, encodeSnapshotMeta } from '../../src/wire/entry.ts';
@@ -28,5 +28,7 @@ test.each([
 test('the file `answers`', () => {
   const text =
     '[{"version":2,"indexes":{"$bytes":"AwI="},"hashes":{"$bytes":"BwAAAAgAAAA="}}]\n7787c7b5\n';
-  expect(keptAnswers(text)).toEqual([{ version: 2, since: 0, indexes: [3, 5], hashes: [7, 8] }]);
+  expect(decodeChecksumFile(text)).toEqual([
+    { version: 2, since: 0, indexes: [3, 5], hashes: [7, 8] },
+  ]);
 });

@@ -37,9 +37,9 @@ export async function elect<T>(
   run: (leadership: Lock) => T | Promise<T>,
   { value, ...wait }: ElectOptions,
 ): Promise<T | undefined> {
-  const stand = () => locks.stand(name, { ...wait, waitMs: Number.POSITIVE_INFINITY }, value);
+  const campaign = () => locks.campaign(name, { ...wait, waitMs: Number.POSITIVE_INFINITY }, value);
   const isLost = (lock: Lock) => lock.signal.aborted;
-  return runElected({ signal: wait.signal, stand, isLost, isClosed: () => locks.isClosed }, run);
+  return runElected({ signal: wait.signal, campaign, isLost, isClosed: () => locks.isClosed }, run);
 }
 
 /** The client calls needed to observe an election. */

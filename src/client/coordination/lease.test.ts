@@ -26,7 +26,7 @@ function hold(answerMs = 10) {
     ended() {},
   };
   const lease = new HeldLease(host, { id: 1n, ttlMs: TTL_MS });
-  lease.granted(lease.moment);
+  lease.granted(lease.timestamp);
   expect(lease.hold()).toBe(true);
   return { clock, cluster, lease };
 }

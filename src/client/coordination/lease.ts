@@ -1,7 +1,7 @@
 // A lease that this process keeps alive: renewed in time, and given up here before its keys can be gone.
 
 import type { Clock } from '../../base/clock.ts';
-import { Claim } from '../../coordination/locks/claim.ts';
+import { RenewedGrant } from '../../coordination/locks/renewed-grant.ts';
 import { LockError } from './lock-error.ts';
 
 /** Kept alive until it is released or lost. */
@@ -29,7 +29,7 @@ export interface LeaseHost {
 /** A response may be lost when a leader fails, so leave time for several attempts. */
 const ATTEMPTS = 6;
 const ATTEMPT_MS_MIN = 500;
-export class HeldLease extends Claim implements Lease {
+export class HeldLease extends RenewedGrant implements Lease {
   readonly id: bigint;
 
   constructor(
@@ -39,8 +39,8 @@ export class HeldLease extends Claim implements Lease {
   ) {
     const renew = async (ms: number) =>
       1000 * (await host.renew(id, Math.max(ATTEMPT_MS_MIN, ms / ATTEMPTS)));
-    const giveBack = (ms: number) => host.revoke(id, ms).then(() => host.ended(id));
-    super({ clock: host.clock, renew, giveBack, lostError }, ttlMs);
+    const release = (ms: number) => host.revoke(id, ms).then(() => host.ended(id));
+    super({ clock: host.clock, renew, release, lostError }, ttlMs);
     this.id = id;
   }
 

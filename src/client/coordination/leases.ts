@@ -6,7 +6,7 @@ import { etcdErrors } from '../../api/errors.ts';
 import type { LeaseGrantResponse, LeaseTimeToLiveResponse } from '../../api/lease.ts';
 import type { Clock } from '../../base/clock.ts';
 import { checkLockTimes, TTL_MS, WAIT_MS } from '../../coordination/locks/lock.ts';
-import { OpenClaims } from '../../coordination/locks/open-claims.ts';
+import { OpenGrants } from '../../coordination/locks/open-grants.ts';
 import { ClientError } from '../client-error.ts';
 import type { Caller, CallSettings } from '../rpc/caller.ts';
 import { calls } from '../rpc/calls.ts';
@@ -39,7 +39,7 @@ export class Leases {
   readonly #sessions: Sessions;
   readonly #clock: Clock;
   readonly #renewals: Renewals;
-  readonly #held = new OpenClaims<bigint, HeldLease>();
+  readonly #held = new OpenGrants<bigint, HeldLease>();
   readonly #host: LeaseHost;
   isClosed = false;
 
@@ -99,7 +99,7 @@ export class Leases {
       const id = freshId();
       const seconds = Math.ceil(ttlMs / 1000);
       const lease = new HeldLease(this.#host, { id, ttlMs: seconds * 1000 }, lostError);
-      const asked = lease.moment;
+      const asked = lease.timestamp;
       this.#held.set(id, lease);
       try {
         await wait.answerTo(settings => this.#grantOnce(id, seconds, settings));

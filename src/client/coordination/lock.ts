@@ -8,8 +8,8 @@ import { SortOrder, SortTarget, type TxnRequest, type TxnResponse } from '../../
 import type { Clock } from '../../base/clock.ts';
 import {
   checkLockName,
-  heldText,
-  lostText,
+  lockHeldMessage,
+  lockLostMessage,
   TTL_MS,
   WAIT_MS,
 } from '../../coordination/locks/lock.ts';
@@ -106,7 +106,7 @@ export class Locks {
   }
 
   /** `value` is what other processes see of this one. */
-  stand(name: string, options: LockOptions, value: Bytes | undefined): Promise<Lock> {
+  campaign(name: string, options: LockOptions, value: Bytes | undefined): Promise<Lock> {
     this.#elections.add(name);
     return this.#take(name, { ...options, sharedWithEtcd3: false }, value);
   }
@@ -323,9 +323,9 @@ function thisProcess(): string {
 
 function heldError(name: string, holder: KeyValue | null): LockError {
   const value = new TextDecoder().decode(holder?.value);
-  return new LockError('LOCK_HELD', heldText(name, value || undefined));
+  return new LockError('LOCK_HELD', lockHeldMessage(name, value || undefined));
 }
 
 function lostError(name: string, why: string): LockError {
-  return new LockError('LOCK_LOST', lostText(name, why));
+  return new LockError('LOCK_LOST', lockLostMessage(name, why));
 }

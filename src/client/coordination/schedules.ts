@@ -5,17 +5,17 @@ import { messageOf } from '../../base/errors.ts';
 import { systemClock } from '../../base/system-clock.ts';
 import type { Calendar } from '../../coordination/schedules/calendar.ts';
 import {
-  definitionOf,
   type ScheduleOptions as NodeOptions,
+  parseDefinition,
   type ScheduleHandle,
 } from '../../coordination/schedules/definition.ts';
-import { dueOrder, isBehind } from '../../coordination/schedules/due-order.ts';
+import { dueCommand, isBehind } from '../../coordination/schedules/due-command.ts';
 import { type RunParts, runNext } from '../../coordination/schedules/run.ts';
 import {
   type Definition,
-  lockOf,
+  lockNameOf,
   type Schedule,
-  type ScheduleOrder,
+  type ScheduleCommand,
   ScheduleTable,
 } from '../../coordination/schedules/schedule-table.ts';
 import { systemCalendar } from '../../coordination/system-calendar.ts';
@@ -67,7 +67,7 @@ export function schedule(
   if (typeof work !== 'function') throw invalid('a schedule needs a function to run.');
   const { onError: _, ...times } = options;
   const definition = checked(() =>
-    definitionOf(name, times, { clock: systemClock, createCalendar: systemCalendar }),
+    parseDefinition(name, times, { clock: systemClock, createCalendar: systemCalendar }),
   );
   const ended = new AbortController();
   const turn = (lock: Lock) => new Turn(host, { name, definition, options, work }, lock).run();
@@ -75,7 +75,7 @@ export function schedule(
   const wait = { signal: ended.signal, ...(ttlMs === undefined ? {} : { ttlMs }) };
   const serving = (async () => {
     while (!ended.signal.aborted) {
-      const elected = host.elect(lockOf(encodeURIComponent(name)), turn, wait);
+      const elected = host.elect(lockNameOf(encodeURIComponent(name)), turn, wait);
       // Undefined: the schedule is stopped here, or the client is closed.
       if ((await elected.catch(() => 'failed')) === undefined) return;
       await pause(RETRY_MS);
@@ -111,7 +111,7 @@ class Turn {
     this.#host = host;
     this.#plan = plan;
     this.#lock = lock;
-    this.#key = lockOf(encodeURIComponent(plan.name));
+    this.#key = lockNameOf(encodeURIComponent(plan.name));
     this.#calendar = systemCalendar(cron, timeZone);
   }
 
@@ -144,7 +144,9 @@ class Turn {
     const schedule = this.#schedule;
     const now = Date.now();
     if (!isBehind(schedule, this.#next, now)) return false;
-    return this.#order(dueOrder(schedule, { name: this.#plan.name, term: 0, now }, this.#calendar));
+    return this.#order(
+      dueCommand(schedule, { name: this.#plan.name, term: 0, now }, this.#calendar),
+    );
   }
 
   #runParts(): RunParts {
@@ -160,11 +162,11 @@ class Turn {
       log: () => {},
       work: run => work(Object.assign(run, { lock })),
       failed: (error, run) => onError(error, Object.assign(run, { lock })),
-      order: order => this.#orderAndSave(order),
+      propose: order => this.#orderAndSave(order),
     };
   }
 
-  async #orderAndSave(order: ScheduleOrder): Promise<boolean> {
+  async #orderAndSave(order: ScheduleCommand): Promise<boolean> {
     const counted = this.#order(order);
     this.#isOusted ||= !(await this.#save());
     return counted && !this.#isOusted;
@@ -186,7 +188,7 @@ class Turn {
     }
   }
 
-  #order(order: ScheduleOrder): boolean {
+  #order(order: ScheduleCommand): boolean {
     return this.#table.apply({ term: 0 }, order, () => true);
   }
 

@@ -13,7 +13,7 @@ export interface ElectOptions {
 export interface Candidacy<L extends Lock> {
   readonly signal: Signal | undefined;
   /** Waits for the election's lock, without a time limit. */
-  stand(): Promise<L>;
+  campaign(): Promise<L>;
   /** Whether leadership was lost, so that work ending now counts as interrupted and the process campaigns again. */
   isLost(lock: L): boolean;
   /** Whether the node or the client is being closed. */
@@ -28,15 +28,15 @@ export async function runElected<L extends Lock, T>(
   candidacy: Candidacy<L>,
   run: (leadership: L) => T | Promise<T>,
 ): Promise<T | undefined> {
-  for (let lock = await stand(candidacy); lock !== null; lock = await stand(candidacy)) {
-    const done = await holding(lock, candidacy.signal, held => lead(candidacy, held, run));
+  for (let lock = await campaign(candidacy); lock !== null; lock = await campaign(candidacy)) {
+    const done = await withLock(lock, candidacy.signal, held => lead(candidacy, held, run));
     if (done !== null) return done.result;
   }
   return undefined;
 }
 
 /** Runs `work` with the lock, whose signal is also aborted by `stop`, and releases the lock afterwards. */
-export async function holding<L extends Lock, T>(
+export async function withLock<L extends Lock, T>(
   lock: L,
   stop: Signal | undefined,
   work: (held: L) => Promise<T>,
@@ -50,10 +50,10 @@ export async function holding<L extends Lock, T>(
   }
 }
 
-async function stand<L extends Lock>(candidacy: Candidacy<L>): Promise<L | null> {
+async function campaign<L extends Lock>(candidacy: Candidacy<L>): Promise<L | null> {
   const isStopped = () => candidacy.signal?.aborted === true;
   try {
-    return isStopped() ? null : await candidacy.stand();
+    return isStopped() ? null : await candidacy.campaign();
   } catch (error) {
     if (isStopped() || candidacy.isClosed()) return null;
     throw error;
@@ -66,12 +66,12 @@ async function lead<L extends Lock, T>(
   held: L,
   run: (leadership: L) => T | Promise<T>,
 ): Promise<{ readonly result: T } | null> {
-  const isCutShort = () => candidacy.isLost(held) || held.signal.aborted;
+  const isInterrupted = () => candidacy.isLost(held) || held.signal.aborted;
   try {
     const result = await run(held);
-    return isCutShort() ? null : { result };
+    return isInterrupted() ? null : { result };
   } catch (error) {
-    if (isCutShort()) return null;
+    if (isInterrupted()) return null;
     throw error;
   }
 }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { type LockOrder, LockTable, PASSED_MS_MAX } from './lock-table.ts';
+import { CLOCK_STEP_MS_MAX, type LockCommand, LockTable } from './lock-table.ts';
 
 const TTL_MS = 1000;
 
@@ -9,7 +9,7 @@ class Log {
   index = 0;
   term = 1;
 
-  order(order: LockOrder): number {
+  order(order: LockCommand): number {
     this.index += 1;
     return this.table.apply({ index: this.index, term: this.term }, order) as number;
   }
@@ -19,8 +19,8 @@ class Log {
   }
 
   pass(ms: number, term = this.term): void {
-    for (let left = ms; left > 0; left -= PASSED_MS_MAX) {
-      this.order({ do: 'pass', term, ms: Math.min(left, PASSED_MS_MAX) });
+    for (let left = ms; left > 0; left -= CLOCK_STEP_MS_MAX) {
+      this.order({ do: 'pass', term, ms: Math.min(left, CLOCK_STEP_MS_MAX) });
     }
   }
 
@@ -54,7 +54,7 @@ test('a claim ends by the time that leaders tell, and not before its own', () =>
   log.pass(TTL_MS);
   expect(log.holder).toBe('x');
   log.order({ do: 'renew', name: 'a', id: 'y' });
-  log.pass(2 * PASSED_MS_MAX);
+  log.pass(2 * CLOCK_STEP_MS_MAX);
   expect(log.holder).toBe('y');
   expect(log.order({ do: 'renew', name: 'a', id: 'x' })).toBe(0);
 });
@@ -80,7 +80,7 @@ test('locks and their time are the same after a snapshot', () => {
   for (const one of [log, copy]) {
     one.index = 100;
     expect(one.holder).toBe('x');
-    one.pass(2 * PASSED_MS_MAX);
+    one.pass(2 * CLOCK_STEP_MS_MAX);
     expect(one.table.holder('a')).toMatchObject({ id: 'y', token: 2 });
   }
   copy.table.load(new Map());

@@ -10,16 +10,16 @@ import type { LogIndex, Term } from '../../raft/types.ts';
 import { imageLines } from './lock-image.ts';
 
 /** The most that one command may advance the replicated clock. */
-export const PASSED_MS_MAX = 300;
+export const CLOCK_STEP_MS_MAX = 300;
 /**
  * Added to every TTL, because two clock steps committed after a request may cover time before it: the step in progress,
  * and a step that was delayed between the leader's reading of its clock and the append.
  */
-const EARLIER_MS_MAX = 2 * PASSED_MS_MAX;
+const TTL_MARGIN_MS = 2 * CLOCK_STEP_MS_MAX;
 /** The table's name in a snapshot. */
 export const LOCKS = 'locks';
 
-export type LockOrder =
+export type LockCommand =
   /** Joins the wait queue. A repeated request is renewed and keeps its position. Returns the fencing token. */
   | { readonly do: 'claim'; readonly name: string; readonly id: string; readonly ttlMs: number }
   /** Restarts the TTL. Returns the token, or 0 if the request has expired. */
@@ -38,7 +38,7 @@ export interface Fence {
   readonly token: number;
 }
 
-interface Claim {
+interface QueuedRequest {
   /** A unique id chosen by the requester. */
   readonly id: string;
   readonly token: LogIndex;
@@ -47,38 +47,38 @@ interface Claim {
   endsAt: number;
 }
 
-interface Image {
+interface SnapshotImage {
   readonly clock: number;
-  readonly lines: Map<string, Claim[]>;
-  readonly lift?: Lift;
+  readonly lines: Map<string, QueuedRequest[]>;
+  readonly lift?: TokenOffset;
 }
 
-interface Lift {
+interface TokenOffset {
   /** Requests with tokens up to this value are not renewed. */
   readonly floor: number;
   /** Added to a log index to make a token. */
   readonly offset: number;
 }
 
-const NO_LIFT: Lift = { floor: 0, offset: 0 };
+const NO_OFFSET: TokenOffset = { floor: 0, offset: 0 };
 
 export class LockTable {
   /** Called with the id of a request that may have reached the head of its queue; with null after a restore. */
   moved: (id: string | null) => void = () => {};
   #clock = 0;
-  #lines = new Map<string, Claim[]>();
-  #byToken = new Map<LogIndex, Claim>();
+  #queues = new Map<string, QueuedRequest[]>();
+  #byToken = new Map<LogIndex, QueuedRequest>();
   /** No request expires before this time. */
-  #soonestEnd = 0;
-  #lift = NO_LIFT;
+  #earliestExpiry = 0;
+  #lift = NO_OFFSET;
 
   get isEmpty(): boolean {
-    return this.#lines.size === 0;
+    return this.#queues.size === 0;
   }
 
   /** The request that holds the lock; undefined while the lock is free. */
-  holder(name: string): Readonly<Claim> | undefined {
-    return this.#lines.get(name)?.[0];
+  holder(name: string): Readonly<QueuedRequest> | undefined {
+    return this.#queues.get(name)?.[0];
   }
 
   isHeldBy({ name, token }: Fence): boolean {
@@ -96,102 +96,106 @@ export class LockTable {
    */
   lift({ index, above }: { readonly index: LogIndex; readonly above: number }): void {
     this.#lift = { floor: above, offset: above - index };
-    for (const [name, [first]] of this.#lines) this.#keep(name, claim => claim === first);
+    for (const [name, [first]] of this.#queues)
+      this.#filterQueue(name, request => request === first);
   }
 
   apply(
     { index, term }: { readonly index: LogIndex; readonly term: Term },
-    order: LockOrder,
+    command: LockCommand,
   ): number | number[] {
-    if (order.do === 'renewMany') return order.tokens.filter(token => !this.#renew(token));
-    if (order.do === 'pass') {
+    if (command.do === 'renewMany') return command.tokens.filter(token => !this.#renew(token));
+    if (command.do === 'pass') {
       // A deposed leader forwards its entry to the new leader, whose own clock steps already cover that time.
-      if (order.term === term) this.#pass(order.ms);
+      if (command.term === term) this.#advanceClock(command.ms);
       return 0;
     }
-    if (order.do === 'lift') {
-      if (order.above > this.tokenAt(index)) this.lift({ index, above: order.above });
+    if (command.do === 'lift') {
+      if (command.above > this.tokenAt(index)) this.lift({ index, above: command.above });
       return 0;
     }
-    const claim = this.#find(order);
-    if (order.do === 'release') {
-      if (claim !== undefined) this.#keep(order.name, other => other.id !== claim.id);
-      return claim?.token ?? 0;
+    const request = this.#find(command);
+    if (command.do === 'release') {
+      if (request !== undefined) this.#filterQueue(command.name, other => other.id !== request.id);
+      return request?.token ?? 0;
     }
-    if (claim !== undefined && this.#renew(claim.token)) return claim.token;
-    return order.do === 'claim' ? this.#join(this.tokenAt(index), order) : 0;
+    if (request !== undefined && this.#renew(request.token)) return request.token;
+    return command.do === 'claim' ? this.#enqueue(this.tokenAt(index), command) : 0;
   }
 
   /** Serializes a copy of the current table lazily, in lines. Returns null if the table was never used. */
   image(): Iterable<string> | null {
-    const isLifted = this.#lift !== NO_LIFT;
+    const isLifted = this.#lift !== NO_OFFSET;
     if (this.#clock === 0 && this.isEmpty && !isLifted) return null;
-    const locks: [string, Claim[]][] = [];
-    for (const [name, line] of this.#lines) locks.push([name, line.map(claim => ({ ...claim }))]);
+    const locks: [string, QueuedRequest[]][] = [];
+    for (const [name, queue] of this.#queues)
+      locks.push([name, queue.map(request => ({ ...request }))]);
     return imageLines({ clock: this.#clock, ...(isLifted && { lift: this.#lift }) }, locks);
   }
 
   load(names: ReadonlyMap<string, Uint8Array>): void {
     const saved = names.get(LOCKS);
-    const image = saved === undefined ? null : (jsonCodec.decode(saved) as Image);
+    const image = saved === undefined ? null : (jsonCodec.decode(saved) as SnapshotImage);
     this.#clock = image?.clock ?? 0;
-    this.#lift = image?.lift ?? NO_LIFT;
-    this.#lines = image?.lines ?? new Map();
-    this.#byToken = new Map([...this.#lines.values()].flat().map(claim => [claim.token, claim]));
-    this.#soonestEnd = 0;
+    this.#lift = image?.lift ?? NO_OFFSET;
+    this.#queues = image?.lines ?? new Map();
+    this.#byToken = new Map(
+      [...this.#queues.values()].flat().map(request => [request.token, request]),
+    );
+    this.#earliestExpiry = 0;
     this.moved(null);
   }
 
-  #find({ name, id }: { readonly name: string; readonly id: string }): Claim | undefined {
-    return this.#lines.get(name)?.findLast(claim => claim.id === id);
+  #find({ name, id }: { readonly name: string; readonly id: string }): QueuedRequest | undefined {
+    return this.#queues.get(name)?.findLast(request => request.id === id);
   }
 
-  #join(token: LogIndex, order: LockOrder & { readonly do: 'claim' }): number {
-    const { name, id, ttlMs } = order;
-    const claim = this.#extend({ id, token, ttlMs, endsAt: 0 });
-    const line = this.#lines.get(name);
-    if (line === undefined) this.#lines.set(name, [claim]);
-    else line.push(claim);
-    this.#byToken.set(token, claim);
-    this.#soonestEnd = Math.min(this.#soonestEnd, claim.endsAt);
+  #enqueue(token: LogIndex, command: LockCommand & { readonly do: 'claim' }): number {
+    const { name, id, ttlMs } = command;
+    const request = this.#extend({ id, token, ttlMs, endsAt: 0 });
+    const queue = this.#queues.get(name);
+    if (queue === undefined) this.#queues.set(name, [request]);
+    else queue.push(request);
+    this.#byToken.set(token, request);
+    this.#earliestExpiry = Math.min(this.#earliestExpiry, request.endsAt);
     this.moved(id);
     return token;
   }
 
   #renew(token: LogIndex): boolean {
-    const claim = token > this.#lift.floor ? this.#byToken.get(token) : undefined;
-    if (claim !== undefined) this.#extend(claim);
-    return claim !== undefined;
+    const request = token > this.#lift.floor ? this.#byToken.get(token) : undefined;
+    if (request !== undefined) this.#extend(request);
+    return request !== undefined;
   }
 
-  #extend(claim: Claim): Claim {
-    claim.endsAt = this.#clock + EARLIER_MS_MAX + claim.ttlMs;
-    return claim;
+  #extend(request: QueuedRequest): QueuedRequest {
+    request.endsAt = this.#clock + TTL_MARGIN_MS + request.ttlMs;
+    return request;
   }
 
-  #pass(ms: number): void {
-    this.#clock += Math.min(ms, PASSED_MS_MAX);
-    if (this.#clock >= this.#soonestEnd) this.#dropEnded();
+  #advanceClock(ms: number): void {
+    this.#clock += Math.min(ms, CLOCK_STEP_MS_MAX);
+    if (this.#clock >= this.#earliestExpiry) this.#dropExpired();
   }
 
-  #dropEnded(): void {
-    for (const [name, line] of this.#lines) {
-      if (line.some(({ endsAt }) => endsAt <= this.#clock)) {
-        this.#keep(name, ({ endsAt }) => endsAt > this.#clock);
+  #dropExpired(): void {
+    for (const [name, queue] of this.#queues) {
+      if (queue.some(({ endsAt }) => endsAt <= this.#clock)) {
+        this.#filterQueue(name, ({ endsAt }) => endsAt > this.#clock);
       }
     }
-    this.#soonestEnd = Number.POSITIVE_INFINITY;
+    this.#earliestExpiry = Number.POSITIVE_INFINITY;
     for (const { endsAt } of this.#byToken.values()) {
-      this.#soonestEnd = Math.min(this.#soonestEnd, endsAt);
+      this.#earliestExpiry = Math.min(this.#earliestExpiry, endsAt);
     }
   }
 
-  #keep(name: string, stays: (claim: Claim) => boolean): void {
-    const before = this.#lines.get(name)!;
-    for (const claim of before) if (!stays(claim)) this.#byToken.delete(claim.token);
-    const line = before.filter(stays);
-    if (line.length === 0) return void this.#lines.delete(name);
-    this.#lines.set(name, line);
-    this.moved(line[0]!.id);
+  #filterQueue(name: string, stays: (request: QueuedRequest) => boolean): void {
+    const before = this.#queues.get(name)!;
+    for (const request of before) if (!stays(request)) this.#byToken.delete(request.token);
+    const queue = before.filter(stays);
+    if (queue.length === 0) return void this.#queues.delete(name);
+    this.#queues.set(name, queue);
+    this.moved(queue[0]!.id);
   }
 }

@@ -58,10 +58,10 @@ export function isHeld(lock: Pick<Lock, 'check'>): boolean {
   }
 }
 
-export function heldText(name: string, holder = 'somebody else'): string {
+export function lockHeldMessage(name: string, holder = 'somebody else'): string {
   return `the lock ${JSON.stringify(name)} is held by ${holder}. Try again, or wait longer (waitMs).`;
 }
 
-export function lostText(name: string, why: string): string {
+export function lockLostMessage(name: string, why: string): string {
   return `the lock ${JSON.stringify(name)} ${why}: somebody else may have it. Stop what was done under it.`;
 }

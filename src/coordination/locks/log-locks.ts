@@ -5,23 +5,23 @@ import { checkSignal } from '../../base/call.ts';
 import { checkNames, invalid } from '../../base/check-options.ts';
 import type { Clock, Random } from '../../base/clock.ts';
 import { endedError, KontikiError, stoppedError } from '../../base/errors.ts';
-import type { TimeTeller } from '../host.ts';
+import type { LeaderProposer } from '../host.ts';
 import { type ElectOptions, runElected } from './election.ts';
 import {
   checkLockName,
   checkLockTimes,
-  heldText,
   isHeld,
   type Lock,
   type LockOptions,
-  lostText,
+  lockHeldMessage,
+  lockLostMessage,
   TTL_MS,
   WAIT_MS,
 } from './lock.ts';
-import { type ClaimHost, LockClaim } from './lock-claim.ts';
 import { LockClock } from './lock-clock.ts';
+import { LockRequest, type LockRequestHost } from './lock-request.ts';
 import type { LockTable } from './lock-table.ts';
-import { OpenClaims } from './open-claims.ts';
+import { OpenGrants } from './open-grants.ts';
 import { type RenewalParts, Renewals } from './renewals.ts';
 
 interface LocksParts extends RenewalParts {
@@ -32,36 +32,36 @@ interface LocksParts extends RenewalParts {
 
 const OPTIONS = ['ttlMs', 'waitMs', 'signal'];
 /** Name prefixes reserved for the locks of elections, schedules and the node itself. */
-const TAKEN = /^(?:elections|schedules|locks)\//;
+const RESERVED_PREFIX = /^(?:elections|schedules|locks)\//;
 
 /** A user's lock never collides with an election's, even under the same name. */
 export function userLockName(name: string): string {
-  return typeof name === 'string' && TAKEN.test(name) ? `locks/${name}` : name;
+  return typeof name === 'string' && RESERVED_PREFIX.test(name) ? `locks/${name}` : name;
 }
 
 export class Locks {
   readonly #parts: LocksParts;
-  readonly #claims = new OpenClaims<string, LockClaim>();
+  readonly #requests = new OpenGrants<string, LockRequest>();
   readonly #renewals: Renewals;
   readonly #time: LockClock;
-  readonly #host: ClaimHost;
+  readonly #host: LockRequestHost;
   /** The error with which new lock requests fail; null while the node runs. */
   #end: KontikiError | null = null;
 
   constructor(parts: LocksParts) {
     this.#parts = parts;
     this.#renewals = new Renewals(parts);
-    this.#host = this.#claimHost();
+    this.#host = this.#requestHost();
     this.#time = new LockClock(parts.clock, parts.table);
     this.#time.ticked = () => {
-      for (const { kept } of this.#claims.values()) kept.look();
+      for (const { grant } of this.#requests.values()) grant.checkExpiry();
     };
     parts.table.moved = id => this.#moved(id);
   }
 
   /** Called once the node has started. */
-  begin(teller: TimeTeller): void {
-    this.#time.begin(teller);
+  begin(leader: LeaderProposer): void {
+    this.#time.begin(leader);
   }
 
   async lock(name: string, options: LockOptions = {}): Promise<Lock> {
@@ -71,17 +71,17 @@ export class Locks {
     checkLockTimes(ttlMs, waitMs);
     checkSignal(signal);
     if (isAborted(signal)) throw aborted(signal);
-    const claim = this.#newClaim(name, ttlMs);
+    const request = this.#newRequest(name, ttlMs);
     const until = this.#parts.clock.now() + waitMs;
     try {
-      if (await this.#isTaken(claim, waitMs, signal)) return handleOf(claim);
+      if (await this.#tryAcquire(request, waitMs, signal)) return handleOf(request);
     } catch (error) {
       // A waiter held nothing that forfeit() could take away, so it joins the wait queue again.
       if (!(error instanceof KontikiError) || error.code !== 'LOCK_LOST') throw error;
       return this.lock(name, { ...options, waitMs: Math.max(0, until - this.#parts.clock.now()) });
     }
     if (isAborted(signal)) throw aborted(signal);
-    throw claim.obstacle ?? held(name, this.#parts.table.holder(name)?.id);
+    throw request.lastError ?? lockHeldError(name, this.#parts.table.holder(name)?.id);
   }
 
   async elect<T>(
@@ -93,25 +93,27 @@ export class Locks {
     if (typeof name !== 'string' || name === '') throw invalid('an election needs a name.');
     if (typeof run !== 'function') throw invalid('an election needs a function to run.');
     const wait = { ...options, waitMs: Number.POSITIVE_INFINITY };
-    const stand = () => this.lock(`elections/${name}`, wait);
+    const campaign = () => this.lock(`elections/${name}`, wait);
     const isClosed = () => this.isClosed;
     return runElected(
-      { signal: options.signal, stand, isClosed, isLost: lock => !isHeld(lock) },
+      { signal: options.signal, campaign, isClosed, isLost: lock => !isHeld(lock) },
       run,
     );
   }
 
   /** Fails all lock requests, because this instance has left its cluster and may join another one. */
   forfeit(why: string): void {
-    for (const claim of [...this.#claims.values()]) {
-      claim.fail(new KontikiError('LOCK_LOST', 'not-applied', lostText(claim.name, why)));
+    for (const request of [...this.#requests.values()]) {
+      request.fail(
+        new KontikiError('LOCK_LOST', 'not-applied', lockLostMessage(request.name, why)),
+      );
     }
   }
 
   /** Aborts the signals of all holders, and waits briefly for them to release their locks. */
   async close(): Promise<void> {
     this.#endWith(stoppedError('not-applied'));
-    const released = this.#claims.whenReleased(this.#parts.clock);
+    const released = this.#requests.whenReleased(this.#parts.clock);
     if (released !== null) await released;
   }
 
@@ -129,66 +131,70 @@ export class Locks {
   #endWith(error: KontikiError): void {
     this.#end ??= error;
     this.#renewals.stop();
-    this.#claims.failAll(error);
+    this.#requests.failAll(error);
   }
 
-  #claimHost(): ClaimHost {
-    const { clock, table, give } = this.#parts;
+  #requestHost(): LockRequestHost {
+    const { clock, table, propose } = this.#parts;
     return {
       clock,
       table,
-      order: (order, timeoutMs) => give({ kind: 'lock', order }, { timeoutMs }),
-      renew: claim => this.#renewals.renew(claim),
-      ended: id => this.#claims.ended(id),
+      propose: (order, timeoutMs) => propose({ kind: 'lock', order }, { timeoutMs }),
+      renew: request => this.#renewals.renew(request),
+      ended: id => this.#requests.ended(id),
     };
   }
 
-  #newClaim(name: string, ttlMs: number): LockClaim {
+  #newRequest(name: string, ttlMs: number): LockRequest {
     if (this.#end !== null) throw this.#end;
     const id = `${this.#parts.id}/${this.#parts.random().toString(36).slice(2)}`;
-    const claim = new LockClaim(this.#host, name, id, ttlMs);
-    this.#claims.set(id, claim);
-    return claim;
+    const request = new LockRequest(this.#host, name, id, ttlMs);
+    this.#requests.set(id, request);
+    return request;
   }
 
   /** Waits for the lock. If the wait times out or is aborted, the request leaves the queue in the background. */
-  async #isTaken(claim: LockClaim, waitMs: number, signal: Signal | undefined): Promise<boolean> {
+  async #tryAcquire(
+    request: LockRequest,
+    waitMs: number,
+    signal: Signal | undefined,
+  ): Promise<boolean> {
     const { clock } = this.#parts;
     const until = clock.now() + waitMs;
     const mayWait = () => clock.now() < until && !isAborted(signal);
-    const taking = claim.take(mayWait);
+    const taking = request.acquire(mayWait);
     let isTaken = false;
-    const stopWaiting = patience(clock, waitMs, signal);
+    const stopWaiting = waitLimit(clock, waitMs, signal);
     try {
       isTaken = await Promise.race([taking, stopWaiting.over]);
     } finally {
       stopWaiting.cancel();
-      claim.nudge();
-      if (!isTaken) void taking.catch(() => {}).then(() => claim.kept.release());
+      request.wake();
+      if (!isTaken) void taking.catch(() => {}).then(() => request.grant.release());
     }
     return isTaken;
   }
 
   #moved(id: string | null): void {
-    if (id !== null) this.#claims.get(id)?.nudge();
-    else for (const claim of this.#claims.values()) claim.nudge();
+    if (id !== null) this.#requests.get(id)?.wake();
+    else for (const request of this.#requests.values()) request.wake();
     this.#time.wake();
   }
 }
 
-function handleOf({ name, token, kept }: LockClaim): Lock {
-  const release = () => kept.release();
-  const check = () => kept.check();
-  return { name, token, signal: kept.signal, check, release, [Symbol.asyncDispose]: release };
+function handleOf({ name, token, grant }: LockRequest): Lock {
+  const release = () => grant.release();
+  const check = () => grant.check();
+  return { name, token, signal: grant.signal, check, release, [Symbol.asyncDispose]: release };
 }
 
-function held(name: string, claim: string | undefined): KontikiError {
-  const holder = claim === undefined ? undefined : `node ${claim.split('/')[0]}`;
-  return new KontikiError('LOCK_HELD', 'not-applied', heldText(name, holder));
+function lockHeldError(name: string, request: string | undefined): KontikiError {
+  const holder = request === undefined ? undefined : `node ${request.split('/')[0]}`;
+  return new KontikiError('LOCK_HELD', 'not-applied', lockHeldMessage(name, holder));
 }
 
 /** Returns a promise, `over`, that resolves to false after `waitMs` or when the signal is aborted. */
-function patience(clock: Clock, waitMs: number, signal: Signal | undefined) {
+function waitLimit(clock: Clock, waitMs: number, signal: Signal | undefined) {
   let end: () => void = () => {};
   const over = new Promise<false>(resolve => {
     end = () => resolve(false);

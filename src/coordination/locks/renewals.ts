@@ -2,25 +2,25 @@
 
 import type { Clock, Timer } from '../../base/clock.ts';
 import { KontikiError } from '../../base/errors.ts';
-import type { Give } from '../host.ts';
-import { RENEWALS } from './claim.ts';
-import type { LockClaim } from './lock-claim.ts';
+import type { Propose } from '../host.ts';
+import type { LockRequest } from './lock-request.ts';
+import { RENEWALS_PER_TTL } from './renewed-grant.ts';
 
 /** A larger batch would take more than a few milliseconds to apply. */
-const CLAIMS_AN_ENTRY_MAX = 500;
+const BATCH_SIZE_MAX = 500;
 /** A renewal waits for a batch for up to this fraction of its TTL, counted from when the last batch was sent. */
-const WAITING_PART = 1 / 20;
+const BATCH_DELAY_FRACTION = 1 / 20;
 
 export interface RenewalParts {
   readonly clock: Clock;
-  readonly give: Give;
+  readonly propose: Propose;
   /** False while a member may run a release that would pass over `renewMany`. */
   canBatch(): boolean;
 }
 
 interface Waiting {
-  readonly claim: LockClaim;
-  resolve(hasPlace: boolean): void;
+  readonly request: LockRequest;
+  resolve(isQueued: boolean): void;
   reject(error: unknown): void;
 }
 
@@ -35,11 +35,11 @@ export class Renewals {
   }
 
   /** Resolves to whether the lock request is still queued or granted. */
-  renew(claim: LockClaim): Promise<boolean> {
-    if (!this.#parts.canBatch()) return this.#renewAlone(claim);
+  renew(request: LockRequest): Promise<boolean> {
+    if (!this.#parts.canBatch()) return this.#renewAlone(request);
     return new Promise((resolve, reject) => {
-      if (this.#waiting.push({ claim, resolve, reject }) === CLAIMS_AN_ENTRY_MAX) this.#send();
-      else this.#sendBy(this.#sentAt + claim.ttlMs * WAITING_PART);
+      if (this.#waiting.push({ request, resolve, reject }) === BATCH_SIZE_MAX) this.#send();
+      else this.#sendBy(this.#sentAt + request.ttlMs * BATCH_DELAY_FRACTION);
     });
   }
 
@@ -48,10 +48,10 @@ export class Renewals {
     this.#next = null;
   }
 
-  async #renewAlone({ name, id, token, ttlMs }: LockClaim): Promise<boolean> {
+  async #renewAlone({ name, id, token, ttlMs }: LockRequest): Promise<boolean> {
     const order = { do: 'renew', name, id } as const;
-    const options = { timeoutMs: ttlMs / RENEWALS };
-    return (await this.#parts.give({ kind: 'lock', order }, options)) === token;
+    const options = { timeoutMs: ttlMs / RENEWALS_PER_TTL };
+    return (await this.#parts.propose({ kind: 'lock', order }, options)) === token;
   }
 
   #sendBy(at: number): void {
@@ -70,14 +70,16 @@ export class Renewals {
   }
 
   async #renewMany(batch: readonly Waiting[]): Promise<void> {
-    const order = { do: 'renewMany', tokens: batch.map(({ claim }) => claim.token) } as const;
-    const timeoutMs = Math.max(...batch.map(patienceMs));
-    const timers = batch.filter(one => patienceMs(one) < timeoutMs).map(one => this.#limit(one));
+    const order = { do: 'renewMany', tokens: batch.map(({ request }) => request.token) } as const;
+    const timeoutMs = Math.max(...batch.map(renewalTimeoutMs));
+    const timers = batch
+      .filter(one => renewalTimeoutMs(one) < timeoutMs)
+      .map(one => this.#startTimeout(one));
     try {
       const ended = new Set(
-        await this.#parts.give<number[]>({ kind: 'lock', order }, { timeoutMs }),
+        await this.#parts.propose<number[]>({ kind: 'lock', order }, { timeoutMs }),
       );
-      for (const { claim, resolve } of batch) resolve(!ended.has(claim.token));
+      for (const { request, resolve } of batch) resolve(!ended.has(request.token));
     } catch (error) {
       for (const { reject } of batch) reject(error);
     }
@@ -85,13 +87,13 @@ export class Renewals {
   }
 
   /** Times out one renewal of a batch. A lock with a short TTL must retry early, without failing the others. */
-  #limit(waiting: Waiting): Timer {
-    return this.#parts.clock.after(patienceMs(waiting), () =>
+  #startTimeout(waiting: Waiting): Timer {
+    return this.#parts.clock.after(renewalTimeoutMs(waiting), () =>
       waiting.reject(new KontikiError('TIMEOUT', 'unknown', 'a renewal was not answered in time.')),
     );
   }
 }
 
-function patienceMs({ claim }: Waiting): number {
-  return claim.ttlMs / RENEWALS;
+function renewalTimeoutMs({ request }: Waiting): number {
+  return request.ttlMs / RENEWALS_PER_TTL;
 }

@@ -4,14 +4,14 @@ import { onAbort, type Signal } from '../../base/abort.ts';
 import type { CallOptions } from '../../base/call.ts';
 import { invalid } from '../../base/check-options.ts';
 import { pause } from '../../base/clock.ts';
-import type { Give } from '../host.ts';
-import { MapNews } from './map-news.ts';
-import type { MapOrder, MapTable } from './map-table.ts';
+import type { Propose } from '../host.ts';
+import { MapChangeTracker } from './map-change-tracker.ts';
+import type { MapCommand, MapTable } from './map-table.ts';
 import type { MapStore, Stored, StoredEntry } from './shared-map.ts';
 
 interface LogMapParts extends Required<Pick<MapStore, 'clock' | 'encode' | 'warn'>> {
   readonly table: MapTable;
-  readonly give: Give;
+  readonly propose: Propose;
   read<R>(query: () => R, options: CallOptions): Promise<R>;
   /** Whether the table may still show outdated values, as on an instance that is fetching the state. */
   isFetching(): boolean;
@@ -22,9 +22,9 @@ const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
 export function logMap(parts: LogMapParts, map: string): MapStore {
-  const { table, give, read, clock, encode, warn } = parts;
-  const write = (order: MapOrder, options: CallOptions) =>
-    give<boolean>({ kind: 'map', order }, options);
+  const { table, propose, read, clock, encode, warn } = parts;
+  const write = (order: MapCommand, options: CallOptions) =>
+    propose<boolean>({ kind: 'map', order }, options);
   return {
     clock,
     encode,
@@ -45,22 +45,22 @@ async function* watch(
   signal: Signal | undefined,
 ): AsyncIterable<StoredEntry> {
   const { table, isFetching } = parts;
-  if (isFetching()) await fetched(parts, signal);
-  const news = new MapNews(table, map);
-  const forget = onAbort(signal, () => news.ended(null));
+  if (isFetching()) await waitUntilFetched(parts, signal);
+  const changes = new MapChangeTracker(table, map);
+  const forget = onAbort(signal, () => changes.ended(null));
   try {
-    while (await news.goesOn()) {
-      const key = isFetching() ? await fetched(parts, signal) : news.take();
+    while (await changes.waitForChange()) {
+      const key = isFetching() ? await waitUntilFetched(parts, signal) : changes.take();
       if (key !== undefined) yield [key, storedOf(table.get(map, key))];
     }
   } finally {
     forget();
-    news.close();
+    changes.close();
   }
 }
 
 /** Waits until the instance has fetched the current state. A watch has no timeout, so failed reads are retried. */
-async function fetched(
+async function waitUntilFetched(
   { read, clock, isFetching }: LogMapParts,
   signal: Signal | undefined,
 ): Promise<undefined> {

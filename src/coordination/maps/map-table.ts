@@ -4,7 +4,7 @@
 import { linesOf, type Maps } from './map-image.ts';
 
 /** Sets a key to the encoded value `text`, or deletes the key if `text` is omitted. */
-export interface MapOrder {
+export interface MapCommand {
   readonly map: string;
   readonly key: string;
   readonly text?: string;
@@ -53,12 +53,12 @@ export class MapTable {
   }
 
   /** Applies a command, and returns false if its comparison failed. */
-  apply({ map, key, text, expected }: MapOrder): boolean {
+  apply({ map, key, text, expected }: MapCommand): boolean {
     const before = this.get(map, key);
     if (expected !== undefined && (before ?? null) !== expected) return false;
     if (text !== undefined) this.#put(map, key, text);
     else this.#remove(map, key);
-    if (before !== text) this.#tell(map, key);
+    if (before !== text) this.#notify(map, key);
     return true;
   }
 
@@ -69,7 +69,7 @@ export class MapTable {
 
   load(maps: Maps): void {
     this.#maps = maps;
-    this.#tell(null, '');
+    this.#notify(null, '');
   }
 
   #put(map: string, key: string, text: string): void {
@@ -84,7 +84,7 @@ export class MapTable {
     if (entries?.size === 0) this.#maps.delete(map);
   }
 
-  #tell(map: string | null, key: string): void {
+  #notify(map: string | null, key: string): void {
     for (const listener of this.#listeners) listener.changed(map, key);
   }
 }

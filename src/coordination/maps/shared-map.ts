@@ -32,7 +32,7 @@ export interface MapStore {
   watch(signal: Signal | undefined): AsyncIterable<StoredEntry>;
 }
 
-const ENTRIES_A_TURN = 1000;
+const ENTRIES_PER_TURN = 1000;
 const OPTIONS = ['timeoutMs', 'signal'];
 /** Unknown options that this process has warned of. */
 const warned = new Set<string>();
@@ -49,21 +49,25 @@ export class SharedMap<T> {
 
   /** Linearizable: sees every change whose promise has resolved, in any process, before this call. */
   async get(key: string, options: CallOptions = {}): Promise<T | undefined> {
-    return decoded<T>(await this.#store.get(this.#checked(key), this.#known(options)));
+    return decoded<T>(await this.#store.get(this.#checkedKey(key), this.#checkedOptions(options)));
   }
 
   /** All entries at one point in time; linearizable as well. */
   async entries(options: CallOptions = {}): Promise<[key: string, value: T][]> {
-    const entries = await this.#store.entries(this.#known(options));
+    const entries = await this.#store.entries(this.#checkedOptions(options));
     return mapPaced(entries, this.#pace(), ([key, value]) => [key, decoded(value) as T]);
   }
 
   async set(key: string, value: T, options: CallOptions = {}): Promise<void> {
-    await this.#store.write(this.#checked(key), this.#encoded(value), this.#known(options));
+    await this.#store.write(
+      this.#checkedKey(key),
+      this.#encoded(value),
+      this.#checkedOptions(options),
+    );
   }
 
   async delete(key: string, options: CallOptions = {}): Promise<void> {
-    await this.#store.write(this.#checked(key), undefined, this.#known(options));
+    await this.#store.write(this.#checkedKey(key), undefined, this.#checkedOptions(options));
   }
 
   /**
@@ -77,7 +81,7 @@ export class SharedMap<T> {
     options: CallOptions = {},
   ): Promise<boolean> {
     const [from, to] = [this.#encoded(expected), this.#encoded(value)];
-    return this.#store.writeIf(this.#checked(key), from, to, this.#known(options));
+    return this.#store.writeIf(this.#checkedKey(key), from, to, this.#checkedOptions(options));
   }
 
   /**
@@ -86,7 +90,9 @@ export class SharedMap<T> {
    */
   async *watch(options: { readonly signal?: Signal } = {}): AsyncGenerator<MapEntry<T>, void> {
     const pace = this.#pace();
-    for await (const [key, value] of this.#store.watch(this.#known(options, ['signal']).signal)) {
+    for await (const [key, value] of this.#store.watch(
+      this.#checkedOptions(options, ['signal']).signal,
+    )) {
       yield { key, value: decoded<T>(value) };
       // Awaiting promises that are already resolved never yields to the event loop.
       if (pace.isDue) await pace.turn();
@@ -94,11 +100,11 @@ export class SharedMap<T> {
   }
 
   #pace(): Pace {
-    return new Pace(this.#store.clock, ENTRIES_A_TURN);
+    return new Pace(this.#store.clock, ENTRIES_PER_TURN);
   }
 
   /** Only warns: programs written for release 0.2 may pass other options. */
-  #known(options: CallOptions, names: readonly string[] = OPTIONS): CallOptions {
+  #checkedOptions(options: CallOptions, names: readonly string[] = OPTIONS): CallOptions {
     for (const name in options) {
       if (names.includes(name) || warned.has(name) || warned.size === WARNINGS_MAX) continue;
       warned.add(name);
@@ -109,7 +115,7 @@ export class SharedMap<T> {
     return options;
   }
 
-  #checked(key: string): string {
+  #checkedKey(key: string): string {
     if (typeof key !== 'string') throw this.#store.invalid('the key of a map is a text.');
     return key;
   }

@@ -12,28 +12,28 @@ export interface Calendar {
 export type CreateCalendar = (cron: string, timeZone: string) => Calendar;
 
 /** The most due times to step forward through before searching backwards instead. The cache holds twice as many. */
-const REMEMBERED_MAX = 8;
+const FORWARD_STEPS_MAX = 8;
 
 /** Adds a cache to a calendar that many schedules share, so that `slow` computes each due time once. */
-export function remembering(slow: Calendar): Calendar {
+export function withCache(slow: Calendar): Calendar {
   const known: { readonly after: number; readonly time: number }[] = [];
   const next = (after: number): number | null => {
     const span = known.find(one => one.after <= after && after < one.time);
     if (span !== undefined) return span.time;
     const time = slow.next(after);
-    if (time !== null && known.unshift({ after, time }) > 2 * REMEMBERED_MAX) known.pop();
+    if (time !== null && known.unshift({ after, time }) > 2 * FORWARD_STEPS_MAX) known.pop();
     return time;
   };
   const newest: Calendar['newest'] = (countMax, from, until) =>
-    fewBetween(next, from, until)?.slice(-countMax) ?? slow.newest(countMax, from, until);
+    timesBetween(next, from, until)?.slice(-countMax) ?? slow.newest(countMax, from, until);
   return { next, newest };
 }
 
 /** Lists the due times in a range. Returns null if there are many, as after an outage. */
-function fewBetween(next: Calendar['next'], from: number, until: number): number[] | null {
+function timesBetween(next: Calendar['next'], from: number, until: number): number[] | null {
   const times: number[] = [];
   for (let time = next(from); time !== null && time <= until; time = next(time)) {
-    if (times.length === REMEMBERED_MAX || time <= (times.at(-1) ?? from)) return null;
+    if (times.length === FORWARD_STEPS_MAX || time <= (times.at(-1) ?? from)) return null;
     times.push(time);
   }
   return times;

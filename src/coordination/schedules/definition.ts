@@ -42,16 +42,16 @@ const OPTIONS = ['cron', 'timeZone', 'missed', 'crashed', 'ttlMs', 'onError'];
 const MISSED = ['run-once', 'skip', 'run-all'];
 const CRASHED = ['run-again', 'skip'];
 
-interface Surroundings {
+interface ScheduleEnvironment {
   readonly clock: Pick<Clock, 'now' | 'wall'>;
   readonly createCalendar: CreateCalendar;
 }
 
 /** Validates the options. Throws INVALID_OPTION for an invalid schedule. */
-export function definitionOf(
+export function parseDefinition(
   name: string,
   options: ScheduleOptions,
-  surroundings: Surroundings,
+  surroundings: ScheduleEnvironment,
 ): Definition {
   if (typeof name !== 'string' || name === '' || name.length > NAME_LENGTH_MAX) {
     throw invalid(`the name of a schedule is a text of 1 to ${NAME_LENGTH_MAX} characters.`);
@@ -70,7 +70,7 @@ export function definitionOf(
   return definition;
 }
 
-function checkTimes(definition: Definition, { clock, createCalendar }: Surroundings): void {
+function checkTimes(definition: Definition, { clock, createCalendar }: ScheduleEnvironment): void {
   const { cron, timeZone } = definition;
   let next: number | null;
   try {

@@ -5,9 +5,9 @@ import { type Clock, type Timer, wallOf } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { Log } from '../../base/log.ts';
 import { Pace } from '../../base/pace.ts';
-import type { TimeTeller } from '../host.ts';
+import type { LeaderProposer } from '../host.ts';
 import type { Calendar, CreateCalendar } from './calendar.ts';
-import { dueOrder, isBehind } from './due-order.ts';
+import { dueCommand, isBehind } from './due-command.ts';
 import type { Definition, Schedule, ScheduleTable } from './schedule-table.ts';
 
 export interface DueParts {
@@ -18,107 +18,108 @@ export interface DueParts {
 }
 
 /** The calendar and next due time of a schedule, cached until its state changes because both are costly to compute. */
-interface Sight {
+interface ScheduleCache {
   readonly from: number | null;
   readonly definition: Definition;
   readonly calendar: Calendar | null;
   readonly next: number;
   /** When, and in which term, this node proposed the due time. */
   term: number;
-  toldAt: number;
+  proposedAt: number;
 }
 
 /** The longest interval between scans, and so the longest delay before a new leader starts announcing due times. */
-const LOOK_MS = 500;
+const SCAN_MS_MAX = 500;
 /** The shortest interval between scans, however many entries change the table. */
-const LOOK_MS_MIN = 20;
-export const CALENDARS_A_TURN = 128;
+const SCAN_MS_MIN = 20;
+export const CALENDARS_PER_TURN = 128;
 
-export class DueTimes {
+export class DueTimeAnnouncer {
   readonly #parts: DueParts;
   readonly #unreadable = new Set<string>();
-  readonly #sights = new WeakMap<Readonly<Schedule>, Sight>();
-  #teller: TimeTeller | null = null;
+  readonly #caches = new WeakMap<Readonly<Schedule>, ScheduleCache>();
+  #leader: LeaderProposer | null = null;
   #next: { readonly at: number; readonly timer: Timer } | null = null;
-  #isWalking = false;
+  #isScanning = false;
 
   constructor(parts: DueParts) {
     this.#parts = parts;
   }
 
-  begin(teller: TimeTeller): void {
-    this.#teller = teller;
-    this.lookSoon();
+  begin(leader: LeaderProposer): void {
+    this.#leader = leader;
+    this.scanSoon();
   }
 
   stop(): void {
     this.#next?.timer.cancel();
-    this.#teller = null;
+    this.#leader = null;
   }
 
   /** Schedules a scan because the table has changed. */
-  lookSoon(): void {
-    this.#lookWithin(LOOK_MS_MIN);
+  scanSoon(): void {
+    this.#scanWithin(SCAN_MS_MIN);
   }
 
-  #lookWithin(ms: number): void {
+  #scanWithin(ms: number): void {
     const { clock, table } = this.#parts;
     const at = clock.now() + ms;
-    if (this.#teller === null || table.isEmpty || (this.#next !== null && this.#next.at <= at))
+    if (this.#leader === null || table.isEmpty || (this.#next !== null && this.#next.at <= at))
       return;
     this.#next?.timer.cancel();
-    this.#next = { at, timer: clock.after(ms, () => void this.#look()) };
+    this.#next = { at, timer: clock.after(ms, () => void this.#scan()) };
   }
 
-  async #look(): Promise<void> {
+  async #scan(): Promise<void> {
     this.#next = null;
-    if (this.#isWalking) return this.lookSoon();
-    this.#isWalking = true;
-    const inMs = (await this.#walk()) - wallOf(this.#parts.clock);
-    this.#isWalking = false;
-    this.#lookWithin(Math.min(Math.max(inMs, LOOK_MS_MIN), LOOK_MS));
+    if (this.#isScanning) return this.scanSoon();
+    this.#isScanning = true;
+    const inMs = (await this.#checkAll()) - wallOf(this.#parts.clock);
+    this.#isScanning = false;
+    this.#scanWithin(Math.min(Math.max(inMs, SCAN_MS_MIN), SCAN_MS_MAX));
   }
 
   /** Proposes all due times that have passed. Resolves to the wall-clock time at which the next scan is needed. */
-  async #walk(): Promise<number> {
+  async #checkAll(): Promise<number> {
     const { clock, table } = this.#parts;
-    const pace = new Pace(clock, CALENDARS_A_TURN);
+    const pace = new Pace(clock, CALENDARS_PER_TURN);
     let soonest = Number.POSITIVE_INFINITY;
     for (const [name, schedule] of table.all()) {
-      if (this.#teller?.isLeader !== true) break;
-      if (!schedule.isPaused) soonest = Math.min(soonest, this.#see(this.#teller, name, schedule));
+      if (this.#leader?.isLeader !== true) break;
+      if (!schedule.isPaused)
+        soonest = Math.min(soonest, this.#check(this.#leader, name, schedule));
       if (pace.isDue) await pace.turn();
     }
     return soonest;
   }
 
   /** Proposes the schedule's due times, if any have passed. Returns when to check the schedule again. */
-  #see(teller: TimeTeller, name: string, schedule: Readonly<Schedule>): number {
+  #check(leader: LeaderProposer, name: string, schedule: Readonly<Schedule>): number {
     const now = Math.floor(wallOf(this.#parts.clock));
-    const sight = this.#sightOf(schedule);
-    if (!isBehind(schedule, sight.next, now)) return sight.next;
-    const { term } = teller;
+    const cached = this.#cacheOf(schedule);
+    if (!isBehind(schedule, cached.next, now)) return cached.next;
+    const { term } = leader;
     // The previous proposal may still be in flight.
-    if (sight.term === term && Math.abs(now - sight.toldAt) < LOOK_MS) return now;
-    Object.assign(sight, { term, toldAt: now });
-    teller.tell({
+    if (cached.term === term && Math.abs(now - cached.proposedAt) < SCAN_MS_MAX) return now;
+    Object.assign(cached, { term, proposedAt: now });
+    leader.propose({
       kind: 'schedule',
-      order: dueOrder(schedule, { name, term, now }, sight.calendar),
+      order: dueCommand(schedule, { name, term, now }, cached.calendar),
     });
     return now;
   }
 
-  #sightOf(schedule: Readonly<Schedule>): Sight {
+  #cacheOf(schedule: Readonly<Schedule>): ScheduleCache {
     const { until, definition } = schedule;
-    const known = this.#sights.get(schedule);
+    const known = this.#caches.get(schedule);
     if (known !== undefined && known.from === until && known.definition === definition) {
       return known;
     }
     const calendar = known?.definition === definition ? known.calendar : this.#calendarOf(schedule);
     const next = until === null ? null : (calendar?.next(until) ?? null);
-    const sight = { from: until, definition, calendar, next: next ?? Number.POSITIVE_INFINITY };
-    const fresh = { ...sight, term: 0, toldAt: 0 };
-    this.#sights.set(schedule, fresh);
+    const cached = { from: until, definition, calendar, next: next ?? Number.POSITIVE_INFINITY };
+    const fresh = { ...cached, term: 0, proposedAt: 0 };
+    this.#caches.set(schedule, fresh);
     return fresh;
   }
 

@@ -10,14 +10,14 @@ const TEXT_LENGTH_MAX = 1000;
  * @param onError Calls the user's error handler. If that throws or rejects, the schedule and the process continue.
  * @param warn Receives the error of a failing `onError`.
  */
-export function failureOf(
+export function reportFailure(
   error: unknown,
-  tell: () => unknown,
+  onError: () => unknown,
   warn: (text: string) => void,
 ): Required<Pick<LastRun, 'end' | 'error'>> {
-  const told = (async () => tell())();
+  const handled = (async () => onError())();
   const text = messageOf(error).slice(0, TEXT_LENGTH_MAX);
-  told.catch(why =>
+  handled.catch(why =>
     warn(`onError of a schedule threw: ${messageOf(why)}. It was told that a run failed: ${text}`),
   );
   return { end: 'failed', error: text };

@@ -5,24 +5,24 @@ import { pause, wallOf } from '../../base/clock.ts';
 import { KontikiError, messageOf, stoppedError } from '../../base/errors.ts';
 import { mapPaced, Pace, Turnstile } from '../../base/pace.ts';
 import type { NodeId } from '../../raft/types.ts';
-import type { Give, TimeTeller } from '../host.ts';
-import { holding } from '../locks/election.ts';
+import type { LeaderProposer, Propose } from '../host.ts';
+import { withLock } from '../locks/election.ts';
 import { TTL_MS } from '../locks/lock.ts';
 import type { Locks } from '../locks/log-locks.ts';
 import {
-  definitionOf,
+  parseDefinition,
   type ScheduledRun,
   type ScheduleHandle,
   type ScheduleOptions,
 } from './definition.ts';
-import { CALENDARS_A_TURN, type DueParts, DueTimes } from './due-times.ts';
+import { CALENDARS_PER_TURN, type DueParts, DueTimeAnnouncer } from './due-times.ts';
 import { type RunParts, runNext } from './run.ts';
 import {
   type Definition,
-  lockOf,
+  lockNameOf,
   type RunEnd,
   type Schedule,
-  type ScheduleOrder,
+  type ScheduleCommand,
 } from './schedule-table.ts';
 
 export interface ScheduleInfo extends Definition {
@@ -55,13 +55,13 @@ export interface ScheduleControl {
 interface SchedulesParts extends DueParts {
   readonly id: NodeId;
   readonly locks: Locks;
-  readonly give: Give;
+  readonly propose: Propose;
   /** Gets the errors of functions whose schedule has no `onError`. */
   readonly failed: (text: string) => void;
   read<R>(query: () => R): Promise<R>;
 }
 
-interface Work {
+interface Registration {
   readonly name: string;
   readonly definition: Definition;
   readonly ttlMs: number;
@@ -71,13 +71,13 @@ interface Work {
   serving: Promise<void> | null;
 }
 
-const ORDER_MS = 5000;
+const PROPOSE_TIMEOUT_MS = 5000;
 const RETRY_MS = 500;
 /** Warn if the leader's clock is ahead by this much. Synchronized clocks differ by far less. */
-const APART_MS = 5000;
-const COMPARE_MS = 600_000;
+const CLOCK_SKEW_WARN_MS = 5000;
+const SKEW_WARN_INTERVAL_MS = 600_000;
 /** Limits how many runs advance per turn of the event loop: one batch of applied entries may wake a thousand. */
-const STEPS_A_TURN = 32;
+const STEPS_PER_TURN = 32;
 
 export class Schedules {
   readonly control: ScheduleControl = {
@@ -87,26 +87,26 @@ export class Schedules {
     remove: name => this.#change('remove', name),
   };
   readonly #parts: SchedulesParts;
-  readonly #dueTimes: DueTimes;
-  readonly #work = new Map<string, Work>();
+  readonly #dueTimes: DueTimeAnnouncer;
+  readonly #registrations = new Map<string, Registration>();
   readonly #steps: Turnstile;
-  #isOver = false;
+  #isStopped = false;
   #comparedAt = Number.NEGATIVE_INFINITY;
 
   constructor(parts: SchedulesParts) {
     this.#parts = parts;
-    this.#dueTimes = new DueTimes(parts);
-    this.#steps = new Turnstile(parts.clock, STEPS_A_TURN);
-    parts.table.moved = name => this.#moved(name);
-    parts.table.told = wall => this.#compareClocks(wall);
+    this.#dueTimes = new DueTimeAnnouncer(parts);
+    this.#steps = new Turnstile(parts.clock, STEPS_PER_TURN);
+    parts.table.moved = name => this.#tableChanged(name);
+    parts.table.onLeaderTime = wall => this.#compareClocks(wall);
   }
 
-  begin(teller: TimeTeller): void {
-    this.#dueTimes.begin(teller);
+  begin(leader: LeaderProposer): void {
+    this.#dueTimes.begin(leader);
   }
 
   stop(): void {
-    this.#isOver = true;
+    this.#isStopped = true;
     this.#dueTimes.stop();
   }
 
@@ -117,26 +117,26 @@ export class Schedules {
     work: (run: ScheduledRun) => unknown,
   ): ScheduleHandle {
     const { ttlMs = TTL_MS, onError } = options ?? {};
-    const definition = definitionOf(name, options, this.#parts);
+    const definition = parseDefinition(name, options, this.#parts);
     if (typeof work !== 'function') throw invalid('a schedule needs a function to run.');
-    if (this.#work.has(name)) {
+    if (this.#registrations.has(name)) {
       throw invalid(`the schedule ${JSON.stringify(name)} has a function on this node already.`);
     }
     const { id: node, clock, table, log, failed: warn } = this.#parts;
     const failed = onError ?? ((error: unknown, { key }: ScheduledRun) => this.#failed(key, error));
-    const order: RunParts['order'] = (what, timeoutMs) =>
-      this.#order(what, timeoutMs).finally(() => this.#steps.pass());
-    const run = { name, node, clock, table, work, log, failed, warn, order };
+    const propose: RunParts['propose'] = (what, timeoutMs) =>
+      this.#propose(what, timeoutMs).finally(() => this.#steps.pass());
+    const run = { name, node, clock, table, work, log, failed, warn, propose };
     const added = { name, definition, ttlMs, run, stop: new AbortController(), serving: null };
-    this.#work.set(name, added);
+    this.#registrations.set(name, added);
     void this.#define(added, null);
     const stop = () => this.#remove(added);
     return { name, stop, [Symbol.asyncDispose]: stop };
   }
 
   /** Defines the schedules again in the instance's next cluster, if it lacks them. Removed schedules stay removed. */
-  carryOver(): void {
-    for (const work of this.#work.values()) {
+  redefineAll(): void {
+    for (const work of this.#registrations.values()) {
       const known = this.#parts.table.get(work.name);
       if (known !== undefined) void this.#define(work, { isPaused: known.isPaused });
     }
@@ -147,23 +147,23 @@ export class Schedules {
     const all = await read(() =>
       [...table.all()].map(([name, schedule]) => infoOf(name, schedule)),
     );
-    return mapPaced(all, new Pace(clock, CALENDARS_A_TURN), info => this.#withNext(info));
+    return mapPaced(all, new Pace(clock, CALENDARS_PER_TURN), info => this.#withNext(info));
   }
 
   async #change(what: 'pause' | 'resume' | 'remove', name: string): Promise<void> {
-    if (await this.#order({ do: what, name }, ORDER_MS)) return;
+    if (await this.#propose({ do: what, name }, PROPOSE_TIMEOUT_MS)) return;
     throw invalid(`there is no schedule ${JSON.stringify(name)}. list() names them.`);
   }
 
   /** Proposes the definition, and retries until it is committed: the cluster may not have bootstrapped yet. */
-  async #define(work: Work, carried: { readonly isPaused: boolean } | null): Promise<void> {
+  async #define(work: Registration, carried: { readonly isPaused: boolean } | null): Promise<void> {
     const { name, stop } = work;
     const { table, read } = this.#parts;
     let isNeeded = carried === null;
-    while (!stop.signal.aborted && !this.#isOver) {
+    while (!stop.signal.aborted && !this.#isStopped) {
       try {
         isNeeded ||= await read(() => table.get(name) === undefined);
-        if (isNeeded) await this.#enter(work, carried?.isPaused ?? false);
+        if (isNeeded) await this.#proposeDefinition(work, carried?.isPaused ?? false);
         return this.#serve(work);
       } catch (error) {
         if (error instanceof KontikiError && error.code === 'TOO_LARGE') {
@@ -175,16 +175,16 @@ export class Schedules {
   }
 
   /** Proposes `define` and `pause` together, so that a paused schedule can't become due between them. */
-  #enter({ name, definition }: Work, isPaused: boolean): Promise<unknown> {
-    const defined = this.#order({ do: 'define', name, definition }, ORDER_MS);
+  #proposeDefinition({ name, definition }: Registration, isPaused: boolean): Promise<unknown> {
+    const defined = this.#propose({ do: 'define', name, definition }, PROPOSE_TIMEOUT_MS);
     if (!isPaused) return defined;
-    return Promise.all([defined, this.#order({ do: 'pause', name }, ORDER_MS)]);
+    return Promise.all([defined, this.#propose({ do: 'pause', name }, PROPOSE_TIMEOUT_MS)]);
   }
 
-  async #remove(work: Work): Promise<void> {
+  async #remove(work: Registration): Promise<void> {
     work.stop.abort(stoppedError('not-applied'));
     await work.serving;
-    if (this.#work.get(work.name) === work) this.#work.delete(work.name);
+    if (this.#registrations.get(work.name) === work) this.#registrations.delete(work.name);
   }
 
   /**
@@ -193,7 +193,8 @@ export class Schedules {
   #compareClocks(wall: number): void {
     const { clock, log } = this.#parts;
     const aheadMs = wall - wallOf(clock);
-    if (aheadMs < APART_MS || clock.now() < this.#comparedAt + COMPARE_MS) return;
+    if (aheadMs < CLOCK_SKEW_WARN_MS || clock.now() < this.#comparedAt + SKEW_WARN_INTERVAL_MS)
+      return;
     this.#comparedAt = clock.now();
     const text = `the leader's clock is ${Math.round(aheadMs / 1000)} s ahead of this node's. Schedules go by`;
     log(
@@ -202,35 +203,35 @@ export class Schedules {
     );
   }
 
-  #moved(name: string | null): void {
-    if (name === null) for (const work of this.#work.values()) this.#serve(work);
-    else if (this.#work.has(name)) this.#serve(this.#work.get(name)!);
-    this.#dueTimes.lookSoon();
+  #tableChanged(name: string | null): void {
+    if (name === null) for (const work of this.#registrations.values()) this.#serve(work);
+    else if (this.#registrations.has(name)) this.#serve(this.#registrations.get(name)!);
+    this.#dueTimes.scanSoon();
   }
 
-  #serve(work: Work): void {
+  #serve(work: Registration): void {
     if (work.serving !== null || !this.#hasWork(work)) return;
     const end = () => {
       work.serving = null;
       this.#serve(work);
     };
-    work.serving = this.#standInLine(work).then(end);
+    work.serving = this.#lockAndRun(work).then(end);
   }
 
-  #hasWork({ name, stop }: Work): boolean {
-    if (this.#isOver || this.#parts.locks.isClosed || stop.signal.aborted) return false;
+  #hasWork({ name, stop }: Registration): boolean {
+    if (this.#isStopped || this.#parts.locks.isClosed || stop.signal.aborted) return false;
     return (this.#parts.table.get(name)?.runs.length ?? 0) > 0;
   }
 
   /** Waits for the schedule's lock, then executes its runs. Every node with the function waits, for quick failover. */
-  async #standInLine(work: Work): Promise<void> {
+  async #lockAndRun(work: Registration): Promise<void> {
     const { name, ttlMs, stop, run } = work;
     const options = { ttlMs, waitMs: Number.POSITIVE_INFINITY, signal: stop.signal };
     try {
       await this.#steps.pass();
-      const lock = await this.#parts.locks.lock(lockOf(name), options);
+      const lock = await this.#parts.locks.lock(lockNameOf(name), options);
       await this.#steps.pass();
-      await holding(lock, stop.signal, async held => {
+      await withLock(lock, stop.signal, async held => {
         while (this.#hasWork(work) && (await runNext(run, held, ttlMs)));
       });
     } catch {
@@ -240,8 +241,8 @@ export class Schedules {
     if (this.#hasWork(work)) await pause(this.#parts.clock, RETRY_MS);
   }
 
-  #order(order: ScheduleOrder, timeoutMs: number): Promise<boolean> {
-    return this.#parts.give({ kind: 'schedule', order }, { timeoutMs });
+  #propose(order: ScheduleCommand, timeoutMs: number): Promise<boolean> {
+    return this.#parts.propose({ kind: 'schedule', order }, { timeoutMs });
   }
 
   #failed(what: string, error: unknown): void {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { type Definition, type ScheduleOrder, ScheduleTable } from './schedule-table.ts';
+import { type Definition, type ScheduleCommand, ScheduleTable } from './schedule-table.ts';
 
 const DAILY = { cron: '0 3 * * *', timeZone: 'UTC', missed: 'run-all' } as const;
 
@@ -13,7 +13,7 @@ class Job {
     this.order({ do: 'due', name: 'job', term: 1, from: null, until: 3, times: [1, 2, 3] });
   }
 
-  order(order: ScheduleOrder): boolean {
+  order(order: ScheduleCommand): boolean {
     return this.table.apply({ term: 1 }, order, ({ token }) => token === this.#holder);
   }
 

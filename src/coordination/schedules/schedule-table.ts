@@ -21,21 +21,21 @@ export interface Definition {
 
 export type RunEnd = 'done' | 'failed' | 'crashed' | 'interrupted';
 
-export type ScheduleOrder =
+export type ScheduleCommand =
   | { readonly do: 'define'; readonly name: string; readonly definition: Definition }
   | { readonly do: 'pause' | 'resume' | 'remove'; readonly name: string }
-  | DueOrder
+  | DueCommand
   /** Claims the next run under the lock with this token. Idempotent. */
-  | (Held & { readonly do: 'begin'; readonly node: NodeId })
-  | EndOrder
+  | (RunFence & { readonly do: 'begin'; readonly node: NodeId })
+  | EndCommand
   /**
    * Gives back a run that a node claimed but never started. Valid even if the node has lost its lock, as it usually has
    * by then.
    */
-  | (Held & { readonly do: 'unbegun' });
+  | (RunFence & { readonly do: 'unbegun' });
 
 /** Announces due times. Ignored unless the entry is appended in `term`, by the leader that proposed it. */
-interface DueOrder {
+interface DueCommand {
   readonly do: 'due';
   readonly name: string;
   readonly term: Term;
@@ -46,12 +46,12 @@ interface DueOrder {
   readonly times: readonly number[];
 }
 
-interface Held {
+interface RunFence {
   readonly name: string;
   readonly token: LogIndex;
 }
 
-interface EndOrder extends Held {
+interface EndCommand extends RunFence {
   readonly do: 'end';
   /** Identifies the run: by the time this command is retried, the next run may be going under the same token. */
   readonly due: number;
@@ -93,11 +93,11 @@ export const WAITING_MAX = 100;
 /** How late a run of a `skip` schedule may still start, for example after a restart of the nodes. */
 const LATE_MS = 60_000;
 /** A run is abandoned after this many nodes have crashed during it, because the run may be the cause. */
-const LOST_MAX = 3;
+const CRASHES_MAX = 3;
 const NAME = 'schedules';
 
 /** The name of the lock that keeps the runs of a schedule from overlapping. */
-export function lockOf(name: string): string {
+export function lockNameOf(name: string): string {
   return `schedules/${name}`;
 }
 
@@ -105,7 +105,7 @@ export class ScheduleTable {
   /** Called with the name of a schedule that may have a run to execute; with null after a restore. */
   moved: (name: string | null) => void = () => {};
   /** Called with the leader's wall-clock time whenever a `due` command is applied. */
-  told: (wall: number) => void = () => {};
+  onLeaderTime: (wall: number) => void = () => {};
   #schedules = new Map<string, Schedule>();
 
   get isEmpty(): boolean {
@@ -121,12 +121,12 @@ export class ScheduleTable {
   }
 
   /** The unfinished run that was claimed under this token, if any. */
-  runUnder({ name, token }: Held): Readonly<Run> | undefined {
+  runUnder({ name, token }: RunFence): Readonly<Run> | undefined {
     return this.#schedules.get(name)?.runs.find(run => run.token === token);
   }
 
   /** Whether the current run was claimed under this token, even if another node holds the lock by now. */
-  wasTaken({ name, token }: Held): boolean {
+  wasTaken({ name, token }: RunFence): boolean {
     const [run] = this.#schedules.get(name)?.runs ?? [];
     return run !== undefined && (run.token === token || run.lost.includes(token));
   }
@@ -134,20 +134,20 @@ export class ScheduleTable {
   /** Applies a command, and returns false if it was ignored. */
   apply(
     { term }: { readonly term: Term },
-    order: ScheduleOrder,
+    command: ScheduleCommand,
     isHeld: (fence: Fence) => boolean,
   ): boolean {
-    const schedule = this.#schedules.get(order.name);
-    if (order.do === 'define') return this.#define(order.name, schedule, order.definition);
+    const schedule = this.#schedules.get(command.name);
+    if (command.do === 'define') return this.#define(command.name, schedule, command.definition);
     if (schedule === undefined) return false;
-    if (order.do === 'due') return order.term === term && this.#due(schedule, order);
-    if (order.do === 'begin' || order.do === 'end') {
-      if (!isHeld({ name: lockOf(order.name), token: order.token })) return false;
-      return order.do === 'begin' ? begin(schedule, order) : this.#end(schedule, order);
+    if (command.do === 'due') return command.term === term && this.#due(schedule, command);
+    if (command.do === 'begin' || command.do === 'end') {
+      if (!isHeld({ name: lockNameOf(command.name), token: command.token })) return false;
+      return command.do === 'begin' ? begin(schedule, command) : this.#end(schedule, command);
     }
-    if (order.do === 'unbegun') return this.#giveBack(schedule, order);
-    if (order.do === 'remove') return this.#schedules.delete(order.name);
-    return pause(schedule, order.do === 'pause');
+    if (command.do === 'unbegun') return this.#requeue(schedule, command);
+    if (command.do === 'remove') return this.#schedules.delete(command.name);
+    return pause(schedule, command.do === 'pause');
   }
 
   /** Stores the table among the named values that go into a snapshot. */
@@ -177,16 +177,16 @@ export class ScheduleTable {
     return true;
   }
 
-  #due(schedule: Schedule, { name, from, until, times }: DueOrder): boolean {
+  #due(schedule: Schedule, { name, from, until, times }: DueCommand): boolean {
     if (schedule.isPaused || schedule.until !== from) return false;
     schedule.until = until;
-    this.told(until);
-    schedule.runs = chosen(schedule, times, until);
+    this.onLeaderTime(until);
+    schedule.runs = applyMissedPolicy(schedule, times, until);
     if (schedule.runs.length > 0) this.moved(name);
     return true;
   }
 
-  #end(schedule: Schedule, { name, token, due, end, error }: EndOrder): boolean {
+  #end(schedule: Schedule, { name, token, due, end, error }: EndCommand): boolean {
     const [run] = schedule.runs;
     if (run?.token !== token || run.due !== due) return schedule.last?.due === due;
     // The run was aborted, so queue it again for another node.
@@ -197,7 +197,7 @@ export class ScheduleTable {
   }
 
   /** Returns an unstarted run to the queue. Its node is alive, so the attempt does not count as a crash. */
-  #giveBack({ runs: [run] }: Schedule, { name, token }: Held): boolean {
+  #requeue({ runs: [run] }: Schedule, { name, token }: RunFence): boolean {
     if (run === undefined) return false;
     run.lost = run.lost.filter(other => other !== token);
     if (run.token !== token) return true;
@@ -209,7 +209,11 @@ export class ScheduleTable {
 }
 
 /** Applies the `missed` policy to the waiting runs and the new due times. A run that has started is always kept. */
-function chosen({ definition, runs }: Schedule, times: readonly number[], now: number): Run[] {
+function applyMissedPolicy(
+  { definition, runs }: Schedule,
+  times: readonly number[],
+  now: number,
+): Run[] {
   const begun = runs.filter(({ attempt }) => attempt > 0);
   const waiting = runs.filter(({ attempt }) => attempt === 0).concat(times.map(waitingRun));
   if (definition.missed === 'run-all') return [...begun, ...waiting.slice(-WAITING_MAX)];
@@ -228,13 +232,13 @@ function waitingRun(due: number): Run {
   return { due, token: 0, node: 0, attempt: 0, lost: [] };
 }
 
-function begin(schedule: Schedule, { token, node }: Held & { readonly node: NodeId }): boolean {
+function begin(schedule: Schedule, { token, node }: RunFence & { readonly node: NodeId }): boolean {
   for (let run = schedule.runs[0]; run !== undefined; run = schedule.runs[0]) {
     if (run.token === token) return true;
     // Another node holds the lock, and the run never ended: the node that ran it was lost.
     if (run.token !== 0) run.lost = [...run.lost, run.token];
     const isOver = run.token !== 0 && schedule.definition.crashed === 'skip';
-    if (!isOver && run.lost.length < LOST_MAX) {
+    if (!isOver && run.lost.length < CRASHES_MAX) {
       run.token = token;
       run.node = node;
       run.attempt += 1;

@@ -3,7 +3,7 @@ import { VirtualClock } from '../../../test/support/virtual-clock.ts';
 import { jsonCodec, packedJsonOf } from '../../base/json-codec.ts';
 import type { ProposalSink } from '../../replica/driver/driver-types.ts';
 import { SessionClient } from './session-client.ts';
-import { encodeCommand, giveTo, TypedDriver } from './typed-driver.ts';
+import { encodeCommand, proposerFor, TypedDriver } from './typed-driver.ts';
 
 const MIB = 2 ** 20;
 const TOO_LARGE = { code: 'TOO_LARGE', outcome: 'not-applied' };
@@ -59,7 +59,7 @@ test("an oversized result of a user's codec is not decoded", () => {
 test('an oversized internal command is refused before it is proposed', async () => {
   const { commands, sinks } = silentNode();
   const order = { kind: 'map', order: { key: 'x'.repeat(17 * MIB) } } as never;
-  await expect(giveTo(commands)(order, {})).rejects.toMatchObject(TOO_LARGE);
+  await expect(proposerFor(commands)(order, {})).rejects.toMatchObject(TOO_LARGE);
   expect(sinks).toEqual([]);
 });
 

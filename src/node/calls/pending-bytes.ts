@@ -22,7 +22,7 @@ export class PendingBytes {
   }
 }
 
-export function noRoomError(): KontikiError {
+export function pendingLimitError(): KontikiError {
   const text = `the commands that wait in this node have reached the limit of ${LIMITS.pendingBytesMax} bytes. Wait for answers first.`;
   return new KontikiError('OVERLOADED', 'not-applied', text);
 }

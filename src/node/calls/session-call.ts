@@ -9,11 +9,11 @@ export class SessionCall<Result> {
   readonly resolve: (result: Result) => void;
   readonly reject: (error: KontikiError) => void;
   /** Whether an attempt is in flight. */
-  isUnderWay = false;
+  isInFlight = false;
   /** Whether any attempt failed with the outcome 'unknown'. */
   #isUncertain = false;
   /** The error of the last failed attempt. */
-  #refusal: KontikiError | null = null;
+  #lastError: KontikiError | null = null;
 
   constructor(
     data: Uint8Array,
@@ -27,23 +27,23 @@ export class SessionCall<Result> {
   }
 
   get mayBeApplied(): boolean {
-    return this.isUnderWay || this.#isUncertain;
+    return this.isInFlight || this.#isUncertain;
   }
 
-  refused(error: KontikiError): void {
-    this.isUnderWay = false;
-    this.#refusal = error;
+  attemptFailed(error: KontikiError): void {
+    this.isInFlight = false;
+    this.#lastError = error;
     if (error.outcome === 'unknown') this.#isUncertain = true;
   }
 
   /** Returns the error, with the outcome 'unknown' if any attempt may have been applied. */
-  verdict(error: KontikiError): KontikiError {
+  withOverallOutcome(error: KontikiError): KontikiError {
     return this.mayBeApplied ? error.withOutcome('unknown') : error;
   }
 
-  lateError(timeoutMs: number): KontikiError {
-    const cause = this.#refusal;
-    if (cause !== null && !this.isUnderWay) return this.verdict(cause);
+  timeoutError(timeoutMs: number): KontikiError {
+    const cause = this.#lastError;
+    if (cause !== null && !this.isInFlight) return this.withOverallOutcome(cause);
     const options = cause === null ? {} : { cause };
     const what = `the command has no answer after ${timeoutMs} ms`;
     if (this.mayBeApplied) {

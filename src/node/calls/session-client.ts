@@ -13,7 +13,7 @@ import type { SessionId } from '../../raft/types.ts';
 import { SESSION_WINDOW } from '../../replica/driver/apply/sessions.ts';
 import { NOBODY, type ProposalSink } from '../../replica/driver/driver-types.ts';
 import { type TraceContext, tracedData } from '../machine/envelope.ts';
-import { noRoomError, PendingBytes } from './pending-bytes.ts';
+import { PendingBytes, pendingLimitError } from './pending-bytes.ts';
 import { SessionCall } from './session-call.ts';
 
 export interface SessionOptions {
@@ -87,15 +87,15 @@ export class SessionClient<Command, Result> {
     if (this.#isClosed) throw closedError();
     if (this.#waiting.length >= WAITING_MAX) throw waitingError();
     const data = tracedData(this.#encode(command), options.trace);
-    if (!this.#pending.hasRoomInSessions(data.length)) throw noRoomError();
+    if (!this.#pending.hasRoomInSessions(data.length)) throw pendingLimitError();
     this.#pending.inSessions += data.length;
     const deadline = this.#clock.now() + this.#timeoutMs;
     return new Promise((resolve, reject) => {
       const call = new SessionCall(data, deadline, { resolve, reject });
       this.#calls.add(call);
       this.#waiting.push(call);
-      this.#watchTime();
-      this.#begin();
+      this.#scheduleTimeout();
+      this.#sendWaiting();
     });
   }
 
@@ -117,7 +117,7 @@ export class SessionClient<Command, Result> {
   }
 
   /** Sends waiting commands while the session has room for more. */
-  #begin(): void {
+  #sendWaiting(): void {
     for (let next = this.#waiting[0]; next !== undefined; next = this.#waiting[0]) {
       if (this.#numbers === null) return this.#open();
       const sequence = this.#numbers.take();
@@ -128,15 +128,15 @@ export class SessionClient<Command, Result> {
   }
 
   #attempt(call: SessionCall<Result>, numbers: SessionNumbers, sequence: number): void {
-    call.isUnderWay = true;
+    call.isInFlight = true;
     this.#target.proposeInSession(numbers.id, sequence, call.data, {
       applied: result => {
         numbers.release(sequence);
         if (this.#end(call)) call.resolve(result as Result);
-        this.#begin();
+        this.#sendWaiting();
       },
       failed: error => {
-        call.refused(error);
+        call.attemptFailed(error);
         this.#failed(call, error, { numbers, sequence });
       },
     });
@@ -155,16 +155,17 @@ export class SessionClient<Command, Result> {
       return;
     }
     this.#release(numbers, sequence);
-    if (error.code !== 'SESSION_EXPIRED') return this.#reject(call, call.verdict(error));
+    if (error.code !== 'SESSION_EXPIRED') return this.#reject(call, call.withOverallOutcome(error));
     if (this.#numbers === numbers) this.#numbers = null;
-    if (call.mayBeApplied || this.#isClosed) return this.#reject(call, call.verdict(error));
+    if (call.mayBeApplied || this.#isClosed)
+      return this.#reject(call, call.withOverallOutcome(error));
     if (this.#calls.has(call)) this.#waiting.unshift(call);
-    this.#begin();
+    this.#sendWaiting();
   }
 
   #release(numbers: SessionNumbers, sequence: number): void {
     numbers.release(sequence);
-    this.#begin();
+    this.#sendWaiting();
   }
 
   /** Opens the session. If the response is lost, an unused session remains, which the cluster evicts eventually. */
@@ -176,37 +177,37 @@ export class SessionClient<Command, Result> {
         this.#isOpening = false;
         if (this.#isClosed) return this.#target.closeSession(id as SessionId, NOBODY);
         this.#numbers = new SessionNumbers(id as SessionId, SESSION_WINDOW);
-        this.#begin();
+        this.#sendWaiting();
       },
-      failed: error => this.#notOpened(error),
+      failed: error => this.#openFailed(error),
     });
   }
 
   /** Handles a failure to open the session. The waiting commands were never proposed, so they are 'not-applied'. */
-  #notOpened(error: KontikiError): void {
+  #openFailed(error: KontikiError): void {
     const definite = error.withOutcome('not-applied');
     if (!PASSING.has(error.code)) {
       this.#isOpening = false;
       for (const call of this.#waiting.splice(0)) this.#reject(call, definite);
       return;
     }
-    for (const call of this.#waiting) call.refused(definite);
+    for (const call of this.#waiting) call.attemptFailed(definite);
     this.#clock.after(RETRY_MS, () => {
       this.#isOpening = false;
-      this.#begin();
+      this.#sendWaiting();
     });
   }
 
   // -------------------------------------------------------------------------- timeouts
 
-  #watchTime(): void {
+  #scheduleTimeout(): void {
     const [first] = this.#calls;
     if (this.#timer !== null || first === undefined) return;
     const leftMs = Math.max(0, first.deadline - this.#clock.now());
     this.#timer = this.#clock.after(leftMs, () => {
       this.#timer = null;
       this.#expire();
-      this.#watchTime();
+      this.#scheduleTimeout();
     });
   }
 
@@ -215,7 +216,8 @@ export class SessionClient<Command, Result> {
     for (const call of this.#calls) {
       if (call.deadline > now) break;
       const { problem = null } = this.#target;
-      const error = problem === null ? call.lateError(this.#timeoutMs) : call.verdict(problem);
+      const error =
+        problem === null ? call.timeoutError(this.#timeoutMs) : call.withOverallOutcome(problem);
       this.#reject(call, error);
     }
     this.#waiting = this.#waiting.filter(call => this.#calls.has(call));

@@ -5,27 +5,30 @@ import { call } from '../../base/call.ts';
 import type { Clock } from '../../base/clock.ts';
 import { KontikiError, messageOf } from '../../base/errors.ts';
 import { type Codec, packedJsonOf, TooLargeError } from '../../base/json-codec.ts';
-import type { Give, TimeTeller } from '../../coordination/host.ts';
+import type { LeaderProposer, Propose } from '../../coordination/host.ts';
 import { DEFAULTS } from '../../raft/config.ts';
 import type { LogIndex, SessionId, Term } from '../../raft/types.ts';
 import type { Driver } from '../../replica/driver/driver.ts';
 import type { ProposalSink } from '../../replica/driver/driver-types.ts';
 import { NOBODY } from '../../replica/driver/driver-types.ts';
-import { encodedNoteData, noteData } from '../machine/envelope.ts';
+import { internalCommandData, wrapInternalCommand } from '../machine/envelope.ts';
 import { readReply } from '../machine/reply.ts';
 import { jsonCodec } from '../machine/state-machine.ts';
-import { noRoomError, PendingBytes } from './pending-bytes.ts';
+import { PendingBytes, pendingLimitError } from './pending-bytes.ts';
 import type { SessionTarget } from './session-client.ts';
 
-type CommandTaker = Pick<Driver, 'propose' | 'proposeInSession' | 'openSession' | 'closeSession'>;
+type ProposingDriver = Pick<
+  Driver,
+  'propose' | 'proposeInSession' | 'openSession' | 'closeSession'
+>;
 
 export class TypedDriver implements SessionTarget {
   readonly pending = new PendingBytes();
-  readonly #driver: CommandTaker;
+  readonly #driver: ProposingDriver;
   readonly #result: Codec<unknown>;
   readonly #clock: Clock;
 
-  constructor(driver: CommandTaker, result: Codec<unknown>, clock: Clock) {
+  constructor(driver: ProposingDriver, result: Codec<unknown>, clock: Clock) {
     this.#driver = driver;
     this.#result = result;
     this.#clock = clock;
@@ -35,7 +38,7 @@ export class TypedDriver implements SessionTarget {
     const { pending } = this;
     if (pending.inSessions > 0 && !pending.hasRoomFor(data.length)) {
       // In a later turn, so that a caller who retries at once can't block the event loop.
-      this.#clock.after(0, () => sink.failed(noRoomError()));
+      this.#clock.after(0, () => sink.failed(pendingLimitError()));
       return;
     }
     pending.direct += data.length;
@@ -60,17 +63,17 @@ export class TypedDriver implements SessionTarget {
   }
 }
 
-export function giveTo(driver: TypedDriver): Give {
+export function proposerFor(driver: TypedDriver): Propose {
   return (order, options) =>
     call(options, 'unknown', sink => {
-      const data = encodedNoteData(encodeCommand(order, jsonCodec));
+      const data = wrapInternalCommand(encodeCommand(order, jsonCodec));
       driver.propose(data, sink, options.timeoutMs);
     });
 }
 
-export type Leading = Pick<Driver, 'isLeader' | 'term' | 'propose'>;
+export type LeaderDriver = Pick<Driver, 'isLeader' | 'term' | 'propose'>;
 
-export function timeTeller(driver: Leading): TimeTeller {
+export function leaderProposer(driver: LeaderDriver): LeaderProposer {
   return {
     get isLeader() {
       return driver.isLeader;
@@ -78,7 +81,7 @@ export function timeTeller(driver: Leading): TimeTeller {
     get term() {
       return driver.term;
     },
-    tell: order => driver.propose(noteData(order), NOBODY),
+    propose: command => driver.propose(internalCommandData(command), NOBODY),
   };
 }
 
@@ -106,7 +109,7 @@ class ReplySink implements ProposalSink {
     try {
       result = readReply(reply as Uint8Array, this.#codec);
     } catch (error) {
-      return this.#sink.failed(unread(error));
+      return this.#sink.failed(undecodableResultError(error));
     }
     this.#sink.applied(result, index, term);
   }
@@ -122,7 +125,7 @@ class ReplySink implements ProposalSink {
   }
 }
 
-function unread(error: unknown): KontikiError {
+function undecodableResultError(error: unknown): KontikiError {
   if (error instanceof KontikiError) return error;
   const text = `the command was applied, but its result can't be decoded: ${messageOf(error)}.`;
   return new KontikiError('INVALID_RESULT', 'unknown', text, { cause: error });

@@ -5,15 +5,19 @@ import type { Clock } from '../../base/clock.ts';
 import type { KontikiError } from '../../base/errors.ts';
 import { refusalError } from '../../replica/driver/errors.ts';
 import type { Announcer } from '../consistency/announcer.ts';
-import { contentOf, type Written } from '../machine/envelope.ts';
+import { contentOf, type UserCommand } from '../machine/envelope.ts';
 import type { SessionTarget } from './session-client.ts';
 
-export function versionGate(target: SessionTarget, herald: Announcer, clock: Clock): SessionTarget {
+export function versionGate(
+  target: SessionTarget,
+  announcer: Announcer,
+  clock: Clock,
+): SessionTarget {
   return {
     openSession: sink => target.openSession(sink),
     closeSession: (session, sink) => target.closeSession(session, sink),
     proposeInSession(session, sequence, data, sink) {
-      const error = refusalOf(herald, (contentOf(data) as Written).version);
+      const error = refusalOf(announcer, (contentOf(data) as UserCommand).version);
       if (error === null) return target.proposeInSession(session, sequence, data, sink);
       // Fail asynchronously: each failure starts the next waiting command, so thousands would overflow the stack.
       clock.endOfTurn(() => sink.failed(error));
@@ -22,11 +26,11 @@ export function versionGate(target: SessionTarget, herald: Announcer, clock: Clo
 }
 
 /** The error for an unsupported version. Between clusters it is NO_LEADER, which makes the session retry. */
-function refusalOf(herald: Announcer, version: number): KontikiError | null {
+function refusalOf(announcer: Announcer, version: number): KontikiError | null {
   try {
-    herald.checkVersion(version);
+    announcer.checkVersion(version);
     return null;
   } catch (error) {
-    return herald.lacksVersions ? refusalError('noLeader') : (error as KontikiError);
+    return announcer.lacksVersions ? refusalError('noLeader') : (error as KontikiError);
   }
 }

@@ -8,23 +8,23 @@ import { NO_NODE } from '../../raft/types.ts';
 import type { Driver } from '../../replica/driver/driver.ts';
 import { type DriverEvents, NOBODY } from '../../replica/driver/driver-types.ts';
 import type { AnswersFile, NodeReplica } from '../../replica/replica.ts';
-import { contentOf, type Note, noteData } from '../machine/envelope.ts';
+import { contentOf, type InternalCommand, internalCommandData } from '../machine/envelope.ts';
 import type { AnyStateMachine } from '../machine/state-machine.ts';
 import type { TypedMachine } from '../machine/typed-machine.ts';
-import { DivergenceCheck, SPAN_COMMANDS_MAX } from './divergence-check.ts';
-import { keptAnswers, keptText } from './result-checksums.ts';
+import { DivergenceCheck, WINDOW_COMMANDS_MAX } from './divergence-check.ts';
+import { decodeChecksumFile, encodeChecksumFile } from './result-checksums.ts';
 
 /** An announcement that may not have reached the log is proposed again after this long. */
 const REPEAT_MS = 1000;
 /** The minimum interval between marks, so that a leader proposes no second mark while the first is in flight. */
 const MARK_MS_MIN = 100;
 /** The most failed announcements that are kept for a retry; older ones are dropped. */
-const UNSAID_MAX = 8;
+const RETRIES_MAX = 8;
 /**
  * Above this load the checksums are not saved: windows are compared within four ticks anyway, and writing the file
  * would cost a few percent of throughput.
  */
-const BUSY_COMMANDS_A_TICK = SPAN_COMMANDS_MAX / 4;
+const BUSY_COMMANDS_PER_TICK = WINDOW_COMMANDS_MAX / 4;
 
 export interface AnnouncerParts {
   readonly id: NodeId;
@@ -36,45 +36,48 @@ export interface AnnouncerParts {
   readonly log: NonNullable<DriverEvents['log']>;
 }
 
-type HeraldDriver = Pick<Driver, 'leader' | 'isLeader' | 'report' | 'entryAt' | 'propose'>;
+type AnnouncerDriver = Pick<Driver, 'leader' | 'isLeader' | 'report' | 'entryAt' | 'propose'>;
 
-type HeraldReplica = AnswersFile & Pick<NodeReplica, 'versions'>;
+type AnnouncerReplica = AnswersFile & Pick<NodeReplica, 'versions'>;
 
 export class Announcer {
-  readonly audit: DivergenceCheck;
+  readonly divergenceCheck: DivergenceCheck;
   readonly #parts: AnnouncerParts;
-  #driver: HeraldDriver | null = null;
+  #driver: AnnouncerDriver | null = null;
   #machine: TypedMachine<AnyStateMachine> | null = null;
   #timer: Timer | null = null;
   #markedAt = 0;
-  #replica: HeraldReplica | null = null;
+  #replica: AnnouncerReplica | null = null;
   /** The divergence check's `changes` counter when the file was last written, and at the last tick. */
-  #keptChanges = 0;
+  #savedChanges = 0;
   #seenChanges = 0;
-  #unsaid: Note[] = [];
+  #retries: InternalCommand[] = [];
 
   constructor(parts: AnnouncerParts) {
     this.#parts = parts;
-    this.audit = new DivergenceCheck({
+    this.divergenceCheck = new DivergenceCheck({
       ...parts,
       voters: () => this.#driver?.report().raft.config.voters ?? [],
-      say: note => this.#insist(note),
+      announce: note => this.#announceWithRetry(note),
       commandAt: index => this.#describe(index),
     });
   }
 
   /** Called once the driver has started. */
   begin(
-    driver: HeraldDriver,
+    driver: AnnouncerDriver,
     machine: TypedMachine<AnyStateMachine>,
-    replica: HeraldReplica,
+    replica: AnnouncerReplica,
   ): void {
     this.#replica = replica;
     this.#driver = driver;
     this.#machine = machine;
     this.#markedAt = this.#parts.clock.now();
-    this.audit.recall(driver.report().raft.last.index, keptAnswers(replica.keptAnswers));
-    this.#wait();
+    this.divergenceCheck.load(
+      driver.report().raft.last.index,
+      decodeChecksumFile(replica.keptAnswers),
+    );
+    this.#scheduleTick();
   }
 
   /** True while an instance is in no cluster. */
@@ -99,19 +102,19 @@ export class Announcer {
 
   /** Announces this node's version if necessary, since there may be a leader now. */
   leaderChanged(): void {
-    this.#introduce();
+    this.#announceVersion();
   }
 
   /** Called after commands were applied. Under heavy load, ends the current window early. */
   applied(): void {
-    if (this.audit.unmarked >= SPAN_COMMANDS_MAX) this.#mark();
+    if (this.divergenceCheck.unmarked >= WINDOW_COMMANDS_MAX) this.#mark();
   }
 
   /** Saves the checksums that have not been compared yet, if they have changed. */
-  keep(): void {
-    if (this.#driver === null || this.#keptChanges === this.audit.changes) return;
-    this.#keptChanges = this.audit.changes;
-    this.#replica?.keepAnswers(keptText(this.audit.unconfirmed()));
+  saveChecksums(): void {
+    if (this.#driver === null || this.#savedChanges === this.divergenceCheck.changes) return;
+    this.#savedChanges = this.divergenceCheck.changes;
+    this.#replica?.keepAnswers(encodeChecksumFile(this.divergenceCheck.unconfirmed()));
   }
 
   stop(): void {
@@ -120,7 +123,7 @@ export class Announcer {
     this.#driver = null;
   }
 
-  #versions(driver: HeraldDriver): ReadonlyMap<NodeId, number> | null {
+  #versions(driver: AnnouncerDriver): ReadonlyMap<NodeId, number> | null {
     if (this.#replica?.versions !== undefined) return this.#replica.versions();
     const { voters, outgoing, learners } = driver.report().raft.config;
     return new Map(
@@ -128,48 +131,50 @@ export class Announcer {
     );
   }
 
-  #wait(): void {
+  #scheduleTick(): void {
     const { clock, compareMs } = this.#parts;
     this.#timer = clock.after(Math.min(compareMs, REPEAT_MS), () => {
-      this.#wait();
-      this.#introduce();
-      if (clock.now() - this.#markedAt >= compareMs && this.audit.unmarked > 0) this.#mark();
-      this.#tendAudit();
+      this.#scheduleTick();
+      this.#announceVersion();
+      if (clock.now() - this.#markedAt >= compareMs && this.divergenceCheck.unmarked > 0)
+        this.#mark();
+      this.#tickDivergenceCheck();
     });
   }
 
-  #tendAudit(): void {
-    const { audit } = this;
-    audit.tick();
-    for (const note of this.#unsaid.splice(0)) this.#insist(note);
-    if (audit.changes - this.#seenChanges < BUSY_COMMANDS_A_TICK) this.keep();
-    this.#seenChanges = audit.changes;
+  #tickDivergenceCheck(): void {
+    const { divergenceCheck } = this;
+    divergenceCheck.tick();
+    for (const note of this.#retries.splice(0)) this.#announceWithRetry(note);
+    if (divergenceCheck.changes - this.#seenChanges < BUSY_COMMANDS_PER_TICK) this.saveChecksums();
+    this.#seenChanges = divergenceCheck.changes;
   }
 
   /** Proposes an announcement, and retries at the next tick if it fails. A duplicate does no harm. */
-  #insist(note: Note): void {
+  #announceWithRetry(note: InternalCommand): void {
     const failed = () => {
-      this.#unsaid = [...this.#unsaid, note].slice(-UNSAID_MAX);
+      this.#retries = [...this.#retries, note].slice(-RETRIES_MAX);
     };
-    this.#driver?.propose(noteData(note), { ...NOBODY, failed });
+    this.#driver?.propose(internalCommandData(note), { ...NOBODY, failed });
   }
 
-  #introduce(): void {
+  #announceVersion(): void {
     if (this.#replica?.versions !== undefined) return;
     const { id: node, version } = this.#parts;
     if (this.#driver === null || this.#driver.leader === NO_NODE) return;
-    if (this.#machine!.versionAt(node) !== version) this.#say({ kind: 'version', node, version });
+    if (this.#machine!.versionAt(node) !== version)
+      this.#announce({ kind: 'version', node, version });
   }
 
   #mark(): void {
     const now = this.#parts.clock.now();
     if (this.#driver?.isLeader !== true || now - this.#markedAt < MARK_MS_MIN) return;
     this.#markedAt = now;
-    this.#say({ kind: 'mark' });
+    this.#announce({ kind: 'mark' });
   }
 
-  #say(note: Note): void {
-    this.#driver?.propose(noteData(note), NOBODY);
+  #announce(note: InternalCommand): void {
+    this.#driver?.propose(internalCommandData(note), NOBODY);
   }
 
   #describe(index: LogIndex): string {

@@ -1,14 +1,14 @@
 import { describe, expect, test } from 'vitest';
-import { contentOf, noteData, type Statement } from '../machine/envelope.ts';
+import { type Announcement, contentOf, internalCommandData } from '../machine/envelope.ts';
 import { DivergenceCheck } from './divergence-check.ts';
-import { keptAnswers, keptText } from './result-checksums.ts';
+import { decodeChecksumFile, encodeChecksumFile } from './result-checksums.ts';
 
 /** Nodes that hear one log; each answers every command with what `answer` says. */
 class Log {
   readonly audits = new Map<number, DivergenceCheck>();
   readonly failed = new Map<number, string>();
   readonly logged: string[] = [];
-  readonly #said: Statement[] = [];
+  readonly #said: Announcement[] = [];
   readonly #answer: (node: number, index: number) => number;
   /** Nodes of the release before. */
   older: number[] = [];
@@ -17,23 +17,23 @@ class Log {
   constructor(nodes: number[], answer: (node: number, index: number) => number, versions = [1]) {
     this.#answer = answer;
     for (const id of nodes) {
-      const audit = new DivergenceCheck({
+      const divergenceCheck = new DivergenceCheck({
         id,
         version: versions[id - 1] ?? versions[0]!,
         voters: () => nodes,
-        say: note => this.#said.push(note),
+        announce: note => this.#said.push(note),
         log: (_, text) => this.logged.push(`${id}: ${text}`),
         commandAt: index => `command ${index}`,
       });
-      this.audits.set(id, audit);
+      this.audits.set(id, divergenceCheck);
     }
   }
 
   commands(count: number): void {
     for (let i = 0; i < count; i++) {
       const index = ++this.#index;
-      for (const [id, audit] of this.#running()) {
-        audit.answered(index, Uint8Array.of(this.#answer(id, index)));
+      for (const [id, divergenceCheck] of this.#running()) {
+        divergenceCheck.recordResult(index, Uint8Array.of(this.#answer(id, index)));
       }
     }
   }
@@ -44,17 +44,18 @@ class Log {
     for (let note = this.#said.shift(); note !== undefined; note = this.#said.shift()) {
       this.#hear(note);
     }
-    for (const [, audit] of [...this.#running(), ...this.#running()]) audit.tick();
+    for (const [, divergenceCheck] of [...this.#running(), ...this.#running()])
+      divergenceCheck.tick();
   }
 
-  #hear(said: Statement): void {
+  #hear(said: Announcement): void {
     const index = ++this.#index;
-    const { note } = contentOf(noteData(said)) as { note: Statement };
+    const { note } = contentOf(internalCommandData(said)) as { note: Announcement };
     if (note.kind === 'answers' && this.older.includes(note.node))
       Reflect.deleteProperty(note, 'indexes');
-    for (const [id, audit] of this.#running()) {
+    for (const [id, divergenceCheck] of this.#running()) {
       try {
-        audit.heard(index, note);
+        divergenceCheck.applyAnnouncement(index, note);
       } catch (error) {
         this.failed.set(id, (error as Error).message);
       }
@@ -122,12 +123,15 @@ describe('the audit', () => {
 
   test('drops kept answers that are damaged, or beyond the end of the log', () => {
     const kept = [{ version: 1, since: 2, indexes: [3, 300], hashes: [7, 0xffff_ffff] }];
-    expect(keptAnswers(keptText(kept))).toEqual(kept);
-    expect(keptAnswers(keptText(kept).replace('1', '2'))).toEqual([]);
+    expect(decodeChecksumFile(encodeChecksumFile(kept))).toEqual(kept);
+    expect(decodeChecksumFile(encodeChecksumFile(kept).replace('1', '2'))).toEqual([]);
     const { audits } = new Log([1, 2], () => 0);
-    audits.get(1)!.recall(299, kept);
-    audits.get(2)!.recall(300, kept);
-    expect([...audits.values()].map(audit => audit.unconfirmed())).toEqual([[], kept]);
+    audits.get(1)!.load(299, kept);
+    audits.get(2)!.load(300, kept);
+    expect([...audits.values()].map(divergenceCheck => divergenceCheck.unconfirmed())).toEqual([
+      [],
+      kept,
+    ]);
   });
 
   test('does not compare versions with each other', () => {
@@ -137,7 +141,7 @@ describe('the audit', () => {
 
   test('does not compare what was answered before the node started, or before a snapshot', () => {
     const log = new Log([1, 2, 3], node => (node === 1 ? 1 : 0));
-    log.audits.get(1)!.beginAfter(11);
+    log.audits.get(1)!.replayingUpTo(11);
     log.mark();
     log.commands(10);
     log.mark();

@@ -18,18 +18,24 @@ import { KontikiError } from '../../base/errors.ts';
 import type { LogIndex, NodeId } from '../../raft/types.ts';
 import type { DriverEvents } from '../../replica/driver/driver-types.ts';
 import { crc32c } from '../../wire/crc32c.ts';
-import type { Statement } from '../machine/envelope.ts';
-import { type Answers, pack, packHashes, unpack, unpackHashes } from './result-checksums.ts';
-import { Span } from './span.ts';
+import type { Announcement } from '../machine/envelope.ts';
+import { ChecksumWindow } from './checksum-window.ts';
+import {
+  pack,
+  packHashes,
+  type ResultChecksums,
+  unpack,
+  unpackHashes,
+} from './result-checksums.ts';
 
 /** The leader ends a window early once it has this many commands. */
-export const SPAN_COMMANDS_MAX = 16 * 1024;
-const SPANS_KEPT_MAX = 32;
-const ANSWERS_KEPT_MAX = 5 * SPAN_COMMANDS_MAX;
+export const WINDOW_COMMANDS_MAX = 16 * 1024;
+const WINDOWS_KEPT_MAX = 32;
+const CHECKSUMS_KEPT_MAX = 5 * WINDOW_COMMANDS_MAX;
 /** The number of ticks after which a difference is logged even though no majority has decided it. */
-const WAITS_MAX = 2;
+const UNDECIDED_TICKS_MAX = 2;
 
-type List = Extract<Statement, { kind: 'answers' }>;
+type ChecksumList = Extract<Announcement, { kind: 'answers' }>;
 
 export interface DivergenceCheckHost {
   readonly id: NodeId;
@@ -37,7 +43,7 @@ export interface DivergenceCheckHost {
   readonly version: number;
   voters(): readonly NodeId[];
   /** Proposes an announcement, which may get lost. */
-  say(note: Statement): void;
+  announce(announcement: Announcement): void;
   readonly log: NonNullable<DriverEvents['log']>;
   /** Describes the command at an index, for a log message. */
   commandAt(index: LogIndex): string;
@@ -45,11 +51,11 @@ export interface DivergenceCheckHost {
 
 export class DivergenceCheck {
   readonly #host: DivergenceCheckHost;
-  #current: Span;
+  #current: ChecksumWindow;
   /** Whether the current window has the checksum of every result since the last mark. */
-  #isWhole = true;
+  #isComplete = true;
   /** The closed windows, oldest first. */
-  #ended: Span[] = [];
+  #ended: ChecksumWindow[] = [];
   /** Entries up to this index may have been applied before, so they are being replayed and are not compared. */
   #liveAfter: LogIndex = 0;
   /** The last index of the cluster's log when this process started. Fixed once the first result is recorded. */
@@ -61,7 +67,7 @@ export class DivergenceCheck {
 
   constructor(host: DivergenceCheckHost) {
     this.#host = host;
-    this.#current = this.#newSpan();
+    this.#current = this.#newWindow();
   }
 
   /** The number of commands applied since the last mark. */
@@ -75,37 +81,37 @@ export class DivergenceCheck {
   }
 
   /** The checksums that some voter has not confirmed yet. They must survive a restart. */
-  unconfirmed(): Answers[] {
+  unconfirmed(): ResultChecksums[] {
     const others = this.#otherVoters();
-    const spans = [...this.#ended, this.#current].filter(({ size }) => size > 0);
-    const open = spans.filter(
-      span => span.mark === 0 || !others.every(node => span.isConfirmedBy(node)),
+    const windows = [...this.#ended, this.#current].filter(({ size }) => size > 0);
+    const open = windows.filter(
+      window => window.mark === 0 || !others.every(node => window.isConfirmedBy(node)),
     );
-    while (isTooMuch(open)) open.shift();
+    while (exceedsLimits(open)) open.shift();
     return open.map(({ answers }) => answers);
   }
 
   /** Initializes the check at startup, from the log's last index and the checksums that earlier processes saved. */
-  recall(last: LogIndex, kept: readonly Answers[]): void {
+  load(last: LogIndex, kept: readonly ResultChecksums[]): void {
     // With the `thread` option, the replay may have begun already.
     if (this.#changes > 0) this.restored(Infinity);
-    this.beginAfter(last);
+    this.replayingUpTo(last);
     this.joined(last);
     // If the log ends before the saved checksums, it was rolled back, and other commands will get those indexes.
     const usable = kept.filter(({ indexes }) => indexes.at(-1)! <= last);
     if (usable.length < kept.length) this.#changes += 1;
-    for (const answers of usable) this.#end(new Span(answers, true));
+    for (const answers of usable) this.#end(new ChecksumWindow(answers, true));
   }
 
   /** Records that the entries up to `index` were written before this process joined the cluster. */
   joined(index: LogIndex): void {
-    if (this.#current.size > 0 || this.#ended.some(span => !span.isKept)) return;
+    if (this.#current.size > 0 || this.#ended.some(window => !window.isKept)) return;
     this.#since = Math.max(this.#since, index);
-    this.#current = this.#newSpan();
+    this.#current = this.#newWindow();
   }
 
   /** Records that the state is being rebuilt by replaying the entries up to `last`. */
-  beginAfter(last: LogIndex): void {
+  replayingUpTo(last: LogIndex): void {
     this.#liveAfter = Math.max(this.#liveAfter, last);
   }
 
@@ -113,17 +119,17 @@ export class DivergenceCheck {
    * Called after a snapshot was restored. A leader's snapshot replaces this node's state, so the checksums are dropped.
    */
   restored(index: LogIndex): void {
-    this.#isWhole = false;
+    this.#isComplete = false;
     if (index <= this.#liveAfter) return;
     if (this.#current.size + this.#ended.length > 0) this.#changes += 1;
-    this.#current = this.#newSpan();
+    this.#current = this.#newWindow();
     this.#ended = [];
   }
 
-  answered(index: LogIndex, reply: Uint8Array): void {
+  recordResult(index: LogIndex, reply: Uint8Array): void {
     this.#unmarked += 1;
     if (index <= this.#liveAfter) {
-      this.#isWhole = false;
+      this.#isComplete = false;
       return;
     }
     const { indexes, hashes } = this.#current.answers;
@@ -131,100 +137,109 @@ export class DivergenceCheck {
     hashes.push(crc32c(reply));
     this.#changes += 1;
     // Bounds memory use when no leader has proposed a mark for a long time.
-    if (hashes.length > 2 * SPAN_COMMANDS_MAX) this.#endCurrent(0);
+    if (hashes.length > 2 * WINDOW_COMMANDS_MAX) this.#endCurrent(0);
   }
 
   /** Applies an announcement from the log. Throws NON_DETERMINISTIC_APPLY if a majority contradicts this node. */
-  heard(index: LogIndex, note: Statement): void {
-    if (note.kind === 'mark') return this.#mark(index);
-    if (note.kind === 'version') return;
-    const spans = [...this.#ended, this.#current].filter(s => s.answers.version === note.version);
-    const marked = spans.find(({ mark }) => mark !== 0 && mark === note.mark);
-    if (note.kind === 'answers') this.#hearList(index, note, listIn(note, marked), spans);
-    else if (note.node !== this.#host.id) marked?.hearDigest(note.node, note.hash);
-    if (index > this.#liveAfter) for (const span of this.#ended) this.#judge(span);
+  applyAnnouncement(index: LogIndex, announcement: Announcement): void {
+    if (announcement.kind === 'mark') return this.#mark(index);
+    if (announcement.kind === 'version') return;
+    const windows = [...this.#ended, this.#current].filter(
+      s => s.answers.version === announcement.version,
+    );
+    const marked = windows.find(({ mark }) => mark !== 0 && mark === announcement.mark);
+    if (announcement.kind === 'answers')
+      this.#applyList(index, announcement, decodeList(announcement, marked), windows);
+    else if (announcement.node !== this.#host.id)
+      marked?.compareDigest(announcement.node, announcement.hash);
+    if (index > this.#liveAfter) for (const window of this.#ended) this.#resolveDispute(window);
   }
 
   /** Called about once a second, so that a difference is logged even if some voters never report. */
   tick(): void {
-    for (const span of this.#ended) {
-      if (span.dissents.length === 0) continue;
-      span.waits += 1;
-      this.#report(span);
+    for (const window of this.#ended) {
+      if (window.mismatches.length === 0) continue;
+      window.undecidedTicks += 1;
+      this.#report(window);
     }
   }
 
-  #newSpan(): Span {
-    return new Span({ version: this.#host.version, since: this.#since, indexes: [], hashes: [] });
+  #newWindow(): ChecksumWindow {
+    return new ChecksumWindow({
+      version: this.#host.version,
+      since: this.#since,
+      indexes: [],
+      hashes: [],
+    });
   }
 
   #mark(index: LogIndex): void {
     this.#unmarked = 0;
     this.#others = null;
-    if (index > this.#liveAfter) this.#endCurrent(this.#isWhole ? index : 0);
-    this.#isWhole = this.#current.size === 0;
+    if (index > this.#liveAfter) this.#endCurrent(this.#isComplete ? index : 0);
+    this.#isComplete = this.#current.size === 0;
   }
 
   #endCurrent(mark: LogIndex): void {
-    const span = this.#current;
-    this.#current = this.#newSpan();
-    this.#isWhole = false;
-    span.mark = mark;
-    if (span.size > 0) this.#end(span);
+    const window = this.#current;
+    this.#current = this.#newWindow();
+    this.#isComplete = false;
+    window.mark = mark;
+    if (window.size > 0) this.#end(window);
   }
 
-  #end(span: Span): void {
-    this.#ended.push(span);
-    while (isTooMuch(this.#ended)) this.#ended.shift();
-    const { mark, answers } = span;
-    if (mark === 0) return this.#list(span);
-    span.digest = crc32c(packHashes(answers.hashes));
+  #end(window: ChecksumWindow): void {
+    this.#ended.push(window);
+    while (exceedsLimits(this.#ended)) this.#ended.shift();
+    const { mark, answers } = window;
+    if (mark === 0) return this.#announceList(window);
+    window.digest = crc32c(packHashes(answers.hashes));
     const { id: node, version } = this.#host;
-    this.#host.say({ kind: 'digest', node, version, mark, hash: span.digest });
+    this.#host.announce({ kind: 'digest', node, version, mark, hash: window.digest });
   }
 
-  #list(span: Span): void {
-    if (span.list !== 'unsaid') return;
-    span.list = 'said';
+  #announceList(window: ChecksumWindow): void {
+    if (window.list !== 'unsaid') return;
+    window.list = 'said';
     const { id: node } = this.#host;
-    const { mark, isKept, answers } = span;
-    this.#host.say({ kind: 'answers', node, mark, isKept, ...pack(answers) });
+    const { mark, isKept, answers } = window;
+    this.#host.announce({ kind: 'answers', node, mark, isKept, ...pack(answers) });
   }
 
-  #hearList(
+  #applyList(
     index: LogIndex,
-    { node, isKept }: List,
-    answers: Answers,
-    spans: readonly Span[],
+    { node, isKept }: ChecksumList,
+    answers: ResultChecksums,
+    windows: readonly ChecksumWindow[],
   ): void {
     const until = isKept ? answers.indexes.at(-1)! : index;
-    for (const span of spans) {
+    for (const window of windows) {
       if (node !== this.#host.id) {
-        if (span.ranBeside(answers, until)) span.hearList(node, answers);
-      } else if (span.list === 'said' && span.answers.indexes[0] === answers.indexes[0]) {
-        span.list = 'heard';
+        if (window.ranConcurrently(answers, until)) window.compareList(node, answers);
+      } else if (window.list === 'said' && window.answers.indexes[0] === answers.indexes[0]) {
+        window.list = 'heard';
       }
     }
   }
 
-  #judge(span: Span): void {
-    if (!span.isDisputed) return;
-    this.#list(span);
+  #resolveDispute(window: ChecksumWindow): void {
+    if (!window.isDisputed) return;
+    this.#announceList(window);
     // The other nodes need this node's list to identify the command, so stop only once the list is in the log.
-    const index = span.list === 'heard' ? span.outvotedAt(this.#host.voters()) : undefined;
-    if (index !== undefined) throw oddError(index, this.#host);
-    this.#report(span);
+    const index = window.list === 'heard' ? window.outvotedAt(this.#host.voters()) : undefined;
+    if (index !== undefined) throw divergedError(index, this.#host);
+    this.#report(window);
   }
 
   /** Logs that another node's result differs. That node stops itself if a majority contradicts it. */
-  #report(span: Span): void {
-    const [first] = span.dissents;
-    if (first === undefined || span.isReported) return;
+  #report(window: ChecksumWindow): void {
+    const [first] = window.mismatches;
+    if (first === undefined || window.isReported) return;
     const { id, voters, commandAt, log } = this.#host;
-    const agreeing = voters().filter(node => node === id || span.agreesAt(node, first.index));
+    const agreeing = voters().filter(node => node === id || window.agreesAt(node, first.index));
     const isDecided = 2 * agreeing.length > voters().length;
-    if (!isDecided && span.waits < WAITS_MAX) return;
-    span.isReported = true;
+    if (!isDecided && window.undecidedTicks < UNDECIDED_TICKS_MAX) return;
+    window.isReported = true;
     const text = `node ${first.node} answered ${commandAt(first.index)} differently than this one`;
     const next = isDecided
       ? 'Most others agree with this one.'
@@ -239,9 +254,12 @@ export class DivergenceCheck {
 }
 
 /** Decodes a list of checksums. Older releases send no indexes; their list covers all commands of the marked window. */
-function listIn(note: List, marked: Span | undefined): Answers {
-  const { version, indexes, hashes } = note;
-  if (indexes !== undefined) return unpack({ ...note, indexes });
+function decodeList(
+  announcement: ChecksumList,
+  marked: ChecksumWindow | undefined,
+): ResultChecksums {
+  const { version, indexes, hashes } = announcement;
+  if (indexes !== undefined) return unpack({ ...announcement, indexes });
   return {
     version,
     since: 0,
@@ -250,12 +268,12 @@ function listIn(note: List, marked: Span | undefined): Answers {
   };
 }
 
-function isTooMuch(spans: readonly Span[]): boolean {
-  const answers = spans.reduce((sum, { size }) => sum + size, 0);
-  return spans.length > SPANS_KEPT_MAX || (spans.length > 1 && answers > ANSWERS_KEPT_MAX);
+function exceedsLimits(windows: readonly ChecksumWindow[]): boolean {
+  const answers = windows.reduce((sum, { size }) => sum + size, 0);
+  return windows.length > WINDOWS_KEPT_MAX || (windows.length > 1 && answers > CHECKSUMS_KEPT_MAX);
 }
 
-function oddError(index: LogIndex, { commandAt }: DivergenceCheckHost): KontikiError {
+function divergedError(index: LogIndex, { commandAt }: DivergenceCheckHost): KontikiError {
   const text = `this node answered ${commandAt(index)} differently than most others.`;
   const cause = 'apply() must depend on the state, the command and the context alone; one whose';
   const change = 'answers were changed on purpose needs a higher version.';

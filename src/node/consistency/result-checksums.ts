@@ -8,7 +8,7 @@ import { ByteReader, ByteWriter } from '../../wire/bytes.ts';
 
 const PROCESSES_KEPT_MAX = 8;
 
-export interface Answers {
+export interface ResultChecksums {
   /** The version of the state machine. Results of different versions may differ. */
   readonly version: number;
   /** The last index of the cluster's log when the process that computed the results started. */
@@ -18,7 +18,7 @@ export interface Answers {
   readonly hashes: number[];
 }
 
-export interface PackedAnswers {
+export interface PackedChecksums {
   readonly version: number;
   readonly since?: LogIndex;
   /** The difference between each index and the previous one, as varints. */
@@ -28,7 +28,7 @@ export interface PackedAnswers {
 }
 
 /** The first index that is in both lists with different checksums; undefined if there is none. */
-export function firstDifference(a: Answers, b: Answers): LogIndex | undefined {
+export function firstDifference(a: ResultChecksums, b: ResultChecksums): LogIndex | undefined {
   for (let i = 0, j = 0; i < a.indexes.length && j < b.indexes.length; ) {
     const lead = a.indexes[i]! - b.indexes[j]!;
     if (lead === 0 && a.hashes[i] !== b.hashes[j]) return a.indexes[i];
@@ -49,13 +49,13 @@ export function unpackHashes(bytes: Uint8Array): number[] {
   return Array.from({ length: Math.floor(bytes.length / 4) }, () => reader.u32());
 }
 
-export function pack({ version, since, indexes, hashes }: Answers): PackedAnswers {
+export function pack({ version, since, indexes, hashes }: ResultChecksums): PackedChecksums {
   const writer = new ByteWriter(indexes.length + 8);
   for (let i = 0; i < indexes.length; i++) writer.varint(indexes[i]! - (indexes[i - 1] ?? 0));
   return { version, since, indexes: writer.copy(), hashes: packHashes(hashes) };
 }
 
-export function unpack(packed: PackedAnswers): Answers {
+export function unpack(packed: PackedChecksums): ResultChecksums {
   const reader = new ByteReader(packed.indexes);
   const indexes: LogIndex[] = [];
   while (reader.remaining > 0) indexes.push((indexes.at(-1) ?? 0) + reader.varint());
@@ -64,7 +64,7 @@ export function unpack(packed: PackedAnswers): Answers {
 }
 
 /** Encodes checksums for the file. Merges the lists of each process, so that few lists are proposed after a restart. */
-export function keptText(runs: readonly Answers[]): string {
+export function encodeChecksumFile(runs: readonly ResultChecksums[]): string {
   const processes = new Map(runs.map(run => [`${run.version} ${run.since}`, run]));
   const joined = [...processes.values()].slice(-PROCESSES_KEPT_MAX).map(({ version, since }) => {
     const own = runs.filter(run => run.version === version && run.since === since);
@@ -79,8 +79,8 @@ export function keptText(runs: readonly Answers[]): string {
 /**
  * Decodes the file. Returns nothing if it is corrupt, because a flipped bit would make a healthy node look diverged.
  */
-export function keptAnswers(text: string): Answers[] {
+export function decodeChecksumFile(text: string): ResultChecksums[] {
   const [json = '', sum] = text.split('\n');
   if (json === '' || sum !== checksum(json)) return [];
-  return (jsonCodec.decode(new TextEncoder().encode(json)) as PackedAnswers[]).map(unpack);
+  return (jsonCodec.decode(new TextEncoder().encode(json)) as PackedChecksums[]).map(unpack);
 }

@@ -5,22 +5,22 @@ import { messageOf } from '../../base/errors.ts';
 import type { Log } from '../../base/log.ts';
 import { type InstanceSource, isAddressList } from './options.ts';
 
-const ANSWER_MS = 10_000;
+const LOOKUP_TIMEOUT_MS = 10_000;
 
-export class Source {
+export class Discovery {
   readonly register: InstanceSource['register'];
   readonly isFixed: boolean;
   /** Why the last lookup failed. */
   problem: string | null = null;
-  readonly #give: InstanceSource;
+  readonly #lookup: InstanceSource;
   readonly #clock: Clock;
   readonly #log: Log;
   #deadline: Timer | null = null;
 
   constructor(given: InstanceSource | readonly string[], clock: Clock, log: Log) {
-    this.#give = typeof given === 'function' ? given : () => given;
+    this.#lookup = typeof given === 'function' ? given : () => given;
     this.isFixed = typeof given !== 'function';
-    this.register = this.#give.register;
+    this.register = this.#lookup.register;
     this.#clock = clock;
     this.#log = log;
   }
@@ -28,7 +28,7 @@ export class Source {
   /** Empty when the source fails. One call at a time. */
   async list(): Promise<readonly string[]> {
     try {
-      const list = await Promise.race([this.#give(), this.#tooLate()]);
+      const list = await Promise.race([this.#lookup(), this.#timeout()]);
       if (!isAddressList(list)) throw new Error("it gave no list of 'host:port'");
       this.problem = null;
       return list;
@@ -46,9 +46,11 @@ export class Source {
     this.#deadline?.cancel();
   }
 
-  #tooLate(): Promise<never> {
+  #timeout(): Promise<never> {
     return new Promise((_, reject) => {
-      this.#deadline = this.#clock.after(ANSWER_MS, () => reject(new Error('no answer in time')));
+      this.#deadline = this.#clock.after(LOOKUP_TIMEOUT_MS, () =>
+        reject(new Error('no answer in time')),
+      );
     });
   }
 }

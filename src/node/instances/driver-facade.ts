@@ -4,13 +4,13 @@ import type { Clock } from '../../base/clock.ts';
 import { endedError, KontikiError } from '../../base/errors.ts';
 import type { ProposalSink, ReadSink } from '../../replica/driver/driver-types.ts';
 import type { NodeDriver } from '../../replica/replica.ts';
-import { isNewCommand } from '../machine/envelope.ts';
+import { isVersionedCommand } from '../machine/envelope.ts';
 import type { Router } from './guests/router.ts';
 
-interface Lives extends Pick<NodeDriver, 'id' | 'closed' | 'report' | 'stop' | 'kill'> {
+interface FacadeHost extends Pick<NodeDriver, 'id' | 'closed' | 'report' | 'stop' | 'kill'> {
   readonly clock: Clock;
   readonly requestTimeoutMs: number;
-  place(): Router;
+  router(): Router;
   lacksState(): boolean;
   /** Calls `run` once the next replica runs or the instance has ended. Returns false if no replica is being started. */
   afterSwitch(run: () => void): boolean;
@@ -28,9 +28,9 @@ const DISPLACED =
 type Failed = ReadSink['failed'];
 type Send = (failed: Failed, timeoutMs: number | undefined) => void;
 
-export function driverFacade(lives: Lives): DriverFacade {
-  const { place, lacksState, end, clock, requestTimeoutMs, afterSwitch, ...rest } = lives;
-  const current = () => place().replica.driver;
+export function driverFacade(host: FacadeHost): DriverFacade {
+  const { router, lacksState, end, clock, requestTimeoutMs, afterSwitch, ...rest } = host;
+  const current = () => router().replica.driver;
   // The end of one replica is a transient error: locks, sessions and schedules retry.
   const translated = (error: KontikiError): KontikiError => {
     if (error.code !== 'STOPPED') return error;
@@ -39,7 +39,11 @@ export function driverFacade(lives: Lives): DriverFacade {
     return new KontikiError('LEADER_CHANGED', error.outcome, DISPLACED);
   };
   // Bootstrap replaces the replica while the application's first calls wait. They move to the next replica, in order.
-  const carry = (sink: { failed: Failed }, timeoutMs: number | undefined, send: Send): void => {
+  const sendAcrossSwitch = (
+    sink: { failed: Failed },
+    timeoutMs: number | undefined,
+    send: Send,
+  ): void => {
     const until = clock.now() + (timeoutMs ?? requestTimeoutMs);
     const again = () => send(failed, Math.max(1, until - clock.now()));
     const failed: Failed = error => {
@@ -69,13 +73,13 @@ export function driverFacade(lives: Lives): DriverFacade {
   return {
     ...rest,
     get leader() {
-      return place().leader;
+      return router().leader;
     },
     get isLeader() {
       return current().isLeader;
     },
     get term() {
-      return place().term;
+      return router().term;
     },
     get appliedIndex() {
       return current().appliedIndex;
@@ -83,19 +87,21 @@ export function driverFacade(lives: Lives): DriverFacade {
     entryAt: index => current().entryAt(index),
     propose(data, sink, timeoutMs) {
       // The version was checked for this cluster. Older instances of the next one would stop at the command.
-      if (isNewCommand(data)) return place().caller.propose(data, write(sink), timeoutMs);
-      carry(sink, timeoutMs, (failed, ms) =>
-        place().caller.propose(data, { ...write(sink), failed }, ms),
+      if (isVersionedCommand(data)) return router().caller.propose(data, write(sink), timeoutMs);
+      sendAcrossSwitch(sink, timeoutMs, (failed, ms) =>
+        router().caller.propose(data, { ...write(sink), failed }, ms),
       );
     },
     proposeInSession: (id, sequence, data, sink) =>
-      place().caller.proposeInSession(id, sequence, data, write(sink)),
-    openSession: sink => place().caller.openSession(write(sink)),
-    closeSession: (id, sink) => place().caller.closeSession(id, write(sink)),
+      router().caller.proposeInSession(id, sequence, data, write(sink)),
+    openSession: sink => router().caller.openSession(write(sink)),
+    closeSession: (id, sink) => router().caller.closeSession(id, write(sink)),
     read: (sink, timeoutMs) =>
-      carry(sink, timeoutMs, (failed, ms) => readState({ ...read(sink), failed }, ms)),
+      sendAcrossSwitch(sink, timeoutMs, (failed, ms) => readState({ ...read(sink), failed }, ms)),
     readTables: (sink, timeoutMs) =>
-      carry(sink, timeoutMs, (failed, ms) => place().caller.read({ ...read(sink), failed }, ms)),
+      sendAcrossSwitch(sink, timeoutMs, (failed, ms) =>
+        router().caller.read({ ...read(sink), failed }, ms),
+      ),
     whenApplied: (index, sink) => current().whenApplied(index, read(sink)),
     changeMembership: (changes, data, index, sink) =>
       current().changeMembership(changes, data, index, write(sink)),

@@ -14,7 +14,7 @@ import type { Doorkeeper, PeerLink } from '../../transport/transport.ts';
 import type { Introduction } from '../../wire/introduction.ts';
 import { openReplica, type ReplicaOptions, type Surroundings } from '../open-node.ts';
 import { Router, type RouterHost } from './guests/router.ts';
-import { type KeptState, writeFounding } from './kept-state.ts';
+import { type KeptState, writeBootstrapSnapshot } from './kept-state.ts';
 
 export interface IncarnationParts {
   readonly options: Omit<ReplicaOptions, 'id' | 'peers' | 'storage'>;
@@ -23,7 +23,7 @@ export interface IncarnationParts {
   readonly log: Log;
 }
 
-interface LifeHost extends RouterHost {
+interface IncarnationHost extends RouterHost {
   heard(card: Card): void;
   removed(): void;
 }
@@ -38,18 +38,18 @@ const SILENT_TICKS_MAX = 10;
 
 export class Incarnation {
   readonly replica: Replica;
-  readonly place: Router;
+  readonly router: Router;
   readonly #parts: ReplicaParts;
-  readonly #host: LifeHost;
+  readonly #host: IncarnationHost;
   readonly #state: KeptState;
 
   static async open(
     { options, surroundings, machine, log }: IncarnationParts,
-    host: LifeHost,
+    host: IncarnationHost,
     founding: Founding | null,
   ): Promise<Incarnation> {
     const { id, birth, address } = host.card();
-    const place = {
+    const member = {
       id,
       peers: { [id]: address },
       join: true,
@@ -60,25 +60,25 @@ export class Incarnation {
       create: request =>
         options.transport.create({ ...request, pingMs: PING_MS, peerLogLevel: 'debug' }),
     };
-    const parts = await openReplica({ ...options, ...place, transport }, surroundings, log, birth);
+    const parts = await openReplica({ ...options, ...member, transport }, surroundings, log, birth);
     const owner = { door: (keeper: Doorkeeper) => withCards(keeper, host), removed: host.removed };
     return new Incarnation({ ...parts, owner }, machine, host);
   }
 
-  private constructor(parts: ReplicaParts, state: KeptState, host: LifeHost) {
+  private constructor(parts: ReplicaParts, state: KeptState, host: IncarnationHost) {
     this.#parts = parts;
     this.#host = host;
     this.#state = state;
     // A non-voting instance starts no election, so its ticks need not be on time.
     const dozes = () =>
-      this.place.isGuest || this.place.page.config.learners.includes(parts.driver.raft.id);
-    this.place = new Router({ ...parts, driver: { ...parts.driver, dozes } }, state, host);
-    this.replica = this.place.replica;
+      this.router.isGuest || this.router.page.config.learners.includes(parts.driver.raft.id);
+    this.router = new Router({ ...parts, driver: { ...parts.driver, dozes } }, state, host);
+    this.replica = this.router.replica;
   }
 
   get facts(): Facts {
     const { clock, transport } = this.#parts;
-    const { leader, founded, newestPage: page } = this.place;
+    const { leader, founded, newestPage: page } = this.router;
     const { index } = this.#state.applied;
     const { isLeader } = this.replica.driver;
     return {
@@ -95,7 +95,7 @@ export class Incarnation {
   /** A new cluster has no leader to disrupt, so the bootstrapping instance does not wait for an election timeout. */
   callFirstElection(): void {
     const { driver } = this.replica;
-    if (driver.term === 1 && this.place.founded !== 0) driver.campaign();
+    if (driver.term === 1 && this.router.founded !== 0) driver.campaign();
   }
 
   ask(address: string, answered: (problem: string | null) => void): void {
@@ -104,7 +104,7 @@ export class Incarnation {
       if (answer.doubt) return answered(answer.doubt);
       // A member that was away for long may know none of the present members.
       this.replica.membership.met(answer.node, answer.introduction);
-      const card = hear(this.#host, answer.node, answer.introduction);
+      const card = receiveStatus(this.#host, answer.node, answer.introduction);
       if (card === null) return answered('it is no instance');
       answered(card.address === address ? null : `it calls itself ${card.address}`);
     });
@@ -135,9 +135,9 @@ export class Incarnation {
   }
 
   #guests(links: readonly PeerLink[]): Follower[] {
-    return [...this.place.page.guests.keys()].map(id => ({
+    return [...this.router.page.guests.keys()].map(id => ({
       id,
-      silentMs: this.place.reception.silentMs(id),
+      silentMs: this.router.guestServer.silentMs(id),
       unlinkedMs: this.#unlinkedMs(links.find(link => link.id === id)),
       isCaughtUp: false,
     }));
@@ -154,13 +154,13 @@ function storageFor(state: KeptState, founding: Founding | null): StorageKind {
       };
       const store = await openLogStore(parts);
       if (founding === null) return store;
-      await writeFounding(store, state, founding).finally(() => store.close());
+      await writeBootstrapSnapshot(store, state, founding).finally(() => store.close());
       return openLogStore(parts);
     },
   };
 }
 
-function withCards(keeper: Doorkeeper, host: LifeHost): Doorkeeper {
+function withCards(keeper: Doorkeeper, host: IncarnationHost): Doorkeeper {
   return {
     get introduction() {
       return { card: cardText(host.card()), ...keeper.introduction };
@@ -168,7 +168,7 @@ function withCards(keeper: Doorkeeper, host: LifeHost): Doorkeeper {
     addressesOf: peer => keeper.addressesOf(peer),
     refusal: (peer, theirs) => keeper.refusal(peer, theirs),
     met(peer, theirs, refusal) {
-      hear(host, peer, theirs);
+      receiveStatus(host, peer, theirs);
       keeper.met(peer, theirs, refusal);
     },
   };
@@ -182,7 +182,7 @@ function cardText(card: Card): string {
 }
 
 /** A certificate vouches for the id and the address in the handshake, so the card has to name the same. */
-function hear(host: LifeHost, peer: number, theirs: Introduction): Card | null {
+function receiveStatus(host: IncarnationHost, peer: number, theirs: Introduction): Card | null {
   const card = parseCard(theirs.card ?? '');
   if (card?.id !== peer || card.address !== theirs.address) return null;
   host.heard(card);

@@ -23,25 +23,25 @@ import type {
   ReplicaEvents,
 } from '../../replica/replica.ts';
 import { REQUEST_TIMEOUT_MS } from '../../replica/settings.ts';
-import { noteData } from '../machine/envelope.ts';
-import type { Source } from './discovery.ts';
+import { internalCommandData } from '../machine/envelope.ts';
+import type { Discovery } from './discovery.ts';
 import { type DriverFacade, driverFacade } from './driver-facade.ts';
 import { Incarnation, type IncarnationParts } from './incarnation.ts';
 import { membershipFacade } from './membership-facade.ts';
 import {
   alarmText,
-  placeText,
-  RESTARTS,
-  rivalText,
+  RESTART_REASONS,
+  roleText,
   STATE_LOST,
   STATE_PARTIAL,
+  splitBrainText,
   waitText,
 } from './texts.ts';
 
 export interface InstanceParts extends IncarnationParts {
   readonly settings: Omit<InstanceSettings, 'address'>;
   readonly places: readonly string[];
-  readonly source: Source;
+  readonly source: Discovery;
   readonly handOverMs: number;
   readonly events: ReplicaEvents;
   /** Reports a problem that needs an operator, even when there is no logger. */
@@ -50,7 +50,7 @@ export interface InstanceParts extends IncarnationParts {
 }
 
 const REMIND_MS = 10_000;
-const UNHEARD = { ready() {}, failed() {} };
+const IGNORE_RESULT = { ready() {}, failed() {} };
 
 export class Instance implements NodeReplica {
   readonly driver: DriverFacade;
@@ -60,14 +60,14 @@ export class Instance implements NodeReplica {
   readonly #parts: InstanceParts;
   readonly #clock: Clock;
   /** The calls that wait for the next replica. */
-  readonly #carried: (() => void)[] = [];
+  readonly #deferredCalls: (() => void)[] = [];
   #core!: InstanceCore;
-  #life!: Incarnation;
+  #incarnation!: Incarnation;
   /** Set while no replica runs. Never rejects. */
   #switching: Promise<void> | null = Promise.resolve();
   #next: { readonly at: number; readonly timer: Timer } | null = null;
   #remindAt: number;
-  #toldPlace = '';
+  #loggedRole = '';
   /**
    * The index that the instance had seen as a guest, if it left its last cluster before its state reached that index.
    */
@@ -86,7 +86,7 @@ export class Instance implements NodeReplica {
       this.#settleReady = { resolve, reject };
     });
     this.membership = membershipFacade(
-      () => this.#life.place,
+      () => this.#incarnation.router,
       ready,
       () => this.#waitsFor,
     );
@@ -103,15 +103,15 @@ export class Instance implements NodeReplica {
       await this.#listen(this.#parts.places);
       await this.#parts.source.register?.enter(this.#core.card.address);
     } catch (error) {
-      await this.#life?.replica.driver.stop();
+      await this.#incarnation?.replica.driver.stop();
       throw error;
     }
     this.#switched();
   }
 
   report(): NodeReport {
-    const report = this.#life.place.report();
-    const alarms = [...(report.alarms ?? []), ...this.#core.rivals.slice(0, 1).map(rivalText)];
+    const report = this.#incarnation.router.report();
+    const alarms = [...(report.alarms ?? []), ...this.#core.rivals.slice(0, 1).map(splitBrainText)];
     const error = this.#end?.error ?? null;
     const ended = error === null ? 'stopped' : 'failed';
     const state = this.#end === null ? 'running' : ended;
@@ -119,7 +119,7 @@ export class Instance implements NodeReplica {
   }
 
   versions(): ReadonlyMap<NodeId, number> | null {
-    const { newestPage, founded } = this.#life.place;
+    const { newestPage, founded } = this.#incarnation.router;
     const all = everybodyOn(newestPage);
     if (founded === 0 || this.#switching !== null || !all.has(this.driver.id)) return null;
     return new Map([...all].map(([id, { instance }]) => [id, instance?.version ?? 1]));
@@ -150,12 +150,12 @@ export class Instance implements NodeReplica {
       closed: new Promise(resolve => {
         this.#closed = resolve;
       }),
-      place: () => this.#life.place,
+      router: () => this.#incarnation.router,
       lacksState: () => this.#lacksState,
       clock: this.#clock,
       requestTimeoutMs: this.#parts.options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS,
       afterSwitch: run => {
-        if (this.#switching !== null) this.#carried.push(run);
+        if (this.#switching !== null) this.#deferredCalls.push(run);
         return this.#switching !== null;
       },
       end: () => this.#end,
@@ -171,24 +171,24 @@ export class Instance implements NodeReplica {
   }
 
   get #lacksState(): boolean {
-    const { admission, hasRestored } = this.#life.place;
+    const { admission, hasRestored } = this.#incarnation.router;
     const isWhole = admission !== 0 || (this.#keptState && !hasRestored);
-    return !isWhole || this.driver.appliedIndex < this.#shownIndex;
+    return !isWhole || this.driver.appliedIndex < this.#exposedIndex;
   }
 
   get #pastIndex(): LogIndex {
-    const { admission } = this.#life.place;
-    return admission === 0 ? Number.POSITIVE_INFINITY : Math.max(admission, this.#shownIndex);
+    const { admission } = this.#incarnation.router;
+    return admission === 0 ? Number.POSITIVE_INFINITY : Math.max(admission, this.#exposedIndex);
   }
 
   /**
    * The highest index exposed to callers. That of an earlier replica counts until the instance is in another cluster.
    */
-  get #shownIndex(): LogIndex {
-    const { founded, shownIndex } = this.#life.place;
+  get #exposedIndex(): LogIndex {
+    const { founded, exposedIndex } = this.#incarnation.router;
     const earlier = this.#unfetched;
     const counts = earlier !== null && (founded === 0 || founded === earlier.founded);
-    return counts ? Math.max(shownIndex, earlier.index) : shownIndex;
+    return counts ? Math.max(exposedIndex, earlier.index) : exposedIndex;
   }
 
   get #waitsFor(): string | null {
@@ -208,14 +208,14 @@ export class Instance implements NodeReplica {
 
   #perform(effect: Effect): void {
     if (effect.kind === 'tickWithin') return this.#tickWithin(effect.ms);
-    const { driver } = this.#life.replica;
+    const { driver } = this.#incarnation.replica;
     switch (effect.kind) {
       case 'look':
         return void this.#parts.source
           .list()
           .then(addresses => this.#step({ kind: 'listed', addresses }));
       case 'ask':
-        return this.#life.ask(effect.address, problem =>
+        return this.#incarnation.ask(effect.address, problem =>
           this.#step({ ...effect, kind: 'answered', problem }),
         );
       case 'restart':
@@ -224,7 +224,7 @@ export class Instance implements NodeReplica {
         if (effect.hasLostState) this.#parts.alarm(STATE_LOST);
         else if (this.#lacksState && this.#parts.machine.applied.index !== 0)
           this.#parts.alarm(STATE_PARTIAL);
-        return this.#found(effect.founding);
+        return this.#bootstrap(effect.founding);
       case 'propose':
         return driver.changeMembership(
           effect.changes,
@@ -233,12 +233,14 @@ export class Instance implements NodeReplica {
           NOBODY,
         );
       case 'transfer':
-        return driver.transferLeadership(effect.to, UNHEARD);
+        return driver.transferLeadership(effect.to, IGNORE_RESULT);
       case 'lift':
-        return driver.tell(noteData({ kind: 'lock', order: { do: 'lift', above: effect.above } }));
+        return driver.tell(
+          internalCommandData({ kind: 'lock', order: { do: 'lift', above: effect.above } }),
+        );
       case 'confirm':
-        return this.#life.place.caller.read({
-          ...UNHEARD,
+        return this.#incarnation.router.caller.read({
+          ...IGNORE_RESULT,
           ready: () => this.#step({ ...effect, kind: 'confirmed' }),
         });
       case 'alarm':
@@ -261,23 +263,23 @@ export class Instance implements NodeReplica {
   #tick(): void {
     this.#next = null;
     if (this.#switching !== null) return;
-    this.#life.place.tick();
-    this.#life.callFirstElection();
-    this.#step({ kind: 'tick', facts: this.#life.facts });
-    const { members, guests } = this.#life.place.page;
+    this.#incarnation.router.tick();
+    this.#incarnation.callFirstElection();
+    this.#step({ kind: 'tick', facts: this.#incarnation.facts });
+    const { members, guests } = this.#incarnation.router.page;
     const isListed = members.has(this.driver.id) || guests.has(this.driver.id);
     if (this.#core.card.founded !== 0 && isListed) this.#settleReady.resolve();
-    this.#remind();
-    if (isListed) this.#tellOfPlace();
+    this.#warnIfWaiting();
+    if (isListed) this.#logRole();
   }
 
-  #tellOfPlace(): void {
-    const text = placeText(this.#life.place.page, this.driver.id);
-    if (text !== this.#toldPlace) this.#parts.log('info', text);
-    this.#toldPlace = text;
+  #logRole(): void {
+    const text = roleText(this.#incarnation.router.page, this.driver.id);
+    if (text !== this.#loggedRole) this.#parts.log('info', text);
+    this.#loggedRole = text;
   }
 
-  #remind(): void {
+  #warnIfWaiting(): void {
     const waitsFor = this.#waitsFor;
     if (waitsFor !== null && this.#clock.now() < this.#remindAt) return;
     this.#remindAt = this.#clock.now() + REMIND_MS;
@@ -289,15 +291,15 @@ export class Instance implements NodeReplica {
   async #listen([address, ...others]: readonly string[]): Promise<void> {
     this.#core = new InstanceCore({ ...this.#parts.settings, address: address! });
     try {
-      await this.#beginLife(null);
+      await this.#startIncarnation(null);
     } catch (error) {
       if (others.length === 0 || startError(error).code !== 'TRANSPORT_FAILED') throw error;
       await this.#listen(others);
     }
   }
 
-  async #beginLife(founding: Founding | null): Promise<void> {
-    const life = await Incarnation.open(
+  async #startIncarnation(founding: Founding | null): Promise<void> {
+    const incarnation = await Incarnation.open(
       this.#parts,
       {
         events: this.#driverEvents(),
@@ -313,8 +315,8 @@ export class Instance implements NodeReplica {
       },
       founding,
     );
-    await life.replica.start();
-    this.#life = life;
+    await incarnation.replica.start();
+    this.#incarnation = incarnation;
   }
 
   #driverEvents(): DriverEvents {
@@ -332,21 +334,21 @@ export class Instance implements NodeReplica {
     };
   }
 
-  #found(founding: Founding): void {
+  #bootstrap(founding: Founding): void {
     const voters = [...founding.voters.values()].map(({ address }) => address);
     this.#parts.log('info', `founding a cluster in which these vote: ${voters.join(', ')}`);
-    this.#switchLife(founding);
+    this.#switchIncarnation(founding);
   }
 
   #restart(reason: RestartReason): void {
     const { events, log, alarm, yielded } = this.#parts;
     const { leader, term } = this.driver;
-    const { founded } = this.#life.place;
+    const { founded } = this.#incarnation.router;
     const lacksState = this.#lacksState;
-    if (founded !== 0) this.#unfetched = lacksState ? { founded, index: this.#shownIndex } : null;
-    this.#switchLife(null);
-    events.displaced?.(`has ended, for ${RESTARTS[reason]}`);
-    const text = `${RESTARTS[reason]}. This instance gives up its locks, and seeks a new place.`;
+    if (founded !== 0) this.#unfetched = lacksState ? { founded, index: this.#exposedIndex } : null;
+    this.#switchIncarnation(null);
+    events.displaced?.(`has ended, for ${RESTART_REASONS[reason]}`);
+    const text = `${RESTART_REASONS[reason]}. This instance gives up its locks, and seeks a new place.`;
     if (reason === 'refused') log('info', text);
     else alarm(text);
     if (leader !== NO_NODE) events.leaderChanged(NO_NODE, term);
@@ -356,12 +358,12 @@ export class Instance implements NodeReplica {
   /**
    * Replaces the replica. The old one is silent before this returns, because the card already says that it has ended.
    */
-  #switchLife(founding: Founding | null): void {
-    const { driver } = this.#life.replica;
+  #switchIncarnation(founding: Founding | null): void {
+    const { driver } = this.#incarnation.replica;
     this.#switching = driver.closed
       .then(() => {
         this.#keptState = !this.#lacksState;
-        return this.#beginLife(founding);
+        return this.#startIncarnation(founding);
       })
       .then(
         () => this.#switched(),
@@ -373,11 +375,11 @@ export class Instance implements NodeReplica {
   #switched(): void {
     this.#switching = null;
     this.#tickWithin(0);
-    this.#sendCarried();
+    this.#sendDeferred();
   }
 
-  #sendCarried(): void {
-    for (const send of this.#carried.splice(0)) send();
+  #sendDeferred(): void {
+    for (const send of this.#deferredCalls.splice(0)) send();
   }
 
   #fail(error: KontikiError): void {
@@ -391,11 +393,11 @@ export class Instance implements NodeReplica {
     this.#end = { error };
     this.#next?.timer.cancel();
     source.stop();
-    this.#sendCarried();
+    this.#sendDeferred();
     this.#rejectReady(error ?? stoppedError('not-applied'));
     events.stopped(error);
     if (this.#switching !== null) await this.#switching;
-    await this.#life.replica.driver.stop();
+    await this.#incarnation.replica.driver.stop();
     // A failure is harmless: the others drop the registration of a process that has exited.
     await source.register?.leave(this.#core.card.address).catch(() => {});
     this.#closed(error);

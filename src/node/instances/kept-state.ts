@@ -47,7 +47,7 @@ export function viewOf(state: KeptState): StateView {
 }
 
 /** Makes the state the first snapshot of a new cluster, in a new store. */
-export async function writeFounding(
+export async function writeBootstrapSnapshot(
   store: LogStore,
   state: KeptState,
   founding: Founding,
@@ -56,7 +56,7 @@ export async function writeFounding(
   const config = { ...NOBODY, voters: [...voters.keys()].sort((a, b) => a - b) };
   const snapshot = { last: { term: 1, index }, config, configIndex: index };
   state.locks.lift({ index, above: index });
-  state.commit(snapshot.last, firstNames(founding));
+  state.commit(snapshot.last, initialBookkeeping(founding));
   const writer = await store.createSnapshot(snapshot);
   for await (const piece of state.snapshot().content()) await writer.write(piece);
   await writer.finish();
@@ -64,7 +64,7 @@ export async function writeFounding(
   await store.bootstrap({ hardState, snapshot, entries: [] });
 }
 
-function firstNames({ cluster, index, voters }: Founding): Map<string, Uint8Array | null> {
+function initialBookkeeping({ cluster, index, voters }: Founding): Map<string, Uint8Array | null> {
   return new Map([
     [CONFIG_DATA, bookData({ cluster, members: voters, formats: WIRE_VERSION })],
     [FOUNDED, new TextEncoder().encode(String(index))],

@@ -8,16 +8,16 @@ import { ELECTION_MS } from '../../replica/settings.ts';
 import type { AnyStateMachine } from '../machine/state-machine.ts';
 import type { KontikiNode } from '../node.ts';
 import { createNodeOn, type Surroundings } from '../open-node.ts';
-import { Source } from './discovery.ts';
+import { Discovery } from './discovery.ts';
 import { Instance, type InstanceParts } from './instance.ts';
 import type { InstanceOptions } from './options.ts';
 
 /** The log is in memory, and each new instance reads what follows the last snapshot. */
 const LOG = { snapshotCount: 5000, trailingEntries: 1000 };
-const FOR_LATE_SOURCES = { foundersMin: 3, lostAfterMs: 30_000, quietMs: 2000 };
-const FOR_EXACT_SOURCES = { foundersMin: 1, lostAfterMs: 5000, quietMs: 200 };
+const EXTERNAL_DISCOVERY_DEFAULTS = { foundersMin: 3, lostAfterMs: 30_000, quietMs: 2000 };
+const SELF_REGISTRATION_DEFAULTS = { foundersMin: 1, lostAfterMs: 5000, quietMs: 200 };
 /** Fewer heartbeats than between named nodes, because they cost every instance, even an idle one. */
-const HEARTBEATS_AN_ELECTION = 4;
+const HEARTBEATS_PER_ELECTION = 4;
 const HAND_OVER_MS = 20_000;
 
 /** @param places Candidate addresses; the instance listens on the first free one. */
@@ -47,7 +47,7 @@ function partsOf<M extends AnyStateMachine>(
 ): Omit<InstanceParts, 'places' | 'machine' | 'events'> {
   const { logger, machine, onYield, handOverMs = HAND_OVER_MS } = options;
   const log = logTo(logger);
-  const source = new Source(options.instances, surroundings.clock, log);
+  const source = new Discovery(options.instances, surroundings.clock, log);
   const alarm =
     (logger?.error === undefined && surroundings.warn) || ((text: string) => log('error', text));
   const give = async () => onYield?.(machine);
@@ -56,7 +56,7 @@ function partsOf<M extends AnyStateMachine>(
   return {
     options: {
       ...LOG,
-      heartbeatMs: (options.electionMs ?? ELECTION_MS) / HEARTBEATS_AN_ELECTION,
+      heartbeatMs: (options.electionMs ?? ELECTION_MS) / HEARTBEATS_PER_ELECTION,
       ...options,
     },
     surroundings,
@@ -71,10 +71,11 @@ function partsOf<M extends AnyStateMachine>(
 
 function settingsOf<M extends AnyStateMachine>(
   options: InstanceOptions<M> & { readonly id: number },
-  source: Source,
+  source: Discovery,
   { clock, random }: Surroundings,
 ): InstanceParts['settings'] {
-  const usual = source.register === undefined ? FOR_LATE_SOURCES : FOR_EXACT_SOURCES;
+  const usual =
+    source.register === undefined ? EXTERNAL_DISCOVERY_DEFAULTS : SELF_REGISTRATION_DEFAULTS;
   const { foundersMin = usual.foundersMin, lostAfterMs = usual.lostAfterMs } = options;
   const { cluster: name = '', zone = '', voters: votersMax = 5 } = options;
   // Instances probe each other once a second, however short the election timeout is.

@@ -18,7 +18,7 @@ export interface InstanceSource {
   };
 }
 
-const OF_NAMED_NODES = [
+const NAMED_NODE_OPTIONS = [
   'id',
   'peers',
   'storage',
@@ -30,7 +30,7 @@ const OF_NAMED_NODES = [
 ] as const;
 
 export interface InstanceOptions<M extends AnyStateMachine>
-  extends Omit<OpenOptions<M>, (typeof OF_NAMED_NODES)[number]> {
+  extends Omit<OpenOptions<M>, (typeof NAMED_NODE_OPTIONS)[number]> {
   /** dnsInstances(), localInstances(), a list of `host:port`, or a function that gives one. */
   readonly instances: InstanceSource | readonly string[];
   /** The name of the service. Instances with different names never mix. Default: empty. */
@@ -51,7 +51,7 @@ export interface InstanceOptions<M extends AnyStateMachine>
   onYield?(machine: M): void;
 }
 
-const OWN = [
+const INSTANCE_OPTIONS = [
   'instances',
   'cluster',
   'address',
@@ -65,14 +65,14 @@ const OWN = [
 const NAME_LENGTH_MAX = 255;
 
 export function checkInstanceOptions<M extends AnyStateMachine>(options: InstanceOptions<M>): void {
-  const named = OF_NAMED_NODES.find(name => Object.hasOwn(options, name));
+  const named = NAMED_NODE_OPTIONS.find(name => Object.hasOwn(options, name));
   if (named !== undefined)
     throw invalid(
       `${named} does not go with instances, which have no ids, peers, disks or threads.`,
     );
-  const shared = OPEN_OPTIONS.filter(name => !OF_NAMED_NODES.some(other => other === name));
-  checkNodeOptions(options, [...OWN, ...shared]);
-  checkPlaces(options);
+  const shared = OPEN_OPTIONS.filter(name => !NAMED_NODE_OPTIONS.some(other => other === name));
+  checkNodeOptions(options, [...INSTANCE_OPTIONS, ...shared]);
+  checkAddressOptions(options);
   checkNumbers(options);
   checkVersion(options.machine);
   const { onYield = () => {} } = options;
@@ -86,7 +86,7 @@ export function isAddressList(list: unknown): list is readonly string[] {
   );
 }
 
-function checkPlaces<M extends AnyStateMachine>({
+function checkAddressOptions<M extends AnyStateMachine>({
   instances,
   address,
   cluster = '',

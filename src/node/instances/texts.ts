@@ -5,7 +5,7 @@ import type { Card } from '../../members/instances/card.ts';
 import type { InstanceSettings, RestartReason, Wait } from '../../members/instances/io.ts';
 import { unreachable } from '../../raft/assert.ts';
 
-export const RESTARTS: Readonly<Record<RestartReason, string>> = {
+export const RESTART_REASONS: Readonly<Record<RestartReason, string>> = {
   refused: 'the cluster that this instance was entering has no leader',
   removed: 'this instance was silent for so long that its cluster removed it',
   lost: 'the cluster has lost most of its voters, and with them perhaps its last writes',
@@ -20,7 +20,7 @@ export const STATE_PARTIAL =
   'the last cluster ended while this instance was fetching the state, and no survivor has more of it. ' +
   'This cluster begins with an old or empty state machine and maps: all writes may be lost.';
 
-export function placeText(
+export function roleText(
   { cluster, members, guests, config: { voters } }: Page,
   id: number,
 ): string {
@@ -29,7 +29,7 @@ export function placeText(
   return `cluster ${cluster}: ${voters.length} of ${members.size + guests.size} instances vote; this one, node ${id}, ${role}.`;
 }
 
-export function rivalText({ address }: Card): string {
+export function splitBrainText({ address }: Card): string {
   return `two clusters of this service run, and a lock may have a holder in each: ${address} is in the other one`;
 }
 
@@ -37,7 +37,7 @@ export function alarmText(rival: Card, isOlder: boolean): string {
   const next = isOlder
     ? 'That one is older, so this one yields.'
     : 'That one is younger, and yields.';
-  return `${rivalText(rival)}. ${next} See that \`instances\` lists every instance that runs, and raise foundersMin.`;
+  return `${splitBrainText(rival)}. ${next} See that \`instances\` lists every instance that runs, and raise foundersMin.`;
 }
 
 export function waitText(

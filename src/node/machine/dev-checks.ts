@@ -19,7 +19,7 @@ export class SharedStates {
   readonly #hashes = new Map<LogIndex, number>();
 
   /** Throws if another node had a different state after this command. */
-  compare({ index, describe }: ProvenCommand, state: Uint8Array): void {
+  compare({ index, describe }: CheckedCommand, state: Uint8Array): void {
     const hash = crc32c(state);
     const known = this.#hashes.get(index);
     if (known !== undefined && known !== hash) throw driftError(describe(), state);
@@ -29,7 +29,7 @@ export class SharedStates {
   }
 }
 
-interface ProvenCommand {
+interface CheckedCommand {
   readonly index: LogIndex;
   readonly wasRefused: boolean;
   /** Describes the command for an error message. */
@@ -57,7 +57,7 @@ export class DevChecks {
   }
 
   /** Runs the checks. Throws a KontikiError that names the method at fault. */
-  afterCommand(user: AnyStateMachine, command: ProvenCommand): void {
+  afterCommand(user: AnyStateMachine, command: CheckedCommand): void {
     if (!('snapshot' in user)) return;
     const before = this.#known;
     this.#commands += 1;

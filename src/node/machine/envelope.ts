@@ -10,26 +10,26 @@
 import { KontikiError } from '../../base/errors.ts';
 import { jsonCodec } from '../../base/json-codec.ts';
 import { newerData } from '../../base/newer-data.ts';
-import type { Order } from '../../coordination/host.ts';
+import type { CoordinationCommand } from '../../coordination/host.ts';
 import type { Fence } from '../../coordination/locks/lock-table.ts';
 import type { LogIndex, NodeId } from '../../raft/types.ts';
 import { ByteReader, ByteWriter } from '../../wire/bytes.ts';
 
 /** The first byte of an envelope. No JSON text starts with it. */
-const MARK = 1;
+const ENVELOPE = 1;
 const PLAIN = 0;
 const VERSIONED = 1;
-const NOTE = 2;
+const INTERNAL = 2;
 const FENCED = 3;
 const TRACED = 4;
 
 const TRACEPARENT = /^[0-9a-f]{2}-[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f]{2}$/;
 const TRACESTATE_LENGTH_MAX = 512;
 
-export type Note = Statement | Order;
+export type InternalCommand = Announcement | CoordinationCommand;
 
 /** An internal command by which a node reports its version or takes part in the divergence check. */
-export type Statement =
+export type Announcement =
   /** A node runs a state machine of this version. */
   | { readonly kind: 'version'; readonly node: NodeId; readonly version: number }
   /** Ends a window of commands whose results are to be compared. */
@@ -55,7 +55,7 @@ type Report<Kind extends string, Content> = Content & {
   readonly mark: LogIndex;
 };
 
-const KINDS: ReadonlySet<string> = new Set<Note['kind']>([
+const KINDS: ReadonlySet<string> = new Set<InternalCommand['kind']>([
   ...(['lock', 'map', 'schedule', 'version', 'mark', 'digest', 'answers'] as const),
 ]);
 
@@ -67,7 +67,7 @@ export interface TraceContext {
 }
 
 /** A command for the user's machine. */
-export interface Written {
+export interface UserCommand {
   readonly note: null;
   readonly version: number;
   readonly command: Uint8Array;
@@ -77,19 +77,19 @@ export interface Written {
 }
 
 /** The decoded data of a log entry. */
-export type Content = Written | { readonly note: Note };
+export type Content = UserCommand | { readonly note: InternalCommand };
 
-export function noteData(note: Note): Uint8Array {
-  return encodedNoteData(jsonCodec.encode(note));
+export function internalCommandData(note: InternalCommand): Uint8Array {
+  return wrapInternalCommand(jsonCodec.encode(note));
 }
 
-export function encodedNoteData(json: Uint8Array): Uint8Array {
-  return framed(json, writer => writer.u8(NOTE));
+export function wrapInternalCommand(json: Uint8Array): Uint8Array {
+  return framed(json, writer => writer.u8(INTERNAL));
 }
 
 /** Wraps an encoded command if necessary. Every state machine supports version 1, so that version is not stored. */
 export function commandData(command: Uint8Array, version: number): Uint8Array {
-  if (version === 1 && command[0] !== MARK) return command;
+  if (version === 1 && command[0] !== ENVELOPE) return command;
   return framed(command, writer => {
     writer.u8(version === 1 ? PLAIN : VERSIONED);
     if (version !== 1) writer.varint(version);
@@ -122,7 +122,7 @@ export function tracedData(data: Uint8Array, trace: TraceContext | undefined): U
 }
 
 export function contentOf(data: Uint8Array): Content {
-  if (data[0] !== MARK) return { note: null, version: 1, command: data, fence: null };
+  if (data[0] !== ENVELOPE) return { note: null, version: 1, command: data, fence: null };
   const reader = new ByteReader(data);
   reader.u8();
   const kind = reader.u8();
@@ -131,12 +131,12 @@ export function contentOf(data: Uint8Array): Content {
   if (kind > TRACED) throw newerCommand(`kind ${kind}`);
   const version = kind === VERSIONED ? reader.varint() : 1;
   const rest = data.subarray(data.length - reader.remaining);
-  if (kind !== NOTE) return { note: null, version, command: rest, fence: null };
-  return { note: noteIn(rest) };
+  if (kind !== INTERNAL) return { note: null, version, command: rest, fence: null };
+  return { note: decodeInternalCommand(rest) };
 }
 
-function noteIn(bytes: Uint8Array): Note {
-  const note = jsonCodec.decode(bytes) as Note;
+function decodeInternalCommand(bytes: Uint8Array): InternalCommand {
+  const note = jsonCodec.decode(bytes) as InternalCommand;
   if (!KINDS.has(note.kind)) throw newerCommand(`the kind '${note.kind}'`);
   return note;
 }
@@ -148,31 +148,33 @@ function newerCommand(kind: string): KontikiError {
 }
 
 /** Decodes an internal command. Returns null for a user's command. */
-export function noteOf(data: Uint8Array): Note | null {
-  return data[0] === MARK && data[1] === NOTE ? contentOf(data).note : null;
+export function internalCommandOf(data: Uint8Array): InternalCommand | null {
+  return data[0] === ENVELOPE && data[1] === INTERNAL ? contentOf(data).note : null;
 }
 
 /** Whether the data is a user's command with a version above 1. */
-export function isNewCommand(data: Uint8Array): boolean {
-  return data[0] === MARK && data[1] !== NOTE && (contentOf(data) as Written).version > 1;
+export function isVersionedCommand(data: Uint8Array): boolean {
+  return (
+    data[0] === ENVELOPE && data[1] !== INTERNAL && (contentOf(data) as UserCommand).version > 1
+  );
 }
 
-function fencedContent(data: Uint8Array, reader: ByteReader): Written {
+function fencedContent(data: Uint8Array, reader: ByteReader): UserCommand {
   const token = reader.varint();
   const name = jsonCodec.decode(reader.bytes()) as string;
-  const inner = contentOf(data.subarray(data.length - reader.remaining)) as Written;
+  const inner = contentOf(data.subarray(data.length - reader.remaining)) as UserCommand;
   return { ...inner, fence: { name, token } };
 }
 
-function tracedContent(data: Uint8Array, reader: ByteReader): Written {
+function tracedContent(data: Uint8Array, reader: ByteReader): UserCommand {
   const trace = jsonCodec.decode(reader.bytes()) as TraceContext;
-  const inner = contentOf(data.subarray(data.length - reader.remaining)) as Written;
+  const inner = contentOf(data.subarray(data.length - reader.remaining)) as UserCommand;
   return { ...inner, trace };
 }
 
 function framed(content: Uint8Array, head: (writer: ByteWriter) => void): Uint8Array {
   const writer = new ByteWriter(content.length + 8);
-  writer.u8(MARK);
+  writer.u8(ENVELOPE);
   head(writer);
   writer.raw(content);
   return writer.copy();

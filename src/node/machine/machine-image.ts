@@ -69,16 +69,16 @@ export async function* readImage(
     received.push(piece);
     isBegun ||= takeMagic(received);
     for (let frame = takeFrame(received, isBegun); frame !== null; ) {
-      if (isEnded) throw foreignImage();
+      if (isEnded) throw invalidSnapshotError();
       isEnded = frame.kind === FrameKind.END;
       if (!isEnded) {
         count += 1;
         yield frame;
-      } else if (frame.bytes.length !== 0 || frame.count !== count) throw foreignImage();
+      } else if (frame.bytes.length !== 0 || frame.count !== count) throw invalidSnapshotError();
       frame = takeFrame(received, isBegun);
     }
   }
-  if (!isEnded || received.length > 0) throw foreignImage();
+  if (!isEnded || received.length > 0) throw invalidSnapshotError();
   yield { kind: FrameKind.END, bytes: new Uint8Array(0) };
   return undefined;
 }
@@ -86,7 +86,7 @@ export async function* readImage(
 export async function nextFrame(frames: AsyncGenerator<Frame>, wanted?: FrameKind): Promise<Frame> {
   const step = await frames.next();
   if (step.done === true || (wanted !== undefined && step.value.kind !== wanted)) {
-    throw foreignImage();
+    throw invalidSnapshotError();
   }
   return step.value;
 }
@@ -105,7 +105,7 @@ export async function takeNames(
   return { names, frame };
 }
 
-export function foreignImage(): KontikiError {
+export function invalidSnapshotError(): KontikiError {
   const text = 'the snapshot is damaged, or not one of this kind of state machine.';
   return new KontikiError('STORAGE_CORRUPT', 'unknown', text);
 }
@@ -121,7 +121,7 @@ function takeMagic(received: ByteQueue): boolean {
   const magic = received.peek(MAGIC.length + 1);
   if (magic === null) return false;
   const version = magic[MAGIC.length]! - DIGITS_FROM;
-  if (MAGIC.some((byte, i) => byte !== magic[i]) || version < VERSION) throw foreignImage();
+  if (MAGIC.some((byte, i) => byte !== magic[i]) || version < VERSION) throw invalidSnapshotError();
   if (version > VERSION) return refuseNewer(version, received);
   received.take(magic.length);
   return true;
@@ -141,7 +141,7 @@ function takeFrame(received: ByteQueue, isBegun: boolean): (Frame & { count: num
   const header = isBegun ? received.peek(FRAME_HEADER_BYTES) : null;
   if (header === null) return null;
   const kind = header[0] as FrameKind;
-  if (kind > FrameKind.PART) throw foreignImage();
+  if (kind > FrameKind.PART) throw invalidSnapshotError();
   const number = new DataView(header.buffer, header.byteOffset).getUint32(1, true);
   const length = kind === FrameKind.END ? 0 : number;
   if (received.length < FRAME_HEADER_BYTES + length) return null;

@@ -14,14 +14,14 @@ import type { LogIndex } from '../../raft/types.ts';
 
 const RESULT = 0;
 const REFUSED = 1;
-const RESULT_REFUSED = 2;
-const LEFT_OUT = 3;
-const NOTED = 4;
+const RESULT_UNENCODABLE = 2;
+const SKIPPED = 3;
+const ANNOUNCEMENT = 4;
 const LOCK_LOST = 5;
-const ORDER_DONE = 6;
+const COORDINATION_RESULT = 6;
 
 /** Built-in error classes, which indicate a bug. A user's subclass of one of them counts as a refusal. */
-const BROKEN: ReadonlySet<string> = new Set([
+const BUILT_IN_ERRORS: ReadonlySet<string> = new Set([
   'AssertionError',
   'DOMException',
   'EvalError',
@@ -61,7 +61,7 @@ export function resultReply(result: unknown, codec: Codec<unknown>): Uint8Array 
   try {
     return tagged(RESULT, codec.encode(result));
   } catch (error) {
-    return tagged(RESULT_REFUSED, jsonCodec.encode(messageOf(error)));
+    return tagged(RESULT_UNENCODABLE, jsonCodec.encode(messageOf(error)));
   }
 }
 
@@ -82,17 +82,17 @@ function textOf(get: () => unknown): string {
   }
 }
 
-export const LEFT_OUT_REPLY = Uint8Array.of(LEFT_OUT);
+export const SKIPPED_REPLY = Uint8Array.of(SKIPPED);
 /** The reply to an announcement, which has no result. */
-export const NOTED_REPLY = Uint8Array.of(NOTED);
+export const ANNOUNCEMENT_REPLY = Uint8Array.of(ANNOUNCEMENT);
 
 export function lockLostReply({ name }: Fence): Uint8Array {
   return tagged(LOCK_LOST, jsonCodec.encode(name));
 }
 
 /** The reply to a lock, map or schedule command. */
-export function orderReply(answer: number | boolean | number[]): Uint8Array {
-  return tagged(ORDER_DONE, jsonCodec.encode(answer));
+export function coordinationReply(answer: number | boolean | number[]): Uint8Array {
+  return tagged(COORDINATION_RESULT, jsonCodec.encode(answer));
 }
 
 /** Decodes the result, or throws a KontikiError if the command has none. */
@@ -104,22 +104,22 @@ export function readReply(reply: Uint8Array, codec: Codec<unknown>): unknown {
       return codec.decode(content);
     case REFUSED:
       throw new RefusedError(jsonCodec.decode(content) as Refusal);
-    case RESULT_REFUSED:
+    case RESULT_UNENCODABLE:
       throw resultLost(jsonCodec.decode(content) as string);
-    case NOTED:
+    case ANNOUNCEMENT:
       return undefined;
-    case ORDER_DONE:
+    case COORDINATION_RESULT:
       return jsonCodec.decode(content);
     case LOCK_LOST:
       throw lockLost(jsonCodec.decode(content) as string);
     default:
-      throw leftOut();
+      throw skippedError();
   }
 }
 
 /** Whether apply() accepted the command, so that it belongs in changes(). */
 export function tookEffect(reply: Uint8Array): boolean {
-  return reply[0] === RESULT || reply[0] === RESULT_REFUSED;
+  return reply[0] === RESULT || reply[0] === RESULT_UNENCODABLE;
 }
 
 /** The result of a command that took effect; undefined if the result could not be encoded. */
@@ -128,18 +128,18 @@ export function resultOf(reply: Uint8Array, codec: Codec<unknown>): unknown {
 }
 
 /** Whether the error indicates a bug in apply() rather than a refusal. The command may then be half applied. */
-export function isBroken(error: unknown): boolean {
+export function isApplyBug(error: unknown): boolean {
   if (typeof error !== 'object' || error === null) return false;
   // A system call may fail on one node only, so its error can't count as a refusal.
-  return BROKEN.has(error.constructor?.name) || 'syscall' in error;
+  return BUILT_IN_ERRORS.has(error.constructor?.name) || 'syscall' in error;
 }
 
 /** Whether all nodes get this error. A failed system call may affect this node alone. */
-export function isEverywhere(error: unknown): boolean {
+export function failsOnAllNodes(error: unknown): boolean {
   return !('syscall' in (error as object));
 }
 
-export function brokenText(error: unknown, index: LogIndex, command: unknown): string {
+export function applyBugMessage(error: unknown, index: LogIndex, command: unknown): string {
   const name = (error as object).constructor.name;
   const place = error instanceof Error ? (error.stack?.split('\n    at ')[1] ?? '') : '';
   const where = place === '' ? '' : ` (at ${place})`;
@@ -147,7 +147,7 @@ export function brokenText(error: unknown, index: LogIndex, command: unknown): s
   return `${what}. The command: ${show(command)}.`;
 }
 
-export function brokenError(text: string, index: LogIndex, cause: unknown): KontikiError {
+export function applyBugError(text: string, index: LogIndex, cause: unknown): KontikiError {
   return stopError(text, index, cause);
 }
 
@@ -209,7 +209,7 @@ function lockLost(name: string): KontikiError {
   return new KontikiError('LOCK_LOST', 'not-applied', text);
 }
 
-function leftOut(): KontikiError {
+function skippedError(): KontikiError {
   const text = 'the command broke apply() and is left out on all nodes (skipCommands).';
   return new KontikiError('COMMAND_SKIPPED', 'not-applied', text);
 }

@@ -1,25 +1,25 @@
 // Estimates how long a state takes to encode, by sampling it instead of traversing all of it.
 
-const CHARACTERS_A_MS = 100_000;
-const VALUES_A_MS = 2000;
+const CHARACTERS_PER_MS = 100_000;
+const VALUES_PER_MS = 2000;
 /** The number of elements sampled per collection, and the budget of values to visit in total. */
 const SAMPLE = 32;
-const LOOKS_MAX = 4096;
+const VISITS_MAX = 4096;
 
 export function encodingMs(state: unknown): number {
-  return weigh(state, LOOKS_MAX, new Set());
+  return estimateMs(state, VISITS_MAX, new Set());
 }
 
-function weigh(value: unknown, looks: number, seen: Set<object>): number {
-  const own = 1 / VALUES_A_MS;
-  if (typeof value === 'string') return own + value.length / CHARACTERS_A_MS;
-  if (ArrayBuffer.isView(value)) return own + value.byteLength / CHARACTERS_A_MS;
+function estimateMs(value: unknown, visits: number, seen: Set<object>): number {
+  const own = 1 / VALUES_PER_MS;
+  if (typeof value === 'string') return own + value.length / CHARACTERS_PER_MS;
+  if (ArrayBuffer.isView(value)) return own + value.byteLength / CHARACTERS_PER_MS;
   if (typeof value !== 'object' || value === null || seen.has(value)) return own;
   seen.add(value);
   const [size, elements] = contentOf(value);
-  const sample = firstOf(elements, Math.min(SAMPLE, Math.floor(looks)));
+  const sample = firstOf(elements, Math.min(SAMPLE, Math.floor(visits)));
   if (sample.length === 0) return own * (1 + size);
-  const weights = sample.map(one => weigh(one, looks / Math.max(2, sample.length), seen));
+  const weights = sample.map(one => estimateMs(one, visits / Math.max(2, sample.length), seen));
   return own + (size * weights.reduce((sum, ms) => sum + ms)) / sample.length;
 }
 

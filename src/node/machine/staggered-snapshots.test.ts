@@ -16,10 +16,10 @@ test('a node whose snapshot is no longer due passes its turn on', async () => {
     catchUp: async () => {},
     lock: async () => lock as Lock,
   });
-  expect(turn.isNow()).toBe(false);
+  expect(turn.maySnapshotNow()).toBe(false);
   await clock.advance(1000);
   expect(lock.release).not.toHaveBeenCalled();
   await clock.advance(20_000);
   expect(lock.release).toHaveBeenCalledOnce();
-  expect(turn.isNow()).toBe(false);
+  expect(turn.maySnapshotNow()).toBe(false);
 });

@@ -6,7 +6,7 @@ import { onAbort } from '../../base/abort.ts';
 import { type Clock, pause, type Timer } from '../../base/clock.ts';
 import type { Lock, LockOptions } from '../../coordination/locks/lock.ts';
 
-export interface TurnHost {
+export interface StaggerHost {
   readonly clock: Clock;
   readonly electionMs: number;
   /** How long the next snapshot will block the event loop; see UserState. */
@@ -21,7 +21,7 @@ export interface TurnHost {
 
 /** This name can't collide with a user's lock: see userLockName(). */
 const LOCK = 'locks/snapshot';
-const HARMLESS_PART = 1 / 4;
+const HARMLESS_FRACTION = 1 / 4;
 /** The log grows while a node waits, so after this long it takes its snapshot without the lock. */
 const WAIT_MS = 600_000;
 /** A node can't renew the lock during its snapshot, which on a busy machine takes many times longer than expected. */
@@ -34,11 +34,11 @@ type State =
   | { readonly is: 'granted'; readonly lock: Lock | null };
 
 export class StaggeredSnapshots {
-  readonly #host: TurnHost;
+  readonly #host: StaggerHost;
   #state: State = { is: 'idle' };
   #unused: Timer | null = null;
 
-  constructor(host: TurnHost) {
+  constructor(host: StaggerHost) {
     this.#host = host;
   }
 
@@ -46,15 +46,15 @@ export class StaggeredSnapshots {
    * Whether to take the snapshot now. Called after each applied batch while one is due; the entries of the lock clock
    * ensure that batches keep coming.
    */
-  isNow(): boolean {
+  maySnapshotNow(): boolean {
     if (this.#state.is === 'idle') return this.#isHarmless();
     if (this.#state.is === 'waiting') return false;
-    this.passOn();
+    this.endTurn();
     return true;
   }
 
   /** Releases the lock once this node has caught up again. Also called after a leader's snapshot was restored. */
-  passOn(): void {
+  endTurn(): void {
     const state = this.#state;
     this.#state = { is: 'idle' };
     if (state.is !== 'granted') return;
@@ -65,14 +65,14 @@ export class StaggeredSnapshots {
 
   #isHarmless(): boolean {
     const host = this.#host;
-    const harmlessMs = host.electionMs * HARMLESS_PART;
+    const harmlessMs = host.electionMs * HARMLESS_FRACTION;
     const ms = host.canTakeTurns() ? host.expectedMs(harmlessMs) : 0;
     if (ms < harmlessMs) return true;
-    void this.#standInLine(Math.min(TTL_MS_MIN + Math.ceil(PAUSE_FACTOR * ms), WAIT_MS));
+    void this.#waitForTurn(Math.min(TTL_MS_MIN + Math.ceil(PAUSE_FACTOR * ms), WAIT_MS));
     return false;
   }
 
-  async #standInLine(ttlMs: number): Promise<void> {
+  async #waitForTurn(ttlMs: number): Promise<void> {
     const host = this.#host;
     const waiting = { is: 'waiting' } as const;
     this.#state = waiting;
@@ -91,7 +91,7 @@ export class StaggeredSnapshots {
   #grant(lock: Lock | null): void {
     this.#state = { is: 'granted', lock };
     if (lock === null || lock.signal.aborted) return;
-    const timer = this.#host.clock.after(UNUSED_MS, () => this.passOn());
+    const timer = this.#host.clock.after(UNUSED_MS, () => this.endTurn());
     this.#unused = timer;
     onAbort(lock.signal, () => timer.cancel());
   }

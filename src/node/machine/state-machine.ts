@@ -84,7 +84,7 @@ export type PartOf<M extends AnyStateMachine> = M extends { snapshotParts(): Ite
   : never;
 
 /** Whether snapshots are taken in parts. A machine with both interfaces writes parts, and restores either kind. */
-export function leavesInParts(
+export function snapshotsInParts(
   machine: AnyStateMachine,
 ): machine is StateMachineInParts<never, unknown, unknown> {
   return 'snapshotParts' in machine && 'restoreParts' in machine;

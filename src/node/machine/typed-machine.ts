@@ -15,7 +15,7 @@ import { HalfAppliedError } from '../../replica/driver/errors.ts';
 import type { Machine, NameChanges } from '../../replica/driver/machine.ts';
 import type { DivergenceCheck } from '../consistency/divergence-check.ts';
 import { DevChecks, type DevChecksParts } from './dev-checks.ts';
-import { type Content, contentOf, type Note, type Written } from './envelope.ts';
+import { type Content, contentOf, type InternalCommand, type UserCommand } from './envelope.ts';
 import {
   chain,
   type Frame,
@@ -25,17 +25,17 @@ import {
   writeImage,
 } from './machine-image.ts';
 import {
-  brokenError,
-  brokenText,
-  isBroken,
-  isEverywhere,
-  LEFT_OUT_REPLY,
+  ANNOUNCEMENT_REPLY,
+  applyBugError,
+  applyBugMessage,
+  coordinationReply,
+  failsOnAllNodes,
+  isApplyBug,
   lockLostReply,
-  NOTED_REPLY,
-  orderReply,
   promiseError,
   refusalReply,
   resultReply,
+  SKIPPED_REPLY,
   show,
   tookEffect,
   tooNewError,
@@ -57,28 +57,31 @@ export interface MachineSettings {
   /** The indexes of commands to skip because apply() failed on them; see OpenOptions. */
   readonly skipCommands?: readonly LogIndex[];
   /** Enables the development checks (dev-checks.ts). */
-  readonly proof?: DevChecksParts | undefined;
-  readonly audit?: Pick<DivergenceCheck, 'answered' | 'heard' | 'restored' | 'beginAfter'>;
+  readonly devChecks?: DevChecksParts | undefined;
+  readonly divergenceCheck?: Pick<
+    DivergenceCheck,
+    'recordResult' | 'applyAnnouncement' | 'restored' | 'replayingUpTo'
+  >;
 }
 
 /** A lock or schedule command. Guests receive these too, to update their copies of the tables. */
-export interface SharedNote extends LogId {
-  readonly note: Note;
+export interface GuestCommand extends LogId {
+  readonly note: InternalCommand;
 }
 
-const SHARED: ReadonlySet<Note['kind']> = new Set(['lock', 'schedule']);
+const GUEST_KINDS: ReadonlySet<InternalCommand['kind']> = new Set(['lock', 'schedule']);
 /** The prefix of the bookkeeping names that store each node's state machine version. The node id follows it. */
 const VERSION_PREFIX = 'versions/';
 const MAPS = 'maps';
-const LINES_A_TURN = 32;
-const QUIET: MachineSettings = { now: () => 0, log: () => {} };
+const LINES_PER_TURN = 32;
+const DEFAULT_SETTINGS: MachineSettings = { now: () => 0, log: () => {} };
 
 export class TypedMachine<M extends AnyStateMachine> implements Machine {
   readonly user: M;
   readonly state: UserState;
   isReadyForSnapshot: () => boolean = () => true;
   /** Called with each lock or schedule command, and the previous value of `sharedIndex`. */
-  onShared: ((note: SharedNote, after: LogIndex) => void) | null = null;
+  onShared: ((note: GuestCommand, after: LogIndex) => void) | null = null;
   /** The index of the last lock or schedule command, or of a later restored snapshot. */
   sharedIndex: LogIndex = 0;
   /** The coordination tables. They are replicated and snapshotted, but hidden from the user's state machine. */
@@ -89,7 +92,7 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
   readonly #result: Codec<unknown>;
   readonly #settings: MachineSettings;
   readonly #skipped: ReadonlySet<LogIndex>;
-  readonly #proof: DevChecks | null;
+  readonly #devChecks: DevChecks | null;
   readonly #names = new Map<string, Uint8Array>();
   /** A snapshot of the state before the first command; null if that state could not be encoded. */
   readonly #initial: readonly Frame[] | null;
@@ -97,7 +100,7 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
   readonly #broken = new Map<LogIndex, Uint8Array>();
   #applied: LogId = ORIGIN;
 
-  constructor(user: M, codecs: Codecs<M> = {}, settings: MachineSettings = QUIET) {
+  constructor(user: M, codecs: Codecs<M> = {}, settings: MachineSettings = DEFAULT_SETTINGS) {
     this.user = user;
     this.#settings = settings;
     this.#skipped = new Set(settings.skipCommands);
@@ -105,10 +108,10 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     const part = (codecs.part as Codec<unknown> | undefined) ?? jsonCodec;
     this.#command = (codecs.command as Codec<unknown> | undefined) ?? jsonCodec;
     const state = (codecs.state as Codec<unknown> | undefined) ?? jsonCodec;
-    const { proof } = settings;
-    this.#proof = proof === undefined ? null : new DevChecks(proof, state);
+    const { devChecks } = settings;
+    this.#devChecks = devChecks === undefined ? null : new DevChecks(devChecks, state);
     this.state = new UserState(user, { state, part }, settings);
-    this.#initial = this.state.tryInitial();
+    this.#initial = this.state.encodeInitial();
   }
 
   get applied(): LogId {
@@ -126,8 +129,8 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
 
   /** The state machine version that a node has announced; 1 if it has announced none. */
   versionAt(node: NodeId): number {
-    const told = this.#names.get(`${VERSION_PREFIX}${node}`);
-    return told === undefined ? 1 : Number(decoder.decode(told));
+    const announced = this.#names.get(`${VERSION_PREFIX}${node}`);
+    return announced === undefined ? 1 : Number(decoder.decode(announced));
   }
 
   /** Formats an encoded command for a message. */
@@ -142,7 +145,9 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
       const entry = commands[i]!;
       const content = this.#read(entry);
       replies.push(
-        content.note === null ? this.#answer(entry, content) : this.#hear(entry, content.note),
+        content.note === null
+          ? this.#applyUserCommand(entry, content)
+          : this.#applyInternal(entry, content.note),
       );
     }
     return replies;
@@ -190,7 +195,7 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
 
   #pace(): Pace {
     const { now, endOfTurn = run => run() } = this.#settings;
-    return new Pace({ now, endOfTurn }, LINES_A_TURN);
+    return new Pace({ now, endOfTurn }, LINES_PER_TURN);
   }
 
   async restore(last: LogId, content: AsyncIterable<Uint8Array>): Promise<void> {
@@ -206,8 +211,8 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     this.schedules.load(names);
     this.#applied = last;
     this.sharedIndex = last.index;
-    this.#proof?.forget();
-    this.#settings.audit?.restored(last.index);
+    this.#devChecks?.forget();
+    this.#settings.divergenceCheck?.restored(last.index);
   }
 
   async close(): Promise<void> {}
@@ -228,11 +233,11 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     this.schedules.load(names);
   }
 
-  applyShared(shared: SharedNote): void {
-    this.#hear(shared, shared.note);
+  applyShared(shared: GuestCommand): void {
+    this.#applyInternal(shared, shared.note);
   }
 
-  #share({ index, term }: LogId, note: Note): void {
+  #publishToGuests({ index, term }: LogId, note: InternalCommand): void {
     this.onShared?.({ index, term, note }, this.sharedIndex);
     this.sharedIndex = index;
   }
@@ -245,46 +250,47 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     }
   }
 
-  #hear(entry: LogId, note: Note): Uint8Array {
-    if (SHARED.has(note.kind)) this.#share(entry, note);
-    if (note.kind === 'lock') return orderReply(this.locks.apply(entry, note.order));
-    if (note.kind === 'map') return orderReply(this.maps.apply(note.order));
+  #applyInternal(entry: LogId, note: InternalCommand): Uint8Array {
+    if (GUEST_KINDS.has(note.kind)) this.#publishToGuests(entry, note);
+    if (note.kind === 'lock') return coordinationReply(this.locks.apply(entry, note.order));
+    if (note.kind === 'map') return coordinationReply(this.maps.apply(note.order));
     if (note.kind === 'schedule') {
       const isHeld = (fence: Fence) => this.locks.isHeldBy(fence);
-      return orderReply(this.schedules.apply(entry, note.order, isHeld));
+      return coordinationReply(this.schedules.apply(entry, note.order, isHeld));
     }
     if (note.kind === 'version') {
       this.#names.set(`${VERSION_PREFIX}${note.node}`, encoder.encode(String(note.version)));
     }
-    this.#settings.audit?.heard(entry.index, note);
-    return NOTED_REPLY;
+    this.#settings.divergenceCheck?.applyAnnouncement(entry.index, note);
+    return ANNOUNCEMENT_REPLY;
   }
 
-  #answer(entry: Entry, written: Written): Uint8Array {
-    const { version, fence } = written;
+  #applyUserCommand(entry: Entry, userCommand: UserCommand): Uint8Array {
+    const { version, fence } = userCommand;
     if (fence !== null && !this.locks.isHeldBy(fence)) return lockLostReply(fence);
     const { index } = entry;
     const isSkipped = this.#skipped.has(index);
     if (!isSkipped && version > this.version) throw tooNewError(index, version, this.version);
-    const known = isSkipped ? LEFT_OUT_REPLY : this.#broken.get(index);
-    const reply = known ?? this.#applyOne(entry, written);
-    this.#settings.audit?.answered(index, reply);
-    if (this.#proof === null) this.state.tryAfterCommand();
+    const known = isSkipped ? SKIPPED_REPLY : this.#broken.get(index);
+    const reply = known ?? this.#applyOne(entry, userCommand);
+    this.#settings.divergenceCheck?.recordResult(index, reply);
+    if (this.#devChecks === null) this.state.testEncoding();
     else {
-      const describe = () => `the command at index ${index}, ${this.describe(written.command)},`;
-      this.#proof.afterCommand(this.user, { index, wasRefused: !tookEffect(reply), describe });
+      const describe = () =>
+        `the command at index ${index}, ${this.describe(userCommand.command)},`;
+      this.#devChecks.afterCommand(this.user, { index, wasRefused: !tookEffect(reply), describe });
     }
     return reply;
   }
 
-  #applyOne({ index, term }: Entry, { command: data, trace }: Written): Uint8Array {
+  #applyOne({ index, term }: Entry, { command: data, trace }: UserCommand): Uint8Array {
     const command = this.#decode(data, index);
     const context = trace === undefined ? { index, term } : { index, term, trace };
     let result: unknown;
     try {
       result = this.user.apply(command as never, context);
     } catch (error) {
-      if (isBroken(error)) throw this.#broke(error, index, command);
+      if (isApplyBug(error)) throw this.#handleApplyBug(error, index, command);
       return refusalReply(error);
     }
     if (!isPromise(result)) return resultReply(result, this.#result);
@@ -294,11 +300,11 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
   }
 
   /** Handles a crash of apply(). The command may be half applied, so every node rebuilds its state without it. */
-  #broke(error: unknown, index: LogIndex, command: unknown): KontikiError {
-    const text = brokenText(error, index, command);
-    if (this.#initial === null || !isEverywhere(error)) return brokenError(text, index, error);
+  #handleApplyBug(error: unknown, index: LogIndex, command: unknown): KontikiError {
+    const text = applyBugMessage(error, index, command);
+    if (this.#initial === null || !failsOnAllNodes(error)) return applyBugError(text, index, error);
     this.#broken.set(index, refusalReply(error));
-    this.#settings.audit?.beginAfter(index);
+    this.#settings.divergenceCheck?.replayingUpTo(index);
     const next =
       'The state is built anew without it, which takes as long as a restart. To refuse a';
     this.#settings.log('error', `${text} ${next} command, throw an Error or a class of your own.`);
@@ -307,7 +313,7 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
 
   #decode(data: Uint8Array, index: LogIndex): unknown {
     try {
-      return this.#command.decode(this.#command === jsonCodec ? data : alone(data));
+      return this.#command.decode(this.#command === jsonCodec ? data : detached(data));
     } catch (error) {
       throw undecodableError(error, index);
     }
@@ -318,7 +324,7 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
  * Copies a command out of a large network buffer. A codec may return a view of its input, and a state that keeps the
  * view must not keep the whole buffer alive.
  */
-function alone(data: Uint8Array): Uint8Array {
+function detached(data: Uint8Array): Uint8Array {
   return data.buffer.byteLength <= 2 * data.length ? data : data.slice();
 }
 

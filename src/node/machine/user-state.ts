@@ -3,12 +3,12 @@
 import { KontikiError, messageOf } from '../../base/errors.ts';
 import type { Codec } from '../../base/json-codec.ts';
 import type { Log } from '../../base/log.ts';
-import { type Frame, FrameKind, foreignImage, nextFrame } from './machine-image.ts';
+import { type Frame, FrameKind, invalidSnapshotError, nextFrame } from './machine-image.ts';
 import { encodingMs } from './snapshot-cost.ts';
-import { type AnyStateMachine, leavesInParts, type StateMachine } from './state-machine.ts';
+import { type AnyStateMachine, type StateMachine, snapshotsInParts } from './state-machine.ts';
 
 /** A warning is logged, once, if encoding or restoring a state or one of its parts blocks for longer than this. */
-const HELD_MS = 10;
+const BLOCK_WARN_MS = 10;
 /** As a test, a new state is encoded after the 1st, 2nd, 4th, ... command, up to this count. */
 const TRIALS_MAX = 1024;
 
@@ -26,7 +26,7 @@ export class UserState {
   /** How long the last snapshot() or restore() took with its codec. */
   #tookMs = 0;
   /** The number of commands applied since the state was empty. Set to TRIALS_MAX to end the test encodings. */
-  #answered = 0;
+  #commands = 0;
 
   constructor(
     user: AnyStateMachine,
@@ -42,14 +42,14 @@ export class UserState {
   /** Returns the current state as snapshot frames. */
   frames(): Iterable<Frame> {
     const { user } = this;
-    if (!leavesInParts(user)) return [this.#stateFrame(user)];
+    if (!snapshotsInParts(user)) return [this.#stateFrame(user)];
     return this.#partFrames(
-      keepable('snapshotParts()', () => user.snapshotParts()[Symbol.iterator]()),
+      encodeOrThrow('snapshotParts()', () => user.snapshotParts()[Symbol.iterator]()),
     );
   }
 
   restore(first: Frame, rest: AsyncGenerator<Frame>): Promise<void> {
-    this.#answered = TRIALS_MAX;
+    this.#commands = TRIALS_MAX;
     return first.kind === FrameKind.STATE
       ? this.#restoreWhole(first, rest)
       : this.#restoreParts(first, rest);
@@ -61,7 +61,7 @@ export class UserState {
    */
   expectedMs(knownFromMs: number): number {
     const { user } = this;
-    if (leavesInParts(user)) return 0;
+    if (snapshotsInParts(user)) return 0;
     try {
       return this.#tookMs >= knownFromMs ? this.#tookMs : encodingMs(user.snapshot());
     } catch {
@@ -73,21 +73,21 @@ export class UserState {
   /**
    * Test-encodes the state after the first commands, to report an unserializable state long before the first snapshot.
    */
-  tryAfterCommand(): void {
-    this.#answered += 1;
-    const isDoubled = (this.#answered & (this.#answered - 1)) === 0;
-    if (this.#answered > TRIALS_MAX || !isDoubled || !('snapshot' in this.user)) return;
+  testEncoding(): void {
+    this.#commands += 1;
+    const isDoubled = (this.#commands & (this.#commands - 1)) === 0;
+    if (this.#commands > TRIALS_MAX || !isDoubled || !('snapshot' in this.user)) return;
     try {
-      if (this.expectedMs(HELD_MS) > HELD_MS) this.#answered = TRIALS_MAX;
+      if (this.expectedMs(BLOCK_WARN_MS) > BLOCK_WARN_MS) this.#commands = TRIALS_MAX;
       else this.#stateFrame(this.user);
     } catch (error) {
-      this.#answered = TRIALS_MAX;
+      this.#commands = TRIALS_MAX;
       this.#settings.log('error', `${messageOf(error)} The first snapshot will fail.`);
     }
   }
 
-  /** Encodes the initial state. Returns null if that fails, which tryAfterCommand() reports later. */
-  tryInitial(): readonly Frame[] | null {
+  /** Encodes the initial state. Returns null if that fails, which testEncoding() reports later. */
+  encodeInitial(): readonly Frame[] | null {
     try {
       return [...this.frames()];
     } catch {
@@ -96,7 +96,7 @@ export class UserState {
   }
 
   #stateFrame(user: StateMachine<never, unknown, unknown>): Frame {
-    const encode = () => keepable('snapshot()', () => this.#state.encode(user.snapshot()));
+    const encode = () => encodeOrThrow('snapshot()', () => this.#state.encode(user.snapshot()));
     return { kind: FrameKind.STATE, bytes: this.#timed('snapshot()', encode) };
   }
 
@@ -108,7 +108,7 @@ export class UserState {
         return done === true ? null : this.#part.encode(value);
       };
       const step = this.#timed('a part of snapshotParts()', () =>
-        keepable('snapshotParts()', take),
+        encodeOrThrow('snapshotParts()', take),
       );
       return step === null ? null : { kind: FrameKind.PART, bytes: step };
     };
@@ -118,13 +118,13 @@ export class UserState {
   async #restoreWhole({ bytes }: Frame, frames: AsyncGenerator<Frame>): Promise<void> {
     await nextFrame(frames, FrameKind.END);
     const { user } = this;
-    if (!('restore' in user)) throw otherMachine('as a whole', 'restore()');
+    if (!('restore' in user)) throw wrongSnapshotKindError('as a whole', 'restore()');
     this.#timed('restore()', () => user.restore(this.#state.decode(bytes) as never));
   }
 
   async #restoreParts(first: Frame, frames: AsyncGenerator<Frame>): Promise<void> {
     const { user } = this;
-    if (!leavesInParts(user)) throw otherMachine('in parts', 'restoreParts()');
+    if (!snapshotsInParts(user)) throw wrongSnapshotKindError('in parts', 'restoreParts()');
     const progress = { isComplete: false };
     await user.restoreParts(this.#decodeParts(first, frames, progress));
     if (progress.isComplete) return;
@@ -143,7 +143,7 @@ export class UserState {
       yield this.#timed('a part of restoreParts()', () => this.#part.decode(bytes));
       frame = await nextFrame(frames);
     }
-    if (frame.kind !== FrameKind.END) throw foreignImage();
+    if (frame.kind !== FrameKind.END) throw invalidSnapshotError();
     progress.isComplete = true;
   }
 
@@ -151,14 +151,14 @@ export class UserState {
     const from = this.#settings.now();
     const result = run();
     this.#tookMs = this.#settings.now() - from;
-    if (this.#tookMs > HELD_MS && !this.#hasWarned) this.#warn(what, this.#tookMs);
+    if (this.#tookMs > BLOCK_WARN_MS && !this.#hasWarned) this.#warn(what, this.#tookMs);
     return result;
   }
 
   #warn(what: string, tookMs: number): void {
     this.#hasWarned = true;
     const text = `${what} and its codec held the event loop for ${Math.round(tookMs)} ms`;
-    const next = leavesInParts(this.user)
+    const next = snapshotsInParts(this.user)
       ? 'Make the parts smaller.'
       : 'Give the state machine snapshotParts() and restoreParts().';
     this.#settings.log(
@@ -169,7 +169,7 @@ export class UserState {
 }
 
 /** Turns errors of the user's method or codec into INVALID_STATE. Unlike a disk error, that does not stop the node. */
-function keepable<T>(method: string, encode: () => T): T {
+function encodeOrThrow<T>(method: string, encode: () => T): T {
   try {
     return encode();
   } catch (error) {
@@ -191,7 +191,7 @@ function* framesOf(
   }
 }
 
-function otherMachine(how: string, method: string): KontikiError {
+function wrongSnapshotKindError(how: string, method: string): KontikiError {
   const text = `the snapshot holds the state ${how}, and the state machine has no ${method}.`;
   return new KontikiError('STORAGE_CORRUPT', 'unknown', text);
 }

@@ -8,11 +8,11 @@ import type { NameChanges } from '../../replica/driver/machine.ts';
 import type { MemberInfo } from '../../replica/members/members.ts';
 import type { NodeReport } from '../../replica/replica.ts';
 import type { ForwardedCalls } from './forwarded.ts';
-import type { ContentCalls } from './snapshot-stream.ts';
+import type { StreamCalls } from './snapshot-stream.ts';
 
 export type Names = ReadonlyMap<string, Uint8Array>;
 /** The calls that the state machine answers, in the service's thread. */
-export interface MachineCalls extends ContentCalls {
+export interface MachineCalls extends StreamCalls {
   /** Returns the replies. */
   apply(commands: readonly Entry[]): Promise<readonly Uint8Array[]>;
   commit(last: LogId, names: NameChanges): void;
@@ -35,17 +35,17 @@ export interface NodeCalls extends MachineCalls {
 }
 
 /** The calls that the replica's thread answers. */
-export type ReplicaCalls = LifeCalls & ForwardedCalls;
+export type ReplicaCalls = LifecycleCalls & ForwardedCalls;
 
 /** The lifecycle calls, which the replica's thread handles itself instead of forwarding them. */
-export interface LifeCalls extends ContentCalls {
+export interface LifecycleCalls extends StreamCalls {
   /** Returns the first report, because the thread may then be too busy for synchronous queries. */
   start(): Promise<NodeReport>;
   kill(): Promise<void>;
 }
 
 /** Synchronous queries: the calling thread blocks until the other thread answers in its next turn. */
-export interface Questions {
+export interface SyncQueries {
   /** The report omits the node's error, which is sent separately. */
   report(): NodeReport;
   cluster(): number;

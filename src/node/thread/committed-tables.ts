@@ -3,34 +3,34 @@
 
 import { LockClock } from '../../coordination/locks/lock-clock.ts';
 import { LockTable } from '../../coordination/locks/lock-table.ts';
-import { type DueParts, DueTimes } from '../../coordination/schedules/due-times.ts';
+import { type DueParts, DueTimeAnnouncer } from '../../coordination/schedules/due-times.ts';
 import { ScheduleTable } from '../../coordination/schedules/schedule-table.ts';
 import type { Entry, LogId, LogIndex } from '../../raft/types.ts';
-import { type Leading, timeTeller } from '../calls/typed-driver.ts';
-import { noteOf } from '../machine/envelope.ts';
+import { type LeaderDriver, leaderProposer } from '../calls/typed-driver.ts';
+import { internalCommandOf } from '../machine/envelope.ts';
 import type { Names } from './calls.ts';
 
 export class CommittedTables {
   readonly #locks = new LockTable();
   readonly #schedules = new ScheduleTable();
   readonly #time: LockClock;
-  readonly #dueTimes: DueTimes;
+  readonly #dueTimes: DueTimeAnnouncer;
   #committed: LogIndex = 0;
 
   constructor(parts: Omit<DueParts, 'table'>) {
     this.#time = new LockClock(parts.clock, this.#locks);
     this.#locks.moved = () => this.#time.wake();
-    this.#dueTimes = new DueTimes({ ...parts, table: this.#schedules });
-    this.#schedules.moved = () => this.#dueTimes.lookSoon();
+    this.#dueTimes = new DueTimeAnnouncer({ ...parts, table: this.#schedules });
+    this.#schedules.moved = () => this.#dueTimes.scanSoon();
   }
 
-  begin(driver: Leading): void {
-    this.#time.begin(timeTeller(driver));
-    this.#dueTimes.begin(timeTeller(driver));
+  begin(driver: LeaderDriver): void {
+    this.#time.begin(leaderProposer(driver));
+    this.#dueTimes.begin(leaderProposer(driver));
   }
 
   committed(entries: readonly Entry[]): void {
-    for (const entry of entries) this.#hear(entry);
+    for (const entry of entries) this.#apply(entry);
   }
 
   /** Loads the tables from a snapshot, then reapplies the later committed entries from the log. */
@@ -41,7 +41,7 @@ export class CommittedTables {
     this.#schedules.load(names);
     for (let index = last.index + 1; index <= newest; index++) {
       const entry = entryAt(index);
-      if (entry !== undefined) this.#hear(entry);
+      if (entry !== undefined) this.#apply(entry);
     }
   }
 
@@ -50,9 +50,9 @@ export class CommittedTables {
     this.#dueTimes.stop();
   }
 
-  #hear(entry: Entry): void {
+  #apply(entry: Entry): void {
     this.#committed = entry.index;
-    const note = entry.kind === 'command' ? noteOf(entry.data) : null;
+    const note = entry.kind === 'command' ? internalCommandOf(entry.data) : null;
     if (note?.kind === 'lock') this.#locks.apply(entry, note.order);
     if (note?.kind !== 'schedule') return;
     this.#schedules.apply(entry, note.order, fence => this.#locks.isHeldBy(fence));

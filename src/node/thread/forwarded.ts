@@ -49,7 +49,7 @@ export type ForwardedCalls = ReturnType<typeof plainCalls> &
   Record<SinkName, (...args: unknown[]) => Promise<Reply>>;
 
 /** The receiving side, in the replica's thread. */
-export function forwardedTo(replica: Replica): ForwardedCalls {
+export function serveForwardedCalls(replica: Replica): ForwardedCalls {
   const withSinks = forEachSinkCall((name, { sinkAt }, args): Promise<Reply> => {
     return new Promise((resolve, failed) => {
       const sink: Sink = {
@@ -71,7 +71,7 @@ export interface Sender {
 }
 
 /** The sending side, in the service's thread: the driver's methods, whose sinks stay in this thread. */
-export function forwardedBy(sender: Sender): Pick<Driver, SinkName> {
+export function forwardDriverCalls(sender: Sender): Pick<Driver, SinkName> {
   return forEachSinkCall((name, { sinkAt, timedOut }, args): void => {
     const sink = args[sinkAt] as Sink;
     const refusal = sender.refusal();

@@ -5,15 +5,15 @@ import type { Entry, LogId } from '../../raft/types.ts';
 import { ORIGIN } from '../../raft/types.ts';
 import type { Machine, NameChanges } from '../../replica/driver/machine.ts';
 import type { MachineCalls, Names } from './calls.ts';
-import { type Line, ownBytes } from './rpc.ts';
-import { borrowed, type SnapshotStreams } from './snapshot-stream.ts';
+import { ownBytes, type RpcChannel } from './rpc.ts';
+import { readRemoteStream, type SnapshotStreams } from './snapshot-stream.ts';
 
 type Outcome =
   | { readonly replies: readonly Uint8Array[] }
   | { readonly replies: null; readonly error: unknown };
 
 export class MachineProxy implements Machine {
-  readonly #line: Line<MachineCalls>;
+  readonly #rpc: RpcChannel<MachineCalls>;
   readonly #contents: SnapshotStreams;
   /** Called with the bookkeeping of a state that replaces the previous one. */
   readonly #restored: (last: LogId, names: Names) => void;
@@ -23,11 +23,11 @@ export class MachineProxy implements Machine {
   #outcome: Outcome | null = null;
 
   constructor(
-    line: Line<MachineCalls>,
+    rpc: RpcChannel<MachineCalls>,
     contents: SnapshotStreams,
     restored: (last: LogId, names: Names) => void,
   ) {
-    this.#line = line;
+    this.#rpc = rpc;
     this.#contents = contents;
     this.#restored = restored;
   }
@@ -51,7 +51,7 @@ export class MachineProxy implements Machine {
       this.#working = null;
     };
     const own = commands.map(entry => ({ ...entry, data: ownBytes(entry.data) }));
-    this.#working = this.#line.ask('apply', own).then(
+    this.#working = this.#rpc.call('apply', own).then(
       replies => done({ replies }),
       error => done({ replies: null, error }),
     );
@@ -72,7 +72,7 @@ export class MachineProxy implements Machine {
       else this.#names.set(name, value);
     }
     this.#applied = last;
-    this.#line.tell('commit', last, names);
+    this.#rpc.notify('commit', last, names);
   }
 
   async flush(): Promise<LogId> {
@@ -86,23 +86,23 @@ export class MachineProxy implements Machine {
 
   /** The call reaches the other thread after the commit of `applied`, and before the next command. */
   snapshot(): { readonly last: LogId; content(): AsyncIterable<Uint8Array> } {
-    const lent = this.#line.ask('snapshot');
+    const streamId = this.#rpc.call('snapshot');
     // An error surfaces when the content is read.
-    lent.catch(() => {});
-    return { last: this.#applied, content: () => contentOf(this.#line, lent) };
+    streamId.catch(() => {});
+    return { last: this.#applied, content: () => contentOf(this.#rpc, streamId) };
   }
 
   async restore(last: LogId, content: AsyncIterable<Uint8Array>): Promise<void> {
-    const lent = this.#contents.lend(content);
+    const streamId = this.#contents.openStream(content);
     try {
-      this.#begin(last, await this.#line.ask('restore', last, lent));
+      this.#begin(last, await this.#rpc.call('restore', last, streamId));
     } catch (error) {
-      throw this.#contents.takeError(lent) ?? error;
+      throw this.#contents.takeError(streamId) ?? error;
     }
   }
 
   async reset(): Promise<void> {
-    this.#begin(ORIGIN, await this.#line.ask('reset'));
+    this.#begin(ORIGIN, await this.#rpc.call('reset'));
   }
 
   async close(): Promise<void> {}
@@ -115,8 +115,8 @@ export class MachineProxy implements Machine {
 }
 
 async function* contentOf(
-  line: Line<MachineCalls>,
-  lent: Promise<number>,
+  rpc: RpcChannel<MachineCalls>,
+  streamId: Promise<number>,
 ): AsyncGenerator<Uint8Array, void> {
-  yield* borrowed(line, await lent);
+  yield* readRemoteStream(rpc, await streamId);
 }

@@ -4,8 +4,8 @@ import type { Clock } from '../../base/clock.ts';
 import type { Entry, LogId } from '../../raft/types.ts';
 import type { Machine, NameChanges } from '../../replica/driver/machine.ts';
 import type { MachineCalls, Names, ReplicaCalls } from './calls.ts';
-import type { Line } from './rpc.ts';
-import { borrowed, SnapshotStreams } from './snapshot-stream.ts';
+import type { RpcChannel } from './rpc.ts';
+import { readRemoteStream, SnapshotStreams } from './snapshot-stream.ts';
 
 const SLICE_MS = 2;
 const EVERY_RESULT = { has: () => true };
@@ -13,7 +13,7 @@ const EVERY_RESULT = { has: () => true };
 export class MachineServer extends SnapshotStreams implements MachineCalls {
   readonly #machine: Machine;
   readonly #clock: Clock;
-  readonly #line: Line<ReplicaCalls>;
+  readonly #rpc: RpcChannel<ReplicaCalls>;
   readonly #applied: (commands: readonly Entry[], replies: readonly unknown[]) => void;
   /** Commands that were applied and not committed yet. */
   #commands: readonly Entry[] = [];
@@ -23,13 +23,13 @@ export class MachineServer extends SnapshotStreams implements MachineCalls {
   constructor(
     machine: Machine,
     clock: Clock,
-    line: Line<ReplicaCalls>,
+    rpc: RpcChannel<ReplicaCalls>,
     applied: (commands: readonly Entry[], replies: readonly unknown[]) => void,
   ) {
     super();
     this.#machine = machine;
     this.#clock = clock;
-    this.#line = line;
+    this.#rpc = rpc;
     this.#applied = applied;
   }
 
@@ -57,7 +57,7 @@ export class MachineServer extends SnapshotStreams implements MachineCalls {
   }
 
   async restore(last: LogId, content: number): Promise<Names> {
-    await this.#machine.restore(last, borrowed(this.#line, content));
+    await this.#machine.restore(last, readRemoteStream(this.#rpc, content));
     return this.#names();
   }
 
@@ -67,7 +67,7 @@ export class MachineServer extends SnapshotStreams implements MachineCalls {
   }
 
   snapshot(): number {
-    return this.lend(this.#machine.snapshot().content());
+    return this.openStream(this.#machine.snapshot().content());
   }
 
   #names(): Names {

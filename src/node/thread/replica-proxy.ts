@@ -15,26 +15,26 @@ import type {
   NodeReport,
   ReplicaEvents,
 } from '../../replica/replica.ts';
-import type { MachineCalls, NodeCalls, Questions, ReplicaCalls } from './calls.ts';
-import { forwardedBy, type Sender } from './forwarded.ts';
-import type { Line } from './rpc.ts';
+import type { MachineCalls, NodeCalls, ReplicaCalls, SyncQueries } from './calls.ts';
+import { forwardDriverCalls, type Sender } from './forwarded.ts';
+import type { RpcChannel } from './rpc.ts';
 import type { SharedStatus } from './shared-status.ts';
-import { Watch } from './watchdog.ts';
+import { Watchdog } from './watchdog.ts';
 
 /** The thread that a replica runs in. */
 export interface ReplicaThread {
-  readonly line: Line<ReplicaCalls>;
-  readonly glance: SharedStatus;
+  readonly rpc: RpcChannel<ReplicaCalls>;
+  readonly status: SharedStatus;
   /** Blocks until the other thread has answered; undefined when it does not. */
-  question<Name extends keyof Questions>(
+  querySync<Name extends keyof SyncQueries>(
     name: Name,
-    ...args: Parameters<Questions[Name]>
-  ): ReturnType<Questions[Name]> | undefined;
+    ...args: Parameters<SyncQueries[Name]>
+  ): ReturnType<SyncQueries[Name]> | undefined;
   /** Terminates the thread, whatever it is doing. */
   end(): Promise<void>;
 }
 
-interface DistantOptions {
+interface ProxyOptions {
   readonly clock: Clock;
   readonly log: Log;
   readonly electionMs: number;
@@ -42,9 +42,9 @@ interface DistantOptions {
 }
 
 /** The calls by which the replica's thread reports its own state; the state machine answers the others. */
-type News = Omit<NodeCalls, keyof MachineCalls | 'log'>;
+type ReplicaNotifications = Omit<NodeCalls, keyof MachineCalls | 'log'>;
 
-export class ReplicaProxy implements NodeReplica, NodeMembership, News {
+export class ReplicaProxy implements NodeReplica, NodeMembership, ReplicaNotifications {
   readonly driver: NodeDriver;
   readonly membership = this;
   readonly ready: Promise<void>;
@@ -53,69 +53,69 @@ export class ReplicaProxy implements NodeReplica, NodeMembership, News {
   keptAnswers = '';
   #hasClosed = false;
   readonly #thread: ReplicaThread;
-  readonly #line: Line<ReplicaCalls>;
+  readonly #rpc: RpcChannel<ReplicaCalls>;
   readonly #events: ReplicaEvents;
-  readonly #options: DistantOptions;
-  readonly #watch: Watch;
+  readonly #options: ProxyOptions;
+  readonly #watchdog: Watchdog;
   #resolveClosed: (error: KontikiError | null) => void = () => {};
   #isOver = false;
   /** The error that ended the replica. */
   #error: KontikiError | null = null;
   #lastReport: NodeReport | null = null;
 
-  constructor(thread: ReplicaThread, events: ReplicaEvents, options: DistantOptions) {
+  constructor(thread: ReplicaThread, events: ReplicaEvents, options: ProxyOptions) {
     this.#thread = thread;
-    this.#line = thread.line;
+    this.#rpc = thread.rpc;
     this.#events = events;
     this.#options = options;
-    this.driver = Object.assign(this, forwardedBy(this.#sender()));
-    this.#watch = new Watch(options.clock, thread.glance, options.electionMs, {
-      silent: now => this.#line.giveUp(now, silentError),
+    this.driver = Object.assign(this, forwardDriverCalls(this.#sender()));
+    this.#watchdog = new Watchdog(options.clock, thread.status, options.electionMs, {
+      silent: now => this.#rpc.failOverdue(now, silentError),
       lost: why => this.lost(why),
     });
     this.closed = new Promise(resolve => {
       this.#resolveClosed = resolve;
     });
-    this.ready = this.#line.ask('ready');
+    this.ready = this.#rpc.call('ready');
     this.ready.catch(() => {});
-    this.members = new DistantMembers(thread, () => this.#isOver);
+    this.members = new MembersProxy(thread, () => this.#isOver);
   }
 
   // -------------------------------------------------------------------------- the replica
 
   async start(): Promise<void> {
     try {
-      this.keptAnswers = await this.#line.ask('keptAnswers');
-      this.#lastReport = await this.#line.ask('start');
-      if (!this.#isOver) this.#watch.begin();
+      this.keptAnswers = await this.#rpc.call('keptAnswers');
+      this.#lastReport = await this.#rpc.call('start');
+      if (!this.#isOver) this.#watchdog.begin();
     } catch (error) {
       throw this.#error ?? error;
     }
   }
 
   report(): NodeReport {
-    const { isSilent } = this.#watch;
+    const { isSilent } = this.#watchdog;
     const mayAnswer = !this.#isOver && !isSilent;
-    const report = mayAnswer ? this.#thread.question('report') : undefined;
+    const report = mayAnswer ? this.#thread.querySync('report') : undefined;
     this.#lastReport = report ?? this.#lastReport;
     if (this.#lastReport !== null) return { ...this.#lastReport, isSilent };
     throw new KontikiError('STOPPED', 'not-applied', 'the node has not started.');
   }
 
   keepAnswers(text: string): void {
-    if (!this.#isOver) this.#line.tell('keepAnswers', text);
+    if (!this.#isOver) this.#rpc.notify('keepAnswers', text);
   }
 
   close(): Promise<void> {
-    return this.#ended(this.#line.ask('close'));
+    return this.#ended(this.#rpc.call('close'));
   }
 
   stop(): Promise<void> {
-    return this.#ended(this.#line.ask('stop'));
+    return this.#ended(this.#rpc.call('stop'));
   }
 
   kill(): Promise<void> {
-    return this.#ended(this.#line.ask('kill'));
+    return this.#ended(this.#rpc.call('kill'));
   }
 
   /** Waits until the replica has ended. A replica that has ended already may give no answer. */
@@ -131,15 +131,15 @@ export class ReplicaProxy implements NodeReplica, NodeMembership, News {
   }
 
   get leader(): NodeId {
-    return this.#isOver ? 0 : this.#thread.glance.leader;
+    return this.#isOver ? 0 : this.#thread.status.leader;
   }
 
   get isLeader(): boolean {
-    return !this.#isOver && this.#thread.glance.isLeader;
+    return !this.#isOver && this.#thread.status.isLeader;
   }
 
   get term(): Term {
-    return this.#thread.glance.term;
+    return this.#thread.status.term;
   }
 
   get appliedIndex(): LogIndex {
@@ -147,11 +147,11 @@ export class ReplicaProxy implements NodeReplica, NodeMembership, News {
   }
 
   entryAt(index: LogIndex): Entry | undefined {
-    return this.#isOver ? undefined : this.#thread.question('entryAt', index);
+    return this.#isOver ? undefined : this.#thread.querySync('entryAt', index);
   }
 
   campaign(): void {
-    if (!this.#isOver) this.#line.ask('campaign').catch(() => {});
+    if (!this.#isOver) this.#rpc.call('campaign').catch(() => {});
   }
 
   #sender(): Sender {
@@ -160,27 +160,27 @@ export class ReplicaProxy implements NodeReplica, NodeMembership, News {
       refusal: () => (this.#isOver ? endedError(this.#error, 'not-applied') : null),
       send: (name, args, outcome, timeoutMs = requestTimeoutMs) =>
         outcome === undefined
-          ? this.#line.ask(name, ...args)
-          : this.#line.askWithin({ until: clock.now() + timeoutMs, outcome }, name, ...args),
+          ? this.#rpc.call(name, ...args)
+          : this.#rpc.callWithDeadline({ until: clock.now() + timeoutMs, outcome }, name, ...args),
     };
   }
 
   // -------------------------------------------------------------------------- membership
 
   get cluster(): number {
-    return this.#isOver ? 0 : (this.#thread.question('cluster') ?? 0);
+    return this.#isOver ? 0 : (this.#thread.querySync('cluster') ?? 0);
   }
 
   get formats(): number {
-    return this.#thread.glance.formats;
+    return this.#thread.status.formats;
   }
 
   get waitsFor(): string | null {
-    return this.#thread.glance.hasPlace ? null : this.report().waitsFor;
+    return this.#thread.status.hasJoined ? null : this.report().waitsFor;
   }
 
   change(changes: readonly MemberChange[]): Promise<Configuration> {
-    return this.#line.ask('change', changes);
+    return this.#rpc.call('change', changes);
   }
 
   // -------------------------------------------------------------------------- events from the thread
@@ -193,14 +193,14 @@ export class ReplicaProxy implements NodeReplica, NodeMembership, News {
     this.#events.joined(index);
   }
 
-  restored(...[meta]: Parameters<News['restored']>): void {
+  restored(...[meta]: Parameters<ReplicaNotifications['restored']>): void {
     this.#events.restored(meta);
   }
 
   stopped(error: KontikiError | null, report: NodeReport | null): void {
     if (this.#isOver) return;
     this.#isOver = true;
-    this.#watch.end();
+    this.#watchdog.end();
     this.#error = error;
     const last = report ?? this.#lastReport;
     const state = error === null ? 'stopped' : 'failed';
@@ -220,13 +220,13 @@ export class ReplicaProxy implements NodeReplica, NodeMembership, News {
     if (this.#hasClosed) return;
     this.#hasClosed = true;
     this.stopped(error, null);
-    this.#line.end(outcome => endedError(error, outcome));
+    this.#rpc.end(outcome => endedError(error, outcome));
     await this.#thread.end();
     this.#resolveClosed(error);
   }
 }
 
-class DistantMembers implements MemberCalls {
+class MembersProxy implements MemberCalls {
   readonly #thread: ReplicaThread;
   readonly #isOver: () => boolean;
   #known: MemberInfo[] = [];
@@ -238,30 +238,30 @@ class DistantMembers implements MemberCalls {
 
   /** Returns the last known members once the thread has ended. */
   list(): MemberInfo[] {
-    const members = this.#isOver() ? undefined : this.#thread.question('members');
+    const members = this.#isOver() ? undefined : this.#thread.querySync('members');
     this.#known = members ?? this.#known;
     return [...this.#known];
   }
 
   add(id: NodeId, { signal, ...options }: AddOptions = {}): Promise<void> {
-    return unless(signal, this.#thread.line.ask('add', id, options));
+    return abortable(signal, this.#thread.rpc.call('add', id, options));
   }
 
   replace(id: NodeId, { signal, ...options }: AddOptions = {}): Promise<void> {
-    return unless(signal, this.#thread.line.ask('replace', id, options));
+    return abortable(signal, this.#thread.rpc.call('replace', id, options));
   }
 
   remove(id: NodeId): Promise<void> {
-    return this.#thread.line.ask('remove', id);
+    return this.#thread.rpc.call('remove', id);
   }
 
   move(id: NodeId, address: string): Promise<void> {
-    return this.#thread.line.ask('move', id, address);
+    return this.#thread.rpc.call('move', id, address);
   }
 }
 
 /** The signal cancels only the wait, not the operation. */
-function unless(signal: Signal | undefined, answer: Promise<void>): Promise<void> {
+function abortable(signal: Signal | undefined, answer: Promise<void>): Promise<void> {
   return new Promise((resolve, reject) => {
     const forget = onAbort(signal, () => reject(signal?.reason));
     answer.then(resolve, reject).finally(forget);

@@ -2,65 +2,65 @@
 
 import type { CreateCalendar } from '../../coordination/schedules/calendar.ts';
 import { type NodeReport, Replica, type ReplicaParts } from '../../replica/replica.ts';
-import type { Leading } from '../calls/typed-driver.ts';
-import type { LifeCalls, NodeCalls, Questions } from './calls.ts';
+import type { LeaderDriver } from '../calls/typed-driver.ts';
+import type { LifecycleCalls, NodeCalls, SyncQueries } from './calls.ts';
 import { CommittedTables } from './committed-tables.ts';
-import { forwardedTo } from './forwarded.ts';
+import { serveForwardedCalls } from './forwarded.ts';
 import { MachineProxy } from './machine-proxy.ts';
-import type { Line } from './rpc.ts';
+import type { RpcChannel } from './rpc.ts';
 import type { SharedStatus } from './shared-status.ts';
 import { SnapshotStreams } from './snapshot-stream.ts';
 
 /** The fraction of an election timeout for which the other thread may rely on the last status update. */
-const SHOWN_PART = 0.25;
+const STATUS_VALID_FRACTION = 0.25;
 /** The most entries per message; the other thread applies them in time slices. */
 const APPLY_ENTRIES_MAX = 2048;
 
-export class ReplicaServer extends SnapshotStreams implements LifeCalls {
-  readonly questions: Questions;
-  readonly #glance: SharedStatus;
+export class ReplicaServer extends SnapshotStreams implements LifecycleCalls {
+  readonly queries: SyncQueries;
+  readonly #status: SharedStatus;
   readonly #parts: ReplicaParts;
   readonly #replica: Replica;
-  readonly #outlook: CommittedTables;
+  readonly #committedTables: CommittedTables;
   /** Resolves when the files are closed after kill(). */
   #killing: Promise<void> | null = null;
 
   constructor(
-    line: Line<NodeCalls>,
-    glance: SharedStatus,
+    rpc: RpcChannel<NodeCalls>,
+    status: SharedStatus,
     parts: ReplicaParts,
     createCalendar: CreateCalendar,
   ) {
     super();
-    this.#glance = glance;
+    this.#status = status;
     this.#parts = parts;
-    this.#outlook = new CommittedTables({ ...parts, createCalendar });
-    const machine = new MachineProxy(line, this, (last, names) => {
-      this.#outlook.restored(last, names, index => this.#replica.driver.entryAt(index));
+    this.#committedTables = new CommittedTables({ ...parts, createCalendar });
+    const machine = new MachineProxy(rpc, this, (last, names) => {
+      this.#committedTables.restored(last, names, index => this.#replica.driver.entryAt(index));
     });
     const limits = { ...parts.driver.limits, applyEntriesMax: APPLY_ENTRIES_MAX };
     const driver = { ...parts.driver, limits };
     this.#replica = new Replica({ ...parts, driver }, machine, {
-      committed: entries => this.#outlook.committed(entries),
+      committed: entries => this.#committedTables.committed(entries),
       leaderChanged: (leader, term) => {
-        this.#show();
-        line.tell('leaderChanged', leader, term);
+        this.#publishStatus();
+        rpc.notify('leaderChanged', leader, term);
       },
-      joined: index => line.tell('joined', index),
-      restored: meta => line.tell('restored', meta),
+      joined: index => rpc.notify('joined', index),
+      restored: meta => rpc.notify('restored', meta),
       stopped: error => {
-        this.#outlook.stop();
-        this.#show();
-        line.tell('stopped', error, this.#lastReport());
+        this.#committedTables.stop();
+        this.#publishStatus();
+        rpc.notify('stopped', error, this.#lastReport());
       },
     });
     void this.#replica.driver.closed.then(async error => {
       await this.#killing;
-      line.tell('ended', error);
+      rpc.notify('ended', error);
     });
-    line.serve(this, forwardedTo(this.#replica));
+    rpc.serve(this, serveForwardedCalls(this.#replica));
     const { membership } = this.#replica;
-    this.questions = {
+    this.queries = {
       report: () => ({ ...this.#replica.report(), error: null }),
       cluster: () => membership.cluster,
       members: () => membership.members.list(),
@@ -71,7 +71,7 @@ export class ReplicaServer extends SnapshotStreams implements LifeCalls {
   async start(): Promise<NodeReport> {
     await this.#replica.start();
     const { driver } = this.#replica;
-    const teller: Leading = {
+    const leader: LeaderDriver = {
       get isLeader() {
         return driver.isLeader;
       },
@@ -80,9 +80,9 @@ export class ReplicaServer extends SnapshotStreams implements LifeCalls {
       },
       propose: data => driver.tell(data),
     };
-    this.#outlook.begin(teller);
-    this.#goOnShowing();
-    return this.questions.report();
+    this.#committedTables.begin(leader);
+    this.#keepPublishing();
+    return this.queries.report();
   }
 
   kill(): Promise<void> {
@@ -92,30 +92,30 @@ export class ReplicaServer extends SnapshotStreams implements LifeCalls {
 
   #lastReport() {
     try {
-      return this.questions.report();
+      return this.queries.report();
     } catch {
       // A replica that never started has no report.
       return null;
     }
   }
 
-  #goOnShowing(): void {
+  #keepPublishing(): void {
     const { clock, driver } = this.#parts;
-    this.#show();
+    this.#publishStatus();
     if (this.#replica.report().state !== 'running') return;
-    clock.after(driver.tickMs, () => this.#goOnShowing());
+    clock.after(driver.tickMs, () => this.#keepPublishing());
   }
 
-  #show(): void {
+  #publishStatus(): void {
     const { raft, tickMs } = this.#parts.driver;
     const { driver, membership } = this.#replica;
-    const aheadMs = raft.electionTicks * tickMs * SHOWN_PART;
+    const aheadMs = raft.electionTicks * tickMs * STATUS_VALID_FRACTION;
     const { leader, term } = driver;
     const leadsForMs = driver.leadsFor(aheadMs) ? aheadMs : 0;
-    this.#glance.show({
+    this.#status.publish({
       leader,
       term,
-      hasPlace: membership.waitsFor === null,
+      hasJoined: membership.waitsFor === null,
       formats: membership.formats,
       leadsForMs,
     });

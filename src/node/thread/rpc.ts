@@ -41,13 +41,13 @@ interface PackedError {
  * One end of the RPC channel between the threads.
  * @typeParam Theirs The calls that the other side answers.
  */
-export class Line<Theirs> {
+export class RpcChannel<RemoteCalls> {
   readonly #post: (messages: readonly unknown[]) => void;
   readonly #endOfTurn: (run: () => void) => void;
   readonly #waiters = new Map<number, Waiter>();
-  #ours: readonly object[] = [];
-  #said: Message[] = [];
-  #asked = 0;
+  #handlers: readonly object[] = [];
+  #outbox: Message[] = [];
+  #lastCallId = 0;
   #end: ((outcome: Outcome) => KontikiError) | null = null;
 
   /** @param post Copies the messages to the other thread. It must not fail. */
@@ -57,33 +57,36 @@ export class Line<Theirs> {
   }
 
   /** Sets this side's handlers: a call goes to the first that has a method of its name. */
-  serve(...ours: readonly object[]): void {
-    this.#ours = ours;
+  serve(...handlers: readonly object[]): void {
+    this.#handlers = handlers;
   }
 
-  tell<Name extends keyof Theirs & string>(name: Name, ...args: Arguments<Theirs[Name]>): void {
-    this.#say([0, name, args.map(packed)]);
+  notify<Name extends keyof RemoteCalls & string>(
+    name: Name,
+    ...args: Arguments<RemoteCalls[Name]>
+  ): void {
+    this.#enqueue([0, name, args.map(packed)]);
   }
 
   /** Calls the other side. Rejects with its error, or once it has ended. */
-  ask<Name extends keyof Theirs & string>(
+  call<Name extends keyof RemoteCalls & string>(
     name: Name,
-    ...args: Arguments<Theirs[Name]>
-  ): Promise<Answer<Theirs[Name]>> {
-    return this.askWithin(UNLIMITED, name, ...args);
+    ...args: Arguments<RemoteCalls[Name]>
+  ): Promise<Answer<RemoteCalls[Name]>> {
+    return this.callWithDeadline(UNLIMITED, name, ...args);
   }
 
-  /** Like ask(), with a deadline that giveUp() enforces. */
-  askWithin<Name extends keyof Theirs & string>(
+  /** Like ask(), with a deadline that failOverdue() enforces. */
+  callWithDeadline<Name extends keyof RemoteCalls & string>(
     { until, outcome }: Limit,
     name: Name,
-    ...args: Arguments<Theirs[Name]>
-  ): Promise<Answer<Theirs[Name]>> {
+    ...args: Arguments<RemoteCalls[Name]>
+  ): Promise<Answer<RemoteCalls[Name]>> {
     return new Promise((resolve, reject) => {
       if (this.#end !== null) return reject(this.#end('not-applied'));
-      const number = ++this.#asked;
+      const number = ++this.#lastCallId;
       this.#waiters.set(number, { until, outcome, resolve, reject });
-      this.#say([number, name, args.map(packed)]);
+      this.#enqueue([number, name, args.map(packed)]);
     });
   }
 
@@ -102,7 +105,7 @@ export class Line<Theirs> {
   }
 
   /** The other side is blocked: overdue calls fail with this error. */
-  giveUp(now: number, errorOf: (outcome: Outcome) => KontikiError): void {
+  failOverdue(now: number, errorOf: (outcome: Outcome) => KontikiError): void {
     for (const [number, { until, outcome, reject }] of this.#waiters) {
       if (until > now) continue;
       this.#waiters.delete(number);
@@ -112,13 +115,17 @@ export class Line<Theirs> {
 
   async #answer(number: number, name: string, args: unknown): Promise<void> {
     try {
-      const target = this.#ours.find(one => name in one) as Record<string, Call>;
+      const target = this.#handlers.find(one => name in one) as Record<string, Call>;
       // A call that needs no answer is not awaited, so such calls take effect in order, within this turn.
       const result = target[name]!(...(args as unknown[]).map(unpacked));
-      if (number !== 0) this.#say([number, false, packed(await result)]);
+      if (number !== 0) this.#enqueue([number, false, packed(await result)]);
     } catch (error) {
       if (number === 0) throw error;
-      this.#say([number, true, packed(error instanceof Error ? error : new Error(String(error)))]);
+      this.#enqueue([
+        number,
+        true,
+        packed(error instanceof Error ? error : new Error(String(error))),
+      ]);
     }
   }
 
@@ -129,16 +136,16 @@ export class Line<Theirs> {
     else waiter?.resolve(unpacked(value) as never);
   }
 
-  #say(message: Message): void {
-    if (this.#said.length === 0) this.#endOfTurn(() => this.flush());
-    this.#said.push(message);
+  #enqueue(message: Message): void {
+    if (this.#outbox.length === 0) this.#endOfTurn(() => this.flush());
+    this.#outbox.push(message);
   }
 
   /** Sends the queued messages now instead of at the end of the turn. */
   flush(): void {
-    const said = this.#said;
-    this.#said = [];
-    if (said.length > 0 && this.#end === null) this.#post(said);
+    const batch = this.#outbox;
+    this.#outbox = [];
+    if (batch.length > 0 && this.#end === null) this.#post(batch);
   }
 }
 

@@ -12,10 +12,10 @@ export interface SharedClocks {
 }
 
 /** A snapshot of the replica's status. */
-export interface Sight {
+export interface ReplicaStatus {
   readonly leader: NodeId;
   readonly term: Term;
-  readonly hasPlace: boolean;
+  readonly hasJoined: boolean;
   readonly formats?: number;
   /** No other node can lead within this time; 0 for a node that does not lead. */
   readonly leadsForMs: number;
@@ -23,11 +23,11 @@ export interface Sight {
 
 const LEADER = 0;
 const TERM = 1;
-const HAS_PLACE = 2;
+const HAS_JOINED = 2;
 const LEADS_UNTIL = 3;
 const LEADS_UNTIL_WALL = 4;
 const ANSWERS = 5;
-const SHOWN = 6;
+const UPDATE_COUNT = 6;
 const FORMATS = 7;
 const FIELDS = 8;
 
@@ -54,8 +54,8 @@ export class SharedStatus {
     return this.#get(TERM);
   }
 
-  get hasPlace(): boolean {
-    return this.#get(HAS_PLACE) === 1;
+  get hasJoined(): boolean {
+    return this.#get(HAS_JOINED) === 1;
   }
 
   get formats(): number {
@@ -68,19 +68,19 @@ export class SharedStatus {
     return now() < this.#get(LEADS_UNTIL) && wall() < this.#get(LEADS_UNTIL_WALL);
   }
 
-  show({ leader, term, hasPlace, formats = 0, leadsForMs }: Sight): void {
+  publish({ leader, term, hasJoined, formats = 0, leadsForMs }: ReplicaStatus): void {
     this.#set(FORMATS, formats);
     this.#set(LEADER, leader);
     this.#set(TERM, term);
-    this.#set(HAS_PLACE, hasPlace ? 1 : 0);
+    this.#set(HAS_JOINED, hasJoined ? 1 : 0);
     this.#set(LEADS_UNTIL, leadsForMs === 0 ? 0 : this.#clocks.now() + leadsForMs);
     this.#set(LEADS_UNTIL_WALL, leadsForMs === 0 ? 0 : this.#clocks.wall() + leadsForMs);
-    Atomics.add(this.#fields, SHOWN, 1n);
+    Atomics.add(this.#fields, UPDATE_COUNT, 1n);
   }
 
   /** The number of status updates that the other thread has published. */
-  get shown(): number {
-    return this.#get(SHOWN);
+  get updateCount(): number {
+    return this.#get(UPDATE_COUNT);
   }
 
   /** The number of synchronous queries that the other thread has answered. */

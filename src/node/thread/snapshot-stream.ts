@@ -1,27 +1,27 @@
 // Streams a snapshot's content from one thread to the other. The reader pulls it chunk by chunk.
 
-import type { Line } from './rpc.ts';
+import type { RpcChannel } from './rpc.ts';
 
 /** The calls that the thread which holds the content answers. */
-export interface ContentCalls {
+export interface StreamCalls {
   /** Null at the end. */
-  nextPiece(content: number): Promise<Uint8Array | null>;
+  nextChunk(content: number): Promise<Uint8Array | null>;
   /** Closes the stream: the reader is done with the content. */
-  giveBack(content: number): void;
+  closeStream(content: number): void;
 }
 
-export class SnapshotStreams implements ContentCalls {
+export class SnapshotStreams implements StreamCalls {
   readonly #contents = new Map<number, AsyncIterator<Uint8Array>>();
   readonly #errors = new Map<number, unknown>();
   #count = 0;
 
-  lend(content: AsyncIterable<Uint8Array>): number {
+  openStream(content: AsyncIterable<Uint8Array>): number {
     this.#count += 1;
     this.#contents.set(this.#count, content[Symbol.asyncIterator]());
     return this.#count;
   }
 
-  async nextPiece(content: number): Promise<Uint8Array | null> {
+  async nextChunk(content: number): Promise<Uint8Array | null> {
     try {
       const { done, value } = await this.#contents.get(content)!.next();
       return done === true ? null : value;
@@ -31,7 +31,7 @@ export class SnapshotStreams implements ContentCalls {
     }
   }
 
-  giveBack(content: number): void {
+  closeStream(content: number): void {
     void this.#contents.get(content)?.return?.();
     this.#contents.delete(content);
   }
@@ -44,16 +44,16 @@ export class SnapshotStreams implements ContentCalls {
   }
 }
 
-export async function* borrowed(
-  line: Line<ContentCalls>,
+export async function* readRemoteStream(
+  rpc: RpcChannel<StreamCalls>,
   content: number,
 ): AsyncGenerator<Uint8Array, void> {
   try {
-    for (let piece = await line.ask('nextPiece', content); piece !== null; ) {
+    for (let piece = await rpc.call('nextChunk', content); piece !== null; ) {
       yield piece;
-      piece = await line.ask('nextPiece', content);
+      piece = await rpc.call('nextChunk', content);
     }
   } finally {
-    line.tell('giveBack', content);
+    rpc.notify('closeStream', content);
   }
 }

@@ -16,12 +16,12 @@ import type { NodeCalls, ReplicaCalls } from './calls.ts';
 import { MachineServer } from './machine-server.ts';
 import { ReplicaProxy, type ReplicaThread } from './replica-proxy.ts';
 import { ReplicaServer } from './replica-server.ts';
-import { Line } from './rpc.ts';
+import { RpcChannel } from './rpc.ts';
 import { SharedStatus } from './shared-status.ts';
 
 type Node = KontikiNode<Counter>;
 const nowhere = new URL('file:///nowhere/thread.js');
-type Post = (hear: () => void) => void;
+type GuestLinks = (hear: () => void) => void;
 
 class Threads extends NodeCluster {
   /** What the event loops of the services hear only when they go on; null while they run. */
@@ -43,31 +43,34 @@ class Threads extends NodeCluster {
 
   protected override async open(options: OpenOptions<Counter>, surroundings: Surroundings) {
     const { clock, createCalendar } = surroundings;
-    const send = <Theirs>(to: () => Line<never>, post: Post): Line<Theirs> =>
-      new Line<Theirs>(
+    const send = <RemoteCalls>(
+      to: () => RpcChannel<never>,
+      post: GuestLinks,
+    ): RpcChannel<RemoteCalls> =>
+      new RpcChannel<RemoteCalls>(
         messages => {
           const copy = structuredClone(messages);
           post(() => to().receive(copy));
         },
         run => clock.endOfTurn(run),
       );
-    const later: Post = hear => clock.endOfTurn(hear);
-    const here: Line<ReplicaCalls> = send<ReplicaCalls>(
+    const later: GuestLinks = hear => clock.endOfTurn(hear);
+    const here: RpcChannel<ReplicaCalls> = send<ReplicaCalls>(
       () => there as never,
       hear => (this.areStuck ? undefined : later(hear)),
     );
-    const there: Line<NodeCalls> = send<NodeCalls>(
+    const there: RpcChannel<NodeCalls> = send<NodeCalls>(
       () => here as never,
       hear => (this.#unheard === null ? later(hear) : void this.#unheard.push(hear)),
     );
     const parts = await openReplica(options, surroundings, () => {});
-    const glance = new SharedStatus({ now: () => clock.now(), wall: () => clock.now() });
-    const { show } = glance;
-    glance.show = sight => (this.areStuck ? undefined : show.call(glance, sight));
-    const served = new ReplicaServer(there, glance, parts, createCalendar);
-    const question: ReplicaThread['question'] = (name, ...args) =>
-      this.areBusy ? undefined : (served.questions[name] as (...args: unknown[]) => never)(...args);
-    const thread = { line: here, glance, question, end: async () => {} };
+    const status = new SharedStatus({ now: () => clock.now(), wall: () => clock.now() });
+    const { publish } = status;
+    status.publish = sight => (this.areStuck ? undefined : publish.call(status, sight));
+    const served = new ReplicaServer(there, status, parts, createCalendar);
+    const querySync: ReplicaThread['querySync'] = (name, ...args) =>
+      this.areBusy ? undefined : (served.queries[name] as (...args: unknown[]) => never)(...args);
+    const thread = { rpc: here, status, querySync, end: async () => {} };
     const node = createNodeOn(
       options,
       surroundings,
@@ -285,7 +288,7 @@ test('a program that is not that of a node is found out', async () => {
     });
     const outcome = made.then(String, String);
     let text: string | null = null;
-    void outcome.then(said => (text = said));
+    void outcome.then(batch => (text = batch));
     while (text === null) {
       await vi.advanceTimersByTimeAsync(1000);
       await new Promise<void>(resolve => setImmediate(resolve));

@@ -15,10 +15,10 @@ import {
   type Codecs,
   type CommandOf,
   jsonCodec,
-  leavesInParts,
   type ResultOf,
   type StateMachine,
   type StateMachineInParts,
+  snapshotsInParts,
 } from '../../node/machine/state-machine.ts';
 import { TypedMachine } from '../../node/machine/typed-machine.ts';
 import type { LogIndex, NodeId } from '../../raft/types.ts';
@@ -218,9 +218,9 @@ class OwnWorkload<M extends AnyStateMachine> implements Workload {
   createMachine(_process: Process, node: NodeId, _cell: MachineCell | null): Machine {
     const codecs = this.#own.codecs as Codecs<AnyStateMachine> | undefined;
     const user: AnyStateMachine = this.#own.create();
-    const kind = leavesInParts(user) ? codecs?.part : codecs?.state;
+    const kind = snapshotsInParts(user) ? codecs?.part : codecs?.state;
     const codec = (kind as Codec<unknown> | undefined) ?? jsonCodec;
-    const heard = leavesInParts(user)
+    const heard = snapshotsInParts(user)
       ? new HeardInParts(codec, user, node, this.#outcomes)
       : new HeardWhole(codec, user, node, this.#outcomes);
     return new TypedMachine<AnyStateMachine>(heard, codecs ?? {});

@@ -12,12 +12,12 @@ import type { Driver } from '../../../replica/driver/driver.ts';
 import { LIMITS } from '../../../replica/driver/driver-types.ts';
 import { refusalError } from '../../../replica/driver/errors.ts';
 import type { Guest } from './guest.ts';
-import { type Answer, type Applied, LETTER_BYTES_MAX, type Post } from './messages.ts';
-import { type Caller, callerOf, type Errand, perform } from './requests.ts';
+import { type Answer, type Applied, GUEST_MESSAGE_BYTES_MAX, type GuestLinks } from './messages.ts';
+import { type Caller, callerOf, type PendingCall, perform } from './requests.ts';
 
 export interface CallsParts {
   readonly clock: Clock;
-  readonly links: Post;
+  readonly links: GuestLinks;
   readonly guest: Pick<Guest, 'leader' | 'index'>;
   readonly driver: Driver;
   readonly birth: number;
@@ -26,7 +26,7 @@ export interface CallsParts {
   hasState(): boolean;
 }
 
-interface Pending extends Errand {
+interface Pending extends PendingCall {
   readonly id: string;
   readonly until: number;
   timer: Timer;
@@ -40,9 +40,9 @@ const NEXT = 'Look at `outcome` before trying again, or use a session, which rep
 
 export class GuestCalls {
   /** The last entry whose result a caller got before the replica had the state. */
-  shownIndex: LogIndex = 0;
+  exposedIndex: LogIndex = 0;
   readonly #parts: CallsParts;
-  readonly #queue = callerOf(errand => this.#take(errand));
+  readonly #queue = callerOf(pendingCall => this.#take(pendingCall));
   readonly #all = new Map<string, Pending>();
   readonly #unsent = new Set<Pending>();
   readonly #sent = new Set<Pending>();
@@ -98,16 +98,22 @@ export class GuestCalls {
     for (const call of this.#all.values()) this.#fail(call, stoppedError);
   }
 
-  #take(errand: Errand): void {
+  #take(pendingCall: PendingCall): void {
     const { clock, birth, requestTimeoutMs, entryBytesMax } = this.#parts;
-    const { data, sink, timeoutMs = requestTimeoutMs } = errand;
+    const { data, sink, timeoutMs = requestTimeoutMs } = pendingCall;
     if (data.length > entryBytesMax) return sink.failed(refusalError('tooLarge'));
-    if (this.#all.size >= LIMITS.pendingMax || this.#bytes + data.length > LETTER_BYTES_MAX)
+    if (this.#all.size >= LIMITS.pendingMax || this.#bytes + data.length > GUEST_MESSAGE_BYTES_MAX)
       return sink.failed(refusalError('overloaded'));
     const timer = clock.after(Math.min(timeoutMs, TIMER_MS_MAX), () => this.#expire(call));
     // The id includes the replica id (`birth`), because an answer to an earlier incarnation may still be in flight.
     const id = `${birth}/${++this.#count}`;
-    const call: Pending = { ...errand, id, until: clock.now() + timeoutMs, timer, to: NO_NODE };
+    const call: Pending = {
+      ...pendingCall,
+      id,
+      until: clock.now() + timeoutMs,
+      timer,
+      to: NO_NODE,
+    };
     this.#bytes += data.length;
     this.#all.set(id, call);
     this.#unsent.add(call);
@@ -159,7 +165,7 @@ export class GuestCalls {
       this.#answered.delete(call);
       driver.whenApplied(Math.max(index, sharedIndex), { ready, failed() {} });
     } else if (guest.index >= sharedIndex) {
-      this.shownIndex = Math.max(this.shownIndex, index);
+      this.exposedIndex = Math.max(this.exposedIndex, index);
       ready();
     } else this.#answered.set(call, answer);
   }

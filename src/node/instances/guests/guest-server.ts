@@ -6,14 +6,19 @@ import type { Page } from '../../../members/address-book.ts';
 import type { LogIndex, NodeId, Term } from '../../../raft/types.ts';
 import type { Driver } from '../../../replica/driver/driver.ts';
 import type { ProposalSink } from '../../../replica/driver/driver-types.ts';
-import type { SharedNote } from '../../machine/typed-machine.ts';
+import type { GuestCommand } from '../../machine/typed-machine.ts';
 import type { KeptState } from '../kept-state.ts';
-import { type Call, type Here, LETTER_BYTES_MAX, type Post } from './messages.ts';
+import {
+  type Call,
+  GUEST_MESSAGE_BYTES_MAX,
+  type GuestHeartbeat,
+  type GuestLinks,
+} from './messages.ts';
 import { perform } from './requests.ts';
 
 export interface GuestServerParts {
   readonly clock: Clock;
-  readonly links: Post;
+  readonly links: GuestLinks;
   readonly state: KeptState;
   readonly driver: Driver;
   page(): Page;
@@ -22,20 +27,20 @@ export interface GuestServerParts {
 }
 
 /** A guest's session with this leader. */
-interface Visitor {
+interface GuestSession {
   readonly heardAt: number;
   readonly pageIndex: LogIndex;
 }
 
-const NEWS_MS = 600;
+const UPDATE_MS = 600;
 /** A guest that has become a learner gets updates for as long as it sends heartbeats: its snapshot may take long. */
 const FORGET_MS = 3000;
 
 export class GuestServer {
   readonly #parts: GuestServerParts;
-  readonly #visitors = new Map<NodeId, Visitor>();
-  #untold: { readonly after: LogIndex; readonly notes: SharedNote[] } | null = null;
-  #told = { at: 0, term: 0, pageIndex: 0 };
+  readonly #sessions = new Map<NodeId, GuestSession>();
+  #unsent: { readonly after: LogIndex; readonly notes: GuestCommand[] } | null = null;
+  #lastSent = { at: 0, term: 0, pageIndex: 0 };
 
   constructor(parts: GuestServerParts) {
     this.#parts = parts;
@@ -45,25 +50,25 @@ export class GuestServer {
   /** The time since the guest's last heartbeat, counted from this leader's election at the earliest. */
   silentMs(guest: NodeId): number {
     const now = this.#parts.clock.now();
-    return now - (this.#visitors.get(guest)?.heardAt ?? now);
+    return now - (this.#sessions.get(guest)?.heardAt ?? now);
   }
 
   tick(): void {
     const { clock, driver, page } = this.#parts;
-    if (!this.#leads) return this.#visitors.clear();
-    this.#listVisitors();
-    const { at, term, pageIndex } = this.#told;
-    if (clock.now() - at >= NEWS_MS || term !== driver.term || pageIndex !== page().index)
-      this.#tell();
+    if (!this.#isLeader) return this.#sessions.clear();
+    this.#syncSessions();
+    const { at, term, pageIndex } = this.#lastSent;
+    if (clock.now() - at >= UPDATE_MS || term !== driver.term || pageIndex !== page().index)
+      this.#sendUpdate();
   }
 
   connected(peer: NodeId): void {
-    if (this.#visitors.has(peer)) this.#tell();
+    if (this.#sessions.has(peer)) this.#sendUpdate();
   }
 
-  here(guest: NodeId, { pageIndex, lacksTables }: Here): void {
-    if (!this.#leads) return;
-    this.#visitors.set(guest, { heardAt: this.#parts.clock.now(), pageIndex });
+  heartbeat(guest: NodeId, { pageIndex, lacksTables }: GuestHeartbeat): void {
+    if (!this.#isLeader) return;
+    this.#sessions.set(guest, { heardAt: this.#parts.clock.now(), pageIndex });
     if (lacksTables) this.#sendTables(guest);
   }
 
@@ -75,28 +80,28 @@ export class GuestServer {
     perform(this.#parts.driver, { request, data, sink, timeoutMs });
   }
 
-  get #leads(): boolean {
+  get #isLeader(): boolean {
     return this.#parts.driver.isLeader && this.#parts.founded() !== 0;
   }
 
-  #listVisitors(): void {
+  #syncSessions(): void {
     const { guests } = this.#parts.page();
-    for (const id of this.#visitors.keys()) {
-      if (!guests.has(id) && this.silentMs(id) > FORGET_MS) this.#visitors.delete(id);
+    for (const id of this.#sessions.keys()) {
+      if (!guests.has(id) && this.silentMs(id) > FORGET_MS) this.#sessions.delete(id);
     }
     const unheard = { heardAt: this.#parts.clock.now(), pageIndex: 0 };
-    for (const id of guests.keys()) if (!this.#visitors.has(id)) this.#visitors.set(id, unheard);
+    for (const id of guests.keys()) if (!this.#sessions.has(id)) this.#sessions.set(id, unheard);
   }
 
   /** Batches commands for the next update. A batch has no gap, even if a snapshot was restored between two commands. */
-  #collect(note: SharedNote, after: LogIndex): void {
-    if (this.#visitors.size === 0) return;
-    if (this.#untold === null) this.#parts.clock.endOfTurn(() => this.#tell());
-    if (this.#untold?.notes.at(-1)?.index === after) this.#untold.notes.push(note);
-    else this.#untold = { after, notes: [note] };
+  #collect(note: GuestCommand, after: LogIndex): void {
+    if (this.#sessions.size === 0) return;
+    if (this.#unsent === null) this.#parts.clock.endOfTurn(() => this.#sendUpdate());
+    if (this.#unsent?.notes.at(-1)?.index === after) this.#unsent.notes.push(note);
+    else this.#unsent = { after, notes: [note] };
   }
 
-  #tell(): void {
+  #sendUpdate(): void {
     const {
       clock,
       driver: { term },
@@ -104,40 +109,40 @@ export class GuestServer {
       state,
       founded,
     } = this.#parts;
-    const untold = this.#untold ?? { after: state.sharedIndex, notes: [] };
-    this.#untold = null;
-    if (!this.#leads) return;
+    const unsent = this.#unsent ?? { after: state.sharedIndex, notes: [] };
+    this.#unsent = null;
+    if (!this.#isLeader) return;
     const page = this.#parts.page();
-    const news = { kind: 'news', term, founded: founded(), ...untold } as const;
+    const update = { kind: 'news', term, founded: founded(), ...unsent } as const;
     links.post(
       this.#linked(({ pageIndex }) => pageIndex < page.index),
-      { ...news, page },
+      { ...update, page },
     );
     links.post(
       this.#linked(({ pageIndex }) => pageIndex >= page.index),
-      { ...news, page: null },
+      { ...update, page: null },
     );
-    this.#told = { at: clock.now(), term, pageIndex: page.index };
+    this.#lastSent = { at: clock.now(), term, pageIndex: page.index };
   }
 
-  #linked(isMeant: (visitor: Visitor) => boolean): NodeId[] {
-    return [...this.#visitors].flatMap(([id, visitor]) =>
-      isMeant(visitor) && this.#parts.links.isUp(id) ? id : [],
+  #linked(isMeant: (session: GuestSession) => boolean): NodeId[] {
+    return [...this.#sessions].flatMap(([id, session]) =>
+      isMeant(session) && this.#parts.links.isUp(id) ? id : [],
     );
   }
 
   #sendTables(guest: NodeId): void {
     const { links, state } = this.#parts;
     const image = state.sharedImage();
-    if (image.length > LETTER_BYTES_MAX) links.post([guest], { kind: 'tooLarge' });
+    if (image.length > GUEST_MESSAGE_BYTES_MAX) links.post([guest], { kind: 'tooLarge' });
     else links.post([guest], { kind: 'tables', index: state.sharedIndex }, image);
   }
 
   #answer(guest: NodeId, call: { id: string; index: LogIndex; term: Term }, result: unknown): void {
     const { links, state } = this.#parts;
-    const letter = { kind: 'applied', ...call, sharedIndex: state.sharedIndex } as const;
-    if (!(result instanceof Uint8Array)) return links.post([guest], { ...letter, result });
-    if (result.length <= LETTER_BYTES_MAX) return links.post([guest], letter, result);
+    const guestMessage = { kind: 'applied', ...call, sharedIndex: state.sharedIndex } as const;
+    if (!(result instanceof Uint8Array)) return links.post([guest], { ...guestMessage, result });
+    if (result.length <= GUEST_MESSAGE_BYTES_MAX) return links.post([guest], guestMessage, result);
     links.post([guest], { kind: 'tooLarge' });
     const text = 'the command was applied, but its result is too large to be sent to a guest.';
     this.#refuse(guest, call.id, new KontikiError('RESULT_LOST', 'unknown', text));

@@ -6,11 +6,11 @@ import type { Page } from '../../../members/address-book.ts';
 import { type LogIndex, NO_NODE, type NodeId, type Term } from '../../../raft/types.ts';
 import type { Driver } from '../../../replica/driver/driver.ts';
 import type { KeptState } from '../kept-state.ts';
-import type { News, Post, Tables } from './messages.ts';
+import type { GuestLinks, LeaderUpdate, Tables } from './messages.ts';
 
 export interface GuestParts {
   readonly clock: Clock;
-  readonly links: Post;
+  readonly links: GuestLinks;
   readonly state: KeptState;
   readonly driver: Pick<Driver, 'leader' | 'term'>;
   /** A leader that is silent for this long no longer counts as the leader. */
@@ -47,7 +47,7 @@ export class Guest {
   }
 
   /** Sends a heartbeat to the leader. A guest that has become a learner learns of a new leader through its replica. */
-  sayHere(): void {
+  sendHeartbeat(): void {
     const { driver, links } = this.#parts;
     const leader = driver.term > this.term ? driver.leader : this.#leader;
     if (this.page === null || !this.#isEmpty || !links.isUp(leader)) return;
@@ -56,16 +56,16 @@ export class Guest {
     links.post([leader], { kind: 'here', pageIndex: this.page.index, lacksTables });
   }
 
-  news(from: NodeId, news: News): void {
-    if (!this.#isEmpty || news.term < this.term) return;
-    if (news.term > this.term) this.#askedAt = NEVER;
-    ({ term: this.term, founded: this.founded } = news);
+  update(from: NodeId, update: LeaderUpdate): void {
+    if (!this.#isEmpty || update.term < this.term) return;
+    if (update.term > this.term) this.#askedAt = NEVER;
+    ({ term: this.term, founded: this.founded } = update);
     this.#leader = from;
     this.#heardAt = this.#parts.clock.now();
-    if (news.page !== null) this.#turnTo(news.page);
-    this.#hasGap = news.after > this.index;
-    if (!this.#hasGap) this.#apply(news);
-    if (news.page !== null || this.#shouldAsk) this.sayHere();
+    if (update.page !== null) this.#updateMembership(update.page);
+    this.#hasGap = update.after > this.index;
+    if (!this.#hasGap) this.#apply(update);
+    if (update.page !== null || this.#shouldAsk) this.sendHeartbeat();
   }
 
   tables({ index }: Tables, image: Uint8Array): void {
@@ -85,13 +85,13 @@ export class Guest {
     return this.#hasGap && this.#parts.clock.now() - this.#askedAt >= this.#parts.silentMs;
   }
 
-  #turnTo(page: Page): void {
+  #updateMembership(page: Page): void {
     if (page.index <= (this.page?.index ?? 0)) return;
     this.page = page;
     this.#parts.pageChanged();
   }
 
-  #apply({ notes }: News): void {
+  #apply({ notes }: LeaderUpdate): void {
     for (const note of notes) {
       if (note.index <= this.index) continue;
       this.index = note.index;

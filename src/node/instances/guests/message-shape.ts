@@ -68,7 +68,7 @@ const request = union('do', {
   closeSession: { session: whole },
 });
 
-export const hasLetterShape = union('kind', {
+export const isValidGuestMessage = union('kind', {
   here: { pageIndex: whole, lacksTables: boolean },
   call: { id: string, request, timeoutMs: number },
   news: {

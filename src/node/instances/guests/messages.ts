@@ -6,17 +6,23 @@ import { jsonCodec } from '../../../base/json-codec.ts';
 import type { Page } from '../../../members/address-book.ts';
 import type { ForwardProposals, Message } from '../../../raft/messages.ts';
 import { type LogIndex, NO_DATA, type NodeId, type Term } from '../../../raft/types.ts';
-import type { SharedNote } from '../../machine/typed-machine.ts';
-import { hasLetterShape } from './message-shape.ts';
+import type { GuestCommand } from '../../machine/typed-machine.ts';
+import { isValidGuestMessage } from './message-shape.ts';
 import type { Request } from './requests.ts';
 
 /** Half of a link's send queue. A guest that needs a larger message fetches the state instead. */
-export const LETTER_BYTES_MAX = 32 * 1024 * 1024;
+export const GUEST_MESSAGE_BYTES_MAX = 32 * 1024 * 1024;
 
-export type GuestMessage = Here | Call | News | Tables | Answer | { readonly kind: 'tooLarge' };
+export type GuestMessage =
+  | GuestHeartbeat
+  | Call
+  | LeaderUpdate
+  | Tables
+  | Answer
+  | { readonly kind: 'tooLarge' };
 
 /** A guest's heartbeat. */
-export interface Here {
+export interface GuestHeartbeat {
   readonly kind: 'here';
   readonly pageIndex: LogIndex;
   readonly lacksTables: boolean;
@@ -31,12 +37,12 @@ export interface Call {
 }
 
 /** The leader's heartbeat, with the lock and schedule commands that follow the index `after`. */
-export interface News {
+export interface LeaderUpdate {
   readonly kind: 'news';
   readonly term: Term;
   readonly founded: LogIndex;
   readonly after: LogIndex;
-  readonly notes: readonly SharedNote[];
+  readonly notes: readonly GuestCommand[];
   /** The membership; null if the guest already has it. */
   readonly page: Page | null;
 }
@@ -69,18 +75,18 @@ interface Failed {
 }
 
 /** The interface for sending guest messages over an instance's links. */
-export interface Post {
-  post(to: readonly NodeId[], letter: GuestMessage, data?: Uint8Array): void;
+export interface GuestLinks {
+  post(to: readonly NodeId[], guestMessage: GuestMessage, data?: Uint8Array): void;
   isUp(peer: NodeId): boolean;
 }
 
-export function isLetter(message: Message): message is ForwardProposals {
+export function isGuestMessage(message: Message): message is ForwardProposals {
   return message.kind === 'forward' && message.term === 0;
 }
 
-export function sealed(
+export function encodeGuestMessage(
   cluster: number,
-  letter: GuestMessage,
+  guestMessage: GuestMessage,
   bytes: Uint8Array = NO_DATA,
 ): Omit<ForwardProposals, 'from' | 'to'> {
   const part = (data: Uint8Array) => ({ kind: 'command', data, session: 0, sequence: 0 }) as const;
@@ -88,18 +94,20 @@ export function sealed(
     kind: 'forward',
     term: 0,
     batch: cluster,
-    proposals: [part(jsonCodec.encode(letter)), part(bytes)],
+    proposals: [part(jsonCodec.encode(guestMessage)), part(bytes)],
   };
 }
 
 /** Null for a message of another cluster, a malformed one, or one of a kind that only a later release knows. */
-export function opened(
+export function decodeGuestMessage(
   cluster: number,
   { batch, proposals: [head, body] }: ForwardProposals,
 ): [GuestMessage, Uint8Array] | null {
   try {
-    const letter = jsonCodec.decode(head!.data) as GuestMessage;
-    return batch === cluster && hasLetterShape(letter) ? [letter, body!.data] : null;
+    const guestMessage = jsonCodec.decode(head!.data) as GuestMessage;
+    return batch === cluster && isValidGuestMessage(guestMessage)
+      ? [guestMessage, body!.data]
+      : null;
   } catch {
     return null;
   }

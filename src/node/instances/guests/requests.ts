@@ -16,14 +16,14 @@ export type Request =
   | { readonly do: 'closeSession'; readonly session: SessionId };
 
 /** A pending call. */
-export interface Errand {
+export interface PendingCall {
   readonly request: Request;
   readonly data: Uint8Array;
   readonly sink: ProposalSink;
   readonly timeoutMs?: number | undefined;
 }
 
-export function callerOf(take: (errand: Errand) => void): Caller {
+export function callerOf(take: (pendingCall: PendingCall) => void): Caller {
   return {
     propose: (data, sink, timeoutMs) => take({ request: { do: 'propose' }, data, sink, timeoutMs }),
     proposeInSession: (session, sequence, data, sink) =>
@@ -41,7 +41,7 @@ export function callerOf(take: (errand: Errand) => void): Caller {
   };
 }
 
-export function perform(driver: Caller, { request, data, sink, timeoutMs }: Errand): void {
+export function perform(driver: Caller, { request, data, sink, timeoutMs }: PendingCall): void {
   switch (request.do) {
     case 'propose':
       return driver.propose(data, sink, timeoutMs);

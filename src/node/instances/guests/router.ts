@@ -24,7 +24,7 @@ export interface RouterHost {
 
 export class Router {
   readonly replica: Replica;
-  readonly reception: GuestServer;
+  readonly guestServer: GuestServer;
   readonly #host: RouterHost;
   readonly #own: Pick<Card, 'id' | 'birth'>;
   readonly #view: StateView;
@@ -32,7 +32,7 @@ export class Router {
   readonly #guest: Guest;
   readonly #calls: GuestCalls;
   readonly #hasState = (): boolean => this.#view.founded !== 0;
-  #told = { leader: NO_NODE, term: 0 };
+  #lastReported = { leader: NO_NODE, term: 0 };
   /**
    * The index of the first applied membership that lists this incarnation. Kept after a removal: the state stays
    * complete.
@@ -58,7 +58,7 @@ export class Router {
     const common = { clock, state, links: this.#links, driver: this.replica.driver };
     const silentMs = 2 * Math.max(raft.electionTicks * tickMs, ELECTION_MS);
     const limits = { requestTimeoutMs, entryBytesMax: raft.entryBytesMax };
-    this.reception = new GuestServer({
+    this.guestServer = new GuestServer({
       ...common,
       page: () => this.page,
       founded: () => this.#view.founded,
@@ -93,8 +93,8 @@ export class Router {
    * The highest index exposed to callers as a guest. The first snapshot may be older than the guest's own writes and
    * the locks that it holds.
    */
-  get shownIndex(): LogIndex {
-    return Math.max(this.#guest.index, this.#calls.shownIndex);
+  get exposedIndex(): LogIndex {
+    return Math.max(this.#guest.index, this.#calls.exposedIndex);
   }
 
   /**
@@ -138,8 +138,8 @@ export class Router {
 
   tick(): void {
     this.#admission = this.admission;
-    this.reception.tick();
-    this.#guest.sayHere();
+    this.guestServer.tick();
+    this.#guest.sendHeartbeat();
     this.#advance();
   }
 
@@ -166,49 +166,53 @@ export class Router {
       card: this.#host.card,
       page: () => this.page,
       hasState: this.#hasState,
-      received: (from, letter, data) => this.#received(from, letter, data),
+      received: (from, guestMessage, data) => this.#received(from, guestMessage, data),
       connected: peer => this.#connected(peer),
       unreachable: peer => this.#calls.linkLost(peer),
     });
   }
 
   #connected(peer: NodeId): void {
-    this.reception.connected(peer);
-    this.#guest.sayHere();
+    this.guestServer.connected(peer);
+    this.#guest.sendHeartbeat();
     this.#advance();
   }
 
-  #received(from: NodeId, letter: GuestMessage, data: Uint8Array): void {
+  #received(from: NodeId, guestMessage: GuestMessage, data: Uint8Array): void {
     if (this.#hasStopped) return;
-    switch (letter.kind) {
+    switch (guestMessage.kind) {
       case 'here':
-        return this.reception.here(from, letter);
+        return this.guestServer.heartbeat(from, guestMessage);
       case 'call':
-        return this.reception.call(from, letter, data);
+        return this.guestServer.call(from, guestMessage, data);
       case 'applied':
       case 'failed':
-        return this.#calls.answer(letter, data);
+        return this.#calls.answer(guestMessage, data);
       case 'tooLarge':
         return this.#host.needsState();
       case 'news':
-        this.#guest.news(from, letter);
+        this.#guest.update(from, guestMessage);
         return this.#advance();
       case 'tables':
-        this.#guest.tables(letter, data);
+        this.#guest.tables(guestMessage, data);
         return this.#advance();
     }
   }
 
   #advance(): void {
     if (this.#hasStopped) return;
-    this.#tellOfLeader();
+    this.#reportLeader();
     this.#calls.advance();
   }
 
-  #tellOfLeader(): void {
+  #reportLeader(): void {
     const { leader, term } = this;
-    if (leader === this.#told.leader && (leader === NO_NODE || term === this.#told.term)) return;
-    this.#told = { leader, term };
+    if (
+      leader === this.#lastReported.leader &&
+      (leader === NO_NODE || term === this.#lastReported.term)
+    )
+      return;
+    this.#lastReported = { leader, term };
     if (leader !== NO_NODE) this.#calls.leaderChanged(leader);
     this.#host.leaderChanged(leader, term);
   }
@@ -217,7 +221,7 @@ export class Router {
     const { events } = this.#host;
     return {
       ...events,
-      leaderChanged: () => this.#tellOfLeader(),
+      leaderChanged: () => this.#reportLeader(),
       configApplied: entry => {
         this.#admission = this.admission;
         events.configApplied?.(entry);

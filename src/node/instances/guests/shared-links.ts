@@ -14,7 +14,13 @@ import type {
   TransportEvents,
 } from '../../../transport/transport.ts';
 import type { Introduction, PeerAddress } from '../../../wire/introduction.ts';
-import { type GuestMessage, isLetter, opened, type Post, sealed } from './messages.ts';
+import {
+  decodeGuestMessage,
+  encodeGuestMessage,
+  type GuestLinks,
+  type GuestMessage,
+  isGuestMessage,
+} from './messages.ts';
 
 export interface LinksOwner {
   readonly clock: Clock;
@@ -22,16 +28,16 @@ export interface LinksOwner {
   /** The newest committed configuration that the instance knows. */
   page(): Page;
   hasState(): boolean;
-  received(from: NodeId, letter: GuestMessage, data: Uint8Array): void;
+  received(from: NodeId, guestMessage: GuestMessage, data: Uint8Array): void;
   connected(peer: NodeId): void;
   unreachable(peer: NodeId): void;
 }
 
-export class SharedLinks implements GuardedTransport, Post {
+export class SharedLinks implements GuardedTransport, GuestLinks {
   readonly #inner: GuardedTransport;
   readonly #owner: LinksOwner;
   readonly #outbox: Message[] = [];
-  #ofReplica: readonly PeerAddress[] = [];
+  #replicaPeers: readonly PeerAddress[] = [];
 
   constructor(inner: GuardedTransport, owner: LinksOwner) {
     this.#inner = inner;
@@ -59,13 +65,13 @@ export class SharedLinks implements GuardedTransport, Post {
       },
       addressesOf: peer => [...keeper.addressesOf(peer), ...this.#addressOf(peer)],
       refusal: (peer, theirs) =>
-        this.#isWelcome(peer, theirs) ? null : keeper.refusal(peer, theirs),
+        this.#acceptsLink(peer, theirs) ? null : keeper.refusal(peer, theirs),
       met: (peer, theirs, refusal) => keeper.met(peer, theirs, refusal),
     });
   }
 
   setPeers(peers: readonly PeerAddress[]): void {
-    this.#ofReplica = peers;
+    this.#replicaPeers = peers;
     this.redial();
   }
 
@@ -75,20 +81,20 @@ export class SharedLinks implements GuardedTransport, Post {
     const { id: self } = this.#owner.card();
     const voters = [...page.members].filter(([id]) => isVoter(page.config, id));
     const wanted = [...voters, ...(isVoter(page.config, self) ? page.guests : [])];
-    const known = new Set([self, ...this.#ofReplica.map(({ id }) => id)]);
+    const known = new Set([self, ...this.#replicaPeers.map(({ id }) => id)]);
     const more = wanted
       .filter(([id]) => !known.has(id))
       .map(([id, { address }]) => ({ id, address }));
-    this.#inner.setPeers([...this.#ofReplica, ...more]);
+    this.#inner.setPeers([...this.#replicaPeers, ...more]);
   }
 
   /** Queues a message. All messages of one turn of the event loop are sent together. */
-  post(receivers: readonly NodeId[], letter: GuestMessage, data?: Uint8Array): void {
+  post(receivers: readonly NodeId[], guestMessage: GuestMessage, data?: Uint8Array): void {
     if (receivers.length === 0) return;
     const { id: from, pledge } = this.#owner.card();
     if (this.#outbox.length === 0)
       this.#owner.clock.endOfTurn(() => this.send(this.#outbox.splice(0)));
-    const content = sealed(pledge, letter, data);
+    const content = encodeGuestMessage(pledge, guestMessage, data);
     for (const to of receivers) this.#outbox.push({ ...content, from, to });
   }
 
@@ -114,11 +120,11 @@ export class SharedLinks implements GuardedTransport, Post {
   }
 
   #receive(messages: readonly Message[], replica: TransportEvents): void {
-    if (!messages.some(isLetter)) return replica.receive(messages);
-    const rest = messages.filter(message => !isLetter(message));
+    if (!messages.some(isGuestMessage)) return replica.receive(messages);
+    const rest = messages.filter(message => !isGuestMessage(message));
     if (rest.length > 0) replica.receive(rest);
-    for (const message of messages.filter(isLetter)) {
-      const content = opened(this.#owner.card().pledge, message);
+    for (const message of messages.filter(isGuestMessage)) {
+      const content = decodeGuestMessage(this.#owner.card().pledge, message);
       if (content !== null) this.#owner.received(message.from, ...content);
     }
   }
@@ -132,7 +138,7 @@ export class SharedLinks implements GuardedTransport, Post {
    * Whether to accept a link. Between a member and an empty replica, the member checks the replica id (`birth`),
    * whichever side dials.
    */
-  #isWelcome(peer: NodeId, { cluster, birth, index }: Introduction): boolean {
+  #acceptsLink(peer: NodeId, { cluster, birth, index }: Introduction): boolean {
     if (!this.#owner.hasState()) return index !== 0 && cluster === this.#owner.card().pledge;
     const { guests, members } = this.#owner.page();
     return (guests.get(peer) ?? members.get(peer))?.birth === birth;

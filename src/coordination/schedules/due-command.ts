@@ -2,7 +2,7 @@
 // for the schedule.
 
 import type { Calendar } from './calendar.ts';
-import { hasLateRun, type Schedule, type ScheduleOrder, WAITING_MAX } from './schedule-table.ts';
+import { hasLateRun, type Schedule, type ScheduleCommand, WAITING_MAX } from './schedule-table.ts';
 
 /**
  * If the clock is set back by more than this, it is assumed to have been wrong, and schedules restart from the new
@@ -18,11 +18,11 @@ export function isBehind(schedule: Readonly<Schedule>, next: number, now: number
 }
 
 /** Returns the command that advances the schedule to `now`. */
-export function dueOrder(
+export function dueCommand(
   { until, definition }: Readonly<Schedule>,
   { name, term, now }: { readonly name: string; readonly term: number; readonly now: number },
   calendar: Calendar | null,
-): ScheduleOrder {
+): ScheduleCommand {
   const countMax = definition.missed === 'run-all' ? WAITING_MAX : 1;
   const times = until === null ? [] : (calendar?.newest(countMax, until, now) ?? []);
   return { do: 'due', name, term, from: until, until: now, times };

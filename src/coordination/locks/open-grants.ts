@@ -1,12 +1,12 @@
 // The unreleased locks and leases of a node or a client, tracked so that close() can wait for their holders.
 
 import type { Clock } from '../../base/clock.ts';
-import type { Claim } from './claim.ts';
+import type { RenewedGrant } from './renewed-grant.ts';
 
 /** How long close() waits for holders to stop gracefully. */
 const CLOSE_MS = 1000;
 
-export class OpenClaims<Id, C extends Pick<Claim, 'fail'>> extends Map<Id, C> {
+export class OpenGrants<Id, C extends Pick<RenewedGrant, 'fail'>> extends Map<Id, C> {
   #whenNone: () => void = () => {};
 
   ended(id: Id): void {

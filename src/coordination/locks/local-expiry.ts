@@ -7,18 +7,18 @@
 import { type Clock, type Timer, wallOf } from '../../base/clock.ts';
 
 /** The usable fraction of the TTL. Clock drift is far below the remaining 10%, which lets the holder stop its work. */
-const USABLE_PART = 0.9;
+const USABLE_TTL_FRACTION = 0.9;
 
-export interface Moment {
+export interface Timestamp {
   readonly now: number;
   readonly wall: number;
 }
 
-export class HeldTime {
+export class LocalExpiry {
   readonly #clock: Clock;
   readonly #over: () => void;
   #ttlMs = 0;
-  #since: Moment = { now: Number.NEGATIVE_INFINITY, wall: 0 };
+  #since: Timestamp = { now: Number.NEGATIVE_INFINITY, wall: 0 };
   #timer: Timer | null = null;
 
   /** @param over Called on expiry, provided watch() was called. */
@@ -28,11 +28,11 @@ export class HeldTime {
   }
 
   /** The current time. Read it before sending a request, and pass it to begin() once the request is confirmed. */
-  get moment(): Moment {
+  get timestamp(): Timestamp {
     return { now: this.#clock.now(), wall: wallOf(this.#clock) };
   }
 
-  begin(since: Moment, ttlMs: number): void {
+  begin(since: Timestamp, ttlMs: number): void {
     this.#since = since;
     this.#ttlMs = ttlMs;
   }
@@ -54,9 +54,9 @@ export class HeldTime {
   }
 
   get #leftMs(): number {
-    const { now, wall } = this.moment;
+    const { now, wall } = this.timestamp;
     // The monotonic clock stops while the machine is suspended, and the wall clock may be set back. So use both.
     const passedMs = Math.max(now - this.#since.now, wall - this.#since.wall);
-    return this.#ttlMs * USABLE_PART - passedMs;
+    return this.#ttlMs * USABLE_TTL_FRACTION - passedMs;
   }
 }

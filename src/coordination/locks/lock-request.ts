@@ -2,61 +2,61 @@
 
 import { type Clock, pause } from '../../base/clock.ts';
 import { KontikiError, PASSING } from '../../base/errors.ts';
-import { Claim, type Grantor, RENEWALS, RETRY_MS } from './claim.ts';
-import { lostText } from './lock.ts';
-import type { LockOrder, LockTable } from './lock-table.ts';
+import { lockLostMessage } from './lock.ts';
+import type { LockCommand, LockTable } from './lock-table.ts';
+import { type Grantor, RENEWALS_PER_TTL, RETRY_MS, RenewedGrant } from './renewed-grant.ts';
 
-export interface ClaimHost {
+export interface LockRequestHost {
   readonly clock: Clock;
   readonly table: LockTable;
   /** Proposes a lock command, and resolves to the request's fencing token. */
-  order(order: LockOrder, timeoutMs: number): Promise<number>;
+  propose(command: LockCommand, timeoutMs: number): Promise<number>;
   /** Resolves to whether the lock request is still queued or granted. */
-  renew(claim: LockClaim): Promise<boolean>;
+  renew(request: LockRequest): Promise<boolean>;
   ended(id: string): void;
 }
 
-export class LockClaim {
+export class LockRequest {
   readonly name: string;
   readonly id: string;
   readonly ttlMs: number;
-  readonly kept: Claim;
+  readonly grant: RenewedGrant;
   /** The fencing token; 0 while the request is not in the wait queue. */
   token = 0;
-  readonly #host: ClaimHost;
-  #obstacle: unknown = null;
+  readonly #host: LockRequestHost;
+  #lastError: unknown = null;
   #wake: () => void = () => {};
 
-  constructor(host: ClaimHost, name: string, id: string, ttlMs: number) {
+  constructor(host: LockRequestHost, name: string, id: string, ttlMs: number) {
     this.#host = host;
     this.name = name;
     this.id = id;
     this.ttlMs = ttlMs;
-    this.kept = new Claim(this.#grantor(), ttlMs);
+    this.grant = new RenewedGrant(this.#grantor(), ttlMs);
   }
 
   /** The error that keeps the cluster from confirming this request; null while the request is confirmed. */
-  get obstacle(): unknown {
-    return this.#obstacle ?? (this.token === 0 ? unanswered() : null);
+  get lastError(): unknown {
+    return this.#lastError ?? (this.token === 0 ? timeoutError() : null);
   }
 
   /** Wakes acquire(), because the request may have reached the head of the queue or its caller has given up. */
-  nudge(): void {
+  wake(): void {
     this.#wake();
   }
 
   fail(error: Error): void {
-    this.kept.fail(error);
+    this.grant.fail(error);
   }
 
   /** Resolves to true once the lock is held, or to false once `mayWait` says no. Rejects if the node has stopped. */
-  async take(mayWait: () => boolean): Promise<boolean> {
+  async acquire(mayWait: () => boolean): Promise<boolean> {
     for (;;) {
-      if (this.kept.error === null && this.token === 0) await this.#enter(mayWait);
-      if (this.kept.error !== null) throw this.kept.error;
-      if (this.#host.table.isHeldBy(this) && this.kept.hold()) return true;
+      if (this.grant.error === null && this.token === 0) await this.#enqueue(mayWait);
+      if (this.grant.error !== null) throw this.grant.error;
+      if (this.#host.table.isHeldBy(this) && this.grant.hold()) return true;
       if (!mayWait()) return false;
-      if (this.token !== 0) await this.#change();
+      if (this.token !== 0) await this.#nextChange();
     }
   }
 
@@ -64,22 +64,23 @@ export class LockClaim {
     return {
       clock: this.#host.clock,
       renew: () => this.#renew(),
-      giveBack: () => this.#leave().then(() => this.#host.ended(this.id)),
-      lostError: why => new KontikiError('LOCK_LOST', 'not-applied', lostText(this.name, why)),
+      release: () => this.#dequeue().then(() => this.#host.ended(this.id)),
+      lostError: why =>
+        new KontikiError('LOCK_LOST', 'not-applied', lockLostMessage(this.name, why)),
       changed: () => this.#wake(),
     };
   }
 
-  async #enter(mayWait: () => boolean): Promise<void> {
+  async #enqueue(mayWait: () => boolean): Promise<void> {
     const { name, id, ttlMs } = this;
-    const asked = this.kept.moment;
+    const asked = this.grant.timestamp;
     try {
-      this.token = await this.#order({ do: 'claim', name, id, ttlMs });
-      this.#obstacle = null;
-      this.kept.granted(asked);
+      this.token = await this.#propose({ do: 'claim', name, id, ttlMs });
+      this.#lastError = null;
+      this.grant.granted(asked);
     } catch (error) {
-      if (!isPassing(error) || !mayWait()) throw error;
-      this.#obstacle = error;
+      if (!isTransient(error) || !mayWait()) throw error;
+      this.#lastError = error;
       await pause(this.#host.clock, RETRY_MS);
     }
   }
@@ -87,44 +88,44 @@ export class LockClaim {
   async #renew(): Promise<number> {
     try {
       if (!(await this.#host.renew(this))) this.token = 0;
-      this.#obstacle = null;
+      this.#lastError = null;
       return this.token === 0 ? 0 : this.ttlMs;
     } catch (error) {
       // Report 'not-applied': the caller of lock() holds no lock, whether or not the renewal was applied.
-      this.#obstacle = unanswered(error);
+      this.#lastError = timeoutError(error);
       throw error;
     }
   }
 
   /** Retries the release for one TTL, after which the request has expired anyway. */
-  async #leave(): Promise<void> {
+  async #dequeue(): Promise<void> {
     const { clock } = this.#host;
     for (const until = clock.now() + this.ttlMs; clock.now() < until; ) {
       try {
-        return void (await this.#order({ do: 'release', name: this.name, id: this.id }));
+        return void (await this.#propose({ do: 'release', name: this.name, id: this.id }));
       } catch (error) {
-        if (!isPassing(error)) return;
+        if (!isTransient(error)) return;
         await pause(clock, RETRY_MS);
       }
     }
   }
 
-  #order(order: LockOrder): Promise<number> {
-    return this.#host.order(order, this.ttlMs / RENEWALS);
+  #propose(command: LockCommand): Promise<number> {
+    return this.#host.propose(command, this.ttlMs / RENEWALS_PER_TTL);
   }
 
-  #change(): Promise<void> {
+  #nextChange(): Promise<void> {
     return new Promise(resolve => {
       this.#wake = resolve;
     });
   }
 }
 
-function isPassing(error: unknown): boolean {
+function isTransient(error: unknown): boolean {
   return error instanceof KontikiError && PASSING.has(error.code);
 }
 
-function unanswered(cause?: unknown): KontikiError {
+function timeoutError(cause?: unknown): KontikiError {
   const text = 'the cluster did not answer in time. Check that a majority of the nodes runs.';
   return new KontikiError('TIMEOUT', 'not-applied', text, cause === undefined ? {} : { cause });
 }

@@ -2,7 +2,7 @@
 
 import type { MapTable } from './map-table.ts';
 
-export class MapNews {
+export class MapChangeTracker {
   readonly close: () => void;
   readonly #table: MapTable;
   readonly #map: string;
@@ -24,7 +24,7 @@ export class MapNews {
 
   changed(map: string | null, key: string): void {
     if (map === this.#map) this.#changed.add(key);
-    else if (map === null) this.#beginAnew();
+    else if (map === null) this.#restart();
     else return;
     this.#wake();
   }
@@ -35,7 +35,7 @@ export class MapNews {
   }
 
   /** Waits for a changed key. Returns false once the watch has ended. */
-  async goesOn(): Promise<boolean> {
+  async waitForChange(): Promise<boolean> {
     while (this.#end === null) {
       if (this.#round.length + this.#changed.size > 0) return true;
       await new Promise<void>(resolve => {
@@ -57,7 +57,7 @@ export class MapNews {
     return key;
   }
 
-  #beginAnew(): void {
+  #restart(): void {
     const gone = [...this.#known].filter(key => !this.#has(key));
     this.#round = gone.concat(this.#table.keys(this.#map)).reverse();
   }

@@ -2,10 +2,10 @@
 // and treats it as lost before the cluster can expire it.
 
 import type { Clock, Timer } from '../../base/clock.ts';
-import { HeldTime, type Moment } from './held-time.ts';
+import { LocalExpiry, type Timestamp } from './local-expiry.ts';
 
 /** The number of renewals per TTL. */
-export const RENEWALS = 3;
+export const RENEWALS_PER_TTL = 3;
 export const RETRY_MS = 50;
 
 export interface Grantor {
@@ -13,15 +13,15 @@ export interface Grantor {
   /** Renews the grant. Resolves to the new TTL in milliseconds, or to 0 if the grant has expired. */
   renew(ttlMs: number): Promise<number>;
   /** Releases the grant in the cluster. Never rejects. */
-  giveBack(ttlMs: number): Promise<void>;
+  release(ttlMs: number): Promise<void>;
   lostError(why: string): Error;
   /** Called when a renewal was answered or the grant has failed. */
   changed?(): void;
 }
 
-export class Claim {
+export class RenewedGrant {
   readonly #grantor: Grantor;
-  readonly #time: HeldTime;
+  readonly #time: LocalExpiry;
   readonly #lost = new AbortController();
   #ttlMs: number;
   /** Whether work relies on the grant, which makes its expiry a failure. Until then it can be requested again. */
@@ -33,12 +33,12 @@ export class Claim {
   constructor(grantor: Grantor, ttlMs: number) {
     this.#grantor = grantor;
     this.#ttlMs = ttlMs;
-    this.#time = new HeldTime(grantor.clock, () => this.#expire());
+    this.#time = new LocalExpiry(grantor.clock, () => this.#expire());
   }
 
   /** The current time. Read it before sending the request, and pass it to granted(). */
-  get moment(): Moment {
-    return this.#time.moment;
+  get timestamp(): Timestamp {
+    return this.#time.timestamp;
   }
 
   get error(): Error | null {
@@ -46,13 +46,13 @@ export class Claim {
   }
 
   get signal(): AbortSignal {
-    this.look();
+    this.checkExpiry();
     return this.#lost.signal;
   }
 
-  granted(asked: Moment): void {
+  granted(asked: Timestamp): void {
     this.#time.begin(asked, this.#ttlMs);
-    this.#renewAfter(this.#ttlMs / RENEWALS);
+    this.#renewAfter(this.#ttlMs / RENEWALS_PER_TTL);
   }
 
   /** Marks the grant as in use. Returns false if its last confirmation is too old to rely on. */
@@ -64,12 +64,12 @@ export class Claim {
   }
 
   /** Checks for expiry by reading the clock, because timers fire late after a pause of the process or its machine. */
-  look(): void {
+  checkExpiry(): void {
     if (this.#isHeld && !this.#hasEnded && this.#time.isOver) this.#expire();
   }
 
   check(): void {
-    this.look();
+    this.checkExpiry();
     if (this.#error !== null) throw this.#error;
     if (this.#released !== null) throw this.#grantor.lostError('was released');
   }
@@ -85,7 +85,7 @@ export class Claim {
 
   release(): Promise<void> {
     this.#stopTimers();
-    this.#released ??= this.#grantor.giveBack(this.#ttlMs);
+    this.#released ??= this.#grantor.release(this.#ttlMs);
     return this.#released;
   }
 
@@ -100,14 +100,14 @@ export class Claim {
 
   /** Retries after a failure. If no attempt succeeds in time, the grant expires by the local clock. */
   #renew(): void {
-    const asked = this.moment;
+    const asked = this.timestamp;
     this.#grantor.renew(this.#ttlMs).then(
       ttlMs => this.#renewed(asked, ttlMs),
       () => this.#renewAfter(RETRY_MS),
     );
   }
 
-  #renewed(asked: Moment, ttlMs: number): void {
+  #renewed(asked: Timestamp, ttlMs: number): void {
     if (this.#hasEnded) return;
     if (ttlMs > 0) {
       this.#ttlMs = ttlMs;

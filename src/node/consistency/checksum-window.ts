@@ -2,17 +2,17 @@
 // about the same commands.
 
 import type { LogIndex, NodeId } from '../../raft/types.ts';
-import { type Answers, firstDifference } from './result-checksums.ts';
+import { firstDifference, type ResultChecksums } from './result-checksums.ts';
 
 /** Another node's list of checksums, and the first index at which it differs from this node's. */
-export interface Dissent {
+export interface Mismatch {
   readonly node: NodeId;
   readonly index: LogIndex;
-  readonly answers: Answers;
+  readonly answers: ResultChecksums;
 }
 
-export class Span {
-  readonly answers: Answers;
+export class ChecksumWindow {
+  readonly answers: ResultChecksums;
   /** Whether the checksums were saved by an earlier process of this node. */
   readonly isKept: boolean;
   /**
@@ -24,13 +24,13 @@ export class Span {
   list: 'unsaid' | 'said' | 'heard' = 'unsaid';
   isReported = false;
   /** The number of ticks for which a difference has been known. */
-  waits = 0;
+  undecidedTicks = 0;
   readonly #sameDigest = new Set<NodeId>();
-  readonly #agreeing = new Map<NodeId, Answers>();
-  readonly #dissents = new Map<NodeId, Dissent>();
+  readonly #agreeing = new Map<NodeId, ResultChecksums>();
+  readonly #mismatches = new Map<NodeId, Mismatch>();
   #hasOtherDigest = false;
 
-  constructor(answers: Answers, isKept = false) {
+  constructor(answers: ResultChecksums, isKept = false) {
     this.answers = answers;
     this.isKept = isKept;
   }
@@ -40,14 +40,14 @@ export class Span {
   }
 
   get isDisputed(): boolean {
-    return this.#hasOtherDigest || this.#dissents.size > 0;
+    return this.#hasOtherDigest || this.#mismatches.size > 0;
   }
 
-  get dissents(): Dissent[] {
-    return [...this.#dissents.values()];
+  get mismatches(): Mismatch[] {
+    return [...this.#mismatches.values()];
   }
 
-  hearDigest(node: NodeId, digest: number): void {
+  compareDigest(node: NodeId, digest: number): void {
     if (digest === this.digest) this.#sameDigest.add(node);
     else this.#hasOtherDigest = true;
   }
@@ -55,15 +55,15 @@ export class Span {
   /**
    * Whether this window's process and the other list's process overlapped in time. The latter ran up to index `until`.
    */
-  ranBeside({ since }: Answers, until: LogIndex): boolean {
+  ranConcurrently({ since }: ResultChecksums, until: LogIndex): boolean {
     return this.answers.since < until && (!this.isKept || since < this.answers.indexes.at(-1)!);
   }
 
-  hearList(node: NodeId, answers: Answers): void {
+  compareList(node: NodeId, answers: ResultChecksums): void {
     if (!overlap(this.answers, answers)) return;
     const index = firstDifference(this.answers, answers);
     if (index === undefined) this.#agreeing.set(node, answers);
-    else if (!this.#dissents.has(node)) this.#dissents.set(node, { node, index, answers });
+    else if (!this.#mismatches.has(node)) this.#mismatches.set(node, { node, index, answers });
   }
 
   isConfirmedBy(node: NodeId): boolean {
@@ -76,21 +76,22 @@ export class Span {
 
   /** The index at which a majority of the voters contradict this node while agreeing with each other, if any. */
   outvotedAt(voters: readonly NodeId[]): LogIndex | undefined {
-    const votes = this.dissents.filter(({ node }) => voters.includes(node));
-    return votes.find(vote => 2 * chorusOf(vote, votes).length > voters.length)?.index;
+    const votes = this.mismatches.filter(({ node }) => voters.includes(node));
+    return votes.find(vote => 2 * agreeingLists(vote, votes).length > voters.length)?.index;
   }
 }
 
-function overlap({ indexes: a }: Answers, { indexes: b }: Answers): boolean {
+function overlap({ indexes: a }: ResultChecksums, { indexes: b }: ResultChecksums): boolean {
   return a.length > 0 && b.length > 0 && a[0]! <= b.at(-1)! && b[0]! <= a.at(-1)!;
 }
 
 /** The lists that include the disputed command of `first`, and that agree with `first` and with each other. */
-function chorusOf(first: Dissent, all: readonly Dissent[]): Answers[] {
-  const chorus = [first.answers];
+function agreeingLists(first: Mismatch, all: readonly Mismatch[]): ResultChecksums[] {
+  const agreeing = [first.answers];
   for (const { node, answers } of all) {
     if (node === first.node || !answers.indexes.includes(first.index)) continue;
-    if (chorus.every(other => firstDifference(other, answers) === undefined)) chorus.push(answers);
+    if (agreeing.every(other => firstDifference(other, answers) === undefined))
+      agreeing.push(answers);
   }
-  return chorus;
+  return agreeing;
 }

@@ -1,16 +1,16 @@
 import { expect, test } from 'vitest';
 import { VirtualClock } from '../../../test/support/virtual-clock.ts';
-import { LockClaim } from './lock-claim.ts';
-import { type LockOrder, LockTable } from './lock-table.ts';
+import { LockRequest } from './lock-request.ts';
+import { type LockCommand, LockTable } from './lock-table.ts';
 
 const TTL_MS = 9000;
 const ANSWER_MS = 2500;
 
 /** A cluster that takes its time for the first answer and gives no other. */
-function claimWithLateAnswer(clock: VirtualClock): LockClaim {
+function claimWithLateAnswer(clock: VirtualClock): LockRequest {
   const table = new LockTable();
   let orders = 0;
-  const order = (what: LockOrder) => {
+  const propose = (what: LockCommand) => {
     orders += 1;
     const token = table.apply({ index: orders, term: 1 }, what);
     const isAnswered = orders === 1;
@@ -18,8 +18,8 @@ function claimWithLateAnswer(clock: VirtualClock): LockClaim {
       if (isAnswered) clock.after(ANSWER_MS, () => resolve(token as number));
     });
   };
-  return new LockClaim(
-    { clock, table, order, renew: () => new Promise(() => {}), ended() {} },
+  return new LockRequest(
+    { clock, table, propose, renew: () => new Promise(() => {}), ended() {} },
     'till',
     'me',
     TTL_MS,
@@ -28,12 +28,12 @@ function claimWithLateAnswer(clock: VirtualClock): LockClaim {
 
 test('the time of a lock counts from the question, for the log counts from before the answer', async () => {
   const clock = new VirtualClock();
-  const claim = claimWithLateAnswer(clock);
-  const taking = claim.take(() => true);
+  const request = claimWithLateAnswer(clock);
+  const taking = request.acquire(() => true);
   await clock.advance(ANSWER_MS);
   expect(await taking).toBe(true);
-  claim.kept.check();
-  await clock.until(() => claim.kept.signal.aborted, 2 * TTL_MS);
+  request.grant.check();
+  await clock.until(() => request.grant.signal.aborted, 2 * TTL_MS);
   expect(clock.now()).toBeLessThan(TTL_MS);
-  expect(() => claim.kept.check()).toThrow('LOCK_LOST');
+  expect(() => request.grant.check()).toThrow('LOCK_LOST');
 });

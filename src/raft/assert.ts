@@ -1,4 +1,4 @@
-// A replica that is wrong must stop rather than spread it. These checks stay on in production.
+// Assertions, which stay on in production: a replica with corrupt state must stop rather than spread it.
 
 export class AssertionError extends Error {
   constructor(fact: string) {
@@ -12,7 +12,7 @@ export function assert(condition: boolean, fact: string): asserts condition {
   if (!condition) throw new AssertionError(fact);
 }
 
-/** Closes a switch over a union: a new kind breaks the build. */
+/** The default case of an exhaustive switch: a new member of the union becomes a compile error. */
 export function unreachable(value: never): never {
   throw new AssertionError(`no other kind exists (${JSON.stringify(value)})`);
 }

@@ -1,4 +1,4 @@
-// How much of the log stays behind a snapshot: what followers still need, within bounds.
+// Log compaction: decides how many entries before a snapshot are kept for followers that still need them.
 
 import type { Core } from './core.ts';
 import type { LogIndex, SnapshotMeta } from './types.ts';
@@ -16,13 +16,13 @@ export function compact(core: Core, meta: SnapshotMeta): void {
   log.compact(meta, Math.max(log.base.index, Math.min(trailing, held)));
 }
 
-/** Where the followers that answer go on: behind what they have, or are being sent. */
+/** The lowest index from which a responsive follower will continue: its match, or the snapshot being sent to it. */
 function neededByFollowers({ role, log, config }: Core): LogIndex {
   if (role.kind !== 'leader') return Number.POSITIVE_INFINITY;
   let needed = Number.POSITIVE_INFINITY;
   for (const { state, transfer, matchIndex, ticksSinceContact } of role.progress.values()) {
     if (ticksSinceContact > config.electionTicks) continue;
-    // The snapshot that was asked for may be any that the log goes on from, or is still being made.
+    // Until the driver has chosen the snapshot, it may be any from the log's base on.
     const isBehind = state === 'snapshot' && transfer !== null;
     const from = isBehind ? (transfer.meta?.last.index ?? log.base.index) : matchIndex;
     if (from >= log.base.index) needed = Math.min(needed, from);

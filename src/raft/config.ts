@@ -2,17 +2,17 @@
 
 import type { NodeId } from './types.ts';
 
-/** What is left out has its value in DEFAULTS. */
+/** Optional settings default to their value in DEFAULTS. */
 export interface RaftConfig {
   readonly id: NodeId;
   /** A follower campaigns after this many to twice as many ticks without a leader. */
   readonly electionTicks: number;
   readonly heartbeatTicks: number;
-  /** How long a tick is, for what nodes tell each other of time: their ticks may differ. */
+  /** The length of a tick. Nodes exchange durations in milliseconds, because their ticks may differ. */
   readonly tickMs?: number;
   /** Uniform in [0, 1); drawn only for election timeouts. */
   readonly random: () => number;
-  /** Ask before raising the term (§9.6). Off only to show the paper's figures as printed. */
+  /** Enables PreVote (§9.6). Off only to reproduce the paper's figures as printed. */
   readonly preVote: boolean;
   /** A leader that hears no quorum for an election timeout steps down; followers that hear a
    * leader refuse votes (§4.2.3, §6.2). */
@@ -24,13 +24,13 @@ export interface RaftConfig {
   /** How much faster another clock may run than this one, in percent of the lease. */
   readonly leaseDriftPercent: number;
   /**
-   * A commit travels with the next append, or with the next `tellCommit`, instead of in one of its own.
-   * Followers where somebody waits for it hear of it at once in any case.
+   * Piggybacks the commit index on the next append, or sends it at the next `tellCommit`, instead of sending it at
+   * once. A follower with a caller waiting for that commit is still notified at once.
    */
   readonly commitsTravelAlong?: boolean;
   /**
-   * A follower that is told that its leader is `unreachable` campaigns soon after `electionTicks`. Never before:
-   * the leader counts on that time. Needs preVote, which settles ties.
+   * A follower whose leader is reported `unreachable` campaigns soon after `electionTicks`, but never before, because
+   * the leader's lease relies on that time. Needs preVote, which settles ties.
    */
   readonly hurriesWithoutLink?: boolean;
   readonly appendEntriesMax: number;
@@ -42,11 +42,11 @@ export interface RaftConfig {
   readonly entryBytesMax: number;
   /** Entries kept before a snapshot's last index for followers that are a little behind. */
   readonly trailingEntries: number;
-  /** The same in bytes: whichever is less. */
+  /** The same limit in bytes. The smaller of the two applies. */
   readonly trailingBytesMax?: number;
   /**
-   * What a leader keeps before a snapshot's last index for followers that are being brought up: all
-   * that is written while a snapshot is made, sent and restored. A follower that needs more begins again.
+   * The most entries that a leader keeps before a snapshot for followers that are catching up. It should cover all that
+   * is written while a snapshot is made, sent and restored; a follower that needs more gets a new snapshot.
    */
   readonly heldEntriesMax: number;
   readonly heldBytesMax: number;
@@ -57,7 +57,7 @@ export interface RaftConfig {
   readonly promoteLagMax: number;
 }
 
-/** A configuration that lacks nothing. */
+/** A configuration with all optional settings filled in. */
 export type WholeConfig = Required<RaftConfig>;
 
 export const DEFAULTS: Omit<WholeConfig, 'id' | 'random'> = {
@@ -84,7 +84,7 @@ export const DEFAULTS: Omit<WholeConfig, 'id' | 'random'> = {
   promoteLagMax: 1000,
 };
 
-/** Also where a setting is there and undefined, as it is in many a program's options. */
+/** Fills in the defaults, including for settings that are explicitly `undefined`. */
 export function wholeConfig(config: RaftConfig): WholeConfig {
   return {
     ...config,

@@ -1,5 +1,5 @@
-// The state of one replica and the few moves that every rule uses: changing role and term, sending,
-// citing. The rules themselves live in the modules beside this one; raft.ts puts them together.
+// The state of one replica, and the operations that all rules share: changing role and term, sending, and tracing. The
+// rules themselves are in the other files of this folder; raft.ts combines them.
 
 import { assert } from './assert.ts';
 import { type RaftConfig, type WholeConfig, wholeConfig } from './config.ts';
@@ -23,7 +23,7 @@ import type {
 import { NO_NODE } from './types.ts';
 
 const NONE: readonly never[] = [];
-/** So many election timeouts a replica without its state leaves to those that could serve. */
+/** A replica that has lost its state waits this many election timeouts, so that one with state campaigns first. */
 const LACKING_PATIENCE = 4;
 
 /** A read that waits for a quorum to confirm the leadership (§6.4). */
@@ -32,7 +32,7 @@ export interface PendingRead {
   /** The node that asked; the local id for a read of this node. */
   readonly from: NodeId;
   readonly index: LogIndex;
-  /** Echoed by a quorum, the read is good. */
+  /** The heartbeat round that a quorum must acknowledge before the read is served. */
   readonly round: number;
 }
 
@@ -47,22 +47,22 @@ export interface LeaderRole {
   readonly progress: Map<NodeId, Progress>;
   /** The first index of this term. Once committed, the leader knows what is committed (§6.4). */
   readonly termStart: LogIndex;
-  /** Numbers the confirmations of leadership; each append carries the newest. */
+  /** The number of the current heartbeat round, which every append carries. Followers echo it to confirm leadership. */
   round: number;
   /** When the recent rounds began (lease.ts). */
   roundTicks: { round: number; tick: number }[];
-  /** Up to here rounds are too old to tell when they began. */
+  /** Rounds up to this one are too old for their start time to be known. */
   forgottenRound: number;
-  /** The votes confirmed the leadership then. */
+  /** The tick at which this node was elected, which counts as a confirmation of its leadership. */
   electedTick: number;
   pendingReads: PendingRead[];
   earlyReads: EarlyRead[];
   heartbeatElapsed: number;
-  /** The last index one election timeout ago, at most, and the one before it: how fast the log grows. */
+  /** The last log index, sampled once per election timeout: the latest sample, and the one before it. */
   latelyLast: LogIndex;
   formerLast: LogIndex;
   uncommittedBytes: number;
-  /** All followers are to hear at once that the log is committed up to here. */
+  /** The commit index up to which all followers are to be notified at once. */
   commitToTell: LogIndex;
   /** NO_NODE unless leadership is being handed over. */
   transferTarget: NodeId;
@@ -84,7 +84,7 @@ export type Role =
     }
   | LeaderRole;
 
-/** The snapshot that a leader is sending us. */
+/** The snapshot that this node is receiving from a leader. */
 export interface Receiving {
   readonly from: NodeId;
   readonly meta: SnapshotMeta;
@@ -92,17 +92,17 @@ export interface Receiving {
   next: number;
 }
 
-/** What one Ready handed to storage, until it is durable. */
+/** The writes of one Ready, from when they are given to storage until they are durable. */
 export interface InflightReady {
   readonly number: number;
-  /** The last entry written by it that is still wanted; see forgetWrites(). */
+  /** The last entry of the write that has not been truncated since; see forgetWrites(). */
   last: LogId | null;
   readonly hardState: HardState | null;
-  /** Since when nothing before it keeps the disk. Ticks that nobody stepped do not count: the disk was paused too. */
+  /** The tick at which this became the oldest write in flight. Ticks missed in a pause of the process do not count. */
   sinceTick: number;
 }
 
-/** What the current steps have produced and the next Ready takes along. */
+/** The effects of recent steps, collected for the next Ready. */
 export class Outbox {
   messages: Message[] = [];
   afterPersist: Message[] = [];
@@ -124,7 +124,7 @@ export class Outbox {
     );
   }
 
-  /** All of it; the outbox begins again. Most lists are empty and need no new array. */
+  /** Returns the content and empties the outbox. Most lists are empty, and need no new array. */
   take(): OutboxContent {
     const { snapshot } = this;
     const messages = this.messages.length === 0 ? NONE : this.messages;
@@ -166,24 +166,24 @@ export class Core {
   tick = 0;
   /** Ticks since a valid leader was heard, a vote was granted, or a campaign began. */
   ticksSinceContact = 0;
-  /** Drawn again for each wait, from electionTicks up to twice as many (§5.2). */
+  /** Randomized at each reset of the timer, between electionTicks and twice as many (§5.2). */
   electionTimeoutTicks = 0;
   receiving: Receiving | null = null;
-  /** The newest leader that this replica knows, itself perhaps, and the term that it leads. */
+  /** The latest known leader, which may be this replica, and its term. */
   knownLeader = { term: 0, id: NO_NODE };
-  /** The tick at which a leader was heard last; at a start one may have been heard just before. */
+  /** The tick at which a leader was last heard. Starts at 0, because one may have been heard just before a restart. */
   heardAtTick = 0;
-  /** What this replica signs its leaderships with; 0: it does not. */
+  /** The value that this replica writes as its leadership mark (marks.ts); 0 if it writes none. */
   mark = 0;
   /** False while the voter with this id in the log may be an earlier replica, whose disk is lost. */
   isEligible = true;
-  /** Once set, this replica does nothing any more. */
+  /** The reason why this replica has halted. Once set, it ignores all input. */
   halt: Halt | null = null;
   readonly outbox = new Outbox();
   inflight: InflightReady[] = [];
-  /** What storage has confirmed. */
+  /** The last hard state that storage has confirmed as durable. */
   durable: HardState;
-  /** What was handed to storage last. */
+  /** The last hard state that was given to storage. */
   handed: HardState;
   citations: Citation[] | null = null;
   listener: TraceListener | null = null;
@@ -208,8 +208,8 @@ export class Core {
     return {
       currentTerm: this.currentTerm,
       votedFor: this.votedFor,
-      // Never beyond what is durable: written before the entries it speaks of, the hint could call
-      // other entries committed, which a torn write has left in their place.
+      // Never beyond the durable entries. If the hint were written before the entries that it covers, a torn write
+      // could leave other entries in their place, which would then count as committed.
       commitIndex: Math.min(this.log.commitIndex, this.log.stableIndex),
     };
   }
@@ -236,7 +236,7 @@ export class Core {
     return isMember(this.membership, this.id);
   }
 
-  /** What a leader may count on: only with lease reads does this node wait whatever else it hears. */
+  /** The time for which this node promises its leader not to vote for another. Zero unless lease reads are on. */
   get patienceMs(): number {
     const { leaseReads, electionTicks, tickMs } = this.config;
     return leaseReads ? Math.floor(electionTicks * tickMs) : 0;
@@ -248,8 +248,8 @@ export class Core {
   }
 
   /**
-   * A commit is applied only once the term in which it was heard is on disk. Otherwise a crash could leave it
-   * in the state of a replica that still obeys an older leader, which may rightly lack the entry (Figure 8).
+   * Entries are applied only once the term in which their commit was learned is durable. Otherwise a crash could leave
+   * them applied on a replica that still follows an older leader, which may legitimately lack them (Figure 8).
    */
   get mayApply(): boolean {
     return this.durable.currentTerm === this.currentTerm;
@@ -269,23 +269,23 @@ export class Core {
   }
 
   /**
-   * It answered that it does not lead. Waited for, it would be asked again and again, and the traffic would pass for
-   * its life. If the answer is from before it won this term, its next append says so.
+   * Forgets the leader after it has answered that it does not lead. Otherwise this node would keep forwarding to it,
+   * and take that traffic as a sign of life. If the answer predates its election, its next append restores it.
    */
   leadsNoMore(peer: NodeId, term: Term): void {
     if (this.role.kind !== 'follower' || this.role.leader !== peer) return;
     if (term === this.currentTerm) this.role.leader = NO_NODE;
   }
 
-  /** Cand3 and the end of an office: follows, and waits a whole election timeout; `leader` NO_NODE while unknown. */
+  /** Becomes a follower and resets the election timer (Cand3, or stepping down). `leader` is NO_NODE if unknown. */
   becomeFollower(term: Term, leader: NodeId): void {
     this.#follow(term, leader);
     this.resetElectionTimer();
   }
 
   /**
-   * All2: a newer term, of which no leader is known yet. It does not restart the election timer (Fol2):
-   * a node that raises the term again and again but can't win would keep all others from campaigning.
+   * All2: adopts a newer term whose leader is not known yet. Does not reset the election timer (Fol2): a node that
+   * keeps raising the term but can't win would otherwise keep all others from campaigning.
    */
   adoptTerm(term: Term): void {
     const hasTimer = this.role.kind !== 'leader';
@@ -304,29 +304,29 @@ export class Core {
   }
 
   /**
-   * Rounds count within a term. Echoed under a newer term, the round of an old append would confirm
-   * reads of a leader that never sent it.
+   * The round to echo in a reply; 0 for a message of another term. Round numbers are per term, so echoing an old
+   * append's round in a newer term would confirm reads of a leader that never sent it.
    */
   roundToEcho(m: { readonly term: Term; readonly round: number }): number {
     return m.term === this.currentTerm ? m.round : 0;
   }
 
-  /** Leaves with the next Ready, without waiting for its persistence. */
+  /** Sends the message with the next Ready, without waiting for its persistence. */
   send(message: Message): void {
     const { outbox } = this;
-    // Mostly it is the only one: a list for one takes a tenth of the memory of one that may grow.
+    // This is usually the only message, and an array literal takes a tenth of the memory of one grown by push().
     if (outbox.messages.length === 0) outbox.messages = [message];
     else outbox.messages.push(message);
   }
 
-  /** Leaves once everything this node has decided so far is durable (§3.8). */
+  /** Sends the message once all of this node's state so far is durable (§3.8). */
   sendAfterPersist(message: Message): void {
     this.outbox.afterPersist.push(message);
   }
 
   /**
-   * Entries from `index` on were truncated or replaced: what is in flight to the disk confirms only
-   * what lies before. (Index, term) alone would not tell, for the same entry may be written again.
+   * Called when entries from `index` on were truncated or replaced: the writes in flight now confirm only earlier
+   * entries. Comparing (index, term) would not be enough, because the same entry may be written again.
    */
   forgetWrites(index: LogIndex): void {
     for (const ready of this.inflight) {
@@ -340,12 +340,12 @@ export class Core {
     this.outbox.receipts.push({ batch, first: null, refusal });
   }
 
-  /** Names the rule that acts, while somebody listens. */
+  /** Records the rule that is being applied, if a trace listener is set. */
   cite(rule: Rule, note = ''): void {
     this.citations?.push({ rule, note });
   }
 
-  /** `before` itself when it still holds: most steps change nothing of it. */
+  /** The state for a trace event. Reuses `before` if nothing has changed, as in most steps. */
   traceState(before: TraceState | null): TraceState {
     if (before !== null && this.#isStill(before)) return before;
     return {
@@ -375,7 +375,7 @@ export class Core {
     );
   }
 
-  /** A deposed leader can't answer its waiting reads; the askers try again with fresh numbers. */
+  /** A deposed leader can't answer its pending reads. Their callers retry with new request numbers. */
   #failReads(role: LeaderRole): void {
     for (const { from, read } of [...role.earlyReads, ...role.pendingReads]) {
       if (from === this.id) this.outbox.reads.push({ read, index: null });

@@ -1,8 +1,8 @@
-// Whether a leader's log and this one are two histories (docs/adr/0023). Logs differ at their ends every
-// day, and AE3 repairs that. Two findings are impossible while all disks keep what they confirm:
+// Detects that the leader's log and the local log have diverged (docs/adr/0023). Conflicting tails are normal, and AE3
+// repairs them. But two findings are impossible as long as every disk keeps what it has confirmed:
 //
 // - the leader lacks an entry that is committed here (Leader Completeness, §5.4.3);
-// - the two logs have different leaderships of one term (Election Safety, §5.2).
+// - the two logs have different leaders for one term (Election Safety, §5.2).
 
 import type { Core } from './core.ts';
 import type { Divergence, Writer } from './io.ts';
@@ -28,12 +28,12 @@ export function divergenceOf(core: Core, m: FromLeader): Divergence | null {
   return other === undefined ? null : describe(log, m, other.index, { term: other.term, mark: 0 });
 }
 
-/** The usual case: this log has the sender's own mark, and so all that came before it. */
+/** The usual case: this log has the sender's current mark, and therefore everything before it. */
 function endAlike({ marks: { newest } }: Log, theirs: readonly Mark[], term: Term): boolean {
   return newest?.term === term && theirs.length > 0 && isSameMark(newest, theirs.at(-1)!);
 }
 
-/** Up to here the sender must have what this log has. A deposed leader may lack later commits. */
+/** The index up to which the sender's log must equal this one. A deposed leader may lack later commits. */
 function settledIndex({ log, currentTerm }: Core, m: FromLeader): LogIndex {
   if (m.term >= currentTerm) return log.commitIndex;
   return Math.min(log.commitIndex, m.kind === 'append' ? m.leaderCommit : m.meta.last.index);
@@ -42,7 +42,7 @@ function settledIndex({ log, currentTerm }: Core, m: FromLeader): LogIndex {
 /** The first mark that one log has and the other is known to lack; Infinity when there is none. */
 function firstDifference(log: Log, theirs: readonly Mark[], term: Term): LogIndex {
   const own = log.marks.all;
-  // A leader that gets its mark in the middle of its term has sent lists without it.
+  // A leader that got its mark in the middle of its term has sent earlier lists without it.
   const isComplete = theirs.at(-1)?.term === term;
   const onlyHere = own.find(mark => (isComplete || mark.term < term) && lacks(theirs, mark));
   const onlyThere = theirs.find(mark => lacks(own, mark) || isUnmarkedAt(log, mark.index));
@@ -59,12 +59,12 @@ function isUnmarkedAt(log: Log, index: LogIndex): boolean {
   return entry !== undefined && markOf(entry) === null;
 }
 
-/** Then equal index and term no longer mean equal entries, and AE2 would accept the wrong ones. */
+/** If one term had two leaders, equal index and term no longer imply equal entries, and AE2 would accept wrong ones. */
 function hasTermLedTwice(own: readonly Mark[], theirs: readonly Mark[]): boolean {
   return own.some(a => theirs.some(b => a.term === b.term && a.value !== b.value));
 }
 
-/** Without marks only terms can tell: the sender names an entry up to `settled` that has another one here. */
+/** The check for logs without marks: finds an entry of the message, up to `settled`, whose term differs locally. */
 function otherTerm(log: Log, m: FromLeader, settled: LogIndex): LogId | undefined {
   const first = m.kind === 'append' ? m.prev : m.meta.last;
   if (first.index > settled) return undefined;

@@ -1,4 +1,4 @@
-// Elections: RequestVote on both sides, the question before it (§9.6), and the hand-over (§3.10).
+// Elections: both sides of RequestVote, PreVote (§9.6), and the campaign after a leadership transfer (§3.10).
 
 import { assert } from './assert.ts';
 import type { Core, LeaderRole } from './core.ts';
@@ -17,7 +17,7 @@ type CandidateKind = 'preCandidate' | 'candidate';
 /** Fol2, Cand4: the election timeout elapsed without a leader or a result. */
 export function campaign(core: Core): void {
   if (!mayCampaign(core)) {
-    // The silent leader is none: this node answers others' campaigns.
+    // Forget the silent leader, so that this node answers other candidates.
     if (core.role.kind === 'follower') core.role.leader = NO_NODE;
     core.resetElectionTimer();
     return;
@@ -26,17 +26,17 @@ export function campaign(core: Core): void {
   else runForLeader(core, false);
 }
 
-/** The link to the leader broke: the timeout moves to the first heartbeat interval of its range, until the leader is heard. */
+/** Called when the link to the leader breaks: shortens the election timeout to the low end of its range. */
 export function hurry(core: Core): void {
   const { hurriesWithoutLink, preVote, electionTicks, heartbeatTicks } = core.config;
   if (!hurriesWithoutLink || !preVote || core.log.lacksState) return;
-  // One tick more, since a voter whose ticks come later would still ignore the question (§4.2.3).
+  // Add one tick, because a voter whose ticks lag would still ignore the pre-vote (§4.2.3).
   const soon = electionTicks + 1;
   if (core.electionTimeoutTicks <= soon) return;
   core.electionTimeoutTicks = soon + ((core.electionTimeoutTicks - soon) % heartbeatTicks);
 }
 
-/** §3.10: the leader asked for it, so there is no need to ask first. One that could not serve stays away. */
+/** §3.10: campaigns without a pre-vote, because the leader asked for it. A node that has lost its state declines. */
 export function campaignForTransfer(core: Core): void {
   if (mayCampaign(core) && !core.log.lacksState) runForLeader(core, true);
 }
@@ -46,11 +46,11 @@ function mayCampaign(core: Core): boolean {
   // §4.2.2: while its removal is not committed a server still starts elections, although it does
   // not count itself: perhaps only its log can win and bring the removal through.
   if (!core.isVoter && !isVoter(core.log.committedConfig, core.id)) return false;
-  // A vote that can't be stored elects nobody, and each try would cost the others a term.
+  // A node that can't persist its vote can't win, and each attempt would cost the others a term.
   return !core.isDiskStalled;
 }
 
-/** §9.6: only a node that could win raises the term. */
+/** §9.6: starts a pre-vote, so that only a node that could win raises the term. */
 function askFirst(core: Core): void {
   core.cite('§9.6', `would they vote in term ${core.currentTerm + 1}?`);
   core.role = { kind: 'preCandidate', votes: new Map([[core.id, true]]) };
@@ -71,9 +71,8 @@ function runForLeader(core: Core, transfer: boolean): void {
 }
 
 /**
- * The own vote counts once it is durable: recordOwnVote(). The requests wait as well: they speak of
- * log entries and of a term that a crash must not take back, or an old grant could elect this node
- * with a shorter log than the voters saw.
+ * Vote requests wait for persistence, as does the node's own vote (recordOwnVote()). They report a term and log entries
+ * that a crash must not undo, or an old grant could elect this node with a shorter log than the voters saw.
  */
 function requestVotes(core: Core, how: { preVote: boolean; transfer: boolean }): void {
   const { last } = core.log;
@@ -90,7 +89,7 @@ function electorate(core: Core): NodeId[] {
   return [...new Set([...voters, ...outgoing])].filter(id => id !== core.id);
 }
 
-/** §3.8: a vote, the own one too, counts after it is stored. */
+/** §3.8: the candidate's own vote counts only once it is durable. */
 export function recordOwnVote(core: Core): void {
   if (core.role.kind !== 'candidate' || !core.isVoteDurable) return;
   if (core.votedFor !== core.id || core.role.votes.has(core.id)) return;
@@ -101,9 +100,9 @@ export function recordOwnVote(core: Core): void {
 export function handleVoteReply(core: Core, m: VoteReply): void {
   const { role } = core;
   const kind: CandidateKind = m.preVote ? 'preCandidate' : 'candidate';
-  // A refusal may be the late answer to an older question; a grant speaks of this term alone.
+  // A rejection may be a late reply to an older request, so it never overrides a grant, which is specific to this term.
   if (role.kind !== kind || role.votes.get(m.from) === true) return;
-  // A pre-vote's grant comes without the voter's term, so it may be about a term that is here already.
+  // A pre-vote grant carries the term that was asked about, which this node may already have reached.
   if (m.preVote && m.granted && m.term !== core.currentTerm + 1) return;
   role.votes.set(m.from, m.granted);
   if (!m.granted) core.cite('Cand4', `${m.from} does not vote for this node`);
@@ -116,7 +115,7 @@ function maybeWin(core: Core): void {
   const result = voteResult(core.membership, role.votes);
   if (result === 'pending') return;
   if (result === 'lost') {
-    // A majority refuses: there is nothing left to wait for in this round.
+    // A majority has rejected this node, so the election is lost.
     core.becomeFollower(core.currentTerm, NO_NODE);
   } else if (role.kind === 'preCandidate') {
     runForLeader(core, false);
@@ -152,7 +151,7 @@ function appendNoop(core: Core, role: LeaderRole): void {
   appendOwn(core, role, 'noop', null, core.mark === 0 ? NO_DATA : markData(core.mark));
 }
 
-/** A leader signs at once: its term may last for months. */
+/** Sets the leadership mark. A current leader writes it at once, because its term may last for months. */
 export function useMark(core: Core, value: number): void {
   assert(Number.isSafeInteger(value) && value > 0, 'a mark is a safe integer above 0');
   if (core.mark !== 0) return;
@@ -211,9 +210,8 @@ export function handleVoteRequest(core: Core, m: VoteRequest): void {
 }
 
 /**
- * §9.6: two nodes that ask at the same moment would both hear yes, run in the same term, and each keep
- * its vote from the other: the term ends without a leader, and both wait out another election timeout.
- * The one with the shorter log, or else the lower id, leaves the field to the other.
+ * §9.6: two nodes that pre-vote at the same moment would both succeed, campaign in the same term and split the vote,
+ * which costs another election timeout. So the one with the shorter log, or else the lower id, withdraws.
  */
 function maybeStepBack(core: Core, m: VoteRequest): void {
   if (core.role.kind !== 'preCandidate') return;
@@ -229,7 +227,7 @@ function leaveTimeToAsker(core: Core): void {
   core.electionTimeoutTicks = Math.max(core.electionTimeoutTicks, soonest);
 }
 
-/** The vote of a term not reached yet is always free; in the current one it is given once. */
+/** Whether the node may still vote for this candidate: always in a future term, and once in the current one. */
 function isFree(core: Core, m: VoteRequest): boolean {
   if (m.preVote && m.term > core.currentTerm) return true;
   return core.votedFor === NO_NODE || core.votedFor === m.from;
@@ -242,8 +240,8 @@ function whyNot(core: Core, m: VoteRequest, upToDate: boolean): string {
 }
 
 /**
- * §4.2.3: a node that hears a leader ignores candidates, so that a removed or returning node can't
- * depose it. With lease reads those of its own term as well, which another message may have brought.
+ * §4.2.3: a node that hears from a leader ignores candidates, so that a removed or returning node can't depose it. With
+ * lease reads it also ignores candidates of its current term, which another message may have raised.
  */
 export function ignoresCandidate(core: Core, m: VoteRequest): boolean {
   const isOfOwnTerm = core.config.leaseReads && m.term === core.currentTerm;
@@ -254,8 +252,8 @@ export function ignoresCandidate(core: Core, m: VoteRequest): boolean {
 }
 
 /**
- * A lease that this node has confirmed outlasts its leader's term here, and a restart: with lease reads
- * only time ends the wait.
+ * Whether this node has heard from a leader within an election timeout. With lease reads only elapsed time counts: a
+ * lease that this node has confirmed outlasts a change of term, and a restart.
  */
 export function hearsLeader(core: Core): boolean {
   const { checkQuorum, electionTicks, leaseReads } = core.config;
@@ -270,12 +268,12 @@ function replyVote(core: Core, m: VoteRequest, granted: boolean): void {
     kind: 'voteReply',
     from: core.id,
     to: m.from,
-    // A grant of a pre-vote speaks of the term that was asked about.
+    // A pre-vote grant carries the term that was asked about.
     term: m.preVote && granted ? m.term : core.currentTerm,
     preVote: m.preVote,
     granted,
   };
-  // §3.8: the vote is on disk before anybody hears of it.
+  // §3.8: the vote must be durable before the reply is sent.
   if (core.isVoteDurable) core.send(reply);
   else core.sendAfterPersist(reply);
 }

@@ -1,7 +1,7 @@
-// Evidence that a promise was broken on which all of Raft rests: that a disk keeps what it has confirmed,
-// and that a vote is given once. A leader says in each append how far it has counted the receiver's
-// acknowledgements; a node with less has lost data and must not vote again (§3.8), for its vote could
-// elect a leader without what is committed. A node that finds such evidence halts.
+// Detects violations of Raft's assumptions: that a disk keeps what it has confirmed, and that a node votes once per
+// term. Each append carries the highest index that the receiver has acknowledged to that leader. A node that has less
+// has lost data and must not vote again (§3.8), because its vote could elect a leader that lacks committed entries. A
+// node that finds such evidence halts.
 
 import type { Core } from './core.ts';
 import { divergenceOf } from './divergence.ts';
@@ -9,9 +9,9 @@ import type { Halt } from './io.ts';
 import type { AppendRequest, SnapshotRequest } from './messages.ts';
 import type { Rule } from './trace.ts';
 
-/** True when this message of a leader proves that the replica must stop; then it has halted. */
+/** Halts the replica and returns true if this message from a leader proves that it must stop. */
 export function halts(core: Core, m: AppendRequest | SnapshotRequest): boolean {
-  // Before the term is looked at: a member that returns with a higher one would depose a working leader.
+  // Check this before the term: a diverged member that returns with a higher term would depose a working leader.
   const divergence = divergenceOf(core, m);
   if (divergence !== null) {
     return stop(core, divergence, '§3.8', `${m.from} has another entry ${divergence.index}`);
@@ -26,14 +26,14 @@ export function halts(core: Core, m: AppendRequest | SnapshotRequest): boolean {
   return m.kind === 'append' && m.acknowledged > 0 && hasLost(core, m);
 }
 
-/** At most one leader is elected in a term. A third node would take entries of both. */
+/** At most one leader is elected per term. With two, this node would mix the entries of both. */
 function isSecondLeader({ knownLeader }: Core, m: AppendRequest | SnapshotRequest): boolean {
   return knownLeader.term === m.term && knownLeader.id !== m.from;
 }
 
 /**
- * What was acknowledged in a term was durable together with that term, and within it no leader takes it
- * back. However late or often an append arrives, a replica whose disk keeps its word holds more.
+ * Halts if this node lacks what it has acknowledged. Entries acknowledged in a term were durable together with that
+ * term, and its leader never truncates them, so a late or duplicate append can't cause a false alarm.
  */
 function hasLost(core: Core, m: AppendRequest): boolean {
   const { term, from: leader, acknowledged } = m;
@@ -52,9 +52,9 @@ function counted({ from, acknowledged, term }: AppendRequest): string {
   return `${from} has counted acknowledgements up to ${acknowledged} in term ${term}`;
 }
 
-/** The log is long enough, and holds other entries than those that were acknowledged. */
+/** Whether the log is long enough, but holds different entries from those that were acknowledged. */
 function isOtherAt({ log }: Core, { prev, acknowledged }: AppendRequest): boolean {
-  // Before the commit prev may be compacted, and is the same in every log.
+  // Below the commit index `prev` may be compacted, and is the same in every log anyway.
   if (prev.index > acknowledged || prev.index < log.commitIndex) return false;
   return !log.matches(prev);
 }

@@ -1,5 +1,5 @@
-// What holds in every state of a replica, and between two states that follow each other. Tests and
-// the simulator check both after each step; each returns the facts that are broken, in words.
+// The invariants of a replica's state, and of the transition between two consecutive states. Tests and the simulator
+// check both after each step. Each function returns descriptions of the violated invariants.
 
 import { isMember } from './quorum.ts';
 import type { RaftReport } from './report.ts';
@@ -9,7 +9,7 @@ import { NO_NODE } from './types.ts';
 type Report = Omit<RaftReport, 'lacksState'>;
 type Fact = readonly [holds: boolean, fact: string];
 
-/** What holds in one state. Empty when all is well. */
+/** The invariants that this state violates; empty if there are none. */
 export function checkState(r: Report): string[] {
   const facts: Fact[] = [
     [r.compacted.index <= r.snapshotIndex, 'the log starts at or before its snapshot'],
@@ -18,7 +18,7 @@ export function checkState(r: Report): string[] {
     [r.commitIndex <= r.last.index, 'a committed entry is in the log'],
     [r.stableIndex <= r.last.index, 'a durable entry is in the log'],
     [r.last.term <= r.currentTerm, 'no entry is newer than the term'],
-    // A node that is to join knows nobody until the log tells it.
+    // A joining node has no configuration until its log brings one.
     [r.config.voters.length > 0 || r.last.index === 0, 'somebody can vote'],
     [r.configIndex <= r.last.index, 'the configuration in force is in the log'],
     [isDisjoint(r.config.voters, r.config.learners), 'nobody is voter and learner at once'],
@@ -30,7 +30,7 @@ export function checkState(r: Report): string[] {
   return broken(facts);
 }
 
-/** What holds between a state and the next one of the same incarnation. */
+/** The invariants violated between a state and the next one, without a restart in between. */
 export function checkTransition(was: Report, now: Report): string[] {
   const sameTerm = was.currentTerm === now.currentTerm;
   const facts: Fact[] = [

@@ -26,11 +26,11 @@ import type {
 
 export type Input =
   /**
-   * `missed`: ticks that passed before this one while the process was paused. They count for what
-   * must not outlive real time, a lease, and not for election timeouts, whose news is as old.
+   * `missed`: the ticks that passed before this one while the process was paused. They count towards the expiry of
+   * leases, but not towards election timeouts, because the leader's messages were delayed just as long.
    */
   | { readonly kind: 'tick'; readonly missed?: number }
-  /** The machine, and its clock with it, may have been paused: no lease from before holds. */
+  /** The machine and its clock may have been suspended, so all earlier leases are void. */
   | { readonly kind: 'suspended' }
   | { readonly kind: 'receive'; readonly message: Message }
   | { readonly kind: 'propose'; readonly batch: number; readonly proposals: readonly Proposal[] }
@@ -42,22 +42,22 @@ export type Input =
       readonly expectedConfigIndex: LogIndex;
     }
   /**
-   * Founds a cluster: an empty replica takes its first configuration, with which every founder's log
-   * begins. The caller must know that all of them are empty.
+   * Bootstraps a cluster: an empty replica writes the first configuration entry, which is the same in the log of every
+   * initial member. The caller must know that all of them are empty.
    */
   | { readonly kind: 'found'; readonly config: Configuration; readonly data: Uint8Array }
   /**
-   * From now on this replica signs its leaderships with `value` (marks.ts): a safe integer above 0, drawn at
-   * random for each start. All members must keep the marks of messages and snapshots.
+   * From now on this replica writes `value` as its leadership mark (marks.ts): a safe integer above 0, chosen at random
+   * for each start. All members must preserve the marks in messages and snapshots.
    */
   | { readonly kind: 'useMark'; readonly value: number }
   /** While it is not eligible, this replica starts no election. It still votes and follows. */
   | { readonly kind: 'eligible'; readonly isEligible: boolean }
   | { readonly kind: 'transfer'; readonly to: NodeId }
-  /** `read` is fresh at each attempt; a retry under an old number could see an old answer. */
+  /** `read` must be a new number at each attempt; a retry under an old number could get an old answer. */
   | { readonly kind: 'readIndex'; readonly read: number }
   | { readonly kind: 'campaign' }
-  /** With `commitsTravelAlong`: followers that have not heard of a commit up to `index` shall hear of it. */
+  /** With `commitsTravelAlong`: sends the commit index to followers that do not know it up to `index`. */
   | { readonly kind: 'tellCommit'; readonly index: LogIndex }
   | { readonly kind: 'persisted'; readonly ready: number }
   | { readonly kind: 'applied'; readonly index: LogIndex }
@@ -73,28 +73,28 @@ export type Input =
       readonly done: boolean;
     }
   /**
-   * A `snapshotWrites` chunk is in its file, or the file ends elsewhere than where it begins. With
-   * `done` the file is complete, durable and its checksum right; `ok` false: the bytes are damaged, and
-   * the sender is to make a new file.
+   * A `snapshotWrites` chunk was written, or was skipped because the file ends at another offset. With `done` the file
+   * is complete, durable and has a valid checksum. If `ok` is false the bytes are damaged, and the sender must make a
+   * new file.
    */
   | {
       readonly kind: 'snapshotWritten';
       readonly from: NodeId;
       readonly meta: SnapshotMeta;
-      /** Where the file ends: the chunk from there is wanted. */
+      /** The end of the file, which is the offset of the next chunk to send. */
       readonly next: number;
       readonly done: boolean;
       readonly ok: boolean;
     }
-  /** A long message from or to this peer is on its way; heartbeats and answers wait behind it. */
+  /** A large message from or to this peer is making progress; heartbeats and replies are queued behind it. */
   | { readonly kind: 'moving'; readonly peer: NodeId }
   /** The driver could not send to or has lost the link to this peer. */
   | { readonly kind: 'unreachable'; readonly peer: NodeId };
 
-/** The answer to a proposal: where it stands in the log, or that it stands nowhere. */
+/** The result of a proposal batch: its position in the log, or why it was refused. */
 export interface Receipt {
   readonly batch: number;
-  /** The place of the batch's first entry; the others follow it. Null when refused. */
+  /** The position of the batch's first entry; the others follow it. Null when refused. */
   readonly first: LogId | null;
   readonly refusal: RefusalReason | null;
 }
@@ -105,19 +105,19 @@ export interface ReadState {
   readonly index: LogIndex | null;
 }
 
-/** The driver shall read a chunk of its newest snapshot and step it in as `snapshotChunk`. */
+/** Asks the driver to read a snapshot chunk, and step it in as `snapshotChunk`. */
 export interface SnapshotRead {
   readonly to: NodeId;
   /** The snapshot being sent; null asks for the newest there is. */
   readonly meta: SnapshotMeta | null;
   readonly offset: number;
-  /** The follower found the file of `meta` damaged on its way: send a new one, never this again. */
+  /** The follower found the file of `meta` damaged: send a new snapshot, and never this file again. */
   readonly afresh: boolean;
 }
 
 /**
- * The driver shall write a received chunk into the partial snapshot file of this sender (offset 0
- * begins it again) and step `snapshotWritten`. Not part of what `persisted` reports.
+ * Asks the driver to write a received chunk into this sender's partial snapshot file (offset 0 restarts it), and step
+ * `snapshotWritten`. Not covered by `persisted`.
  */
 export interface SnapshotWrite {
   readonly from: NodeId;
@@ -128,12 +128,11 @@ export interface SnapshotWrite {
 }
 
 /**
- * Evidence that a promise was broken on which Raft rests. The replica does nothing more: it neither
- * votes nor acknowledges.
- * - `lostEntries`: it acknowledged entries up to `acknowledged` to `leader`, and has not got them all;
- * - `lostTerm`: it acknowledged something in `term`, and came back from before that term;
- * - `twoLeaders`: `leader` and `other` both lead `term`, so a vote was given twice;
- * - `diverged`: its log and that of `leader` are two histories.
+ * Evidence that one of Raft's assumptions was violated. The replica stops: it neither votes nor acknowledges.
+ * - `lostEntries`: it acknowledged entries up to `acknowledged` to `leader`, and no longer has them all;
+ * - `lostTerm`: it acknowledged entries in `term`, and restarted with an earlier term;
+ * - `twoLeaders`: `leader` and `other` both lead `term`, so some node voted twice;
+ * - `diverged`: its log and that of `leader` have different histories.
  */
 export type Halt =
   | Divergence
@@ -178,7 +177,7 @@ export interface Writer {
 }
 
 export interface Ready {
-  /** 1, 2, 3, ...; named again in `persisted`. */
+  /** The sequence number of this Ready, from 1. Pass it back in `persisted`. */
   readonly number: number;
   /** Null when unchanged. */
   readonly hardState: HardState | null;
@@ -194,13 +193,13 @@ export interface Ready {
   readonly snapshot: SnapshotMeta | null;
   readonly messages: readonly Message[];
   readonly afterPersist: readonly Message[];
-  /** Durable here and committed: to apply, in order. */
+  /** Entries that are committed and locally durable, to apply in order. */
   readonly committed: readonly Entry[];
   readonly receipts: readonly Receipt[];
   readonly reads: readonly ReadState[];
   readonly snapshotReads: readonly SnapshotRead[];
   /** True when any of hardState, entries, snapshot is to be made durable. */
   readonly mustPersist: boolean;
-  /** Null for a replica in good order. */
+  /** The reason why the replica has halted; normally null. */
   readonly halt: Halt | null;
 }

@@ -1,5 +1,5 @@
-// How long ago a quorum confirmed this leadership, and until when it has promised to elect nobody else.
-// Rounds of heartbeats are what is confirmed (§6.4); each counts from its beginning.
+// The leader's lease: when a quorum last confirmed its leadership, and until when it has promised to elect no other.
+// Followers confirm heartbeat rounds (§6.4), and each confirmation counts from the start of its round.
 
 import type { Core, LeaderRole } from './core.ts';
 import type { Progress } from './progress.ts';
@@ -8,7 +8,7 @@ import { NO_NODE } from './types.ts';
 
 const LONG_AGO = Number.NEGATIVE_INFINITY;
 
-/** The newest round of each tick, oldest first: one for a thousand reads. */
+/** Records when the current round started. Only the newest round of each tick is kept, however many reads there are. */
 export function noteRound(core: Core, role: LeaderRole): void {
   const { roundTicks } = role;
   const last = roundTicks[roundTicks.length - 1];
@@ -20,8 +20,8 @@ export function noteRound(core: Core, role: LeaderRole): void {
 }
 
 /**
- * The clock may have been paused with the machine, so nobody knows how long ago a round began: only
- * those that begin from here on count.
+ * Forgets the start times of all rounds, because the clock may have been suspended with the machine. Only later rounds
+ * count.
  */
 export function forgetRounds(role: LeaderRole): void {
   role.roundTicks = [];
@@ -36,8 +36,8 @@ function tickOfRound(role: LeaderRole, round: number): number {
 }
 
 /**
- * Whether a quorum has confirmed the leadership within an election timeout. `ticksPassed`: those that
- * nobody has stepped yet, because the process was paused.
+ * Whether a quorum has confirmed the leadership within an election timeout. `ticksPassed` are ticks that have elapsed
+ * but were not stepped yet, because the process was paused.
  */
 export function isConfirmed(core: Core, role: LeaderRole, ticksPassed: number): boolean {
   const now = core.tick + ticksPassed;
@@ -48,9 +48,9 @@ export function isConfirmed(core: Core, role: LeaderRole, ticksPassed: number): 
 }
 
 /**
- * §6.4.1: a quorum answered a round, and none of them votes for another before its patience is over
- * (CheckQuorum). Each says how long that is, for members may have other settings. Clocks may differ by
- * the drift bound. A TimeoutNow sent in this term lets its target break the promise, so it ends the lease.
+ * §6.4.1: a quorum has answered a round, and none of them votes for another node before its election timeout
+ * (CheckQuorum). Each reports its own timeout, because members may have different settings, and the drift bound is
+ * subtracted. A TimeoutNow sent in this term lets its target break the promise, so it ends the lease.
  */
 export function holdsLease(core: Core, role: LeaderRole): boolean {
   if (role.transferTarget !== NO_NODE || role.timeoutNowSent) return false;

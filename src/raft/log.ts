@@ -19,7 +19,7 @@ import type {
   Term,
 } from './types.ts';
 
-/** What an entry weighs beside its data, for limits on messages and memory. */
+/** The assumed size of an entry without its data, for limits on messages and memory. */
 const ENTRY_OVERHEAD_BYTES = 32;
 const NO_ENTRIES: readonly Entry[] = [];
 
@@ -36,7 +36,7 @@ export class Log {
   /** The position right before the first entry held; its entry is compacted away. */
   #base: LogId;
   #entries: Entry[];
-  /** The newest snapshot known to be safe: what a follower behind the base is sent. */
+  /** The newest durable snapshot, which is sent to a follower that is behind the base. */
   #snapshot: SnapshotMeta;
   /** Configurations in the log, oldest first; never empty, the last one is in force (§4.1). */
   #configs: PlacedConfig[];
@@ -111,14 +111,14 @@ export class Log {
   }
 
   /**
-   * The state machine is behind the snapshot that the log goes on from, and the snapshot is lost: only a
-   * leader's snapshot can bring it on.
+   * Whether the state machine is behind the log's snapshot, and that snapshot is lost. Only a leader's snapshot can
+   * restore it.
    */
   get lacksState(): boolean {
     return this.#applyingIndex < this.#snapshot.last.index;
   }
 
-  /** A leader's snapshot brings something: entries that are not committed here, or the state that is lost. */
+  /** Whether a leader's snapshot is useful: it is beyond the commit index, or replaces a lost state. */
   canUse({ index }: LogId): boolean {
     return index > this.#commitIndex || (this.lacksState && index >= this.#snapshot.last.index);
   }
@@ -138,7 +138,7 @@ export class Log {
     return committed.config;
   }
 
-  /** Undefined beyond either end. */
+  /** The term of the entry at `index`; undefined if it is compacted or beyond the end. */
   term(index: LogIndex): Term | undefined {
     if (index === this.#base.index) return this.#base.term;
     return this.entry(index)?.term;
@@ -173,7 +173,7 @@ export class Log {
     return this.#entries.slice(begin, end);
   }
 
-  /** The first index from `from` on behind which the entries up to `to` are within the bound. */
+  /** The lowest index, at least `from`, such that the entries after it up to `to` fit into `bytesMax`. */
   baseWithin(from: LogIndex, to: LogIndex, bytesMax: number): LogIndex {
     let base = to;
     for (let bytes = 0; base > from; base--) {
@@ -218,8 +218,8 @@ export class Log {
   }
 
   /**
-   * Storage made everything up to `id` durable. The term tells whether the entry at that index is
-   * still the one that was written: after a truncation another may stand there (the ABA trap).
+   * Storage has made everything up to `id` durable. The term shows whether the entry at that index is still the one
+   * that was written: a truncation may have replaced it (the ABA problem).
    */
   stableTo(id: LogId): void {
     if (id.index <= this.#stableIndex || !this.matches(id)) return;
@@ -277,10 +277,10 @@ export class Log {
     this.#configs = configsOf(meta, suffix);
     this.#marks = new Marks({ snapshot: meta, entries: suffix });
     this.#applyingIndex = meta.last.index;
-    // It brings a state that was lost: the log stays as it is.
+    // The snapshot only replaces a lost state, so the log's cursors stay as they are.
     if (meta.last.index <= this.#commitIndex) return;
-    // Storage is given the suffix once more and leaves alone what it has of it: only it knows which
-    // entries those are, for the last ones may still be on their way to the disk.
+    // The suffix is given to storage again, which skips the entries that it has. Only storage knows which those are,
+    // because the last ones may still be in flight.
     this.#stableIndex = Math.min(this.#stableIndex, this.#commitIndex);
     this.#handedIndex = meta.last.index;
     this.#commitIndex = meta.last.index;
@@ -308,8 +308,8 @@ export class Log {
 }
 
 /**
- * A snapshot ahead of the log, or one that contradicts it, takes its place: what the log holds is
- * then old or was never committed.
+ * The recovered entries, or none if the snapshot is ahead of them or contradicts them: they are then obsolete or were
+ * never committed.
  */
 function usableEntries(snapshot: SnapshotMeta, entries: readonly Entry[]): readonly Entry[] {
   const { last } = snapshot;

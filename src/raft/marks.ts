@@ -1,8 +1,8 @@
-// Index and term name an entry only while no disk forgets: a voter that was set back helps to elect a
-// second leader for a term. So each leadership writes a random number, its mark, into its first entry.
-// Two logs part at an entry that begins a leadership, so their marks show where (docs/adr/0023).
+// Leadership marks. Index and term identify an entry only as long as no disk loses data: a voter restored from an old
+// copy can help to elect a second leader for a term. So each leader writes a random number, its mark, into its first
+// entry. Two logs can diverge only at the start of a leadership, so their marks show where (docs/adr/0023).
 //
-// A list of marks is in log order and has no gaps. It says nothing of the log before its first mark.
+// A list of marks is in log order and has no gaps. It says nothing about the log before its first mark.
 
 import type { Entry, LogIndex, Mark, PersistentState } from './types.ts';
 
@@ -67,13 +67,13 @@ export class Marks {
     return this.#all.filter(mark => mark.index <= index);
   }
 
-  /** Takes the next entry of the log. */
+  /** Records the mark of the log's next entry, if it has one. */
   note(entry: Entry): void {
     const mark = markOf(entry);
     if (mark !== null) this.#set([...this.#all, mark]);
   }
 
-  /** The entry at `index` and all after it are gone. */
+  /** Drops the marks at `index` and after it. */
   truncate(index: LogIndex): void {
     this.#set(this.upTo(index - 1));
   }

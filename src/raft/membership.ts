@@ -19,15 +19,15 @@ export type ChangeOutcome =
   | { readonly ok: true; readonly first: LogId }
   | { readonly ok: false; readonly reason: RefusalReason };
 
-/** Takes any configuration index in a compare-and-set. */
+/** An `expectedConfigIndex` that matches any configuration. */
 export const ANY_CONFIG = -1;
 
 /**
- * The first entry of a cluster, the same in the log of each founder, so no leader has to bring it. It
- * is of term 1, which nobody can lead: before it no replica is a voter and may campaign.
+ * Writes the first entry of a cluster. It is the same in every initial member's log, so no leader has to replicate it.
+ * Its term is 1, which can have no leader: before this entry no replica is a voter, so none may campaign.
  */
 export function found(core: Core, config: Configuration, data: Uint8Array): void {
-  // A leader was quicker: what it has sent begins with the same entry.
+  // A leader has already sent its log, which begins with the same entry.
   if (core.log.lastIndex > 0) return;
   core.cite('§4.1', 'founds the cluster');
   if (core.currentTerm === 0) core.becomeFollower(1, NO_NODE);
@@ -46,7 +46,7 @@ export function changeMembership(
     return { ok: false, reason };
   }
   const next = nextConfiguration(core.membership, request.changes);
-  // Without a change of members the entry is there for its data.
+  // An entry that changes no member is allowed only if it carries data.
   const isEmpty = request.changes.length === 0 && request.data.length === 0;
   if (next === null || isEmpty) return { ok: false, reason: 'invalidChange' };
   if (promotesLaggard(core, role, request.changes)) return { ok: false, reason: 'learnerBehind' };
@@ -58,7 +58,7 @@ export function changeMembership(
 
 function refusal(core: Core, role: LeaderRole, request: ChangeRequest): RefusalReason | null {
   if (isTransferring(role)) return 'transferring';
-  // The bug of 2015: a change may only begin once an entry of the own term is committed.
+  // A change may begin only once the leader has committed an entry of its own term (raft-dev, July 2015).
   if (core.log.commitIndex < role.termStart) return 'notReady';
   if (core.log.configIndex > core.log.commitIndex) return 'changeInProgress';
   if (isJoint(core.membership)) return 'changeInProgress';
@@ -78,7 +78,7 @@ function promotesLaggard(core: Core, role: LeaderRole, changes: readonly ConfigC
       (role.progress.get(change.node)?.ticksSinceContact ?? Number.POSITIVE_INFINITY) >
       core.config.electionTicks;
     const enough = Math.min(core.log.lastIndex - core.config.promoteLagMax, role.formerLast);
-    // One that was added just now has not been silent for long, and may never answer.
+    // A learner that was just added has not been silent for long, but may never answer, so require a match.
     return match === 0 || silent || match < enough;
   });
 }
@@ -140,7 +140,7 @@ export function maybeLeaveJoint(core: Core, role: LeaderRole): boolean {
   return true;
 }
 
-/** §4.2.2: a leader that is not in the committed configuration has done its work. */
+/** §4.2.2: whether the leader must step down, because the committed configuration does not list it as a voter. */
 export function isRemoved(core: Core): boolean {
   const { log, membership } = core;
   return log.configIndex <= log.commitIndex && !isJoint(membership) && !core.isVoter;

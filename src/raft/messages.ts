@@ -1,5 +1,5 @@
-// Every message between two nodes. One union, one shape a kind: a field never changes its meaning
-// with the kind. The codec in wire/ covers exactly these.
+// All messages between nodes, as one union with a separate shape for each kind. The codec in wire/ covers exactly
+// these.
 
 import type {
   ConfigChange,
@@ -20,7 +20,7 @@ interface Envelope {
   readonly term: Term;
 }
 
-/** RequestVote (Figure 2), and the same question asked before raising the term (§9.6). */
+/** RequestVote (Figure 2), and its PreVote variant (§9.6). */
 export interface VoteRequest extends Envelope {
   readonly kind: 'voteRequest';
   readonly preVote: boolean;
@@ -42,8 +42,8 @@ export interface AppendRequest extends Envelope {
   readonly entries: readonly Entry[];
   readonly leaderCommit: LogIndex;
   /**
-   * Up to here the sender has counted the receiver's acknowledgements in this term; 0: none. A receiver
-   * that holds less has lost what it promised to keep (evidence.ts).
+   * The highest index that the receiver has acknowledged to the sender in this term; 0 if none. A receiver that holds
+   * less has lost data (evidence.ts).
    */
   readonly acknowledged: LogIndex;
   /** Echoed by the reply. Confirms leadership for reads that began before it was sent (§6.4). */
@@ -58,25 +58,27 @@ export interface AppendAccepted extends Envelope {
   readonly match: LogIndex;
   readonly round: number;
   /**
-   * So long after the append arrived the sender votes for nobody else, whatever it hears; 0 or left out: no promise.
-   * Settings differ between members, now and then, and a lease counts on it (§6.4.1).
+   * The sender promises to vote for no other node for this long after the append arrived; 0 or omitted means no
+   * promise. The leader's lease relies on it, and members may have different settings (§6.4.1).
    */
   readonly patienceMs?: number;
-  /** The sender has lost the state that its log goes on from, and asks for a snapshot. */
+  /** The sender has lost its state machine's state, and asks for a snapshot. */
   readonly lacksState?: boolean;
 }
 
 export interface AppendRejected extends Envelope {
   readonly kind: 'appendRejected';
-  /** prev.index of the request that is answered, so that an old rejection can be told. */
+  /** `prev.index` of the rejected request, by which a stale rejection is recognized. */
   readonly rejected: LogIndex;
   /**
-   * Where to go on: the term of the conflicting entry and the first index of that term; term 0 and
-   * the index after the last entry when the log is too short (§5.3).
+   * A hint for the leader's next attempt: the term of the conflicting entry and the first index of that term; or term 0
+   * and the index after the last entry, if the log is too short (§5.3).
    */
   readonly hint: LogId;
   readonly round: number;
-  /** The sender has halted, for it has another history from this index on. From driver to driver. */
+  /**
+   * The sender has halted, because its history diverges from this index on. Set and read by drivers, not by the core.
+   */
   readonly divergedAt?: LogIndex;
 }
 
@@ -88,7 +90,7 @@ export interface SnapshotRequest extends Envelope {
   readonly data: Uint8Array;
   readonly done: boolean;
   readonly round: number;
-  /** As in an append. */
+  /** The sender's leadership marks, as in AppendRequest. */
   readonly marks?: readonly Mark[];
 }
 
@@ -105,7 +107,7 @@ export interface TimeoutNow extends Envelope {
   readonly kind: 'timeoutNow';
 }
 
-/** Proposals handed on by a follower, once. */
+/** Proposals that a follower forwards to the leader. They are never retransmitted. */
 export interface ForwardProposals extends Envelope {
   readonly kind: 'forward';
   /** Chosen by the sender; names the batch in the receipt. */
@@ -114,8 +116,8 @@ export interface ForwardProposals extends Envelope {
 }
 
 /**
- * What became of a forwarded batch. Sent before the entries themselves, on the same ordered link.
- * `first.index` 0 says that nothing was appended and nothing ever will be.
+ * The result of a forwarded batch. Sent before the entries themselves, on the same ordered link. A `first.index` of 0
+ * means that nothing was appended and nothing ever will be.
  */
 export interface ForwardReceipt extends Envelope {
   readonly kind: 'forwardReceipt';
@@ -130,7 +132,9 @@ export interface ReadIndexRequest extends Envelope {
   readonly read: number;
 }
 
-/** `index` -1: the leader can't tell, ask again with a fresh number. */
+/**
+ * The reply to a ReadIndexRequest. An `index` of -1 means that the sender can't confirm it: retry with a new number.
+ */
 export interface ReadIndexReply extends Envelope {
   readonly kind: 'readIndexReply';
   readonly read: number;

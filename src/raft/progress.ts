@@ -8,7 +8,7 @@ import { assert } from './assert.ts';
 import type { ProgressReport, ProgressState } from './report.ts';
 import type { LogIndex, NodeId, SnapshotMeta } from './types.ts';
 
-/** Freed entries at the front of the window are cut off once there are this many. */
+/** Acknowledged appends are removed from the front of the window once there are this many. */
 const INFLIGHT_CUT = 256;
 
 const NO_PROMISE = { round: 0, patienceMs: 0 };
@@ -38,18 +38,18 @@ export class Progress {
   /** In probe: an append is out, wait for its reply or the next heartbeat. */
   probing = false;
   transfer: SnapshotTransfer | null = null;
-  /** It has its log and not the state before it: the snapshot comes beside the entries. */
+  /** The follower has its log but has lost its state, so it gets a snapshot in parallel with the entries. */
   lacksState = false;
   ticksSinceContact = 0;
   /** Highest round that this follower has echoed in this term. */
   ackedRound = 0;
-  /** The newest round with which it promised to elect nobody else for a while. */
+  /** The newest round in which the follower promised not to vote for another node, and for how long. */
   promise: { readonly round: number; readonly patienceMs?: number } = NO_PROMISE;
-  /** Highest round sent to it. */
+  /** Highest round sent to this follower. */
   sentRound = 0;
-  /** Highest leaderCommit sent to it. */
+  /** Highest leaderCommit sent to this follower. */
   sentCommit: LogIndex = 0;
-  /** Somebody there waits for the commit of this entry: a command or a read that came from it. */
+  /** The highest index whose commit a caller on this follower is waiting for, after a forwarded command or read. */
   awaitedCommit: LogIndex = 0;
   #inflight: InflightAppend[] = [];
   #inflightHead = 0;

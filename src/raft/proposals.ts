@@ -1,5 +1,5 @@
-// Proposals and membership changes on their way to the leader's log: taken, handed on once, or
-// refused for good. A refusal is definite: nothing was appended and nothing will be.
+// Proposals and membership changes: a leader appends them, a follower forwards them once, or they are refused. A
+// refusal is definite: nothing was appended and nothing will be.
 
 import type { Core, LeaderRole } from './core.ts';
 import type { Input } from './io.ts';
@@ -19,7 +19,7 @@ export function propose(core: Core, input: ProposeInput): void {
   } else if (core.leader === NO_NODE) {
     core.refuse(batch, 'noLeader');
   } else {
-    // Once, and never again on the caller's behalf: a lost answer may hide a committed entry.
+    // Never retransmit: the reply may be lost although the entry was committed.
     const [from, to, term] = [core.id, core.leader, core.currentTerm];
     core.send({ kind: 'forward', from, to, term, batch, proposals });
   }
@@ -65,7 +65,7 @@ export function handleForwardReceipt(core: Core, m: ForwardReceipt): void {
   if (m.refusal === 'notLeader') core.leadsNoMore(m.from, m.term);
 }
 
-/** Fol1 and Lead2: the leader answers for the place of the entries, their application follows. */
+/** Fol1 and Lead2: appends the proposals and returns their position, or refuses them. */
 function admit(core: Core, role: LeaderRole, proposals: readonly Proposal[]): ChangeOutcome {
   const reason = refusal(core, role, proposals);
   if (reason !== null) return { ok: false, reason };

@@ -72,7 +72,7 @@ import {
 export class Raft {
   readonly #core: Core;
   #readyNumber = 0;
-  /** Nothing has come in since ready() had nothing to give. */
+  /** No input has arrived since ready() last returned null. */
   #isIdle = false;
   #stepNumber = 0;
   #traced: TraceState | null = null;
@@ -158,7 +158,7 @@ export class Raft {
     };
   }
 
-  /** Says why it halts, once, and nothing of what it has decided before. */
+  /** The final Ready of a halted replica: only the reason, without any pending effects. */
   #lastReady(halt: Halt): Ready {
     this.#isIdle = true;
     this.#readyNumber += 1;
@@ -186,7 +186,7 @@ export class Raft {
     return reportOf(this.#core);
   }
 
-  /** For pictures: the election timer, and the votes that have arrived. */
+  /** The election timer and the votes received so far, for visualizations. */
   get election(): ElectionReport {
     const { role, ticksSinceContact, electionTimeoutTicks } = this.#core;
     const votes = 'votes' in role ? [...role.votes].filter(([, granted]) => granted) : [];
@@ -197,12 +197,12 @@ export class Raft {
     };
   }
 
-  /** Cheaper than report() for what a driver asks every turn. */
+  /** The current leader, or NO_NODE. Cheaper than report(), for a driver that asks every turn. */
   get leader(): NodeId {
     return this.#core.leader;
   }
 
-  /** Where the log is committed to, while some follower has not heard of that; else 0. See `tellCommit`. */
+  /** The commit index if some follower has not been sent it yet; otherwise 0. See `tellCommit`. */
   get untoldCommit(): LogIndex {
     const core = this.#core;
     const owes = core.role.kind === 'leader' && owesCommit(core, core.role);
@@ -223,8 +223,8 @@ export class Raft {
   }
 
   /**
-   * It leads, and a quorum has confirmed that within an election timeout. A leader whose process stood
-   * still may have been followed by another. `ticksPassed`: those that were not stepped yet.
+   * Whether this node leads, and a quorum has confirmed that within an election timeout. A leader whose process was
+   * paused may have been replaced. `ticksPassed` are ticks that have elapsed but were not stepped yet.
    */
   leadsNow(ticksPassed: number): boolean {
     const { role } = this.#core;
@@ -295,7 +295,7 @@ export class Raft {
     }
   }
 
-  /** What follows from the new state, whatever input brought it about. */
+  /** A leader's work after any input: advances the commit, releases reads, and continues a transfer. */
   #settle(): void {
     const core = this.#core;
     if (core.role.kind !== 'leader') return;
@@ -353,7 +353,7 @@ export class Raft {
       case 'appendRejected':
       case 'snapshotReply':
       case 'timeoutNow':
-        // What belongs to an older term of ours is settled.
+        // Replies from an older term are ignored.
         if (m.term >= core.currentTerm) this.#receiveCurrent(m);
         return;
       default:
@@ -391,7 +391,7 @@ export class Raft {
   /** False when the message is to be ignored altogether. */
   #adoptTerm(m: Message): boolean {
     const core = this.#core;
-    // §9.6: a question about a term is not yet that term.
+    // §9.6: the term of a pre-vote is only proposed, so it is not adopted.
     if (m.kind === 'voteRequest' && m.preVote) return true;
     if (m.kind === 'voteReply' && m.preVote && m.granted) return true;
     if (this.#isOutsidersReply(m)) return false;
@@ -403,8 +403,8 @@ export class Raft {
   }
 
   /**
-   * A node that this one did not ask, or that was removed since, can't end its term by an answer; it
-   * may be the late one to a request from before the removal.
+   * A reply from a non-member must not end this node's term: it may be a late reply to a request sent before that node
+   * was removed.
    */
   #isOutsidersReply(m: Message): boolean {
     const { role, membership } = this.#core;
@@ -414,7 +414,7 @@ export class Raft {
     return isReply && role.kind === 'leader' && !role.progress.has(m.from);
   }
 
-  /** An append or snapshot of this term proves its leader. */
+  /** Records the sender of an append or snapshot in the current term as the leader. */
   #heardLeader(m: AppendRequest | SnapshotRequest): void {
     const core = this.#core;
     assert(core.role.kind !== 'leader', 'at most one leader is elected in a term (§5.2)');
@@ -430,7 +430,7 @@ export class Raft {
     core.becomeFollower(m.term, m.from);
   }
 
-  /** Contact, as far as elections go; it confirms neither reads nor leases. */
+  /** Progress of a large message resets the election timers, but confirms neither reads nor leases. */
   #moving(peer: NodeId): void {
     const core = this.#core;
     if (core.role.kind !== 'leader') {
@@ -440,7 +440,7 @@ export class Raft {
     const progress = core.role.progress.get(peer);
     if (progress === undefined) return;
     progress.ticksSinceContact = 0;
-    // A chunk that is still on its way is not to be sent again.
+    // Do not resend a chunk that is still being transmitted.
     if (progress.transfer !== null) progress.transfer.idleTicks = 0;
   }
 
@@ -470,7 +470,7 @@ export class Raft {
     const core = this.#core;
     const { handed } = core;
     const voteChanged = this.#voteChanged();
-    // The commit index is a hint and rides along; it is never a reason to write.
+    // The commit index is only a hint: it is saved along with other writes, and never causes one.
     if (!voteChanged && entries.length === 0) return null;
     const next = core.hardState;
     if (!voteChanged && handed.commitIndex === next.commitIndex) return null;

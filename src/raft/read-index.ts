@@ -9,10 +9,10 @@ import { awaitsCommit, beginRound } from './replication.ts';
 import type { LogIndex, NodeId } from './types.ts';
 import { NO_NODE } from './types.ts';
 
-/** The leader's answer when it can't tell: ask again, with a fresh number. */
+/** The read index of a node that can't confirm one. The caller retries with a new number. */
 const UNKNOWN = -1;
 
-/** A read of this node. */
+/** Starts a read that was requested on this node. */
 export function readIndex(core: Core, read: number): void {
   if (core.role.kind === 'leader') return admitRead(core, core.role, core.id, read);
   if (core.leader === NO_NODE) {

@@ -57,7 +57,7 @@ function appendAsLeader(core: Core, role: LeaderRole, entries: readonly Entry[])
   for (const entry of entries) role.uncommittedBytes += entryBytes(entry);
 }
 
-/** The peers that the configuration in the log names, and no others (§4.1). */
+/** Makes the leader track exactly the peers in the log's newest configuration (§4.1). */
 export function syncProgress(core: Core, role: LeaderRole): void {
   const members = new Set(membersOf(core.membership));
   for (const id of role.progress.keys()) {
@@ -82,7 +82,7 @@ export function flushAppends(core: Core, role: LeaderRole): void {
   }
 }
 
-/** Whether the news of a commit is worth an append of its own. */
+/** Whether the follower should be sent the commit index now, in an append without entries. */
 function wantsCommit(core: Core, role: LeaderRole, progress: Progress): boolean {
   const { state, sentCommit, awaitedCommit } = progress;
   if (state !== 'replicate' || sentCommit >= core.log.commitIndex) return false;
@@ -90,7 +90,7 @@ function wantsCommit(core: Core, role: LeaderRole, progress: Progress): boolean 
   return sentCommit < Math.max(role.commitToTell, awaitedCommit);
 }
 
-/** Some follower has not heard yet how far the log is committed. */
+/** Whether some follower has not been sent the current commit index. */
 export function owesCommit(core: Core, role: LeaderRole): boolean {
   for (const { state, sentCommit } of role.progress.values()) {
     if (state === 'replicate' && sentCommit < core.log.commitIndex) return true;
@@ -98,7 +98,7 @@ export function owesCommit(core: Core, role: LeaderRole): boolean {
   return false;
 }
 
-/** Somebody on this node waits until the log is committed up to there. */
+/** Records that a caller on the follower `node` is waiting for the commit of `index`. */
 export function awaitsCommit(role: LeaderRole, node: NodeId, index: LogIndex): void {
   const progress = role.progress.get(node);
   if (progress !== undefined) progress.awaitedCommit = Math.max(progress.awaitedCommit, index);
@@ -115,8 +115,8 @@ export function wantsFlush(core: Core, role: LeaderRole): boolean {
 }
 
 /**
- * A full window was lost and the log compacted past it: a heartbeat can no longer name the entry that
- * is missing, so the follower would never reject one. Its match tells where to go on.
+ * Handles a lost window of appends that the log has since compacted. A heartbeat can no longer name the missing entry,
+ * so the follower would never reject one; probe from its matchIndex instead.
  */
 function probeIfLost(core: Core, progress: Progress): void {
   if (isCompactedAway(core, progress)) progress.becomeProbe(progress.matchIndex + 1);
@@ -164,8 +164,8 @@ function sendHeartbeat(core: Core, role: LeaderRole, progress: Progress): void {
   const { log } = core;
   const index = Math.min(progress.nextIndex - 1, log.lastIndex);
   const term = log.term(index);
-  // The entry before nextIndex is compacted: a prev that every follower accepts keeps the
-  // heartbeat a heartbeat, while the snapshot is on its way.
+  // If the entry before nextIndex is compacted, use a `prev` that every follower accepts, so that heartbeats keep
+  // working while the snapshot is sent.
   const prev = term === undefined ? { term: 0, index: 0 } : { term, index };
   sendAppend(core, role, progress, prev, []);
 }
@@ -233,7 +233,7 @@ function takeEntries(core: Core, entries: readonly Entry[]): void {
   while (fresh < entries.length && log.matches(entries[fresh]!)) fresh += 1;
   if (fresh === entries.length) return;
   const first = entries[fresh]!;
-  // An entry that is compacted here is committed, and so the same.
+  // An entry that is compacted here is committed, and therefore equal to the leader's.
   if (first.index <= log.base.index) return takeEntries(core, entries.slice(fresh + 1));
   if (first.index <= log.lastIndex) {
     // AE3: delete the existing entry that conflicts and all that follow it (§5.3).
@@ -267,12 +267,12 @@ function replyAccepted(core: Core, m: AppendRequest, agreed: LogIndex): void {
     patienceMs: core.patienceMs,
     lacksState: core.log.lacksState,
   };
-  // Nothing in this answer waits for the disk: a read's confirmation must not either.
+  // An ack that depends on no pending write is sent at once, so that read confirmations do not wait for the disk.
   if (isDurable) core.send(ack);
   else sendAckAfterPersist(core, ack);
 }
 
-/** Acks of one turn to one leader are one ack: the last one covers them all. */
+/** Merges consecutive acks to the same leader in one turn: the last one covers them all. */
 function sendAckAfterPersist(core: Core, ack: AppendAccepted): void {
   const acks = core.outbox.afterPersist;
   const before = acks.at(-1);
@@ -394,7 +394,7 @@ function matchedByQuorum(core: Core, role: LeaderRole): LogIndex {
   );
 }
 
-/** What was uncommitted before this leadership counts towards its bound as well. */
+/** The size of the uncommitted entries that a new leader inherits, which count towards its limit. */
 export function uncommittedBytes(core: Core): number {
   let bytes = 0;
   for (let index = core.log.commitIndex + 1; index <= core.log.lastIndex; index++) {

@@ -1,5 +1,4 @@
-// A frozen picture of one replica, for status pages, tests and the driver's own decisions. Readers
-// never see live state.
+// An immutable status snapshot of one replica, for status pages, tests and the driver's own decisions.
 
 import type { Core, LeaderRole } from './core.ts';
 import {
@@ -25,7 +24,7 @@ export interface ProgressReport {
   readonly learner: boolean;
 }
 
-/** How an election stands at one replica. */
+/** The state of one replica's election timer and votes. */
 export interface ElectionReport {
   /** Ticks without a leader, of the `timeoutTicks` after which this replica campaigns. */
   readonly elapsedTicks: number;
@@ -43,9 +42,9 @@ export interface RaftReport {
   readonly leader: NodeId;
   readonly commitIndex: LogIndex;
   readonly appliedIndex: LogIndex;
-  /** The state that the log goes on from is lost here: nothing is applied until a leader's snapshot came. */
+  /** The state machine's state is lost, so nothing is applied until a leader's snapshot arrives. */
   readonly lacksState: boolean;
-  /** Durable here. */
+  /** The highest index that is durable on this node. */
   readonly stableIndex: LogIndex;
   readonly last: LogId;
   /** The log before and including this index is compacted. */

@@ -1,6 +1,5 @@
-// InstallSnapshot on both sides (Figure 13, §7): chunks with one in flight at a time, taken up where
-// they stopped after a break. The bytes themselves are the driver's: the core asks for a chunk,
-// sends it, and is told when one was written.
+// Both sides of InstallSnapshot (Figure 13, §7). One chunk is in flight at a time, and an interrupted transfer is
+// resumed. The driver does the I/O: the core requests a chunk, sends it, and is notified when one was written.
 
 import type { Core } from './core.ts';
 import type { Input, SnapshotWrite } from './io.ts';
@@ -12,9 +11,9 @@ import type { SnapshotMeta } from './types.ts';
 type SnapshotChunk = Extract<Input, { kind: 'snapshotChunk' }>;
 type SnapshotWritten = Extract<Input, { kind: 'snapshotWritten' }>;
 
-/** What a reply says once the snapshot is in force at the follower. */
+/** The `next` of a reply once the follower has installed the snapshot. */
 export const INSTALLED = -1;
-/** ... and once it can't be used, for its bytes are damaged or it is too old: send another, from a new file. */
+/** The `next` of a reply if the snapshot is damaged or too old. The leader then sends a new one. */
 export const UNUSABLE = -2;
 
 // ---------------------------------------------------------------------------- leader
@@ -34,9 +33,9 @@ export function handleSnapshotChunk(core: Core, chunk: SnapshotChunk): void {
   if (progress === undefined || transfer == null) return;
   const isAsked = continues(transfer.meta, chunk.meta);
   if (chunk.offset !== transfer.offset || !isAsked) {
-    // A chunk that was asked for twice, and has been sent: the transfer is further on.
+    // A duplicate of a chunk that has already been sent.
     if (isAsked && chunk.offset !== 0) return;
-    // The driver's snapshot is another than the one begun: begin again with its newest.
+    // The driver now has a different snapshot, so restart the transfer with that one.
     if (chunk.offset === 0) transfer.meta = chunk.meta;
     else return restartTransfer(core, progress);
     transfer.offset = 0;
@@ -60,17 +59,16 @@ export function handleSnapshotReply(core: Core, progress: Progress, m: SnapshotR
     progress.becomeProbe(progress.matchIndex + 1);
     return;
   }
-  // It asks for the chunk that is on its way: the answer to a repeat, of a chunk or of an answer. One
-  // answer brings on one chunk, so answering repeats as well would have each chain of them go on to
-  // the end of the file beside the others. A chunk that was lost is the clock's affair.
+  // Ignore a duplicate reply, which asks for the chunk that is already in flight. Each reply triggers one chunk, so
+  // answering duplicates would run several transfers of the file in parallel. A lost chunk is resent by tickTransfer().
   if (m.next === transfer.offset) return;
   transfer.offset = Math.max(0, m.next);
   requestSnapshotRead(core, progress, m.next === UNUSABLE);
-  // The next file is another one; what is repeated until it is there must not ask for this one.
+  // Forget the unusable snapshot, so that retries do not request it while the new one is being made.
   if (m.next === UNUSABLE) transfer.meta = null;
 }
 
-/** A chunk or its answer was lost: ask for it again, from where the follower is. */
+/** Requests the current chunk again after an election timeout without progress: it or its reply was lost. */
 export function tickTransfer(core: Core, progress: Progress): void {
   const { transfer } = progress;
   if (transfer === null) return;
@@ -84,8 +82,8 @@ function restartTransfer(core: Core, progress: Progress): void {
 }
 
 /**
- * A follower has lost the state that its log goes on from. It gets a snapshot beside the entries, which it
- * goes on storing and acknowledging: it may be needed for a majority.
+ * Starts a snapshot transfer to a follower that has lost its state. The follower keeps storing and acknowledging
+ * entries meanwhile, because it may be needed for a majority.
  */
 export function replaceState(core: Core, progress: Progress): void {
   if (progress.transfer !== null || core.log.lacksState) return;
@@ -106,12 +104,12 @@ export function handleSnapshot(core: Core, m: SnapshotRequest): void {
   }
   const { log } = core;
   if (!log.canUse(m.meta.last)) {
-    // Either what the snapshot holds is committed here already: the log goes on from there. Or it ends
-    // before the log begins, and the state that is lost here must not be older than that.
+    // Either the snapshot's entries are already committed here, or the state is lost and the snapshot ends before the
+    // local log begins.
     return reply(core, m, log.lacksState ? UNUSABLE : INSTALLED);
   }
   const wanted = expectChunk(core, m);
-  // A chunk out of order is answered with the place to go on from.
+  // An out-of-order chunk is answered with the expected offset.
   if (m.offset !== wanted) return reply(core, m, wanted);
   // IS3: write data into the snapshot file at the given offset; IS4: the reply, and with it the
   // next chunk, comes once it is written.
@@ -153,7 +151,7 @@ export function handleSnapshotWritten(core: Core, input: SnapshotWritten): void 
   if (!input.done) {
     // IS4: reply and wait for more data chunks if done is false.
     core.cite('IS4');
-    // Not what was expected when the driver has dropped the file.
+    // This differs from the expected offset if the driver has dropped the file.
     receiving.next = input.next;
     core.send({ kind: 'snapshotReply', ...answer, lastIndex, next: input.next });
     return;
@@ -163,9 +161,9 @@ export function handleSnapshotWritten(core: Core, input: SnapshotWritten): void 
   core.sendAfterPersist({ kind: 'snapshotReply', ...answer, lastIndex, next: INSTALLED });
 }
 
-/** The whole snapshot is in its file. */
+/** Installs a snapshot whose file is complete. */
 function install(core: Core, meta: SnapshotMeta): void {
-  // Meanwhile the log itself may have come this far.
+  // The log may have caught up during the transfer.
   if (!core.log.canUse(meta.last)) return;
   // IS5: save the snapshot file, discard any older one. Recorded with the next persistence.
   core.cite('IS5');
@@ -180,7 +178,7 @@ function install(core: Core, meta: SnapshotMeta): void {
 }
 
 function reply(core: Core, m: SnapshotRequest, next: number): void {
-  // After persistence: INSTALLED speaks for entries that may still be on their way to the disk.
+  // Reply after persistence: INSTALLED acknowledges entries that may not be durable yet.
   core.sendAfterPersist({
     kind: 'snapshotReply',
     from: core.id,

@@ -1,4 +1,4 @@
-// What passes with time: elections begin, heartbeats go out, and a leader that nobody answers makes way.
+// Tick handling: election timeouts, heartbeats, and the step-down of a leader that has lost its quorum.
 
 import type { Core, LeaderRole } from './core.ts';
 import { campaign } from './election.ts';
@@ -19,7 +19,7 @@ export function tick(core: Core): void {
   campaign(core);
 }
 
-/** The process was paused: real time has passed, and nothing else. */
+/** Advances the clock by ticks that were missed while the process was paused, without firing any timeout. */
 export function skipTicks(core: Core, missed: number): void {
   core.tick += missed;
   for (const ready of core.inflight) ready.sinceTick += missed;
@@ -30,7 +30,7 @@ function tickLeader(core: Core, role: LeaderRole): void {
     progress.ticksSinceContact += 1;
     tickTransfer(core, progress);
   }
-  // Heartbeats count only while the log can be written: a leader that can't store is none.
+  // A leader that can't write its log steps down, instead of suppressing elections with its heartbeats.
   if (core.isDiskStalled) return stepDown(core, 'the log can not be written');
   if (core.config.checkQuorum && !hearsQuorum(core, role)) {
     return stepDown(core, 'no quorum answers');
@@ -49,7 +49,7 @@ function tickLeader(core: Core, role: LeaderRole): void {
   beginRound(core, role);
 }
 
-/** §6.2: a leader that is cut off makes way, also for its own clients. */
+/** §6.2: a partitioned leader steps down, so that its clients look for another. */
 function stepDown(core: Core, why: string): void {
   core.cite('§6.2', why);
   core.becomeFollower(core.currentTerm, NO_NODE);

@@ -1,6 +1,6 @@
-// One typed event per step: what came in, which rules acted, what changed, and for refusals why
-// not. The playground draws it, a live node keeps the last ones, the simulator checks them. Costs
-// one comparison a rule while nobody listens.
+// Tracing: one typed event per step, with the input, the rules applied, and the state before and after. The playground
+// draws the events, a live node keeps the latest, and the simulator checks them. Without a listener, tracing costs one
+// comparison per rule.
 
 import type { Halt } from './io.ts';
 import type { Message } from './messages.ts';
@@ -56,7 +56,7 @@ export type Rule =
   | '§9.6'
   | '§10.2';
 
-/** What a step may change, small enough to keep in a ring of thousands. */
+/** The part of the state that a step may change, small enough to keep thousands in a ring buffer. */
 export interface TraceState {
   readonly role: RoleName;
   readonly term: Term;
@@ -84,7 +84,7 @@ export interface TraceEvent {
   /** The sender of the message, or NO_NODE. */
   readonly from: NodeId;
   readonly rules: readonly Citation[];
-  /** The step found that this replica must stop; null for all others. */
+  /** Set if this step found that the replica must stop; otherwise null. */
   readonly halt: Halt | null;
   readonly was: TraceState;
   readonly now: TraceState;
@@ -92,7 +92,7 @@ export interface TraceEvent {
 
 export type TraceListener = (event: TraceEvent) => void;
 
-/** What a message is called in the trace; put together at each step it would cost as much as the step. */
+/** The trace name of each message kind, precomputed because building the string would cost as much as the step. */
 export const RECEIVED: Readonly<Record<Message['kind'], string>> = {
   voteRequest: 'receive voteRequest',
   voteReply: 'receive voteReply',

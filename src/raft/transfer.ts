@@ -17,7 +17,7 @@ export function transferLeadership(core: Core, role: LeaderRole, to: NodeId): vo
   if (progress !== undefined) maybeHandOver(core, role, progress);
 }
 
-/** Once the target has the whole log, nothing that is committed can be missing there. */
+/** Sends TimeoutNow once the transfer's target has the whole log. */
 export function maybeHandOver(core: Core, role: LeaderRole, progress: Progress): void {
   if (role.transferTarget !== progress.id || role.handedOver) return;
   if (progress.matchIndex === core.log.lastIndex) sendTimeoutNow(core, role, progress.id);
@@ -31,15 +31,15 @@ export function tickTransferOfLeadership(core: Core, role: LeaderRole): void {
   role.transferTarget = NO_NODE;
 }
 
-/** A leader that leaves names the voter that can follow it soonest. */
+/** Asks the most up-to-date voter to campaign, when this leader is about to step down. */
 export function handOverToBest(core: Core, role: LeaderRole): void {
   const best = bestSuccessor(core, role);
   if (best !== null) sendTimeoutNow(core, role, best.id);
 }
 
 /**
- * A leader that has lost its state was elected because nobody else had all that is committed. It brings
- * that to one who can serve, and makes way.
+ * A leader that has lost its state was elected only because no other node had all committed entries. It transfers
+ * leadership to a voter that has state, which replicates those entries first.
  */
 export function makeWayForState(core: Core, role: LeaderRole): void {
   if (!core.log.lacksState || role.transferTarget !== NO_NODE) return;
@@ -47,7 +47,7 @@ export function makeWayForState(core: Core, role: LeaderRole): void {
   if (best !== null) transferLeadership(core, role, best.id);
 }
 
-/** Null while nobody has answered who has a state. */
+/** The voter with the highest matchIndex, among those that have answered and have state; null if there is none. */
 function bestSuccessor(core: Core, role: LeaderRole): Progress | null {
   let best: Progress | null = null;
   for (const id of core.membership.voters) {

@@ -1,5 +1,5 @@
-// The nouns of the core: ids, entries, configurations, and what is durable. Plain data, so that
-// every layer (disk, wire, simulator, playground) can hold them without touching the algorithm.
+// The data types of the core: ids, entries, configurations and persistent state. They are plain data, so that every
+// layer (disk, wire, simulator, playground) can use them without importing the algorithm.
 
 /** Safe integers; 64-bit ids of the outside world are narrowed before they come here. */
 export type Term = number;
@@ -8,7 +8,7 @@ export type NodeId = number;
 /** The log index of the entry that opened the session (dissertation §6.3); 0 means no session. */
 export type SessionId = number;
 
-/** A position in the log together with the term of the entry that stands there. */
+/** The index and term of a log entry. */
 export interface LogId {
   readonly term: Term;
   readonly index: LogIndex;
@@ -40,7 +40,7 @@ export interface Entry {
   readonly config: Configuration | null;
 }
 
-/** What a client hands in before the leader gives it a place in the log. */
+/** A client's request, before the leader has assigned it an index and term. */
 export interface Proposal {
   readonly kind: 'command' | 'openSession' | 'closeSession';
   readonly data: Uint8Array;
@@ -61,7 +61,7 @@ export interface Configuration {
   readonly learnersNext: readonly NodeId[];
 }
 
-/** One wish of a membership change. `addVoter` of a learner promotes it. */
+/** One part of a membership change. `addVoter` of a learner promotes it. */
 export type ConfigChange =
   | { readonly kind: 'addVoter'; readonly node: NodeId }
   | { readonly kind: 'addLearner'; readonly node: NodeId }
@@ -76,7 +76,7 @@ export interface HardState {
   readonly commitIndex: LogIndex;
 }
 
-/** The entry with which a leadership signed the log, and the random number in it (marks.ts). */
+/** A leadership mark: the position of the entry in which a leader wrote it, and its random value (marks.ts). */
 export interface Mark extends LogId {
   readonly value: number;
 }
@@ -91,7 +91,7 @@ export interface SnapshotMeta {
   readonly marks?: readonly Mark[];
 }
 
-/** All that a restarted node knows: what its storage recovered. */
+/** The state that storage recovers for a restarted node. */
 export interface PersistentState {
   readonly hardState: HardState;
   /** The newest durable snapshot, or at a first start the initial configuration at index 0. */

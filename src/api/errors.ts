@@ -22,13 +22,13 @@ export const Code = {
 } as const;
 export type Code = (typeof Code)[keyof typeof Code];
 
-/** A refusal as plain data, as the state machine returns it. */
+/** An error as plain data, as the state machine returns it. */
 export interface ErrorStatus {
   readonly code: Code;
   readonly text: string;
 }
 
-/** A refusal on its way to, or from, a client. */
+/** An ErrorStatus as a throwable error. */
 export class EtcdError extends Error {
   override readonly name: string = 'EtcdError';
   readonly code: number;
@@ -146,7 +146,9 @@ export const plainErrors = Object.freeze({
   electionLeaderMissing: plain(Code.UNKNOWN, '"leader" field must be provided'),
 });
 
-/** Errors of the calls that Kontiki has beside the API of etcd. */
+/**
+ * Errors of Kontiki's extensions. Clients match these texts and sessions store some of them, so they must not change.
+ */
 export const kontikiErrors = Object.freeze({
   sessionEnded: plain(
     NOT_FOUND,
@@ -200,7 +202,7 @@ export const watchCancelReasons = Object.freeze({
   compacted: etcdErrors.compacted.text,
   duplicateId: 'mvcc: duplicate watch ID provided on the WatchStream',
   emptyRange: 'mvcc: watcher range is empty',
-  /** These are not etcd's, which has no bounds. */
+  /** The following reasons are Kontiki's own, because etcd has no such limits. */
   tooMany: 'mvcc: this member has too many watches',
   tooLarge:
     'mvcc: the changes of one revision are too large for one message; watch with fragments, or without previous values',

@@ -49,7 +49,7 @@ export interface StatusResponse {
   storageVersion: string;
   dbSizeQuota: number;
   downgradeInfo: DowngradeInfo | null;
-  /** What an operator should know, though all works. Only Kontiki's servers have any. */
+  /** Warnings for operators that are not errors. A Kontiki extension. */
   notices: string[];
 }
 

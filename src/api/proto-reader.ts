@@ -32,7 +32,7 @@ const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 /** Two halves become one bigint here; shifting bigints would allocate four. */
 const joined = new DataView(new ArrayBuffer(8));
 
-/** What decoders give for bytes that are not there. Shared: it has no content that could change. */
+/** The shared value that decoders return for an absent bytes field. */
 export const EMPTY_BYTES = new Uint8Array(0);
 
 /** Decodes one message: the shape of every decodeX function of this folder. */
@@ -232,7 +232,7 @@ export class ProtoReader {
     this.#at += length;
   }
 
-  /** A length that fits into this message. */
+  /** Reads a length prefix and checks that it fits in the current message. */
   #length(): number {
     const first = this.#at < this.#end ? this.#bytes[this.#at]! : 0x80;
     if (first < 0x80) {

@@ -11,7 +11,7 @@
 // nested messages say what they do.
 
 const CAPACITY_BYTES_MIN = 1024;
-/** A buffer that one huge message has blown up is not kept longer than that message. */
+/** reset() discards a buffer that has grown beyond this size. */
 const RETAINED_BYTES_MAX = 1 << 20;
 /** Room for a tag and a length, or a tag and a varint: at most 5 + 10 bytes. */
 const FIELD_OVERHEAD_BYTES = 15;
@@ -70,7 +70,7 @@ export class ProtoWriter {
     return share;
   }
 
-  /** The written bytes in place; the next write or reset() spoils them. */
+  /** Returns the written bytes without copying. The next write or reset() invalidates them. */
   view(): Uint8Array {
     return this.#buffer.subarray(this.#at);
   }
@@ -80,7 +80,7 @@ export class ProtoWriter {
     copy(this.#buffer, this.#at, this.length, target, offset);
   }
 
-  /** Bytes as they are: fields that were encoded before. */
+  /** Writes bytes unchanged, such as fields that are already encoded. */
   raw(bytes: Uint8Array): void {
     this.#reserve(bytes.length);
     this.#at -= bytes.length;
@@ -200,7 +200,7 @@ export class ProtoWriter {
     this.#varint((field << 3) | 2);
   }
 
-  /** Room must have been reserved. */
+  /** Writes a varint. The caller must have reserved space. */
   #varint(value: number): void {
     if (value >= 0 && value < 0x80) {
       this.#buffer[--this.#at] = value;
@@ -223,7 +223,7 @@ export class ProtoWriter {
     buffer[at] = value;
   }
 
-  /** Of two unsigned halves, `high` not 0. */
+  /** Writes a varint from two unsigned 32-bit halves. `high` must not be 0. */
   #varint64(high: number, low: number): void {
     const buffer = this.#buffer;
     // The upper 36 bits follow the four groups of seven that lie wholly in the lower half. They are
@@ -269,7 +269,7 @@ export function copyWritten(writer: ProtoWriter, into: Uint8Array, at: number): 
 const scratch = new ProtoWriter();
 let scratchBusy = false;
 
-/** Encodes into fresh bytes. For the paths where one allocation more does not matter. */
+/** Encodes a message into new bytes. For paths where an extra allocation does not matter. */
 export function toBytes<T>(encode: Encode<T>, message: T): Uint8Array {
   // An encoder that itself calls toBytes must not write into its caller's half-made message.
   if (scratchBusy) return encodeWith(new ProtoWriter(), encode, message);

@@ -1,4 +1,4 @@
-// The messages of kontiki.v1: what Kontiki has beside the API of etcd. See proto/kontiki.proto.
+// The messages of kontiki.v1, Kontiki's extensions to the etcd API. See proto/kontiki.proto.
 
 import type { ResponseHeader } from './common.ts';
 
@@ -9,7 +9,7 @@ export interface AppendRequest {
 
 export interface AppendResponse {
   header: ResponseHeader | null;
-  /** Bytes of the whole value now. */
+  /** The length of the value after the append. */
   length: number;
 }
 
@@ -24,15 +24,15 @@ export interface UpgradeRequest {
 
 export interface UpgradeResponse {
   header: ResponseHeader | null;
-  /** The formats that the cluster uses. */
+  /** The cluster's current format version. */
   formats: number;
-  /** Those of this member's release. */
+  /** The newest format version that this member's release supports. */
   newest: number;
   /** Names of members that run an older release or are out of reach. */
   behind: string[];
 }
 
-/** The metadata of a write that takes effect once: `<session>/<number>`, numbers from 1 on. */
+/** The metadata key of an exactly-once write. Its value is `<session>/<number>`, both positive integers. */
 export const SESSION_METADATA = 'kontiki-session';
-/** Writes of a session that may be without an answer at a time. */
+/** The maximum number of unanswered writes per session. */
 export const SESSION_WRITES_MAX = 8;

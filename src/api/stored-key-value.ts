@@ -13,7 +13,7 @@ const VERSION = 4;
 const VALUE = 5;
 const LEASE = 6;
 
-// One reader for all: nothing here calls out while it is in use.
+// A shared reader. Safe because nothing here calls other code while using it.
 const reader = new ProtoReader(EMPTY_BYTES);
 
 /** The bytes to store for a KeyValue. */
@@ -21,7 +21,7 @@ export function toStoredKeyValue(kv: KeyValue): Uint8Array {
   return toBytes(encodeKeyValue, kv);
 }
 
-/** A view, like every part given out here. */
+/** Returns a view into `encoded`, not a copy. So does readValue(). */
 export function readKey(encoded: Uint8Array): Uint8Array {
   return seek(encoded, KEY) ? reader.bytes() : EMPTY_BYTES;
 }

@@ -1,5 +1,5 @@
-// The commands and the program around them. What a command needs beyond its flags is loaded when it
-// runs, so that `kontiki put` does not wait for a server's code.
+// The `kontiki` application and its command table. Large commands are loaded on demand, so that `kontiki put` does not
+// load the server's code.
 
 import {
   type Application,
@@ -60,21 +60,21 @@ const demoCommand = buildCommand<DemoFlags, [], CliContext>({
         parse: text => bounded(text, 1, DEMO_NODES_MAX),
         default: '3',
         placeholder: 'N',
-        brief: `How many nodes, 1 to ${DEMO_NODES_MAX}`,
+        brief: `Number of nodes, 1 to ${DEMO_NODES_MAX}`,
       },
       basePort: {
         kind: 'parsed',
         parse: text => bounded(text, 1, PORT_MAX - 2 * DEMO_NODES_MAX),
         optional: true,
         placeholder: 'PORT',
-        brief: 'Use this port and those after it, two for each node',
+        brief: 'First port to use; each node takes two consecutive ports',
       },
       seconds: {
         kind: 'parsed',
         parse: text => bounded(text, 1, 86_400),
         optional: true,
         placeholder: 'N',
-        brief: 'Stop by itself after this time',
+        brief: 'Stop after this many seconds',
       },
       verbose: flag("Show the nodes' log lines"),
     },
@@ -91,22 +91,29 @@ const recoverCommand = buildCommand<RecoverFlags, [], CliContext>({
   loader: async () => (await import('./serve/recover.ts')).recover,
   parameters: {
     flags: {
-      dataDir: { kind: 'parsed', parse: String, placeholder: 'DIR', brief: 'Of a stopped member' },
-      acceptDataLoss: flag('Do it. Without this flag it only says what would be lost'),
-      acceptSecondCluster: flag(
-        'Go on though other members may live, and accept writes as the old cluster',
+      dataDir: {
+        kind: 'parsed',
+        parse: String,
+        placeholder: 'DIR',
+        brief: 'Data directory of a stopped member',
+      },
+      acceptDataLoss: flag(
+        'Perform the recovery. Without this flag, only report what would be lost',
       ),
-      peerAutoTls: flag('The members run with this flag'),
-      peerSecretFile: fileFlag('How members know each other, as for the server'),
-      peerCertFile: fileFlag('The same, by certificates'),
+      acceptSecondCluster: flag(
+        'Proceed even if other members may still run and accept writes as the old cluster',
+      ),
+      peerAutoTls: flag('Set this if the members run with --peer-auto-tls'),
+      peerSecretFile: fileFlag('Shared secret of the members, as for serve'),
+      peerCertFile: fileFlag('Peer certificate of this member, as for serve'),
       peerKeyFile: fileFlag('The private key of this member'),
-      peerTrustedCaFile: fileFlag('Who vouches for the members'),
+      peerTrustedCaFile: fileFlag('CA that signs the peer certificates'),
     },
   },
   docs: {
-    brief: "Go on with one member's data when most members are lost for good",
+    brief: "Recover from one member's data after a permanent loss of quorum",
     fullDescription:
-      'Makes the data of one stopped member a new cluster of one. Says first what would be lost, and asks\nthe other members whether they are there: while a majority has its data, or one of them runs, it refuses.',
+      'Turns the data of one stopped member into a new single-member cluster. First reports what would be lost\nand contacts the other members. Refuses if a majority still has its data, or if one of them is running.',
   },
 });
 
@@ -119,9 +126,9 @@ const playgroundCommand = buildCommand<PlaygroundFlags, [], CliContext>({
         parse: text => bounded(text, 0, PORT_MAX),
         default: '0',
         placeholder: 'PORT',
-        brief: 'Serve it on this port of 127.0.0.1; 0 takes a free one',
+        brief: 'Port on 127.0.0.1; 0 picks a free one',
       },
-      noOpen: flag('Print the address and open no browser'),
+      noOpen: flag('Print the URL without opening a browser'),
     },
   },
   docs: { brief: 'Raft step by step in your browser: lessons, and a cluster to break' },
@@ -162,8 +169,8 @@ const root = buildRouteMap({
       '',
       'First steps: kontiki demo, and in another terminal: kontiki put greeting hello',
       '',
-      'Client commands ask --endpoints, or KONTIKI_ENDPOINTS, or 127.0.0.1:2379. Colours are for',
-      'terminals only and go off with --no-color or NO_COLOR=1.',
+      'Client commands use --endpoints, or KONTIKI_ENDPOINTS, or 127.0.0.1:2379. Colours are for',
+      'terminals only; turn them off with --no-color or NO_COLOR=1.',
       'Exit codes: 0 ok, 1 failed or degraded, 2 unavailable, 3 undetermined, 4 not found, 5 conflict,',
       '6 outcome unknown, 64 usage, 130 interrupted.',
     ].join('\n'),
@@ -201,7 +208,7 @@ function crashText(error: unknown): string {
 const GLOBAL_VALUES = /^(--endpoints|--timeout|--output|-o|--cacert|--cert|--key)$/;
 const GLOBAL_JOINED = /^(--endpoints|--timeout|--output|-o|--cacert|--cert|--key)=/;
 
-/** Options that people write before the command, as etcdctl allows, go to its end. */
+/** Moves global options written before the command (as etcdctl allows) to the end of the command's flags. */
 export function hoistGlobals(args: readonly string[]): string[] {
   let i = 0;
   while (i < args.length) {
@@ -215,14 +222,14 @@ export function hoistGlobals(args: readonly string[]): string[] {
   return [...rest.slice(0, at), ...globals, ...rest.slice(at)];
 }
 
-/** Takes --no-color out, wherever it stands before `--`. */
+/** Removes --no-color from any position before `--`. */
 export function takeNoColor(args: readonly string[]): { args: string[]; noColor: boolean } {
   const end = endOfFlags(args);
   const kept = args.filter((arg, i) => i >= end || arg !== '--no-color');
   return { args: kept, noColor: kept.length < args.length };
 }
 
-/** Where `--` says that words follow which are no flags. */
+/** Returns the index of `--`, or the number of arguments if there is none. */
 function endOfFlags(args: readonly string[]): number {
   const at = args.indexOf('--');
   return at === -1 ? args.length : at;
@@ -234,7 +241,7 @@ export async function runCli(rawArgs: readonly string[], context: CliContext): P
   const env = noColor ? { ...context.process.env, NO_COLOR: '1' } : context.process.env;
   const { stdout, stderr } = context.process;
   const inner: CliContext = { stdin: context.stdin, process: { stdout, stderr, env } };
-  // etcd's flags are not Stricli's: what follows `serve` is for its own parser.
+  // `serve` parses etcd's flags itself, so hide its arguments from Stricli.
   const inputs = args[0] === 'serve' ? ['serve', '--', ...args.slice(1)] : hoistGlobals(args);
   await run(application(), inputs, inner);
   const code = Number(inner.process.exitCode ?? 0);

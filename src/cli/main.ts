@@ -3,7 +3,7 @@
 
 import { runCli } from './app.ts';
 
-/** A handle that something forgot must not keep the process after its work. */
+/** The time after which the process exits even if a leaked handle keeps the event loop alive. */
 const LINGER_MS = 1000;
 
 // `kontiki get ... | head` closes the pipe early; that is no error.

@@ -1,18 +1,18 @@
-// File descriptors for clients: the log, the database and the links to peers keep theirs, for a member
-// that can't open its next log file stops.
+// Limits client connections so that file descriptors remain for the log, the database and peer connections. A member
+// that can't open its next log file has to stop.
 
 import { readdirSync, readFileSync } from 'node:fs';
 
-/** etcd keeps as many for itself. */
+/** etcd reserves the same number. */
 const RESERVED = 150;
 
-/** How many client connections this process may have at a time; Infinity where nobody knows. */
+/** The maximum number of client connections. Infinity if the descriptor limit is unknown. */
 export function clientSocketsMax(limit = descriptorsMax()): number {
-  // With a very low limit both have half.
+  // With a very low limit, clients get half of it.
   return Math.max(limit - RESERVED, Math.floor(limit / 2));
 }
 
-/** NaN where the system does not tell. */
+/** Counts the open file descriptors. Returns NaN on systems without /proc. */
 export function openDescriptors(): number {
   try {
     return readdirSync('/proc/self/fd').length;
@@ -29,13 +29,13 @@ export function descriptorsMax(): number {
   }
 }
 
-/** The soft limit, as Linux shows it. */
+/** Extracts the soft limit of open files from the text of /proc/self/limits. */
 export function parseLimits(text: string): number {
   const found = /^Max open files\s+(\d+)/m.exec(text);
   return found === null ? Number.POSITIVE_INFINITY : Number(found[1]);
 }
 
-/** Counts the sockets of all listeners together, and turns away what is too many. */
+/** Limits the number of connections across all listeners. */
 export class SocketPlaces {
   readonly max: number;
   #taken = 0;
@@ -53,7 +53,7 @@ export class SocketPlaces {
     return this.#refused;
   }
 
-  /** Hands a socket on if there is a place for it, and closes it if not. */
+  /** Wraps `accept` so that a socket beyond the limit is closed instead. */
   admit<S extends { destroy(): unknown; once(event: 'close', listener: () => void): unknown }>(
     accept: (socket: S) => void,
   ): (socket: S) => void {

@@ -1,4 +1,4 @@
-// What answers a plain HTTP request: the JSON gateway, a probe, the version or the metrics.
+// Routes plain HTTP requests to the JSON gateway, the health probes, /version or /metrics.
 
 import type { HttpExchange, HttpHandler } from '../grpc/server/http-call.ts';
 import { API_VERSION, CLUSTER_VERSION, STORAGE_VERSION } from './config/version.ts';
@@ -13,11 +13,11 @@ const FOREIGN_PAGE: Page = { status: 403, body: 'the origin of this page is not 
 
 export interface HttpSources {
   readonly member: Member;
-  /** Metrics that others keep: of the gRPC server and of its sockets. */
+  /** Renders the metrics of the gRPC server and its sockets. */
   readonly clientMetrics: () => string;
 }
 
-/** For the ports of clients. `gateway` is null when it is switched off. */
+/** The handler for client ports. `gateway` is null if the gateway is disabled. */
 export function clientHttpHandler(sources: HttpSources, gateway: Gateway | null): HttpHandler {
   const { http } = sources.member.config;
   const pages = httpHandler(sources);
@@ -34,7 +34,10 @@ export function clientHttpHandler(sources: HttpSources, gateway: Gateway | null)
   };
 }
 
-/** Each request waits for its connection's turn: metrics cost as much as a hundred small reads. */
+/**
+ * The handler for probes and metrics. Requests go through the scheduler, because /metrics costs as much as a hundred
+ * small reads.
+ */
 export function httpHandler(sources: HttpSources): HttpHandler {
   const { work, logger } = sources.member;
   const run = async (exchange: HttpExchange): Promise<void> => {
@@ -89,7 +92,7 @@ function pageFor(
   }
 }
 
-/** Null for a path that is none, as `//`. */
+/** Returns null for an invalid path. */
 function urlOf({ path }: HttpExchange): URL | null {
   const whole = path.startsWith('/') ? `http://localhost${path}` : path;
   return URL.canParse(whole) ? new URL(whole) : null;

@@ -1,4 +1,4 @@
-// A request of HTTP/1.1, which Node has parsed, in the form that handlers know from HTTP/2.
+// Adapts Node's HTTP/1.1 request and response to the HttpExchange interface that handlers use for HTTP/2.
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { Metadata } from '../grpc/metadata.ts';
@@ -37,7 +37,7 @@ export class Http1Exchange implements HttpExchange {
     response.on('drain', () => this.onDrain?.());
   }
 
-  /** The client waits for the server, as for a lock or the news of a watch: that may take any time. */
+  /** Whether the client is waiting for the server, as for a lock or watch events. Such a wait has no idle timeout. */
   get isAwaited(): boolean {
     return !this.ended && (this.#request.complete || this.#response.headersSent);
   }

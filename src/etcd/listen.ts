@@ -13,18 +13,18 @@ import { Http1Exchange } from './http1-exchange.ts';
 import { SharedPort, sharePort } from './shared-port.ts';
 import { listenOnFile } from './unix-socket.ts';
 
-/** Connections that the kernel keeps for us while we are busy. */
+/** The kernel's accept queue length. */
 const BACKLOG = 1024;
-/** An HTTP/1.1 connection without a whole request for this long is closed, however it drips. */
+/** An HTTP/1.1 connection is closed after this long without a complete request, even if bytes trickle in. */
 const HTTP_IDLE_MS = 120_000;
 const HTTP_FIRST_MS = 10_000;
-/** Requests on one connection that wait for an answer; a client that sends more is not reading. */
+/** The maximum number of unanswered requests on one connection. A client that sends more is not reading. */
 const HTTP_PIPELINED_MAX = 100;
-/** A request with its headers and an answer, about. */
+/** The estimated memory for one request with its headers and response. */
 const HTTP_REQUEST_BYTES = 16 * 1024;
 
 export interface Listener {
-  /** With the port in use, also when 0 was asked for. */
+  /** The URL with the actual port, even if port 0 was requested. */
   readonly url: string;
   close(): Promise<void>;
 }
@@ -59,7 +59,7 @@ export async function* listenAtUrls(
   }
 }
 
-/** Rejects with a ConfigError that names the flag when the address can't be had. */
+/** Listens on one URL. Rejects with a ConfigError that names the flag if the address can't be bound. */
 export async function listen(flag: string, url: string, accept: Accept): Promise<Listener> {
   const create = () => net.createServer({ noDelay: true }, accept);
   const file = socketFileOf(url);
@@ -77,8 +77,8 @@ export async function listen(flag: string, url: string, accept: Accept): Promise
 }
 
 /**
- * An HTTP/1.1 server that listens nowhere: sockets are handed to it. Such a server neither tracks its
- * connections nor times them out, so both are done here. What waits for an answer is put on `held`.
+ * Creates an HTTP/1.1 server that does not listen but is handed sockets. Node neither tracks nor times out such
+ * connections, so both are done here. Unanswered requests are charged to `held`.
  */
 export function httpSockets(handler: HttpHandler, held: HeldBytes) {
   const sockets = new Map<Duplex, HttpSocket>();
@@ -114,12 +114,12 @@ class HttpSocket {
     this.#timer = this.#closeAfter(HTTP_FIRST_MS);
     socket.once('close', () => {
       clearTimeout(this.#timer);
-      // Answers that were never begun don't say that they have ended.
+      // Responses that never started emit no `close` event.
       for (const exchange of this.#unanswered) this.#answered(exchange);
     });
   }
 
-  /** Null when the client has lost its connection by asking on and on. */
+  /** Starts an exchange. Returns null if the connection was closed for pipelining too many requests. */
   begin(request: http.IncomingMessage, response: http.ServerResponse): Http1Exchange | null {
     const exchange = new Http1Exchange(this.#client, request, response);
     clearTimeout(this.#timer);

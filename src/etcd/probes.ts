@@ -17,7 +17,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
   },
   linearizable_read: member => linearizableRead(member),
   data_corruption: async member => corruptionOf(member),
-  // One that comes back with an empty disk is not even a learner at first.
+  // Check for a vote: a member that returns with an empty disk is not even a learner at first.
   non_learner: async member => {
     const votes = member.driver.report().raft.config.voters.includes(member.id);
     return votes ? null : 'does not vote. Leave this out for a learner: ?exclude=non_learner';
@@ -78,7 +78,10 @@ export async function checks(
   };
 }
 
-/** Only where an operator or a majority has decided: otherwise probes would take every member out of service. */
+/**
+ * Reports corruption only if an operator or a majority confirmed it. Otherwise probes would take every member out of
+ * service.
+ */
 function corruptionOf({ storeCheck, alarms, id }: Member): string | null {
   if (alarms.raised().some(({ alarm }) => alarm === AlarmType.CORRUPT))
     return 'alarm activated: CORRUPT';

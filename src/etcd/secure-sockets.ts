@@ -1,5 +1,5 @@
-// TLS for the sockets of clients: a listener hands over what it accepts, and gets it back when both sides
-// have agreed and the client's certificate, if one is asked for, is good.
+// TLS for client connections. Takes accepted sockets and passes them on once the handshake has completed and the client
+// certificate, if required, has been verified.
 
 import type { Socket } from 'node:net';
 import { join } from 'node:path';
@@ -40,7 +40,7 @@ export class SecureSockets {
     }
   }
 
-  /** What a listener does with the sockets that it accepts; `offers` in the order of preference. */
+  /** Returns the connection handler for a TLS listener. `offers` lists the ALPN protocols in order of preference. */
   door(offers: readonly string[], accept: (socket: TLSSocket) => void): (socket: Socket) => void {
     const options = {
       handshakeTimeout: HANDSHAKE_MS,
@@ -52,13 +52,13 @@ export class SecureSockets {
     const handshakes = new Handshakes(options, this.#credentials, {
       agreed: accept,
       failed: (why, remote) =>
-        this.#logger.warn('a client was refused: no agreement on TLS', { remote, why }),
+        this.#logger.warn('a client was refused: the TLS handshake failed', { remote, why }),
     });
     this.#handshakes.push(handshakes);
     return socket => handshakes.take(socket);
   }
 
-  /** Ends those that have not agreed yet. */
+  /** Closes the connections whose handshake has not completed. */
   close(): void {
     for (const handshakes of this.#handshakes) handshakes.close();
   }
@@ -71,6 +71,8 @@ function ownFiles(config: ServerConfig, tls: TlsConfig, logger: Logger) {
     .map(url => parseUrl('listen-client-urls', url).host);
   const dir = join(config.dataDir, 'fixtures', 'client');
   const files = selfSignedFiles(dir, ['localhost', ...hosts], tls.selfSignedYears);
-  logger.info('clients trust this server by its own certificate', { 'ca-file': files.certFile });
+  logger.info('serving a self-signed certificate, which clients must trust as a CA', {
+    'ca-file': files.certFile,
+  });
   return files;
 }

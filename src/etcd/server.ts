@@ -1,5 +1,5 @@
-// One member of a cluster as a running server: data directory, peer links, the node, the gRPC services
-// and the HTTP endpoints. Starting tells what it waits for; stopping hands over, finishes and flushes.
+// A running server: data directory, peer connections, Raft replica, gRPC services and HTTP endpoints. A graceful
+// shutdown transfers leadership, finishes the calls in progress and flushes the store.
 
 import type { Socket } from 'node:net';
 import type { Clock } from '../base/clock.ts';
@@ -28,11 +28,11 @@ const HTTP_1 = ['http/1.1', 'http/1.0'];
 
 export class EtcdServer {
   readonly member: Member;
-  /** Where clients reach this server, with the ports really in use. */
+  /** The client URLs, with the ports actually in use. */
   readonly clientUrls: readonly string[];
-  /** Resolves once this member knows a leader and has told the others its URLs. */
+  /** Resolves once this member knows a leader and has published its URLs. */
   readonly ready: Promise<void>;
-  /** Resolves when the server has ended: null after stop(), else what made it fail. */
+  /** Resolves when the server has ended: to null after stop(), otherwise to the error that stopped it. */
   readonly closed: Promise<KontikiError | null>;
   readonly #grpc: GrpcServer;
   readonly #services: Services;
@@ -59,7 +59,7 @@ export class EtcdServer {
       .map(({ url }) => url);
   }
 
-  /** Rejects with a ConfigError or a KontikiError that says what is the matter. */
+  /** Starts a server. Rejects with a ConfigError or a KontikiError. */
   static async start(config: ServerConfig, logger: Logger): Promise<EtcdServer> {
     checkConfig(config);
     const { clientTls } = config;
@@ -80,7 +80,7 @@ export class EtcdServer {
     return this.#stopping;
   }
 
-  /** Ends as a crash would: nothing is handed over, nobody is answered. For demos and tests. */
+  /** Stops like a crash: leadership is not transferred and calls are not answered. For demos and tests. */
   kill(): Promise<void> {
     this.#stopping ??= this.#kill();
     return this.#stopping;
@@ -139,7 +139,7 @@ interface ServerParts {
   readonly publisher: Publisher;
 }
 
-/** The answers that a turn of the replica gives leave in that turn. */
+/** Returns a clock that flushes the responses produced in a replica's turn at the end of that same turn. */
 function answeringClock(flusher: FlushQueue): Clock {
   return { ...systemClock, endOfTurn: run => systemClock.endOfTurn(() => flusher.flushAfter(run)) };
 }
@@ -206,7 +206,7 @@ async function serve(
 
 type Door = (socket: Socket) => void;
 
-/** The first bytes tell the protocol: a proxy may agree on one and pass on another. */
+/** The protocol is detected from the first bytes, because a proxy may negotiate one protocol and forward another. */
 function clientDoor(url: string, grpc: GrpcServer, secure: SecureSockets | null): Door {
   const accept: Door = socket => grpc.accept(socket);
   return secure === null || !isSecure(url) ? accept : secure.door(['h2', ...HTTP_1], accept);

@@ -5,8 +5,8 @@
 export const EMPTY: Uint8Array = new Uint8Array(0);
 
 /**
- * V8 answers an allocation outside of its heap with a step of marking, 5 ms and more, when there were
- * many since the last collection; so there are few, and each is for hundreds of records.
+ * Slabs are large so that there are few allocations. After many off-heap allocations, V8 responds to the next one with
+ * a marking step of 5 ms or more.
  */
 const SLAB_BYTES = 64 * 1024;
 /** Larger records get a buffer of their own, so that one of them never pins a slab of others. */
@@ -22,12 +22,12 @@ export function compareBytes(a: Uint8Array, b: Uint8Array): number {
   return a.length - b.length;
 }
 
-/** Not slice(): a Node Buffer, which may come in from anywhere, makes a view of that. */
+/** Copies bytes. Avoids slice(), which returns a view if the argument is a Node Buffer. */
 export function copyOf(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes);
 }
 
-/** Where `key` stands in ascending `keys`: its index, or ~index of the first greater one. */
+/** Binary search in sorted `keys`. Returns the index of `key`, or ~index of the first greater key. */
 export function searchKeys(keys: readonly Uint8Array[], key: Uint8Array): number {
   let low = 0;
   let high = keys.length;
@@ -71,7 +71,7 @@ export function prefixEnd(prefix: Uint8Array): Uint8Array | null {
   return end;
 }
 
-/** Room that a backend may use behind a large record, for its checksum. */
+/** Bytes reserved after a large record, so that a backend can append its checksum without copying. */
 export const SPARE_BYTES = 4;
 const spared = new WeakSet<Uint8Array>();
 
@@ -80,7 +80,7 @@ export function spare(record: Uint8Array): void {
   if (record.length > SLAB_RECORD_BYTES_MAX) spared.add(record);
 }
 
-/** The bytes and SPARE_BYTES more, in the same memory if spare() has allowed it; that is granted once. */
+/** Extends `bytes` by SPARE_BYTES. The first call for a record marked by spare() does so in place; other calls copy. */
 export function withSpareBytes(bytes: Uint8Array): Uint8Array {
   const length = bytes.length + SPARE_BYTES;
   if (spared.delete(bytes)) return new Uint8Array(bytes.buffer, bytes.byteOffset, length);
@@ -157,7 +157,7 @@ export class RecordWriter {
     this.#at = at + length;
   }
 
-  /** A record that is a copy of a part of a buffer which is about to be used again. */
+  /** Copies part of a buffer into a new record. */
   copyOf(bytes: Uint8Array, from = 0, to = bytes.length): Uint8Array {
     this.begin(to - from);
     if (to - from >= 32) this.raw(bytes.subarray(from, to));
@@ -165,7 +165,7 @@ export class RecordWriter {
     return this.end();
   }
 
-  /** The record from its byte `from` on; more can be written behind it before the next begin(). */
+  /** Returns the record from byte `from` on. More bytes may be appended until the next begin(). */
   end(from = 0): Uint8Array {
     if (this.#buffer === this.#slab) this.#slabUsed = this.#at;
     return this.#buffer.subarray(this.#start + from, this.#at);

@@ -1,5 +1,5 @@
-// The store as a replicated state machine: what the driver of a node calls. Fits node's Machine
-// interface by its shape, for this layer may not import that one.
+// The store as a replicated state machine. It implements the driver's Machine interface structurally, because this
+// layer may not import that type.
 
 import { type ErrorStatus, etcdErrors } from '../api/errors.ts';
 import type { RangeRequest, TxnRequest } from '../api/kv.ts';
@@ -27,9 +27,9 @@ import { isSwept, sweep } from './mvcc/sweep.ts';
 
 /** Keys that a long command changes in one turn: about a millisecond. */
 const LONG_KEYS_A_TURN = 128;
-/** Records that the end of each batch sweeps while there is something to sweep. */
+/** The records swept at the end of each batch while compacted versions remain. */
 const SWEEP_RECORDS_PER_BATCH = 32;
-/** Records that it sweeps beside these for each change of the batch, up to what a turn has time for. */
+/** The additional records swept for each change in the batch, up to SWEEP_RECORDS_MAX. */
 const SWEPT_PER_CHANGE = 2;
 const SWEEP_RECORDS_MAX = 1024;
 const BOOKKEEPING_PREFIX = 'b:';
@@ -41,28 +41,28 @@ interface Command {
   readonly data: Uint8Array;
 }
 
-/** The commands whose results somebody reads; those of others are not made. */
+/** The commands whose results a local caller is waiting for. No response data is collected for the others. */
 interface AwaitedResults {
   has(command: Command): boolean;
 }
 
-/** A server's look at each command before the store has it. Deterministic, like the store. */
+/** A server's filter for each command before the store applies it. It must be deterministic. */
 export interface CommandGate {
-  /** The command for the store, or the result of one that the store is not to get. */
+  /** Returns the command to apply, or a result if the store must not see the command. */
   admit(data: Uint8Array): Uint8Array | CommandResult;
-  /** The content of the store is another one from now on. */
+  /** Called after a snapshot has replaced the store's contents. */
   restored(): void;
 }
 
 const ALL: AwaitedResults = { has: () => true };
 
-/** Commands of which one takes more than one turn. */
+/** A batch that is suspended at a command which takes several turns. */
 interface Underway {
   readonly commands: readonly Command[];
   readonly awaited: AwaitedResults;
   readonly results: CommandResult[];
   readonly command: LongCommand;
-  /** What others read until the command is applied as a whole. */
+  /** The view that readers see until the command is fully applied. */
   readonly before: FrozenStore;
 }
 
@@ -104,17 +104,16 @@ export class KvMachine {
   }
 
   /**
-   * Bytes of applied changes that wait in memory for the disk. Commands of the log have to be applied
-   * whatever it is, so a server that accepts commands looks at it before.
+   * The bytes of applied changes not yet on disk. Committed commands must be applied regardless, so a server checks
+   * this before it accepts new writes.
    */
   get backlogBytes(): number {
     return this.#backend.pendingBytes;
   }
 
   /**
-   * One result a command; null when one of them changes or reads very many keys: resume() goes on
-   * with it, and must be called until it gives the results. Meanwhile all that is read here is of the
-   * state before that command.
+   * Applies a batch and returns one result per command. Returns null if a command touches very many keys: call resume()
+   * until it returns the results. Until then, reads see the state before that command.
    */
   apply(commands: readonly Command[], awaited = ALL): CommandResult[] | null {
     return this.#goOn(commands, awaited, []);
@@ -130,7 +129,7 @@ export class KvMachine {
     return this.#goOn(commands, awaited, results);
   }
 
-  /** Ends a batch, in the turn of its results; its changes reach the disk with all that is here. */
+  /** Ends a batch, in the same turn that returned its results. Its changes and `names` are persisted atomically. */
   commit(last: Position, names: ReadonlyMap<string, Uint8Array | null>): void {
     for (const [name, value] of names) this.#keep(name, value);
     if (this.#sweepPerBatch > 0 && !this.isSwept) sweep(this.store, this.#sweepBudget());
@@ -155,7 +154,7 @@ export class KvMachine {
     yield* found;
   }
 
-  /** The image holds resources until its content is read to the end or given up. */
+  /** Takes a snapshot. It holds resources until its content is read to the end or abandoned. */
   snapshot(): { readonly last: Position; content(): AsyncIterable<Uint8Array> } {
     this.#checkBetweenBatches();
     const last = this.#applied;
@@ -165,8 +164,8 @@ export class KvMachine {
 
   async restore(last: Position, content: AsyncIterable<Uint8Array>): Promise<void> {
     this.#checkBetweenBatches();
-    // In one turn with the change of the content: a sweep or a read that comes between would join
-    // the old counters to the new content.
+    // Reload in the same turn as the switch. A sweep or read in between would combine the old counters with the new
+    // contents.
     await readImage(this.#backend, last, content, () => {
       this.store.reload();
       this.gate?.restored();
@@ -175,27 +174,27 @@ export class KvMachine {
     });
   }
 
-  /** Nothing may be read any more: the node has failed, or ends. */
+  /** True once the node has failed or is stopping. Nothing may be read after that. */
   get isClosed(): boolean {
     return this.#isClosed;
   }
 
-  /** A batch that is not finished is given up: the log has its commands. */
+  /** Closes the store. An unfinished batch is discarded, and replayed from the log on restart. */
   close(): Promise<void> {
     this.#isClosed = true;
     this.#underway?.before.release();
     return this.#backend.close();
   }
 
-  /** One listener for all watches; null to stop. `restored`: the content is another one from now on. */
+  /** Sets the single change listener, or removes it with null. `restored` is called after a snapshot is installed. */
   changes(listener: ChangeListener | null, restored: (() => void) | null = null): void {
     this.store.listen(listener);
     this.#restored = restored;
   }
 
   /**
-   * Past changes from `from` on, to the end of revision `to`; both at or above the compacted one.
-   * What it leaves may begin inside of a revision.
+   * Reads past changes from `from` through revision `to`, neither of which may be compacted. The result may end in the
+   * middle of a revision.
    */
   history(from: Revision, to: number, max: number): History {
     return readHistory(this.#backend, from, to, max);
@@ -209,7 +208,7 @@ export class KvMachine {
     return this.#reads.range(request);
   }
 
-  /** The tables as clients see them: without what a command in progress has changed. Good for this turn. */
+  /** The tables as clients see them, without the changes of an unfinished command. Valid for this turn only. */
   get view(): View {
     return this.#reads.view;
   }
@@ -220,7 +219,7 @@ export class KvMachine {
     return this.#reads.startRange(request, room);
   }
 
-  /** The keys of a range up to its limit, without the count of those behind it. */
+  /** Like startRange(), but does not count the keys beyond the limit. */
   startPage(request: RangeRequest, room: ResponseBudget): RangeJob | ErrorStatus {
     if (this.#backend.isCrowded) return etcdErrors.tooManyRequests;
     return this.#reads.startPage(request, room);
@@ -235,7 +234,7 @@ export class KvMachine {
     return new ReadTxnJob(request, this.#reads, room, () => this.#backend.isCrowded);
   }
 
-  /** The store as clients see it now, to be read for long while commands go on being applied. */
+  /** Returns a point-in-time view for a long read, while commands continue to be applied. */
   freeze(): FrozenStore | ErrorStatus {
     return this.#backend.isCrowded ? etcdErrors.tooManyRequests : new FrozenStore(this.#reads);
   }
@@ -244,7 +243,7 @@ export class KvMachine {
   startHash(revision: number): HashJob | ErrorStatus {
     const { store } = this;
     if (this.#backend.isCrowded) return etcdErrors.tooManyRequests;
-    // What a command in progress has written to the log of changes is above every readable revision.
+    // The changes of an unfinished command are above every readable revision, so they do not affect the hash.
     const error = this.#reads.checkRevision(revision);
     if (error !== null) return error;
     const at = revision === 0 ? store.revision : revision;
@@ -279,14 +278,14 @@ export class KvMachine {
   }
 
   #checkBetweenBatches(): void {
-    if (this.#underway !== null) throw new BackendError('a batch is under way');
+    if (this.#underway !== null) throw new BackendError('a batch is still being applied');
   }
 
   get #reads(): StoreReads {
     return this.#underway?.before ?? this.store;
   }
 
-  /** Null when a command is left that takes more turns. */
+  /** Applies the remaining commands. Returns null if it stops at one that takes several turns. */
   #goOn(
     commands: readonly Command[],
     awaited: AwaitedResults,
@@ -309,7 +308,7 @@ export class KvMachine {
     return results;
   }
 
-  /** More than the batch has written, so that the sweep keeps up with any load. */
+  /** Sweeps more records than the batch wrote, so that the sweep keeps up with any load. */
   #sweepBudget(): number {
     const written = SWEPT_PER_CHANGE * this.store.changesMade;
     return this.#sweepPerBatch + Math.min(SWEEP_RECORDS_MAX, written);
@@ -328,7 +327,7 @@ export class KvMachine {
   }
 }
 
-/** Looks at the store itself as long as that is quick, and begins again on a picture of it if not. */
+/** A read-only transaction. Tries to finish in one step on the live store, and otherwise restarts on a frozen view. */
 export class ReadTxnJob implements Job<TxnResult | ErrorStatus> {
   readonly #request: TxnRequest;
   readonly #reads: StoreReads;

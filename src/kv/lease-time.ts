@@ -1,6 +1,6 @@
-// The time of leases. The leader moves the log's clock on by the time that passes while it leads, and
-// ends the leases whose time is over. While nobody leads, or the leader is paused, nobody could renew a
-// lease: that time does not count.
+// Drives lease expiry. The leader advances the replicated lease clock by the time that passes while it leads, and
+// proposes the expiry of leases that are due. Time without a working leader does not count, because no client could
+// renew a lease then.
 
 import type { View } from './backend/backend.ts';
 import { EMPTY } from './bytes.ts';
@@ -8,7 +8,7 @@ import { encodeClock, encodeExpiry, encodePromptExpiry } from './commands/lease-
 import { LeaseGrace } from './mvcc/lease-grace.ts';
 import { CLOCK_STEP_MS_MAX, clockOf, endingAfter, leasesFrom } from './mvcc/lease-table.ts';
 
-/** Each lease that ends is an entry of the log: so many at a time, and others have their turns between. */
+/** The maximum number of expiries proposed at a time. Each is a log entry, and other writes must get through. */
 const ENDING_MAX = 64;
 
 export interface LeaseTimeParts {
@@ -20,22 +20,22 @@ export interface LeaseTimeParts {
   };
   /** Milliseconds of a clock that never goes back. */
   now(): number;
-  /** Whether all members know the command that ends a lease within its grace. */
+  /** Whether all members support the command that expires a lease during its grace period. */
   endsPromptly?(): boolean;
 }
 
 export class LeaseTime {
   readonly #parts: LeaseTimeParts;
-  /** When this member, as the leader, looked last; null while it does not lead. */
+  /** The time of the last tick as leader, or null while this member is not the leader. */
   #lookedAt: number | null = null;
-  /** Time that passed and is not in the log yet; more than one step of the clock is no time of service. */
+  /** Elapsed time not yet proposed. Capped at one clock step, because a longer gap means that the leader was paused. */
   #owedMs = 0;
   #isTelling = false;
   readonly #prompt = new LeaseGrace();
   readonly #ending = new Set<bigint>();
   /**
-   * Leases before this place have ended, or are about to: a store that has not written so many deletions
-   * yet has to pass each of them on the way to the first lease that is left.
+   * The key in EXPIRY at which scans start. Earlier leases have expired or are about to, and skipping them avoids
+   * scanning over their unflushed deletions.
    */
   #from = EMPTY;
 
@@ -43,7 +43,7 @@ export class LeaseTime {
     this.#parts = parts;
   }
 
-  /** To be called several times a second. */
+  /** Advances the clock and expires leases. Call it several times a second. */
   look(): void {
     const now = this.#parts.now();
     const before = this.#lookedAt;
@@ -70,7 +70,7 @@ export class LeaseTime {
     driver.propose(encodeClock(from + passedMs), {
       applied: () => {
         this.#isTelling = false;
-        // A step of the leader before may have been applied in between.
+        // A clock step of the previous leader may have been applied in between.
         if (clockOf(kv.view) !== from + passedMs) this.#prompt.forget();
         else this.#prompt.stepped({ from, lagMs: passedMs + this.#parts.now() - toldAt });
         this.#endLeases();
@@ -102,7 +102,7 @@ export class LeaseTime {
       this.#ending.delete(id);
       this.#endLeases();
     };
-    // A failure is tried again with the next look.
+    // A failed expiry is retried on the next tick.
     const failed = () => {
       this.#ending.delete(id);
       this.#from = EMPTY;

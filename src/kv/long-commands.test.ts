@@ -291,7 +291,7 @@ describe.each([
     atOnce(machine, [put('k1', 'w'), compact(8)]);
     begin(machine, [remove('k', 'l')]);
     expect(machine.sweep(1000)).toBe(false);
-    expect(() => machine.snapshot()).toThrow(/under way/);
+    expect(() => machine.snapshot()).toThrow(/still being applied/);
     await expect(machine.restore(machine.applied, (async function* () {})())).rejects.toThrow();
     while (machine.resume() === null);
     commit(machine, 1);

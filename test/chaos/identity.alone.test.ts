@@ -234,7 +234,7 @@ test.concurrent('the data of one member goes on alone when a person says so, and
   const asked = await runHere(recover);
   expect([asked.code, asked.stdout]).toEqual([1, expect.stringMatching(/Nothing was changed/)]);
   const done = await runHere([...recover, '--accept-data-loss']);
-  expect([done.code, done.stdout]).toEqual([0, expect.stringMatching(/cluster of one now/)]);
+  expect([done.code, done.stdout]).toEqual([0, expect.stringMatching(/now a single-member cluster/)]);
   cluster.spawn(0);
   await cluster.serving(0);
   await story.expectAll();
@@ -248,7 +248,7 @@ test.concurrent('the data of one member goes on alone when a person says so, and
   old.close();
   for (const member of [0, 2]) await cluster.kill(member);
   const late = await runHere(['recover', '--data-dir', cluster.member(2).dataDir]);
-  expect([late.code, late.stdout]).toEqual([1, expect.stringMatching(/has followed this one/)]);
+  expect([late.code, late.stdout]).toEqual([1, expect.stringMatching(/cluster replaced this one/)]);
   for (const member of [0, 2]) cluster.spawn(member);
   await cluster.serving(0);
   for (const member of [1, 2]) {

@@ -173,7 +173,7 @@ describe('kontiki member', () => {
     const twice = await kontiki('member', 'add', 'c', url);
     expect(twice.stderr).toContain('Peer URLs already exists');
     const namesake = await kontiki('member', 'add', 'a', 'http://127.0.0.1:11');
-    expect(namesake.stderr).toContain('A member is called a already. Nothing was changed.');
+    expect(namesake.stderr).toContain('A member named a already exists. Nothing was changed.');
     expect(await printed('member', 'update', id, 'http://127.0.0.1:10')).toBe('OK\n');
     expect(await printed('member', 'remove', id)).toBe('OK\n');
     expect((await printed('member', 'list')).trim().split('\n')).toHaveLength(1);

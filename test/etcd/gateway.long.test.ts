@@ -70,7 +70,7 @@ describe.each(['--http1.1', '--http2-prior-knowledge'])('curl %s', protocol => {
     ['/v3/kv/range', 400, 'of the type SortOrder', '{"sort_order":"constructor"}'],
     ['/v3/kv/txn', 400, 'must be an object', '{"success":[null]}'],
     ['/v3/kv/txn', 400, 'too deeply', `{"a":${'['.repeat(1000)}`],
-    ['/v3/watch', 400, 'no JSON object', 'watch'],
+    ['/v3/watch', 400, 'not a JSON object', 'watch'],
     ['/v3/none', 404, 'Not Found', '{}'],
     ['/v3/kv/put', 429, 'at most', `{"value":"${'x'.repeat(5e6)}"}`],
     ['/health', 405, 'Method Not Allowed', 'x'.repeat(5e6)],

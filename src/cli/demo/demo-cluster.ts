@@ -10,7 +10,7 @@ import type { Logger } from '../../etcd/config/logger.ts';
 import { EtcdServer } from '../../etcd/server.ts';
 import type { NodePorts } from './demo-ports.ts';
 
-/** Quick elections: all nodes share one event loop, and nobody waits for a network. */
+/** Short election timeouts are safe here: all nodes share one event loop and there is no network latency. */
 const TIMING = { heartbeatIntervalMs: 50, electionTimeoutMs: 300 };
 const HOST = '127.0.0.1';
 
@@ -43,7 +43,7 @@ export class DemoNode {
     return this.#server?.member.driver.report().raft.currentTerm ?? 0;
   }
 
-  /** `failed` is told when the server ends by itself. */
+  /** Starts the server. `failed` is called if it later stops with an error. */
   async start(failed: (why: string) => void): Promise<void> {
     if (this.#server !== null) return;
     const server = await EtcdServer.start(this.#config, this.#logger);
@@ -55,7 +55,7 @@ export class DemoNode {
     });
   }
 
-  /** Ends the server as a crash would. */
+  /** Stops the server abruptly, like a crash. */
   async kill(): Promise<void> {
     const server = this.#server;
     this.#server = null;
@@ -76,7 +76,7 @@ export class DemoCluster {
   private constructor(dir: string, nodes: readonly DemoNode[]) {
     this.dir = dir;
     this.nodes = nodes;
-    // The files go also when the process is ended in a hurry.
+    // Remove the files even if the process exits without calling stop().
     this.#removeAtExit = () => rmSync(dir, { recursive: true, force: true });
     process.once('exit', this.#removeAtExit);
   }
@@ -100,7 +100,7 @@ export class DemoCluster {
     throw rejected.reason;
   }
 
-  /** The one with the newest term: a leader that was cut off may believe in itself a little longer. */
+  /** The leader with the highest term. A partitioned leader may not have stepped down yet. */
   get leader(): DemoNode | null {
     const leaders = this.nodes.filter(({ role }) => role === 'leader');
     return leaders.sort((a, b) => b.term - a.term)[0] ?? null;
@@ -110,13 +110,13 @@ export class DemoCluster {
     return this.nodes.filter(({ server }) => server !== null);
   }
 
-  /** How many more may die before writes stop; less than 0: they have stopped. */
+  /** The number of further node failures the cluster can tolerate. Negative if the quorum is lost. */
   get canLose(): number {
     return this.running.length - (Math.floor(this.nodes.length / 2) + 1);
   }
 
   async stop(): Promise<void> {
-    // Nodes stop one after the other, so that leadership is handed over to one that is still there.
+    // Stop the nodes one at a time, so that a leader can transfer leadership to a running node.
     for (const node of this.nodes) await node.stop();
     await rm(this.dir, { recursive: true, force: true });
     process.off('exit', this.#removeAtExit);

@@ -1,5 +1,4 @@
-// The ports of a demo: etcd's own for the first node, as its local clusters have them for the others,
-// unless they are taken or the user names others.
+// Chooses the ports of a demo cluster. The defaults are those of etcd's local clusters.
 
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { freePorts, takenPort } from '../terminal/ports.ts';
@@ -12,7 +11,7 @@ export interface NodePorts {
 
 export interface DemoPorts {
   readonly nodes: readonly NodePorts[];
-  /** The port that made the demo leave the usual ones. */
+  /** The default port that was in use, if other ports had to be chosen. */
   readonly taken: number | null;
 }
 
@@ -27,7 +26,7 @@ export function usualPorts(count: number): NodePorts[] {
   });
 }
 
-/** Ports side by side from `base` on. */
+/** Returns consecutive ports, starting at `base`. */
 export function portsFrom(base: number, count: number): NodePorts[] {
   return Array.from({ length: count }, (_, i) => ({
     client: base + 2 * i,
@@ -52,7 +51,7 @@ function portTaken(port: number, last: number): CliError {
   return new CliError({
     headline: `Port ${port} is in use by another process.`,
     details: [
-      ['next', [`--base-port N     takes other ports, N and those after it (not ${port}-${last})`]],
+      ['next', [`--base-port N     uses the ports from N upward (instead of ${port}-${last})`]],
     ],
     exitCode: ExitCode.FAILED,
   });

@@ -1,4 +1,4 @@
-// What `kontiki demo` prints. Pure, so that every text is tested.
+// The output of `kontiki demo`, as pure functions so that it can be tested.
 
 import type { Style } from '../terminal/style.ts';
 import { formatTable } from '../terminal/table.ts';
@@ -13,7 +13,7 @@ export interface BannerNode {
 
 export interface BannerFacts {
   readonly version: string;
-  /** How a person runs this program. */
+  /** The command that runs this program: `kontiki` or `npx kontiki`. */
   readonly command: string;
   readonly dir: string;
   readonly nodes: readonly BannerNode[];
@@ -21,9 +21,9 @@ export interface BannerFacts {
   readonly term: number;
   readonly canLose: number;
   readonly takenPort: number | null;
-  /** Where the playground is served; null when it is not built. */
+  /** The playground's URL, or null if it is not built. */
   readonly playground: string | null;
-  /** Whether keys of the terminal are read. */
+  /** Whether keyboard shortcuts are available. */
   readonly hasKeys: boolean;
 }
 
@@ -82,8 +82,8 @@ export function eventLine(time: Date, key: string, text: string): string {
 
 export const HELP_LINES = [
   'k  kills the leader as a crash would: nothing is flushed or handed over',
-  'r  starts the node again that was killed first; it reads its files and catches up',
+  'r  restarts the node that was killed first; it reads its files and catches up',
   'o  opens the playground: Raft step by step, in your browser',
-  'h  shows this',
+  'h  shows this help',
   'q  stops all nodes and removes their data',
 ];

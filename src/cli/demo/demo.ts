@@ -37,7 +37,7 @@ export function demo(this: CliContext, flags: DemoFlags): Promise<void> {
     const failed = (node: DemoNode, why: string) => show?.nodeFailed(node, why);
     let show: Demo | null = null;
     const cluster = await start(() => DemoCluster.start(ports.nodes, logger, failed));
-    // The cluster is what matters: without the page the demo runs as well.
+    // The playground is optional: the demo also runs without it.
     const page = await servePage().catch(() => null);
     show = new Demo(this, cluster, page?.url ?? null);
     try {
@@ -70,7 +70,7 @@ class Demo {
   #stopKeys: () => void = () => {};
   #leader: DemoNode | null = null;
   #term = 0;
-  /** When the last leader went, for how long the election took. */
+  /** The time at which the last leader was lost. Used to report the duration of the election. */
   #leaderlessAt = 0;
   #busy = false;
   #closed = false;
@@ -142,7 +142,7 @@ class Demo {
     this.#context.process.stdout.write(`${eventLine(new Date(), key, text)}\n`);
   }
 
-  /** Tells of leader changes, whatever their cause. */
+  /** Prints a line if the leader or term has changed. */
   #look(): void {
     const { leader } = this.#cluster;
     if (leader === null) {
@@ -168,7 +168,7 @@ class Demo {
     if (key === 'o') this.#openPlayground();
     if (key === 'h') for (const line of HELP_LINES) this.#say(line);
     if (key !== 'k' && key !== 'r') return;
-    // One at a time: a kill or a start takes a moment.
+    // Ignore the key while a kill or restart is in progress.
     if (this.#busy) return;
     this.#busy = true;
     const work = key === 'k' ? this.#kill() : this.#restart();
@@ -194,7 +194,7 @@ class Demo {
     this.#say(`killed ${leader.name} (leader, term ${term})`, 'k');
     await leader.kill();
     if (this.#cluster.canLose < 0) {
-      this.#say('no majority is left: writes wait until r starts a node again');
+      this.#say('no majority is left: writes wait until you restart a node with r');
     }
   }
 
@@ -212,7 +212,7 @@ function ms(time: number): string {
 
 function noLeader(): CliError {
   return new CliError({
-    headline: 'The demo has found no leader within 30 s.',
+    headline: 'The demo cluster did not elect a leader within 30 s.',
     details: [['next', ['kontiki demo --verbose     shows the log of the nodes']]],
     exitCode: ExitCode.UNAVAILABLE,
   });

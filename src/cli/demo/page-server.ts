@@ -1,4 +1,4 @@
-// Serves the playground to this machine: the files that the build has put beside the command.
+// Serves the playground's built files (dist/ui) on the loopback address.
 
 import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
@@ -30,7 +30,7 @@ export interface PageServer {
   close(): void;
 }
 
-/** `port` 0 takes any that is free. */
+/** Starts the HTTP server. Port 0 picks a free port. */
 export async function servePage(port = 0): Promise<PageServer> {
   const folder = pageFolder();
   const server = createServer((request, response) => void answer(folder, request, response));
@@ -43,7 +43,7 @@ export async function servePage(port = 0): Promise<PageServer> {
     url: `http://${HOST}:${taken}/`,
     close: () => {
       server.close();
-      // A tab that is still open must not keep the command.
+      // An open browser tab must not keep the process alive.
       server.closeAllConnections();
     },
   };
@@ -74,7 +74,7 @@ async function answer(
   }
 }
 
-/** Null for what lies outside the folder or is no path at all. */
+/** Maps a URL to a file. Returns null if the URL is malformed or points outside the folder. */
 function fileOf(folder: string, url: string): string | null {
   try {
     const { pathname } = new URL(url, 'http://localhost');
@@ -90,11 +90,11 @@ const OPENERS: Readonly<Record<string, readonly string[]>> = {
   win32: ['cmd', '/c', 'start', ''],
 };
 
-/** Shows the address in the browser of this machine, if it has one. */
+/** Opens the URL in the default browser, if there is one. */
 export function openBrowser(url: string): void {
   const [program = '', ...args] = OPENERS[process.platform] ?? ['xdg-open'];
   const child = spawn(program, [...args, url], { stdio: 'ignore', detached: true });
-  // Without a browser the address is still on the screen.
+  // Ignore a missing browser: the URL has already been printed.
   child.on('error', () => {});
   child.unref();
 }

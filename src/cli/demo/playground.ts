@@ -1,5 +1,4 @@
-// `kontiki playground`: the page with lessons, the sandbox and the viewer of runs, in the browser of
-// this machine.
+// `kontiki playground`: opens the lessons, the sandbox and the simulation viewer in a local browser.
 
 import { silentLogger } from '../../etcd/config/logger.ts';
 import type { CliContext } from '../terminal/context.ts';
@@ -20,7 +19,7 @@ export function playground(this: CliContext, flags: PlaygroundFlags): Promise<vo
   });
 }
 
-/** Serves the page until a signal ends it. `fragment` says what it shows first. */
+/** Serves the playground until SIGINT or SIGTERM. The URL `fragment` selects the initial view. */
 export async function showPage(
   context: CliContext,
   fragment: string,

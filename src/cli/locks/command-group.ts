@@ -1,5 +1,5 @@
-// A command with all that it starts: a script's own commands must end with it, and all of them when this program
-// is killed, which can then tell nobody.
+// Runs a command in a process group, so that its child processes end with it. A watchdog process ends the group if this
+// program is killed and can no longer send signals.
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import type { Environment } from '../terminal/context.ts';
@@ -7,19 +7,22 @@ import { hasTerminal } from '../terminal/programs.ts';
 
 const LOOK_MS = 20;
 
-/** Reads what it guards, then waits for the end of its input, which comes when this program dies. */
+/** The watchdog's shell script. Reads a process or group id, then kills it once stdin closes (this program died). */
 const GUARD =
   'read -r id || exit; read -r _; kill -s TERM -- "$id"; sleep "$1"; kill -s KILL -- "$id"';
 
 export class CommandGroup {
   readonly child: ChildProcess;
-  /** On a terminal the command stays in the group that has the keyboard, and is alone told to end. */
+  /**
+   * Whether the command has its own process group. On a terminal it stays in the foreground group, and only the command
+   * itself is signalled.
+   */
   readonly #isOwn = process.platform !== 'win32' && !hasTerminal();
   readonly #guard: ChildProcess | null;
 
-  /** `graceMs`: the time between being asked to end and being killed, should this program die. */
+  /** `graceMs` is the watchdog's delay between SIGTERM and SIGKILL if this program dies. */
   constructor([program, ...args]: readonly string[], env: Environment, graceMs: number) {
-    // Starting a process takes time, in which the command must not run without a guard.
+    // Start the watchdog first, so that the command never runs without one.
     this.#guard = guard(graceMs);
     try {
       this.child = spawn(program!, args, { stdio: 'inherit', env, detached: this.#isOwn });
@@ -36,12 +39,12 @@ export class CommandGroup {
     else this.#signalAll(signal);
   }
 
-  /** The command has ended, and what it has started may go on. */
+  /** Stops the watchdog after the command has exited. Remaining child processes keep running. */
   release(): void {
     this.#guard?.kill('SIGKILL');
   }
 
-  /** The command has ended because it was told to: what it has started is killed after `graceMs`. */
+  /** Waits up to `graceMs` for the child processes of a signalled command to exit, then kills them. */
   async end(graceMs: number): Promise<void> {
     const endAt = performance.now() + graceMs;
     while (this.#isOwn && this.#signalAll(0)) {
@@ -50,7 +53,7 @@ export class CommandGroup {
     }
   }
 
-  /** False when nobody is left. */
+  /** Signals the whole group. Returns false if no process is left. */
   #signalAll(signal: NodeJS.Signals | 0): boolean {
     const { pid } = this.child;
     try {
@@ -61,12 +64,12 @@ export class CommandGroup {
   }
 }
 
-/** In a group of its own, for it must outlive this one. */
+/** Starts the watchdog in its own process group, because it must outlive this process. */
 function guard(graceMs: number): ChildProcess | null {
   if (process.platform === 'win32') return null;
   const args = ['-c', GUARD, 'guard', String(Math.ceil(graceMs / 1000))];
   const child = spawn('sh', args, { stdio: ['pipe', 'ignore', 'ignore'], detached: true });
-  // Without a shell the command has no guard.
+  // If there is no shell, the command runs without a watchdog.
   child.on('error', () => {});
   child.stdin?.on('error', () => {});
   child.unref();

@@ -1,4 +1,4 @@
-// `kontiki elect`: stands for election, and tells who is elected.
+// `kontiki elect`: campaigns in a leader election, or observes one.
 
 import { buildCommand } from '@stricli/core';
 import type { Leader } from '../../client/coordination/election.ts';
@@ -34,14 +34,14 @@ async function elect(this: CliContext, flags: ElectFlags, ...words: string[]): P
   await runClientCommand(this, flags, async session => {
     if (name === '') throw usageError('The name of the election is empty.');
     if (flags.listen && (command.length > 0 || flags.value !== undefined)) {
-      throw usageError('--listen only looks on: it takes neither --value nor a command.');
+      throw usageError('--listen only observes: it takes neither --value nor a command.');
     }
     await reachable(session, name);
     const stop = interruption();
     try {
       if (flags.listen) return await listen(session, name, stop.signal);
       const { env } = this.process;
-      const advice = `--value ${shellWord(command.join(' '))}     says what the others see of this one`;
+      const advice = `--value ${shellWord(command.join(' '))}     sets the value that observers see`;
       const work = { command, env, ttlMs: flags.ttl, stop: stop.signal, advice };
       const run = (leadership: Lock) => {
         printElected(session, leadership);
@@ -56,13 +56,13 @@ async function elect(this: CliContext, flags: ElectFlags, ...words: string[]): P
   });
 }
 
-/** Resolves when the office is lost; the caller then stands again, as long as nobody interrupts it. */
+/** Resolves when leadership is lost. The caller then campaigns again unless it was interrupted. */
 async function untilLost(session: Session, { signal }: Lock): Promise<number> {
   await new Promise<void>(resolve => {
     if (signal.aborted) resolve();
     signal.addEventListener('abort', () => resolve(), { once: true });
   });
-  if (session.format === 'table') session.warn(session.style.dim('Not elected any more.'));
+  if (session.format === 'table') session.warn(session.style.dim('Leadership was lost.'));
   return ExitCode.INTERRUPTED;
 }
 
@@ -109,8 +109,12 @@ export const electCommand = buildCommand<ElectFlags, string[], CliContext>({
     flags: {
       ...clientFlags,
       ttl: ttlFlag,
-      value: option(String, 'TEXT', 'What the others see of this one [host/process]'),
-      listen: flag('Do not stand: tell who is elected, now and whenever it changes'),
+      value: option(
+        String,
+        'TEXT',
+        'Value that observers see while this candidate leads [host/process]',
+      ),
+      listen: flag('Do not campaign: print the current leader and every change'),
     },
     aliases: { ...clientAliases, l: 'listen' },
     positional: {
@@ -120,8 +124,8 @@ export const electCommand = buildCommand<ElectFlags, string[], CliContext>({
     },
   },
   docs: {
-    brief: 'Stand for election, and run a command while elected',
+    brief: 'Campaign in a leader election, and run a command while leader',
     fullDescription:
-      'One at a time is elected, together with etcdctl and all clients of etcd. `kontiki elect NAME -- CMD` runs CMD\nwhile elected and exits as CMD does; if the election is lost, CMD is ended and the program stands again.\nCtrl-C lets the next one go on.',
+      'Elects one leader at a time, compatibly with etcdctl and other etcd clients. `kontiki elect NAME -- CMD` runs CMD\nwhile leader and exits with its exit code. If leadership is lost, CMD is stopped and the campaign restarts.\nCtrl-C resigns.',
   },
 });

@@ -10,7 +10,7 @@ import { formatLease } from '../terminal/values.ts';
 
 /** Renewals within one TTL. */
 const RENEWALS = 3;
-/** Node fires a longer timer at once. */
+/** The longest timer delay. Node fires a longer timer immediately. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
 /** Yields the TTL in seconds after each renewal, and returns when the lease has ended. */

@@ -1,4 +1,4 @@
-// `kontiki lease`: leases by hand. Programs have client.lease(), which keeps one alive by itself.
+// `kontiki lease`: manages leases manually. Programs use client.lease(), which renews automatically.
 
 import { buildCommand, buildRouteMap } from '@stricli/core';
 import { etcdErrors } from '../../api/errors.ts';
@@ -27,9 +27,9 @@ import {
 import { renewals } from './keep-alive.ts';
 
 const SCHEMA = 'kontiki.lease/1';
-/** How many leases are looked at, at the same time. */
+/** The maximum number of concurrent lease lookups. */
 const ASKED_MAX = 64;
-/** A table shows so many of them. */
+/** The maximum number of leases in table output. */
 const SHOWN_MAX = 1000;
 
 async function grant(this: CliContext, flags: ClientFlags, seconds: number): Promise<void> {
@@ -167,20 +167,22 @@ async function keepAlive(this: CliContext, flags: KeepAliveFlags, id: bigint): P
 
 function noLease({ endpointsFlag }: Session, id: bigint): CliError {
   return new CliError({
-    headline: `There is no lease ${formatLease(id)}: it has ended, or never was.`,
-    details: [['next', [`kontiki lease list${endpointsFlag}     shows those that there are`]]],
+    headline: `There is no lease ${formatLease(id)}: it has expired, was revoked, or never existed.`,
+    details: [['next', [`kontiki lease list${endpointsFlag}     lists the existing leases`]]],
     exitCode: ExitCode.NOT_FOUND,
   });
 }
 
-/** A bare number means seconds, as many as a lease can have. */
+/** Parses a TTL to seconds. A bare number is in seconds and may exceed parseDuration's limit. */
 function parseTtl(text: string): number {
   return /^\d{1,10}$/.test(text) ? Number(text) : Math.ceil(parseDuration(text) / 1000);
 }
 
 const idOnly = {
   kind: 'tuple',
-  parameters: [{ parse: parseLease, brief: 'Its id, as printed by grant', placeholder: 'id' }],
+  parameters: [
+    { parse: parseLease, brief: 'The lease id, as printed by grant', placeholder: 'id' },
+  ],
 } as const;
 const shared = { flags: clientFlags, aliases: clientAliases } as const;
 
@@ -196,39 +198,39 @@ export const leaseRoutes = buildRouteMap({
         },
       },
       docs: {
-        brief: 'Make a lease, and print its id',
+        brief: 'Create a lease, and print its id',
         fullDescription:
-          'Keys that are put with --lease ID are deleted when the lease ends: after its time, unless it is renewed\n(keep-alive), or by revoke. Servers raise very short times.',
+          'Keys that are put with --lease ID are deleted when the lease expires or is revoked. It expires after its TTL\nunless it is renewed (keep-alive). Servers raise a very short TTL to their minimum.',
       },
     }),
     list: buildCommand<ClientFlags, [], CliContext>({
       func: list,
       parameters: shared,
-      docs: { brief: 'List the leases; the one that ends first is first' },
+      docs: { brief: 'List the leases, earliest expiry first' },
     }),
     show: buildCommand<ClientFlags, [bigint], CliContext>({
       func: show,
       parameters: { ...shared, positional: idOnly },
-      docs: { brief: 'Show how long a lease lasts, and its keys' },
+      docs: { brief: 'Show the remaining TTL and the keys of a lease' },
     }),
     revoke: buildCommand<ClientFlags, [bigint], CliContext>({
       func: revoke,
       parameters: { ...shared, positional: idOnly },
-      docs: { brief: 'End a lease, and delete its keys' },
+      docs: { brief: 'Revoke a lease, and delete its keys' },
     }),
     'keep-alive': buildCommand<KeepAliveFlags, [bigint], CliContext>({
       func: keepAlive,
       parameters: {
         flags: {
           ...clientFlags,
-          once: flag('Renew it once'),
+          once: flag('Renew once and exit'),
         },
         aliases: clientAliases,
         positional: idOnly,
       },
-      docs: { brief: 'Renew a lease again and again, until it is interrupted' },
+      docs: { brief: 'Keep renewing a lease until interrupted' },
     }),
   },
   aliases: { ls: 'list', timetolive: 'show' },
-  docs: { brief: 'Leases: keys that go when nobody renews them' },
+  docs: { brief: 'Manage leases, which delete their keys unless renewed' },
 });

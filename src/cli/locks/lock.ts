@@ -53,7 +53,7 @@ export async function reachable(session: Session, name: string): Promise<void> {
   );
 }
 
-/** Null when it was interrupted. */
+/** Acquires the lock. Returns null if the wait was interrupted. */
 async function take(
   { client, endpointsFlag }: Session,
   name: string,
@@ -67,7 +67,7 @@ async function take(
     if (!(error instanceof LockError) || error.code !== 'LOCK_HELD') throw error;
     const text = error.text.replace(/ Try again.*/, '');
     const line = `kontiki get --prefix ${shellWord(`${name}/`)}${endpointsFlag}`;
-    const next = [`${line}     shows who is in the line`, '--wait 1m     waits longer'];
+    const next = [`${line}     shows the holder and the waiters`, '--wait 1m     waits longer'];
     throw new CliError({
       headline: `${text.charAt(0).toUpperCase()}${text.slice(1)}`,
       details: [['next', next]],
@@ -76,7 +76,7 @@ async function take(
   }
 }
 
-/** Until Ctrl-C gives it back. */
+/** Holds the lock until Ctrl-C. Throws if the lock is lost first. */
 async function hold(session: Session, held: Lock, stop: AbortSignal): Promise<number> {
   printHeld(session, held);
   await new Promise<void>(resolve => {
@@ -97,7 +97,7 @@ function printHeld(session: Session, { name, key, token }: Lock): void {
       return session.print(`${key}\n`);
     case 'table': {
       const { green, dim } = session.style;
-      const more = dim(`token ${token}  Ctrl-C gives it back`);
+      const more = dim(`token ${token}  Ctrl-C releases it`);
       session.print(`${green('LOCKED')}  ${printable(name)}  ${more}\n`);
     }
   }
@@ -108,7 +108,7 @@ export const ttlFlag = {
   parse: parseDuration,
   default: '10s',
   placeholder: '10s',
-  brief: 'How soon others go on after this program, or its machine, has died',
+  brief: 'Lease TTL: how soon another client takes over if this process dies',
 } as const;
 
 export const lockCommand = buildCommand<LockFlags, string[], CliContext>({
@@ -122,7 +122,7 @@ export const lockCommand = buildCommand<LockFlags, string[], CliContext>({
         parse: text => (text === '0' ? 0 : parseDuration(text)),
         optional: true,
         placeholder: '30s',
-        brief: 'Give up after so long in the line, and exit with 5; 0: at once [waits for ever]',
+        brief: 'Exit with 5 after waiting this long; 0 does not wait [no limit]',
       },
     },
     aliases: clientAliases,
@@ -135,6 +135,6 @@ export const lockCommand = buildCommand<LockFlags, string[], CliContext>({
   docs: {
     brief: 'Hold a lock while a command runs, or until Ctrl-C',
     fullDescription:
-      'One at a time holds a lock, in order of arrival, together with etcdctl and all clients of etcd.\n`kontiki lock NAME -- CMD` runs CMD under it and exits as CMD does. CMD and what it has started are ended\nbefore somebody else can have the lock, should it be lost or this program be killed. On a terminal CMD alone is\nended. CMD finds a number in KONTIKI_LOCK_TOKEN that grows with each holder: storage that refuses lower ones is safe\nin any case.',
+      'Acquires a distributed lock, in order of arrival and compatibly with etcdctl and other etcd clients.\n`kontiki lock NAME -- CMD` runs CMD under the lock and exits with its exit code. If the lock is lost or this process\nis killed, CMD and its child processes are stopped before another client can acquire the lock. On a terminal, only\nCMD itself is stopped. KONTIKI_LOCK_TOKEN holds a fencing token that grows with each holder: storage that rejects\nlower tokens is safe in every case.',
   },
 });

@@ -1,5 +1,5 @@
-// A command that runs under a lock. It must not go on when somebody else may have the lock: it is asked to end
-// when the lock is lost, and killed before its time is over.
+// Runs a command while holding a lock. The command must stop before another client can acquire the lock: it gets
+// SIGTERM when the lock is lost, and SIGKILL before the lease expires.
 
 import { constants } from 'node:os';
 import type { Lock } from '../../client/coordination/lock.ts';
@@ -9,7 +9,7 @@ import { hasTerminal, notStarted } from '../terminal/programs.ts';
 import { CliError } from '../terminal/report.ts';
 import { CommandGroup } from './command-group.ts';
 
-/** The part of a lock's time that is left when its holder is told, less a reserve. */
+/** The share of the TTL that remains when the holder is notified of a lost lock, minus a safety margin. */
 const GRACE_PART = 0.08;
 const SIGNAL_BASE = 128;
 
@@ -17,25 +17,25 @@ export interface Work {
   readonly command: readonly string[];
   readonly env: Environment;
   readonly ttlMs: number;
-  /** Aborted when this program is told to end. */
+  /** Aborted when this program receives SIGINT or SIGTERM. */
   readonly stop: AbortSignal;
-  /** For those who did not mean a command. */
+  /** A hint shown if the command can't be started, in case the arguments were not meant as a command. */
   readonly advice?: string;
 }
 
-/** Resolves to the exit code of the command, 128 and more if a signal has ended it, as shells do. */
+/** Resolves to the command's exit code, or to 128 plus the signal number if it was killed, as in a shell. */
 export function workUnder(
   lock: Lock,
   { command, env, ttlMs, stop, advice }: Work,
 ): Promise<number> {
   const told = {
     KONTIKI_LOCK_TOKEN: String(lock.token),
-    // What etcdctl tells its own commands.
+    // The variables that `etcdctl lock` sets.
     ETCD_LOCK_KEY: lock.key,
     ETCD_LOCK_REV: String(lock.token),
   };
   const graceMs = ttlMs * GRACE_PART;
-  const taken = `${command[0]} is taken for a command, to be run under the lock`;
+  const taken = `${command[0]} was read as a command to run under the lock`;
   const next = advice === undefined ? [taken] : [taken, advice];
   const failure = (error: unknown) => notStarted(command[0]!, error as NodeJS.ErrnoException, next);
   return new Promise((resolve, reject) => {
@@ -53,7 +53,7 @@ export function workUnder(
       killing = setTimeout(() => group.signal('SIGKILL'), graceMs);
     };
     const stopped = () => {
-      // A terminal's Ctrl-C reaches the command by itself, and it may need its time to end.
+      // The terminal already sends Ctrl-C to the command. A second signal could cut its cleanup short.
       const isTold = stop.reason === 'SIGINT' && hasTerminal();
       if (!isTold) group.signal(stop.reason as NodeJS.Signals);
     };

@@ -9,12 +9,12 @@ const ZERO = /^(0+[a-z]*)?$/;
 /** Ten years. */
 const RETENTION_HOURS_MAX = 87_600;
 
-/** As in etcd, 0 is the default. */
+/** Parses --watch-progress-notify-interval. As in etcd, 0 selects the default. */
 export function progressInterval(value: GivenValue): number {
   return ZERO.test(value.text) ? CONFIG_DEFAULTS.watchProgressNotifyIntervalMs : durationOf(value);
 }
 
-/** etcd's meanings: a plain number is one of hours, or of revisions. */
+/** Parses the auto-compaction flags. As in etcd, a bare number means hours, or revisions in revision mode. */
 export function retention(given: Given): Retention | null {
   const mode = given.get('auto-compaction-mode');
   const isCounted = mode?.text === 'revision';

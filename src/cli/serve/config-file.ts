@@ -25,7 +25,7 @@ const OUTDATED_KEYS = new Map([
 ]);
 
 interface Setting {
-  /** As it stands in the file. */
+  /** The key as written in the file. */
   readonly key: string;
   readonly flag: string;
   readonly value: unknown;
@@ -49,7 +49,7 @@ export function readConfigFile(file: GivenValue): FileSettings {
     const currentKey = OUTDATED_KEYS.get(key.toLowerCase());
     if (currentKey !== undefined) {
       warnings.push(`${source} is outdated: use ${currentKey}`);
-      // The file asks for an authority. Ignoring that could leave the server open.
+      // The outdated key names a CA. Ignoring it could leave the server open to any client.
       const trusted = flag.replace('ca-file', currentKey);
       if (trusted !== flag && !others.has(trusted))
         others.set(trusted, givenValue(flag, value, source));
@@ -58,7 +58,7 @@ export function readConfigFile(file: GivenValue): FileSettings {
       (key === key.toLowerCase() ? inLowerCase : others).set(flag, given);
       if (given.text.includes('\ufffd')) warnings.push(`${source} is not valid UTF-8`);
     } else {
-      refuseIfSecurity(key, `${source} is no setting that Kontiki has.`);
+      refuseIfSecurity(key, `${source} is not a known setting.`);
       warnings.push(`unrecognized setting ${source}`);
     }
   }
@@ -74,7 +74,7 @@ function givenValue(flag: string, value: unknown, source: string): GivenValue {
   return { text: flagText(flag, value, source), source };
 }
 
-/** Ignoring such a key could leave the server open. */
+/** Throws for an unusable key in a security section, because ignoring it could leave the server unprotected. */
 function refuseIfSecurity(key: string, message: string): void {
   if (/-security/i.test(key)) throw usageError(message);
 }

@@ -7,9 +7,9 @@ import { decodeText, readSmallFile } from '../terminal/text-input.ts';
 import type { GivenValue } from './go-flags.ts';
 
 const FILE_BYTES_MAX = 1024 * 1024;
-/** Of brackets and braces. The parser needs far more memory for a level than for a setting. */
+/** The maximum nesting of brackets and braces. The parser needs far more memory for a level than for a setting. */
 const DEPTH_MAX = 64;
-/** The parser's time grows faster than their number. A file with every setting has about 2,000. */
+/** Parse time grows faster than linearly with the token count. A file with every setting has about 2,000 tokens. */
 const TOKENS_MAX = 20_000;
 /** Every value stays a string: a member named 01 is not the number 1. */
 const YAML_OPTIONS = {

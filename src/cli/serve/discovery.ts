@@ -25,7 +25,10 @@ export function discoveryOf(given: Given): Discovery {
   return { https: `_etcd-server-ssl${rest}`, http: `_etcd-server${rest}` };
 }
 
-/** A member with data knows the others, and starts whatever DNS says. A new one throws a ConfigError. */
+/**
+ * Fills in the initial cluster from DNS. If the lookup fails, a new member throws a ConfigError; a member with data
+ * already knows its peers and starts anyway.
+ */
 export async function discovered(
   config: ServerConfig,
   discovery: Discovery,
@@ -40,7 +43,7 @@ export async function discovered(
     const text = `--discovery-srv: ${messageOf(error)}`;
     if (!hasMember(config.dataDir)) throw new ConfigError(text);
     logger.warn(text);
-    // The member stays where its cluster knows it.
+    // Keep the peer URLs that the cluster has recorded for this member.
     return { ...config, initialAdvertisePeerUrls: [] };
   }
 }
@@ -55,7 +58,10 @@ async function urlsIn(discovery: NonNullable<Discovery>): Promise<string[]> {
   return [...urls].sort();
 }
 
-/** Ids are made from URLs, so a member calls itself as DNS does. The others say their names when they have started. */
+/**
+ * Builds the initial cluster from the URLs. Member ids are derived from URLs, so this member advertises its URL as DNS
+ * spells it. The other members publish their names when they start.
+ */
 async function withMembers(config: ServerConfig, urls: readonly string[]): Promise<ServerConfig> {
   const own = await ownUrl(urls, config.initialAdvertisePeerUrls);
   const members = urls.map(url => `${url === own ? config.name : url.split('//')[1]}=${url}`);

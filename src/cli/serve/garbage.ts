@@ -1,4 +1,4 @@
-// Tunes V8's collector for a server. Never for the library: its process belongs to the user.
+// Tunes V8's garbage collector for the server. The library never does this, because the process belongs to the user.
 
 import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
@@ -14,8 +14,9 @@ export function tuneCollector(): void {
 }
 
 /**
- * A server's heap is small beside the buffers that pass through it, and V8 would collect all of it after every few
- * megabytes of them. The V8 of Node 24 can count buffers as part of the heap, and then needs less room.
+ * Makes full collections less frequent. A server's heap is small compared with the buffers that pass through it, so V8
+ * would run a full collection every few megabytes. The V8 of Node 24 can count buffers as part of the heap, and then
+ * needs a smaller growth factor.
  */
 function collectSeldom(): void {
   const countsBuffers = process.versions.v8.startsWith('13.');
@@ -23,7 +24,10 @@ function collectSeldom(): void {
   setFlagsFromString(`--heap-growing-percent=${countsBuffers ? 100 : 400}`);
 }
 
-/** V8 reads its bound only at the start of the process, but its factor of growth each time. It shrinks at rest. */
+/**
+ * Caps the young generation. V8 reads its size limit only at startup but reads the growth factor on each resize, so the
+ * factor is switched between 2 and 1. The young generation shrinks again when the process is idle.
+ */
 function boundYoungGeneration(): void {
   let mayGrow = true;
   new PerformanceObserver(() => {

@@ -1,4 +1,5 @@
-// What `serve` was told, by the names that flags have today: from a file, or else from flags and variables.
+// Collects the settings of `serve` under their current flag names: from the config file, or else from flags and
+// environment variables.
 
 import { resolve } from 'node:path';
 import { hasMember } from '../../etcd/startup/data-dir.ts';
@@ -8,7 +9,7 @@ import { environmentFlags, parseFlags } from './go-flags.ts';
 import { OLD_NAMES } from './other-flags.ts';
 import { type Given, SERVE_FLAGS } from './serve-flags.ts';
 
-/** etcd has no such flags, so its file can't be expected to name them. */
+/** Flags that still apply with --config-file. etcd lacks them, so an etcd config file would not contain them. */
 const BESIDE_A_FILE = new Set(['config-file', 'peer-secret-file', 'allow-insecure-peers']);
 
 export interface GivenSettings {
@@ -35,7 +36,7 @@ export function dataDirOf(given: Given): string {
   return given.get('data-dir')?.text || `${given.get('name')?.text ?? 'default'}.etcd`;
 }
 
-/** Where a setting is given under both names, today's wins. */
+/** Maps old flag names to current ones. If a setting is given under both, the current name wins. */
 function renamed(given: Given): Given {
   return new Map(
     [...given].map(([name, value]) => {
@@ -45,11 +46,11 @@ function renamed(given: Given): Given {
   );
 }
 
-/** `docker run --env-file` and the arguments of a pod pass through no shell that would take quotes away. */
+/** Strips quotes around values. `docker run --env-file` and pod arguments have no shell that would remove them. */
 function unquoted(given: Given): Given {
   const plain = new Map(given);
   for (const [name, value] of given) {
-    // Ids are made from the token. With other ones, a member that has lost its disk would not be known again.
+    // Ids are derived from the token. If they changed, a member that lost its disk would no longer be recognized.
     if (name === 'initial-cluster-token') continue;
     const text = value.text.replace(/\r$/, '').replace(/^(["'])(.*)\1$/s, '$2');
     if (text === '' && value.text !== '') plain.delete(name);
@@ -58,7 +59,7 @@ function unquoted(given: Given): Given {
   return plain;
 }
 
-/** A member whose data is in a directory with quotes in its name must not start empty beside it. */
+/** Keeps using an existing data directory with quotes in its name, so that the member does not start empty. */
 function withOldDirectory(given: Given, raw: Given): GivenSettings {
   const [meant, literal] = [dataDirOf(given), dataDirOf(raw)];
   if (meant === literal || !hasMember(literal)) return { given, warnings: [] };
@@ -75,7 +76,9 @@ function emptyFlagDirectory(raw: Given): string | null {
   return raw.get('data-dir')?.text === '' ? '.' : null;
 }
 
-/** Keeps a member in the directory that an earlier release chose for the same settings, unless today's has one too. */
+/**
+ * Keeps the data directory that an earlier release chose for the same settings, unless the current one has data too.
+ */
 function withFormerDirectory(settings: GivenSettings, former: string | null): GivenSettings {
   const current = dataDirOf(settings.given);
   if (former === null || resolve(former) === resolve(current) || !hasMember(former))
@@ -97,7 +100,7 @@ function withFile(file: GivenSettings, others: Given): GivenSettings {
   const given = new Map([...kept, ...renamed(file.given)]);
   const dropped = [...others].filter(([name, { text }]) => given.get(name)?.text !== text);
   const warnings = dropped.map(
-    ([, { source }]) => `${source} has no effect here: --config-file takes its place`,
+    ([, { source }]) => `${source} has no effect here: --config-file overrides it`,
   );
   return { given, warnings: [...file.warnings, ...warnings] };
 }

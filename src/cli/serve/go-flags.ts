@@ -1,11 +1,11 @@
-// Flags as etcd takes them: -x v, --x v, --x=v, and booleans without a value. The other commands use
-// Stricli, which knows no single-dash words; scripts and manifests written for etcd have them.
+// Parses Go-style flags, as etcd does: -x v, --x v, --x=v, and booleans without a value. Stricli, which the other
+// commands use, does not support the single-dash long flags found in scripts and manifests written for etcd.
 
 import { splitList } from '../../etcd/config/config.ts';
 import { usageError } from '../terminal/report.ts';
 import { closest, parseDuration } from '../terminal/values.ts';
 
-/** Where a value came from, for messages. */
+/** A flag's value and its source, for error messages. */
 export interface GivenValue {
   readonly text: string;
   /** `--name` or the name of an environment variable. */
@@ -15,13 +15,13 @@ export interface GivenValue {
 export interface FlagNames {
   /** Every name that is understood, without dashes. */
   readonly names: ReadonlySet<string>;
-  /** Those that may stand without a value. */
+  /** The flags that need no value. */
   readonly booleans: ReadonlySet<string>;
 }
 
 const FLAG = /^--?([A-Za-z][\w-]*)(?:=([\s\S]*))?$/;
 
-/** The last of several wins, as in etcd. Throws a CliError for what is not understood. */
+/** Parses the arguments. The last occurrence of a flag wins, as in etcd. Throws a CliError for an invalid argument. */
 export function parseFlags(args: readonly string[], known: FlagNames): Map<string, GivenValue> {
   const given = new Map<string, GivenValue>();
   for (let i = 0; i < args.length; i++) {
@@ -46,7 +46,7 @@ function unexpected(arg: string, before: string | undefined, known: FlagNames) {
   if (known.booleans.has(flag)) {
     return usageError(`${before} ${arg} is not understood: write ${before}=${arg}.`);
   }
-  return usageError(`${JSON.stringify(arg)} is not a flag, and serve takes nothing else.`);
+  return usageError(`${JSON.stringify(arg)} is not a flag, and serve takes only flags.`);
 }
 
 function unknownFlag(name: string, names: ReadonlySet<string>) {
@@ -57,14 +57,14 @@ function unknownFlag(name: string, names: ReadonlySet<string>) {
 
 export interface EnvironmentFlags {
   readonly given: Map<string, GivenValue>;
-  /** ETCD_* and KONTIKI_* names that mean nothing. Their values may be secrets and are not kept. */
+  /** Unrecognized ETCD_* and KONTIKI_* names. Their values may be secrets and are not kept. */
   readonly unknown: readonly string[];
 }
 
 /** Variables of the other commands. */
 const NOT_FLAGS = new Set(['KONTIKI_ENDPOINTS', 'KONTIKI_CACERT', 'KONTIKI_CERT', 'KONTIKI_KEY']);
 
-/** `ETCD_DATA_DIR` is --data-dir; `KONTIKI_DATA_DIR` is the same and beats it. */
+/** Reads flags from the environment. `ETCD_DATA_DIR` sets --data-dir, and `KONTIKI_DATA_DIR` overrides it. */
 export function environmentFlags(
   env: Readonly<Partial<Record<string, string>>>,
   names: ReadonlySet<string>,
@@ -76,7 +76,7 @@ export function environmentFlags(
       if (!variable.startsWith(prefix) || NOT_FLAGS.has(variable)) continue;
       const name = variable.slice(prefix.length).toLowerCase().replaceAll('_', '-');
       if (!names.has(name)) unknown.push(variable);
-      // etcd passes over empty variables, which compose files produce.
+      // etcd ignores empty variables, which Compose files often produce.
       else if (text) given.set(name, { text, source: variable });
     }
   }
@@ -107,7 +107,7 @@ export function integerOf({ text, source }: GivenValue): number {
   throw usageError(`${source}: ${JSON.stringify(text)} is not a whole number.`);
 }
 
-/** In milliseconds; of Go's form, `5s` or `10m0s`. */
+/** Parses a Go duration such as `5s` or `10m0s` to milliseconds. */
 export function durationOf({ text, source }: GivenValue, hoursMax?: number): number {
   try {
     return parseDuration(text, hoursMax);

@@ -1,5 +1,5 @@
-// A file of log lines, rotated with the settings and the file names of etcd. Lines are written at once, not
-// through a stream: the last ones before a crash are the ones that an operator needs.
+// A log file, rotated with etcd's settings and file names. Writes are synchronous, because the last lines before a
+// crash are the ones an operator needs.
 
 import {
   closeSync,
@@ -92,7 +92,7 @@ export class LogFile {
     }
   }
 
-  /** The newest first, without `.gz`. */
+  /** Lists the rotated files, newest first, without the `.gz` suffix. */
   async #olderFiles(): Promise<string[]> {
     const dir = dirname(this.#path);
     const names = new Set((await readdir(dir)).map(name => name.replace(/\.gz$/, '')));

@@ -1,12 +1,12 @@
-// Where a server's log lines go: an output that may be full, closed or slow. Then lines are lost and
-// counted, and the server serves on; the first line that gets through again tells how many are missing.
+// One destination of the server's log. If it is full, closed or slow, lines are dropped and counted while the server
+// keeps running. The next successful write reports how many were dropped.
 
 import type { CliStream } from '../terminal/context.ts';
 
-/** Lines that a slow reader has not taken yet; more would fill the memory of the server. */
+/** The maximum backlog for a slow reader, to bound the server's memory. */
 const UNREAD_BYTES_MAX = 1024 * 1024;
 
-/** The part of a Node stream that tells of trouble; a test's stream may have none. */
+/** The members of a Node stream that report errors and backpressure. Streams in tests may lack them. */
 interface Troubled {
   readonly writableLength?: number;
   on?(event: 'error', listener: () => void): unknown;
@@ -19,14 +19,14 @@ export class LogOutput {
 
   constructor(stream: CliStream & Troubled) {
     this.#stream = stream;
-    // The reader of a pipe is gone, or a disk is full. That ends a command, but not a server.
+    // A closed pipe or a full disk ends other commands (see main.ts), but must not end a server.
     stream.removeAllListeners?.('error');
     stream.on?.('error', () => {
       this.#lost += 1;
     });
   }
 
-  /** Lines that nobody will read. */
+  /** The number of dropped lines not yet reported. */
   get lost(): number {
     return this.#lost;
   }
@@ -42,7 +42,7 @@ export class LogOutput {
       this.#lost -= lost;
       this.#stream.write(line);
     } catch {
-      // Files are written at once, and say so at once.
+      // File writes are synchronous, so they throw instead of emitting an error.
       this.#lost = lost + 1;
     }
   }

@@ -1,4 +1,4 @@
-// The flags that say what is logged, and where.
+// Parses the logging flags: level, format, outputs and rotation.
 
 import { isLevel, type Level, type LogFormat } from '../../etcd/config/logger.ts';
 import { usageError } from '../terminal/report.ts';
@@ -65,7 +65,7 @@ export function formatOf(value: GivenValue | undefined): LogFormat {
 function levelOf(given: Given): Level {
   const value = given.get('log-level');
   const text = isOn(given, 'debug') ? 'debug' : value?.text.toLowerCase() || 'info';
-  // etcd's levels above error: what they would show is shown.
+  // etcd's levels above error map to error, which includes their messages.
   if (['dpanic', 'panic', 'fatal'].includes(text)) return 'error';
   if (isLevel(text)) return text;
   throw usageError(

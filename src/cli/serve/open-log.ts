@@ -10,7 +10,7 @@ import type { LogSettings } from './log-settings.ts';
 
 export interface OpenLog {
   readonly logger: Logger;
-  /** Waits for what a rotation has begun. */
+  /** Waits until rotated files have been compressed and removed. */
   finish(): Promise<unknown>;
 }
 

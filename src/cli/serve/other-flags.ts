@@ -28,21 +28,25 @@ const ONCE_EXPERIMENTAL = [
   'watch-progress-notify-interval',
 ];
 
-/** Today's name for each older one. */
+/** Maps each old flag name to its current name. */
 export const OLD_NAMES: Readonly<Record<string, string>> = {
   ...Object.fromEntries(ONCE_EXPERIMENTAL.map(name => [`experimental-${name}`, name])),
   'log-output': 'log-outputs',
 };
 
-/** Nothing is lost without these. */
+/** Flags that Kontiki does not need. Ignoring them loses nothing. */
 const NEEDLESS_FLAGS = {
-  ...because('the log is trimmed behind each snapshot', 'max-wals'),
+  ...because('the log is compacted after each snapshot', 'max-wals'),
   ...because('the newest snapshots are kept', 'max-snapshots'),
-  ...because('this server is no client of itself', 'client-cert-file', 'client-key-file'),
+  ...because(
+    'the server never connects to itself as a client',
+    'client-cert-file',
+    'client-key-file',
+  ),
   ...because('log lines are always structured', 'logger'),
   ...because('writes are always synced', 'unsafe-no-fsync'),
   ...because(
-    'checks of the data and checkpoints of leases are always on; other gates tune the inside of etcd',
+    'corruption checks and lease checkpoints are always on; the other gates tune etcd internals',
     'feature-gates',
   ),
   ...because(
@@ -55,20 +59,20 @@ const NEEDLESS_FLAGS = {
     'experimental-compact-hash-check-enabled',
   ),
   ...because(
-    'connections are watched by the system',
+    'the operating system detects dead connections',
     'grpc-keepalive-min-time',
     'grpc-keepalive-interval',
     'grpc-keepalive-timeout',
   ),
   ...because(
-    'members ping each other, and keep a slow link as long as it moves',
+    'members ping each other, and keep a slow connection while it makes progress',
     'raft-read-timeout',
     'raft-write-timeout',
   ),
-  ...because('addresses can always be used again', 'socket-reuse-address'),
-  ...because('elections are quick anyway', 'initial-election-tick-advance'),
+  ...because('address reuse is always on', 'socket-reuse-address'),
+  ...because('the first election is already fast', 'initial-election-tick-advance'),
   ...because(
-    'the database has a schedule of its own',
+    'the database schedules its own commits',
     'backend-batch-interval',
     'backend-batch-limit',
   ),
@@ -77,22 +81,24 @@ const NEEDLESS_FLAGS = {
     'backend-bbolt-freelist-type',
     'experimental-txn-mode-write-with-shared-buffer',
   ),
-  ...because(
-    'compaction has a schedule of its own',
-    'compaction-batch-limit',
-    'compaction-sleep-interval',
-  ),
+  ...because('compaction paces itself', 'compaction-batch-limit', 'compaction-sleep-interval'),
   ...because('the database reuses its space', 'bootstrap-defrag-threshold-megabytes'),
-  ...because('there are no downgrades', 'downgrade-check-time'),
+  ...because('downgrades are not supported', 'downgrade-check-time'),
   ...because(
     'leases are checkpointed by the server itself',
     'experimental-enable-lease-checkpoint',
     'experimental-enable-lease-checkpoint-persist',
   ),
   ...because('clients are served at once', 'experimental-wait-cluster-ready-timeout'),
-  ...because('the server goes on while it defragments', 'experimental-stop-grpc-service-on-defrag'),
+  ...because(
+    'the server keeps serving during defragmentation',
+    'experimental-stop-grpc-service-on-defrag',
+  ),
   ...because('there is no v2 API', 'v2-deprecation'),
-  ...because('it names packages of etcd; --log-level holds for all lines', 'log-package-levels'),
+  ...because(
+    'it names Go packages of etcd; --log-level applies to all lines',
+    'log-package-levels',
+  ),
   ...because(
     'it tunes the proxy mode, which is off',
     'proxy-dial-timeout',
@@ -118,7 +124,7 @@ const NEEDLESS_FLAGS = {
     'discovery-insecure-skip-tls-verify',
   ),
   ...because(
-    'etcd passes over it, too',
+    'etcd ignores it too',
     'cluster-active-size',
     'cluster-remove-delay',
     'cluster-sync-interval',
@@ -130,7 +136,7 @@ const NEEDLESS_FLAGS = {
   ),
 };
 
-/** These ask for something that Kontiki lacks. Released commands with them start, so they can't be refused. */
+/** Flags for features that Kontiki lacks. Earlier releases start with them, so they can't be refused. */
 export const MISSING_FLAGS: Readonly<Record<string, string>> = {
   ...because('Node.js has its own profiler: node --cpu-prof', 'enable-pprof'),
   ...because('ports are never shared', 'socket-reuse-port'),
@@ -146,7 +152,7 @@ export const MISSING_FLAGS: Readonly<Record<string, string>> = {
   ...because('there is no v2 API', 'enable-v2'),
 };
 
-/** Each with the reason that is logged when it is given. */
+/** All ignored flags, each with the reason that is logged when it is set. */
 export const IGNORED_FLAGS: Readonly<Record<string, string>> = {
   ...NEEDLESS_FLAGS,
   ...MISSING_FLAGS,
@@ -154,7 +160,7 @@ export const IGNORED_FLAGS: Readonly<Record<string, string>> = {
 
 export interface RefusedFlag {
   readonly why: string;
-  /** Values by which nothing would change. */
+  /** Values that leave the feature off and are therefore accepted. */
   readonly harmless: ReadonlySet<string>;
 }
 
@@ -169,19 +175,19 @@ const NO_DISCOVERY =
 
 export const REFUSED_FLAGS: Readonly<Record<string, RefusedFlag>> = Object.fromEntries([
   ...refuse(
-    "the names in members' certificates are always checked: one that is stolen would speak for all",
+    "the names in members' certificates are always checked: otherwise a stolen certificate could impersonate any member",
     OFF,
     'peer-skip-client-san-verification',
   ),
   ...refuse(
-    'a member shows the certificate of --peer-cert-file wherever it talks to another',
+    'a member uses --peer-cert-file for both incoming and outgoing peer connections',
     NOTHING,
     ...['peer-client-cert-file', 'peer-client-key-file'],
   ),
   ...refuse('it is --peer-trusted-ca-file now', NOTHING, 'peer-ca-file'),
   ...refuse('it is --trusted-ca-file now', NOTHING, 'ca-file'),
   ...refuse(
-    'a new cluster is never forced from old data: kontiki recover does it, and says first what is lost',
+    'not supported: use kontiki recover, which first reports what would be lost',
     OFF,
     'force-new-cluster',
   ),

@@ -17,5 +17,5 @@ test("a member's name and address can't add lines to the report", () => {
     others: [other],
     nameOf: () => 'b\n  c: has no data',
   });
-  expect(report).toContain(String.raw`  b\n  c: has no data: somebody listens at b\u001b[2J:1,`);
+  expect(report).toContain(String.raw`  b\n  c: has no data: a process listens at b\u001b[2J:1,`);
 });

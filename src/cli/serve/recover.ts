@@ -1,4 +1,4 @@
-// `kontiki recover`: says what would be lost, and does it only with an explicit yes.
+// `kontiki recover`: reports the possible data loss, and recovers only with --accept-data-loss.
 
 import { KontikiError } from '../../base/errors.ts';
 import { escapeControls } from '../../base/escape.ts';
@@ -40,7 +40,7 @@ export function recover(this: CliContext, flags: RecoverFlags): Promise<void> {
   });
 }
 
-/** What the server is started with. */
+/** Builds the peer credentials from the same flags that the server takes. */
 function proofOf(flags: RecoverFlags): MemberProof {
   const names = ['peer-secret-file', 'peer-cert-file', 'peer-key-file', 'peer-trusted-ca-file'];
   const { peerSecretFile, peerCertFile, peerKeyFile, peerTrustedCaFile } = flags;
@@ -52,11 +52,11 @@ function proofOf(flags: RecoverFlags): MemberProof {
 }
 
 const DONE = `
-Done: this data is a cluster of one now.
+Done: this data directory is now a single-member cluster.
   next   start the server on it as before
-         empty the data directories of the other members, and only then start them: they get their
-         places back. With their old data they wait as soon as they reach this one; before, a majority of
-         them would go on as the old cluster
+         empty the data directories of the other members, and only then start them: they rejoin
+         automatically. With their old data they stop serving once they reach this member; until then, a
+         majority of them would continue as the old cluster
 `;
 
 const NEW_KEYS = `         with --peer-auto-tls they have new keys: first member remove for all of them, then member add
@@ -65,17 +65,17 @@ const NEW_KEYS = `         with --peer-auto-tls they have new keys: first member
 const UNDONE = `
 Nothing was changed.
   next   if the others can be started, start them instead: nothing is lost then
-         if they run, but give no answer, say how members know each other: --peer-secret-file, or
+         if they are running but do not answer, pass the peer credentials: --peer-secret-file, or
          --peer-cert-file, --peer-key-file and --peer-trusted-ca-file, or --peer-auto-tls, as for the server
          if they are gone for good, repeat the command with --accept-data-loss
          run it on the member whose last entry is the newest
 `;
 
-/** Members of the old cluster that are only started again wait for ever. */
+/** Printed if a recovered cluster has replaced this one. Restarted members of the old cluster would wait forever. */
 const FOLLOWED = `
-Nothing was changed. Members were told that another cluster has followed this one: their logs name it.
-  next   if that one shall go on, start its members, and this one with an empty data directory
-         if this one shall go on instead, stop all members of both, and ask on each old one. Then repeat
+Nothing was changed. Members have learned that a recovered cluster replaced this one: their logs name it.
+  next   to keep that cluster, start its members, and start this member with an empty data directory
+         to keep this cluster instead, stop all members of both, and run this command on each old member. Repeat
          the command with --accept-data-loss on the member whose last entry is the newest
 `;
 
@@ -84,7 +84,7 @@ export function describeLoss({ last, commitIndex, others, nameOf }: NamedLoss): 
   return [
     `The last entry here is ${last.index}, of term ${last.term}.`,
     `Acknowledged writes after it would be lost. Entries after ${commitIndex} may never have been`,
-    'acknowledged, and would count.',
+    'acknowledged, but would be committed.',
     'The other voters:',
     ...lines,
     '',
@@ -93,14 +93,16 @@ export function describeLoss({ last, commitIndex, others, nameOf }: NamedLoss): 
 
 function stateOf({ hasData, standsAside, problem, runsAt }: NamedLoss['others'][number]): string {
   if (standsAside)
-    return 'answers, has data, and stands aside for another cluster (its log says why)';
+    return 'answers, has data, and is fenced because of another cluster (its log says why)';
   if (hasData) return 'answers, and has data that may be newer';
   if (runsAt === null) return problem ?? 'has no data';
-  return `somebody listens at ${runsAt}, and may be this member: ${problem}`;
+  return `a process listens at ${runsAt}, and may be this member: ${problem}`;
 }
 
 function refused(error: unknown): never {
   if (error instanceof ConfigError) throw usageError(`--data-dir: ${error.message}.`);
   if (!(error instanceof KontikiError)) throw error;
-  throw new CliError(nodeFailureReport("The data can't go on alone.", error));
+  throw new CliError(
+    nodeFailureReport("The data can't be recovered as a single-member cluster.", error),
+  );
 }

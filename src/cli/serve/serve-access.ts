@@ -1,4 +1,4 @@
-// The flags that say who is served, and what is logged of them.
+// Parses the flags for HTTP access, the audit log and password hashing.
 
 import type { AuditConfig, HttpConfig } from '../../etcd/config/config.ts';
 import { usageError } from '../terminal/report.ts';
@@ -13,7 +13,7 @@ export function httpConfig(given: Given): HttpConfig {
   const isAskedFor = isOn(given, 'enable-grpc-gateway');
   return {
     hasGateway: isAskedFor || !given.has('enable-grpc-gateway'),
-    // Earlier releases serve only probes there, so such a port may be open to more than the clients.
+    // Earlier releases serve only probes on these URLs, so they may be reachable by more than the intended clients.
     gatewayUrls: isAskedFor ? list('listen-client-http-urls') : [],
     origins: list('cors').map(origin => origin.toLowerCase().replace(/\/$/, '')),
     hosts: list('host-whitelist').map(host => host.toLowerCase()),

@@ -163,9 +163,9 @@ describe('what would make the server less safe than it looks is refused', () => 
     ['--client-cert-allowed-hostname=x', 'needs --trusted-ca-file'],
     ['--peer-cert-allowed-cn=x', 'needs --peer-cert-file'],
     ['--peer-cert-allowed-hostname=x', 'needs --peer-cert-file'],
-    ['--peer-skip-client-san-verification', 'would speak for all'],
+    ['--peer-skip-client-san-verification', 'could impersonate any member'],
     ['--listen-peer-urls=https://127.0.0.1:1', 'or --peer-secret-file'],
-    ['--force-new-cluster', 'never forced'],
+    ['--force-new-cluster', 'use kontiki recover'],
     ['--discovery-token=abc', 'discovery is not supported'],
     ['--config-file=x.yaml', "can't read x.yaml"],
     ['--listen-client-urls=https://h:1', 'needs --cert-file and --key-file, or --auto-tls'],
@@ -215,7 +215,7 @@ describe('TLS for clients', () => {
   test('a plain URL beside one that asks for certificates is told', () => {
     const both = `${https},http://127.0.0.1:2`;
     expect(settings([both, ...files, '--trusted-ca-file=a']).warnings).toEqual([
-      'no certificate is asked for at http://127.0.0.1:2: whoever reaches it is served',
+      'no client certificate is required at http://127.0.0.1:2: anyone who can reach it is served',
     ]);
   });
 
@@ -258,7 +258,7 @@ describe('contradictions', () => {
     [
       'a wildcard can not be advertised',
       ['--listen-client-urls=http://0.0.0.0:1'],
-      "can't be told",
+      "can't be advertised",
     ],
     ['nor for peers', ['--listen-peer-urls=http://[::]:1'], '--listen-peer-urls is http://[::]:1'],
     [
@@ -297,7 +297,7 @@ describe('contradictions', () => {
       '"big" is not understood',
     ],
     ['a number that is none', ['--max-txn-ops=many'], '--max-txn-ops: "many"'],
-    ['requests larger than the log takes', ['--max-request-bytes=67108864'], 'log takes in one'],
+    ['requests larger than the log takes', ['--max-request-bytes=67108864'], 'size of a log entry'],
     ['zero operations', ['--max-txn-ops=0'], '--max-txn-ops must be a positive whole number'],
   ])('%s', (_, args, words) => {
     const { headline, exitCode } = refusal(args);

@@ -1,5 +1,5 @@
-// From flags and environment variables to the settings of a server. Everything that can be wrong
-// without opening a file or a socket is found here, so that it ends with the exit code for usage.
+// Builds the server's configuration from flags and environment variables. All checks that need no open file or socket
+// are made here, so that they exit with the usage code.
 
 import {
   CONFIG_DEFAULTS,
@@ -32,7 +32,7 @@ export interface ServeSettings {
   readonly config: ServerConfig;
   readonly log: LogSettings;
   readonly discovery: Discovery;
-  /** For the log: what was given without effect. */
+  /** Warnings to log at startup, such as settings that have no effect. */
   readonly warnings: readonly string[];
 }
 
@@ -126,7 +126,7 @@ function mapped<T>(value: GivenValue | undefined, map: (value: GivenValue) => T,
   return value === undefined ? otherwise : map(value);
 }
 
-/** etcd's meanings: 0 is the default, less than 0 no quota. */
+/** As in etcd, 0 selects the default and a negative value disables the quota. */
 function quota(bytes: number): number {
   if (bytes < 0) return Number.MAX_SAFE_INTEGER;
   return bytes === 0 ? CONFIG_DEFAULTS.quotaBackendBytes : bytes;
@@ -148,7 +148,7 @@ function clientUrls(given: Given) {
   return { listenClientUrls, advertiseClientUrls: listenClientUrls };
 }
 
-/** What others are told is, unless given, what --initial-cluster says of this member. */
+/** The advertised peer URLs default to this member's entry in --initial-cluster. */
 function peerUrls(
   given: Given,
   { name, cluster, isNew }: { name: string; cluster: string; isNew: boolean },
@@ -174,17 +174,18 @@ function isWildcard(flag: string, url: string): boolean {
   return socketFileOf(url) === null && WILDCARDS.has(usage(() => parseUrl(flag, url)).host);
 }
 
-/** Nobody can connect to "any address", so it must not be what others are told. */
+/** Refuses to advertise a wildcard address such as 0.0.0.0, which nobody can connect to. */
 function refuseWildcard(listen: string, advertise: string, listening: readonly string[]): void {
   for (const url of listening) {
     if (!isWildcard(listen, url)) continue;
-    throw usageError(`--${listen} is ${url}, so others can't be told where this server is.`, [
-      `--${advertise}=http://HOST:PORT     names the address by which others reach it`,
-    ]);
+    throw usageError(
+      `--${listen} is ${url}, which is a wildcard address and can't be advertised.`,
+      [`--${advertise}=http://HOST:PORT     sets the address at which others reach this server`],
+    );
   }
 }
 
-/** A new member beside the data of etcd would serve nothing of it, without a word. */
+/** Refuses an unusable data directory. In etcd's directory, a new member would silently serve an empty store. */
 function refuseForeignData(dataDir: string): void {
   if (isFile(dataDir)) throw usageError(`--data-dir: ${dataDir} is a file, not a directory.`);
   const unfinished = unfinishedRestore(dataDir);
@@ -221,7 +222,7 @@ function check(config: ServerConfig): void {
   }
 }
 
-/** The server's own complaints about its settings, as usage errors. */
+/** Runs a check and converts its ConfigError to a usage error. */
 function usage<T>(run: () => T): T {
   try {
     return run();

@@ -25,7 +25,7 @@ export function serveHelp(): string {
 
 Runs one member of a cluster: an etcd v3 server that keeps its data on disk. The flags are etcd's, as
 --flag=value, --flag value or -flag value. Each can be set by a variable, too: --data-dir by
-KONTIKI_DATA_DIR or ETCD_DATA_DIR; a flag beats a variable. SIGTERM stops the server in order.
+KONTIKI_DATA_DIR or ETCD_DATA_DIR; a flag overrides a variable. SIGTERM shuts down gracefully.
 
 FLAGS
 ${flags.join('\n')}
@@ -33,7 +33,7 @@ ${flags.join('\n')}
 ACCEPTED WITHOUT EFFECT (each is logged when given)
 ${wrapped(Object.keys(IGNORED_FLAGS).filter(isCurrent))}
 
-NOT SUPPORTED (an error, because going on without them would surprise)
+NOT SUPPORTED (an error, because ignoring them would be misleading)
 ${wrapped(Object.keys(REFUSED_FLAGS).filter(isCurrent))}
 `;
 }

@@ -1,5 +1,5 @@
-// The flags of TLS. Where two of them together would serve less safely than one alone says, that is wrong
-// usage and not a warning.
+// Parses the TLS flags. A combination that would be less secure than one of its flags implies is a usage error, not a
+// warning.
 
 import { isSecure, type ServerConfig, type TlsConfig } from '../../etcd/config/config.ts';
 import type { MemberProof } from '../../replica/system-transport.ts';
@@ -10,7 +10,7 @@ import { usageError } from '../terminal/report.ts';
 import { integerOf, isOn, listOf } from './go-flags.ts';
 import type { Given } from './serve-flags.ts';
 
-/** Null when no flag asks for it. Throws a CliError. */
+/** Returns the client TLS settings, or null if TLS is not configured. Throws a CliError. */
 export function clientTls(given: Given): TlsConfig | null {
   const files = clientFiles(given);
   const limits = tlsLimits(given);
@@ -30,7 +30,7 @@ function clientFiles(given: Given): TlsFiles | null {
   const crlFile = fileOf(given, 'client-crl-file');
   if (isOn(given, 'client-cert-auth') && caFile === undefined) {
     throw usageError(
-      '--client-cert-auth needs --trusted-ca-file: without it nobody knows which certificates are good.',
+      '--client-cert-auth needs --trusted-ca-file: without it client certificates cannot be verified.',
     );
   }
   if (crlFile !== undefined && caFile === undefined) {
@@ -39,7 +39,7 @@ function clientFiles(given: Given): TlsFiles | null {
   const allowedHostnames = namesOf(given, 'client-cert-allowed-hostname');
   if (allowedHostnames !== undefined && caFile === undefined) {
     throw usageError(
-      '--client-cert-allowed-hostname needs --trusted-ca-file: without it clients show no certificate.',
+      '--client-cert-allowed-hostname needs --trusted-ca-file: without it clients send no certificate.',
     );
   }
   if (certFile !== undefined && keyFile !== undefined)
@@ -49,7 +49,7 @@ function clientFiles(given: Given): TlsFiles | null {
   throw usageError(`--${flag}: TLS for clients needs both --cert-file and --key-file.`);
 }
 
-/** Null when it is off. As in etcd, files that say how members know each other go first. */
+/** Returns null if --peer-auto-tls is off. As in etcd, explicit peer credential files take precedence. */
 export function peerAutoTls(given: Given): TlsLimits | null {
   const files = ['secret', 'cert', 'key', 'trusted-ca', 'crl'].map(kind =>
     fileOf(given, `peer-${kind}-file`),
@@ -132,12 +132,14 @@ function tlsLimits(given: Given): TlsLimits {
   };
 }
 
-/** What is allowed, and may still surprise. */
+/** Returns warnings for TLS settings that are valid but probably unintended. */
 export function tlsWarnings({ listenClientUrls, clientTls }: ServerConfig, given: Given): string[] {
   const plain = listenClientUrls.find(url => !isSecure(url));
   const warnings: string[] = [];
   if (clientTls?.files?.caFile !== undefined && plain !== undefined) {
-    warnings.push(`no certificate is asked for at ${plain}: whoever reaches it is served`);
+    warnings.push(
+      `no client certificate is required at ${plain}: anyone who can reach it is served`,
+    );
   }
   if (clientTls?.files && isOn(given, 'auto-tls')) {
     warnings.push('--auto-tls has no effect here: --cert-file is given');

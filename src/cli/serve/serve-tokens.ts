@@ -59,9 +59,9 @@ function pairOf(algorithm: string, signingKey: KeyObject | null, pub: Buffer | n
   if (pub === null) throw new Error(`${algorithm} needs priv-key or pub-key`);
   const verifyingKey = createPublicKey(pub);
   if (!fits(algorithm, verifyingKey))
-    throw new Error(`the key is of another kind than ${algorithm} needs, or too short`);
+    throw new Error(`the key has the wrong type for ${algorithm}, or is too short`);
   if (signingKey !== null && !createPublicKey(signingKey).equals(verifyingKey))
-    throw new Error('priv-key and pub-key are no pair');
+    throw new Error('priv-key and pub-key do not match');
   return { algorithm, signingKey, verifyingKey };
 }
 

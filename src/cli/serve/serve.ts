@@ -38,7 +38,7 @@ async function run(context: CliContext, settings: ServeSettings): Promise<void> 
   const signals = new StopSignals(logger);
   logUncaught(logger);
   tuneCollector();
-  // This global is a getter of Node's, and each turn reads the clock several times.
+  // Node defines this global as a getter. Make it a plain value, because every turn reads the clock several times.
   Object.defineProperty(globalThis, 'performance', { value: performance, writable: true });
   try {
     const server = await start(settings, logger);
@@ -58,7 +58,7 @@ async function run(context: CliContext, settings: ServeSettings): Promise<void> 
 /** The state of a process with an uncaught error is unknown, so it ends; its disk is crash-safe. */
 function logUncaught(logger: Logger): void {
   process.once('uncaughtException', (error: Error) => {
-    logger.error('uncaught error, the server ends', { error: String(error), stack: error?.stack });
+    logger.error('uncaught error, exiting', { error: String(error), stack: error?.stack });
     process.exit(ExitCode.FAILED);
   });
 }
@@ -67,7 +67,7 @@ async function start({ config, discovery }: ServeSettings, logger: Logger): Prom
   try {
     return await EtcdServer.start(await discovered(config, discovery, logger), logger);
   } catch (error) {
-    // Settings were checked before, so what is left is the machine: ports, files, other servers.
+    // The settings are already validated, so the cause is the environment: ports, files or other servers.
     if (error instanceof ConfigError) {
       const headline = `The server can't start: ${error.message}.`;
       throw new CliError({ headline, details: [], exitCode: ExitCode.FAILED });
@@ -77,14 +77,14 @@ async function start({ config, discovery }: ServeSettings, logger: Logger): Prom
   }
 }
 
-/** Ends a running server in order; tells of one that has failed. */
+/** Shuts the server down gracefully. Throws a CliError if it had failed. */
 async function end(server: EtcdServer): Promise<void> {
   await server.stop();
   const failure = await server.closed;
   if (failure !== null) throw new CliError(nodeFailureReport('The server has failed.', failure));
 }
 
-/** People read what programs don't need. */
+/** Prints example commands if stderr is a terminal. */
 function hint({ process }: CliContext, { config }: ServeSettings, server: EtcdServer): void {
   const { stderr, env } = process;
   if (stderr.isTTY !== true) return;

@@ -1,4 +1,4 @@
-// The flags of `kontiki sim`: what they mean and how they are read.
+// The types and parsers of the flags of `kontiki sim`.
 
 import { parseCount } from '../terminal/values.ts';
 
@@ -11,7 +11,7 @@ export interface SeedRange {
   readonly last: number;
 }
 
-/** A plan as it was given: one of the two. */
+/** The value of --plan: either a name or settings. */
 export interface GivenPlan {
   readonly name?: string;
   readonly settings?: Readonly<Record<string, unknown>>;
@@ -24,7 +24,7 @@ export interface SimFlags {
   readonly hours?: number;
   readonly workers: number;
   readonly stack: (typeof STACKS)[number];
-  /** Settings, or the name of a plan; checked when the simulator is there to know them. */
+  /** Settings, or the name of a plan. Validated once the simulator is loaded. */
   readonly plan?: GivenPlan;
   readonly faults?: readonly number[];
   readonly operations?: readonly number[];

@@ -1,5 +1,4 @@
-// The page of a run whose clients saw what no order explains: a bar for each operation, the
-// contradiction in red.
+// Writes the HTML report of a non-linearizable history: a bar for each operation, with the violation in red.
 
 import { writeFileSync } from 'node:fs';
 import { explanationHtml } from '../../check/html.ts';
@@ -7,7 +6,7 @@ import type { SimResult } from '../../sim/index.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { CliError } from '../terminal/report.ts';
 
-/** False when there is nothing to show: the run is fine, or what it breaks is no history of clients. */
+/** Returns false and writes nothing if the run has no linearizability violation. */
 export function writePage(path: string, { violation }: SimResult): boolean {
   const explanation = violation?.explanation;
   if (explanation === undefined) return false;
@@ -15,7 +14,7 @@ export function writePage(path: string, { violation }: SimResult): boolean {
   return true;
 }
 
-/** What goes wrong with a file that a person named is told as such. */
+/** Runs a file operation and reports its failure as a CliError that names the file. */
 export function atFile<T>(path: string, run: () => T): T {
   try {
     return run();

@@ -42,7 +42,7 @@ export async function runSeed(
     else stdout.write(`${failureReport(result, { command: () => command })}\n`);
     if (!flags.json) stdout.write(`${result.hash}\n`);
     if (flags.html !== undefined && !writePage(flags.html, result)) {
-      context.process.stderr.write('no page: what the clients saw contradicts nothing\n');
+      context.process.stderr.write('no page written: the run has no linearizability violation\n');
     }
     if (flags.open) await showPage(context, placeOf(options), { port: 0, noOpen: false });
     return result.ok ? ExitCode.OK : ExitCode.FAILED;
@@ -51,13 +51,13 @@ export async function runSeed(
   }
 }
 
-/** What the playground opens, as its own links name it. */
+/** Returns the URL fragment that opens this run in the playground. */
 function placeOf(options: SimulateOptions): string {
   const run = Buffer.from(JSON.stringify({ seed: options })).toString('base64url');
   return `#${new URLSearchParams({ lesson: 'sim', run })}`;
 }
 
-/** The options of the smallest failing run, or those given if it does not fail. Ctrl-C settles for less. */
+/** Returns the options of the smallest failing run, or `given` if it passes. Ctrl-C keeps the best result so far. */
 async function shrunk(
   context: CliContext,
   flags: SimFlags,
@@ -110,7 +110,7 @@ async function traced(options: SimulateOptions, path: string | undefined): Promi
   }
 }
 
-/** Written in large pieces. */
+/** A buffered file writer. */
 class LineFile {
   readonly #file: number;
   #text = '';
@@ -135,12 +135,12 @@ class LineFile {
   }
 }
 
-/** A promise that is rejected unheard has no run to blame: it ends this one. */
+/** Fails the run on an unhandled promise rejection. Returns a function that removes the handler. */
 function hearRejections(context: CliContext, seed: number): () => void {
   const heard = (error: unknown) => {
     const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
     context.process.stderr.write(
-      `seed ${seed}: VIOLATION\n  A-53: a promise was rejected and nobody listened: ${text}\n`,
+      `seed ${seed}: VIOLATION\n  A-53: unhandled promise rejection: ${text}\n`,
     );
     process.exit(ExitCode.FAILED);
   };

@@ -1,5 +1,4 @@
-// Many seeds, run by worker processes, until they or the time are over or somebody presses Ctrl-C; a
-// summary follows in any case.
+// Runs many seeds in worker processes until the seeds or the time run out, or until Ctrl-C. Always prints a summary.
 
 import { silentLogger } from '../../etcd/config/logger.ts';
 import { failureReport, neverSeen, type SimResult, type SimulateOptions } from '../../sim/index.ts';
@@ -57,7 +56,7 @@ function timeLimitMs({ seeds, minutes, hours }: SimFlags): number {
   return seeds === undefined ? MINUTE_MS : Number.POSITIVE_INFINITY;
 }
 
-/** Seeds that depend on the moment, so that each run without a range sees new ones. */
+/** Starts the range from the current time, so that each sweep without --seeds covers new seeds. */
 function freshSeeds(): SeedRange {
   const first = Math.floor(Date.now() / 1000) % 1_000_000_000;
   return { first, last: Number.MAX_SAFE_INTEGER };

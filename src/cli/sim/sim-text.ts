@@ -1,4 +1,4 @@
-// What `kontiki sim` prints besides the report of a failure, which the simulator writes itself.
+// The output of `kontiki sim`, except for failure reports, which the simulator formats.
 
 import {
   LONG_SWEEP_SEEDS,
@@ -31,7 +31,7 @@ function numbers(list: readonly number[]): string {
   return list.length === 0 ? 'none' : list.join(',');
 }
 
-/** The report of a run that broke nothing. */
+/** Formats the report of a passing run. */
 export function quietReport({ seed, stats, plan, faults }: SimResult, { green }: Style): string {
   const { operations, acknowledged, failed, unknown, elections } = stats;
   const checks = Object.values(stats.checks).reduce((sum, n) => sum + n, 0);
@@ -82,11 +82,11 @@ function wholeDuration(ms: number): string {
 }
 
 export interface JudgedSweep extends SweepSummary {
-  /** What should have happened and never did. */
+  /** The expected events that never occurred. */
   readonly unseen: readonly string[];
 }
 
-/** A long sweep that has never met something (A-52) does not test what it claims to. */
+/** Whether a long sweep has missed an expected event (A-52), and so does not test what it claims to. */
 export function isBlind({ seeds, unseen }: JudgedSweep): boolean {
   return unseen.length > 0 && seeds >= LONG_SWEEP_SEEDS;
 }

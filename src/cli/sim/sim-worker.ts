@@ -1,10 +1,10 @@
-// A process of its own that runs seeds for `kontiki sim` and reports each to its parent. A seed that
-// never ends or that takes the process down leaves the parent whole, which knows the seed.
+// A worker process that runs seeds for `kontiki sim` and reports each result to its parent. If a seed hangs or crashes
+// the worker, the parent survives and knows which seed it was.
 
 import { type SimResult, type SweepSummary, sweep, workloadFor } from '../../sim/index.ts';
 import type { SimulateOptions } from '../../sim/types.ts';
 
-/** What the parent asks for: the seeds `first`, `first + step`, ... up to `last`. */
+/** A job from the parent: the seeds `first`, `first + step`, ... up to `last`. */
 export interface SweepJob extends Omit<SimulateOptions, 'seed' | 'onTrace'> {
   readonly first: number;
   readonly last: number;
@@ -17,12 +17,11 @@ export interface WorkerReport {
   readonly seed: number;
   readonly summary: SweepSummary;
   readonly cpuMinutes: number;
-  /** Present if it broke something. */
+  /** Present if the run failed. */
   readonly failed?: SimResult;
 }
 
-// Refusals and broken frames are what a simulation is made of, and each would note where it was made.
-// `kontiki sim --seed N` runs in a process that does.
+// Simulations create many errors, and capturing their stack traces is slow. `kontiki sim --seed N` keeps them.
 Error.stackTraceLimit = 0;
 
 let stopped = false;
@@ -35,7 +34,7 @@ async function work({ first, last, step, twiceEvery, stack, plan }: SweepJob): P
     const failed = result.ok ? {} : { failed: result };
     const cpuMinutes = (user + system) / 60e6;
     process.send!({ seed: result.seed, summary, cpuMinutes, ...failed } satisfies WorkerReport);
-    // A run is one long turn of the event loop: between two there must be time to hear the parent.
+    // A run blocks the event loop, so yield between runs to receive the parent's messages.
     await new Promise(resolve => setImmediate(resolve));
   };
   const isOver = () => stopped;

@@ -6,16 +6,16 @@ import { fileURLToPath } from 'node:url';
 import { emptySummary, merge, type SimResult, type SweepSummary } from '../../sim/index.ts';
 import type { SweepJob, WorkerReport } from './sim-worker.ts';
 
-/** No seed takes that long; the slowest known one takes a twentieth of it. */
+/** The time after which a seed counts as hung. The slowest known seed takes a twentieth of it. */
 const SEED_MS_MAX = 120_000;
 const FAILURES_MAX = 20;
 const ERROR_CHARS = 2000;
 /**
- * A run leaves much garbage and little else: in a large nursery less of it survives to be copied. One
- * thread is enough to look through it; more of them would take the processor from the other workers.
+ * A run allocates mostly short-lived objects, so a large young generation reduces copying. Collection is
+ * single-threaded, to leave the other cores to the other workers.
  */
 const HEAP = ['--max-semi-space-size=64', '--min-semi-space-size=64', '--single-threaded-gc'];
-/** A run goes through all of the code all the time: less of it inlined is more of it in the caches. */
+/** Limits inlining. A run keeps executing all of the code, so smaller code makes better use of the CPU caches. */
 const CODE = ['--max-inlined-bytecode-size-cumulative=400'];
 
 export class SimWorkers {
@@ -95,7 +95,7 @@ class SimWorker {
 
   stop(): void {
     this.#stopped = true;
-    // One that has just ended by itself can't be told any more, and need not be.
+    // The child may have just exited, so ignore a failed send.
     if (this.#child?.connected === true) this.#child.send('stop', () => {});
   }
 
@@ -145,7 +145,7 @@ class SimWorker {
   #died(code: number | null): void {
     const summary = this.summary;
     const why = this.#hangs
-      ? `no end in sight after ${SEED_MS_MAX / 1000} s`
+      ? `the seed did not finish within ${SEED_MS_MAX / 1000} s`
       : `the process ended with ${code ?? 'a signal'}: ${this.#errors.trim()}`;
     summary.failures.push({ seed: this.#seed, property: 'A-53', message: why });
     this.#before = { summary, cpuMinutes: this.cpuMinutes };

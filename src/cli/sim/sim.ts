@@ -1,4 +1,4 @@
-// `kontiki sim`: what of the simulator a person asked for.
+// `kontiki sim`: validates the flags, then runs one seed or a sweep.
 
 import {
   drawPlan,
@@ -63,7 +63,7 @@ function named(name: string, stack: SimFlags['stack']): Partial<Plan> {
   throw usageError(`--plan: there is no plan ${name}. Give settings as JSON, or a name: ${names}.`);
 }
 
-/** A setting that is misspelt would silently be none. */
+/** Validates plan settings. A misspelled setting would otherwise be silently ignored. */
 function checked(given: Readonly<Record<string, unknown>>): Partial<Plan> {
   const known = drawPlan({ seed: 0 }) as unknown as Readonly<Record<string, unknown>>;
   for (const [name, value] of Object.entries(given)) {
@@ -80,7 +80,7 @@ function checked(given: Readonly<Record<string, unknown>>): Partial<Plan> {
   return given as Partial<Plan>;
 }
 
-/** Outside of these a run would never end, or not begin. */
+/** Rejects values with which a run would never start or never end. */
 function checkNumber(name: string, value: number): void {
   if (name === 'readShare' && value >= 1) {
     throw usageError('--plan: readShare must be below 1: each run ends with writes.');

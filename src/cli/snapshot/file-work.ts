@@ -1,4 +1,4 @@
-// What the snapshot commands share: progress, Ctrl-C, the words of a failure, and the summary at the end.
+// Code shared by the snapshot commands: progress, Ctrl-C, error messages and the final summary.
 
 import { setImmediate } from 'node:timers/promises';
 import { SnapshotError } from '../../etcd/backup/bolt-format.ts';

@@ -1,5 +1,5 @@
-// `kontiki snapshot save`. The file gets its name only when it is synced and checked, so a failure never
-// takes the place of the backup before.
+// `kontiki snapshot save`. The download is renamed into place only after it is synced and verified, so a failure never
+// overwrites the previous backup.
 
 import { randomUUID } from 'node:crypto';
 import { statSync } from 'node:fs';
@@ -31,9 +31,7 @@ export function save(this: CliContext, flags: ClientFlags, file: string): Promis
 
 async function saveAs(file: string, download: Download): Promise<SnapshotSummary> {
   if (file === '-' || statSync(file, { throwIfNoEntry: false })?.isFile() === false) {
-    throw usageError(
-      `${file} is not a regular file: name the file that the snapshot shall become.`,
-    );
+    throw usageError(`${file} is not a regular file: give the path of the snapshot file to write.`);
   }
   const part = `${file}.${randomUUID().slice(0, 8)}.part`;
   try {

@@ -16,7 +16,7 @@ const positional = {
 const checkFlags = {
   output: clientFlags.output,
   skipHashCheck: flag(
-    "Take a file without a valid checksum, such as a stopped etcd's member/snap/db",
+    "Accept a file without a valid checksum, such as a stopped etcd's member/snap/db",
   ),
 };
 
@@ -29,7 +29,7 @@ const save = buildCommand<ClientFlags, [string], CliContext>({
 const status = buildCommand<CheckFlags, [string], CliContext>({
   loader: async () => (await import('./status.ts')).status,
   parameters: { positional, flags: checkFlags, aliases: clientAliases },
-  docs: { brief: 'Check all of a snapshot, and show what it holds' },
+  docs: { brief: 'Verify a snapshot, and summarize its contents' },
 });
 
 const restore = buildCommand<RestoreFlags, [string], CliContext>({
@@ -37,31 +37,33 @@ const restore = buildCommand<RestoreFlags, [string], CliContext>({
   parameters: {
     positional,
     flags: {
-      dataDir: option(String, 'DIR', 'The data directory to make [NAME.etcd]'),
-      walDir: option(String, 'DIR', 'Where the member keeps its log [with the data]'),
+      dataDir: option(String, 'DIR', 'The data directory to create [NAME.etcd]'),
+      walDir: option(String, 'DIR', 'Write-ahead log directory [in --data-dir]'),
       name: option(String, 'NAME', 'Name of this member [default]'),
       initialCluster: option(String, 'N=URL,..', 'All members of the new cluster [this one alone]'),
       initialAdvertisePeerUrls: option(
         String,
         'URLS',
-        'Of this member [those of --initial-cluster]',
+        'Peer URLs of this member [from --initial-cluster]',
       ),
       initialClusterToken: option(
         String,
         'TOKEN',
-        'Choose a new one for each restore [etcd-cluster]',
+        'Cluster token; use a new one for each restore [etcd-cluster]',
       ),
       bumpRevision: option(parseCount, 'N', 'Move the revision ahead by this much'),
-      markCompacted: flag('With --bump-revision: compact all history, so that watchers read anew'),
+      markCompacted: flag(
+        'With --bump-revision: compact all history, so that watchers resynchronize',
+      ),
       dropPermissions: flag('Leave out users and roles, so that every client is served'),
       ...checkFlags,
     },
     aliases: clientAliases,
   },
   docs: {
-    brief: 'Make a member of a new cluster from a snapshot of Kontiki or etcd',
+    brief: 'Create a member of a new cluster from a Kontiki or etcd snapshot',
     fullDescription:
-      'Makes the data directory of one member of a new cluster. Run it for each member, with the same file\nand the same flags but for --name and --data-dir; then start the members.',
+      'Creates the data directory of one member of a new cluster. Run it for each member, with the same file\nand the same flags except --name and --data-dir; then start the members.',
   },
 });
 

@@ -1,4 +1,4 @@
-// `kontiki append`: puts a value behind the one that a key has.
+// `kontiki append`: appends to the value of a key.
 
 import { buildCommand } from '@stricli/core';
 import type { CliContext } from '../terminal/context.ts';
@@ -51,15 +51,15 @@ export const appendCommand = buildCommand<ClientFlags, [string, string], CliCont
         { parse: String, brief: 'The key', placeholder: 'key' },
         {
           parse: String,
-          brief: 'What follows; - reads it from standard input',
+          brief: 'The data to append; - reads it from standard input',
           placeholder: 'value',
         },
       ],
     },
   },
   docs: {
-    brief: 'Put a value behind the one that a key has',
+    brief: 'Append to the value of a key',
     fullDescription:
-      'In one step, and once, however many do so at the same time and whatever becomes of single servers. A key that\ndoes not exist begins with the value. Servers of etcd have no such call.',
+      'Appends atomically and exactly once, even with concurrent writers or server failures. A missing key is\ncreated. This is a Kontiki extension that etcd servers do not support.',
   },
 });

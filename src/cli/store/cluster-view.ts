@@ -1,5 +1,5 @@
-// The state of a cluster as its members tell it: which answer, which leads, how far each is. Asks the
-// first endpoint that knows the members, then every member, all within a bounded time.
+// Collects the status of a cluster: fetches the member list from the endpoints, then each member's status. Every
+// request has a timeout.
 
 import type { Member } from '../../api/cluster.ts';
 import type { StatusResponse } from '../../api/maintenance.ts';
@@ -13,25 +13,25 @@ import { printable } from '../terminal/table.ts';
 
 export interface MemberView {
   readonly id: bigint;
-  /** Its id in hexadecimal if it has no name yet. */
+  /** The member's name, or its hexadecimal id if it has no name yet. */
   readonly name: string;
   readonly isLearner: boolean;
-  /** host:port that was asked; null if it has told none. */
+  /** The host:port that was queried, or null if the member advertises no usable client URL. */
   readonly address: string | null;
   readonly status: StatusResponse | null;
   readonly roundTripMs: number;
-  /** Why there is no status. */
+  /** The reason why `status` is null. */
   readonly problem: string | null;
 }
 
 export interface ClusterView {
   readonly clusterId: bigint;
-  /** host:port of the server that told who the members are. */
+  /** The host:port of the server that supplied the member list. */
   readonly seenBy: string;
   readonly members: readonly MemberView[];
 }
 
-/** Endpoints that could not be asked who the members are, and why. */
+/** The result when no endpoint returned the member list, with each endpoint's error. */
 export interface NobodyAsked {
   readonly asked: readonly NotTold[];
 }
@@ -58,7 +58,7 @@ const ASK_MS = 1000;
 export async function viewCluster(session: Asker): Promise<ClusterView | NobodyAsked> {
   const view = await viewAs(session);
   if (!('asked' in view) || !session.auth) return view;
-  // A member that has not caught up signs nobody in, but tells anybody how far it is.
+  // A member that has not caught up can't authenticate users, but reports its progress to anonymous clients.
   const anonymous = await viewAs({ ...session, auth: undefined });
   return 'asked' in anonymous && !anonymous.asked.some(({ isBehind }) => isBehind)
     ? view
@@ -66,7 +66,7 @@ export async function viewCluster(session: Asker): Promise<ClusterView | NobodyA
 }
 
 async function viewAs(session: Asker): Promise<ClusterView | NobodyAsked> {
-  // The hash of a password alone may take a healthy member longer than ASK_MS.
+  // Verifying a password alone may take a healthy member longer than the usual timeout.
   const waitMs = session.auth ? session.timeoutMs : Math.min(ASK_MS, session.timeoutMs);
   // A server that hangs must not use up the time of the others, so each has a client of its own.
   const answers = await Promise.all(
@@ -94,10 +94,10 @@ async function askMembers(
   waitMs: number,
 ): Promise<Told | NotTold> {
   await using client = connect([endpoint], waitMs, session);
-  // Asked at the same time, so that a server that hangs costs one wait.
+  // Request the status concurrently, so that a hung server costs only one timeout.
   const status = session.auth ? null : client.status().catch(() => null);
   try {
-    // Not linearizable: the member list must be had from a minority, too.
+    // Not linearizable, because the member list must be available without a quorum.
     const { header, members } = await client.members.list({ linearizable: false });
     const { clusterId = 0n, memberId = 0n } = header ?? {};
     return { endpoint, members, clusterId, memberId };
@@ -113,7 +113,7 @@ function behindWords({ errors, raftAppliedIndex }: StatusResponse): string {
   return [`has not caught up (applied=${raftAppliedIndex})`, ...errors.map(printable)].join('; ');
 }
 
-/** `known`: the endpoint at which this member has just answered, which beats what it advertises. */
+/** Fetches a member's status. `known` is an endpoint at which it just answered, and overrides its advertised URLs. */
 async function askStatus(
   session: Asker,
   member: Member,
@@ -127,13 +127,13 @@ async function askStatus(
   if (address === null) return { ...view, problem: silentWords(member) };
   await using client = connect([address], waitMs, session);
   try {
-    // The first call signs in, which is no part of a round trip.
+    // The first call authenticates, which should not count toward the round-trip time.
     if (session.auth) await client.status();
     const startedAt = performance.now();
     const status = await client.status();
     const roundTripMs = performance.now() - startedAt;
     const other = status.header?.memberId ?? id;
-    // A member that waits for its data does not know yet which form the ids of its cluster have.
+    // Compare internal ids: a member still waiting for its data does not know its cluster's id format yet.
     if (innerId(other) === innerId(id)) return { ...view, status, roundTripMs, problem: null };
     return { ...view, problem: `another member (${other.toString(16)}) answers at its address` };
   } catch (error) {
@@ -147,7 +147,7 @@ function usableAddress(urls: readonly string[]): string | null {
     try {
       return addressOf(url);
     } catch {
-      // Not one that this client can use; the next one may be.
+      // This client can't use the URL. Try the next one.
     }
   }
   return null;
@@ -159,7 +159,7 @@ function silentWords({ name, clientUrls }: Member): string {
   return `its client URLs can't be used from here: ${clientUrls.join(', ')}`;
 }
 
-/** The reason of the last attempt, also when time ran out between two. */
+/** Describes why the last attempt failed, even if the deadline expired between attempts. */
 function problemWords(error: ClientError, waitMs: number): string {
   const inner = /^context deadline exceeded \((.+)\)$/.exec(error.text)?.[1];
   if (inner === undefined) return connectionWords(error, waitMs);

@@ -75,7 +75,7 @@ export const delCommand = buildCommand<DelFlags, [string], CliContext>({
     flags: {
       ...clientFlags,
       prefix: flag('All keys that begin with KEY'),
-      prev: flag('Show what was there'),
+      prev: flag('Show the deleted keys and values'),
     },
     aliases: clientAliases,
     positional: {
@@ -86,6 +86,6 @@ export const delCommand = buildCommand<DelFlags, [string], CliContext>({
   docs: {
     brief: 'Delete a key or a range of keys',
     fullDescription:
-      'Deletes keys and tells how many. A key that does not exist counts as 0 and is no error.',
+      'Deletes keys and prints how many. A key that does not exist counts as 0 and is no error.',
   },
 });

@@ -55,14 +55,14 @@ async function add(
   });
 }
 
-/** Servers hear a member's name when it starts: two with one name could not be told apart any more. */
+/** Refuses a name that is in use. Servers learn a member's name only when it starts, too late to reject a duplicate. */
 async function refuseTaken(session: Session, name: string): Promise<void> {
   const { members } = await request(session, { kind: 'read' }, settings =>
     session.client.members.list(settings),
   );
   if (!members.some(member => member.name === name)) return;
   throw new CliError({
-    headline: `A member is called ${printable(name)} already. Nothing was changed.`,
+    headline: `A member named ${printable(name)} already exists. Nothing was changed.`,
     details: [['next', [`kontiki member list${session.endpointsFlag}     shows all names`]]],
     exitCode: ExitCode.CONFLICT,
   });
@@ -103,7 +103,7 @@ async function remove(this: CliContext, flags: ClientFlags, who: string): Promis
   await runClientCommand(this, flags, async session => {
     const member = await find(session, who);
     await change(session, (client, settings) => client.members.remove(member.id, settings));
-    return done(session, member, 'is removed, and ends by itself');
+    return done(session, member, 'is removed, and will shut down');
   });
 }
 
@@ -112,7 +112,7 @@ async function transferLeader(this: CliContext, flags: ClientFlags, who: string)
     const member = await find(session, who);
     const leader = await findLeader(session);
     if (leader.id === member.id) return done(session, member, 'leads already');
-    // Only the leader can hand over, and it need not be one of the endpoints.
+    // Only the leader can transfer leadership, and it may not be among the endpoints.
     await using client = connect([leader.address], session.timeoutMs, session);
     await request(session, write(session), settings =>
       client.members.transferLeadership(member.id, settings),
@@ -128,7 +128,7 @@ async function findLeader(session: Session): Promise<{ id: bigint; address: stri
   if (leader?.address != null) return { id: leader.id, address: leader.address };
   throw new CliError({
     headline: 'The leader does not answer, or there is none. Nothing was changed.',
-    details: [['next', [`kontiki status${session.endpointsFlag}     shows who is there`]]],
+    details: [['next', [`kontiki status${session.endpointsFlag}     shows which members are up`]]],
     exitCode: ExitCode.UNAVAILABLE,
   });
 }
@@ -144,7 +144,7 @@ function change<T>(
   return request(session, write(session), settings => call(session.client, settings));
 }
 
-/** By its id or its name. */
+/** Finds a member by id or name. */
 async function find(session: Session, who: string): Promise<Member> {
   const { members } = await request(session, { kind: 'read' }, settings =>
     session.client.members.list(settings),
@@ -155,7 +155,7 @@ async function find(session: Session, who: string): Promise<Member> {
   const names = members.map(({ name }) => name).filter(name => name !== '');
   const [near] = closest(who, names);
   const hint = near === undefined ? '' : ` Did you mean ${printable(near)}?`;
-  const several = `${found.length} members are called ${printable(who)}: say which by its id.`;
+  const several = `${found.length} members are called ${printable(who)}: use the id.`;
   throw new CliError({
     headline: found.length > 1 ? several : `There is no member ${printable(who)}.${hint}`,
     details: [['next', [`kontiki member list${session.endpointsFlag}     shows all`, UNNAMED]]],
@@ -163,7 +163,7 @@ async function find(session: Session, who: string): Promise<Member> {
   });
 }
 
-const UNNAMED = 'a member has no name before it has started: say its id';
+const UNNAMED = 'a member has no name until it has started: use its id';
 
 function done(session: Session, { id, name }: Member, what: string): ExitCode {
   if (session.format === 'json') session.printJson({ schema: SCHEMA, id: id.toString(16), name });
@@ -173,8 +173,8 @@ function done(session: Session, { id, name }: Member, what: string): ExitCode {
   return ExitCode.OK;
 }
 
-const member = { parse: String, brief: 'Its name or id', placeholder: 'member' } as const;
-const peerUrls = { parse: String, brief: 'Where the others find it', placeholder: 'peer-url' };
+const member = { parse: String, brief: 'Member name or id', placeholder: 'member' } as const;
+const peerUrls = { parse: String, brief: 'Peer URL of the member', placeholder: 'peer-url' };
 const shared = { flags: clientFlags, aliases: clientAliases } as const;
 const memberOnly = { ...shared, positional: { kind: 'tuple', parameters: [member] } } as const;
 
@@ -184,12 +184,18 @@ export const changeRoutes = {
     parameters: {
       flags: {
         ...clientFlags,
-        learner: flag('It gets everything and does not vote, until it is promoted'),
+        learner: flag(
+          'Add it as a learner, which replicates the log but does not vote until promoted',
+        ),
       },
       aliases: clientAliases,
       positional: {
         kind: 'array',
-        parameter: { parse: String, brief: 'Its name, then its peer URLs', placeholder: 'name' },
+        parameter: {
+          parse: String,
+          brief: 'The member name, then its peer URLs',
+          placeholder: 'name',
+        },
         minimum: 2,
       },
     },
@@ -198,7 +204,7 @@ export const changeRoutes = {
   promote: buildCommand<ClientFlags, [string], CliContext>({
     func: promote,
     parameters: memberOnly,
-    docs: { brief: 'Let a learner vote' },
+    docs: { brief: 'Promote a learner to a voter' },
   }),
   update: buildCommand<ClientFlags, [string, ...string[]], CliContext>({
     func: update,
@@ -210,7 +216,7 @@ export const changeRoutes = {
         minimum: 2,
       },
     },
-    docs: { brief: 'Tell where a member is found that has moved' },
+    docs: { brief: 'Change the peer URLs of a member' },
   }),
   remove: buildCommand<ClientFlags, [string], CliContext>({
     func: remove,
@@ -222,5 +228,5 @@ export const changeRoutes = {
 export const transferCommand = buildCommand<ClientFlags, [string], CliContext>({
   func: transferLeader,
   parameters: memberOnly,
-  docs: { brief: 'Let another member lead' },
+  docs: { brief: 'Transfer leadership to another member' },
 });

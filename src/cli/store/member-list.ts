@@ -1,4 +1,4 @@
-// `kontiki member list`: the members and where they serve.
+// `kontiki member list`: lists the members and their URLs.
 
 import { buildCommand, buildRouteMap } from '@stricli/core';
 import type { Member } from '../../api/cluster.ts';
@@ -48,7 +48,7 @@ function cells({ id, name, peerUrls, clientUrls, isLearner }: Member): string[] 
   ].map(printable);
 }
 
-/** The fields of etcdctl's member list, which scripts cut up. */
+/** Prints the same fields as `etcdctl member list`, which scripts parse. */
 export function plainMembers(members: readonly Member[]): string {
   return members.map(member => `${cells(member).join(', ')}\n`).join('');
 }
@@ -67,5 +67,5 @@ const listCommand = buildCommand<ClientFlags, [], CliContext>({
 export const memberRoutes = buildRouteMap({
   routes: { list: listCommand, ...changeRoutes },
   aliases: { ls: 'list' },
-  docs: { brief: 'The members of the cluster' },
+  docs: { brief: 'List and change the members of the cluster' },
 });

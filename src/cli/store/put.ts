@@ -138,15 +138,15 @@ export const putCommand = buildCommand<PutFlags, [string, string], CliContext>({
         'Write only if the key is at this version; else exit with 5',
       ),
       ifAbsent: flag('Write only if the key does not exist; else exit with 5'),
-      prev: flag('Show what was there before'),
-      lease: option(parseLease, 'ID', 'The key lives as long as this lease (kontiki lease grant)'),
+      prev: flag('Show the previous value'),
+      lease: option(parseLease, 'ID', 'Attach the key to this lease (kontiki lease grant)'),
     },
     aliases: clientAliases,
     positional: {
       kind: 'tuple',
       parameters: [
         { parse: String, brief: 'The key', placeholder: 'key' },
-        { parse: String, brief: 'Its value; - reads it from standard input', placeholder: 'value' },
+        { parse: String, brief: 'The value; - reads it from standard input', placeholder: 'value' },
       ],
     },
   },

@@ -1,5 +1,5 @@
-// What a cluster's state means: one sentence, the reason for it, a row per member. Pure, so that every
-// wording is tested.
+// Assesses a cluster's health and formats it as a summary line, reasons and a member table. Pure, so that the output
+// can be tested.
 
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { wantsUser } from '../terminal/failure.ts';
@@ -18,7 +18,7 @@ export interface Assessment {
   readonly voters: number;
   /** Whole sentences, most important first. */
   readonly reasons: readonly string[];
-  /** What does not harm the cluster now, and should be looked at. */
+  /** Warnings that do not affect the cluster's health yet but need attention. */
   readonly notices: readonly string[];
   readonly term: number;
   readonly revision: number;
@@ -44,7 +44,7 @@ export function assess({ members }: ClusterView): Assessment {
   return { health: 'degraded', canLose, reasons: [...troubles, ...warning], ...numbers };
 }
 
-/** Every member reports one that has stopped with another history; once is enough. */
+/** Filters out duplicates: every member reports a member that has stopped because its history diverged. */
 function isFirstWordOfIt(trouble: string, at: number, all: readonly string[]): boolean {
   const news = /reports: .* has stopped: .*/.exec(trouble)?.[0];
   return news === undefined || all.findIndex(other => other.endsWith(news)) === at;
@@ -56,7 +56,7 @@ function answeringVoters(voters: readonly MemberView[]): number {
 
 function noLeaderReason(voters: number, answering: number, quorum: number): string {
   if (answering >= quorum) {
-    return `${answering} of ${voters} voters answer, but none of them leads: an election is under way, or they do not reach each other.`;
+    return `${answering} of ${voters} voters answer, but none of them leads: an election is in progress, or they can't reach each other.`;
   }
   return `Only ${answering} of ${voters} voters answer, a leader needs ${quorum}.`;
 }
@@ -70,7 +70,7 @@ function troubleOf({ name, status, problem }: MemberView): string[] {
   return status.leader === 0n ? [`${who} knows no leader.`, ...alarms] : alarms;
 }
 
-/** Each once, behind the names of those who say it. */
+/** Lists each notice once, prefixed with the names of the members that report it. */
 function noticesOf(members: readonly MemberView[]): string[] {
   const saidBy = new Map<string, string[]>();
   for (const { name, status } of members) {
@@ -93,7 +93,7 @@ const SENTENCES: Readonly<Record<Health, string>> = {
   unavailable: '○ UNAVAILABLE',
 };
 
-/** The sentence, the reasons and the table, as people see them. */
+/** Formats the summary line, the reasons and the member table for a terminal. */
 export function formatStatus(view: ClusterView, assessment: Assessment, style: Style): string {
   const { health, term, revision, reasons, notices } = assessment;
   const paint = { healthy: style.green, degraded: style.yellow, unavailable: style.red }[health];
@@ -107,7 +107,7 @@ export function formatStatus(view: ClusterView, assessment: Assessment, style: S
 }
 
 const ANY_ALARM = /\balarm[: ]([A-Z]+)/;
-/** The alarm for stores that differ has no colon here, and refuses no write. */
+/** Matches alarms that block writes. The store divergence alarm is written without a colon and blocks none. */
 const REFUSING_ALARM = /\balarm:([A-Z]+)/;
 
 /** The names of the alarms that any member reports. */
@@ -153,7 +153,7 @@ export function roleOf({ id, isLearner, status }: MemberView): string {
   return status.leader === id ? 'leader' : 'follower';
 }
 
-/** One line a member, tabs between: for scripts. */
+/** Formats the status for scripts: one tab-separated line per member. */
 export function plainStatus(view: ClusterView, { health, canLose, term }: Assessment): string {
   const alarms = alarmsOf(view, ANY_ALARM).map(name => `alarm=${name}`);
   const lines = [

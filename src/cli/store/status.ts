@@ -1,4 +1,4 @@
-// `kontiki status`: how the cluster is, in one sentence and a table; also when it has no leader.
+// `kontiki status`: shows the cluster's health as a summary line and a table. Works without a leader.
 
 import { buildCommand } from '@stricli/core';
 import type { CliContext } from '../terminal/context.ts';
@@ -46,11 +46,11 @@ export const statusCommand = buildCommand<ClientFlags, [], CliContext>({
   func: status,
   parameters: { flags: clientFlags, aliases: clientAliases },
   docs: {
-    brief: 'Show how the cluster is',
+    brief: 'Show the health of the cluster',
     fullDescription: [
-      'Asks one server who the members are, then every member how it is, at most a second each.',
+      'Fetches the member list, then the status of every member, waiting at most a second for each.',
       'With --user each has the whole --timeout, since a sign-in takes time.',
-      'Exit codes: 0 healthy, 1 degraded, 2 unavailable (no leader), 3 nobody could be asked.',
+      'Exit codes: 0 healthy, 1 degraded, 2 unavailable (no leader), 3 no server reachable.',
     ].join('\n'),
   },
 });

@@ -88,7 +88,7 @@ function textAt(place: string, value: unknown): string {
   return value;
 }
 
-/** A misspelt field must not be passed over: it may be the condition. */
+/** Rejects unknown fields. Ignoring a misspelled field could drop the transaction's condition. */
 function noMore(place: string, rest: Json): void {
   const [unknown] = Object.keys(rest);
   if (unknown !== undefined) throw new Error(`${place}: unknown field ${JSON.stringify(unknown)}`);

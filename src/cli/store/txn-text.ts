@@ -22,7 +22,7 @@ import { printable } from '../terminal/table.ts';
 import { parseCount } from '../terminal/values.ts';
 import { unescapeWord } from './txn-escapes.ts';
 
-/** Says in which line what was expected. */
+/** A syntax error, with its line number. */
 export class TxnTextError extends Error {
   constructor(line: number, text: string) {
     super(`line ${line}: ${text}`);
@@ -48,7 +48,7 @@ export function targetOf(name: string): Target | null {
   return Object.hasOwn(TARGETS, name) ? TARGETS[name]! : null;
 }
 
-/** Numbers are whole and of 0 or more, leases hexadecimal. Throws an Error. */
+/** Builds a comparison. Numbers are non-negative integers and lease ids are hexadecimal. Throws an Error. */
 export function comparison(
   target: Target,
   key: Bytes,
@@ -78,8 +78,7 @@ export function parseTxnText(text: string): TxnRequest {
   text.split(/\r?\n/).forEach((raw, i) => {
     const line = { line: i + 1, text: raw.trim() };
     if (line.text.startsWith('#')) return;
-    // The first empty line ends the conditions, the second what is done if they hold. More of them
-    // at the end mean nothing.
+    // The first empty line ends the conditions and the second ends the success branch. Trailing ones are ignored.
     if (line.text === '') section += 1;
     else if (section > 2) throw new TxnTextError(line.line, 'there are three sections at the most');
     else sections[section]!.push(line);

@@ -111,7 +111,7 @@ export const txnCommand = buildCommand<ClientFlags, [], CliContext>({
   docs: {
     brief: 'Run a transaction from standard input',
     fullDescription: `Reads a transaction from standard input and runs it atomically. As text: conditions, an empty line,
-what is done if all hold, an empty line, what is done if not. Lines that begin with # are passed over.
+the operations if all hold, an empty line, the operations otherwise. Lines that begin with # are ignored.
 
   version("lock") = 0
                                        conditions are on version, create, mod (revisions), value

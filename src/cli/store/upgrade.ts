@@ -1,4 +1,4 @@
-// `kontiki upgrade`: how far the members are on their way to a new release, and the last step of it.
+// `kontiki upgrade`: shows the progress of a rolling upgrade, and finishes it.
 
 import { buildCommand } from '@stricli/core';
 import type { UpgradeResponse } from '../../api/store.ts';
@@ -44,14 +44,14 @@ function tell(session: Session, { formats, newest, behind }: UpgradeResponse): v
 }
 
 function describe(isFinished: boolean, behind: readonly string[], endpoints: string): string {
-  if (isFinished) return 'The cluster uses all that this release brings.';
+  if (isFinished) return 'The upgrade is finished: the cluster uses all features of this release.';
   if (behind.length > 0) {
     const names = behind.map(printable).join(', ');
-    return `The upgrade is under way: ${names} run an older release, or are out of reach.`;
+    return `The upgrade is in progress: ${names} run an older release, or are unreachable.`;
   }
   return (
     'All members run this release, and the upgrade is not finished.\n' +
-    `  next   kontiki upgrade --finish${endpoints}     uses what is new; there is no way back then`
+    `  next   kontiki upgrade --finish${endpoints}     enables the new features; rollback is then impossible`
   );
 }
 
@@ -60,9 +60,9 @@ export const upgradeCommand = buildCommand<UpgradeFlags, [], CliContext>({
   parameters: {
     flags: {
       ...clientFlags,
-      finish: flag('Use what is new in this release: no member can go back to the one before'),
+      finish: flag('Enable the new features of this release; members can no longer be rolled back'),
     },
     aliases: clientAliases,
   },
-  docs: { brief: 'Show how far an upgrade is, and finish it' },
+  docs: { brief: 'Show the progress of a rolling upgrade, or finish it' },
 });

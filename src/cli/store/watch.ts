@@ -38,7 +38,7 @@ async function watch(this: CliContext, flags: WatchFlags, ...words: string[]): P
       throw usageError('The key is empty.', ["kontiki watch --prefix ''     watches all keys"]);
     }
     const keys = flags.prefix ? prefixRange(key) : key;
-    // Tells at once when nobody answers, and where "from now on" begins.
+    // This read fails fast if no server answers, and returns the revision to start from.
     const { header } = await request(session, { kind: 'read' }, settings =>
       session.client.range(keys, { countOnly: true, ...settings }),
     );
@@ -63,8 +63,8 @@ async function watch(this: CliContext, flags: WatchFlags, ...words: string[]): P
 
 function whatIsWatched({ prefix, from }: WatchFlags, key: string): string {
   const since = from === undefined ? 'from now on' : `from revision ${from} on`;
-  if (prefix) return `Changes of keys that begin with ${shellWord(key)}, ${since}.`;
-  return `Changes of the one key ${shellWord(key)}, ${since}. With --prefix: of all that begin so.`;
+  if (prefix) return `Watching keys that begin with ${shellWord(key)}, ${since}.`;
+  return `Watching the single key ${shellWord(key)}, ${since}. Use --prefix to watch all keys that begin with it.`;
 }
 
 function print(session: Session, { type, kv, prevKv }: WatchEvent): void {
@@ -93,7 +93,7 @@ function shown(bytes: Uint8Array): string {
   return shortened(printableBytes(bytes), VALUE_CHARS_MAX);
 }
 
-/** In the variables by which etcdctl tells its own commands; bytes that are no text don't fit there. */
+/** Runs the command for one event, with the environment variables that etcdctl sets. Binary data is not preserved. */
 function runFor(
   { type, kv }: WatchEvent,
   [program, ...args]: readonly string[],
@@ -120,7 +120,7 @@ export const watchCommand = buildCommand<WatchFlags, string[], CliContext>({
     flags: {
       ...clientFlags,
       prefix: flag('All keys that begin with KEY'),
-      prev: flag('Show what was there'),
+      prev: flag('Show the previous value'),
       from: option(
         parseCount,
         'REVISION',
@@ -137,6 +137,6 @@ export const watchCommand = buildCommand<WatchFlags, string[], CliContext>({
   docs: {
     brief: 'Print changes as they are made, or run a command for each',
     fullDescription:
-      'Goes on until it is interrupted, whatever becomes of single servers: every change comes once and in\norder. `kontiki watch KEY -- CMD` runs CMD for each, with ETCD_WATCH_KEY, ETCD_WATCH_VALUE,\nETCD_WATCH_EVENT_TYPE and ETCD_WATCH_REVISION in its environment.',
+      'Runs until interrupted, and survives server failures: every change is delivered once and in\norder. `kontiki watch KEY -- CMD` runs CMD for each, with ETCD_WATCH_KEY, ETCD_WATCH_VALUE,\nETCD_WATCH_EVENT_TYPE and ETCD_WATCH_REVISION in its environment.',
   },
 });

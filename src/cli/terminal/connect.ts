@@ -1,4 +1,4 @@
-// A client as all commands make it.
+// Creates the etcd client that all commands use.
 
 import { EtcdClient } from '../../client/client.ts';
 import { ClientError } from '../../client/client-error.ts';
@@ -18,7 +18,7 @@ export function connect(
   { tls, auth }: Credentials,
 ): EtcdClient {
   try {
-    // The servers then say at once that there is no leader, and that nothing was applied.
+    // With this header, a server without a leader fails the call immediately, so it is known not to be applied.
     const metadata = { hasleader: 'true' };
     return new EtcdClient({
       endpoints,

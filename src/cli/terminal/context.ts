@@ -1,4 +1,4 @@
-// What a command may touch of the process that it runs in. Tests hand in their own.
+// The parts of the process that a command may use. Tests pass in their own.
 
 import type { CommandContext, StricliProcess } from '@stricli/core';
 
@@ -26,7 +26,7 @@ export interface CliContext extends CommandContext {
   readonly stdin: CliInput;
 }
 
-/** An ExitCode, or that of a command which was run. */
+/** Sets the exit code: an ExitCode, or the exit code of a child command. */
 export function exitWith(context: CliContext, code: number): void {
   context.process.exitCode = code;
 }

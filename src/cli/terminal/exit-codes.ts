@@ -1,12 +1,12 @@
-// What the exit code of a command tells a script.
+// The exit codes of the `kontiki` command.
 
 export const ExitCode = {
   OK: 0,
   /** Failed for a reason that no other code names; for `status`: the cluster is degraded. */
   FAILED: 1,
-  /** The cluster can't serve. A write that ends so had no effect. */
+  /** The cluster is unavailable. A write that exits with this code was not applied. */
   UNAVAILABLE: 2,
-  /** `status` could ask nobody. */
+  /** `status` could not reach any server. */
   UNDETERMINED: 3,
   NOT_FOUND: 4,
   /** The condition of a conditional write did not hold; nothing was written. */

@@ -37,7 +37,7 @@ describe('a write', () => {
     expect(formatReport(report)).toBe(`✗ No leader. This write was NOT applied.
   asked  a:2379  answers, knows no leader
          b:2379  connection refused
-  next   kontiki status     shows who is missing
+  next   kontiki status     shows which members are down
          then try again
 `);
     expect(report.exitCode).toBe(2);
@@ -118,6 +118,6 @@ describe('a read', () => {
     expect(report.headline).toBe(
       'The server refused: Required revision has been compacted. Nothing was read.',
     );
-    expect(report.details[1]).toEqual(['next', ['leave out --rev to read what is newest']]);
+    expect(report.details[1]).toEqual(['next', ['leave out --rev to read the latest revision']]);
   });
 });

@@ -1,5 +1,5 @@
-// Turns a failed call into words: what happened, whether a write took effect, the servers asked and what
-// each says, what to do next. Never the bare text of an RPC error.
+// Turns a failed call into a report: what happened, whether a write took effect, each server's state, and what to do
+// next. The raw text of an RPC error is never shown alone.
 
 import { Code, etcdErrors, kontikiErrors } from '../../api/errors.ts';
 import { ClientError } from '../../client/client-error.ts';
@@ -9,7 +9,7 @@ import { ExitCode } from './exit-codes.ts';
 import type { Detail, Report } from './report.ts';
 import { formatDuration } from './values.ts';
 
-/** What was tried, for the words of its failure. */
+/** The kind of request that failed, which determines the wording of the report. */
 export type Action =
   | { readonly kind: 'read' }
   /** `check`: a command that shows whether the write took effect. */
@@ -19,7 +19,7 @@ export type Action =
 export interface Asked extends Credentials {
   readonly client: { readonly endpoints: readonly string[] };
   readonly timeoutMs: number;
-  /** --endpoints and what else it takes to reach them, for commands that are suggested. */
+  /** The --endpoints and TLS flags to repeat in suggested commands. */
   readonly endpointsFlag: string;
   readonly endpointsGiven: boolean;
 }
@@ -30,7 +30,7 @@ function isMute({ state }: Probe): boolean {
   return state === 'silent' || state === 'unreachable';
 }
 
-/** What one server says when asked for its status. */
+/** The result of asking one server for its status. */
 export interface Probe {
   readonly endpoint: string;
   /** `unreachable`: no connection; `silent`: no answer in time. */
@@ -70,7 +70,7 @@ export async function explainFailure(
   return unreachableReport(error, action, probes, asked);
 }
 
-/** Asks every server at the same time, each by a connection of its own. */
+/** Probes all servers concurrently, each over its own connection. */
 export function askAll(endpoints: readonly string[], credentials: Credentials): Promise<Probe[]> {
   return Promise.all(endpoints.map(endpoint => ask(endpoint, credentials)));
 }
@@ -89,13 +89,13 @@ async function ask(endpoint: string, credentials: Credentials): Promise<Probe> {
   }
 }
 
-/** Why a server could not be asked, without its address. */
+/** Describes a connection failure, without the server's address. */
 export function connectionWords(error: ClientError, waitedMs: number): string {
   if (error.code === Code.DEADLINE_EXCEEDED) return `no answer within ${formatDuration(waitedMs)}`;
   return error.text.replace(/^(cannot connect|lost the connection) to \S+: /, '');
 }
 
-/** Exported for tests: the words depend on nothing but these values. */
+/** Builds the report for an unavailable cluster. Pure, and exported for tests. */
 export function unreachableReport(
   error: ClientError,
   action: Action,
@@ -147,20 +147,23 @@ function nextSteps(
       probes.map(({ words }) => words),
     );
   }
-  return [`kontiki status${asked.endpointsFlag}     shows who is missing`, 'then try again'];
+  return [
+    `kontiki status${asked.endpointsFlag}     shows which members are down`,
+    'then try again',
+  ];
 }
 
 export function wantsUser(problem: string): boolean {
   return problem === etcdErrors.userEmpty.text || problem === etcdErrors.authFailed.text;
 }
 
-/** What to do when nobody answers; `problems` are what became of the connections. */
+/** Returns advice for when no server answers. `problems` are the connection errors. */
 export function reachSteps(
   { endpointsGiven }: Pick<Asked, 'endpointsGiven'>,
   problems: readonly string[],
 ): string[] {
   if (problems.some(wantsUser)) return USER_STEPS;
-  // A server that speaks TLS hangs up on those who don't.
+  // A TLS server closes the connection of a plaintext client.
   if (problems.some(words => /certificate|TLS|closed by the server/i.test(words))) return TLS_STEPS;
   if (endpointsGiven) return ['check that the servers run and that host and port are right'];
   return [
@@ -169,41 +172,43 @@ export function reachSteps(
   ];
 }
 
-const USER_STEPS = ['--user NAME:PASSWORD     this cluster serves only users that it knows'];
+const USER_STEPS = ['--user NAME:PASSWORD     this cluster requires authentication'];
 const TLS_STEPS = [
   'https://HOST:PORT            for a server that speaks TLS, http:// for one that does not',
-  '--cacert FILE                says whose certificates to trust',
-  '--cert FILE --key FILE       show who you are, where the server asks',
+  '--cacert FILE                names the CA to trust',
+  '--cert FILE --key FILE       send a client certificate, if the server requires one',
 ];
 
-/** What to do about the refusals that people meet; the others say it themselves. */
+/** Advice for common server errors. The other errors explain themselves. */
 const ADVICE: Readonly<Record<string, readonly string[]>> = {
   [etcdErrors.userEmpty.text]: USER_STEPS,
   [etcdErrors.permissionDenied.text]: [
     'etcdctl user get NAME --detail     shows what a user may read and write',
   ],
   [etcdErrors.corrupt.text]: [
-    'etcdctl alarm disarm     ends the alarm CORRUPT, once its cause is mended',
+    'etcdctl alarm disarm     clears the CORRUPT alarm, once its cause is fixed',
   ],
   [etcdErrors.noSpace.text]: [
-    'delete what is not needed and compact the history: writes go on by themselves soon after',
+    'delete what is not needed and compact the history: writes resume automatically soon after',
     'or raise --quota-backend-bytes on every server',
   ],
-  [etcdErrors.compacted.text]: ['leave out --rev to read what is newest'],
+  [etcdErrors.compacted.text]: ['leave out --rev to read the latest revision'],
   [etcdErrors.futureRevision.text]: ['the newest revision is shown by: kontiki status'],
   [etcdErrors.requestTooLarge.text]: [
     'split the value, or raise --max-request-bytes on every server',
   ],
   [etcdErrors.tooManyOps.text]: ['split the transaction, or raise --max-txn-ops on every server'],
-  [etcdErrors.leaseNotFound.text]: ['kontiki lease list     shows the leases that there are'],
-  [etcdErrors.peerUrlExists.text]: ['kontiki member list     shows who has it'],
+  [etcdErrors.leaseNotFound.text]: ['kontiki lease list     lists the existing leases'],
+  [etcdErrors.peerUrlExists.text]: ['kontiki member list     shows which member uses the URL'],
   [etcdErrors.memberNotEnoughStarted.text]: [
     'first start the members that were added: kontiki member list shows them',
   ],
   [etcdErrors.unhealthy.text]: [
-    'kontiki status     shows who is missing: the change could leave too few members',
+    'kontiki status     shows which members are down: the change could leave too few members',
   ],
-  [etcdErrors.tooManyLearners.text]: ['kontiki member promote     lets the learner vote first'],
+  [etcdErrors.tooManyLearners.text]: [
+    'kontiki member promote     promotes the existing learner first',
+  ],
   [etcdErrors.learnerNotReady.text]: ['try again when the learner has caught up'],
   [etcdErrors.memberBadUrls.text]: ['a peer URL looks like http://10.0.0.4:2380'],
   [kontikiErrors.notAllUpdated.text]: ['kontiki status     shows the versions of the members'],

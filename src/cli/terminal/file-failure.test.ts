@@ -15,7 +15,7 @@ test.each([
 
 test('a folder that may not be entered is no bug, for a command or for a node', () => {
   const error = system({ code: 'EACCES', syscall: 'stat', path: '/closed/data' });
-  expect(fileFailure(error)?.next).toContain('enter every folder on the way');
+  expect(fileFailure(error)?.next).toContain('permission on every parent folder');
   expect(startError(error).code).toBe('STORAGE_DENIED');
 });
 

@@ -1,6 +1,7 @@
-// A file or folder that the system refuses is no bug: the report names it, the reason, and what to do.
+// Explains file system errors, which are not bugs: the report names the file, the reason and what to do.
 
-const RIGHTS = 'let this user enter every folder on the way (x), and read and write what is there';
+const RIGHTS =
+  'give this user execute (x) permission on every parent folder, and read and write access to the path';
 const SPACE = 'free space there, or choose another disk';
 const PATH = 'correct the path';
 const LIMIT = 'raise the limit of open files (ulimit -n)';
@@ -12,20 +13,20 @@ const REASONS: Readonly<Record<string, readonly [why: string, next: string]>> = 
   ENOSPC: ['the disk is full', SPACE],
   EDQUOT: ['the disk quota is used up', SPACE],
   EFBIG: ['the file would be too large', 'raise the limit of file sizes (ulimit -f)'],
-  ENOENT: ['it, or a folder on the way, does not exist', PATH],
+  ENOENT: ['it, or a parent folder, does not exist', PATH],
   ENOTDIR: ['a part of the path is a file, not a folder', PATH],
   EISDIR: ['it is a folder, not a file', PATH],
-  EEXIST: ['something else has this name', PATH],
+  EEXIST: ['the path already exists', PATH],
   ELOOP: ['its symbolic links form a loop', PATH],
   ENAMETOOLONG: ['the name is too long', PATH],
   EMFILE: ['this process has too many open files', LIMIT],
   ENFILE: ['the system has too many open files', LIMIT],
   EIO: ['the disk reports an error', 'look for disk errors in the system log'],
 };
-/** Their errors name no path. */
+/** System calls whose errors carry no path. */
 const ON_OPEN_FILES: readonly string[] = ['read', 'write', 'fsync', 'fdatasync', 'close', 'uv_cwd'];
 
-/** Null for an error that is not the system's answer about a file. */
+/** Returns null if the error is not a file system error. */
 export function fileFailure(
   error: unknown,
 ): { readonly what: string; readonly next: string } | null {

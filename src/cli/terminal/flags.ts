@@ -1,4 +1,4 @@
-// The two common kinds of flags, as Stricli wants them.
+// Builders for the two common kinds of Stricli flags.
 
 /** A flag without a value: given, or not. */
 export function flag(brief: string) {

@@ -1,4 +1,4 @@
-// What Ctrl-C means to a command that holds something: give it back first. A second one ends it at once.
+// Turns Ctrl-C into an AbortSignal, so that a command can clean up. A second Ctrl-C exits immediately.
 
 import { silentLogger } from '../../etcd/config/logger.ts';
 import { StopSignals } from './signals.ts';

@@ -3,7 +3,7 @@
 const CTRL_C = '\x03';
 const CTRL_D = '\x04';
 
-/** `press` gets each key, q also for Ctrl-C and Ctrl-D. Returns what gives the terminal back. */
+/** Calls `press` for each key, with `q` for Ctrl-C and Ctrl-D. Returns a function that restores the terminal. */
 export function readKeys(press: (key: string) => void): () => void {
   const { stdin } = process;
   const listener = (data: Buffer) => {

@@ -1,4 +1,4 @@
-// What a person types in another terminal to run this program.
+// The command that a user types in another terminal to run this program.
 
 /** A package manager puts `kontiki` on the PATH only of the process that it starts. */
 export function ownCommand(env: Readonly<Partial<Record<string, string>>>): string {

@@ -1,4 +1,4 @@
-// Which ports of this machine a demo can have.
+// Finds free local ports for the demo.
 
 import net from 'node:net';
 

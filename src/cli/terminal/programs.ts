@@ -1,17 +1,16 @@
-// Commands of the user that run below this program.
+// Helpers for running the user's commands as child processes.
 
 import { type CliError, usageError } from './report.ts';
 
 const REASONS: Readonly<Record<string, string>> = {
   ENOENT: 'there is no such command',
-  EACCES: 'it may not be run; chmod +x makes a script a command',
+  EACCES: 'permission denied; chmod +x makes a script executable',
   ENOTDIR: 'a part of its path is a file, not a folder',
   E2BIG: 'its arguments and environment variables are too long for this system',
-  ENOEXEC:
-    'it does not say by what it is run; a script of the shell begins with the line #!/bin/sh',
+  ENOEXEC: 'it names no interpreter; a shell script begins with the line #!/bin/sh',
 };
 
-/** For a command that did not start. */
+/** Builds the usage error for a command that could not be started. */
 export function notStarted(
   program: string,
   { code, message }: NodeJS.ErrnoException,
@@ -21,7 +20,7 @@ export function notStarted(
   return usageError(`${program}: ${REASONS[code ?? ''] ?? message}.`, next);
 }
 
-/** Then the keyboard's signals reach a command by themselves. */
+/** Whether a terminal is attached. If so, keyboard signals reach child processes directly. */
 export function hasTerminal(): boolean {
   return [process.stdin, process.stdout, process.stderr].some(({ isTTY }) => isTTY);
 }

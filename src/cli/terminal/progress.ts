@@ -1,4 +1,4 @@
-// How far a long command is: one line that changes on a terminal, now and then a line elsewhere.
+// Progress output for long commands: one updating line on a terminal, otherwise a new line every ten seconds.
 
 import type { CliStream, Environment } from './context.ts';
 
@@ -16,7 +16,7 @@ export class Progress {
     this.#isTerminal = stream.isTTY === true && env['TERM'] !== 'dumb';
   }
 
-  /** `text` is given the milliseconds since now, and is short enough for one line. */
+  /** Starts reporting. `text` receives the elapsed milliseconds and returns one line. */
   start(text: (elapsedMs: number) => string): void {
     const startedAt = performance.now();
     const show = () => {

@@ -1,5 +1,5 @@
-// A failure as people should read it: what happened, and for a write whether it took effect; which server was
-// asked; what to do next. Thrown as a CliError, printed in one place.
+// The error report shown to users: what happened, whether a write took effect, which server was asked and what to do
+// next. Commands throw it as a CliError, and it is printed in one place.
 
 import { type CliContext, exitWith } from './context.ts';
 import { ExitCode } from './exit-codes.ts';
@@ -43,7 +43,7 @@ export function formatReport({ headline, details }: Report, paintMark = (mark: s
   return `${lines.join('\n')}\n`;
 }
 
-/** Runs a command; what it throws as a CliError is shown and decides the exit code. */
+/** Runs a command. If it throws a CliError, prints the report and sets the exit code from it. */
 export async function reporting(
   context: CliContext,
   command: () => Promise<number>,

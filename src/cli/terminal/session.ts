@@ -1,4 +1,4 @@
-// What all client commands share: where to connect, how long to wait, how to print.
+// Code shared by all client commands: endpoints, timeouts and output format.
 
 import type { EtcdClient } from '../../client/client.ts';
 import { ClientError } from '../../client/client-error.ts';
@@ -38,13 +38,13 @@ export const clientFlags = {
   endpoints: option(
     parseEndpoints,
     'host:port,...',
-    `Servers to ask [${DEFAULT_ENDPOINT}, or KONTIKI_ENDPOINTS or ETCDCTL_ENDPOINTS]`,
+    `Servers to connect to [${DEFAULT_ENDPOINT}, or KONTIKI_ENDPOINTS or ETCDCTL_ENDPOINTS]`,
   ),
   output: {
     kind: 'enum',
     values: OUTPUTS,
     optional: true,
-    brief: 'How to print [table on a terminal, else plain]',
+    brief: 'Output format [table on a terminal, else plain]',
   },
   timeout: option(parseDuration, '2s', 'Give up after this time [5s]'),
   ...tlsFlags,
@@ -68,7 +68,7 @@ export class Session {
   readonly style: Style;
   readonly tls: ClientTls | undefined;
   readonly auth: ClientAuth | undefined;
-  /** For commands that are suggested: the flags that this one was given, with a space before. */
+  /** The connection flags to repeat in suggested commands, with a leading space. */
   readonly endpointsFlag: string;
   readonly endpointsGiven: boolean;
   readonly #context: CliContext;
@@ -112,7 +112,7 @@ function environmentEndpoints(text: string | undefined): readonly string[] {
   }
 }
 
-/** Runs a client command: connects, explains failures, sets the exit code, lets go of everything. */
+/** Runs a client command: connects, reports failures, sets the exit code and closes the client. */
 export function runClientCommand(
   context: CliContext,
   flags: ClientFlags,
@@ -132,12 +132,12 @@ export function runClientCommand(
 }
 
 const PAUSE_MS = 100;
-/** Nobody at all answering is told after this time, unless the user chose how long to wait. */
+/** Without --timeout, a request fails after this time if no server is reachable. */
 const NOBODY_MS = 1000;
 
 /**
- * One request of a command. "No leader" means that nothing happened, so it is asked again until the
- * timeout: an election passes within it. Throws a CliError that explains any other failure.
+ * Sends one request. A "no leader" error means that it had no effect, so it is retried until the timeout to ride out an
+ * election. Any other failure is thrown as a CliError.
  */
 export async function request<T>(
   session: Session,
@@ -166,7 +166,7 @@ export async function request<T>(
 
 /** Ends a request early when no server can be reached: its call then fails as not sent. */
 class Patience {
-  /** What the servers said when patience ended. */
+  /** The probe results, if the request was ended early. */
   probes: readonly Probe[] | undefined;
   readonly #session: Session;
   readonly #timer: NodeJS.Timeout;

@@ -1,4 +1,4 @@
-// SIGTERM and SIGINT end a long-running command in order; the second one ends it at once.
+// The first SIGTERM or SIGINT starts a graceful shutdown of a long-running command. The second exits immediately.
 
 import type { Logger } from '../../etcd/config/logger.ts';
 
@@ -31,7 +31,7 @@ export class StopSignals {
 
   #receive(signal: StopSignal): void {
     if (this.#isStopping) {
-      this.#logger.warn('ended at once', { signal });
+      this.#logger.warn('second signal received, exiting immediately', { signal });
       process.exit(128 + SIGNALS[signal]);
     }
     this.#isStopping = true;

@@ -4,7 +4,7 @@ import type { CliInput } from './context.ts';
 import { usageError } from './report.ts';
 import { formatBytes } from './values.ts';
 
-/** Far above what a server takes by default, so that its own refusal is what people see first. */
+/** Far above the server's default request limit, so that users normally see the server's error instead. */
 const INPUT_BYTES_MAX = 64 * 1024 * 1024;
 
 export async function readInput(stdin: CliInput, bytesMax = INPUT_BYTES_MAX): Promise<Uint8Array> {

@@ -1,5 +1,4 @@
-// Columns for people. Cells come from servers and keys from anyone, so whatever could steer a terminal
-// is shown as an escape.
+// Table output. Cells hold untrusted text from servers and keys, so terminal control characters are escaped.
 
 import { utf8OrNull } from './values.ts';
 
@@ -56,7 +55,7 @@ function hex(value: number, digits: number): string {
   return value.toString(16).padStart(digits, '0');
 }
 
-/** Cut to `charsMax`, with a mark. */
+/** Truncates the text to `charsMax` characters, ending with an ellipsis. */
 export function shortened(text: string, charsMax: number): string {
   const chars = [...text];
   return chars.length <= charsMax ? text : `${chars.slice(0, charsMax - 1).join('')}…`;

@@ -1,4 +1,4 @@
-// How a client command reaches servers that speak TLS: etcdctl's flags and variables.
+// The TLS flags and environment variables of client commands, as in etcdctl.
 
 import { readFileSync } from 'node:fs';
 import { createSecureContext } from 'node:tls';
@@ -16,12 +16,12 @@ export const fileFlag = (brief: string) =>
   ({ kind: 'parsed', parse: String, optional: true, placeholder: 'FILE', brief }) as const;
 
 export const tlsFlags = {
-  cacert: fileFlag('For https endpoints: who may vouch for the servers [or KONTIKI_CACERT]'),
+  cacert: fileFlag('CA certificate for https endpoints [or KONTIKI_CACERT]'),
   cert: fileFlag('Certificate of this client [or KONTIKI_CERT]'),
-  key: fileFlag('Its private key [or KONTIKI_KEY]'),
+  key: fileFlag('Private key for --cert [or KONTIKI_KEY]'),
 } as const;
 
-/** Undefined when nothing is said of TLS. Throws a CliError. */
+/** Returns undefined if no TLS option is set. Throws a CliError. */
 export function tlsOf(flags: TlsFlags, env: Environment): ClientTls | undefined {
   const files = NAMES.map(name => {
     const variables = [`KONTIKI_${name.toUpperCase()}`, `ETCDCTL_${name.toUpperCase()}`];
@@ -57,7 +57,7 @@ function checkUse(tls: ClientTls, paths: string): void {
   }
 }
 
-/** For commands that are suggested. */
+/** Formats the TLS flags for use in suggested commands. */
 export function tlsWords(flags: TlsFlags): string {
   return NAMES.map(name => (flags[name] ? ` --${name} ${flags[name]}` : '')).join('');
 }

@@ -1,4 +1,4 @@
-// As which user a client command signs in: etcdctl's flags and variables.
+// The authentication flags and environment variables of client commands, as in etcdctl.
 
 import type { ClientAuth } from '../../client/rpc/auth-token.ts';
 import type { Environment } from './context.ts';
@@ -20,9 +20,9 @@ export function authOf(flags: UserFlags, env: Environment): ClientAuth | undefin
   const [username = '', password = env['KONTIKI_PASSWORD'] ?? env['ETCDCTL_PASSWORD']] =
     user.split(/:(.*)/s);
   if (password !== undefined) return { username, password };
-  // A variable that is set for etcdctl, which asks for the password, must not stop a command here.
+  // ETCDCTL_USER may lack a password, because etcdctl prompts for it. That must not make this command fail.
   if (user === env['ETCDCTL_USER'] && !flags.user) return undefined;
   throw usageError(`The user ${username} needs a password.`, [
-    'KONTIKI_PASSWORD=...     keeps it out of the list of processes',
+    'KONTIKI_PASSWORD=...     keeps the password out of the process list',
   ]);
 }

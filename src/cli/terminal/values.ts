@@ -5,7 +5,7 @@ import { escapeControls } from '../../base/escape.ts';
 const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000 };
 const DURATION_MAX_HOURS = 24;
 
-/** `500ms`, `2s`, `1m30s`; a bare number means seconds. Milliseconds; throws for anything else. */
+/** Parses `500ms`, `2s` or `1m30s` to milliseconds. A bare number means seconds. Throws for anything else. */
 export function parseDuration(text: string, hoursMax = DURATION_MAX_HOURS): number {
   const whole = /^\d+(\.\d+)?$/.test(text) ? `${text}s` : text;
   if (!/^(\d+(\.\d+)?(ms|s|m|h))+$/.test(whole)) {
@@ -44,7 +44,7 @@ export function parseId(text: string): bigint {
   return BigInt(`0x${text.replace(/^0x/i, '')}`);
 }
 
-/** The API has ids of leases as signed numbers. */
+/** Parses a lease id, which the API represents as a signed 64-bit integer. */
 export function parseLease(text: string): bigint {
   return BigInt.asIntN(64, parseId(text));
 }
@@ -82,7 +82,7 @@ export function utf8OrNull(bytes: Uint8Array): string | null {
   }
 }
 
-/** A word of a command that is shown to be typed, as the shell needs it. */
+/** Quotes a word for the shell, for use in a suggested command. */
 export function shellWord(word: string): string {
   if (/^[\w@%+=:,./-]+$/.test(word)) return word;
   if (escapeControls(word) !== word) return `$'${ansiQuoted(word)}'`;

@@ -1,4 +1,4 @@
-// Which Kontiki this is, and on what it runs.
+// The versions of Kontiki and of its runtime.
 
 import { existsSync, readFileSync } from 'node:fs';
 

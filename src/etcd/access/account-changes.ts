@@ -1,5 +1,5 @@
-// The commands that change users and roles: a tag, then the client's request with its password hashed.
-// Refusals, and what counts as a change, are etcd's.
+// The log commands that change users and roles. Each is a tag followed by the client's request, with its password
+// hashed. The errors, and the rules for when the auth revision advances, are etcd's.
 
 import type * as users from '../../api/auth.ts';
 import * as userCodec from '../../api/auth-codec.ts';
@@ -18,10 +18,10 @@ type Refusal = ErrorStatus | null;
 type KeyRange = Pick<roles.Permission, 'key' | 'rangeEnd'>;
 
 export interface AccountChange {
-  /** For ever: it stands in logs. */
+  /** The command's first byte. It is stored in logs and must never change. */
   readonly tag: number;
   apply(accounts: Accounts, request: Uint8Array): Refusal;
-  /** What the audit log says of it. Throws a ProtoError for a malformed request. */
+  /** Returns the request's fields for the audit log. Throws a ProtoError for a malformed request. */
   describe(request: Uint8Array): Fields;
 }
 
@@ -105,7 +105,7 @@ function disable(accounts: Accounts): Refusal {
   return accounts.advance();
 }
 
-/** Several members may propose one: the first stays. */
+/** Stores the token secret. Several members may propose one, and the first wins. */
 function keepSecret(accounts: Accounts, secret: string): Refusal {
   if (accounts.settings.isOn && accounts.settings.secret === '') accounts.set({ secret });
   return null;
@@ -148,7 +148,7 @@ function grantRole(
   if (user === null) return etcdErrors.userNotFound;
   if (role !== ROOT && accounts.role(role) === null) return etcdErrors.roleNotFound;
   if (user.roles.includes(role)) return null;
-  // etcd searches the list of a restored user by bisection, in the order of bytes.
+  // Keep the roles sorted by bytes: etcd binary-searches this list if it restores a snapshot of this store.
   const sorted = [...user.roles, role].sort((a, b) => compareBytes(Buffer.from(a), Buffer.from(b)));
   accounts.putUser(name, { ...user, roles: sorted });
   return accounts.advance();

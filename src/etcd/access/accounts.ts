@@ -1,4 +1,4 @@
-// The users and roles of a cluster, and whether they are checked. Replicated: only commands change them.
+// The cluster's users, roles and authentication settings. This is replicated state: only log commands change it.
 
 import type { User } from '../../api/auth.ts';
 import { decodeUser, encodeUser } from '../../api/auth-codec.ts';
@@ -21,7 +21,9 @@ export interface AccountSettings {
   isOn: boolean;
   /** etcd's authRevision: it counts the changes of users and roles. */
   revision: number;
-  /** Signs simple tokens and binds sessions to users. Empty until it is needed, and after a switch-off. */
+  /**
+   * Signs simple tokens and binds sessions to users. Empty until first needed, and after authentication is disabled.
+   */
   secret: string;
 }
 
@@ -29,9 +31,9 @@ export const SETTINGS = 'settings';
 export const FIRST_SETTINGS: Readonly<AccountSettings> = { isOn: false, revision: 1, secret: '' };
 
 export class Accounts {
-  /** Another object after each change: a check holds for as long as this one is the same. */
+  /** Replaced on every change, so a cached permission check is valid as long as this is the same object. */
   settings: Readonly<AccountSettings> = FIRST_SETTINGS;
-  /** Called in the middle of a batch. */
+  /** Called on every change, while a batch is being applied. */
   onChange: (() => void) | null = null;
   readonly #backend: Backend;
   readonly #rights = new Map<string, Rights>();
@@ -52,7 +54,7 @@ export class Accounts {
     this.reload();
   }
 
-  /** Ends a change of users and roles. */
+  /** Increments the auth revision, which completes a change of users or roles. */
   advance(): null {
     this.set({ revision: this.settings.revision + 1 });
     return null;
@@ -85,7 +87,7 @@ export class Accounts {
     writeRecord(this.#backend, ROLE + name, role && toBytes(encodeRole, role));
   }
 
-  /** Ends the tokens of a user with the change that is in progress. */
+  /** Invalidates the user's existing tokens, as part of the change in progress. */
   endTokens(name: string): void {
     writeJson(this.#backend, `since:${name}`, this.settings.revision + 1);
   }

@@ -1,4 +1,4 @@
-// The alarms that all members know: replicated, like users and roles.
+// The replicated table of active alarms.
 
 import { type ErrorStatus, etcdErrors } from '../../api/errors.ts';
 import type { TxnRequest } from '../../api/kv.ts';
@@ -8,17 +8,20 @@ import type { Backend } from '../../kv/backend/backend.ts';
 import { CommandTag } from '../../kv/commands/command-tag.ts';
 import { readJson, writeJson } from './records.ts';
 
-/** An AlarmRequest follows. */
+/** The first byte of an alarm command. An AlarmRequest follows. */
 export const ALARM_TAG = 0x82;
-/** A caller may name any member. */
+/** Bounds the table, because a caller may raise an alarm for any member id. */
 const ALARMS_MAX = 256;
 const ADDING = new Set<number>([CommandTag.PUT, CommandTag.APPEND, CommandTag.LEASE_GRANT]);
 
 interface StoredAlarm {
-  /** As clients see it, in decimal. */
+  /** The member id that clients see, in decimal. */
   readonly member: string;
   readonly alarm: number;
-  /** The member has raised it, and ends it. It stops no write: each member keeps to its quota anyway. */
+  /**
+   * True if the member raised the alarm itself, false if an operator did. Such an alarm blocks no writes, because each
+   * member enforces its own quota.
+   */
   readonly isOwn: boolean;
 }
 
@@ -37,7 +40,7 @@ export class AlarmTable {
 
   apply({ action, memberId, alarm }: AlarmRequest, isOwn: boolean): ErrorStatus | null {
     const member = String(memberId);
-    // A member never ends what an operator has raised.
+    // A member never clears an alarm that an operator raised.
     const next = this.all.filter(
       one => one.member !== member || one.alarm !== alarm || (isOwn && !one.isOwn),
     );
@@ -48,7 +51,7 @@ export class AlarmTable {
     return null;
   }
 
-  /** For a client's command to the store. */
+  /** Returns the error with which an active alarm rejects a client's store command, or null. */
   refusalOf(command: Uint8Array): ErrorStatus | null {
     if (this.all.length === 0) return null;
     if (this.#isRaised(AlarmType.CORRUPT)) return etcdErrors.corrupt;

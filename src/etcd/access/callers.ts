@@ -17,19 +17,19 @@ import { type Pass, Tokens } from './tokens.ts';
 
 const MEMBER_STAMP = encodeStamp({ ...UNSTAMPED, isMember: true });
 
-/** Made once for the calls of a connection that have one token. */
+/** A caller's identity, cached for the calls of one connection that carry the same token. */
 interface Identity extends Stamp {
   readonly token: string | undefined;
-  /** Of the last call. Calls with equal headers share this object, and need no search for their token. */
+  /** The metadata of the last call. Calls with equal headers share this object, which saves the token lookup. */
   metadata: ServerCall['metadata'];
   readonly pass: Pass | undefined;
   readonly stamp: Uint8Array;
   sessions: SessionNames | null;
-  /** Good while `settings` are those of the accounts. */
+  /** The cached rights, valid while `settings` is the current Accounts.settings. */
   known: { readonly rights: Rights; readonly settings: AccountSettings } | null;
 }
 
-/** The `state` of a call that was let in while permissions were on. */
+/** The `state` of a call that was admitted while authentication was enabled. */
 interface Admission {
   readonly identity: Identity;
   readonly need: Need;
@@ -41,7 +41,7 @@ export interface CallersParts {
   readonly config: ServerConfig;
   readonly kv: KvMachine;
   readonly gate: Gate;
-  /** Whether all members read stamps. */
+  /** Whether all members can decode caller headers. */
   supportsAccessControl(): boolean;
 }
 
@@ -65,7 +65,7 @@ export class Callers {
     return this.accounts.settings.isOn;
   }
 
-  /** Null when the call may go on. A token that `tokens.check()` has not seen is refused. */
+  /** Authorizes a call. Returns null if it may proceed. A token that `tokens.check()` has not verified is rejected. */
   admit(call: ServerCall, need: Need, request: Uint8Array): ErrorStatus | null {
     const { settings } = this.accounts;
     if (!settings.isOn) return null;
@@ -76,7 +76,7 @@ export class Callers {
     return refusal;
   }
 
-  /** For a read that has waited: rights may have been taken away before the state that it will see. */
+  /** Authorizes a read again after it has waited, because the caller's rights may have been revoked meanwhile. */
   admitAgain(call: ServerCall): ErrorStatus | null {
     const { settings } = this.accounts;
     if (!settings.isOn) return null;
@@ -85,7 +85,10 @@ export class Callers {
     return admission.settings === settings ? null : this.#refusalOf(admission);
   }
 
-  /** Whether a new sign-in may get a refused call through. True if the call began while permissions were off. */
+  /**
+   * Whether a rejected call could succeed after the caller authenticates again. Also true if the call began while
+   * authentication was disabled.
+   */
   mayReturn(call: ServerCall): boolean {
     const admission = call.state as Admission | null;
     if (admission === null) return true;
@@ -93,12 +96,12 @@ export class Callers {
     return this.#refusalOf({ ...admission, identity }) === null;
   }
 
-  /** Of a call that was let in; null while permissions are off. */
+  /** The rights of an admitted caller, or null if authentication is disabled. */
   rightsOf(call: ServerCall): Rights | null {
     return this.areChecked ? this.accounts.rightsOf(this.#identityOf(call).user) : null;
   }
 
-  /** Null while permissions are off. */
+  /** The caller's session id mapping, or null if authentication is disabled. */
   sessionsOf(call: ServerCall): SessionNames | null {
     const { isOn, secret } = this.accounts.settings;
     if (!isOn) return null;
@@ -108,7 +111,7 @@ export class Callers {
     return identity.sessions;
   }
 
-  /** The command of the log for a caller's request. */
+  /** Builds the log command for a request, with a caller header if authentication or the audit log needs one. */
   command(call: ServerCall, tag: number, request: Uint8Array): Uint8Array {
     const isStamped =
       this.areChecked || (this.#parts.gate.audit !== null && this.#parts.supportsAccessControl());
@@ -116,19 +119,21 @@ export class Callers {
     return stampedCommand(this.#identityOf(call).stamp, tag, request);
   }
 
-  /** Takes back what the call itself has written: in the caller's name, even if it has lost its rights. */
+  /**
+   * Builds a command that undoes the call's own write. It is logged under the caller's name but needs no permission.
+   */
   undoCommand(call: ServerCall, tag: number, request: Uint8Array): Uint8Array {
     if (!this.areChecked) return this.command(call, tag, request);
     return stampedCommand(encodeStamp({ ...this.#identityOf(call), isMember: true }), tag, request);
   }
 
-  /** The command for what this member asks by itself. */
+  /** Builds a command that this member proposes on its own behalf. */
   ownCommand(tag: number, request: Uint8Array): Uint8Array {
     if (!this.#parts.supportsAccessControl()) return encodeCommand(tag as CommandTag, request);
     return stampedCommand(MEMBER_STAMP, tag, request);
   }
 
-  /** A line of the audit log for what only the member that was called knows the caller of. */
+  /** Writes an audit line for an operation whose caller is known only to this member. */
   audit(call: ServerCall, op: string, fields: Fields = {}): void {
     const { gate, kv } = this.#parts;
     gate.audit?.noteCall(this.#identityOf(call), { op, revision: kv.store.revision, ...fields });
@@ -147,7 +152,7 @@ export class Callers {
     return refusalOf(identity.known.rights, identity.signedAt, need, request, this.#parts.kv.view);
   }
 
-  /** The token of a call that began while permissions were off was not checked, so it names no user. */
+  /** The token of a call that began while authentication was disabled was not checked, so it names no user. */
   #identityOf(call: ServerCall): Identity {
     if (call.state !== null) return (call.state as Admission).identity;
     const identity = this.#identify(call);
@@ -171,7 +176,7 @@ export class Callers {
     return identity;
   }
 
-  /** A call with a token never has the name of its certificate, which may be that of a proxy. */
+  /** A call with a token never takes the name in its certificate, which may be a proxy's. */
   #newIdentity(call: ServerCall, token: string | undefined, pass: Pass | undefined): Identity {
     const isCertified = token === undefined && this.#parts.config.clientCertAuth;
     const name = isCertified ? call.connection.commonName : (pass?.user ?? '');

@@ -1,5 +1,5 @@
-// What every member does with a command of the log before the store gets it. The caller's rights are checked
-// at the command's own place in the log: the member that was called may have been behind.
+// Filters each log command before the store applies it: checks permissions and alarms, and applies auth and alarm
+// commands. Permissions are checked again at apply time because the member that took the call may have been behind.
 
 import type { ErrorStatus } from '../../api/errors.ts';
 import { AlarmAction } from '../../api/maintenance.ts';
@@ -17,7 +17,7 @@ import { ALARM_TAG, AlarmTable, alarmName } from './alarm-table.ts';
 import { type Need, needs, refusalOf, txnNeed } from './needs.ts';
 import { decodeStamp, STAMP_TAG, type Stamp, stampLength, UNSTAMPED } from './stamp.ts';
 
-/** Null for the commands about the time of leases, which members make. */
+/** The permission that each store command requires. Null for lease timing commands, which members propose. */
 const STORE_NEEDS: Readonly<Record<CommandTag, Need | null>> = {
   [CommandTag.PUT]: needs.put,
   [CommandTag.DELETE_RANGE]: needs.deleteRange,
@@ -38,7 +38,9 @@ export class Gate implements CommandGate {
   readonly accounts: Accounts;
   readonly alarms: AlarmTable;
   readonly audit: AuditLog | null;
-  /** Called when the store has applied all before a command of etcd/corruption/store-check.ts, and nothing after it. */
+  /**
+   * Called for a command of etcd/corruption/store-check.ts, when the store has applied exactly the commands before it.
+   */
   onCheck: ((command: Uint8Array) => void) | null = null;
   readonly #store: Store;
 
@@ -95,7 +97,9 @@ export class Gate implements CommandGate {
     );
   }
 
-  /** Gives back a command of an unknown kind, at which the store stops. */
+  /**
+   * Applies an alarm, account or corruption check command. Returns an unknown command unchanged, which stops the store.
+   */
   #applyOwn(stamp: Stamp, command: Uint8Array): Uint8Array | ErrorStatus | null {
     const tag = command[0]!;
     if (tag === ALARM_TAG)

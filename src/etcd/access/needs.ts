@@ -1,4 +1,4 @@
-// Which rights a request needs. A write meets the same function twice: at its call, and when it is applied.
+// The permission that each kind of request requires. A write is checked twice: when it arrives and when it is applied.
 
 import { decodeAuthUserGetRequest } from '../../api/auth-codec.ts';
 import { decodeAuthRoleGetRequest } from '../../api/auth-roles-codec.ts';
@@ -20,7 +20,7 @@ import type { View } from '../../kv/backend/backend.ts';
 import { prefixEnd } from '../../kv/bytes.ts';
 import type { Rights } from './rights.ts';
 
-/** Asked only for callers without the role root. Throws a ProtoError for a malformed request. */
+/** Whether `rights` permit the request. Not called for the root role. Throws a ProtoError for a malformed request. */
 export type Need = (rights: Rights, request: Uint8Array, view: View) => boolean;
 
 const [KEY_TAG, VALUE_TAG, KEY_START] = [0x0a, 0x12, 2];
@@ -42,7 +42,7 @@ export const needs = {
     return mayPut(rights, decodePutRequest(request), view);
   },
   deleteRange: (rights, request) => mayDelete(rights, decodeDeleteRangeRequest(request)),
-  /** The answer tells how long the value is. */
+  /** Also requires read access, because the response reveals the value's length. */
   append(rights, request) {
     const { key } = decodeAppendRequest(request);
     return rights.write.has(key) && rights.read.has(key);
@@ -58,7 +58,7 @@ export const needs = {
     const { id, keys } = decodeLeaseTimeToLiveRequest(request);
     return !keys || rights.read.hasKeysOf(id, view);
   },
-  /** Of a lock or an election, whose name is the first field. Its writes are transactions of the caller. */
+  /** For a lock or an election, whose name is the first field. Its writes are checked as transactions of the caller. */
   line(rights, request) {
     const prefix = Buffer.concat([decodeLeaderRequest(request).name, Buffer.from('/')]);
     return rights.read.has(prefix, prefixEnd(prefix)!);
@@ -85,7 +85,7 @@ export function namesKeys(need: Need): boolean {
   return !KEYLESS.has(need);
 }
 
-/** `signedAt` as in a stamp. */
+/** Returns the error for an unauthorized request, or null. `signedAt` is as in CallerHeader. */
 export function refusalOf(
   rights: Rights,
   signedAt: number,
@@ -98,13 +98,13 @@ export function refusalOf(
   return rights.isRoot || need(rights, request, view) ? null : etcdErrors.permissionDenied;
 }
 
-/** `messagesMax` bounds what a caller can make a member decode. */
+/** Builds the check for transactions. `messagesMax` bounds how much a caller can make a member decode. */
 export function txnNeed(messagesMax?: number): Need {
   return (rights, request, view) =>
     mayTransact(rights, decodeTxnRequest(request, messagesMax), view);
 }
 
-/** A watch without a key begins at the first one. */
+/** Whether the caller may watch the range. An empty key means the first possible key. */
 export function mayWatch(
   { read }: Rights,
   { key, rangeEnd }: { key: Uint8Array; rangeEnd: Uint8Array },
@@ -112,12 +112,15 @@ export function mayWatch(
   return read.has(key.length === 0 ? Uint8Array.of(0) : key, rangeEnd);
 }
 
-/** Most requests are a short key and at most a value, and are checked where they lie. -1 for others. */
+/**
+ * The fast path for a request that starts with a short key: returns the offset where the key ends, so that it can be
+ * checked without decoding. Returns -1 for other requests.
+ */
 function keyEnd(request: Uint8Array): number {
   return request[0] === KEY_TAG && request[1]! < 0x80 ? KEY_START + request[1]! : -1;
 }
 
-/** Whether all from `at` on is one value: a field behind it could name another key, or a lease. */
+/** Whether the rest of the request is exactly one value field. A later field could set another key or a lease. */
 function isLastValue(request: Uint8Array, at: number): boolean {
   if (at + 2 >= request.length || request[at] !== VALUE_TAG) return false;
   const low = request[at + 1]!;
@@ -126,7 +129,7 @@ function isLastValue(request: Uint8Array, at: number): boolean {
   return high < 0x80 && at + 3 + (low & 0x7f) + (high << 7) === request.length;
 }
 
-/** A key on the lease of others would keep them from renewing it. */
+/** Requires write access to all keys of the lease: attaching a key could otherwise stop its owner from renewing it. */
 function mayPut({ read, write }: Rights, { key, prevKv, lease }: PutRequest, view: View): boolean {
   return write.has(key) && (!prevKv || read.has(key)) && write.hasKeysOf(lease, view);
 }

@@ -1,11 +1,11 @@
-// bcrypt in a thread of its own: one hash takes as long as the pause between two heartbeats.
+// Runs bcrypt in a worker thread, because one hash takes about as long as a heartbeat interval.
 
 import { once } from 'node:events';
 import { createRequire } from 'node:module';
 import { Worker } from 'node:worker_threads';
 import { EtcdError, etcdErrors, kontikiErrors } from '../../api/errors.ts';
 
-/** bcrypt reads no more of a password. */
+/** bcrypt ignores the rest of a longer password. */
 const PASSWORD_BYTES_MAX = 72;
 const WAITING_MAX = 1024;
 const HASH = /^\$2[aby]\$(0[4-9]|[12]\d|3[01])\$[./A-Za-z0-9]{53}$/;
@@ -15,7 +15,7 @@ const PROGRAM = `
   parentPort.on('message', ([name, ...args]) => parentPort.postMessage(bcrypt[name](...args)));
 `;
 
-/** The work for a call that has ended meanwhile is left undone. */
+/** The call that a hash is for. The work is skipped if the call has ended while queued. */
 interface Asker {
   readonly ended: boolean;
 }
@@ -37,10 +37,12 @@ export class Passwords {
     return Buffer.from(await this.#inLine<string>(asker, ['hashSync', password, this.#cost]));
   }
 
-  /** Takes as long without a hash, so that the time does not tell which users exist. */
+  /**
+   * Verifies a password. Takes equally long without a stored hash, so that timing does not reveal which users exist.
+   */
   async matches(asker: Asker, password: string, stored: Uint8Array | undefined): Promise<boolean> {
     const hash = Buffer.from(stored ?? []).toString();
-    // One more, lest the last character that counts be cut in two.
+    // Keep one extra code unit, so that the last significant character is not cut in half.
     if (HASH.test(hash))
       return this.#inLine(asker, ['compareSync', password.slice(0, PASSWORD_BYTES_MAX + 1), hash]);
     await this.hash(asker, '');

@@ -17,7 +17,7 @@ export function readRecord(view: View, name: string): Uint8Array | undefined {
   return view.get(Table.META, recordKey(name));
 }
 
-/** Null removes it. */
+/** Writes a record, or removes it if `value` is null. */
 export function writeRecord(backend: Backend, name: string, value: Uint8Array | null): void {
   const key = recordKey(name);
   const isThere = backend.peek(Table.META, key) !== undefined;
@@ -34,7 +34,7 @@ export function writeJson(backend: Backend, name: string, value: unknown): void 
   writeRecord(backend, name, value === null ? null : Buffer.from(JSON.stringify(value)));
 }
 
-/** The names behind a prefix, in the order of their bytes. */
+/** Lists the names of the records with this prefix, without the prefix, in byte order. */
 export function recordNames(view: View, prefix: string): string[] {
   const from = recordKey(prefix);
   const names: string[] = [];

@@ -1,4 +1,4 @@
-// What one user may read and write: the permissions of all its roles, merged into ranges.
+// A user's effective rights: the permissions of all its roles, merged into key ranges.
 
 import { type Permission, PermissionType } from '../../api/auth-roles.ts';
 import { Table, type View } from '../../kv/backend/backend.ts';
@@ -6,7 +6,7 @@ import { compareBytes, EMPTY, prefixEnd } from '../../kv/bytes.ts';
 import { leaseKey, readLeaseKey } from '../../kv/mvcc/record.ts';
 import { rangeBound } from '../../kv/mvcc/version-reader.ts';
 
-/** The name of the user that permissions can't be without, and of the role that may do everything. */
+/** The name of the user that must exist to enable authentication, and of the role that may do everything. */
 export const ROOT = 'root';
 export const EVERYTHING: Permission = {
   permType: PermissionType.READWRITE,
@@ -16,12 +16,12 @@ export const EVERYTHING: Permission = {
 
 interface Range {
   readonly from: Uint8Array;
-  /** Null: without an end. */
+  /** The exclusive end, or null if the range is unbounded. */
   to: Uint8Array | null;
 }
 
 class KeyRanges {
-  /** Sorted; none touches another. */
+  /** Sorted, disjoint and not adjacent. */
   readonly #ranges: Range[] = [];
 
   constructor(permissions: readonly Permission[]) {
@@ -32,18 +32,18 @@ class KeyRanges {
     }
   }
 
-  /** `rangeEnd` as in a request. */
+  /** Whether the key or range is covered. `rangeEnd` has the same meaning as in a request. */
   has(key: Uint8Array, rangeEnd: Uint8Array = EMPTY): boolean {
     const range = this.#around(key);
     return range !== null && (rangeEnd.length === 0 || reaches(range, rangeBound(key, rangeEnd)));
   }
 
-  /** The same for a key that lies inside of other bytes. */
+  /** Whether the key in `bytes[start, end)` is covered. */
   hasAt(bytes: Uint8Array, start: number, end: number): boolean {
     return this.#around(bytes, start, end) !== null;
   }
 
-  /** Looks at one key of the lease for each range, however many keys it has. */
+  /** Whether all keys of the lease are covered. Reads one key per range, however many keys the lease has. */
   hasKeysOf(lease: bigint, view: View): boolean {
     if (lease === 0n || this.#around(EMPTY)?.to === null) return true;
     for (let from: Uint8Array | null = EMPTY; from !== null; ) {
@@ -90,7 +90,7 @@ function firstKeyOf(lease: bigint, from: Uint8Array, view: View): Uint8Array | n
 interface Holder {
   readonly user: string;
   readonly roles: readonly string[];
-  /** Tokens of an earlier revision of users and roles are for another password. */
+  /** The auth revision of the last password change. Tokens from earlier revisions are invalid. */
   readonly since: number;
 }
 

@@ -1,11 +1,12 @@
-// A session is an index of the log, which is easy to guess, and it keeps answers with values in them. With
-// permissions on, a user knows its session by a name: the index under a permutation that depends on the user
-// and on the cluster's secret (a Feistel network of HMACs). Another user who tries that name misses the session.
+// Hides session ids from other users. A session id is a log index, which is easy to guess, and a session caches
+// responses that contain values. With authentication enabled, a user gets a session "name" instead: the index under a
+// permutation keyed by the user and the cluster's secret (a Feistel network of HMACs). For any other user, the same
+// name maps to a different index.
 
 import { createHmac } from 'node:crypto';
 
 const HALF = 2 ** 26;
-/** Names lie above every index. */
+/** Names are greater than every log index. */
 const FIRST_NAME = HALF * HALF;
 const ROUNDS = [0, 1, 2, 3, 4, 5, 6, 7];
 const KNOWN_MAX = 64;
@@ -24,7 +25,7 @@ export class SessionNames {
     return FIRST_NAME + this.#permute(session, ROUNDS);
   }
 
-  /** 0 for a number that is no name. */
+  /** Maps a name back to its session id. Returns 0 if the number is not a name. */
   sessionOf(name: number): number {
     if (name < FIRST_NAME || this.secret === '') return 0;
     return this.#known.get(name) ?? this.#learn(name);

@@ -1,4 +1,4 @@
-// A stamp before a command of the log names the caller, so that every member checks and logs it alike.
+// The caller header precedes a log command and names its caller, so that every member authorizes and audits it alike.
 //
 //     STAMP_TAG  length(2)  protobuf: 1 user, 2 signedAt, 3 address, 4 isMember   the command
 
@@ -12,12 +12,12 @@ export const STAMP_BYTES_MAX = NAME_BYTES_MAX + 256;
 const HEAD_BYTES = 3;
 
 export interface Stamp {
-  /** Empty for a caller without a name. */
+  /** The user name, or empty for an unauthenticated caller. */
   user: string;
   /** The revision of users and roles at which the password was checked; 0 for a certificate. */
   signedAt: number;
   address: string;
-  /** The command is a member's own, and needs no permission. */
+  /** True if the member proposed the command itself, so that it needs no permission. */
   isMember: boolean;
 }
 
@@ -39,12 +39,12 @@ function encodeFields({ user, signedAt, address, isMember }: Stamp, w: ProtoWrit
   w.string(1, user);
 }
 
-/** Where the command begins in stamped data. */
+/** Returns the length of the caller header, which is the offset of the command. */
 export function stampLength(data: Uint8Array): number {
   return HEAD_BYTES + ((data[1]! << 8) | data[2]!);
 }
 
-/** The commands of a connection have the same stamp, so the recent ones are kept by a hash of their bytes. */
+/** Decodes the caller header. All commands of a connection have the same one, so recent headers are cached by hash. */
 export function decodeStamp(data: Uint8Array): Readonly<Stamp> {
   const length = stampLength(data);
   let slot = 0;

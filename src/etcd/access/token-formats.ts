@@ -1,6 +1,6 @@
-// How a token says its claims. A simple token is short, because a client may send it whole with each call:
+// Encodes and verifies simple tokens and JWTs. A simple token is short, because a client may send it with every call:
 //
-//     user (base64url) . revision (base 36) . end in seconds (base 36) . 132 bits of their HMAC-SHA256
+//     user (base64url) . revision (base 36) . expiry in seconds (base 36) . 132 bits of their HMAC-SHA256
 
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { EtcdError, kontikiErrors } from '../../api/errors.ts';
@@ -8,7 +8,7 @@ import type { JwtKeys } from '../config/config.ts';
 
 const SIGNATURE_CHARS = 22;
 
-/** With the names that etcd's JWTs have. */
+/** A token's claims, named as in etcd's JWTs. */
 export type Payload = {
   readonly username: string;
   readonly revision: number;
@@ -25,7 +25,7 @@ export function simpleToken({ username, revision, exp }: Payload, secret: string
   return `${body}.${signature.slice(0, SIGNATURE_CHARS)}`;
 }
 
-/** Null unless this secret has signed it. */
+/** Returns null unless the token was signed with this secret. */
 export function readSimpleToken(token: string, secret: string): Payload | null {
   const [user = '', ...numbers] = token.split('.', 3);
   const [revision = 0, exp = 0] = numbers.map(text => Number.parseInt(text, 36));
@@ -42,7 +42,7 @@ export async function jwtOf(payload: Payload, { algorithm, signingKey }: JwtKeys
   return new SignJWT(payload).setProtectedHeader({ alg: algorithm, typ: 'JWT' }).sign(signingKey);
 }
 
-/** Null unless it is signed with this key and method. Another program may have issued it. */
+/** Returns null unless the token was signed with this key and algorithm. Another program may have issued it. */
 export async function readJwt(
   token: string,
   { algorithm, verifyingKey }: JwtKeys,

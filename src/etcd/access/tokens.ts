@@ -1,12 +1,12 @@
-// Tokens of both kinds are signed, so a sign-in writes nothing to the log and every member can check it.
-// A simple token is signed with the secret of the cluster, and lasts at a member while it is used there.
+// Issues and checks tokens. Both kinds are signed, so authentication writes nothing to the log and any member can
+// verify a token. A simple token is signed with the cluster's secret, and each use extends its life on that member.
 
 import { type ErrorStatus, etcdErrors } from '../../api/errors.ts';
 import type { TokenConfig } from '../config/config.ts';
 import type { Accounts } from './accounts.ts';
 import { jwtOf, readJwt, readSimpleToken, simpleToken } from './token-formats.ts';
 
-/** Beyond so many the oldest token is forgotten, and checked again if it comes again. */
+/** The size of the cache of verified tokens. An evicted token is verified again on its next use. */
 const KNOWN_MAX = 50_000;
 const TOKEN_CHARS_MAX = 16 * 1024;
 
@@ -18,7 +18,7 @@ export interface Claims {
 
 export interface Pass extends Claims {
   endsAtMs: number;
-  /** Of the cluster, when the token was checked. */
+  /** The cluster's secret at the time the token was verified. */
   readonly secret: string;
 }
 
@@ -26,10 +26,10 @@ export class Tokens {
   readonly #config: TokenConfig;
   readonly #accounts: Accounts;
   #nowMs = 0;
-  /** The revision of users and roles at which this process first judged a JWT. */
+  /** The auth revision at which this process first checked a JWT. */
   #firstRevision = Number.POSITIVE_INFINITY;
   readonly #known = new Map<string, Pass>();
-  /** Thousands of calls may come with one new token. */
+  /** Verifications in progress. Thousands of calls may arrive with the same new token. */
   readonly #checking = new Map<string, Promise<void>>();
 
   constructor(config: TokenConfig, accounts: Accounts) {
@@ -49,7 +49,7 @@ export class Tokens {
       : jwtOf(payload, jwt);
   }
 
-  /** Undefined until check() has found its signature good. */
+  /** Returns the token's claims, or undefined until check() has verified its signature. */
   passOf(token: string): Pass | undefined {
     return this.#known.get(token);
   }
@@ -86,7 +86,7 @@ export class Tokens {
     return namesKeys || mayPredatePassword;
   }
 
-  /** Calls that arrive together share one look at the clock. */
+  /** Returns the current time, cached so that calls arriving together read the clock once. */
   #now(): number {
     if (this.#nowMs !== 0) return this.#nowMs;
     // queueMicrotask() would make an async resource for each packet.

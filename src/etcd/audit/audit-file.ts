@@ -6,7 +6,7 @@ import { dirname } from 'node:path';
 import type { AuditConfig } from '../config/config.ts';
 
 const FILE_MODE = 0o600;
-/** The end of the file that is compared with what a restart applies again. */
+/** The size of the file's tail that is read at startup, to avoid logging replayed commands twice. */
 const TAIL_BYTES = 8 * 1024 * 1024;
 
 export class AuditFile {
@@ -18,7 +18,7 @@ export class AuditFile {
     this.#config = config;
   }
 
-  /** Makes the file if need be. Resolves to its last whole lines. */
+  /** Creates the file if necessary. Resolves to its last complete lines. */
   async open(): Promise<string[]> {
     const { path } = this.#config;
     await mkdir(dirname(path), { recursive: true });
@@ -29,7 +29,9 @@ export class AuditFile {
     return lines;
   }
 
-  /** Opens the file by its name each time, so another program may move it away. One call at a time. */
+  /**
+   * Appends lines. Reopens the file by name each time, so that another program may rotate it. Calls must not overlap.
+   */
   async append(lines: string): Promise<void> {
     const { path, fileBytesMax } = this.#config;
     const size = (await stat(path).catch(unlessMissing))?.size ?? 0;

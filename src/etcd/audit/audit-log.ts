@@ -32,7 +32,7 @@ export async function openAuditLog(
 
 export class AuditLog {
   readonly queue: AuditQueue;
-  /** The last lines before this start, without their time: a restart applies their commands again. */
+  /** The last lines of the previous run, without timestamps. Used to skip commands that a restart applies again. */
   readonly #logged: Set<string>;
   readonly #loggedRevision: number;
   #revision: number;
@@ -46,7 +46,7 @@ export class AuditLog {
     this.#revision = this.#loggedRevision;
   }
 
-  /** The changes that follow are of this caller and this kind of command. */
+  /** Sets the caller and the command type to which the following changes are attributed. */
   beginCommand(stamp: Stamp, tag: number): void {
     this.#stamp = stamp;
     this.#cause = CAUSES[tag];
@@ -59,7 +59,10 @@ export class AuditLog {
     this.note(this.#stamp, { op, revision: main, ...keyField('key', key), via: this.#cause });
   }
 
-  /** The store is at this revision. A snapshot, a crash or a start without the log may have passed some. */
+  /**
+   * Records that the store is at this revision. Logs a gap if revisions were skipped, as after a snapshot, a crash or a
+   * run without the audit log.
+   */
   reached(revision: number): void {
     if (revision <= this.#revision) return;
     if (revision > this.#loggedRevision)
@@ -74,7 +77,7 @@ export class AuditLog {
     if (!this.#logged.delete(fields)) this.queue.add(fields, event.revision);
   }
 
-  /** For what is no command, and is not applied again. */
+  /** Logs a call that is not a log command, and so is never replayed. */
   noteCall(stamp: Stamp, event: AuditEvent): void {
     this.reached(event.revision);
     this.queue.add(fieldsOf(stamp, event), event.revision);
@@ -87,7 +90,7 @@ function fieldsOf({ user, address }: Stamp, event: AuditEvent): string {
   return JSON.stringify({ ...event, user, address }).slice(1);
 }
 
-/** A key as text where it is UTF-8, else as base64 under another name. */
+/** Formats a key as text if it is UTF-8, otherwise as base64 in the field `<name>Base64`. */
 export function keyField(name: string, key: Uint8Array): Fields {
   const bytes = Buffer.from(key.buffer, key.byteOffset, key.length);
   return isUtf8(bytes)

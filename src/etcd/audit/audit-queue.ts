@@ -1,5 +1,5 @@
-// Lines on their way to the audit log. A member never waits for them: beyond a bound they are dropped, and a
-// line says which revisions lack some.
+// Buffers lines for the audit log. The member never waits for the file: when the buffer is full, lines are dropped and
+// a `gap` line later names the affected revisions.
 
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Logger } from '../config/logger.ts';

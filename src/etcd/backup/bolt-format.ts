@@ -35,7 +35,7 @@ export interface Meta {
   readonly txid: number;
 }
 
-/** A file that can't be used as a snapshot. The message goes on from the name of the file. */
+/** A file that can't be used as a snapshot. The message is a predicate, to be printed after the file's name. */
 export class SnapshotError extends Error {
   override readonly name = 'SnapshotError';
 }
@@ -57,7 +57,7 @@ export function encodeMeta({ pageBytes, root, pages, txid }: Meta): Buffer {
   return bytes;
 }
 
-/** Null for bytes that are no valid meta. */
+/** Returns null if the bytes are not a valid meta page. */
 export function decodeMeta(bytes: Buffer): Meta | null {
   if (bytes.readUInt32LE(0) !== MAGIC || bytes.readUInt32LE(4) !== VERSION) return null;
   if (bytes.readBigUInt64LE(CHECKED_BYTES) !== fnv1a(bytes.subarray(0, CHECKED_BYTES))) return null;

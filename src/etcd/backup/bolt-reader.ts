@@ -16,9 +16,9 @@ import {
 } from './bolt-format.ts';
 
 const DEPTH_MAX = 32;
-/** That of the system which wrote the file. */
+/** The possible page sizes. A file uses that of the system that wrote it. */
 const PAGE_SIZES = [4096, 8192, 16_384, 32_768, 65_536];
-/** A few values of the largest size. A damaged length must not take all memory. */
+/** Enough for a few values of the maximum size, but keeps a corrupt length from exhausting memory. */
 const LONG_PAGE_BYTES_MAX = 512 * 1024 * 1024;
 
 interface FoundEntry extends BoltEntry {
@@ -26,7 +26,7 @@ interface FoundEntry extends BoltEntry {
   readonly value: Buffer;
 }
 
-/** Its methods throw a SnapshotError. */
+/** Reads the buckets of a bbolt file. Its methods throw a SnapshotError for a corrupt file. */
 export class BoltReader {
   readonly fileBytes: number;
   readonly #descriptor: number;
@@ -45,7 +45,7 @@ export class BoltReader {
     return this.#find(bucket) !== undefined;
   }
 
-  /** In the order of keys; none for a bucket that is not there. */
+  /** Yields a bucket's entries in key order. A missing bucket yields nothing. */
   *entries(bucket: string): Generator<FoundEntry> {
     const header = this.#find(bucket);
     if (header === undefined) return;
@@ -88,7 +88,7 @@ export class BoltReader {
     const { pages, pageBytes } = this.#meta;
     if (id < 2 || id >= pages) throw damaged(`page ${id} is outside of the file`);
     const page = this.read({ at: id * pageBytes, length: pageBytes });
-    if (readNumber(page, 0) !== id) throw damaged(`page ${id} has another number`);
+    if (readNumber(page, 0) !== id) throw damaged(`page ${id} has the wrong page id`);
     const extra = page.readUInt32LE(12);
     const length = (1 + extra) * pageBytes;
     if (id + extra >= pages || length > LONG_PAGE_BYTES_MAX)
@@ -96,7 +96,7 @@ export class BoltReader {
     return extra === 0 ? page : this.read({ at: id * pageBytes, length });
   }
 
-  /** The check of the order also ends a walk that reaches a page twice. */
+  /** Walks a tree and checks the key order, which also detects a page that is reached twice. */
   *#inOrder(root: Buffer): Generator<FoundEntry> {
     let last: Buffer | null = null;
     for (const entry of this.#walk(root, 0)) {
@@ -127,7 +127,7 @@ function headerOf(page: Buffer): { isLeaf: boolean; end: number } {
   const type = page.length < HEADER_BYTES ? 0 : page.readUInt16LE(8);
   if (type !== PageType.LEAF && type !== PageType.BRANCH) throw damaged(`a page has type ${type}`);
   const end = HEADER_BYTES + page.readUInt16LE(10) * ELEMENT_BYTES;
-  if (end > page.length) throw damaged('a page has more elements than room');
+  if (end > page.length) throw damaged('a page has more elements than fit in it');
   return { isLeaf: type === PageType.LEAF, end };
 }
 

@@ -15,7 +15,7 @@ import {
 
 const PAGE_BYTES = 4096;
 
-/** By name. Each gives its entries in the order of keys, in small batches, and the same ones each time. */
+/** Maps bucket names to their contents. Each function yields small batches in key order, the same on every call. */
 export type Buckets = Readonly<Record<string, () => Iterable<readonly BoltEntry[]>>>;
 
 export interface Part {
@@ -28,7 +28,7 @@ interface Child {
   readonly page: number;
 }
 
-/** Each step reads one batch. It gives null while it only counts. */
+/** Yields the file in parts, reading one batch per step. Yields null during the counting pass. */
 export function* writeBolt(buckets: Buckets): Generator<Part | null, void> {
   const counted = new Pages(null);
   for (const _ of writeTrees(buckets, counted)) yield null;
@@ -118,7 +118,7 @@ class Tree {
   }
 }
 
-/** Gives pages their numbers, and encodes them unless it only counts. */
+/** Assigns page numbers, and encodes the pages except during the counting pass. */
 class Pages {
   count = FREELIST_PAGE + 1;
   root = 0;

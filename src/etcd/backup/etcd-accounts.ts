@@ -1,4 +1,4 @@
-// Users and roles in etcd's snapshots. The secret of tokens stays behind: a backup must not sign anybody in.
+// Users and roles in etcd's snapshots. The token secret is omitted, so that a backup can't be used to forge tokens.
 //
 //     auth        authEnabled -> one byte; authRevision -> eight, big-endian
 //     authUsers   name -> User

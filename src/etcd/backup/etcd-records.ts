@@ -1,4 +1,4 @@
-// What etcd keeps in the buckets of its database. Numbers in keys are big-endian.
+// The record formats in the buckets of etcd's database. Numbers in keys are big-endian.
 //
 //     key     main(8) "_" sub(8), and "t" for a deletion  ->  KeyValue; of a deletion the key only
 //     lease   id(8)                                       ->  protobuf: 1 id, 2 granted seconds
@@ -45,7 +45,7 @@ export function encodeChange(revision: Revision, { isTombstone, encodedKv }: Log
   return { key: Buffer.concat([key, DELETION]), value };
 }
 
-/** A change with an empty key only moves the revision ahead. */
+/** Decodes a record of the `key` bucket. A change with an empty key only advances the revision. */
 export function decodeChange(key: Buffer, value: Buffer): ImportedChange {
   const revision = decodeRevision(key);
   const kv = decodeKeyValue(value);

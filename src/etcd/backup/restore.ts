@@ -1,5 +1,5 @@
-// Makes the data directory of a member of a new cluster from a snapshot (docs/adr/0024). It is built under
-// another name and renamed when it is whole, so no server starts on a part of it.
+// Creates the data directory of a member of a new cluster from a snapshot (docs/adr/0024). The directory is built under
+// a temporary name and renamed when complete, so a server never starts on a partial restore.
 
 import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
@@ -22,14 +22,14 @@ import { claimLog, placeLog, walDirOf } from '../startup/wal-dir.ts';
 import type { Pause, SnapshotFile, SnapshotSummary } from './snapshot-file.ts';
 
 const SWEEP_RECORDS = 64;
-/** Changes wait in memory for the disk up to here. */
+/** The amount of unflushed data at which the restore waits for the disk. */
 const PENDING_BYTES_MAX = 4 * 1024 * 1024;
 
 export interface RestoreSettings {
   readonly dataDir: string;
   readonly walDir?: string;
   readonly cluster: InitialCluster;
-  /** Above 0: the revision moves ahead by this much, and all history is compacted. */
+  /** If positive, the revision advances by this much and all history is compacted. */
   readonly bumpRevision: number;
   readonly skipHashCheck: boolean;
   readonly dropPermissions: boolean;

@@ -1,4 +1,4 @@
-// A snapshot on disk: its checksum, what it holds, and its records.
+// Reads and verifies a snapshot file: its checksum, summary and records.
 
 import { createHash } from 'node:crypto';
 import { closeSync, openSync, statSync } from 'node:fs';
@@ -21,7 +21,9 @@ const STEP_BYTES = 1024 * 1024;
 const STEP_CHANGES = 1024;
 const SECTOR_BYTES = 512;
 
-/** Called between two steps of long work. It may show the text, and reject to end the work. */
+/**
+ * Called between the steps of a long operation. It may display the progress text, or reject to cancel the operation.
+ */
 export type Pause = (progress: string) => Promise<void>;
 
 export interface SnapshotSummary {
@@ -31,10 +33,10 @@ export interface SnapshotSummary {
   readonly revision: number;
   /** -1 when it was never compacted. */
   readonly compactRevision: number;
-  /** Versions and deletions of keys. */
+  /** The number of key versions and tombstones. */
   readonly changes: number;
   readonly leases: number;
-  /** The cluster served only users that it knew. */
+  /** Whether authentication was enabled. */
   readonly hasPermissions: boolean;
 }
 
@@ -43,7 +45,7 @@ export async function withSnapshot<T>(
   path: string,
   use: (file: SnapshotFile) => Promise<T>,
 ): Promise<T> {
-  // Pages are in any order, so a pipe won't do.
+  // Pages are read in random order, so a pipe can't be used.
   if (!statSync(path).isFile()) throw new SnapshotError('is not a regular file');
   const descriptor = openSync(path, 'r');
   try {
@@ -62,7 +64,7 @@ export class SnapshotFile {
     this.#bolt = bolt;
   }
 
-  /** Reads all of the file. */
+  /** Verifies the whole file and returns its summary. */
   async check(
     { skipHashCheck }: { skipHashCheck: boolean },
     pause: Pause,
@@ -85,7 +87,7 @@ export class SnapshotFile {
     };
   }
 
-  /** In the order of revisions, in batches of a bounded size. */
+  /** Yields the changes in revision order, in batches of bounded size. */
   *changes(): Generator<ImportedChange[]> {
     const batch: ImportedChange[] = [];
     let bytes = 0;

@@ -1,5 +1,5 @@
-// A held state of the store as etcd's snapshot file. Members, alarms and versions of storage are left out:
-// without them every release from 3.4 on takes the file.
+// Writes a point-in-time view of the store in etcd's snapshot format. Members, alarms and the storage version are
+// omitted, so that every etcd release from 3.4 on accepts the file.
 
 import { createHash } from 'node:crypto';
 import { Table, type View } from '../../kv/backend/backend.ts';
@@ -24,7 +24,7 @@ const BATCH_BYTES = 128 * 1024;
 /** Far below the 4 MiB that gRPC clients take by default, however long a value is. */
 const PART_BYTES_MAX = 256 * 1024;
 
-/** The file in parts; null after a step of work that has none. `isSwept` is of the same state. */
+/** Yields the file in parts, or null for a step that produced no output. `isSwept` must describe the same view. */
 export function* writeSnapshot(store: StoreReads, isSwept: boolean): Generator<Part | null, void> {
   const hash = createHash('sha256');
   const database = writeBolt({
@@ -64,7 +64,10 @@ function leaseEntry({ key, value }: BoltEntry): BoltEntry {
   return { key: Buffer.from(key), value: encodeLease(leaseFrom(readLeaseKey(key).lease, value)) };
 }
 
-/** etcd goes on with a compaction that is begun and not done, so hidden versions may stay in the file. */
+/**
+ * Records the compaction. etcd resumes one that is scheduled but not finished, so compacted versions may stay in the
+ * file.
+ */
 function compactionOf({ compactRevision }: StoreReads, isSwept: boolean): BoltEntry[] {
   if (compactRevision < 0) return [];
   const value = encodeRevision({ main: compactRevision, sub: 0 });
@@ -72,7 +75,7 @@ function compactionOf({ compactRevision }: StoreReads, isSwept: boolean): BoltEn
   return names.map(name => ({ key: Buffer.from(name), value }));
 }
 
-/** No cursor is open between two batches: the state may be released there. */
+/** Scans a table in batches. No cursor stays open between batches, because the view may be released then. */
 function* batchesOf(
   view: View,
   table: Table,

@@ -1,5 +1,5 @@
-// The settings of a server and the checks that need no other member: URLs, the initial cluster, and
-// what contradicts what. Errors name the flags, because that is where people fix them.
+// The server's configuration and its local validation: URLs, the initial cluster and conflicting settings. Errors name
+// the flags, because that is where users fix them.
 
 import type { KeyObject } from 'node:crypto';
 import type { MemberProof } from '../../replica/system-transport.ts';
@@ -14,13 +14,13 @@ export class ConfigError extends Error {
 }
 
 export interface TlsConfig extends TlsLimits {
-  /** Null: a certificate that vouches for itself is made, and kept below the data directory. */
+  /** If null, a self-signed certificate is generated and stored in the data directory. */
   readonly files: TlsFiles | null;
-  /** How long such a certificate is valid. */
+  /** The validity of a self-signed certificate. */
   readonly selfSignedYears: number;
 }
 
-/** What stays of the history when it is compacted by itself. */
+/** The amount of history that automatic compaction keeps. */
 export type Retention =
   | { readonly kind: 'time'; readonly ms: number }
   | { readonly kind: 'revisions'; readonly count: number };
@@ -48,21 +48,21 @@ export interface HttpConfig {
   readonly hasGateway: boolean;
   /** Those of listenMetricsUrls that serve the gateway too. */
   readonly gatewayUrls: readonly string[];
-  /** Of the pages that may call the gateway; `*` is all. */
+  /** The origins that may call the gateway from a browser. `*` allows all. */
   readonly origins: readonly string[];
-  /** Names by which plain HTTP may reach this server; empty or `*`: any. */
+  /** The Host headers accepted over plain HTTP. An empty list or `*` allows all. */
   readonly hosts: readonly string[];
 }
 
 export interface ServerConfig {
   readonly name: string;
   readonly dataDir: string;
-  /** Where a new member keeps its log; empty: in dataDir. */
+  /** The write-ahead log directory of a new member. If empty, the log is in dataDir. */
   readonly walDir: string;
   readonly listenClientUrls: readonly string[];
   readonly advertiseClientUrls: readonly string[];
   readonly listenPeerUrls: readonly string[];
-  /** Empty only for a member that has data: it is then where the cluster knows it. */
+  /** May be empty only for a member with data, which then keeps the URLs that the cluster has recorded. */
   readonly initialAdvertisePeerUrls: readonly string[];
   /** `name=url,name=url,...`; a name may come several times with further URLs. */
   readonly initialCluster: string;
@@ -72,11 +72,11 @@ export interface ServerConfig {
   readonly listenMetricsUrls: readonly string[];
   /** For https URLs of clients and metrics. */
   readonly clientTls: TlsConfig | null;
-  /** How members know each other; with neither TLS nor a secret they trust any connection. */
+  /** The credentials that authenticate peers. With neither TLS nor a secret, any connection is trusted. */
   readonly memberProof: MemberProof;
-  /** Not null: members know each other by keys that they make themselves, and memberProof is empty. */
+  /** If set, peers authenticate with generated keys and the explicit peer credentials are empty. */
   readonly peerAutoTls: TlsLimits | null;
-  /** Only members can reach listenPeerUrls, so that nobody has to be told of missing protection. */
+  /** Suppresses the warning about unauthenticated peers, for networks where only members can reach listenPeerUrls. */
   readonly allowInsecurePeers: boolean;
   /** The common name of a client's certificate is the name of its user. */
   readonly clientCertAuth: boolean;
@@ -84,10 +84,10 @@ export interface ServerConfig {
   readonly bcryptCost: number;
   readonly http: HttpConfig;
   readonly timesAllCalls: boolean;
-  /** What takes longer is logged. */
+  /** Calls slower than this are logged. */
   readonly slowCallMs: number;
   readonly slowApplyMs: number;
-  /** False: a change of the members may leave too few running ones for a majority. */
+  /** If false, a membership change may leave too few running members for a quorum. */
   readonly strictReconfigCheck: boolean;
   readonly audit: AuditConfig | null;
   readonly heartbeatIntervalMs: number;
@@ -102,13 +102,13 @@ export interface ServerConfig {
   readonly maxRequestBytes: number;
   readonly maxConcurrentStreams: number;
   readonly preVote: boolean;
-  /** How often watches that ask for it are told how far they have come. */
+  /** The interval of progress notifications for watches that request them. */
   readonly watchProgressNotifyIntervalMs: number;
 }
 
 const QUOTA_DEFAULT_BYTES = 2 * 1024 ** 3;
 const ELECTION_TIMEOUT_MAX_MS = 50_000;
-/** What a gRPC message may have beside the request that it carries. */
+/** The allowance for a gRPC message beyond the size of its request. */
 export const GRPC_OVERHEAD_BYTES = 512 * 1024;
 
 export const CONFIG_DEFAULTS: ServerConfig = {
@@ -160,13 +160,13 @@ export interface InitialMember {
 }
 
 export interface InitialCluster {
-  /** Of the token: the cluster's own identity is made when it is founded. */
+  /** Derived from the cluster token. The cluster gets its own identity when it is bootstrapped. */
   readonly clusterId: number;
   readonly self: InitialMember;
   readonly members: readonly InitialMember[];
 }
 
-/** Everything that can be wrong before a file or a socket is opened. Throws a ConfigError. */
+/** Runs all checks that need no open file or socket. Throws a ConfigError. */
 export function checkConfig(config: ServerConfig): void {
   for (const [flag, urls] of urlFlags(config)) {
     const isOptional = flag === 'initial-advertise-peer-urls';
@@ -182,7 +182,7 @@ export function checkConfig(config: ServerConfig): void {
   checkPositive('max-request-bytes', config.maxRequestBytes);
   if (config.maxRequestBytes > REQUEST_BYTES_MAX) {
     throw new ConfigError(
-      `--max-request-bytes[${config.maxRequestBytes}] is more than the log takes in one entry, ` +
+      `--max-request-bytes[${config.maxRequestBytes}] exceeds the maximum size of a log entry, ` +
         `${REQUEST_BYTES_MAX}`,
     );
   }
@@ -314,7 +314,7 @@ export function initialCluster(config: ServerConfig): InitialCluster {
   return { clusterId: tokenId(config.initialClusterToken), self, members };
 }
 
-/** Templates leave spaces in a list, and a comma at its end. */
+/** Splits a comma-separated list, tolerating the spaces and trailing commas that templates leave. */
 export function splitList(text: string): string[] {
   return text
     .split(',')

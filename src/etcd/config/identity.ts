@@ -8,7 +8,7 @@ import { createHash } from 'node:crypto';
 
 const ID_BITS = 53n;
 
-/** `peerUrls` in any order. */
+/** Derives a member id. The order of `peerUrls` does not matter. */
 export function memberId(peerUrls: readonly string[], token: string): number {
   return idOf(
     createHash('sha1')
@@ -18,18 +18,18 @@ export function memberId(peerUrls: readonly string[], token: string): number {
   );
 }
 
-/** What keeps new clusters apart before they have an identity. */
+/** Derives a provisional cluster id from the token, to keep new clusters apart before they have an identity. */
 export function tokenId(token: string): number {
   return idOf(createHash('sha1').update(token).digest());
 }
 
-/** The same id with sixteen hexadecimal digits. The bits above its own are made from them. */
+/** Widens a 53-bit id to sixteen hexadecimal digits, like etcd's ids. The high bits are derived from the low ones. */
 export function wideId(id: number): bigint {
   const high = 0x80 + (id % 0x780);
   return id === 0 ? 0n : (BigInt(high) << ID_BITS) | BigInt(id);
 }
 
-/** The id inside, of either form. */
+/** Returns the internal 53-bit id for a wide or narrow id. */
 export function innerId(id: bigint): number {
   return Number(BigInt.asUintN(Number(ID_BITS), id));
 }

@@ -1,5 +1,5 @@
-// The hash by which members compare their stores: the history of the keys, then leases, users, roles and
-// alarms. Those have no history, so each member hashes a state that it has held at the same entry of the log.
+// The hash by which members compare their stores. It covers the key history, leases, users, roles and alarms. Only keys
+// have a history, so each member hashes the rest from a backend snapshot taken at the same log entry.
 
 import { type Snapshot, Table } from '../../kv/backend/backend.ts';
 import { EMPTY, prefixEnd, successor } from '../../kv/bytes.ts';
@@ -21,7 +21,7 @@ export class StateHash {
   ];
   #hash = 0;
 
-  /** Releases `state` at its end. */
+  /** Takes ownership of `state` and releases it when done. */
   constructor(history: HashJob, state: Snapshot) {
     this.#history = history;
     this.#state = state;

@@ -107,7 +107,7 @@ describe('members that compare their stores', () => {
     const members = new Members(1, 2);
     members.write(id => put(`${id}`));
     expect((await members.alarms())[0]).toEqual([1, 2]);
-    expect(members.logged[0]).toContain('no majority says which is right');
+    expect(members.logged[0]).toContain('no majority agrees on either');
   });
 
   test('end the alarm when the member is removed, or the stores agree again', async () => {

@@ -1,6 +1,7 @@
-// Members compare their stores through the log (docs/adr/0015). One names a revision; each hashes its store
-// up to there, a millisecond at a time, and says the hash. The leader asks when the store has changed, and
-// every member asks once after its start, for its files may have been changed while it was down.
+// Corruption check: members compare their stores through the log (docs/adr/0015). One member requests a round at a
+// revision. Each member hashes its store up to that revision, a millisecond at a time, and proposes its hash. The
+// leader requests a round when the store has changed. Every member also requests one at startup, because its files may
+// have been modified while it was down.
 
 import type { Clock, Timer } from '../../base/clock.ts';
 import type { Snapshot } from '../../kv/backend/backend.ts';
@@ -18,15 +19,17 @@ import { type StoreHash, StoreVerdicts, type VerdictParts } from './store-verdic
 /** First byte of the commands below, which change nothing in the store; JSON follows. */
 export const CHECK_TAG = 0x8f;
 const SLICE_MS = 1;
-/** All members hash at the same time, and clients feel it. */
+/** The pause between hashing slices. All members hash at the same time, which affects client latency. */
 const PAUSE_MS = 10;
-/** The database can't reuse the pages of a held state, so a long job makes shorter pauses after this much work. */
+/** After this much work the pauses get shorter, because the database can't reuse pages while a snapshot is open. */
 const HURRY_AFTER_MS = 250;
 const HURRIED_PAUSE_MS = 2;
 const RECORDS_A_STEP = 16;
 /** The next round waits this many times as long as hashing took: half a percent of a processor. */
 const REST_FACTOR = 200;
-/** In the place of a hash: the store has not reached a revision that an earlier entry made elsewhere. */
+/**
+ * Reported instead of a hash if the store has not reached a revision that earlier entries produced on another member.
+ */
 const LACKS_REVISION = -1;
 
 export type Note =
@@ -36,7 +39,7 @@ export type Note =
 export interface StoreCheckParts extends Omit<VerdictParts, 'voters'> {
   readonly kv: KvMachine;
   readonly clock: Clock;
-  /** False while members of the release before, which can't apply the commands, may be there. */
+  /** False while the cluster may contain members of an older release, which can't apply these commands. */
   isSupported(): boolean;
 }
 
@@ -44,15 +47,18 @@ export class StoreCheck {
   readonly #parts: StoreCheckParts;
   readonly #verdicts: StoreVerdicts;
   #driver: Driver | null = null;
-  /** Rounds up to here are replayed, and over. */
+  /** Rounds up to this index are replayed from before the start, and are ignored. */
   #liveAfter: LogIndex = 0;
-  /** The newest question since the start. */
+  /** The latest round requested since the start. */
   #round = { index: 0, revision: -1 };
   #own: number | null = null;
   #job: StateHash | null = null;
-  /** The state at the newest question of the batch that is being applied. */
+  /** The backend snapshot taken at the last round request of the batch being applied. */
   #held: { readonly question: Uint8Array; readonly state: Snapshot } | null = null;
-  /** Leases, users and roles change without a new revision. */
+  /**
+   * Whether any command has changed the store since the last round. Leases, users and roles change without a new
+   * revision.
+   */
   #hasChanged = false;
   #spentMs = 0;
   #heardAt = 0;
@@ -84,7 +90,7 @@ export class StoreCheck {
     this.#abandon();
   }
 
-  /** Called in the middle of a batch, at the place of a command with CHECK_TAG. */
+  /** Called while a batch is being applied, at the position of each command with CHECK_TAG. */
   reached(command: Uint8Array): void {
     if (this.#driver === null || noteOf(command).kind !== 'ask') return;
     const { backend } = this.#parts.kv.store;
@@ -101,7 +107,7 @@ export class StoreCheck {
     this.#letGo();
   }
 
-  /** The members have changed, or a snapshot took the place of the store: what was compared is out of date. */
+  /** Discards the current round after a membership change or an installed snapshot. */
   changed({ voters, outgoing, learners }: Configuration): void {
     this.#verdicts.keepMembers(member => [...voters, ...outgoing, ...learners].includes(member));
     this.#abandon();
@@ -122,7 +128,7 @@ export class StoreCheck {
     this.#verdicts.conclude();
     const { revision } = kv.store;
     const restMs = REST_FACTOR * this.#spentMs;
-    // A follower leaves it to the leader, unless that one stays quiet: then only this store has changed.
+    // A follower waits longer than the leader. If the leader requests no round, only this member's store has changed.
     const waitMs = this.#driver?.isLeader ? restMs : restMs + COMPARE_MS;
     const isDue = (this.#hasChanged || revision > this.#round.revision) && quietMs >= waitMs;
     if (this.#round.index === 0 || isDue) this.#say({ kind: 'ask', revision });
@@ -132,7 +138,7 @@ export class StoreCheck {
     const note = noteOf(command);
     this.#heardAt = this.#parts.clock.now();
     if (note.kind === 'ask') return this.#beginRound(index, note.revision, command);
-    // A member that came back empty reads in the log what its former replica said.
+    // A member that restarted with an empty disk finds its previous replica's hashes in the log. Ignore those.
     const isOfFormer = note.member === this.#driver?.id && note.hash !== this.#own;
     if (note.round === this.#round.index && !isOfFormer) this.#verdicts.hear(note);
   }
@@ -147,7 +153,7 @@ export class StoreCheck {
     if (revision > kv.store.revision)
       return this.#sayHash(LACKS_REVISION, kv.store.compactRevision);
     const history = this.#held?.question === question ? kv.startHash(revision) : null;
-    // The revision is compacted, or too many reads are open: this member sits the round out.
+    // The revision is compacted, or too many reads are open, so this member skips the round.
     if (!(history instanceof HashJob)) return;
     const job = new StateHash(history, this.#held!.state);
     this.#held = null;

@@ -1,9 +1,9 @@
-// What the members' hashes of their stores amount to: which members have an alarm (store-check.ts).
+// Compares the members' store hashes and decides which members get a CORRUPT alarm. See store-check.ts.
 
 export interface StoreHash {
   readonly member: number;
   readonly revision: number;
-  /** A compaction changes the hash, so only hashes with the same one are compared. */
+  /** The compaction revision. Compaction changes the hash, so only hashes with the same value are compared. */
   readonly compacted: number;
   readonly hash: number;
 }
@@ -28,7 +28,7 @@ export class StoreVerdicts {
     this.#parts = parts;
   }
 
-  /** By member. An alarm lasts until the member agrees with a majority, or is removed. */
+  /** The alarms by member id. An alarm lasts until the member agrees with a majority, or is removed. */
   get alarms(): ReadonlyMap<number, Alarm> {
     return this.#alarms;
   }
@@ -48,7 +48,7 @@ export class StoreVerdicts {
     }
   }
 
-  /** The members have had time to answer: where no majority decides, all that differ get the alarm. */
+  /** Ends the round. If hashes differ and no majority agrees, all the members involved get the alarm. */
   conclude(): void {
     for (const one of this.#hashes.values()) {
       const all = this.#comparableWith(one);
@@ -81,7 +81,7 @@ export class StoreVerdicts {
     const what = `alarm CORRUPT: the store of ${this.#parts.nameOf(member)} differs at revision ${revision}`;
     const text = isOutvoted
       ? `${what} from that of most members. Stop it, move its --data-dir away, and start it again`
-      : `${what} from another member's, and no majority says which is right. Compare their keys`;
+      : `${what} from another member's, and no majority agrees on either. Compare their keys`;
     this.#alarms.set(member, { text, isOutvoted });
     this.#parts.raised(text);
   }

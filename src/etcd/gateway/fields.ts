@@ -1,4 +1,4 @@
-// The fields of a message, read from schema.ts when they are first asked for.
+// Lazily parses the field lists of messages from schema.ts.
 
 import { MESSAGES } from './schema.ts';
 

@@ -1,4 +1,4 @@
-// A request in protobuf's JSON mapping as the bytes of its message. Unknown fields are passed over, as in etcd.
+// Converts a request from protobuf's JSON mapping to binary protobuf. Unknown fields are ignored, as in etcd.
 
 import { type ProtoWriter, toBytes } from '../../api/proto-writer.ts';
 import { Status, StatusError } from '../../grpc/status.ts';
@@ -27,7 +27,7 @@ function parse(text: string): unknown {
   }
 }
 
-/** From the last field to the first, as messages are written. */
+/** Writes the fields from last to first, because ProtoWriter fills its buffer backwards. */
 function writeMessage(message: string, value: unknown, w: ProtoWriter): void {
   if (typeof value !== 'object' || value === null || Array.isArray(value))
     throw badRequest(`a ${message} must be an object`);
@@ -53,7 +53,7 @@ function writeField({ number, type, name }: Field, value: unknown, w: ProtoWrite
   else w.embedded(number, scalar);
 }
 
-/** Null for a value of another type. */
+/** Returns null if the value does not match the type. */
 function scalarOf(type: string, value: unknown): Uint8Array | bigint | null {
   const isText = typeof value === 'string';
   if (type === 'string') return isText ? Buffer.from(value) : null;
@@ -63,7 +63,7 @@ function scalarOf(type: string, value: unknown): Uint8Array | bigint | null {
   return integerOf(type, value);
 }
 
-/** Either alphabet, padded or not, and in lines as base64(1) prints it. */
+/** Decodes standard or URL-safe base64, padded or not, and with line breaks as base64(1) prints them. */
 function bytesOf(text: string): Uint8Array | null {
   const digits = text.replace(/[\r\n]/g, '').replace(/==?$/, '');
   return /[^\w+/-]/.test(digits) || digits.length % 4 === 1 ? null : Buffer.from(digits, 'base64');

@@ -1,5 +1,5 @@
-// The JSON gateway. Each of its clients gets a gRPC connection in memory, with the client's own address and
-// certificate. So permissions, the audit log, limits, deadlines and metrics have no second way in to get wrong.
+// The JSON gateway. Each HTTP client gets an in-memory gRPC connection that carries the client's own address and
+// certificate. Permissions, the audit log, limits, deadlines and metrics therefore need no second implementation.
 
 import { etcdErrors } from '../../api/errors.ts';
 import { SESSION_METADATA } from '../../api/store.ts';
@@ -20,7 +20,7 @@ import { Relay } from './relay.ts';
 import { ROUTES, type Route } from './routes.ts';
 
 const IDLE_MS = 1000;
-/** A connection in memory is not lost, however long the process is paused. */
+/** Disables timeouts: an in-memory connection is never lost, however long the process is paused. */
 const NEVER_MS = 2 ** 30;
 const PASSED_ON = ['token', 'authorization', 'hasleader', SESSION_METADATA];
 
@@ -34,7 +34,7 @@ export class Gateway {
     this.#grpc = grpc;
   }
 
-  /** `name` is the path behind /v3/. */
+  /** Handles a request. `name` is the path after /v3/. */
   handle(exchange: HttpExchange, name: string): void {
     const [route, options] = [ROUTES.get(name), optionsOf(exchange)];
     exchange.setHeader('Content-Type', 'application/json');
@@ -57,7 +57,7 @@ export class Gateway {
 }
 
 class Bridge implements Caller {
-  /** A relay waits for its own reader. */
+  /** Always false, because each relay handles backpressure from its own reader. */
   readonly isHeldUp = false;
   readonly channel: GrpcChannel;
   readonly #member: Member;
@@ -77,7 +77,7 @@ class Bridge implements Caller {
       connectMs: NEVER_MS,
       keepAliveMs: NEVER_MS,
     });
-    // The server ends the connection for which it keeps too much: answers that are half written go with it.
+    // The server closes a connection that holds too much memory. Abort its partly written responses too.
     near.once('close', () => {
       for (const relay of this.#relays) relay.abort();
     });
@@ -105,7 +105,7 @@ class Bridge implements Caller {
   }
 }
 
-/** Null for headers that gRPC can't carry. */
+/** Builds the call options from the HTTP headers. Returns null if a header is malformed. */
 function optionsOf({ metadata: headers }: HttpExchange): CallOptions | null {
   const metadata: Record<string, string> = {};
   for (const name of PASSED_ON) {

@@ -1,9 +1,9 @@
-// Errors of the gateway, with the fields of etcd 3.5 and of 3.7 together: clients read the one or the other.
+// The gateway's error bodies. They have the fields of both etcd 3.5 and 3.7, because clients read either set.
 
 import { STATUS_CODES } from 'node:http';
 import type { HttpExchange } from '../../grpc/server/http-call.ts';
 
-/** By the code of gRPC. */
+/** HTTP status codes, indexed by gRPC status code. */
 const HTTP_STATUS = [
   200, 499, 500, 400, 504, 404, 409, 403, 429, 400, 409, 400, 501, 500, 503, 500, 401,
 ];

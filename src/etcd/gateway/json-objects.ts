@@ -1,17 +1,17 @@
-// Cuts a body into the JSON objects that follow each other in it, and bounds each before it is parsed.
+// Splits a request body into consecutive JSON objects, and limits the size of each before it is parsed.
 
 import { Status, StatusError } from '../../grpc/status.ts';
 import { badRequest } from './from-json.ts';
 
 const DEPTH_MAX = 256;
-/** Parsing so many takes some milliseconds. */
+/** Parsing this many values takes a few milliseconds. */
 const VALUES_MAX = 100_000;
 const BYTE_ORDER_MARK = [0xef, 0xbb, 0xbf];
 const [QUOTE, BACKSLASH, COMMA, SPACE, OPEN, CLOSE, OPEN_LIST, CLOSE_LIST] =
   Buffer.from('"\\, {}[]');
 
 export class JsonObjects {
-  /** Of the unfinished object. */
+  /** The size of the incomplete object so far. */
   bytes = 0;
   readonly #bytesMax: number;
   #buffer = Buffer.alloc(0);
@@ -67,7 +67,7 @@ export class JsonObjects {
 
   #isLastOutside(byte: number): boolean {
     if (this.#depth === 0 && byte !== OPEN && byte > SPACE!)
-      throw badRequest('the body is no JSON object');
+      throw badRequest('the body is not a JSON object');
     const opens = byte === OPEN || byte === OPEN_LIST;
     if (opens && ++this.#depth > DEPTH_MAX) throw badRequest('the body is nested too deeply');
     if (opens || byte === COMMA) this.#values += 1;

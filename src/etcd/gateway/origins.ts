@@ -1,11 +1,11 @@
-// Keeps the pages of foreign sites out. A browser sends a page's POST to any server without asking first, with
-// the user's client certificate too, so it is not enough to hide the answer: the request itself is refused.
-// Every such POST has an Origin, also when the page's name has been made to resolve to this server.
+// Blocks cross-origin requests from browsers. A browser sends a simple POST to any server without a preflight, and with
+// the user's client certificate, so hiding the response is not enough: the request itself is rejected. Every such POST
+// has an Origin header, even under DNS rebinding.
 
 import type { HttpExchange } from '../../grpc/server/http-call.ts';
 import type { HttpConfig } from '../config/config.ts';
 
-/** Sets the headers of CORS for an origin of --cors. False for a request of any other page. */
+/** Sets the CORS headers for an origin in --cors. Returns false for any other origin. */
 export function admitOrigin(exchange: HttpExchange, { origins }: HttpConfig): boolean {
   const origin = exchange.metadata.get('origin');
   if (origin === undefined) return true;
@@ -18,7 +18,9 @@ export function admitOrigin(exchange: HttpExchange, { origins }: HttpConfig): bo
   return true;
 }
 
-/** With TLS the client has checked the name against the server's certificate. */
+/**
+ * Checks the Host header against --host-whitelist. With TLS the client has already checked it against the certificate.
+ */
 export function isKnownHost(
   { connection, metadata }: HttpExchange,
   { hosts }: HttpConfig,

@@ -10,7 +10,7 @@ import { JsonObjects } from './json-objects.ts';
 import type { Route } from './routes.ts';
 import { toJson } from './to-json.ts';
 
-/** A step of writing an answer ends after so many pieces, or so many characters of them. */
+/** The limits for one step of writing a response, in JSON fragments and in characters. */
 const STEP_PIECES = 2000;
 const STEP_CHARS = 256 * 1024;
 
@@ -18,10 +18,10 @@ export interface RelayParts {
   readonly exchange: HttpExchange;
   readonly route: Route;
   readonly call: ClientStream;
-  /** What the relay keeps is on this account. */
+  /** The connection to which the relay's buffered bytes are charged. */
   readonly connection: CallerConnection;
   readonly work: RequestScheduler;
-  /** Has the turns of all requests of the client. */
+  /** The scheduler's caller, shared by all requests of this client. */
   readonly caller: Caller;
   readonly bodyBytesMax: number;
   ended(): void;
@@ -72,7 +72,7 @@ export class Relay {
     });
   }
 
-  /** Of a call with one request only the first object counts. */
+  /** Parses a chunk of the body. Unless the call is bidirectional, only the first JSON object is used. */
   #read(chunk: Uint8Array): void {
     const { route, call, exchange } = this.#parts;
     if (this.#hasRequest && route.kind !== 'bidi') return;
@@ -123,7 +123,7 @@ export class Relay {
     return route.kind === 'unary' ? json : resultLine(json);
   }
 
-  /** Not at once: this may be inside of the step that has written the answer before. */
+  /** Schedules the next write. Deferred, because the caller may be the step that wrote the previous response. */
   #goOn(): void {
     const { exchange, work, caller } = this.#parts;
     exchange.onDrain = null;

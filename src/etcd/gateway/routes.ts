@@ -1,4 +1,4 @@
-// The paths of the JSON gateway behind /v3/, and the calls that they stand for.
+// Maps the JSON gateway's paths under /v3/ to gRPC methods.
 
 import { type Method, methods } from '../../api/methods.ts';
 
@@ -10,7 +10,7 @@ export interface Route extends Method {
 
 const { kv, lease, cluster, maintenance, auth, lock, election } = methods;
 
-/** `name` is what the names of both messages begin with. */
+/** Builds a route. `name` is the common prefix of the request and response message names. */
 function to(
   method: Method,
   name: string = method.path.split('/')[2]!.replace(/^(User|Role)/, 'Auth$1'),

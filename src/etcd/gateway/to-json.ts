@@ -1,4 +1,4 @@
-// An answer in protobuf's JSON mapping, piece by piece: one of any length is written while others have their turn.
+// Converts a response to protobuf's JSON mapping in fragments, so that a large response does not block other work.
 
 import { ProtoReader } from '../../api/proto-reader.ts';
 import { type Field, fieldsOf } from './fields.ts';

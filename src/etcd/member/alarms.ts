@@ -1,5 +1,5 @@
-// The alarms as this member knows them, and its own NOSPACE: that one is on from a write that the quota
-// refuses until such a write fits again, and the member tells the others through the log.
+// This member's view of the alarms, and its own NOSPACE alarm. That alarm is active from the time the quota rejects a
+// write until such a write fits again. The member publishes it through the log.
 
 import { AlarmAction, type AlarmMember, AlarmType } from '../../api/maintenance.ts';
 import { encodeAlarmRequest } from '../../api/maintenance-codec.ts';
@@ -12,7 +12,7 @@ const LOOK_MS = 500;
 export class Alarms {
   readonly #member: Member;
   readonly #timer = setInterval(() => this.#look(), LOOK_MS).unref();
-  /** Of the last write that was refused. */
+  /** The size of the last rejected write. */
   #wantedBytes = 0;
   #wasTold = false;
   #isTelling = false;
@@ -33,7 +33,7 @@ export class Alarms {
     return !this.#fits(this.#wantedBytes);
   }
 
-  /** Those of operators and of full members. */
+  /** Lists the alarms raised by operators and by members that exceed their quota. */
   raised(): AlarmMember[] {
     const { gate, members, membership, id } = this.#member;
     const others = [...membership.page().members.keys()]
@@ -45,7 +45,7 @@ export class Alarms {
     return distinct(this.isFull ? [this.#own, ...stored] : stored);
   }
 
-  /** With those for stores that differ, which end when the stores agree again and by nothing else. */
+  /** Like raised(), plus the CORRUPT alarms of the store check, which clear only when the stores agree again. */
   all(): AlarmMember[] {
     const { storeCheck, members } = this.#member;
     const corrupt = [...storeCheck.alarms.keys()].map(id => ({
@@ -77,7 +77,7 @@ export class Alarms {
     const isTold = gate.alarms.all.some(
       ({ isOwn, member }) => isOwn && BigInt(member) === this.#own.memberId,
     );
-    // An alarm that has left the log was disarmed, perhaps at another member.
+    // If the published alarm is gone from the table, an operator disarmed it, possibly through another member.
     if (!this.isFull || (this.#wasTold && !isTold)) this.disarmed();
     this.#wasTold = isTold;
     if (this.#member.supports('alarms') && this.isFull !== isTold) this.#tell(this.isFull);

@@ -1,5 +1,5 @@
-// Forgets old history by itself, as --auto-compaction-mode and --auto-compaction-retention ask, before it
-// fills the quota. Every member takes note of the time of its revisions; the one that leads compacts.
+// Automatic compaction, as set by --auto-compaction-mode and --auto-compaction-retention. Every member samples its
+// revision over time, and the leader proposes the compactions.
 
 import { encodeCompactionRequest } from '../../api/kv-codec.ts';
 import { toBytes } from '../../api/proto-writer.ts';
@@ -10,9 +10,9 @@ import type { Member } from './member.ts';
 
 const HOUR_MS = 3_600_000;
 const COUNTED_EVERY_MS = 300_000;
-/** Looks between two compactions: how exactly the time of a revision is known. */
+/** The number of samples between two compactions, which sets how precisely a revision's time is known. */
 const LOOKS = 10;
-/** A long time is remembered by so many revisions of it. */
+/** The maximum number of samples over the retention period. */
 const NOTES_MAX = 1000;
 
 interface Note {
@@ -20,9 +20,9 @@ interface Note {
   readonly revision: number;
 }
 
-/** Says which revisions may go: the last ones, or those of the last hours, stay. */
+/** Decides when to compact and to which revision, keeping the most recent revisions or time span. */
 export class HistoryLimit {
-  /** How often it wants to look. */
+  /** The interval at which poll() should be called. */
   readonly lookMs: number;
   readonly #retention: Retention;
   readonly #everyMs: number;
@@ -43,7 +43,7 @@ export class HistoryLimit {
     this.#dueAtMs = nowMs + retention.ms;
   }
 
-  /** The revision to compact to now; 0 when there is nothing to do. */
+  /** Samples the revision. Returns the revision to compact to now, or 0 if no compaction is due. */
   look(nowMs: number, revision: number): number {
     const oldest = this.#oldestToKeep(nowMs, revision);
     if (nowMs < this.#dueAtMs) return 0;
@@ -61,7 +61,7 @@ export class HistoryLimit {
   }
 }
 
-/** Until the member ends. */
+/** Runs automatic compaction until the member stops. */
 export function limitHistory(member: Member): void {
   const { retention } = member.config;
   if (retention === null) return;
@@ -81,7 +81,7 @@ function compact({ driver, logger, callers }: Member, revision: number): void {
   driver.propose(callers.ownCommand(CommandTag.COMPACT, request), {
     applied: result =>
       isRefusal(result as object) || logger.info('history compacted', { revision }),
-    // The next one takes this one's part as well.
+    // No retry is needed: the next compaction covers this range too.
     failed: error => logger.warn('history was not compacted', { revision, why: error.message }),
   });
 }

@@ -1,5 +1,5 @@
-// The replicated state of a server: the key-value store, and beside it what the cluster knows of its
-// members. Commands of the store go on to it, through the gate.
+// The server's state machine: the key-value store plus the members' names and URLs. Store commands are passed on to the
+// store through the Gate.
 
 import type { Stopwatch } from '../../base/stopwatch.ts';
 import type { KvMachine } from '../../kv/kv-machine.ts';
@@ -18,7 +18,7 @@ import {
   memberName,
 } from './members.ts';
 
-/** The answer to a member command: whether it was understood. */
+/** The result of a member command: whether it could be decoded. */
 export interface MemberResult {
   readonly known: boolean;
 }
@@ -29,7 +29,7 @@ export class ServerMachine implements Machine {
   /** Times each batch. */
   stopwatch: Stopwatch | null = null;
   readonly #memberChanged: (member: MemberInfo) => void;
-  /** What the commands that are not committed yet say of members; null when they say nothing. */
+  /** The member records of the batch being applied, by position. Null if the batch has no member command. */
   #told: readonly Told[] | null = null;
 
   constructor(
@@ -99,14 +99,14 @@ export class ServerMachine implements Machine {
     await Promise.all([this.kv.close(), this.gate.audit?.queue.close()]);
   }
 
-  /** The store's results, and between them those of the commands that it did not get. */
+  /** Merges the store's results with those of the member commands, in batch order. */
   #withMembers(results: unknown[] | null): unknown[] | null {
     if (results === null || this.#told === null) return results;
     let next = 0;
     return this.#told.map(member => (member === undefined ? results[next++] : isKnown(member)));
   }
 
-  /** The ids of a cluster never change: each record gets the form that its first one has. */
+  /** Gives each record the id format of the cluster's first record, so that visible ids never change. */
   #withFormOfIds(members: readonly MemberInfo[]): MemberInfo[] {
     if (members.length === 0) return [];
     const [stored] = this.kv.bookkeeping(MEMBER_PREFIX);
@@ -122,10 +122,10 @@ export class ServerMachine implements Machine {
   }
 }
 
-/** A member, null for one that was not understood; undefined for a command of the store. */
+/** A decoded member record, null for a malformed one, or undefined for a store command. */
 type Told = MemberInfo | null | undefined;
 
-/** Rare: a member tells its URLs when it starts. Null when none does. */
+/** Decodes the member commands of a batch. Usually returns null: members publish their URLs only at startup. */
 function membersIn(commands: readonly Entry[]): Told[] | null {
   for (let i = 0; i < commands.length; i++) {
     if (commands[i]!.data[0] === MEMBER_TAG) return commands.map(toldBy);

@@ -1,5 +1,5 @@
-// Changes of the members as clients of etcd ask for them. A new voter counts for no majority before it
-// has come and caught up, so an addition never holds up the cluster.
+// Membership changes through etcd's Cluster API. A new voter does not count toward the quorum until it has joined and
+// caught up, so adding a member never stalls the cluster.
 
 import type { Member as ListedMember, MemberAddRequest } from '../../api/cluster.ts';
 import { etcdErrors } from '../../api/errors.ts';
@@ -26,7 +26,7 @@ export class MemberChanges {
     this.#member = member;
   }
 
-  /** As this member knows them. */
+  /** Lists the members from local state. */
   list(): ListedMember[] {
     const { members, membership } = this.#member;
     return members.list(membership.page());
@@ -41,9 +41,9 @@ export class MemberChanges {
       checkFree(sight, peerUrls);
     };
     check();
-    // A server that was started first has an id already.
+    // A server that was started before being added already has an id.
     const id = this.#member.membership.waitingAt(address) ?? memberId(peerUrls, String(Date.now()));
-    // Its URLs first: nobody sees them before it is a member.
+    // Publish the URLs first. Clients do not see them until the member is added.
     await this.#tell({ id, name: '', peerUrls, clientUrls: [] });
     await this.#edit(() => {
       check();
@@ -52,7 +52,7 @@ export class MemberChanges {
     return { id: this.#member.members.shownId(id), name: '', peerUrls, clientUrls: [], isLearner };
   }
 
-  /** The member is told, and ends. */
+  /** Removes a member, which shuts down when it learns of its removal. */
   remove(id: bigint): Promise<void> {
     return this.#edit(() => {
       checkRemoval(this.#look(), id);
@@ -65,7 +65,7 @@ export class MemberChanges {
     return this.#edit(() => {
       checkPromotion(this.#look(), id);
       const { config } = this.#member.membership.page();
-      // It was added, and has not come yet.
+      // The learner was added but has not joined yet.
       if (!config.learners.includes(innerId(id))) refuse(etcdErrors.learnerNotReady);
       return { promote: innerId(id) };
     });
@@ -78,7 +78,7 @@ export class MemberChanges {
     checkFree(sight, peerUrls, id);
     const unstarted = { id: innerId(id), name: '', clientUrls: [] };
     await this.#tell({ ...(this.#member.members.get(innerId(id)) ?? unstarted), peerUrls });
-    // One that is connected is where it is, and says by itself when it has moved.
+    // A connected member announces its own address when it moves, so update only a disconnected one.
     if (!sight.isConnected(id)) await this.#edit(() => this.#moved(innerId(id), address));
   }
 

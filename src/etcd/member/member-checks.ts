@@ -1,11 +1,11 @@
-// What speaks against a change of the members, in the order and the words of etcd. The point is a
-// majority: a change must not leave so few members that work that nobody could take it back.
+// The safety checks for membership changes, in etcd's order and with etcd's errors. A change must not leave too few
+// working members for a quorum, because it could then never be undone.
 
 import type { Member } from '../../api/cluster.ts';
 import { type ErrorStatus, EtcdError, etcdErrors } from '../../api/errors.ts';
 import { ConfigError, peerAddress } from '../config/config.ts';
 
-/** The members, and how this one sees them. */
+/** The members and their connectivity, as this member sees them. */
 export interface Sight {
   readonly members: readonly Member[];
   /** True for the local id as well. */
@@ -14,7 +14,7 @@ export interface Sight {
   readonly isStrict: boolean;
 }
 
-/** All of these throw an EtcdError. */
+/** Returns the member with this id. Like all checks in this file, throws an EtcdError on failure. */
 export function memberAt({ members }: Sight, id: bigint): Member {
   return members.find(member => member.id === id) ?? refuse(etcdErrors.memberNotFound);
 }
@@ -34,14 +34,14 @@ export function checkAddition(sight: Sight, isLearner: boolean, learnersMax: num
 }
 
 export function checkRemoval(sight: Sight, id: bigint): void {
-  // A learner counts for no majority.
+  // A learner does not count toward the quorum.
   if (memberAt(sight, id).isLearner) return;
   const { voters, started } = votersOf(sight);
   const left = started.filter(member => member.id !== id);
   if (voters.length === 1 || (sight.isStrict && left.length < majority(voters.length - 1))) {
     refuse(etcdErrors.memberNotEnoughStarted);
   }
-  // Without one that is down the others are no fewer.
+  // Removing a disconnected member does not reduce the number of connected ones.
   if (!sight.isStrict || !sight.isConnected(id)) return;
   const connected = voters.filter(voter => voter.id !== id && sight.isConnected(voter.id));
   if (connected.length < majority(voters.length - 1)) refuse(etcdErrors.unhealthy);
@@ -54,7 +54,7 @@ export function checkPromotion(sight: Sight, id: bigint): void {
     refuse(etcdErrors.memberNotEnoughStarted);
 }
 
-/** The address that the others will dial. */
+/** Validates the URLs and returns the address that peers will dial. */
 export function addressIn(peerUrls: readonly string[]): string {
   try {
     const [first] = peerUrls.map(url => {
@@ -68,7 +68,7 @@ export function addressIn(peerUrls: readonly string[]): string {
   }
 }
 
-/** Nobody but the member `id` itself may have one of the URLs. */
+/** Throws if a member other than `id` uses one of the URLs. */
 export function checkFree({ members }: Sight, peerUrls: readonly string[], id?: bigint): void {
   const others = members.filter(member => member.id !== id);
   if (others.some(member => member.peerUrls.some(url => peerUrls.includes(url)))) {

@@ -1,4 +1,4 @@
-// This member at run time, as the services see it: its node, its store, its answers, its settings.
+// The running member as the services see it: its Raft driver, store, response encoder and configuration.
 
 import { getHeapStatistics } from 'node:v8';
 import { HeldBytes } from '../../grpc/http2/held-bytes.ts';
@@ -23,21 +23,25 @@ import type { Replies } from './replies.ts';
 import { StoreSize } from './store-size.ts';
 import { Sweeper } from './sweeper.ts';
 
-/** Changes that wait for one watch, and for all. Beyond them it reads on in the history, which costs no memory. */
+/**
+ * The limits on queued events, per watch and in total. A watch that exceeds them catches up from the history instead.
+ */
 const WATCH_QUEUES = {
   queueEventsMax: 1024,
   queueBytesMax: 1024 * 1024,
   allBytesMax: Math.min(256 * 1024 * 1024, getHeapStatistics().heap_size_limit / 8),
 };
-/** What all clients together may hold. Open calls and their headers are on the heap, messages beside it. */
+/**
+ * The memory limit for all clients together. Open calls and their headers are on the heap, and messages are outside it.
+ */
 const HELD_BYTES_MAX = Math.min(1024 * 1024 * 1024, getHeapStatistics().heap_size_limit / 2);
 
 /**
- * Applied changes may wait for the disk up to here; then writes wait until it has caught up.
- * What other members let in is applied all the same, so this is far from what the memory can hold.
+ * The amount of applied but unflushed data at which new writes have to wait. Writes admitted by other members are still
+ * applied, so the limit is far below the available memory.
  */
 const BACKLOG_BYTES_MAX = Math.min(128 * 1024 * 1024, getHeapStatistics().heap_size_limit / 4);
-/** Watches that are behind are nobody's in particular: they read the history together. */
+/** The scheduler's caller for lagging watches, which read the history together on behalf of no single connection. */
 const HISTORY: Caller = { isHeldUp: false };
 
 const PING_MS = 1000;
@@ -79,13 +83,13 @@ export class Member {
   readonly alarms: Alarms = new Alarms(this);
   /** The bytes held for all callers together. */
   readonly held = new HeldBytes(HELD_BYTES_MAX);
-  /** What callers ask for, in turn. */
+  /** Shares the event loop fairly among callers. */
   readonly work = new RequestScheduler();
-  /** Writes that wait for room. */
+  /** Queues writes while the disk or the store is behind. */
   readonly admission: WriteAdmission;
   /** All watches of this member's store. */
   readonly watches: WatchHub;
-  /** Set while the server is leaving: it answers what is in progress and takes no part in balancing. */
+  /** Set during graceful shutdown. The server finishes its calls, and health checks report it as not ready. */
   stopping = false;
   readonly size: StoreSize;
   readonly keyCount: KeyCount;
@@ -114,7 +118,7 @@ export class Member {
     this.sweeper = new Sweeper(parts.kv, parts.logger, () => this.size.forget());
     const hasRoom = () => parts.kv.backlogBytes <= BACKLOG_BYTES_MAX;
     this.admission = new WriteAdmission(this.work, hasRoom);
-    // Called in the middle of a batch, so the reading begins in a later turn.
+    // `work` is called while a batch is being applied, so defer the read to a later turn.
     const read = () => this.work.goOn(HISTORY, this.#readHistory);
     const work = () => this.work.begin(HISTORY, read);
     this.watches = new WatchHub(parts.kv, {

@@ -12,7 +12,7 @@ export interface MemberInfo {
   readonly name: string;
   readonly peerUrls: readonly string[];
   readonly clientUrls: readonly string[];
-  /** The newest commands of the log that it can apply; left out by members that know no more than etcd's. */
+  /** The newest command version that the member can apply. Absent for members that support only etcd's commands. */
   readonly commands?: number;
   /** With --peer-auto-tls: the hash of its certificate. */
   readonly key?: string;
@@ -20,13 +20,13 @@ export interface MemberInfo {
   readonly wideIds?: true;
 }
 
-/** Appends, and writes in sessions, came with 2. */
+/** The current command version. Version 2 added appends and writes in sessions. */
 export const COMMANDS_VERSION = 2;
 
-/** Bookkeeping names are this and the id in hexadecimal. */
+/** The key prefix of member records in the machine's bookkeeping. The hexadecimal id follows. */
 export const MEMBER_PREFIX = 'etcd/member/';
 
-/** First byte of the log command by which a member tells its URLs; beyond the store's own tags. */
+/** The first byte of the log command with which a member publishes its URLs. It is above the store's own tags. */
 export const MEMBER_TAG = 0x80;
 
 const utf8 = new TextEncoder();
@@ -48,7 +48,7 @@ export function encodeMemberCommand(member: MemberInfo): Uint8Array {
   return command;
 }
 
-/** Null for bytes that are no member: a log may be written by anyone. */
+/** Returns null for a malformed record. Log contents are not trusted to be well-formed. */
 export function decodeMember(bytes: Uint8Array): MemberInfo | null {
   let value: unknown;
   try {
@@ -79,13 +79,13 @@ function isUrls(value: unknown): value is string[] {
 
 export class MemberTable {
   readonly #members = new Map<number, MemberInfo>();
-  /** As configured; a member's own word counts once it is heard. */
+  /** The names from --initial-cluster, used until a member publishes its own. */
   readonly #configuredNames = new Map<number, string>();
 
   readonly #scheme: string;
   #hasWideIds = true;
 
-  /** `scheme`: of the URL of a member that has told none. */
+  /** `scheme` is used for the peer URL of a member that has published none. */
   constructor(initial: readonly InitialMember[], scheme: 'http' | 'https') {
     this.#scheme = scheme;
     for (const { id, name, peerUrls } of initial) {
@@ -99,7 +99,7 @@ export class MemberTable {
     this.#hasWideIds = member.wideIds === true;
   }
 
-  /** True as well before the first record is known. */
+  /** Whether clients see 64-bit ids. Also true before the first member record is known. */
   get hasWideIds(): boolean {
     return this.#hasWideIds;
   }
@@ -109,7 +109,7 @@ export class MemberTable {
     return this.#hasWideIds ? wideId(id) : BigInt(id);
   }
 
-  /** Whether this member was started with that one in its cluster. */
+  /** Whether the id belongs to a member listed in --initial-cluster. */
   isInitial(id: number): boolean {
     return this.#configuredNames.has(id);
   }
@@ -119,8 +119,8 @@ export class MemberTable {
   }
 
   /**
-   * Whether all of them can apply the commands of this release: none is to meet one that it can't. A member never
-   * started counts as one that can: it has no state that could be left behind, and stops at such a command if not.
+   * Whether all these members can apply this release's commands. A member that has never started counts as updated: it
+   * has no state to fall behind with, and stops if it meets an unknown command.
    */
   areUpdated(ids: Iterable<number>): boolean {
     for (const id of ids) {
@@ -130,12 +130,12 @@ export class MemberTable {
     return true;
   }
 
-  /** For people: the name, or the id of a member that has none. */
+  /** Returns the member's name for display, or its id if it has none. */
   nameOf(id: number): string {
     return this.#members.get(id)?.name || this.#configuredNames.get(id) || hexId(this.shownId(id));
   }
 
-  /** The members of a configuration, or who shall found one, sorted by id, as etcd lists them. */
+  /** Lists the members sorted by id, as etcd does. Before the cluster is bootstrapped, lists the initial members. */
   list({ config, members, wishes }: Pick<Page, 'config' | 'members' | 'wishes'>): Member[] {
     const founders = () => new Map([...this.#members.keys()].map(id => [id, { address: '' }]));
     // Clients see an added member even before it has joined.

@@ -1,5 +1,5 @@
-// How the services answer: encoded straight into the connection's buffer, with this member's header,
-// and with etcd's codes and texts for what went wrong.
+// Sends the services' responses: encodes them directly into the connection's buffer with this member's header, and maps
+// errors to etcd's codes and texts.
 
 import { type ErrorStatus, EtcdError, etcdErrors, kontikiErrors } from '../../api/errors.ts';
 import { ProtoError } from '../../api/proto-error.ts';
@@ -11,19 +11,19 @@ import { Status, type StatusCode, StatusError } from '../../grpc/status.ts';
 import { wideId } from '../config/identity.ts';
 import type { Step } from '../scheduling/request-scheduler.ts';
 
-/** A step of encoding a list ends after so many items, or so many bytes of them. */
+/** The limits for one step of encoding a list, in items and in bytes. */
 const STEP_ITEMS = 1000;
 const STEP_BYTES = 512 * 1024;
-/** Answers up to here are encoded and sent in one go. */
+/** Responses up to this size are encoded and sent in one step. */
 const SHORT_BYTES_MAX = 64 * 1024;
-/** What an item takes beside its bytes, and a message beside its list. */
+/** The encoding overhead of each item, and of the rest of the message. */
 const ITEM_OVERHEAD_BYTES = 16;
 const MESSAGE_OVERHEAD_BYTES = 256;
 
 export interface LongList {
   readonly field: number;
   readonly items: readonly Uint8Array[];
-  /** Of all items together. */
+  /** The total size of the items. */
   readonly bytes: number;
 }
 
@@ -43,7 +43,7 @@ const writer = new ProtoWriter(64 * 1024);
 
 export interface HeaderIds {
   readonly memberId: number;
-  /** 0 until this member has its place in a cluster. */
+  /** Returns the cluster id, or 0 until this member has joined a cluster. */
   readonly cluster: () => number;
   readonly areWide?: () => boolean;
 }
@@ -84,8 +84,8 @@ export class Replies {
   }
 
   /**
-   * A message of the list at `field` and, before it, what `encode` writes. The list is long, so it is
-   * encoded in steps: the first of them is returned.
+   * Sends a response with a long list, encoding it in steps. `encode` writes the fields before the list. Returns the
+   * first step.
    */
   listSteps<T>(
     call: UnaryCall,
@@ -108,7 +108,7 @@ export class Replies {
     );
   }
 
-  /** The same for a message of a stream whose list is of encoded fields; `send` gets the message. */
+  /** Like listSteps(), for a stream message whose list consists of encoded fields. `send` receives the message. */
   fieldSteps<T>(
     revision: number,
     fields: readonly Uint8Array[],
@@ -130,7 +130,7 @@ export class Replies {
     );
   }
 
-  /** One message of a stream, in bytes of its own. */
+  /** Encodes one stream message into a new buffer. */
   message<T>(revision: number, encode: Encode<T>, body: T): Uint8Array {
     writer.reset();
     encode(body, writer);
@@ -150,7 +150,7 @@ function roomFor(items: readonly Uint8Array[], bytes: number): number {
   return bytes + items.length * ITEM_OVERHEAD_BYTES + MESSAGE_OVERHEAD_BYTES;
 }
 
-/** From the last item to the first, as messages are written. */
+/** Writes the items in steps from last to first, because ProtoWriter fills its buffer backwards. */
 function fillSteps(
   long: ProtoWriter,
   items: readonly Uint8Array[],
@@ -176,7 +176,7 @@ export function failWith(call: ServerCall, error: KontikiError): void {
   refuse(call, statusOf(error));
 }
 
-/** What the node says, in the words that clients of etcd act upon. */
+/** Maps Kontiki's error codes to the etcd errors that clients act on. */
 const STATUS_BY_CODE: Partial<Record<ErrorCode, ErrorStatus>> = {
   NO_LEADER: etcdErrors.noLeader,
   NOT_LEADER: etcdErrors.leaderChanged,
@@ -189,7 +189,7 @@ const STATUS_BY_CODE: Partial<Record<ErrorCode, ErrorStatus>> = {
   RESULT_LOST: etcdErrors.timeoutConnectionLost,
   STOPPED: etcdErrors.stopped,
   MEMBERSHIP_LEARNER_BEHIND: etcdErrors.learnerNotReady,
-  // Changes of others, or of a leader that can't commit them, did not end in time.
+  // Another change, or a leader that can't commit one, blocked this change until the timeout.
   MEMBERSHIP_IN_PROGRESS: etcdErrors.timeout,
   MEMBERSHIP_NOT_READY: etcdErrors.timeout,
   MEMBERSHIP_CONFLICT: etcdErrors.timeout,
@@ -201,11 +201,11 @@ const STATUS_BY_CODE: Partial<Record<ErrorCode, ErrorStatus>> = {
 export function statusOf(error: KontikiError): ErrorStatus {
   const status = STATUS_BY_CODE[error.code];
   if (status !== undefined) return status;
-  // Whatever stopped the node stopped this request: others may still answer it.
+  // Any other error has stopped the node. Another member may still serve the request.
   return etcdErrors.stopped;
 }
 
-/** Runs a handler whose request may not decode. */
+/** Wraps a handler so that decoding errors and other expected errors fail the call. */
 export function guarded<C extends ServerCall>(
   handle: (call: C, message: Uint8Array) => void,
 ): (call: C, message: Uint8Array) => void {
@@ -218,7 +218,7 @@ export function guarded<C extends ServerCall>(
   };
 }
 
-/** Ends the call with an error that is meant for callers; false for any other. */
+/** Fails the call if the error is meant for clients. Returns false for any other error. */
 export function failKnown(call: ServerCall, error: unknown): boolean {
   if (error instanceof ProtoError)
     call.fail(Status.INTERNAL, `grpc: error unmarshalling request: ${error.message}`);

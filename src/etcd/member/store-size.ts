@@ -17,7 +17,7 @@ export class StoreSize {
     this.#kv = kv;
   }
 
-  /** What is not in use is used again: the file itself never shrinks. */
+  /** Returns the cached size. Free pages are reused, but the file itself never shrinks. */
   get(): BackendSize {
     const now = performance.now();
     if (now - this.#askedAt > AGE_MS_MAX) {
@@ -31,7 +31,10 @@ export class StoreSize {
     this.#askedAt = Number.NEGATIVE_INFINITY;
   }
 
-  /** Changes in memory count once they are written, so those that may reach the bound are written at once. */
+  /**
+   * Whether less than `bytes` is in use. Unflushed changes are not counted, so they are flushed if they may reach the
+   * limit.
+   */
   isBelow(bytes: number): boolean {
     const room = bytes - this.get().inUseBytes;
     if (room > 0 && this.#kv.backlogBytes >= room) this.#flush();

@@ -1,15 +1,15 @@
-// Removes what compactions have hidden, on every member and by itself. Each batch of writes removes as
-// much as it writes; this does the rest, a little in each turn, whether or not anybody writes.
+// Removes compacted versions in the background, independently on each member. Each batch of writes also removes as much
+// as it writes. The sweeper does the rest, a little per turn, even when there are no writes.
 
 import type { KvMachine } from '../../kv/kv-machine.ts';
 import type { Logger } from '../config/logger.ts';
 
 /** About a millisecond. */
 const RECORDS_PER_TURN = 150;
-/** More than this waits for the disk before the sweep goes on. */
+/** With more unflushed data than this, the sweep waits for the disk. */
 const BACKLOG_BYTES_MAX = 256 * 1024;
 const LOOK_MS = 500;
-/** Unless somebody waits for the end, others have most of the time. */
+/** The pause between steps, unless a caller is waiting for the sweep to finish. */
 const REST_MS = 2;
 
 export class Sweeper {
@@ -28,13 +28,13 @@ export class Sweeper {
     this.#timer = setInterval(() => this.#look(), LOOK_MS).unref();
   }
 
-  /** Calls back once all that compactions have hidden is removed, from the disk too. */
+  /** Calls `done` once all compacted versions are removed and that is flushed to disk. */
   whenSwept(done: () => void): void {
     this.#waiting.push(done);
     this.#begin();
   }
 
-  /** The store is closed, or about to be: no later turn may touch it. */
+  /** Stops the sweep before the store is closed, so that no later turn touches the store. */
   stop(): void {
     this.#isStopped = true;
     clearInterval(this.#timer);
@@ -56,15 +56,15 @@ export class Sweeper {
     try {
       isSwept = this.#kv.sweep(RECORDS_PER_TURN);
     } catch (error) {
-      // A store that has failed stops its node, and with it those who wait here.
-      this.#logger.warn('the sweep after a compaction ended', { error: String(error) });
+      // A failed store stops the node, which also ends the waiting calls.
+      this.#logger.warn('removing compacted versions failed', { error: String(error) });
       return;
     }
     if (!isSwept) return this.#sweepOn();
     this.#isSweeping = false;
     const waiting = this.#waiting;
     this.#waiting = [];
-    // A store that can no longer write stops the node by itself; nobody waits for it here.
+    // A failed flush stops the node, so the waiting calls are released either way.
     const settle = () => {
       this.#madeRoom();
       for (const done of waiting) done();
@@ -73,8 +73,8 @@ export class Sweeper {
   }
 
   /**
-   * Always in a later turn. In the middle of a long command nothing can be swept, and there may be nothing
-   * to flush however much it has written: an immediate retry would leave the command no turn to end in.
+   * Schedules the next step, always in a later turn. During a long command nothing can be swept and there may be
+   * nothing to flush, so an immediate retry would starve that command.
    */
   #sweepOn(): void {
     const next = () => this.#sweep();

@@ -1,4 +1,4 @@
-// Durations, counted in buckets as Prometheus takes them.
+// A Prometheus histogram of durations.
 
 import type { Stopwatch } from '../../base/stopwatch.ts';
 
@@ -9,7 +9,7 @@ export const CALL_BOUNDS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5,
 
 export class Histogram implements Stopwatch {
   readonly bounds: readonly number[];
-  /** Of each bucket alone. */
+  /** The count of each bucket, not cumulative. */
   readonly counts: number[];
   seconds = 0;
   #startedAtMs: number | null = null;

@@ -1,4 +1,4 @@
-// What a member counts and times for its metrics alone, and the lines about what is slow.
+// Counters and timers that exist only for metrics, and the warnings about slow operations.
 
 import { methods } from '../../api/methods.ts';
 import type { Stopwatch } from '../../base/stopwatch.ts';
@@ -8,10 +8,12 @@ import type { ServerConfig } from '../config/config.ts';
 import type { Fields, Logger } from '../config/logger.ts';
 import { CALL_BOUNDS, DISK_BOUNDS, Histogram, NETWORK_BOUNDS } from './histogram.ts';
 
-/** A slow disk makes every call slow: one line in so long is enough. */
+/** The minimum interval between equal warnings, because a slow disk makes every call slow. */
 const WARNING_PAUSE_MS = 1000;
 const { lock, election, auth, maintenance, kv } = methods;
-/** These wait for others, hash a password or go through the whole store: an alert on slow calls must not count them. */
+/**
+ * Methods that wait for other clients, hash a password or scan the whole store. They are never counted as slow calls.
+ */
 const LONG_BY_DESIGN = new Set(
   [
     lock.lock,
@@ -32,9 +34,9 @@ export class Measures {
   slowApplies = 0;
   readonly logSyncs = new Histogram(DISK_BOUNDS);
   readonly commits = new Histogram(DISK_BOUNDS);
-  /** By member. */
+  /** Ping times by member id. */
   roundTrips = new Map<number, Histogram>();
-  /** By path. */
+  /** Call durations by method path. */
   readonly calls = new Map<string, Histogram>();
   readonly #config: ServerConfig;
   readonly #logger: Logger;
@@ -65,7 +67,7 @@ export class Measures {
     if (ms > this.#config.slowCallMs) this.#warn('a call was slow', ms, { path, remote: peer });
   }
 
-  /** To be called as often as members ping each other. */
+  /** Records the latest round-trip times. Call it at the interval at which members ping each other. */
   notePings(links: DriverReport['links']): void {
     this.roundTrips = new Map(
       links.map(({ id }) => [id, this.roundTrips.get(id) ?? new Histogram(NETWORK_BOUNDS)]),

@@ -63,9 +63,13 @@ function storeMetrics(text: Text, member: Member): void {
   const { store } = member.kv;
   const gauge = (name: string, help: string, value: number) => text.one(name, 'gauge', help, value);
   // Alerts compare this with the quota. Free pages of the file don't count there, and need no defragmentation.
-  gauge('etcd_mvcc_db_total_size_in_bytes', 'What counts for the quota.', inUseBytes);
+  gauge(
+    'etcd_mvcc_db_total_size_in_bytes',
+    'Database bytes that count toward the quota.',
+    inUseBytes,
+  );
   gauge('kontiki_db_file_bytes', 'Size of the file of the database.', totalBytes);
-  gauge('etcd_mvcc_db_total_size_in_use_in_bytes', 'Bytes of it in use.', inUseBytes);
+  gauge('etcd_mvcc_db_total_size_in_use_in_bytes', 'Database bytes in use.', inUseBytes);
   gauge('etcd_server_quota_backend_bytes', 'The quota.', member.config.quotaBackendBytes);
   gauge('etcd_debugging_mvcc_current_revision', 'The current revision.', store.revision);
   gauge('etcd_debugging_mvcc_compact_revision', 'The compacted revision.', store.compactRevision);
@@ -124,11 +128,12 @@ function linkMetrics(text: Text, member: Member, { links }: DriverReport): void 
 }
 
 function workMetrics(text: Text, { work, admission }: Member): void {
-  const waiting = "Requests and answers that wait for their callers' turns.";
+  const waiting = 'Requests and responses queued in the scheduler.';
   text.one('kontiki_turn_waiting', 'gauge', waiting, work.waiting);
-  const late = 'Writes that wait for room, because the disk or the store is behind.';
+  const late = 'Writes that are queued because the disk or the store is behind.';
   text.one('kontiki_late_writes', 'gauge', late, admission.waiting);
-  const deferred = 'How often one had to wait because a turn of the event loop was full.';
+  const deferred =
+    'Requests and responses deferred because the time budget of an event loop turn was used up.';
   text.one('kontiki_turn_deferred_total', 'counter', deferred, work.deferred);
 }
 
@@ -176,8 +181,13 @@ function accessMetrics(text: Text, { gate, alarms }: Member): void {
   if (gate.audit === null) return;
   const { written, dropped, failures } = gate.audit.queue.counts;
   text.one('kontiki_audit_lines_total', 'counter', 'Lines in the audit log.', written);
-  text.one('kontiki_audit_dropped_total', 'counter', 'Lines that found no room.', dropped);
-  text.one('kontiki_audit_failures_total', 'counter', 'Writes of it that failed.', failures);
+  text.one(
+    'kontiki_audit_dropped_total',
+    'counter',
+    'Audit lines dropped because the queue was full.',
+    dropped,
+  );
+  text.one('kontiki_audit_failures_total', 'counter', 'Failed writes to the audit log.', failures);
 }
 
 function processMetrics(text: Text): void {
@@ -188,14 +198,19 @@ function processMetrics(text: Text): void {
   text.one('process_cpu_seconds_total', 'counter', 'CPU time.', (user + system) / 1e6);
   text.one('process_start_time_seconds', 'gauge', 'Start time.', started);
   text.one('process_open_fds', 'gauge', 'Open file descriptors.', openDescriptors());
-  text.one('process_max_fds', 'gauge', 'Their limit.', descriptorsMax());
+  text.one(
+    'process_max_fds',
+    'gauge',
+    'Maximum number of open file descriptors.',
+    descriptorsMax(),
+  );
 }
 
 export function grpcMetricsText(stats: ServerStats): string {
   const { bytesIn, bytesOut, methods, heldBytes, heldBytesMax } = stats;
   const text = new Text();
-  text.one('kontiki_held_bytes', 'gauge', 'Kept in memory for clients.', heldBytes);
-  const bound = 'Over this the client for which the most is kept loses its connection.';
+  text.one('kontiki_held_bytes', 'gauge', 'Bytes held in memory for clients.', heldBytes);
+  const bound = 'Limit of held bytes. Above it, the client that holds the most is disconnected.';
   text.one('kontiki_held_bytes_max', 'gauge', bound, heldBytesMax);
   text.one('etcd_network_client_grpc_received_bytes_total', 'counter', 'Bytes in.', bytesIn);
   text.one('etcd_network_client_grpc_sent_bytes_total', 'counter', 'Bytes out.', bytesOut);
@@ -214,9 +229,10 @@ export function grpcMetricsText(stats: ServerStats): string {
 export function socketMetricsText({ taken, max, refused }: SocketPlaces): string {
   const text = new Text();
   text.one('kontiki_client_connections', 'gauge', 'Open connections of clients.', taken);
-  const bound = 'More are turned away, to keep file descriptors for the log and the peers.';
+  const bound =
+    'Limit of client connections, which reserves file descriptors for the log and the peers.';
   text.one('kontiki_client_connections_max', 'gauge', bound, max);
-  const turned = 'Connections that were turned away.';
+  const turned = 'Client connections refused at the limit.';
   text.one('kontiki_client_connections_refused_total', 'counter', turned, refused);
   return text.toString();
 }
@@ -226,9 +242,13 @@ export function watchMetricsText({ size, slow, queuedBytes }: WatchHub, streams:
   const gauge = (name: string, help: string, value: number) => text.one(name, 'gauge', help, value);
   gauge('etcd_debugging_mvcc_watch_stream_total', 'Open streams of watches.', streams);
   gauge('etcd_debugging_mvcc_watcher_total', 'Watches.', size);
-  gauge('etcd_debugging_mvcc_slow_watcher_total', 'Watches that lack something.', slow);
+  gauge(
+    'etcd_debugging_mvcc_slow_watcher_total',
+    'Watches that are behind the current revision.',
+    slow,
+  );
   const queued =
-    'Changes that wait in memory for watches, each counted once. Beyond a bound they are read again.';
+    'Bytes of events queued for watches, each counted once. Beyond a limit, watches read from the history.';
   gauge('kontiki_watch_queued_bytes', queued, queuedBytes);
   return text.toString();
 }

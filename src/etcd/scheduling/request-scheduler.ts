@@ -1,16 +1,18 @@
-// All that callers ask for shares one budget of time in each turn of the event loop, so that
-// between two turns heartbeats, the log and writes have theirs. What does not fit waits
-// here, and the callers go on in turn, one small step each. So a caller that asks for very much waits
-// for itself, and the others for one step of it.
+// Fair scheduling of client work. All requests share one time budget per turn of the event loop, which leaves time for
+// heartbeats, the log and writes. Work that does not fit is queued per caller and served round-robin, one small step at
+// a time. A heavy caller therefore delays mostly itself.
 //
-//     work.hasTimeFor(caller)    a request is done at once, else it waits by work.begin(caller, run)
-//     work.goOn(caller, step)    work of any length: a step returns the next one, or null at its end
+//     work.hasTimeFor(caller)     true if a request may run now; otherwise queue it with work.enqueue(caller, run)
+//     work.runJob(caller, step)   work of any length: each step returns the next one, or null at the end
 
-/** Each turn: a fraction of the time between two heartbeats. */
+/** The time budget per turn: a fraction of the heartbeat interval. */
 const TURN_MS = 8;
-/** A write takes four turns, so beside one, long work has only this much of each, or as much as the rest took. */
+/**
+ * While writes are in flight, jobs get only this much of each turn, or as long as the other work took. A write takes
+ * four turns, so longer turns would multiply its latency.
+ */
 const BESIDE_WRITES_MS = 0.25;
-/** When all that waits is held up by slow readers, they are looked at again after this time. */
+/** The polling interval when every queued job is blocked by a slow reader. */
 const HELD_UP_MS = 10;
 
 /** Does about half a millisecond of work and returns what is to be done next; null when all is done. */
@@ -18,13 +20,13 @@ export type Step = () => Step | null;
 
 interface JobLine {
   readonly steps: Step[];
-  /** The first of them is in progress: it holds what it has gathered, and goes on to its end. */
+  /** Whether the first job has started. It holds memory, so it runs to its end even if the caller is blocked. */
   hasBegun: boolean;
 }
 
 /** The connection that work is charged to. */
 export interface Caller {
-  /** Its earlier answers wait to be read by it: it gets no more large ones until then. */
+  /** True while the caller has not read its earlier responses. No new job starts for it until then. */
   readonly isHeldUp: boolean;
 }
 
@@ -46,10 +48,10 @@ export class RequestScheduler {
   isWriting: () => boolean = () => false;
   #jobsEndedAt = 0;
   readonly #clock: SchedulerClock;
-  /** What has not begun, and what goes on, by caller; the callers in the order of their turns. */
+  /** The queued requests and jobs of each caller. The maps' order is the round-robin order. */
   readonly #requests = new Map<object, (() => void)[]>();
   readonly #jobs = new Map<Caller, JobLine>();
-  /** Of this turn; 0 before it has done anything. */
+  /** The end of this turn's budget, or 0 before any work in this turn. */
   #endsAt = 0;
   #isScheduled = false;
   #deferred = 0;
@@ -71,12 +73,12 @@ export class RequestScheduler {
     return this.#deferred;
   }
 
-  /** Whether a request of this caller is to be done now. If not, it waits by begin(). */
+  /** Whether a request of this caller may run now. If not, queue it with enqueue(). */
   hasTimeFor(caller: object): boolean {
     return !this.#requests.has(caller) && !this.#isOver();
   }
 
-  /** Runs a request when its caller has its turn; those of one caller in their order. */
+  /** Queues a request. The requests of one caller run in order. */
   begin(caller: object, run: () => void): void {
     this.#deferred += 1;
     const line = this.#requests.get(caller);
@@ -85,7 +87,7 @@ export class RequestScheduler {
     this.#schedule();
   }
 
-  /** The first step now if there is time; a caller's jobs come one after another. */
+  /** Runs a job in steps, starting now if there is time. The jobs of one caller run one after another. */
   goOn(caller: Caller, first: Step): void {
     const mayBegin = !this.#jobs.has(caller) && !caller.isHeldUp && !this.#isOver();
     const next = mayBegin ? first() : first;
@@ -97,7 +99,7 @@ export class RequestScheduler {
     this.#schedule();
   }
 
-  /** Whether this turn has had its time. The first question of a turn begins it. */
+  /** Whether this turn's budget is used up. The first call in a turn starts the budget. */
   #isOver(): boolean {
     const now = this.#clock.now();
     if (this.#endsAt === 0) {
@@ -113,7 +115,7 @@ export class RequestScheduler {
     this.#clock.nextTurn(() => this.#turn());
   }
 
-  /** Requests first, for most are small; but they leave half of the time to what has begun. */
+  /** Runs requests first, because most are small, but leaves half of the budget to jobs. */
   #turn(): void {
     this.#isScheduled = false;
     this.#endsAt = 0;
@@ -139,14 +141,14 @@ export class RequestScheduler {
     for (const [caller, line] of this.#requests) {
       if (this.#clock.now() >= until) return;
       const run = line.shift()!;
-      // Behind the others, and gone before it runs: it may ask for more.
+      // Move the caller to the back before running the request, which may queue more work.
       this.#requests.delete(caller);
       if (line.length > 0) this.#requests.set(caller, line);
       run();
     }
   }
 
-  /** False when nobody could go on. */
+  /** Runs job steps until `until`. Returns true if time ran out, and false if no job can proceed. */
   #runJobs(until: number): boolean {
     let heldUp = 0;
     for (const [caller, line] of this.#jobs) {

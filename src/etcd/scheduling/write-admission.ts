@@ -1,10 +1,10 @@
-// Writes for which there was no room, because the disk or the state machine is behind. They wait here in the
-// order in which they came, and their connections with them: a client that writes too fast is slowed
-// down, not refused. A write is refused when it has waited too long or the line is too long.
+// Admission control for writes. When the disk or the state machine is behind, writes wait here in arrival order and
+// apply backpressure to their connections, so a fast client is slowed down instead of rejected. A write is rejected
+// only if it waits too long or the queue is full.
 //
-// So many bytes as can be written in a moment are in progress at a time: hundreds of large writes at once would be one
-// write of the log that takes longer than their callers, or the other members, are ready to wait. While there are
-// small writes the bound is lower, and they pass large ones that wait only for it.
+// The bytes in flight are limited, because hundreds of large writes at once would form a single log write that outlasts
+// client and peer timeouts. While there are small writes, the limit for large ones is lower, and small writes overtake
+// large ones that wait only for that limit.
 
 import { getHeapStatistics } from 'node:v8';
 import type { ServerCall } from '../../grpc/calls.ts';
@@ -18,15 +18,15 @@ const SMALL_BYTES_MAX = 16 * 1024;
 /** The next small write is expected for this long after the last one came or was answered. */
 const SMALL_MS = 50;
 const LINE_BYTES_MAX = Math.min(512 * 1024 * 1024, getHeapStatistics().heap_size_limit / 4);
-/** Tried at a time: half as many when some of them come back, else twice as many. */
+/** The maximum number of writes retried at once. The number halves if any was turned back, and doubles otherwise. */
 const TRIED_MAX = 256;
 
 export interface PendingWrite {
   readonly call: ServerCall;
   readonly bytes: number;
-  /** Its place in the line, once it has one. */
+  /** The write's position and deadline in the queue, once it has been queued. */
   place: Place | null;
-  /** Ends with done(), or with cameBack() when there was no room after all. */
+  /** Proposes the write. Must be followed by done(), or by requeue() if the driver was overloaded. */
   propose(): void;
   refuse(): void;
 }
@@ -58,11 +58,11 @@ export class WriteAdmission {
   #smallUntil = 0;
   #nextNumber = 0;
   #tries = 1;
-  /** Since the last tries. */
+  /** The number of writes requeued since the last retry round. */
   #cameBack = 0;
   #isLooking = false;
 
-  /** `hasRoom` is false while trying is of no use. */
+  /** `hasRoom` returns false while the store is too far behind to accept writes. */
   constructor(work: RequestScheduler, hasRoom: () => boolean, clock = SYSTEM) {
     this.#work = work;
     this.#hasRoom = hasRoom;
@@ -98,7 +98,7 @@ export class WriteAdmission {
     return this.#underWayBytes > this.#largeBytes || this.#clock.now() < this.#smallUntil;
   }
 
-  /** Small writes pass only while a large one is in progress, so that they can't keep large ones out for ever. */
+  /** Small writes overtake only while a large one is in flight, so that they can't starve large ones. */
   #isNext(write: PendingWrite): boolean {
     return (
       this.#line.length === 0 ||

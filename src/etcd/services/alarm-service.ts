@@ -18,7 +18,7 @@ export async function alarm(member: Member, call: UnaryCall, message: Uint8Array
   const request = decodeAlarmRequest(message);
   await caughtUp(member);
   const alarms = concerned(member.alarms.all(), request);
-  // Before an upgrade is finished no alarm is in the log, and there is none to end.
+  // Until an upgrade is finished, alarms are not stored in the log, so there is none to deactivate there.
   const isEnded = request.action === AlarmAction.DEACTIVATE;
   const isWritten = isEnded ? member.supports('alarms') : request.action === AlarmAction.ACTIVATE;
   if (alarms.length > 0 && isWritten)

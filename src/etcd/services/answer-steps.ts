@@ -1,5 +1,5 @@
-// Long answers, made in steps: gathered, encoded and handed to the connection while others have their
-// turn. What is gathered is on the account of the caller's connection until it has been handed over.
+// Builds and sends large responses in steps, so that other callers are served in between. The collected data is charged
+// to the caller's connection until it is sent.
 
 import { getHeapStatistics } from 'node:v8';
 import type { ErrorStatus } from '../../api/errors.ts';
@@ -8,15 +8,15 @@ import { Status, type StatusCode } from '../../grpc/status.ts';
 import { ResponseBudget } from '../../kv/mvcc/response-budget.ts';
 import type { RequestScheduler, Step } from '../scheduling/request-scheduler.ts';
 
-/** Keys between two looks at the clock: half a millisecond on a machine that is not busy. */
+/** The keys read per step: about half a millisecond on an idle machine. */
 const STEP_KEYS = 200;
 
-/** While it is encoded, an answer is there twice. */
+/** The maximum response size. While a response is encoded, it is in memory twice. */
 const READ_BYTES_MAX = Math.min(256 * 1024 * 1024, getHeapStatistics().heap_size_limit / 8);
 
 const TOO_LARGE = 'the answer is too large to be sent; read fewer keys at a time, with a limit';
 
-/** Work that a caller may also lose interest in. */
+/** A job that runs in steps and can be abandoned. */
 export interface SlicedJob<T> {
   /** Works on about `budget` keys; the result when it is complete, null when it is not. */
   step(budget: number): T | null;
@@ -25,11 +25,11 @@ export interface SlicedJob<T> {
 
 export interface Answering<T> {
   readonly call: ServerCall;
-  /** Less than reads may gather: for answers that are encoded in one go. */
+  /** A lower size limit, for responses that are encoded in one step. */
   readonly bytesMax?: number;
-  /** Called when the caller has its turn; what the job gathers has to fit into the room. */
+  /** Starts the job once the caller is scheduled. The data it collects must fit the given budget. */
   begin(room: ResponseBudget): SlicedJob<T> | ErrorStatus;
-  /** Answers the call, at once or in further steps. `bytes` were gathered. */
+  /** Sends the response, at once or in further steps. `bytes` is the size of the collected data. */
   answer(result: T, bytes: number): Step | null;
 }
 
@@ -77,13 +77,16 @@ class AnswerSteps<T> {
     return step === null ? null : () => this.#guarded(() => this.#then(step()));
   }
 
-  /** Ends with the call, whatever the reason; an error costs the call and nothing else. */
+  /** Runs a step unless the call has ended, and cleans up after the last one. An error fails only this call. */
   #guarded(step: Step): Step | null {
     let next: Step | null = null;
     try {
       if (!this.#answering.call.ended) next = step();
     } catch (error) {
-      this.#answering.call.fail(Status.INTERNAL, `the answer can't be made: ${String(error)}`);
+      this.#answering.call.fail(
+        Status.INTERNAL,
+        `the response could not be built: ${String(error)}`,
+      );
     }
     if (next !== null) return next;
     this.#job?.abandon();

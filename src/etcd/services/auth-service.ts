@@ -34,7 +34,7 @@ export class AuthService {
     this.#send(call, userCodec.encodeAuthStatusResponse, { header: null, enabled, authRevision });
   }
 
-  /** Works without a leader, too: an operator needs a status and a snapshot most then. */
+  /** Authenticates a user. Works without a leader, because that is when an operator most needs status and snapshots. */
   async authenticate(call: UnaryCall, message: Uint8Array): Promise<void> {
     const claims = await this.#checkPassword(call, message);
     if (this.#member.config.tokens.jwt === null) await ensureSecret(this.#member);
@@ -116,18 +116,20 @@ export class AuthService {
     return this.#member.callers.accounts;
   }
 
-  /** The claims name the revision before the check, so a change of the password during it ends the token. */
+  /**
+   * The claims carry the auth revision from before the check, so a concurrent password change invalidates the token.
+   */
   async #checkPassword(call: UnaryCall, message: Uint8Array): Promise<Claims> {
     const { name, password } = userCodec.decodeAuthenticateRequest(message);
     await caughtUp(this.#member);
     const { isOn, revision } = this.#accounts.settings;
-    // A client that is set up with a user knows this very error, and goes on without a token.
+    // Clients configured with a user recognize this exact error and continue without a token.
     if (!isOn) throw new EtcdError(etcdErrors.authNotEnabled);
     const user = this.#accounts.user(name);
     const hash = user?.options?.noPassword ? undefined : user?.password;
     if (await this.#passwords.matches(call, password, hash))
       return { user: name, signedAt: revision };
-    // An unknown name may be a password in the wrong field.
+    // Do not log an unknown name: it may be a password typed into the wrong field.
     this.#member.logger.warn('a sign-in was refused', { user: user && name, remote: call.peer });
     throw new EtcdError(etcdErrors.authFailed);
   }
@@ -143,7 +145,10 @@ export class AuthService {
   }
 }
 
-/** Chance has no place in the log, and a backup holds no secret: a member draws one when it is missing. */
+/**
+ * Proposes a token secret if there is none, as after enabling authentication or a restore. The proposer generates it,
+ * because applying a command must be deterministic.
+ */
 export async function ensureSecret(member: Member): Promise<void> {
   const { isOn, secret } = member.callers.accounts.settings;
   if (!isOn || secret !== '') return;

@@ -45,7 +45,7 @@ export class ClusterService {
   memberRemove(call: UnaryCall, message: Uint8Array): void {
     const { id } = decodeMemberRemoveRequest(message);
     this.#when(call, this.#changes.remove(id), () => {
-      // The one that is removed may not have applied it when it hears of it.
+      // If this member is the one removed, it may learn of that before it has applied the change.
       const left = this.#changes.list().filter(member => member.id !== id);
       this.#answer(call, left);
     });

@@ -1,11 +1,11 @@
-// Reads that see all that was committed when they came, and calls that want a leader or nothing.
+// Helpers for linearizable reads, and for calls that require a leader.
 
 import { etcdErrors } from '../../api/errors.ts';
 import type { ServerCall } from '../../grpc/calls.ts';
 import type { Member } from '../member/member.ts';
 import { failWith, refuse } from '../member/replies.ts';
 
-/** Calls back once this member has applied that much; fails the call when it does not in time. */
+/** Calls `ready` once this member has applied everything committed before the call. Fails the call on a timeout. */
 export function readCurrent(member: Member, call: ServerCall, ready: () => void): void {
   member.driver.read({
     ready: () => lostRights(member, call) || ready(),
@@ -13,7 +13,7 @@ export function readCurrent(member: Member, call: ServerCall, ready: () => void)
   });
 }
 
-/** For a call that has waited. If its caller may not make it any more, it has failed. */
+/** Authorizes a call again after a wait. If it is no longer permitted, fails it and returns true. */
 export function lostRights({ callers }: Member, call: ServerCall): boolean {
   const refusal = callers.admitAgain(call);
   if (refusal !== null) refuse(call, refusal);
@@ -26,7 +26,7 @@ export function caughtUp({ driver }: Member): Promise<void> {
   return new Promise(resolve => driver.read({ ready: () => resolve(), failed: () => resolve() }));
 }
 
-/** Clients that ask for a leader want to know at once that there is none: then the call has failed. */
+/** Fails the call and returns true if it carries the `hasleader` header and there is no leader. */
 export function lacksLeader({ driver }: Member, call: ServerCall): boolean {
   if (driver.leader !== 0 || call.metadata.get('hasleader') !== 'true') return false;
   refuse(call, etcdErrors.noLeader);

@@ -1,4 +1,4 @@
-// The Election service: the first caller in the line leads, and its key holds what it proclaims.
+// The Election service: the first candidate in the wait queue is the leader, and its key holds the proclaimed value.
 
 import type { KeyValue } from '../../api/common.ts';
 import type { LeaderKey } from '../../api/concurrency.ts';
@@ -74,7 +74,7 @@ export class ElectionService {
     });
   }
 
-  /** One that does not lead any more has resigned. */
+  /** Gives up leadership. Also succeeds if the caller is no longer the leader. */
   resign(call: UnaryCall, message: Uint8Array): void {
     const { leader } = decodeResignRequest(message);
     if (leader === null) return refuse(call, LEADER_MISSING);
@@ -123,7 +123,7 @@ export class ElectionService {
   }
 }
 
-/** Tells a caller who leads, and whenever that or what it proclaims changes; the newest only. */
+/** Streams the current leader and its value to a caller on every change. Intermediate changes may be skipped. */
 class Observer {
   readonly #member: Member;
   readonly #call: StreamCall;
@@ -176,7 +176,7 @@ class Observer {
     if (watcher === null || this.#isBlocked) return;
     const refusal = this.#member.callers.admitAgain(this.#call);
     if (refusal !== null) return this.#fail(refusal);
-    // What changed is of no interest, for the newest state is read; only that something did.
+    // Discard the events: they only signal a change, and the latest state is read below.
     while (this.#member.watches.take(watcher, Infinity, Infinity) !== null);
     const kv = createdFirst(this.#member, this.#prefix);
     if (kv === null || kv.modRevision === this.#told?.modRevision) return;
@@ -199,7 +199,7 @@ class Observer {
   }
 }
 
-/** etcd's texts, by which its clients know them, with codes that say more than "unknown". */
+/** These errors have etcd's texts, which its clients match, but more specific codes than UNKNOWN. */
 const NOT_LEADER = { code: Code.FAILED_PRECONDITION, text: plainErrors.electionNotLeader.text };
 const NO_LEADER = { code: Code.NOT_FOUND, text: plainErrors.electionNoLeader.text };
 const LEADER_MISSING = {

@@ -7,7 +7,7 @@ import type { StreamCall, UnaryCall } from '../../grpc/calls.ts';
 import { Status } from '../../grpc/status.ts';
 import type { Member } from '../member/member.ts';
 
-/** How often a watcher is told of a change. */
+/** The interval at which the status is polled for watchers. */
 const WATCH_INTERVAL_MS = 1000;
 
 export class HealthService {

@@ -1,5 +1,5 @@
-// Every request takes part in the turn's budget: one connection's thousands of requests in one packet keep
-// nobody's heartbeat waiting.
+// Wrappers for request handlers. Every request goes through the scheduler, so that thousands of requests in one packet
+// can't delay heartbeats.
 
 import { etcdErrors } from '../../api/errors.ts';
 import type { ServerCall } from '../../grpc/calls.ts';
@@ -9,13 +9,13 @@ import { failKnown, guarded, refuse } from '../member/replies.ts';
 
 export type Handle<C, R = void> = (call: C, message: Uint8Array) => R;
 
-/** Requests of one connection are handled in their order, whichever calls they belong to. */
+/** Runs a handler through the scheduler. The requests of one connection are handled in order, across all its calls. */
 export function inTurn<C extends ServerCall>(
   { work, logger, kv }: Member,
   handle: Handle<C>,
 ): Handle<C> {
   const serve = guarded(handle);
-  // A node that fails is closed before its connections are: other members may answer meanwhile.
+  // A failed node's store closes before its connections do. Reject the call so that the client tries another member.
   const run: Handle<C> = (call, message) =>
     kv.isClosed ? refuse(call, etcdErrors.stopped) : serve(call, message);
   const runLater: Handle<C> = (call, message) => {
@@ -34,7 +34,7 @@ export function inTurn<C extends ServerCall>(
   };
 }
 
-/** The request is on the account of its caller until the handler has settled. */
+/** Wraps an async handler. The request's bytes are charged to the connection until the handler settles. */
 export function awaited<C extends ServerCall>(
   member: Member,
   handle: Handle<C, Promise<void>>,
@@ -47,7 +47,7 @@ export function awaited<C extends ServerCall>(
   };
 }
 
-/** Ends a call with the reason for which its promise was rejected. */
+/** Returns a rejection handler that fails the call with the error. */
 export function failing({ logger }: Member, call: ServerCall): (error: unknown) => void {
   return error => {
     if (failKnown(call, error)) return;

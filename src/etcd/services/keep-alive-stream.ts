@@ -13,7 +13,7 @@ import { refuse, statusOf } from '../member/replies.ts';
 import { permittedMessages } from './permitted.ts';
 import type { RenewalSink, Renewals } from './renewals.ts';
 
-/** A client that waits for so many answers is heard again when it has half of them. */
+/** With this many unanswered requests the stream is paused, until half of them are answered. */
 const UNANSWERED_MAX = 2000;
 
 export class KeepAliveStream implements RenewalSink {

@@ -131,8 +131,8 @@ export class KvService {
   }
 
   /**
-   * Another member has told the client of a revision that this one has not applied yet. Transactions in
-   * the memory of etcd's clients read like that: they wait a moment here, and fail there.
+   * Whether the request names a revision that this member has not applied yet. The STM of etcd's clients sends such
+   * reads after talking to another member. Here they wait briefly, whereas etcd fails them.
    */
   #isAhead({ revision }: RangeRequest): boolean {
     return revision > this.#member.kv.store.readRevision;
@@ -171,7 +171,7 @@ interface Answer {
 
 const INTERNAL = { code: Status.INTERNAL, message: 'internal error' };
 
-/** Waits for room for a command of its own, and for it to be applied. */
+/** A client's write: waits for admission, proposes its command, and responds once the command is applied. */
 class Write<T extends Answer> implements WriteSink, PendingWrite {
   protected readonly member: Member;
   readonly call: UnaryCall;
@@ -196,7 +196,7 @@ class Write<T extends Answer> implements WriteSink, PendingWrite {
     } catch (error) {
       this.member.admission.done(this);
       const isKnown = error instanceof EtcdError;
-      // Not thrown: in a later turn there is nobody who would catch it.
+      // Do not rethrow: this may run in a later turn, where nothing would catch the error.
       if (!isKnown) this.member.logger.error('a write failed', { error: String(error) });
       const { code, message } = isKnown ? error : INTERNAL;
       this.call.fail(code as StatusCode, message);
@@ -267,7 +267,7 @@ class Compaction extends Write<Answer> {
   }
 }
 
-/** An object, for the path that most reads take needs no closure. */
+/** A pending linearizable read. It is a class so that the hot read path allocates no closures. */
 class RangeRead implements ReadSink {
   readonly #member: Member;
   readonly #call: UnaryCall;
@@ -301,7 +301,7 @@ function answerTxn({ kv, work, replies }: Member, call: UnaryCall, request: TxnR
   });
 }
 
-/** One key at once; ranges in steps, each at one revision, while writes go on. */
+/** Answers a single-key read at once. Reads a range in steps at one revision, while writes continue. */
 function answerRange(member: Member, call: UnaryCall, request: RangeRequest): void {
   const { kv, work } = member;
   const { connection } = call;

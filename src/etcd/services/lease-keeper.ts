@@ -1,10 +1,10 @@
-// Moves the time of leases on while this member leads: kv/lease-time.ts.
+// Advances the replicated lease clock while this member is the leader. See kv/lease-time.ts.
 
 import { LeaseTime } from '../../kv/lease-time.ts';
 import { supports } from '../../members/features.ts';
 import type { Member } from '../member/member.ts';
 
-/** Below the short grace of kv/mvcc/lease-grace.ts, by the time that a commit may take. */
+/** The tick interval: the short grace period of kv/mvcc/lease-grace.ts, minus the time a commit may take. */
 const LOOK_MS = 150;
 
 export class LeaseKeeper {

@@ -1,5 +1,5 @@
-// The Lease service. Grants, renewals and revocations are commands of the log, so any member answers them,
-// and a leader that changes neither renews nor shortens a lease; lease-keeper.ts moves the time.
+// The Lease service. Grants, renewals and revocations are log commands, so any member can serve them, and a leader
+// change neither extends nor shortens a lease. lease-keeper.ts advances the lease clock.
 
 import { randomBytes } from 'node:crypto';
 import { type ErrorStatus, etcdErrors } from '../../api/errors.ts';
@@ -36,9 +36,9 @@ import type { Answered } from './log-requests.ts';
 import { Renewals } from './renewals.ts';
 import { proposeWrite } from './session-writes.ts';
 
-/** A lease must outlast an election: as many election timeouts as etcd gives it. */
+/** The minimum TTL in election timeouts, as in etcd. A lease must outlast an election. */
 const TTL_MIN_TIMEOUTS = 1.5;
-/** As long as etcd's. */
+/** The TTL of a lease granted implicitly for a lock or an election, as in etcd. */
 const GRANTED_SECONDS = 60;
 const ID_BYTES = 8;
 const LISTED_BYTES = 16;
@@ -55,7 +55,7 @@ export class LeaseService {
   grant(call: UnaryCall, message: Uint8Array): void {
     const { id, ttl } = decodeLeaseGrantRequest(message);
     const seconds = Math.max(ttl, this.#ttlMin);
-    // Chance has no place in the log: this member chooses the id.
+    // Choose the random id before proposing, because applying a command must be deterministic.
     const request = { id: id === 0n ? freshId() : id, ttl: seconds };
     const command = this.#member.callers.command(
       call,
@@ -120,7 +120,7 @@ export class LeaseService {
   #answerTimeToLive(call: UnaryCall, id: bigint, found: Uint8Array[]): null {
     const { kv, replies, callers } = this.#member;
     const rights = callers.rightsOf(call);
-    // Keys of others may have come to the lease while it was read.
+    // Other users' keys may have been attached to the lease during the read.
     const keys = rights === null ? found : found.filter(key => rights.read.has(key));
     const lease = leaseOf(kv.view, id);
     const leftMs = lease === undefined ? -1000 : remainingMs(lease, clockOf(kv.view));
@@ -149,7 +149,7 @@ export class LeaseService {
   }
 }
 
-/** The lease that a caller names, or one of a minute that the caller itself has to keep alive. */
+/** Passes on the lease that the caller named, or grants a 60-second lease that the caller must keep alive. */
 export function withLease(
   member: Member,
   call: UnaryCall,
@@ -166,7 +166,7 @@ export function withLease(
   });
 }
 
-/** Any lease may have any number of keys. */
+/** Collects a lease's keys in steps, because their number is unbounded. */
 class KeysOfLease implements SlicedJob<Uint8Array[]> {
   readonly #member: Member;
   readonly #id: bigint | null;
@@ -193,7 +193,7 @@ class KeysOfLease implements SlicedJob<Uint8Array[]> {
   abandon(): void {}
 }
 
-/** By the time at which they end. One that is renewed meanwhile is listed once, where it was. */
+/** Collects all lease ids in order of expiry. A lease renewed during the scan is listed once, at its old position. */
 class AllLeases implements SlicedJob<ReadonlySet<bigint> | ErrorStatus> {
   readonly #rights: Rights | null;
   readonly #member: Member;
@@ -221,7 +221,7 @@ class AllLeases implements SlicedJob<ReadonlySet<bigint> | ErrorStatus> {
   abandon(): void {}
 }
 
-/** A positive 64-bit number that no other lease has, but by a chance that nobody will live to see. */
+/** Returns a random positive 63-bit id. The chance of a collision is negligible. */
 function freshId(): bigint {
   const id = randomBytes(ID_BYTES).readBigInt64BE() & 0x7fff_ffff_ffff_ffffn;
   return id === 0n ? 1n : id;

@@ -1,4 +1,4 @@
-// The Lock service: the first caller in the line holds the lock, for as long as its lease lives.
+// The Lock service: the first caller in the wait queue holds the lock, for as long as its lease lives.
 
 import {
   decodeLockRequest,
@@ -39,7 +39,7 @@ export class LockService {
     });
   }
 
-  /** A key that is gone already is unlocked. */
+  /** Releases a lock. Also succeeds if the key no longer exists. */
   unlock(call: UnaryCall, message: Uint8Array): void {
     const { key } = decodeUnlockRequest(message);
     if (key.length === 0) return refuse(call, etcdErrors.emptyKey);

@@ -1,4 +1,4 @@
-// Requests that a member makes of its own store on behalf of a call: the same commands that clients make.
+// Builds and proposes the store requests that a member makes on behalf of a call. They are ordinary client commands.
 
 import type { KeyValue } from '../../api/common.ts';
 import { decodeKeyValue } from '../../api/common-codec.ts';
@@ -29,7 +29,7 @@ export interface Answered<T> {
   failed(status: ErrorStatus): void;
 }
 
-/** Applied once, or not at all: a failure may leave it open which, as for every write. */
+/** Proposes a transaction. It is applied at most once; as with any write, a failure may leave the outcome unknown. */
 export function transact(
   member: Member,
   call: ServerCall,
@@ -51,7 +51,7 @@ export function transact(
   });
 }
 
-/** Commits a command that members of older formats can't apply. Rejects with its refusal. */
+/** Commits a command that older releases can't apply. Rejects if the upgrade is unfinished or the command fails. */
 export async function commitNew(member: Member, command: Uint8Array): Promise<void> {
   if (!member.supports('accessControl')) throw new EtcdError(kontikiErrors.notUpgraded);
   const { driver } = member;
@@ -72,7 +72,7 @@ export function isWrittenOnce(key: Uint8Array): Compare {
   return { ...wasCreatedAt(key, 0), target: CompareTarget.VERSION, targetUnion };
 }
 
-/** No key of this prefix was created before the revision. */
+/** A comparison that holds if no key with this prefix was created before `revision`. */
 export function hasNoneBefore(prefix: Uint8Array, revision: number): Compare {
   const rangeEnd = prefixEnd(prefix) ?? Uint8Array.of(0);
   return { ...wasCreatedAt(prefix, revision - 1), rangeEnd, result: CompareResult.GREATER };
@@ -95,7 +95,7 @@ export function remove(key: Uint8Array): RequestOp {
   return { kind: 'deleteRange', deleteRange: { ...emptyDeleteRangeRequest(), key } };
 }
 
-/** The key of this prefix that was created first, or last before a revision. Null when there is none. */
+/** Returns the oldest key with this prefix, by create revision, or null if there is none. */
 export function createdFirst(member: Member, prefix: Uint8Array): KeyValue | null {
   return one(member, prefix, { sortOrder: SortOrder.ASCEND });
 }
@@ -109,7 +109,9 @@ export function createdLastBefore(
   return one(member, prefix, order);
 }
 
-/** As this member knows it: ask when it has applied what the answer depends on. */
+/**
+ * Reads the first matching key from local state. The caller must ensure that this member has applied enough of the log.
+ */
 function one({ kv }: Member, prefix: Uint8Array, how: Partial<RangeRequest>): KeyValue | null {
   const rangeEnd = prefixEnd(prefix) ?? Uint8Array.of(0);
   const range = { key: prefix, rangeEnd, limit: 1, sortTarget: SortTarget.CREATE, ...how };

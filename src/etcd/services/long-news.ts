@@ -1,24 +1,23 @@
-// The changes of one revision for one watch, when they are more than fit into one step of work: encoded and
-// sent in steps. A client that can put parts together gets them one by one, and none while it reads
-// nothing; the others get one message, however long.
+// Sends a watch batch that is too large for one scheduler step. A client that accepts fragments gets them one by one,
+// with backpressure. Other clients get a single message.
 
 import type { CallerConnection } from '../../grpc/calls.ts';
 import type { WatchBatch } from '../../kv/watch/hub.ts';
 import type { Step } from '../scheduling/request-scheduler.ts';
 
-/** A step ends after so many events, or so many bytes of them. */
+/** The limits for one step, in events and in bytes. */
 const STEP_EVENTS = 200;
 const STEP_BYTES = 512 * 1024;
 
 export interface LongNewsParts {
   readonly batch: WatchBatch;
-  /** Pays for what is kept until all is sent. */
+  /** The connection to which buffered data is charged until it is sent. */
   readonly connection: CallerConnection;
-  /** Called when the changes, which other watches may share, are not kept any more. */
+  /** Releases the batch's events, which other watches may share. */
   readonly letGo: () => void;
-  /** No part is longer, but for a single event. */
+  /** The maximum size of a fragment, unless it holds a single event. */
   readonly partBytesMax: number;
-  /** Begins to send a part; null when there may be no more than one, and this is not the last. */
+  /** Starts sending a fragment. Returns null if the client does not accept fragments and this is not the last one. */
   readonly send: (records: readonly Uint8Array[], isLast: boolean) => Step | null;
 }
 
@@ -38,7 +37,7 @@ export class LongNews {
     parts.connection.holdShared(parts.batch.bytes);
   }
 
-  /** A part was sent that is not the last one. */
+  /** Whether a fragment other than the last has been sent. */
   get isInParts(): boolean {
     return this.#isInParts;
   }
@@ -51,7 +50,7 @@ export class LongNews {
     return this.#isOver && this.#sending === null;
   }
 
-  /** Nobody waits for the rest. */
+  /** Abandons the rest of the batch and releases its memory. */
   drop(): void {
     if (this.#isDropped) return;
     this.#isDropped = true;

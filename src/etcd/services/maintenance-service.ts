@@ -1,4 +1,4 @@
-// The Maintenance service: how this member is, and hashes by which members are compared.
+// The Maintenance service: status, leadership transfer, defragmentation and store hashes.
 
 import { etcdErrors } from '../../api/errors.ts';
 import type {
@@ -78,7 +78,7 @@ export class MaintenanceService {
     });
   }
 
-  /** Space is used again without it; when it answers, all that was compacted is free. */
+  /** Waits until all compacted data is freed. Nothing else is needed, because the database reuses free pages. */
   defragment(call: UnaryCall): void {
     this.#member.sweeper.whenSwept(() =>
       this.#member.replies.send(call, this.#revision, encodeNothing, null),
@@ -92,7 +92,7 @@ export class MaintenanceService {
     });
   }
 
-  /** Of the state at a revision, after all that was committed when the call came. */
+  /** Hashes the store at a revision, after applying everything committed before the call. */
   hashKv(call: UnaryCall, message: Uint8Array): void {
     const { revision } = decodeHashKVRequest(message);
     readCurrent(this.#member, call, () =>

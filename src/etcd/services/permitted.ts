@@ -1,5 +1,5 @@
-// No request reaches its service before its caller's rights are checked. A member catches up before it
-// refuses: a user, a token or a permission may have come by another member a moment ago.
+// Authorizes each request before it reaches its service. A member catches up before it rejects a call, because the
+// user, token or permission may just have been created through another member.
 
 import type { ErrorStatus } from '../../api/errors.ts';
 import type { ServerCall, StreamCall } from '../../grpc/calls.ts';
@@ -10,7 +10,7 @@ import { failWith, refuse } from '../member/replies.ts';
 import { caughtUp, lacksLeader, readCurrent } from './current-reads.ts';
 import { failing, type Handle, inTurn } from './in-turn.ts';
 
-/** What a waiting message takes of the heap beside its bytes. */
+/** The heap overhead of a queued message, in addition to its bytes. */
 const WAITING_BYTES = 256;
 
 /** Holds calls back until the member has caught up once: before that, even its authentication settings are old. */
@@ -40,7 +40,10 @@ function passesBarrier(member: Member, call: ServerCall): Promise<boolean> {
   });
 }
 
-/** Many calls of root write no command that would be checked again, so the member catches up before each. */
+/**
+ * Wraps a handler with a permission check. Root-only calls always catch up first, because many of them write no command
+ * that would be checked again at apply time.
+ */
 export function permitted<C extends ServerCall>(
   member: Member,
   need: Need,
@@ -60,7 +63,7 @@ export function permitted<C extends ServerCall>(
   };
 }
 
-/** For changes of members: a follower that still reads the old log would take permissions for switched off. */
+/** Makes a follower catch up before a membership change. With a stale log it might consider authentication disabled. */
 export function whenCurrent<C extends ServerCall>(member: Member, handle: Handle<C>): Handle<C> {
   const later = inTurn(member, handle);
   return (call, message) => {
@@ -90,7 +93,7 @@ async function learnOf(member: Member, call: ServerCall): Promise<void> {
 
 type Verdict = (message: Uint8Array, refusal: ErrorStatus | null) => void;
 
-/** The same for the messages of a stream, which keep their order. */
+/** Like permitted(), for the messages of a stream. Preserves their order. */
 export function permittedMessages(
   member: Member,
   call: StreamCall,
@@ -124,7 +127,9 @@ export function permittedMessages(
   });
 }
 
-/** A message that does not decode ends its stream, which then lets go of what it holds as if it were cancelled. */
+/**
+ * Schedules a stream's message handler. A malformed message ends the stream, which cleans up as if it were cancelled.
+ */
 function inStream(
   member: Member,
   call: StreamCall,

@@ -1,7 +1,7 @@
-// A position in the wait queue of a lock or an election: a key below the name, in the order of its creation, with
-// the lease of its caller. etcd's clients make the same keys themselves, so all wait in one line.
+// The wait queue of a lock or an election. Each waiter has a key under the name, attached to its lease, and the queue
+// is ordered by create revision. etcd's clients create the same keys themselves, so all share one queue.
 //
-// Each waits for the key before its own alone: when that is gone, one of them moves on and not all.
+// Each waiter watches only its predecessor's key, so a release wakes one waiter instead of all.
 
 import { decodeKeyValue } from '../../api/common-codec.ts';
 import { Code, type ErrorStatus } from '../../api/errors.ts';
@@ -30,9 +30,9 @@ const SLASH = 47;
 
 export interface Place {
   readonly key: Uint8Array;
-  /** The revision that created the key: of two places the older one is first. */
+  /** The key's create revision. The entry with the lower revision is ahead. */
   readonly revision: number;
-  /** What the key has when it was already there; null when it is new. */
+  /** The key's value if it already existed, or null if this call created it. */
   readonly value: Uint8Array | null;
 }
 
@@ -43,7 +43,9 @@ export function linePrefix(name: Uint8Array): Uint8Array {
   return prefix;
 }
 
-/** A lease has one place, however many calls name it. The second call writes the key again: that marks it as shared. */
+/**
+ * Joins the queue. Calls with the same lease share one entry: the second call rewrites the key to mark it as shared.
+ */
 export function takePlace(
   member: Member,
   call: UnaryCall,
@@ -72,19 +74,19 @@ function ifUnshared(key: Uint8Array, op: RequestOp): RequestOp {
   return { kind: 'txn', txn: { compare: [isWrittenOnce(key)], success: [op], failure: [] } };
 }
 
-/** Waits until nobody is before this place, for as long as the caller does. */
+/** Waits until an entry reaches the head of the queue, or the call is cancelled. */
 export class Waiting {
   readonly #member: Member;
   readonly #call: UnaryCall;
   readonly #prefix: Uint8Array;
   readonly #place: Place;
   readonly #first: () => void;
-  /** Other calls that name the same lease share the place. */
+  /** Whether the caller supplied the lease. Other calls with the same lease then share the entry. */
   readonly #namesLease: boolean;
   readonly #sharers: Sharers;
   #watcher: Watcher | null = null;
 
-  /** `first` is called once, when the place is the first and still there. */
+  /** `first` is called once, when the entry is at the head of the queue and still exists. */
   constructor(
     member: Member,
     call: UnaryCall,
@@ -104,7 +106,7 @@ export class Waiting {
     this.#namesLease = line.namesLease;
     this.#sharers = line.sharers;
     line.sharers.add(line.place.revision, call);
-    // Nobody would give up the place of a caller that is gone before its lease ends.
+    // Remove a cancelled caller's entry, which would otherwise block the queue until its lease expires.
     call.onCancel = () => this.#cancelled();
     if (call.cancelled) this.#cancelled();
     else this.#look();
@@ -121,7 +123,7 @@ export class Waiting {
     this.#watcher = watches.create(options, gone);
   }
 
-  /** The lease may have ended while the place moved up: only the newest state tells. */
+  /** Checks with a linearizable read that the entry still exists. Its lease may have expired during the wait. */
   #checkPlace(): void {
     this.#stopWaiting();
     this.#member.driver.read({
@@ -141,9 +143,10 @@ export class Waiting {
   }
 
   /**
-   * The place of a refused caller would block the line. It goes before the answer, lest a second try find it
-   * and then lose it. A place that was there before this call stays: its owner may hold the lock. So does
-   * the place of a caller that only has to sign in again: its next call may have been given the lock already.
+   * Rejects a caller that has lost its rights. Its entry would block the queue, so it is removed, and before the
+   * response, so that a retry can't find the entry and then lose it. An entry that predates this call stays, because
+   * its owner may hold the lock. So does the entry of a caller that only has to authenticate again, because its next
+   * call may already have acquired the lock.
    */
   #turnAway(refusal: ErrorStatus): void {
     const done = (): void => refuse(this.#call, refusal);
@@ -152,7 +155,10 @@ export class Waiting {
     else this.#transact(this.#removal(), { done, failed: status => refuse(this.#call, status) });
   }
 
-  /** A shared place that is the first stays: another call with its lease, at any member, may hold the lock by it. */
+  /**
+   * Removes the entry of a cancelled call. A shared entry at the head stays: another call with the same lease, on any
+   * member, may hold the lock through it.
+   */
   #cancelled(): void {
     this.#stopWaiting();
     const { key, revision } = this.#place;

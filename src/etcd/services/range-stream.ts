@@ -1,5 +1,5 @@
-// RangeStream: a range in chunks, all of one revision. However long it is, one chunk of it is in memory at a
-// time, and the next is read when the client has taken the last: a slow reader costs nobody but itself.
+// RangeStream: sends a range in chunks, all at one revision. Only one chunk is in memory at a time, and the next is
+// read once the client has taken the last, so a slow reader affects only itself.
 
 import { Code, type ErrorStatus } from '../../api/errors.ts';
 import { type RangeRequest, SortOrder, SortTarget } from '../../api/kv.ts';
@@ -14,15 +14,15 @@ import { checkRange } from '../../kv/commands/validate.ts';
 import type { Member } from '../member/member.ts';
 import { answerInSteps } from './answer-steps.ts';
 
-/** Keys of the first chunk; then twice as many or half of them, towards this size. */
+/** The number of keys in the first chunk. It then doubles or halves to bring chunks close to CHUNK_BYTES. */
 const FIRST_KEYS = 10;
 const CHUNK_BYTES = 256 * 1024;
-/** Of the answer in its message. */
+/** The field number of the range response in RangeStreamResponse. */
 const RANGE_RESPONSE = 1;
 
 const encodeChunk: Encode<Uint8Array> = (response, w) => w.embedded(RANGE_RESPONSE, response);
 
-/** With etcd's texts and codes, by which its clients know to ask for a plain range instead. */
+/** Validates the request. The errors are etcd's, on which its clients fall back to a plain Range. */
 export function checkRangeStream(request: RangeRequest): ErrorStatus | null {
   const error = checkRange(request);
   if (error !== null) return error;
@@ -42,7 +42,7 @@ const unsupported = (what: string): ErrorStatus => ({
 export class RangeStream {
   readonly #member: Member;
   readonly #call: StreamCall;
-  /** What is still to be sent. */
+  /** The request for the keys not yet sent. */
   #rest: RangeRequest;
   readonly #limit: number;
   #chunkKeys = FIRST_KEYS;
@@ -95,7 +95,7 @@ export class RangeStream {
     if (this.#rest.revision <= 0) this.#rest = { ...this.#rest, revision };
   }
 
-  /** The last chunk tells how many keys there are, also behind the limit. */
+  /** Counts the keys beyond the limit, because the last chunk reports the total. */
   #countRest(last: RangeResult): null {
     const { key, rangeEnd, revision } = this.#rest;
     const request = { ...emptyRangeRequest(), key, rangeEnd, revision, countOnly: true };

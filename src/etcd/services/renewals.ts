@@ -1,6 +1,5 @@
-// The renewals that all clients of this member ask for, for however many leases: one
-// entry of the log at a time, for the entries that lie together are applied in one go. What arrives while
-// one is on its way goes with the next.
+// Batches the lease renewals of all this member's clients. Only one log entry is in flight at a time, because adjacent
+// entries are applied in one go. Renewals that arrive meanwhile go into the next entry.
 
 import type { KontikiError } from '../../base/errors.ts';
 import { encodeRenewal, type RenewResult } from '../../kv/commands/lease-commands.ts';
@@ -25,9 +24,9 @@ interface Renewal {
 export class Renewals implements ProposalSink {
   readonly #driver: Member['driver'];
   #waiting: Renewal[] = [];
-  /** In the log, or on the way there. */
+  /** The renewals of the entry in flight. */
   #asked: readonly Renewal[] = [];
-  /** What is refused fails before propose() returns. */
+  /** Guards against reentry, because a rejected proposal fails before propose() returns. */
   #isProposing = false;
 
   constructor(driver: Member['driver']) {

@@ -1,4 +1,4 @@
-// Which method is answered by which service, and which rights it needs while permissions are on.
+// Routes each gRPC method to its service, with the permission it requires when authentication is enabled.
 
 import { type Method, methods } from '../../api/methods.ts';
 import type {
@@ -29,13 +29,13 @@ import { StoreService } from './store-service.ts';
 import { downgrade, upgrade } from './upgrade-service.ts';
 import { WatchService } from './watch-service.ts';
 
-/** In the place of a need: the call is open to callers without a name. */
+/** Used instead of a permission check for calls that are open to unauthenticated clients. */
 const ANYBODY = null;
 
 export interface Services {
   readonly handlers: Handlers;
   readonly watch: WatchService;
-  /** Ends the calls that would go on for ever; those in progress are still answered. */
+  /** Ends the unbounded streams (watches and observers). Other calls in progress are still answered. */
   leave(): void;
   close(): void;
 }
@@ -131,7 +131,7 @@ function routeLeases(routes: Routes, lease: LeaseService): void {
   routes.bidi(methods.lease.keepAlive, lease.keepAlive.bind(lease));
 }
 
-/** What these calls write is checked when it is applied, as a transaction of the caller. */
+/** The writes of these calls are checked at apply time, as transactions of the caller. */
 function routeLines(routes: Routes, lock: LockService, election: ElectionService): void {
   routes.unary(methods.lock.lock, needs.line, lock.lock.bind(lock));
   routes.unary(methods.lock.unlock, needs.heldKey, lock.unlock.bind(lock));

@@ -1,5 +1,5 @@
-// Writes that take effect once, however often they are sent: those whose metadata names a session. All others,
-// and all of etcd's clients, go into the log as they always did.
+// Exactly-once writes. A write whose metadata names a session is deduplicated, however often it is retried. All other
+// writes, including those of etcd's clients, are proposed as they are.
 
 import { type ErrorStatus, EtcdError, etcdErrors, kontikiErrors } from '../../api/errors.ts';
 import { SESSION_METADATA } from '../../api/store.ts';
@@ -9,11 +9,11 @@ import type { ProposalSink } from '../../replica/driver/driver-types.ts';
 import type { Member } from '../member/member.ts';
 
 export interface WriteSink extends ProposalSink {
-  /** In the place of applied(): it was done before, and its answer has been sent again. */
+  /** Called instead of applied() for a duplicate, after its cached response has been sent. */
   repeated(): void;
 }
 
-/** Throws an EtcdError for metadata that is none of a session. */
+/** Proposes a write. Throws an EtcdError if its session metadata is invalid. */
 export function proposeWrite(
   { driver, replies, callers }: Member,
   call: UnaryCall,
@@ -36,7 +36,10 @@ export function proposeWrite(
   });
 }
 
-/** The session keeps a refusal, so a new token would not help a client that repeats its number there. */
+/**
+ * Reports an invalid token as an ended session. The session caches the error, so a retry with a new token would fail
+ * too.
+ */
 function forSession(result: unknown): unknown {
   const isOfToken = (result as Partial<ErrorStatus>).text === etcdErrors.invalidAuthToken.text;
   return isOfToken ? kontikiErrors.sessionEnded : result;

@@ -1,7 +1,7 @@
-// Calls that name the same lease share one place in a line. This member counts its own; those at others are unknown.
+// Tracks the calls on this member that share a wait queue entry because they name the same lease.
 
 export class Sharers {
-  /** By the revision that created the place. */
+  /** The calls, by the create revision of their entry. */
   readonly #calls = new Map<number, Set<object>>();
 
   add(place: number, call: object): void {

@@ -1,4 +1,4 @@
-// Maintenance.Snapshot: one state of the store, sent as fast as the client takes it while writes go on.
+// Maintenance.Snapshot: streams a point-in-time view of the store at the client's pace, while writes continue.
 
 import { etcdErrors } from '../../api/errors.ts';
 import { encodeSnapshotResponse } from '../../api/maintenance-codec.ts';
@@ -13,11 +13,13 @@ import { refuse } from '../member/replies.ts';
 import type { Step } from '../scheduling/request-scheduler.ts';
 import { lostRights } from './current-reads.ts';
 
-/** While a state is held the database can't use its free pages again, so a client may not stall for longer. */
+/** The longest that a client may stall. The database can't reuse free pages while the view is open. */
 const STALL_MS_MAX = 120_000;
 const NO_STATE = 'kontiki: this member does not have the data of its cluster yet: ask another one';
 
-/** A member with a leader catches up first. Without one it gives what it has: a backup is needed most then. */
+/**
+ * With a leader, the member catches up first. Without one it sends what it has, because a backup is needed most then.
+ */
 export function sendSnapshot(member: Member, call: StreamCall): void {
   const begin = (): void => member.work.begin(call.connection, () => beginStream(member, call));
   if (member.driver.leader === 0) member.barrier.afterReplay({ ready: begin, failed: begin });
@@ -29,7 +31,7 @@ function beginStream(member: Member, call: StreamCall): void {
   if (call.ended) return;
   if (kv.isClosed) return refuse(call, etcdErrors.stopped);
   if (lostRights(member, call)) return;
-  // The file of such a member would pass every check, and lack the data.
+  // A snapshot of a member that has not caught up would pass every check, yet lack data.
   const lacksData = !barrier.isOpen || membership.isComing;
   if (lacksData) return call.fail(Status.FAILED_PRECONDITION, NO_STATE);
   const store = kv.freeze();
@@ -70,7 +72,7 @@ class SnapshotStream {
       if (next.done) return this.#end(Status.OK, '');
       return next.value === null ? this.#step : this.#send(next.value);
     } catch (error) {
-      return this.#end(Status.INTERNAL, `the snapshot can't be made: ${String(error)}`);
+      return this.#end(Status.INTERNAL, `the snapshot could not be created: ${String(error)}`);
     }
   };
 
@@ -92,7 +94,7 @@ class SnapshotStream {
     this.#call.end(code, why);
     const fields = { revision: this.#store.readRevision, remote: this.#call.peer };
     if (code === Status.OK) this.#member.logger.info('sent a snapshot to a client', fields);
-    else this.#member.logger.warn('a snapshot for a client is given up', { ...fields, why });
+    else this.#member.logger.warn('aborted sending a snapshot to a client', { ...fields, why });
     return null;
   }
 }

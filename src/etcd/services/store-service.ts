@@ -35,7 +35,7 @@ export class StoreService {
     });
   }
 
-  /** A member of an older release would not know what to do with such an entry of the log. */
+  /** Fails the call if a member runs an older release, which could not apply the command. */
   #isTooEarly(call: UnaryCall): boolean {
     const { membership, members } = this.#member;
     if (members.areUpdated(membership.page().members.keys())) return false;

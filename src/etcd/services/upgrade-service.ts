@@ -1,4 +1,5 @@
-// The service kontiki.v1.Upgrades: a cluster uses what is new in a release once somebody says so.
+// The service kontiki.v1.Upgrades. A cluster enables a new release's features only when an operator finishes the
+// upgrade.
 
 import { EtcdError, etcdErrors } from '../../api/errors.ts';
 import { DowngradeAction } from '../../api/maintenance.ts';
@@ -39,7 +40,7 @@ export function downgrade({ replies, kv }: Member, call: UnaryCall, message: Uin
   replies.send(call, kv.store.revision, encodeDowngradeResponse, response);
 }
 
-/** For operators: what is left to do of an upgrade. */
+/** Returns a status notice if an upgrade is ready to be finished. */
 export function upgradeNotes({ formats, newest, behind }: UpgradeState): string[] {
   if (formats >= newest || behind.length > 0) return [];
   return ['all members run a new release, whose formats are not in use yet: kontiki upgrade'];

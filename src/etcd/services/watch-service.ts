@@ -1,5 +1,5 @@
-// The Watch service: the streams that are open, and the two clocks that they share. What a stream says
-// is in watch-stream.ts; which changes a watch gets, and when, in kv/watch/hub.ts.
+// The Watch service: tracks the open streams and runs their progress and leader timers. The stream protocol is in
+// watch-stream.ts, and event dispatch is in kv/watch/hub.ts.
 
 import { etcdErrors } from '../../api/errors.ts';
 import type { StreamCall } from '../../grpc/calls.ts';
@@ -8,9 +8,9 @@ import { refuse } from '../member/replies.ts';
 import { lacksLeader } from './current-reads.ts';
 import { WatchStream } from './watch-stream.ts';
 
-/** A stream that asks for a leader ends after so many election timeouts without one, as etcd's do. */
+/** A stream that requires a leader ends after this many election timeouts without one, as in etcd. */
 const LEADERLESS_TIMEOUTS_MAX = 3;
-/** Clients that ask for progress must not all be told in the same turn on all members. */
+/** Jitter, so that members do not all send their progress notifications at the same time. */
 const PROGRESS_JITTER = 0.1;
 
 export class WatchService {
@@ -36,12 +36,12 @@ export class WatchService {
     this.#streams.add(new WatchStream(this.#member, call, { asksForLeader, ended }));
   }
 
-  /** How many are open. */
+  /** The number of open streams. */
   get streams(): number {
     return this.#streams.size;
   }
 
-  /** Clients take "unavailable" for a reason to go on at another member. */
+  /** Ends all streams with UNAVAILABLE, which makes clients resume on another member. */
   close(): void {
     clearInterval(this.#progressTimer);
     clearInterval(this.#leaderTimer);

@@ -1,9 +1,8 @@
-// One stream of the Watch service: many watches, told apart by their ids. The order in which things are
-// said is sacred to its clients: nothing of a watch before it is `created`, nothing after `canceled`,
-// and no header ahead of changes that have not been sent, for they go on after the last one they saw.
+// One stream of the Watch service, which multiplexes watches by id. Clients depend on the message order: nothing is
+// sent for a watch before `created` or after `canceled`, and no header revision is ahead of unsent events, because
+// clients resume from the last revision they saw.
 //
-// What waits for a reader that is slow stays in the watch's own queue, which is bounded, and beyond it in
-// the history of the store.
+// Events for a slow reader wait in the watch's bounded queue. Beyond that, they are read from the store's history.
 
 import { getHeapStatistics } from 'node:v8';
 import { type ErrorStatus, etcdErrors, watchCancelReasons } from '../../api/errors.ts';
@@ -25,13 +24,13 @@ import { permittedMessages } from './permitted.ts';
 /** Whole revisions up to about this much are sent in one message to a watch that catches up. */
 const MESSAGE_EVENTS_MAX = 1000;
 const MESSAGE_BYTES_MAX = 256 * 1024;
-/** What was before each event may be as long as a request. */
+/** The event limit per message with prevKv, because each previous value may be as large as a request. */
 const MESSAGE_PREVIOUS_MAX = 16;
-/** One revision is one message, for clients that can't put parts together. */
+/** The maximum size of one revision's events for clients that do not accept fragments. */
 const REVISION_BYTES_MAX = Math.min(256 * 1024 * 1024, getHeapStatistics().heap_size_limit / 8);
-/** Messages between two looks at the clock. */
+/** The messages sent per scheduler step. */
 const STEP_MESSAGES = 32;
-/** Of progress that is told for all watches together; no watch has it. */
+/** The watch id of a progress notification for the whole stream. No watch has this id. */
 const WHOLE_STREAM = -1;
 /** What a watch without events costs in memory, and the share of the heap that all may take. */
 const WATCH_BYTES = 2048;
@@ -41,9 +40,11 @@ interface Watch {
   readonly id: number;
   readonly request: WatchCreateRequest;
   readonly watcher: Watcher;
-  /** Something was sent since the last notice of progress. */
+  /** Whether events were sent since the last progress notification. */
   isNews: boolean;
-  /** Its end by a compaction was told. The client may still cancel it, and is answered again. */
+  /**
+   * Whether the client was told that compaction ended the watch. It may still cancel the watch, and gets a response.
+   */
   isOver: boolean;
 }
 
@@ -53,17 +54,17 @@ export class WatchStream implements Caller {
   readonly #call: StreamCall;
   readonly #ended: (stream: WatchStream) => void;
   readonly #watches = new Map<number, Watch>();
-  /** Those with something to tell, in the order of their turns. */
+  /** The watches with something to send, in round-robin order. */
   readonly #waiting = new Set<Watch>();
-  /** What the first of them is being told, when that takes long. */
+  /** The large batch being sent for the first waiting watch, if any. */
   #long: LongNews | null = null;
-  /** Answers that wait for the last part of a revision: clients put together what comes in a row. */
+  /** Responses deferred until a revision's last fragment is sent, because clients join consecutive messages. */
   readonly #afterParts: Uint8Array[] = [];
   #nextId = 0;
-  /** The users and roles by which the watches were last checked. */
+  /** The account settings against which the watches were last authorized. */
   #checked: object | null = null;
   #isScheduled = false;
-  /** The client reads more slowly than it is told. */
+  /** True while the client is not reading fast enough. */
   #isBlocked = false;
   #isProgressAsked = false;
 
@@ -104,7 +105,9 @@ export class WatchStream implements Caller {
       if (!mayWatch(rights, watch.request)) this.#giveUp(watch, reasonOf(denial));
   }
 
-  /** To each watch that asks for it, lacks nothing and was told nothing since the last time. */
+  /**
+   * Sends a progress notification to each watch that requested it, is up to date, and has been idle since the last one.
+   */
   notifyProgress(): void {
     for (const watch of this.#watches.values()) {
       const { isNews, request, watcher, id } = watch;
@@ -150,7 +153,7 @@ export class WatchStream implements Caller {
     if (watcher.state === 'ended') this.#hasNews(watch);
   }
 
-  /** Of several reasons the one that etcd names: an empty range and a taken id come after these. */
+  /** Returns why a watch can't be created, in etcd's order. An empty range and a duplicate id are checked later. */
   #refusalOf({ startRevision }: WatchCreateRequest): string | null {
     if (startRevision < 0) return watchCancelReasons.compacted;
     return this.#member.watches.size >= WATCHES_MAX ? watchCancelReasons.tooMany : null;
@@ -165,7 +168,7 @@ export class WatchStream implements Caller {
     this.#send(this.#member.watches.revision, verdict);
   }
 
-  /** From 0 upwards; one that was used is never given again. */
+  /** Allocates a watch id, counting up from 0. Ids are never reused. */
   #freeId(): number {
     while (this.#watches.has(this.#nextId)) this.#nextId += 1;
     return this.#nextId++;
@@ -186,13 +189,13 @@ export class WatchStream implements Caller {
     this.#member.watches.cancel(watch.watcher);
   }
 
-  /** Answered after all that waits to be told. */
+  /** Handles a progress request. It is answered after all pending events are sent. */
   #askProgress(): void {
     this.#isProgressAsked = true;
     if (this.#waiting.size === 0) this.#answerProgress();
   }
 
-  /** Silence means that some watch still lacks something; clients ask again. */
+  /** Sends no response if any watch is still behind. Clients then ask again. */
   #answerProgress(): void {
     this.#isProgressAsked = false;
     if (this.#watches.size === 0) return;
@@ -201,9 +204,9 @@ export class WatchStream implements Caller {
     if (revision !== null) this.#send(revision, { watchId: WHOLE_STREAM });
   }
 
-  // -------------------------------------------------------------------------- news
+  // -------------------------------------------------------------------------- events
 
-  /** Called in the middle of a batch of the store: nothing is sent before its end. */
+  /** Called while the store applies a batch, so sending is deferred until the batch ends. */
   #hasNews(watch: Watch): void {
     this.#waiting.add(watch);
     this.#schedule();
@@ -249,16 +252,18 @@ export class WatchStream implements Caller {
     this.#waiting.delete(watch);
     if (watcher.state !== 'ended' || watch.isOver) return;
     watch.isOver = true;
-    // Without a revision: a client must not take it for one up to which it knows everything.
+    // Send revision 0, so that the client does not assume it has seen all events up to the header's revision.
     this.#send(0, { watchId: id, canceled: true, compactRevision: watcher.compactRevision });
   }
 
-  /** Nobody knows how long it is with what was before. */
+  /** Whether the batch may need fragments. With prevKv its encoded size is not known yet. */
   #mayNeedParts({ fragment, prevKv }: WatchCreateRequest, { bytes }: WatchBatch): boolean {
     return fragment && (prevKv || bytes > this.#fragmentBytes);
   }
 
-  /** Behind the others, if there is more to tell it, or to say that it has taken everything. */
+  /**
+   * Moves the watch to the back of the queue if it needs another turn: to send more, to report its end, or to resume.
+   */
   #passTurn(watch: Watch): void {
     const { isDrained, state } = watch.watcher;
     this.#waiting.delete(watch);
@@ -294,7 +299,7 @@ export class WatchStream implements Caller {
     for (const message of this.#afterParts.splice(0)) this.#sendMessage(message);
   }
 
-  /** Longer messages are cut for clients that can put them together again. */
+  /** The size above which messages are split, for clients that accept fragments. */
   get #fragmentBytes(): number {
     return this.#member.config.maxRequestBytes + GRPC_OVERHEAD_BYTES;
   }
@@ -311,7 +316,7 @@ export class WatchStream implements Caller {
   #sendMessage(message: Uint8Array): void {
     if (this.#call.send(message) || this.#isBlocked) return;
     this.#isBlocked = true;
-    // Each request has an answer: a client that reads none may make no more.
+    // Every request produces a response, so stop reading requests from a client that reads no responses.
     this.#call.pause();
   }
 

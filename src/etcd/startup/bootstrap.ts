@@ -1,5 +1,5 @@
-// The start of a member without data. One that others have added (--initial-cluster-state existing) is not told
-// its id: it asks the members that run, and finds itself among theirs by its peer URLs.
+// Determines the identity of a member that starts without data. A member added to a running cluster
+// (--initial-cluster-state existing) is not given its id: it queries the running members and finds itself by peer URL.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pause } from '../../base/clock.ts';
@@ -16,10 +16,10 @@ import {
 import { hexId } from '../config/identity.ts';
 import { askingLinks } from './peer-keys.ts';
 
-/** The addition may still be on its way to the member that is asked, or that member may start just now. */
+/** The time to keep asking. The queried member may not have applied the addition yet, or may still be starting. */
 const PATIENCE_MS = 10_000;
 const PAUSE_MS = 250;
-/** A founder whose machine is down delays the start of the others by this long. */
+/** An initial member whose machine is down delays the start of the others by this long. */
 const BRIEF_MS = 2000;
 
 type Found = Extract<Answer, { problem: null }>;
@@ -109,7 +109,7 @@ function addressesOf({ peerUrls }: Pick<InitialMember, 'peerUrls'>): string[] {
   return peerUrls.map(peerAddress);
 }
 
-/** The members as the cluster knows them, under the names of --initial-cluster. */
+/** Builds the initial cluster from a running member's list, with the names from --initial-cluster. */
 function placeOf(
   id: number,
   { clusterId, introduction }: Found,
@@ -141,7 +141,7 @@ function noPlace(
     ({ problem }, i) => `${others[i]}: ${problem ?? 'it belongs to no cluster yet'}`,
   );
   return new ConfigError(
-    `no member of the cluster that this one shall join answers (${problems.join('; ')}). ` +
+    `no member of the cluster to join answers (${problems.join('; ')}). ` +
       'Start them first, or correct --initial-cluster',
   );
 }

@@ -1,4 +1,4 @@
-// What a data directory is, before anything opens it.
+// The layout of a data directory, and checks that work without opening it.
 
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,12 +11,14 @@ export function memberDir(dataDir: string): string {
   return join(dataDir, 'member');
 }
 
-/** Whether a member lives here already: then the settings for new ones are not read. */
+/** Whether the directory already holds a member. If so, the settings for new members are ignored. */
 export function hasMember(dataDir: string): boolean {
   return existsSync(join(memberDir(dataDir), 'identity'));
 }
 
-/** etcd gives its directories the same names, so a server that takes its place finds them. */
+/**
+ * Whether the directory holds etcd's data. etcd uses the same directory names, so a drop-in replacement can meet them.
+ */
 export function isOfEtcd(dataDir: string): boolean {
   const has = (name: string) => existsSync(join(memberDir(dataDir), name));
   return !hasMember(dataDir) && (has('wal') || has('snap'));
@@ -26,12 +28,15 @@ export function isFile(dataDir: string): boolean {
   return statSync(dataDir, { throwIfNoEntry: false })?.isFile() ?? false;
 }
 
-/** Where a restore builds what becomes the member's directory. */
+/** The temporary directory in which a restore builds the member's directory. */
 export function restoringDir(dataDir: string): string {
   return join(dataDir, 'restoring');
 }
 
-/** A server that started there would found an empty cluster. Null when no restore is unfinished. */
+/**
+ * Returns an error message if a restore is unfinished, or null. A server started there would bootstrap an empty
+ * cluster.
+ */
 export function unfinishedRestore(dataDir: string): string | null {
   const directory = restoringDir(dataDir);
   if (hasMember(dataDir) || !existsSync(directory)) return null;

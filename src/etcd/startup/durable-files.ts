@@ -1,4 +1,4 @@
-// Files and directories that are still there after a loss of power.
+// File and directory operations that survive a power loss.
 
 import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
@@ -10,13 +10,13 @@ export function renameDurably(from: string, to: string): void {
   syncDirectorySync(dirname(to));
 }
 
-/** For its owner alone. The file has its old content or the new one, whenever the process ends. */
+/** Replaces a file atomically, readable only by its owner. */
 export function writeDurably(file: string, text: string): void {
   writeFileSync(`${file}.new`, text, { mode: 0o600, flush: true });
   renameDurably(`${file}.new`, file);
 }
 
-/** With those above it that are missing; for its owner alone. */
+/** Creates a directory and its missing parents, accessible only to the owner. */
 export function makeDirectory(path: string): void {
   const parent = dirname(resolve(path));
   if (existsSync(path) || parent === path) return;

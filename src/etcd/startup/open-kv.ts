@@ -1,6 +1,5 @@
-// Opens the key-value store. One whose file is damaged is moved aside and made again: from the log and the
-// snapshot that it goes on from, or else by the leader, which sends its state (docs/adr/0020). A member that
-// has neither stays as it is, for a person to decide.
+// Opens the key-value store. A corrupt database is moved aside and rebuilt, either from the local snapshot and log or
+// from a snapshot sent by the leader (docs/adr/0020). If neither is possible, it is left for the operator.
 
 import { rename, rm } from 'node:fs/promises';
 import { messageOf } from '../../base/errors.ts';
@@ -11,7 +10,7 @@ import { diskProblemOf } from '../../replica/driver/errors.ts';
 import { hasOthers } from '../../replica/driver/recovery.ts';
 import type { Logger } from '../config/logger.ts';
 
-/** What this member has beside the database. */
+/** The member's Raft state, which is stored outside the database. */
 interface Kept {
   readonly identity: { readonly nodeId: NodeId };
   /** Null when the log is new. */
@@ -29,7 +28,7 @@ export async function openKv(directory: string, log: Kept, logger: Logger): Prom
     await rm(kept, { recursive: true, force: true });
     await rename(directory, kept);
     const fields = { error: messageOf(error), kept };
-    logger.warn('the database is damaged: it is moved aside and made anew', fields);
+    logger.warn('the database is damaged: it is moved aside and rebuilt', fields);
     return open();
   }
 }

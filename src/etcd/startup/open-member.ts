@@ -1,5 +1,5 @@
-// From settings to a member that takes part. Once there is data, the data says who this is: which member
-// of which cluster, and where the others are. The --initial-* flags found a cluster and nothing more.
+// Builds a running member from the configuration. Once a member has data, the data determines its id, its cluster and
+// its peers' addresses. The --initial-* flags only bootstrap a cluster.
 
 import { join } from 'node:path';
 import { type Clock, randomId } from '../../base/clock.ts';
@@ -47,7 +47,7 @@ export interface OpenMember {
   readonly abandon: () => Promise<void>;
 }
 
-/** etcd's own: five seconds and two election timeouts. */
+/** The request timeout is etcd's: five seconds plus two election timeouts. */
 const REQUEST_TIMEOUT_BASE_MS = 5000;
 
 /** Opens the data, connects to the peers, and begins to take part. */
@@ -59,7 +59,7 @@ export async function openMember(
   const initial = await startingPoint(config, logger);
   const [peerUrl] = config.listenPeerUrls as [string];
   const members = new MemberTable(initial?.members ?? [], isSecure(peerUrl) ? 'https' : 'http');
-  // Files that can't be used are found before any data is opened.
+  // Validate the peer credential files before opening any data.
   tcpTransport(config.memberProof);
   const audit = await openAuditLog(config.audit, logger);
   const log = (level: LogLevel, message: string) => logger[level](message);
@@ -163,7 +163,10 @@ function shownCluster(membership: Membership, clusterId: number): () => number {
   return () => (membership.cluster === given ? clusterId : membership.cluster);
 }
 
-/** Null when there is data and the flags make no sense any more, which then does not matter. */
+/**
+ * Resolves the initial cluster. Returns null if the member has data and the --initial-* flags are invalid, which is
+ * harmless.
+ */
 async function startingPoint(config: ServerConfig, logger: Logger): Promise<InitialCluster | null> {
   if (!hasMember(config.dataDir)) {
     return config.initialClusterState === 'existing'
@@ -174,7 +177,9 @@ async function startingPoint(config: ServerConfig, logger: Logger): Promise<Init
     return initialCluster(config);
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
-    logger.info('the --initial-* flags are not looked at: there is data', { why: error.message });
+    logger.info('ignoring the --initial-* flags, because this member already has data', {
+      why: error.message,
+    });
     return null;
   }
 }
@@ -211,7 +216,9 @@ async function openKeys(
   }
 }
 
-/** The directory has to be emptied again: it holds the old id by now, for which the others know another key. */
+/**
+ * The directory has to be emptied again, because it now holds the old id, which the peers associate with the old key.
+ */
 const NEW_KEY =
   '`member remove` it and all other lost members, `member add` it, stop it, empty its --data-dir, and start it ' +
   'again with --initial-cluster-state existing';
@@ -238,7 +245,7 @@ function wordsFor(config: ServerConfig, nameOf: (member: number) => string): Wor
   };
 }
 
-/** Empty when nobody has said it: then it is where the cluster knows this member. */
+/** The advertised peer address. Empty if none is configured, in which case the cluster's recorded address is kept. */
 function ownAddress({ initialAdvertisePeerUrls: [url] }: ServerConfig): string {
   return url === undefined ? '' : peerAddress(url);
 }
@@ -273,7 +280,7 @@ function timing(config: ServerConfig) {
   };
 }
 
-/** A request, its stamp and the byte that says what it is. */
+/** The largest log entry: a request, its caller header and the tag byte. */
 function entryBytesMax({ maxRequestBytes }: ServerConfig): number {
   return Math.min(maxRequestBytes + STAMP_BYTES_MAX, REQUEST_BYTES_MAX) + 1;
 }

@@ -1,10 +1,10 @@
-// Members that have no proof of each other trust any peer that speaks their protocol. Where only they can reach their
-// ports that is as good as any; elsewhere a stranger can change all data, so the operator hears of it.
+// Warns about unauthenticated peer ports. Without credentials, members trust any peer that speaks their protocol, so
+// anyone who can reach the port can change all data.
 
 import { isLoopback } from '../../replica/system-transport.ts';
 import { parseUrl, type ServerConfig } from '../config/config.ts';
 
-/** Nothing when only members can get in, or the operator says so with --allow-insecure-peers. */
+/** Returns no warning if peers are authenticated, all peer URLs are loopback, or --allow-insecure-peers is set. */
 export function openPeersWarnings(config: ServerConfig): string[] {
   const { listenPeerUrls, memberProof, allowInsecurePeers } = config;
   if (config.peerAutoTls !== null) return [];
@@ -13,8 +13,8 @@ export function openPeersWarnings(config: ServerConfig): string[] {
   }
   if (listenPeerUrls.every(url => isLoopback(parseUrl('listen-peer-urls', url).host))) return [];
   return [
-    'members have no protection: whoever reaches --listen-peer-urls can change and destroy all data. Give all of ' +
-      'them --peer-auto-tls, the same --peer-secret-file, or certificates (--peer-cert-file); or say with --allow-insecure-peers ' +
-      'that nobody else can reach it',
+    'peer connections are not authenticated: anyone who reaches --listen-peer-urls can change and destroy all data. Give all ' +
+      'members --peer-auto-tls, the same --peer-secret-file, or certificates (--peer-cert-file); or pass --allow-insecure-peers ' +
+      'if nobody else can reach the port',
   ];
 }

@@ -1,6 +1,6 @@
 // --peer-auto-tls: this replica's key, and the keys by which it knows the others (docs/adr/0025).
 //
-//     member/peer-key.pem    the key, with a certificate that vouches for itself
+//     member/peer-key.pem    the key, with a self-signed certificate
 //     member/known-peers     a line for each member that was met: its id, and the SHA-256 of its certificate
 
 import { createPrivateKey, X509Certificate } from 'node:crypto';
@@ -12,16 +12,16 @@ import { selfSigned } from '../../tls/self-signed.ts';
 import { ConfigError } from '../config/config.ts';
 import { writeDurably } from './durable-files.ts';
 
-/** Members look at nothing in a certificate but its hash, so its end does not matter. */
+/** Members check only a certificate's hash, so its expiry does not matter. */
 const VALID_YEARS = 20;
 const LINE = /^(\d{1,16}) ((?:[0-9A-F]{2}:){31}[0-9A-F]{2})$/;
 
-/** What this member knows of its cluster. */
+/** The membership information that key verification needs. */
 export interface Acquaintance {
   nameOf(id: number): string;
   /** The key that the replicated state names. */
   keyOf(id: number): string | undefined;
-  /** A first contact is trusted only with a node that has a place in the cluster, or waits for one that is promised. */
+  /** Whether the node may be trusted on first use: it is a member, or has been added and not joined yet. */
   isExpected(claim: KeyClaim): boolean;
 }
 
@@ -43,7 +43,7 @@ export class PeerKeys {
     return keyedSockets({ pem: this.#pem, limits }, claim => this.doubt(claim, cluster), tell);
   }
 
-  /** Null lets the node in. */
+  /** Verifies a peer's key. Returns the reason for rejecting it, or null to accept it. */
   doubt(claim: KeyClaim, cluster: Acquaintance): string | null {
     const known = cluster.keyOf(claim.nodeId) ?? this.#known.get(claim.nodeId);
     if (known === claim.key) return null;
@@ -56,20 +56,20 @@ export class PeerKeys {
     return this.#remember(claim);
   }
 
-  /** On disk before the node is let in: a restart must not bring a second first contact. */
+  /** Persists the key before the peer is accepted, so that a restart can't allow a second first contact. */
   #remember({ nodeId, key }: KeyClaim): string | null {
     const known = new Map(this.#known).set(nodeId, key);
     try {
       writeDurably(this.#knownFile, [...known].map(pair => `${pair.join(' ')}\n`).join(''));
     } catch (error) {
-      return `its key can't be written down: ${(error as Error).message}`;
+      return `its key can't be saved: ${(error as Error).message}`;
     }
     this.#known = known;
     return null;
   }
 }
 
-/** For a process that only asks members who they are. It shows a key that it throws away, and checks none. */
+/** Transport options for a process that only queries members. It presents a throwaway key and verifies none. */
 export function askingLinks(limits: TlsLimits | null): { sockets?: SocketLayer } {
   if (limits === null) return {};
   return {
@@ -109,7 +109,7 @@ function usable<T>(file: string, read: (file: string) => T): T {
     return read(file);
   } catch (error) {
     throw new ConfigError(
-      `--peer-auto-tls: can't use ${file} (${(error as Error).message}). Mend the file, or remove this member and add it anew`,
+      `--peer-auto-tls: can't use ${file} (${(error as Error).message}). Fix the file, or remove this member and add it again`,
     );
   }
 }

@@ -1,4 +1,4 @@
-// The links of a server to the other members, by its settings.
+// Builds the server's peer transport from its configuration.
 
 import type { TransportKind } from '../../replica/kinds.ts';
 import type { Membership } from '../../replica/members/membership.ts';
@@ -13,7 +13,7 @@ export interface LinkParts {
   /** Null without --peer-auto-tls. */
   readonly keys: PeerKeys | null;
   readonly logger: Logger;
-  /** It is made after the links, and before they start. */
+  /** Returns the membership, which is created after the transport but before the transport starts. */
   membership(): Membership;
 }
 
@@ -28,7 +28,7 @@ export function peerLinks(config: ServerConfig, parts: LinkParts): TransportKind
     isExpected: (claim: KeyClaim) => isExpected(claim, parts),
   };
   const sockets = keys?.sockets(config.peerAutoTls ?? {}, cluster, problem => logger.warn(problem));
-  // openPeersWarnings() tells of open links.
+  // The server logs its own warning about unauthenticated peers, in openPeersWarnings().
   const options = { listen, allowInsecurePeers: true, ...config.memberProof };
   return tcpLinks(options, {
     alsoListen,
@@ -47,7 +47,7 @@ function addressesIn(urls: readonly string[]): string[] {
   return urls.map(url => url.replace(/^\w+:\/\/|\/$/g, ''));
 }
 
-/** The settings count only until there is a cluster: they may name ids that no member ever had. */
+/** --initial-cluster is trusted only until the cluster exists, because it may name ids that no member ever had. */
 function isExpected(
   { nodeId, isPeer, isDialed }: KeyClaim,
   { members, membership }: LinkParts,

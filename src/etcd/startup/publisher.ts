@@ -1,5 +1,5 @@
-// After a start: says what this member waits for while there is no leader, and tells the others under
-// which name and URLs it serves clients. Until that is in the log the member is not ready.
+// Publishes this member's name and URLs through the log after startup. The member is not ready until that is applied.
+// While there is no leader, logs what the member is waiting for.
 
 import type { KontikiError } from '../../base/errors.ts';
 import { supports } from '../../members/features.ts';
@@ -45,9 +45,8 @@ export class Publisher {
   }
 
   /**
-   * A member that has just started need not wait for a whole election timeout: once it reaches a
-   * quorum it asks for an election, after a pause by chance. The question before the vote (§9.6)
-   * keeps it from disturbing a leader that the others hear.
+   * Starts an election after a short random delay once a quorum is connected, instead of waiting a whole election
+   * timeout. Pre-vote (§9.6) keeps this from disrupting an existing leader.
    */
   #maybeCampaign(): void {
     const { raft, links } = this.#member.driver.report();
@@ -78,17 +77,17 @@ export class Publisher {
       ...(key !== undefined && { key }),
       ...(wideIds && { wideIds }),
     };
-    // An emptied member finds the record of its earlier life while it still replays the log.
+    // A member whose disk was wiped finds its old record while still replaying the log, so wait until it has caught up.
     if (JSON.stringify(known) === JSON.stringify(wanted))
       return this.#member.barrier.isOpen ? this.#ready() : this.#again();
     driver.propose(encodeMemberCommand(wanted), {
       applied: () => this.#ready(),
-      // Telling it twice is harmless, so an unknown outcome is tried again as well.
+      // Publishing is idempotent, so retry even if the outcome is unknown.
       failed: (_: KontikiError) => this.#again(),
     });
   }
 
-  /** A member that moved says so. */
+  /** The configured peer URLs, which may have changed, or else the recorded ones. */
   #peerUrls(known: MemberInfo | undefined): readonly string[] {
     const { initialAdvertisePeerUrls: urls } = this.#member.config;
     return urls.length > 0 ? urls : (known?.peerUrls ?? []);
@@ -104,7 +103,7 @@ export class Publisher {
     if (performance.now() - this.#loggedAt < WAITING_LOG_MS) return;
     this.#loggedAt = performance.now();
     const { driver, membership, members, config, logger } = this.#member;
-    // A member without data says by itself what it waits for.
+    // The membership module logs what a member without data is waiting for.
     if (membership.waitsFor !== null) return;
     const { links, raft } = driver.report();
     const missing = links

@@ -1,4 +1,4 @@
-// `kontiki recover`: a member's data directory goes on alone when most of its cluster is lost for good.
+// `kontiki recover`: turns one member's data into a single-member cluster after a permanent loss of quorum.
 
 import { join } from 'node:path';
 import { escapeControls } from '../../base/escape.ts';
@@ -15,13 +15,13 @@ import { hasMember, memberDir } from './data-dir.ts';
 import { askingLinks } from './peer-keys.ts';
 import { claimLog } from './wal-dir.ts';
 
-/** What is lost, and how the members are called. */
+/** The possible data loss, with a lookup for member names. */
 export interface NamedLoss extends Loss {
   nameOf(id: number): string;
 }
 
 export interface RecoverySettings {
-  /** As for the server, or the others give no answer. */
+  /** The server's peer credentials. Without them the other members do not answer. */
   readonly proof: MemberProof;
   readonly peerAutoTls?: boolean;
   readonly acceptSecondCluster: boolean;
@@ -52,7 +52,7 @@ export async function recoverData(
   await kv.close();
   if (kv.applied.index < (store.recovered?.snapshot.last.index ?? 0)) {
     await store.close();
-    throw new ConfigError(`the database in ${dataDir} is not whole: choose another member`);
+    throw new ConfigError(`the database in ${dataDir} is incomplete: choose another member`);
   }
   const nameOf = (id: number) => escapeControls(names.get(id) || id.toString(16));
   const identity = { ...store.identity, address: '127.0.0.1:0', log };

@@ -18,10 +18,10 @@ import { memberDir } from './data-dir.ts';
 import { makeDirectory, writeDurably } from './durable-files.ts';
 
 const PREFIX = 'kontiki-log-';
-/** Ends the name of a file beside the log, with the path of the member's directory that has opened it last. */
+/** The suffix of a file next to the log that holds the path of the member directory that last opened it. */
 const OWNER = '.owner';
 
-/** etcd's own place for its log, `member/wal`, is with the data, and needs no link. */
+/** Returns the effective --wal-dir. A path inside the member directory, like etcd's `member/wal`, needs no link. */
 export function walDirOf({ dataDir, walDir = '' }: { dataDir: string; walDir?: string }): string {
   return (resolve(walDir) + sep).startsWith(resolve(memberDir(dataDir)) + sep) ? '' : walDir;
 }
@@ -63,7 +63,7 @@ function isSame(one: string, other: string): boolean {
   return a.dev === b.dev && a.ino === b.ino;
 }
 
-/** A link that an operator has made is no matter of --wal-dir. */
+/** Classifies the log's path. A symlink made by an operator counts as 'other', because --wal-dir does not manage it. */
 function statOf(link: string): 'link' | 'other' | 'absent' {
   try {
     return lstatSync(link).isSymbolicLink() && basename(readlinkSync(link)).startsWith(PREFIX)

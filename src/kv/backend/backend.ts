@@ -1,10 +1,10 @@
-// What the store needs below it: a few tables of ordered byte keys that change together. Small on
-// purpose, so that memory (simulator, browser, tests) and LMDB (servers) behave alike; one
-// conformance suite runs on both.
+// The storage interface below the store: a few tables of ordered byte keys that are updated atomically. It is kept
+// small so that the memory backend (simulator, browser, tests) and LMDB (servers) behave alike. One conformance suite
+// runs on both.
 //
-// Writes are visible to reads at once. commit() ends a group: after a crash the backend is in the
-// state of some commit() and names it in `durable`, never between two. Durability comes later and
-// in the background, because the Raft log already holds every command; flush() waits for it.
+// Writes are visible to reads immediately. commit() ends a group of writes. After a crash the backend holds exactly the
+// state of some commit(), whose position is `durable`. Commits become durable in the background, because the Raft log
+// already holds every command; flush() waits for that.
 
 import type { Stopwatch } from '../../base/stopwatch.ts';
 import type { Cursor } from './cursor.ts';
@@ -13,7 +13,7 @@ import type { RecentKvs } from './recent-kvs.ts';
 export const Table = {
   /** Revision -> change. The only place where values are. */
   LOG: 0,
-  /** Key -> where its newest version stands in LOG. Keys that exist. */
+  /** Key -> index entry that points to its newest version in LOG. Holds the keys that exist. */
   LIVE: 1,
   /** Key -> the same, for keys that were deleted and not yet compacted. */
   DEAD: 2,
@@ -23,13 +23,13 @@ export const Table = {
   ATTACHED: 4,
   /** The store's own counters, and the driver's bookkeeping. */
   META: 5,
-  /** When a lease ends, and its id -> nothing. */
+  /** Expiry time and lease id -> nothing: the leases in order of expiry. */
   EXPIRY: 6,
 } as const;
 export type Table = (typeof Table)[keyof typeof Table];
 export const TABLE_COUNT = 7;
 
-/** A place in the Raft log; kept apart from raft's type, which this layer may not import. */
+/** A position in the Raft log. Duplicates raft's type, which this layer may not import. */
 export interface Position {
   readonly term: number;
   readonly index: number;
@@ -39,24 +39,24 @@ export const NOWHERE: Position = { term: 0, index: 0 };
 
 export interface Count {
   readonly count: number;
-  /** Where to count on from; null when the whole range is counted. */
+  /** The key at which to continue counting, or null if the whole range is counted. */
   readonly next: Uint8Array | null;
 }
 
 export interface View {
-  /** Of the database that is viewed; none where a read costs no more than a look into a cache. */
+  /** The database's cache of recently read versions. Absent if reads are as cheap as a cache lookup. */
   readonly recent?: RecentKvs | undefined;
   /** The caller may keep the bytes; they never change. Undefined when there is no such key. */
   get(table: Table, key: Uint8Array): Uint8Array | undefined;
-  /** As get(), but the bytes are good only until the next call of this view. */
+  /** Like get(), but the bytes are valid only until the next call on this view. */
   peek(table: Table, key: Uint8Array): Uint8Array | undefined;
   /** Keys from `from` on, below `to` (null: to the end), ascending. Close the cursor. */
   scan(table: Table, from: Uint8Array, to: Uint8Array | null): Cursor;
-  /** Counts about `max` keys of the range at most, then says where to go on. For LIVE only. */
+  /** Counts up to about `max` keys of the range and returns where to continue. For the LIVE table only. */
   count(table: Table, from: Uint8Array, to: Uint8Array | null, max: number): Count;
 }
 
-/** A state that stays as it is while the backend changes. Release it: it holds disk space. */
+/** A point-in-time view of the backend. It must be released, because it pins disk space. */
 export interface Snapshot extends View {
   release(): void;
 }
@@ -74,50 +74,52 @@ export interface Backend extends View {
    * changes: the caller must apply backpressure.
    */
   readonly pendingBytes: number;
-  /** So many states are held by snapshots that reads which would hold another one must be refused. */
+  /** True if so many snapshots are open that reads needing another one must be refused. */
   readonly isCrowded: boolean;
   /**
-   * `isNew` says that the key is not there yet: the caller knows, and counting relies on it. The
-   * backend keeps key and value; the caller never changes them again.
+   * Writes a key. `isNew` must be true exactly if the key does not exist yet, because counting relies on it. The
+   * backend keeps `key` and `value`, so the caller must not modify them afterwards.
    */
   put(table: Table, key: Uint8Array, value: Uint8Array, isNew: boolean): void;
-  /** The key must be there. */
+  /** Removes a key, which must exist. */
   remove(table: Table, key: Uint8Array): void;
-  /** Everything written so far belongs to `at`. A group of writes may take many turns. */
+  /** Ends a group of writes and tags it with the log position `at`. A group may span many turns. */
   commit(at: Position): void;
   /**
-   * Makes the last commit durable, or a later one: in the middle of a group that is the next one.
-   * Rejects if the disk fails; then all is over.
+   * Resolves when the last commit, or a later one, is durable. In the middle of a group it waits for the next commit.
+   * Rejects if the disk fails, after which the backend is unusable.
    */
   flush(): Promise<void>;
   snapshot(): Snapshot;
-  /** A cursor of the backend itself is good until the next write; of a snapshot, until release. */
+  /** A cursor on the backend is valid until the next write. A cursor on a snapshot is valid until its release. */
   scan(table: Table, from: Uint8Array, to: Uint8Array | null): Cursor;
-  /** Begins to build a new content beside the old one. */
+  /** Starts building replacement contents alongside the current ones. */
   replace(): Promise<Replacement>;
   size(): BackendSize;
-  /** From now on each transaction on the disk is timed. */
+  /** Times every later disk transaction with `stopwatch`. */
   timeCommits?(stopwatch: Stopwatch): void;
-  /** Flushes, except in the middle of a group: that is given up, and commits right before it may be. */
+  /**
+   * Flushes and closes. In the middle of a group it discards that group instead, and may lose the commits just before
+   * it.
+   */
   close(): Promise<void>;
 }
 
-/** A new content under construction. Exactly one of finish() and abandon() ends it. */
+/** Replacement contents under construction. Exactly one of finish() and abandon() must be called. */
 export interface Replacement {
   put(table: Table, key: Uint8Array, value: Uint8Array): void;
   /** Gives the backend time to write; call it about once per megabyte. */
   drain(): Promise<void>;
   /**
-   * The new content takes the old one's place, durably and at once, also across a crash. Until then
-   * the old one may be read and written; what was written to it and is not in the new one is gone.
-   * `switched` is called in the same turn as the switch, so that code that keeps a part of the content
-   * in memory (the store, its counters) never writes or shows it beside the other content.
+   * Switches to the new contents atomically and durably. Until then the old contents may be read and written, and they
+   * are then discarded. `switched` is called in the same turn as the switch, so that code that caches part of the
+   * contents (the store's counters) never mixes old and new.
    */
   finish(at: Position, switched?: () => void): Promise<void>;
   abandon(): Promise<void>;
 }
 
-/** What is the matter with the disk below a backend; null when the disk is not to blame. */
+/** The kind of disk problem behind a BackendError, or null if the disk is not the cause. */
 export type DiskProblem = 'full' | 'failed' | 'damaged' | 'denied' | 'version' | null;
 
 export class BackendError extends Error {

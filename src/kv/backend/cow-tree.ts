@@ -1,6 +1,5 @@
-// A B+tree in memory whose copies are free: freeze() shares all nodes, and a later change copies
-// only the nodes on its path. The memory backend is made of such trees, and so are the pending
-// changes in front of LMDB, which are frozen while they are being written.
+// A copy-on-write B+tree in memory. freeze() shares all nodes, and a later change copies only the nodes on its path.
+// Used for the memory backend's tables, and for the pending changes in front of LMDB.
 
 import { compareBytes, searchKeys } from '../bytes.ts';
 
@@ -8,7 +7,7 @@ const NODE_ENTRIES_MAX = 64;
 /** A node below this is joined with a neighbour if the two fit into one half-full node. */
 const NODE_ENTRIES_MIN = 16;
 
-/** Only its owner changes a node in place. A frozen tree's nodes belong to an owner that is gone. */
+/** An ownership token. Only its owner may change a node in place, and no tree owns the nodes shared by freeze(). */
 type Owner = object;
 
 /** A leaf has values and no children; an inner node has one child more than it has keys. */
@@ -54,7 +53,7 @@ export class CowTree<V> {
     return at >= 0 ? node.values[at] : undefined;
   }
 
-  /** Returns what was there before. */
+  /** Returns the previous value. */
   set(key: Uint8Array, value: V): V | undefined {
     this.#root = this.#owned(this.#root);
     const right = this.#insert(this.#root, key, value);
@@ -64,7 +63,7 @@ export class CowTree<V> {
     return this.#previous;
   }
 
-  /** Returns what was there. */
+  /** Returns the removed value. */
   delete(key: Uint8Array): V | undefined {
     if (this.get(key) === undefined) return undefined;
     this.#root = this.#owned(this.#root);
@@ -74,7 +73,7 @@ export class CowTree<V> {
     return this.#previous;
   }
 
-  /** The tree as it is now, for ever. */
+  /** Returns a snapshot of the tree in constant time. */
   freeze(): CowTree<V> {
     const frozen = new CowTree<V>();
     frozen.#root = this.#root;
@@ -84,7 +83,7 @@ export class CowTree<V> {
     return frozen;
   }
 
-  /** Ascending from the first key at or after `from`, below `to`. Writes end its life. */
+  /** Returns a cursor over `[from, to)` in ascending order. Any write invalidates it. */
   cursor(from: Uint8Array, to: Uint8Array | null): TreeCursor<V> {
     return new TreeCursor(this.#root, from, to);
   }
@@ -142,7 +141,7 @@ export class CowTree<V> {
     return makeNode(this.#owner, rightKeys, [], rightChildren);
   }
 
-  /** The key is there, and the node is ours. */
+  /** Removes a key that exists, from a node that this tree owns. */
   #remove(node: Node<V>, key: Uint8Array): void {
     if (node.children === null) {
       const at = searchKeys(node.keys, key);
@@ -220,7 +219,7 @@ export class TreeCursor<V> {
     return true;
   }
 
-  /** Passes over up to `max` keys whose leaf lies below the end as a whole; returns how many. */
+  /** Skips the rest of the current leaf if all of it is within the range. Returns the number of keys skipped. */
   skipLeaf(): number {
     const leaf = this.#leaf;
     if (leaf === null || this.#at >= leaf.keys.length) return 0;

@@ -1,12 +1,12 @@
-// Walking over ordered keys, and merging layers of them: a layer of pending changes hides what lies
-// below it, and a removal there hides a key altogether.
+// Cursors over ordered keys, and the merging of layers: a pending change shadows the layers below it, and a pending
+// removal hides its key.
 
 import { compareBytes } from '../bytes.ts';
 
 export interface Cursor {
   /** Moves to the first or next key; false at the end, and from then on. */
   next(): boolean;
-  /** Good after a next() that gave true, until the one after it. */
+  /** Valid after next() has returned true, until the next call. */
   readonly key: Uint8Array;
   readonly value: Uint8Array;
   close(): void;
@@ -20,7 +20,7 @@ export interface LayerCursor {
   close(): void;
 }
 
-/** `upper` over `lower`: both sorted, the upper one wins, its removals hide. */
+/** Merges two sorted cursors. For equal keys, `upper` wins. */
 export class MergedCursor implements LayerCursor {
   key!: Uint8Array;
   value: Uint8Array | null = null;
@@ -71,7 +71,7 @@ export class MergedCursor implements LayerCursor {
   }
 }
 
-/** The same as a cursor that has no removals left in it. */
+/** Merges two layers and skips the removed keys. */
 export function withoutRemovals(upper: LayerCursor, lower: LayerCursor): Cursor {
   return new MergedCursor(upper, lower, false) as Cursor;
 }

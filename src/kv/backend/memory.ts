@@ -16,7 +16,7 @@ import {
 import { CowTree, type TreeCursor } from './cow-tree.ts';
 import type { Cursor } from './cursor.ts';
 
-/** What a key costs beside its bytes, as a rough guess that is the same everywhere. */
+/** The estimated overhead per entry. A constant, so that sizes are the same on every platform. */
 const ENTRY_BYTES = 64;
 
 type Tree = CowTree<Uint8Array>;

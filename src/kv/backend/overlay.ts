@@ -5,13 +5,12 @@ import { type Count, TABLE_COUNT, Table, type View } from './backend.ts';
 import { CowTree, type TreeCursor } from './cow-tree.ts';
 import { type Cursor, type LayerCursor, MergedCursor, withoutRemovals } from './cursor.ts';
 
-/** What an entry costs beside its bytes: two views and its place in the tree. */
+/** The memory overhead per entry: two typed array views and a slot in the tree. */
 const CHANGE_BYTES = 250;
 
 /**
- * The value of a key that the layers below do not have. A plain value, and the null of a removal,
- * say that they do; counting needs to know, without looking there. Only LIVE is ever counted, so
- * other tables do without.
+ * Wraps the value of a key that the lower layers do not have. A plain value or a removal implies that they do. This
+ * lets count() work without reading the lower layers. Only LIVE is counted, so other tables do not use it.
  */
 class Fresh {
   readonly value: Uint8Array;
@@ -37,12 +36,12 @@ export class Overlay {
     this.#trees = trees ?? Array.from({ length: TABLE_COUNT }, () => new CowTree<Change>());
   }
 
-  /** Roughly what it holds in memory. */
+  /** The approximate memory used. */
   get bytes(): number {
     return this.#bytes;
   }
 
-  /** Writes so far; repeated ones of one key count each. */
+  /** The number of writes so far, including repeated writes of one key. */
   get changes(): number {
     return this.#changes;
   }
@@ -64,7 +63,7 @@ export class Overlay {
     if (tree.set(key, null) instanceof Fresh) tree.delete(key);
   }
 
-  /** Undefined when this layer says nothing about the key. */
+  /** Returns the value, null for a removal, or undefined if this layer has no change for the key. */
   find(table: Table, key: Uint8Array): Uint8Array | null | undefined {
     const change = this.#trees[table]!.get(key);
     return change === undefined ? undefined : asValue(change);
@@ -90,7 +89,7 @@ export class Overlay {
     return delta;
   }
 
-  /** The layer as it is now; this one may change on. */
+  /** Returns a snapshot of this layer. */
   freeze(): Overlay {
     return new Overlay(this.#trees.map(tree => tree.freeze()));
   }

@@ -1,23 +1,25 @@
-// Versions that ranges have read lately, by their revision. What a revision names never changes within one database,
-// so nothing here grows stale; a restored database begins with a cache of its own.
+// A cache of the versions that range reads have returned recently, keyed by revision. A revision's content never
+// changes within one database, so entries never go stale. A restored database gets a new cache.
 
 import { RecordWriter } from '../bytes.ts';
 
 const BYTES_MAX = 16 * 1024 * 1024;
 const KV_BYTES_MAX = 4096;
-/** A view and its place in the map. */
+/** The memory overhead per entry: a typed array view and a map slot. */
 const OVERHEAD_BYTES = 150;
-/** Later changes of a transaction are not kept: with a main revision of 48 bits, a place is a safe integer. */
+/** Only the first changes of a transaction are cached, so that 48 bits of main revision plus sub fit a safe integer. */
 const SUBS_MAX = 32;
 /**
- * A full cache begins again after this many misses for each version in it. Lists that are larger than the cache thus
- * keep their hits, and don't pay for replacing versions that are never read again in time.
+ * A full cache is cleared only after this many misses per entry. A scan larger than the cache therefore keeps its hits,
+ * instead of evicting every entry before it is read again.
  */
 const MISSES_A_VERSION = 8;
 
 export class RecentKvs {
   readonly #kvs = new Map<number, Uint8Array>();
-  /** A version as it was read shares its buffer with other reads, and would keep all of them in memory. */
+  /**
+   * Entries are copied, because a value as read shares its buffer with other reads and would keep that buffer alive.
+   */
   readonly #copies = new RecordWriter();
   #bytes = 0;
   #misses = 0;

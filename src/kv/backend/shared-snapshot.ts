@@ -1,4 +1,4 @@
-// One snapshot for several readers, each of which lets go of it when it is done.
+// A reference-counted snapshot, shared by several readers.
 
 import type { Count, Snapshot, Table } from './backend.ts';
 import type { Cursor } from './cursor.ts';
@@ -7,7 +7,7 @@ export class SharedSnapshot {
   readonly #snapshot: Snapshot;
   #users = 0;
 
-  /** Released with the last of its shares. */
+  /** Takes ownership of `snapshot` and releases it with the last share. */
   constructor(snapshot: Snapshot) {
     this.#snapshot = snapshot;
   }

@@ -1,5 +1,5 @@
-// Appending to the value of a key: one command, so that nothing can come between reading and writing. The log
-// has what is appended; each version in the store is a whole value.
+// Appends to a key's value in a single command, so that no other write can come between the read and the write. The
+// Raft log holds only the appended bytes, but each version in the store is the whole value.
 
 import { type ErrorStatus, etcdErrors, kontikiErrors } from '../../api/errors.ts';
 import { emptyPutRequest } from '../../api/kv-codec.ts';
@@ -11,8 +11,8 @@ import type { Store } from '../mvcc/store.ts';
 import { currentKv } from '../mvcc/version-reader.ts';
 
 /**
- * Every append writes the whole value again, on every member: an entry of one byte may cost no more than this.
- * Every node must refuse the same, so no setting changes it.
+ * The largest value that can be appended to. Every append rewrites the whole value on every member, so this bounds the
+ * cost of a small log entry. It is not configurable, because all members must reject the same commands.
  */
 export const REWRITTEN_BYTES_MAX = 64 * 1024;
 

@@ -1,4 +1,4 @@
-/** The first byte of a command of the log. Numbers are for ever: they stand in logs. */
+/** The first byte of a log command. The numbers are stored in logs and must never change. */
 export const CommandTag = {
   PUT: 1,
   DELETE_RANGE: 2,

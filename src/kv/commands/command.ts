@@ -1,5 +1,5 @@
-// Log commands: one byte that says what it is, then the client's request as it came. Nothing is
-// encoded again on the way into the log, and the bytes are decoded once a node.
+// Applies log commands. A command is a tag byte followed by the client's request as received, so nothing is re-encoded
+// on the way into the log.
 
 import { Code, type ErrorStatus, etcdErrors } from '../../api/errors.ts';
 import type { TxnRequest } from '../../api/kv.ts';
@@ -49,7 +49,7 @@ export const MALFORMED: ErrorStatus = Object.freeze({
   text: 'etcdserver: malformed command',
 });
 
-// Decoders of requests without nested messages leave it as they found it.
+// A shared reader. Safe for requests without nested messages, whose decoders leave no state in it.
 const reader = new ProtoReader(EMPTY);
 
 /** The command for a request as the client sent it. */
@@ -60,7 +60,7 @@ export function encodeCommand(tag: CommandTag, request: Uint8Array): Uint8Array 
   return command;
 }
 
-/** A command that is to be applied in slices; it has written nothing yet. */
+/** A command that is applied in slices. It has written nothing before the first step(). */
 export class LongCommand {
   readonly #store: Store;
   readonly #job: Job<CommandResult>;
@@ -72,7 +72,7 @@ export class LongCommand {
     this.#room = room;
   }
 
-  /** The result once it is applied as a whole. */
+  /** Applies one slice. Returns the result after the last slice, and null before. */
   step(budget: number): CommandResult | null {
     const result = this.#job.step(budget);
     if (result === null) return null;
@@ -82,8 +82,8 @@ export class LongCommand {
 }
 
 /**
- * Applies one command, or gives back one that changes or reads more than `keysMax` keys. Throws for
- * none but a kind of a later release. What it does to the store does not depend on the room for its answer.
+ * Applies one command, or returns a LongCommand if it touches more than `keysMax` keys. Throws only for a command type
+ * of a later release. The effect on the store never depends on the response budget.
  */
 export function applyCommand(
   store: Store,
@@ -141,7 +141,7 @@ function dispatch(
   }
 }
 
-/** A replica that passed over what others apply would have another state from then on, and nobody would notice. */
+/** An unknown command stops the replica. Skipping what other members apply would make its state silently diverge. */
 function unknownKind(tag: number): BackendError {
   const text = newerData('a command in the log', `this release has no commands of kind ${tag}`);
   return new BackendError(text, { diskProblem: 'version' });
@@ -197,7 +197,7 @@ function atOnce<T extends CommandResult>(
   return job.isLong(keysMax) ? new LongCommand(store, job, room) : job.step(keysMax)!;
 }
 
-/** The id comes with the command, chosen by the leader: replicas that drew one each would differ. */
+/** The proposer chooses the lease id. If each replica generated one, they would diverge. */
 function applyLeaseGrant(store: Store, bytes: Uint8Array): LeaseGrantResult | ErrorStatus {
   const { id, ttl } = decodeLeaseGrantRequest(bytes);
   if (id === 0n) return MALFORMED;

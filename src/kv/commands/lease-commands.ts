@@ -1,5 +1,5 @@
-// Log commands about the time of leases. Clients don't make them: a server does, on their behalf, so
-// they have a form of their own. Eight bytes an item, big-endian.
+// The log commands that renew leases, advance the lease clock and expire leases. Servers create them, so they have
+// their own encoding: a list of 8-byte big-endian integers.
 
 import type { Lease } from '../mvcc/lease-table.ts';
 import type { Store } from '../mvcc/store.ts';
@@ -17,17 +17,20 @@ export function encodeRenewal(ids: readonly bigint[]): Uint8Array {
   return encode(CommandTag.LEASE_RENEW, ids);
 }
 
-/** The log's clock shall be at least at `clock` milliseconds. */
+/** Encodes a command that advances the lease clock to at least `clock` milliseconds. */
 export function encodeClock(clock: number): Uint8Array {
   return encode(CommandTag.LEASE_CLOCK, [BigInt(clock)]);
 }
 
-/** Ends a lease if its time is over: it may have been renewed just before. */
+/** Encodes a command that revokes a lease only if it has expired, since it may have just been renewed. */
 export function encodeExpiry(id: bigint): Uint8Array {
   return encode(CommandTag.LEASE_EXPIRE, [id]);
 }
 
-/** Ends a lease within its grace, unless it was renewed since. Members before formats 4 would not end it. */
+/**
+ * Encodes a command that revokes a lease during its grace period, unless it has been renewed since. Requires cluster
+ * format 4: older members would not revoke it.
+ */
 export function encodePromptExpiry({ id, expiresAt }: Lease): Uint8Array {
   return encode(CommandTag.LEASE_EXPIRE, [id, BigInt(expiresAt)]);
 }
@@ -51,7 +54,7 @@ function encode(tag: CommandTag, items: readonly bigint[]): Uint8Array {
   return bytes;
 }
 
-/** The numbers of such a command, at least one; null for bytes of another form. */
+/** Decodes the integers of a lease command. Returns null if it is empty or malformed. */
 export function itemsOf(bytes: Uint8Array): readonly [bigint, ...bigint[]] | null {
   if (bytes.length === 0 || bytes.length % ITEM_BYTES !== 0) return null;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);

@@ -1,5 +1,5 @@
-// Removals of any number of keys in one revision, in slices. Nothing else may write between them:
-// until the last one the store is in the middle of a command.
+// Deletes any number of keys in one revision, in slices. The store is in the middle of a command until the last slice,
+// so nothing else may write in between.
 
 import type { DeleteRangeRequest } from '../../api/kv.ts';
 import type { DeleteRangeResult } from '../../api/results.ts';
@@ -10,14 +10,14 @@ import type { ResponseBudget } from '../mvcc/response-budget.ts';
 import type { RevisionResult, Store } from '../mvcc/store.ts';
 import { currentKv, rangeBound } from '../mvcc/version-reader.ts';
 
-/** Work in slices: `budget` keys or so at a time; the result with the last of them. */
+/** Work done in slices of about `budget` keys. step() returns the result after the last slice, and null before. */
 export interface Job<T> {
   step(budget: number): T | null;
 }
 
 interface Keys {
   readonly keys: Uint8Array[];
-  /** Where to go on; null when these were all. */
+  /** The key at which to continue, or null at the end. */
   readonly next: Uint8Array | null;
 }
 
@@ -41,7 +41,7 @@ export class DeleteJob implements Job<DeleteRangeResult> {
     this.#next = isEmpty ? null : request.key;
   }
 
-  /** Whether one step of this budget leaves something to do. Writes nothing. */
+  /** Whether the deletion needs more than one step of this budget. Writes nothing. */
   isLong(budget: number): boolean {
     if (this.#next === null) return false;
     this.#ahead = keysFrom(this.#store.view, Table.LIVE, this.#next, this.#to, budget);
@@ -68,7 +68,7 @@ export class DeleteJob implements Job<DeleteRangeResult> {
   }
 }
 
-/** Takes a lease away, and with it all its keys. */
+/** Revokes a lease and deletes all its keys. */
 export class RevokeJob implements Job<RevisionResult> {
   readonly #store: Store;
   readonly #lease: bigint;
@@ -76,7 +76,7 @@ export class RevokeJob implements Job<RevisionResult> {
   #ahead: Keys | null = null;
   #next: Uint8Array | null;
 
-  /** The lease must be there. */
+  /** The lease must exist. */
   constructor(store: Store, lease: bigint) {
     this.#store = store;
     this.#lease = lease;
@@ -119,7 +119,7 @@ export function deleteOne(
   return { revision: store.readRevision, deleted: isThere ? 1 : 0, encodedPrevKvs };
 }
 
-/** Keeps what a key was before its deletion for the answer, as long as that has room. */
+/** Adds a key's value to the response before the key is deleted, if the response budget allows. */
 function keepPrevious(
   store: Store,
   key: Uint8Array,
@@ -131,7 +131,7 @@ function keepPrevious(
   if (room.take(previous.length)) into.push(previous);
 }
 
-/** How many keys a range holds; `max` when there are more. */
+/** Counts the keys in a range, up to `max`. */
 export function countKeys(
   view: View,
   range: { readonly key: Uint8Array; readonly rangeEnd: Uint8Array },
@@ -142,7 +142,7 @@ export function countKeys(
   return keysFrom(view, Table.LIVE, range.key, to, max).keys.length;
 }
 
-/** Collected first, because a write ends the life of a cursor. */
+/** Collects keys before any is deleted, because a write invalidates the cursor. */
 function keysFrom(
   view: View,
   table: Table,

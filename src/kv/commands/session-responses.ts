@@ -1,5 +1,5 @@
-// What the cluster remembers of the answers to writes in sessions: replicated state, so every member must make the
-// same bytes of the same result.
+// Encodes the responses that sessions cache for deduplicating writes. They are replicated state, so every member must
+// encode a result to the same bytes.
 
 import { Code, type ErrorStatus, kontikiErrors } from '../../api/errors.ts';
 import { encodeLeaseGrantResponse } from '../../api/lease-codec.ts';
@@ -15,17 +15,14 @@ import { encodeAppendResponse } from '../../api/store-codec.ts';
 import { isRefusal } from '../mvcc/store.ts';
 import type { CommandResult } from './command.ts';
 
-/**
- * Sessions of all clients together. One more ends the session that was used least recently. Equal
- * on all members.
- */
+/** The maximum number of sessions. Opening another evicts the least recently used. Must be equal on all members. */
 export const SESSIONS_MAX = 10_000;
-/** Bytes of one kept answer; eight of them a session are kept, in memory as well. Equal on all members. */
+/** The maximum size of a cached response. Each session keeps eight, also in memory. Must be equal on all members. */
 const KEPT_BYTES_MAX = 1024;
 
 const writer = new ProtoWriter();
 
-/** The first answer to a write that was repeated, without its header. */
+/** The cached response to a retried write, without its header. */
 export class KeptAnswer {
   readonly revision: number;
   readonly body: Uint8Array;
@@ -36,7 +33,7 @@ export class KeptAnswer {
   }
 }
 
-/** Fits node's ReplyCodec by its shape, for this layer may not import that one. */
+/** Implements the driver's ReplyCodec structurally, because this layer may not import that type. */
 export const keptAnswers = {
   /** Called for every write in a session, on every member. */
   encode(result: unknown): Uint8Array {
@@ -63,7 +60,7 @@ export const keptAnswers = {
 
 function encodeKept(result: CommandResult, w: ProtoWriter): void {
   if (isRefusal(result)) return encodeRefusal(result, w);
-  // So that the answer to a transaction of thousands of puts is a short one.
+  // Store only the count of plain puts, so that a transaction with thousands of them still fits.
   const puts = 'responses' in result && result.responses.every(isPlainPut);
   encodeBody(puts ? { ...result, responses: [] } : result, w);
   if (w.length > KEPT_BYTES_MAX) {
@@ -75,7 +72,7 @@ function encodeKept(result: CommandResult, w: ProtoWriter): void {
   if (puts) w.int(5, result.responses.length);
 }
 
-/** The answers to all of these in one transaction are the same. */
+/** Whether this is a put without a previous value. All such responses in one transaction are identical. */
 function isPlainPut(response: OpResult): boolean {
   return response.kind === 'put' && response.put.encodedPrevKv === null;
 }

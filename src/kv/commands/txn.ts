@@ -1,5 +1,5 @@
-// Transactions: which branch is taken is decided for all nested transactions at once, on the state
-// before; then everything that can fail is checked; only then is anything written.
+// Transactions run in three phases. First the branches of all nested transactions are chosen, on the state before the
+// transaction. Then everything that can fail is checked. Only then is anything written.
 
 import type { ErrorStatus } from '../../api/errors.ts';
 import {
@@ -23,10 +23,10 @@ import { newestKv, rangeBound } from '../mvcc/version-reader.ts';
 import { countKeys, DeleteJob, deleteOne, type Job } from './removal-jobs.ts';
 import { checkTxnShape } from './validate.ts';
 
-/** What looking at a range costs beside its keys. */
+/** The fixed cost of a range operation, measured in keys. */
 const RANGE_COST = 4;
 
-// One entry for all: it is never held across a call.
+// A shared scratch entry. It is never held across a call.
 const entry = new IndexEntry();
 
 /** A transaction with its branch chosen, and the same for each nested one, in order. */
@@ -38,7 +38,7 @@ interface Path {
 
 type PlainOp = Exclude<RequestOp, null | { kind: 'txn' }>;
 
-/** An operation and where its answer goes, or the end of a transaction. */
+/** An operation with the slot for its response, or a marker for the end of a transaction. */
 type Leaf =
   | { readonly op: PlainOp; readonly into: TxnResult; readonly at: number }
   | { readonly op: null; readonly into: TxnResult };
@@ -79,15 +79,15 @@ function rangesOf(request: TxnRequest, withReads: boolean, found: KeyRange[]): K
 }
 
 /**
- * A transaction in slices. Nothing but the transaction itself may change what it reads meanwhile: it
- * reads a store that is closed to others, or a frozen one.
+ * Runs a transaction in slices. Nothing else may change its data in between, so it runs either on a store that takes no
+ * other writes or on a frozen one.
  */
 export class TxnJob implements Job<TxnResult | ErrorStatus> {
   readonly #reads: StoreReads;
   readonly #store: Store | null;
   readonly #request: TxnRequest;
   readonly #room: ResponseBudget;
-  /** Comparisons of ranges, which take long; null once all are known. */
+  /** The range comparisons still to be evaluated. Null before the first step. */
   #comparisons: RangedCompare[] | null = null;
   #known: Map<Compare, boolean> | null = null;
   #result: TxnResult | null = null;
@@ -95,7 +95,7 @@ export class TxnJob implements Job<TxnResult | ErrorStatus> {
   #at = 0;
   #open: Job<unknown> | null = null;
 
-  /** Without a store to write to it must be a transaction that only reads. */
+  /** `store` may be null only for a read-only transaction. */
   constructor(reads: StoreReads, store: Store | null, request: TxnRequest, room: ResponseBudget) {
     this.#reads = reads;
     this.#store = store;
@@ -121,8 +121,8 @@ export class TxnJob implements Job<TxnResult | ErrorStatus> {
   }
 
   /**
-   * Compares ranges in slices; true when all are compared. Without a bound on the work they are
-   * compared where they stand, and only those that matter.
+   * Evaluates range comparisons in slices, and returns true when all are done. With an unlimited budget they are
+   * instead evaluated lazily, when the branch is chosen.
    */
   #compareRanges(budget: number): boolean {
     if (budget === Infinity) return true;
@@ -155,7 +155,7 @@ export class TxnJob implements Job<TxnResult | ErrorStatus> {
     return true;
   }
 
-  /** Whether the operation was one on a range. Sets or clears #open. */
+  /** Runs or continues one operation, and returns whether it is on a range. Leaves #open set if it is unfinished. */
   #runOp(op: PlainOp, into: TxnResult, at: number, budget: number): boolean {
     switch (op.kind) {
       case 'put':
@@ -172,10 +172,10 @@ export class TxnJob implements Job<TxnResult | ErrorStatus> {
       }
       case 'range': {
         const { range: request } = op;
-        // A replica where nobody waits need not read: what a transaction reads changes nothing.
+        // Skip the read if no client on this replica waits for the result. Reads have no effect on the store.
         if (!this.#room.isWanted || this.#room.isExceeded) return false;
         const isRange = request.rangeEnd.length > 0;
-        // Its revision was found readable, and nothing that the transaction does changes that.
+        // The revision was already checked, and the transaction can't make it unreadable.
         const answer = isRange
           ? this.#goOn(() => this.#reads.startRange(request, this.#room) as RangeJob, budget)
           : this.#rangeOne(request);

@@ -1,6 +1,5 @@
-// What a request must fulfil whatever the store holds, with etcd's errors. The server asks before it
-// proposes, so that no bad request costs a log entry; apply asks again, because a log may be written
-// by anyone. These checks read nothing but the request.
+// Validates requests without reading the store, with etcd's errors. The server checks before proposing, so that an
+// invalid request costs no log entry. The checks run again at apply time, because log contents are not trusted.
 
 import { type ErrorStatus, etcdErrors } from '../../api/errors.ts';
 import type {
@@ -16,11 +15,11 @@ import { type Interval, IntervalSet } from './interval-set.ts';
 const SORT_ORDER_MAX = 2;
 const SORT_TARGET_MAX = 4;
 /**
- * Nested transactions multiply: within the bound on each list, one of a megabyte could name 60,000 keys, and to
- * compare these holds up a server for half a second.
+ * The limit on operations across all nesting levels. Within the per-list limit alone, a 1 MB transaction could name
+ * 60,000 keys, and checking them for overlap would block the server for half a second.
  */
 const OPS_IN_ALL_MAX = 4096;
-/** What a transaction may hold for each operation: an operation in its envelope, and comparisons. */
+/** The protobuf messages allowed per operation: the operation, its wrapper, and comparisons. */
 const MESSAGES_PER_OP = 4;
 
 export function checkRange(request: RangeRequest): ErrorStatus | null {
@@ -45,7 +44,7 @@ export function checkDelete(request: DeleteRangeRequest): ErrorStatus | null {
   return request.key.length === 0 ? etcdErrors.emptyKey : null;
 }
 
-/** Nested messages of a transaction that may pass; what has more need not be read to its end. */
+/** The most nested messages that a valid transaction can have. Decoding stops beyond that. */
 export function txnMessagesMax(opsMax: number): number {
   return MESSAGES_PER_OP * Math.max(opsMax, OPS_IN_ALL_MAX);
 }
@@ -78,7 +77,9 @@ function isRange(op: RequestOp): boolean {
   return op?.kind === 'range';
 }
 
-/** All of checkTxn() but the comparison of keys; apply asks no more, for it can do with repeats. */
+/**
+ * Like checkTxn(), without the overlap check and the total limit. Enough at apply time, which tolerates repeated keys.
+ */
 export function checkTxnShape(request: TxnRequest, opsMax: number): ErrorStatus | null {
   const { compare, success, failure } = request;
   const ops = Math.max(compare.length, success.length, failure.length);
@@ -132,7 +133,7 @@ function isTxn(op: RequestOp): boolean {
   return op?.kind === 'txn';
 }
 
-/** Null when two of them collide. */
+/** Collects the writes of a list of operations. Returns null if two of them conflict. */
 function collectWrites(ops: readonly RequestOp[]): Writes | null {
   const own: Interval[] = [];
   for (const op of ops) {
@@ -172,7 +173,7 @@ function addPut(key: Uint8Array, { puts, deletes }: Writes): boolean {
   return true;
 }
 
-/** A string for each byte string, to look it up by. */
+/** Converts bytes to a string for use as a Map key. */
 function nameOf(key: Uint8Array): string {
   let name = '';
   for (let i = 0; i < key.length; i += 4096) {

@@ -34,9 +34,9 @@ export interface LmdbOptions {
   readonly flushIntervalMs?: number;
   /** Pending changes that start a write at once. */
   readonly flushChangesMax?: number;
-  /** Address space set aside for the file; a larger file has to be mapped again as it grows. */
+  /** The address space reserved for the file. A larger file has to be remapped as it grows. */
   readonly mapBytes?: number;
-  /** States that can be held by snapshots at the same time before the backend calls itself crowded. */
+  /** The number of LMDB read transactions that snapshots may hold before the backend refuses further long reads. */
   readonly heldStatesMax?: number;
 }
 
@@ -44,25 +44,26 @@ export interface LmdbOptions {
 const FLUSH_INTERVAL_MS = 500;
 const FLUSH_BYTES_MAX = 4 * 1024 * 1024;
 /**
- * Fewer would cost throughput: with 1536, and layers of 6144, random puts took twice the time of the
- * thread, since LMDB fell behind.
+ * The pending changes that trigger a write. Lower values cost throughput: with 1536 (and layers of 6144), LMDB fell
+ * behind and random puts took twice the main thread's time.
  */
 const FLUSH_CHANGES_MAX = 4096;
 /**
- * When the disk is slower than the changes, they wait in layers, so that no turn has all of them to
- * hand to LMDB. Every layer costs every read a look: the more there are, the larger is the next, up
- * to this many times the least.
+ * When the disk is behind, changes queue up in layers, so that no single turn has to hand all of them to LMDB. Each
+ * layer adds a lookup to every read, so layers grow with the queue, up to this factor.
  */
 const LAYER_GROWTH_MAX = 16;
 export const MAP_BYTES = 64 * 1024 ** 3;
-/** Each held state takes 64 bytes of LMDB's table of readers, and every write looks at it. */
+/** Each read transaction takes 64 bytes of LMDB's reader table, which every write scans. */
 const HELD_STATES_MAX = 4096;
-/** For what can't be refused: the newest state, that before a long command, images of the state. */
+/**
+ * Read transactions reserved for uses that can't be refused: the newest state, a long command's view, and Raft
+ * snapshots.
+ */
 const RESERVED_STATES = 64;
 
 /**
- * A group of changes with more than this is written in parts, so that no command needs memory for
- * all that it changes. Other groups never are that large.
+ * A group of changes above these limits is written in parts, so that no command has to hold all its changes in memory.
  */
 const PART_CHANGES_MAX = 16_384;
 const PART_BYTES_MAX = 16 * 1024 * 1024;
@@ -88,9 +89,9 @@ export class LmdbBackend implements Backend {
   readonly #options: EnvironmentOptions;
   #environment: LmdbEnvironment;
   #base: LmdbView;
-  /** Changes since the last layer was closed: those that no write takes along yet. */
+  /** The open layer, which receives new changes. */
   #active = new Overlay();
-  /** Layers that wait until the one that is being written is through, the oldest first. */
+  /** Closed layers waiting for the current write to finish, oldest first. */
   #waiting: Layer[] = [];
   /** Changes that are being written now; null when none are. */
   #writing: Overlay | null = null;
@@ -99,10 +100,10 @@ export class LmdbBackend implements Backend {
   /** The last commit() that is on disk. */
   #durable: Position;
   #committed: Position;
-  /** Commits are numbered, for a position may repeat. */
+  /** The number of commits so far. Commits are counted because a position may repeat. */
   #commits = 0;
   #durableCommits = 0;
-  /** Whether there are writes that no commit() has taken in yet. */
+  /** Whether there are writes since the last commit(). */
   #isMidway = false;
   /** How many changes #active had at the last commit, and their bytes. */
   #committedChanges = 0;
@@ -252,7 +253,7 @@ export class LmdbBackend implements Backend {
   #startWriting(): void {
     this.#stopTimer();
     if (this.#waiting.length === 0) {
-      // Only a group that takes several turns is seen here before its end.
+      // Only a group that spans several turns can be unfinished here.
       if (this.#isMidway && this.#active.changes === 0) return;
       this.#closeLayer(this.#isMidway ? null : this.#committed);
     }
@@ -289,7 +290,7 @@ export class LmdbBackend implements Backend {
     else this.#timer ??= setTimeout(() => this.#startWriting(), this.#flushIntervalMs).unref();
   }
 
-  /** How many changes the layer at hand takes in before the next one begins. */
+  /** The number of changes at which the active layer is closed. */
   #layerChangesMax(): number {
     const growth = Math.min(LAYER_GROWTH_MAX, Math.max(1, this.#waiting.length));
     return this.#flushChangesMax * growth;
@@ -307,7 +308,7 @@ export class LmdbBackend implements Backend {
     this.#committedBytes = 0;
   }
 
-  /** The newest first. */
+  /** Returns the closed layers, newest first. */
   #closedLayers(): Overlay[] {
     const layers = this.#waiting.map(({ changes }) => changes).reverse();
     if (this.#writing !== null) layers.push(this.#writing);
@@ -334,7 +335,7 @@ export class LmdbBackend implements Backend {
     for (const waiter of waiters) waiter.reject(this.#failure);
   }
 
-  /** A write that is running goes on, but nobody hears of it any more. */
+  /** Rejects all pending flushes. A write in progress continues, but its result is ignored. */
   #giveUp(): void {
     this.#isGivenUp = true;
     const waiters = this.#waiters;
@@ -349,9 +350,8 @@ export class LmdbBackend implements Backend {
   }
 
   /**
-   * The built environment becomes ours; what is pending belongs to the old one and goes with it. All
-   * in one turn: what a commit, a read or the end of the old one's write saw of a half-made switch
-   * would mix the two contents.
+   * Switches to the newly built environment and discards the old one's pending changes. All of this happens in one
+   * turn, so that no commit, read or write completion sees a mix of old and new contents.
    */
   #adopt(path: string, switched: () => void): void {
     const old = this.#environment;
@@ -377,7 +377,7 @@ async function removeOld(old: LmdbEnvironment): Promise<void> {
     await old.release();
     await rm(old.path, { recursive: true, force: true });
   } catch {
-    // Only space is lost, until the next start removes what is not the newest.
+    // This only wastes space until the next start, which removes old state directories.
   }
 }
 

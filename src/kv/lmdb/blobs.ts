@@ -1,4 +1,4 @@
-// Changes as LMDB gets them, and as the journal keeps what undoes them.
+// Changes in LMDB's physical form, and their encoding as blobs in the undo journal.
 //
 //     table(1)  keyLength(4) key  valueLength(4) value      a removal has the length 0xffffffff
 //
@@ -23,12 +23,12 @@ export interface PhysicalChange {
   value: Uint8Array | null;
 }
 
-/** Changes one after the other: after next() has returned true, the next one is in the fields. */
+/** An iterator over changes. After next() returns true, the fields hold the current change. */
 export interface Changes extends Readonly<PhysicalChange> {
   next(): boolean;
 }
 
-/** Walks over a layer of changes, which must not change meanwhile. One object for all of them. */
+/** Iterates over an overlay without allocating an object per change. The overlay must not change meanwhile. */
 export class ChangeWalk implements Changes {
   table = -1;
   key = EMPTY;
@@ -67,7 +67,7 @@ export class BlobWriter {
     this.#bytes += HEAD_BYTES + key.length + (value?.length ?? 0);
   }
 
-  /** What was added since the last call; null when that is nothing. */
+  /** Returns a blob of the changes added since the last call, or null if there are none. */
   take(): Uint8Array | null {
     const changes = this.#changes;
     if (changes.length === 0) return null;

@@ -126,7 +126,7 @@ describe('a damaged database', () => {
 
   test('that is no database is called so at the start', () => {
     writeFileSync(file, 'hello '.repeat(5000));
-    expect(() => new LmdbBackend(path)).toThrow(`${file} does not begin as a database does`);
+    expect(() => new LmdbBackend(path)).toThrow(`${file} has no valid database header`);
   });
 });
 

@@ -34,7 +34,7 @@ const STATE = /^state-(\d{1,15})$/;
 const FORMAT_KEY = new TextEncoder().encode('format');
 const HEADER_TABLE = 'header';
 const JOURNAL_TABLE = 'undo';
-/** Blobs of the journal that one transaction puts back: some ten thousand changes. */
+/** The journal blobs undone per transaction: some ten thousand changes. */
 const UNDONE_BLOBS = 16;
 /** Two copies of the root pointers stand at the file's beginning. */
 const META_PAGES = 2;
@@ -55,14 +55,14 @@ function pagesOf(tree: TreeStats): number {
   return tree.treeBranchPageCount + tree.treeLeafPageCount + tree.overflowPages;
 }
 
-/** What lmdb's types leave out. */
+/** A method that lmdb's type declarations omit. */
 interface SyncedDatabase {
   sync(done: (error?: Error) => void): void;
 }
 const binary = { encoding: 'binary', keyEncoding: 'binary' } as const;
 
 export interface EnvironmentOptions {
-  /** Address space set aside for the file; a larger file has to be mapped again as it grows. */
+  /** The address space reserved for the file. A larger file has to be remapped as it grows. */
   readonly mapBytes: number;
   /** Views that can be open at the same time: LMDB has a table of them, of a fixed size. */
   readonly viewsMax: number;
@@ -70,7 +70,7 @@ export interface EnvironmentOptions {
   readonly isOurs?: boolean;
 }
 
-/** A database is of the format that the first release wrote. */
+/** Thrown for a database in the first release's format, which has to be converted. */
 export class OlderFormat extends BackendError {
   readonly path: string;
 
@@ -82,7 +82,7 @@ export class OlderFormat extends BackendError {
 
 export class LmdbEnvironment {
   readonly path: string;
-  /** What a reader has run into: the state must not be built upon any more. */
+  /** The first corruption that a reader found. Once it is set, no further commit is allowed. */
   damage: BackendError | null = null;
   readonly #root: RootDatabase<Uint8Array, Uint8Array>;
   readonly #header: Tables[number];
@@ -94,7 +94,7 @@ export class LmdbEnvironment {
   readonly #recent = new RecentKvs();
   #closed: Promise<void> | null = null;
 
-  /** With `isDurable` false nothing is on the disk before sync(): for a state that nobody relies on before. */
+  /** With `isDurable` false, nothing is durable before sync(). That is for building a replacement. */
   constructor(path: string, options: EnvironmentOptions, isDurable = true) {
     const { mapBytes, viewsMax, isOurs = false } = options;
     this.path = path;
@@ -172,7 +172,7 @@ export class LmdbEnvironment {
     return this.#using(written);
   }
 
-  /** Makes a layer ready that will be written next, so that LMDB need not wait for it. May be repeated. */
+  /** Starts encoding the layer that will be written next, so that LMDB need not wait for it. Idempotent. */
   prepare(changes: Overlay, at: Position): void {
     this.#writer.prepare(changes, at);
   }
@@ -213,18 +213,18 @@ export class LmdbEnvironment {
     return this.#closed ?? Promise.resolve();
   }
 
-  /** An environment that is replaced meanwhile stays open until its write is through. */
+  /** Keeps the environment open until the write finishes, even if it is replaced meanwhile. */
   async #using(write: Promise<void>): Promise<void> {
     this.use();
     try {
       await write;
     } finally {
-      // What can't be closed any more hurts nobody.
+      // A failure to close a replaced environment is harmless.
       this.release().catch(() => {});
     }
   }
 
-  /** Puts back what a crash has left of a group of changes: in reverse, and each step is repeatable. */
+  /** Rolls back a partly written group of changes after a crash. Runs in reverse order, and each step is idempotent. */
   #undoParts(): void {
     const isVoid = this.#header.get(VOID_KEY) !== undefined;
     for (;;) {
@@ -262,7 +262,7 @@ export class LmdbEnvironment {
   }
 }
 
-/** The environment to use in `directory`, after what a crash may have left is cleared away. */
+/** Opens the newest environment in `directory`, after removing anything that a crash left behind. */
 export function openNewest(directory: string, options: EnvironmentOptions): LmdbEnvironment {
   mkdirSync(directory, { recursive: true });
   const numbers = stateNumbers(directory);
@@ -282,14 +282,14 @@ export function openNewest(directory: string, options: EnvironmentOptions): Lmdb
   return environment;
 }
 
-/** An empty environment that no restart will take for the state. */
+/** Opens an empty environment for a replacement. A restart discards it. */
 export function openBuilding(directory: string, options: EnvironmentOptions): LmdbEnvironment {
   const path = join(directory, BUILDING);
   rmSync(path, { recursive: true, force: true });
   return new LmdbEnvironment(path, options, false);
 }
 
-/** The building environment, synced and closed before, becomes the state: openNewest() finds it. */
+/** Makes the replacement, which must be synced and closed, the newest state. Returns its path. */
 export async function adoptBuilding(directory: string): Promise<string> {
   const next = (stateNumbers(directory).at(-1) ?? 0) + 1;
   const path = stateAt(directory, next);
@@ -303,8 +303,8 @@ export function discardBuilding(directory: string): void {
 }
 
 /**
- * A reader may have run into damage that shows in one record only. The next start would find nothing and
- * go on until somebody reads that record again.
+ * Writes a marker file for corruption that a read has found. Without it, the next start would not notice a single
+ * corrupt record until that record is read again.
  */
 function markDamaged(path: string, error: BackendError): void {
   try {

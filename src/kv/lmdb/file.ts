@@ -1,5 +1,5 @@
-// A look at a database file before LMDB maps it into memory: there, a part that is missing ends the
-// process without a word. And how the file is opened, with what can go wrong.
+// Checks and opens a database file. The check runs before LMDB maps the file, because accessing a missing page would
+// crash the process without a message.
 
 import {
   closeSync,
@@ -22,12 +22,12 @@ import { damaged } from './seal.ts';
 
 const DATA_FILE = 'data.mdb';
 const MAGIC = 0xbeefc0de;
-/** Of the form that LMDB gives its files. */
+/** The version of LMDB's file format. */
 const LMDB_VERSION = 2;
-/** Places in the first page: of the magic number and the version, the page size, the last page, the transaction. */
+/** Field offsets in a meta page. */
 const MAGIC_AT = 24;
 const VERSION_AT = 28;
-/** The tree of free pages, whose first field is the size of a page, and that of all others. */
+/** The offsets of the free list's tree, whose first field is the page size, and of the main tree. */
 const FREE_AT = 48;
 const MAIN_AT = 96;
 const LAST_PAGE_AT = 144;
@@ -55,7 +55,7 @@ const FULL_BYTES = 8 * 1024 * 1024;
 
 type Root = RootDatabase<Uint8Array, Uint8Array>;
 
-/** `isOurs`: this process has just written the file. To read all of it again would take a long turn. */
+/** Opens the database. `isOurs` skips the slow page check for a file that this process has just written. */
 export function openRoot(
   options: RootDatabaseOptionsWithPath & { readonly path: string; readonly mapSize: number },
   isOurs: boolean,
@@ -83,7 +83,7 @@ function mapBytesMax(): number {
   }
 }
 
-/** Reads what Linux tells of a process: its limits, and first of its usage the pages of its address space. */
+/** Computes the largest map size from the texts of /proc/self/limits and /proc/self/statm. */
 export function mapBytesWithin(limits: string, usage: string): number {
   const limit = Number(/^Max address space +(\d+)/m.exec(limits)?.[1] ?? Infinity);
   const used = PAGES_BYTES * Number(usage.split(' ')[0]);
@@ -95,7 +95,7 @@ function roundedDown(bytes: number): number {
   return bytes - (bytes % MAP_BYTES_MIN);
 }
 
-/** What LMDB says as it opens a database, in words that tell what to do. */
+/** Converts an error from opening LMDB to a BackendError with its DiskProblem. */
 export function openFailure(path: string, error: unknown): BackendError {
   if (error instanceof BackendError) return error;
   const { code, message } = error as { code?: number; message: string };
@@ -135,14 +135,15 @@ interface Head {
 }
 
 function checkFile(file: string, isOurs: boolean): void {
-  // The places above are those of 64-bit files. A file of another layout would pass for a damaged one.
+  // The offsets above hold for 64-bit little-endian files. Any other layout would be mistaken for corruption.
   if (endianness() !== 'LE' || wordBytes() !== 8 || !existsSync(file)) return;
   const descriptor = openFile(file);
   try {
     const { size } = fstatSync(descriptor);
     if (size === 0) return;
     const { lastPage, pageBytes, transaction, free, main } = newestHead(file, descriptor);
-    // The last pages may be free and never written. If they are not, zeros are found there.
+    // Trailing free pages may never have been written, so extend the file. Pages that are really missing then read as
+    // zeros and fail the check.
     const whole = (lastPage + 1) * pageBytes;
     if (size < whole) ftruncateSync(descriptor, whole);
     if (isOurs) return;
@@ -160,7 +161,7 @@ function newestHead(file: string, descriptor: number): Head {
   if (newest !== undefined) return newest;
   const found = heads[0]?.version ?? 0;
   if (found > LMDB_VERSION) throw newerDatabase(file, { found, known: LMDB_VERSION });
-  throw damaged(`${file} does not begin as a database does`);
+  throw damaged(`${file} has no valid database header`);
 }
 
 function openFile(file: string): number {

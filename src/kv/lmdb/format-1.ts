@@ -18,7 +18,7 @@ export class Format1 implements Changes {
   table = 0;
   key: Uint8Array = EMPTY;
   value: Uint8Array | null = null;
-  /** Changes that were walked over. */
+  /** The number of changes read so far. */
   walked = 0;
   /** Records in the tables. */
   readonly size: number;
@@ -39,7 +39,7 @@ export class Format1 implements Changes {
       table => (table.getStats() as { entryCount: number }).entryCount,
     );
     this.size = sizes.reduce((sum, size) => sum + size, 0);
-    // It is there when the journal is complete, and perhaps not in the tables yet.
+    // This key exists if the journal is complete but may not have been applied to the tables yet.
     const journalled = header.get(new TextEncoder().encode('journal'));
     const position = journalled ?? header.get(new TextEncoder().encode('position'));
     this.position = position === undefined ? NOWHERE : positionIn(position);
@@ -63,7 +63,7 @@ export class Format1 implements Changes {
     return this.#root.close();
   }
 
-  /** The journal comes after the tables, so its changes count. */
+  /** Yields the tables and then the journal, so that the journal's changes win. */
   *#all(journal: Table | null): Generator<PhysicalChange, undefined> {
     const transaction = this.#transaction;
     for (const [table, records] of this.#tables.entries()) {

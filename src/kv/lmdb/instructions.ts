@@ -58,21 +58,21 @@ export class InstructionList {
   #chunk!: Chunk;
   #at = 0;
   #valuesFrom = 0;
-  /** Values that are read where they are, kept until then. */
+  /** References that keep uncopied values alive until LMDB has read them. */
   #large: Uint8Array[] = [];
 
   constructor() {
     this.#begin();
   }
 
-  /** `table` is LMDB's number of it. */
+  /** `table` is LMDB's database handle (dbi). */
   put(table: number, key: Uint8Array, value: Uint8Array): void {
     const isCopied = value.length <= COPIED_BYTES_MAX;
     const at = this.#beginPut(table, key, value.length, isCopied);
     this.#chunk.addresses[at >>> 3] = isCopied ? this.#copy(value) : this.#keep(value);
   }
 
-  /** Puts a value with the checksum of the record behind it. */
+  /** Puts a value followed by the record's checksum. */
   putSealed(table: number, key: Uint8Array, value: Uint8Array): void {
     const seal = sealOf(key, value);
     const size = value.length + SEAL_BYTES;
@@ -95,7 +95,7 @@ export class InstructionList {
     this.#at = this.#writeKey(REMOVE, table, key);
   }
 
-  /** Resolves when all of it is durable. The list is empty then, and may be used again. */
+  /** Executes the list as one transaction and resolves when it is durable. The list is then empty and reusable. */
   async carryOut(root: RootDatabase<Uint8Array, Uint8Array>): Promise<void> {
     const { env } = root as unknown as { env: NativeEnvironment };
     this.#chunk.words[this.#at >>> 2] = END;

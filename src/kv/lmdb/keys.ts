@@ -22,7 +22,7 @@ export function isLong(key: Uint8Array): boolean {
   return key.length > SHORT_KEY_BYTES_MAX;
 }
 
-/** Where LMDB keeps the key. */
+/** Returns the key under which LMDB stores this key. */
 export function physicalKey(key: Uint8Array): Uint8Array {
   if (!isLong(key)) return key;
   const physical = new Uint8Array(SHORT_KEY_BYTES_MAX + 1 + HASH_BYTES);
@@ -32,7 +32,7 @@ export function physicalKey(key: Uint8Array): Uint8Array {
   return physical;
 }
 
-/** What LMDB keeps there. */
+/** Returns the value that LMDB stores. For a long key it includes the rest of the key. */
 export function physicalValue(key: Uint8Array, value: Uint8Array): Uint8Array {
   if (!isLong(key)) return value;
   const restLength = key.length - SHORT_KEY_BYTES_MAX;
@@ -43,12 +43,12 @@ export function physicalValue(key: Uint8Array, value: Uint8Array): Uint8Array {
   return physical;
 }
 
-/** A long key's own value. */
+/** Extracts the value from a long key's stored record. */
 export function valueOfLong(physical: Uint8Array): Uint8Array {
   return physical.subarray(REST_LENGTH_BYTES + restLengthOf(physical));
 }
 
-/** The bytes of a long key that its bucket's name does not have. */
+/** Extracts the part of a long key that follows its bucket's prefix. */
 export function restOfLong(physical: Uint8Array): Uint8Array {
   return physical.subarray(REST_LENGTH_BYTES, REST_LENGTH_BYTES + restLengthOf(physical));
 }

@@ -1,5 +1,5 @@
-// Writes layers of changes into an environment, each as one transaction, which is made ready in slices,
-// so that no turn of the event loop has many changes to hand to LMDB.
+// Writes each layer of changes to LMDB as one transaction. The transaction is encoded in slices, so that no turn of the
+// event loop is long.
 
 import type { Database, RootDatabase } from 'lmdb';
 import type { Position } from '../backend/backend.ts';
@@ -10,15 +10,15 @@ import { InstructionList } from './instructions.ts';
 import type { LmdbView } from './view.ts';
 
 export const POSITION_KEY = new TextEncoder().encode('position');
-/** There when the journal is void: its group of changes is complete. */
+/** Present if the undo journal is obsolete because its group of changes is complete. */
 export const VOID_KEY = new TextEncoder().encode('void');
 /** Changes that are handed to LMDB's thread in one turn: less than a millisecond. */
 const TURN_CHANGES_MAX = 1024;
 /** Bytes that are handed over in one turn, as far as single values are not huge. */
 const TURN_BYTES_MAX = 256 * 1024;
-/** Changes that are written in one turn together with what undoes them, which has to be read. */
+/** The changes per turn when writing a part, which also has to read each old value for the undo journal. */
 const PART_TURN_CHANGES_MAX = 512;
-/** Turns that one transaction takes where several of them will do. */
+/** The turns spent on one transaction in a bulk load, which need not be atomic. */
 const TRANSACTION_TURNS_MAX = 16;
 type Table = Database<Uint8Array, Uint8Array>;
 
@@ -41,7 +41,7 @@ export class LayerWriter {
   #next: ReadyLayer | null = null;
   #isMakingReady = false;
   #spareList: InstructionList | null = null;
-  /** A group of changes is on the disk in part. */
+  /** Whether a group of changes is partly on disk. */
   #hasParts = false;
   /** Blobs in the journal. */
   #blobs = 0;
@@ -170,7 +170,7 @@ export class LayerWriter {
     return list;
   }
 
-  /** Adds what one turn takes of a walk; true at its end. */
+  /** Adds one turn's worth of changes to the list. Returns true when none are left. */
   #addChanges(list: InstructionList, walk: Changes): boolean {
     let bytes = 0;
     for (let i = 0; i < TURN_CHANGES_MAX && bytes < TURN_BYTES_MAX; i++) {

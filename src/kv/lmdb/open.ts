@@ -1,5 +1,5 @@
-// Opens a server's database. One of an older format is written again, beside the old files, which stay until
-// the new ones are complete and synced: whatever ends the process before, the next start begins again.
+// Opens a server's database. One in an older format is converted into new files, and the old files stay until the new
+// ones are complete and synced. If the process dies before that, the next start converts again.
 
 import { BackendError } from '../backend/backend.ts';
 import { LmdbBackend, MAP_BYTES } from './backend.ts';
@@ -28,8 +28,10 @@ async function convert(
   log: (text: string) => void,
 ): Promise<void> {
   const old = new Format1(path, MAP_BYTES);
-  const tell = (what: string) => log(`the database of an older release is written anew: ${what}`);
-  tell(`${old.size} records. The old one stays until that is done: both need room on the disk`);
+  const tell = (what: string) => log(`converting the database of an older release: ${what}`);
+  tell(
+    `${old.size} records. The old database stays until this is done, so the disk needs space for both`,
+  );
   const timer = setInterval(() => {
     const percent = Math.min(99, Math.floor((100 * old.walked) / old.size));
     tell(`${percent} %`);

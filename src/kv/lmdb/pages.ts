@@ -1,6 +1,6 @@
-// Looks at the pages that a database's trees consist of. LMDB believes them: a page of zeros is to it one
+// Validates the pages of a database's trees, which LMDB trusts blindly. It takes a zeroed page for one
 // without records, so that a scan ends there as if there were no more, and a wrong offset in one leads it
-// out of the file, which ends the process. What the records say is checked as they are read (seal.ts).
+// out of the file, which ends the process. Record contents are verified when read (checksum.ts).
 //
 //     page(8) transaction(8) -(2) flags(2) lower(2) upper(2)   offsets(2 each)   ...   nodes
 //     node in a branch     child page(6) keyLength(2) key
@@ -20,9 +20,9 @@ const BRANCH = 1;
 const LEAF = 2;
 const KIND_MASK = 0xf;
 const NODE_BYTES = 8;
-/** Instead of the value a node has the number of the page where it is. */
+/** Node flag: the node holds the number of an overflow page instead of its value. */
 const IS_LARGE = 1;
-/** The value says where another tree is. */
+/** Node flag: the value describes a named tree. */
 const IS_TREE = 2;
 const TREE_BYTES = 48;
 const DEPTH_AT = 6;
@@ -39,22 +39,22 @@ interface File {
   readonly descriptor: number;
   readonly pages: number;
   readonly pageBytes: number;
-  /** The newest one. A page of a later one was not in the file yet when its beginning was read. */
+  /** The newest transaction id. A page with a later id was written after the meta page was read. */
   readonly transaction: number;
 }
 
-/** What each page is (0: it can be no page of a tree), and where branches lead. */
+/** The kind of each page (0 if it is not a valid tree page), and the children of each branch page. */
 interface Survey {
   readonly kinds: Uint8Array;
   readonly children: ReadonlyMap<number, readonly number[]>;
 }
 
-/** As a tree is described in the first pages of a file, and in the node of a named one. */
+/** Decodes a tree descriptor, as found in a meta page or in the node of a named tree. */
 export function treeAt(bytes: DataView, at: number): Tree {
   return { root: readNumber(bytes, at + ROOT_AT), depth: bytes.getUint16(at + DEPTH_AT, true) };
 }
 
-/** Throws when a page that a tree needs is not there, or can't be one. `main` names the other trees. */
+/** Throws if a page of any tree is missing or invalid. The `main` tree lists the named trees. */
 export function checkPages(file: File, free: Tree, main: Tree): void {
   const survey = surveyOf(file);
   checkTree(survey, free);
@@ -99,7 +99,7 @@ function surveyOf({ descriptor, pages, pageBytes, transaction }: File): Survey {
   return { kinds, children };
 }
 
-/** 0 when something in the page leads out of it. */
+/** Returns the page's kind, or 0 if it is not a tree page or an offset points outside it. */
 function kindOf(chunk: DataView, at: number, pageBytes: number): number {
   const kind = chunk.getUint16(at + FLAGS_AT, true) & KIND_MASK;
   if (kind !== BRANCH && kind !== LEAF) return 0;

@@ -46,7 +46,7 @@ export class LmdbReplacement implements Replacement {
     await this.#written(this.#building.fill(changes, at));
   }
 
-  /** A state that comes from another member may be larger than the room that is left. */
+  /** Classifies a write error. A snapshot from another member may not fit in the remaining disk space. */
   #written(write: Promise<void>): Promise<void> {
     return write.catch(cause => Promise.reject(writeFailure(this.#building.path, cause)));
   }

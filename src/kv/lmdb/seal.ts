@@ -1,8 +1,8 @@
-// Each record has a checksum of its key and its value behind it: what a disk has changed is never taken
-// for data. LMDB itself notices only damage to the shape of its pages.
+// Each record ends with a checksum of its key and value, so that disk corruption is never served as data. LMDB itself
+// detects only damage to its page structure.
 //
-// Every record that is read is checked, so the checksum takes four bytes in a step that has an inverse:
-// a change within four bytes never goes unnoticed, any other one time in 2^32.
+// Every read is verified, so the checksum is fast: it mixes four bytes per invertible step. A change within one
+// four-byte word is always detected, and any other change is missed with probability 2^-32.
 
 import { endianness } from 'node:os';
 import { BackendError } from '../backend/backend.ts';
@@ -10,7 +10,7 @@ import { BackendError } from '../backend/backend.ts';
 export const SEAL_BYTES = 4;
 /** Signed, so that V8 keeps it as an integer and converts nothing in the loops. */
 const MULTIPLIER = 0x9e37_79b1 | 0;
-/** From here on a view that reads whole words pays for its making. */
+/** From this length on, creating a DataView to read whole words pays off. */
 const VIEWED_BYTES_MIN = 1024;
 const IS_LITTLE_ENDIAN = endianness() === 'LE';
 
@@ -33,8 +33,8 @@ function mixedLarge(value: Uint8Array, seed: number): number {
 }
 
 /**
- * lmdb reads into one buffer, whose length it has made a property of its own: going through that takes
- * several times as long as through plain views of the same memory.
+ * lmdb reads into one shared buffer and overrides its `length` property, which makes access several times slower. These
+ * are plain views of the same memory.
  */
 let source: Uint8Array = new Uint8Array();
 let bytes = source;
@@ -51,7 +51,7 @@ export function plainView(buffer: Uint8Array): Uint8Array {
 }
 const NONE = new Int32Array();
 
-/** The length of the value in a record of `size` bytes; throws when it is not what was written. */
+/** Verifies a record of `size` bytes and returns the length of its value. Throws if the checksum does not match. */
 export function checkedLength(key: Uint8Array, buffer: Uint8Array, size: number): number {
   plainView(buffer);
   const length = size - SEAL_BYTES;
@@ -66,7 +66,7 @@ export function checkedLength(key: Uint8Array, buffer: Uint8Array, size: number)
     at *= 4;
   }
   if (length < 0 || mixed(bytes, at, length, seal) !== wordAt(bytes, length)) {
-    throw damaged('a record does not have its checksum');
+    throw damaged('a record does not match its checksum');
   }
   return length;
 }

@@ -1,4 +1,4 @@
-// Reads of one LMDB state: a read transaction and what the tables hold in it.
+// Reads the tables through one LMDB read transaction.
 
 import type { Database, RootDatabase } from 'lmdb';
 import { BackendError, type Count, type Table, type View } from '../backend/backend.ts';
@@ -30,8 +30,8 @@ const copies = new RecordWriter();
 let scannedKey: Uint8Array = FIRST_KEY;
 
 /**
- * How lmdb hands out what a cursor meets: its own way is a Buffer for each, whose slice() is a trap
- * for callers, and which costs an allocation outside of V8's heap.
+ * Custom codecs for lmdb's cursors. By default lmdb returns a Buffer for each entry, which costs an off-heap allocation
+ * and whose slice() does not copy.
  */
 export const TABLE_FORMAT = {
   encoder: {
@@ -69,7 +69,7 @@ interface EntryIterator {
 export interface ViewOwner extends Pick<View, 'recent'> {
   /** Called after the last use of a view. */
   released(): void;
-  /** Called when something that was read is not what was written. The reader hears of it as well. */
+  /** Called when a read finds corruption. The error is also thrown to the reader. */
   damaged(error: BackendError): void;
 }
 
@@ -120,11 +120,11 @@ export class LmdbView implements View {
     if (isLong(key)) return this.get(table, key);
     const found = this.#find(table, key);
     if (found === undefined) return undefined;
-    // The buffer is one for all reads, and longer than what was read.
+    // All reads share this buffer, and it is longer than the value.
     return plainView(found).subarray(0, this.#lengthOf(table, key, found));
   }
 
-  /** What LMDB has under a key of its own, with its checksum. */
+  /** Returns the raw record under a physical key, including its checksum. */
   stored(table: number, physical: Uint8Array): Uint8Array | undefined {
     const found = this.#find(table, physical);
     return found === undefined ? undefined : copyOfPart(found, 0, this.#reads[table]!.lastSize);
@@ -147,8 +147,8 @@ export class LmdbView implements View {
   }
 
   /**
-   * A node that fails closes its store while callers still ask. LMDB's errors about that say nothing of
-   * the file, which must not be taken for damaged.
+   * Throws if the view is closed. A failing node closes its store while reads still arrive, and LMDB's errors for those
+   * must not be mistaken for corruption.
    */
   checkOpen(): void {
     if (this.#uses === 0) throw new BackendError('the database is closed');
@@ -160,7 +160,7 @@ export class LmdbView implements View {
     return entries[Symbol.iterator]() as unknown as EntryIterator;
   }
 
-  /** Tells the view's owner of the damage that a read has run into. */
+  /** Reports a failed read to the view's owner as corruption, and returns the error to throw. */
   failure(error: unknown): BackendError {
     const damage = error instanceof BackendError ? error : damaged('it can not be read', error);
     this.#owner.damaged(damage);
@@ -220,7 +220,7 @@ class LmdbCursor implements Cursor {
   readonly #table: Table;
   readonly #from: Uint8Array;
   readonly #to: Uint8Array | null;
-  /** Where LMDB ends: the end of the bucket if the range ends inside of one. */
+  /** The end of the LMDB scan. If the range ends inside a bucket, this is the end of that bucket. */
   readonly #physicalTo: Uint8Array | null;
   #entries: EntryIterator | null;
   /** Sorted entries of the bucket we are in, by the rests of their keys; null outside of buckets. */
@@ -331,7 +331,7 @@ class LmdbCursor implements Cursor {
   }
 }
 
-/** What a bound of a range says about the rests in a bucket: null when it does not lie there. */
+/** Returns the part of a range bound after the bucket's prefix, or null if the bound is not in this bucket. */
 function restIn(bucket: Uint8Array, bound: Uint8Array): Uint8Array | null {
   const isThere = isLong(bound) && compareBytes(bound.subarray(0, bucket.length), bucket) === 0;
   return isThere ? bound.subarray(bucket.length) : null;

@@ -1,5 +1,4 @@
-// What a batch of commands has changed, for watchers; and the same read back from the log for those
-// that lag behind.
+// The changes of a batch of commands, for watchers. Lagging watchers read the same changes from the LOG table.
 
 import { EventType } from '../../api/common.ts';
 import { encodeEventRecord } from '../../api/results-codec.ts';
@@ -22,7 +21,7 @@ export class Change {
   readonly previous: Revision;
   #record: Uint8Array | null = null;
 
-  /** As its log record tells it. */
+  /** Decodes the change from its record in the LOG table. */
   constructor(revision: Revision, logValue: Uint8Array) {
     const { isTombstone, encodedKv, previous } = decodeRecord(logValue);
     this.type = isTombstone ? EventType.DELETE : EventType.PUT;
@@ -32,7 +31,7 @@ export class Change {
     this.previous = previous;
   }
 
-  /** Watchers are told of it alone; see WatchEvent. */
+  /** Always null. Watches that request previous values get a ChangeWithPrevious instead. */
   get encodedPrevKv(): null {
     return null;
   }
@@ -45,14 +44,14 @@ export class Change {
 }
 
 /**
- * Called after each batch that changed something, in order, before its results are handed out; with
- * null when the changes are too many to be held at once: they can be read from the history.
+ * Called after each batch that changed something, in order and before its results are returned. `changes` is null if
+ * there are too many to hold in memory; they must then be read from the history.
  */
 export type ChangeListener = (changes: readonly Change[] | null) => void;
 
 export interface History {
   readonly changes: Change[];
-  /** The first change that was not looked at; null when there is none. */
+  /** The first change not yet read, or null if there is none. */
   readonly next: Revision | null;
 }
 

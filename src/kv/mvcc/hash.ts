@@ -75,7 +75,7 @@ export class HashJob {
     if (revision.main <= compactRevision && !isSwept) this.#subtract(record.previous);
   }
 
-  /** A hidden version that the sweep has not reached. Tombstones were never added. */
+  /** Subtracts a compacted version that has not been swept yet. Compacted tombstones were never added. */
   #subtract(place: Revision): void {
     if (place.main === 0) return;
     const bytes = this.#snapshot.get(Table.LOG, revisionLookup(place.main, place.sub));
@@ -90,8 +90,7 @@ function hashRecord(revision: Revision, record: LogRecord): number {
   hash = mix(hash, revision.main | 0);
   hash = mix(hash, Math.floor(revision.main / 0x1_0000_0000));
   hash = mix(hash, revision.sub);
-  // No answer shows the chain of a key, and yet it is a part of the state: members must agree in it
-  // as well.
+  // No response shows a key's version chain, but it is part of the state, so members must agree on it too.
   hash = mix(hash, record.previous.main | 0);
   hash = mix(hash, record.previous.sub);
   return hashBytes(record.encodedKv, hash);

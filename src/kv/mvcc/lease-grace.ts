@@ -1,25 +1,28 @@
-// A lease's grace covers the step of the log's clock in which it was granted or renewed, however late that step
-// was told. A leader knows which of its own steps were quick, and ends the leases of those with a short grace.
+// Shortens the grace period of expiring leases. The full grace period covers the clock step in which a lease was
+// granted or renewed, however late that step was applied. A leader knows which of its own steps were applied promptly,
+// and expires the leases renewed during those steps after a short grace period.
 
 import type { View } from '../backend/backend.ts';
 import { EMPTY } from '../bytes.ts';
 import { endingAfter, GRACE_MS, type Lease, leaseOf, leasesFrom } from './lease-table.ts';
 
 const SHORT_GRACE_MS = 250;
-/** Beyond so many all steps are forgotten, and the leases until then have the whole grace. */
+/** At this many slow steps the record is cleared, and all leases renewed so far get the full grace period. */
 const SLOW_STEPS_MAX = 4096;
 
 export class LeaseGrace {
-  /** From this time of the log's clock on, this leader has told every step. */
+  /** The lease clock value from which this leader has proposed every step. */
   #knownFrom = Number.POSITIVE_INFINITY;
-  /** Where the steps began that took longer than the short grace. */
+  /** The start times of the steps that took longer than the short grace period. */
   readonly #slow = new Set<number>();
   #next = EMPTY;
 
-  /** `lagMs`: how far the clock, standing at `from`, was behind when the step was applied. */
+  /**
+   * Records an applied clock step. `lagMs` is how far the clock, at `from`, was behind real time when it was applied.
+   */
   stepped({ from, lagMs }: { from: number; lagMs: number }): void {
     if (this.#slow.size === SLOW_STEPS_MAX) this.forget();
-    // A slow first step may pass over times that the leader before has told: those must stay unknown.
+    // A slow first step may span steps of the previous leader, so it does not start the known range.
     if (lagMs > SHORT_GRACE_MS) this.#slow.add(from);
     else this.#knownFrom = Math.min(this.#knownFrom, from);
   }
@@ -29,7 +32,10 @@ export class LeaseGrace {
     this.#slow.clear();
   }
 
-  /** Looks at `max` leases at most, and at each only once: one that is passed over ends with its whole grace. */
+  /**
+   * Returns the leases that may expire early. Examines at most `max`, each only once; a skipped lease gets the full
+   * grace period.
+   */
   due(view: View, { clock, max }: { clock: number; max: number }): Lease[] {
     const until = clock + GRACE_MS - SHORT_GRACE_MS;
     const { ids, next } = leasesFrom(view, this.#next, max, until);

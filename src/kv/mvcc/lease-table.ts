@@ -1,8 +1,8 @@
-// Which leases exist, which keys hang on them, and when they end. Time here is a clock of the log's own:
-// it moves by commands alone, which the leader makes of the time that passes while it leads. So every
-// replica has the same time at the same index, and a new leader neither renews nor shortens a lease.
+// The leases, their keys and their expiry times. Time is a replicated lease clock that only log commands advance, and
+// the leader proposes those as real time passes. Every replica therefore has the same time at the same index, and a new
+// leader neither extends nor shortens a lease.
 //
-// A key has its lease in its index entry; ATTACHED is the way back.
+// A key's index entry names its lease. The ATTACHED table maps a lease back to its keys.
 
 import { type ErrorStatus, etcdErrors } from '../../api/errors.ts';
 import { type Backend, Table, type View } from '../backend/backend.ts';
@@ -12,25 +12,25 @@ import { leaseKey, readLeaseKey } from './record.ts';
 /** etcd's bound, in seconds: about 285 years. */
 export const TTL_MAX = 9_000_000_000;
 /**
- * The clock moves on by no more at a time. What it is told of has passed before, so a lease that is
- * renewed between two steps would end too early by what the next two count of the time before it.
+ * The largest step of the lease clock. A step reports time that has already passed, so the two steps after a renewal
+ * may include time from before it. GRACE_MS makes up for that, so a lease never expires early.
  */
 export const CLOCK_STEP_MS_MAX = 500;
 export const GRACE_MS = 2 * CLOCK_STEP_MS_MAX;
 const RECORD_BYTES_MAX = 24;
 const TIME_BYTES = 8;
-/** The key in the table META under which the log's clock stands. */
+/** The key of the lease clock in the META table. */
 const CLOCK_KEY = new TextEncoder().encode('lease-clock');
 
 export interface Lease {
   readonly id: bigint;
   /** The time to live as it was granted, in seconds. */
   readonly ttl: number;
-  /** By the log's clock, in milliseconds: not before the granted time has passed. */
+  /** The expiry time on the lease clock, in milliseconds, including the grace period. */
   readonly expiresAt: number;
 }
 
-/** What its owner can count on, in milliseconds. */
+/** The time for which the lease is guaranteed to live, in milliseconds. */
 export function remainingMs(lease: Lease, clock: number): number {
   return Math.min(Math.max(0, lease.expiresAt - GRACE_MS - clock), lease.ttl * 1000);
 }
@@ -48,7 +48,7 @@ export class LeaseTable {
     return clockOf(this.#backend);
   }
 
-  /** Moves the clock on. Does nothing for a time that has passed: two leaders may both have told it. */
+  /** Advances the clock. Ignores a time in the past, because two leaders may have proposed the same step. */
   advance(clock: number): void {
     if (clock <= this.clock || !Number.isSafeInteger(clock)) return;
     const isNew = this.#backend.peek(Table.META, CLOCK_KEY) === undefined;
@@ -82,13 +82,13 @@ export class LeaseTable {
     return lease.ttl;
   }
 
-  /** The lease is there, and no key hangs on it any more. */
+  /** Removes a lease, which must exist and have no keys left. */
   remove(id: bigint): void {
     this.#backend.remove(Table.EXPIRY, expiryKey(this.get(id)!.expiresAt, id));
     this.#backend.remove(Table.LEASE, leaseKey(id));
   }
 
-  /** Whether its time is over: by the clock, or by a leader that has found the time `due` over. */
+  /** Whether the lease has expired: by the clock, or because the leader declared its expiry time `due`. */
   isOver(id: bigint, due?: bigint): boolean {
     const lease = this.get(id);
     return (
@@ -96,7 +96,7 @@ export class LeaseTable {
     );
   }
 
-  /** A key leaves one lease for another; 0n is none. Both are there. */
+  /** Moves a key from one lease to another. 0n means no lease; other leases must exist. */
   move(key: Uint8Array, from: bigint, to: bigint): void {
     if (from !== 0n) this.#backend.remove(Table.ATTACHED, leaseKey(from, key));
     if (to !== 0n) this.#backend.put(Table.ATTACHED, leaseKey(to, key), EMPTY, true);
@@ -134,11 +134,11 @@ export function leaseFrom(id: bigint, bytes: Uint8Array): Lease {
 
 export interface LeasePage {
   readonly ids: bigint[];
-  /** Where to go on; null at the end. */
+  /** The key at which to continue, or null at the end. */
   readonly next: Uint8Array | null;
 }
 
-/** Leases by the time at which they end, up to `until` in milliseconds. */
+/** Lists leases in order of expiry, up to the time `until` in milliseconds. */
 export function leasesFrom(
   view: View,
   from: Uint8Array,
@@ -156,7 +156,7 @@ export function leasesFrom(
   return { ids, next };
 }
 
-/** Where leases begin that end after this time. */
+/** Returns the first EXPIRY key of the leases that expire after this time. */
 export function endingAfter(clock: number): Uint8Array {
   return expiryKey(clock + 1, 0n);
 }
@@ -179,7 +179,7 @@ export function keysOfLease(view: View, id: bigint, from: Uint8Array, max: numbe
   return { keys, next };
 }
 
-/** Ordered by time. */
+/** Encodes a key of the EXPIRY table, which sorts by time. */
 function expiryKey(expiresAt: number, id: bigint): Uint8Array {
   const bytes = new Uint8Array(2 * TIME_BYTES);
   new DataView(bytes.buffer).setBigUint64(0, BigInt(expiresAt));

@@ -36,11 +36,11 @@ export interface RangePlan {
   readonly request: RangeRequest;
   /** The revision to read at; readable, as checked by the store. */
   readonly revision: number;
-  /** Whether `revision` is the newest, so that deleted keys need no look. */
+  /** Whether `revision` is the newest, so that deleted keys can be ignored. */
   readonly isNewest: boolean;
   /** The revision that the answer's header names. */
   readonly headerRevision: number;
-  /** Whether nobody asks how many keys there are behind the limit. */
+  /** If true, the keys beyond the limit are not counted. */
   readonly isPage: boolean;
 }
 
@@ -53,10 +53,10 @@ export class RangeJob {
   readonly #wanted: number;
   #view: View;
   #snapshot: Snapshot | null = null;
-  /** Where to go on; null when the range is done. */
+  /** The key at which to continue, or null when the range is done. */
   #next: Uint8Array | null;
   #count = 0;
-  /** Results, kept or not. */
+  /** The number of matches so far, including those dropped by the limit. */
   #found = 0;
   #kvs: Uint8Array[] = [];
   /** Instead of #kvs when the answer is not in the order of keys. */
@@ -95,7 +95,7 @@ export class RangeJob {
     return this.#result;
   }
 
-  /** For a caller that has lost interest before the end. */
+  /** Cancels the job and releases its snapshot. */
   abandon(): void {
     this.#snapshot?.release();
     this.#snapshot = null;
@@ -117,7 +117,7 @@ export class RangeJob {
     return this.#plan.isNewest && this.#found >= this.#wanted;
   }
 
-  /** Reads on from `from`; returns the keys looked at. */
+  /** Reads keys starting at `from`. Returns the budget used. */
   #gather(from: Uint8Array, budget: number): number {
     const cursor = this.#cursor(from);
     let looked = 0;
@@ -140,7 +140,7 @@ export class RangeJob {
     return looked;
   }
 
-  /** Returns what it has cost, in small keys. */
+  /** Processes the cursor's key. Returns its cost, in units of one small key. */
   #take(cursor: Cursor): number {
     const { isNewest, revision } = this.#plan;
     const kv = isNewest
@@ -158,7 +158,7 @@ export class RangeJob {
     return cost;
   }
 
-  /** Of a long range backwards only the end counts, and of a filtered one the beginning. */
+  /** Adds a result and trims to the limit: a descending range keeps the last keys, and a filtered one the first. */
   #keep(kv: Uint8Array): void {
     const { request } = this.#plan;
     const kvs = this.#kvs;
@@ -173,7 +173,7 @@ export class RangeJob {
     }
   }
 
-  /** The answer has no room: the caller learns that from the room, not from the result. */
+  /** Stops because the response is too large. The caller detects that from the ResponseBudget, not from the result. */
   #giveUp(): void {
     this.#next = null;
     this.#kvs = [];
@@ -203,7 +203,7 @@ export class RangeJob {
   #finish(budget: number): RangeResult | null {
     const { request, headerRevision } = this.#plan;
     const sorted = this.#sorted;
-    // The value was needed to sort by.
+    // With keysOnly, values are stripped only now, because sorting may need them.
     const leave = request.keysOnly ? withoutValue : unchanged;
     const kvs = sorted === null ? this.#kvs : sorted.finish(budget * MERGED_PER_READ, leave);
     if (kvs === null) return null;
@@ -276,8 +276,7 @@ function isDescendingByKey(request: RangeRequest): boolean {
 }
 
 /**
- * Sorts what the request wants in another order than that of keys; null when it wants that order,
- * or its reverse. Equal ones stay in key order.
+ * Returns a sorter if the request sorts by something other than the key, and otherwise null. Ties stay in key order.
  */
 function sorted(request: RangeRequest): SortedKvs<number> | SortedKvs<Uint8Array> | null {
   const { sortTarget, limit } = request;

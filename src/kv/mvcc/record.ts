@@ -1,4 +1,4 @@
-// How the store's tables are written: records of the log and entries of the key index.
+// The encoding of the store's tables: records of the LOG table and entries of the key index.
 //
 // The log has one record a change, by (main, sub) revision. A record leads back to the key's record
 // before it, so that the versions of a key form a chain; a read at an old revision walks it. Long
@@ -90,7 +90,7 @@ export function readRevisionKey(key: Uint8Array): Revision {
   return { main, sub: reader.ordered(SUB_BYTES) };
 }
 
-/** A lease id's place in the tables of leases. Ids are positive, so their bytes are in order. */
+/** Encodes a key of the LEASE table, or with `key` of the ATTACHED table. Positive ids sort in numeric order. */
 export function leaseKey(lease: bigint, key: Uint8Array = EMPTY): Uint8Array {
   const bytes = new Uint8Array(LEASE_BYTES + key.length);
   new DataView(bytes.buffer).setBigUint64(0, BigInt.asUintN(64, lease));
@@ -140,7 +140,7 @@ export function encodeEntry(entry: IndexEntry): Uint8Array {
   return writer.end();
 }
 
-/** Fills `entry`, which callers use again and again. */
+/** Decodes into `entry`, which callers reuse to avoid allocations. */
 export function decodeEntry(bytes: Uint8Array, entry: IndexEntry): void {
   reader.reset(bytes);
   const isLeased = reader.byte() === LEASED;
@@ -222,8 +222,8 @@ export function kvOfRecord(bytes: Uint8Array): Uint8Array {
 }
 
 /**
- * Where to go from a record on the way to the newest version at or before revision `target`: the
- * farthest anchor that is still too new, or else the record before.
+ * Returns the next record to visit in the search for the newest version at or before `target`: the farthest anchor that
+ * is still too new, or else the previous record.
  */
 export function stepBack(previous: Revision, anchors: readonly number[], target: number): Revision {
   for (let i = anchors.length - 2; i >= 0; i -= 2) {

@@ -1,9 +1,9 @@
-// How much a command may gather for its caller. A replica where nobody waits gathers nothing at all:
-// one small entry of the log may ask for all that the store holds, many times over.
+// Limits the data that a command may collect for its response. A replica on which no client waits collects nothing,
+// because one small log entry can request the whole store many times over.
 
 import { Code, type ErrorStatus } from '../../api/errors.ts';
 
-/** What the answer to one command may hold. */
+/** The maximum size of the response to one command. */
 export const ANSWER_BYTES_MAX = 64 * 1024 * 1024;
 
 /**
@@ -28,32 +28,32 @@ export class ResponseBudget {
     return this.#bytes;
   }
 
-  /** Something that was gathered is not part of the answer after all. */
+  /** Returns bytes to the budget, for data that was dropped from the response. */
   giveBack(bytes: number): void {
     if (!this.isExceeded) this.#bytes -= bytes;
   }
 
-  /** What was gathered is thrown away, and gathered again. */
+  /** Resets the budget after the collected data was discarded. */
   clear(): void {
     this.#bytes = 0;
   }
 
-  /** Whether anybody reads the answer. */
+  /** Whether a client is waiting for the response. */
   get isWanted(): boolean {
     return this.#bytesMax > 0;
   }
 
-  /** True once something did not fit: what was gathered is of no use any more. */
+  /** True once something did not fit. The collected data is then useless. */
   get isExceeded(): boolean {
     return this.#bytes > this.#bytesMax;
   }
 
-  /** Whether there is room for one more piece; nothing fits after the first that did not. */
+  /** Charges `bytes` and returns whether they fit. After the first failure, nothing fits. */
   take(bytes: number): boolean {
     if (!this.isExceeded) this.#bytes += bytes;
     return !this.isExceeded;
   }
 }
 
-/** For commands that nobody here waits for. */
+/** The budget for commands that no local client is waiting for. */
 export const NO_ROOM = new ResponseBudget(0);

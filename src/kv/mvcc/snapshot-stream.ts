@@ -172,7 +172,7 @@ type PutEntry = (table: Table, key: Uint8Array, value: Uint8Array) => void;
 class ImageParser {
   readonly #expected: Position;
   readonly #put: PutEntry;
-  /** Received, not yet understood; begins at #at. */
+  /** The received bytes. Those from #at on are not parsed yet. */
   #bytes: Uint8Array = EMPTY;
   #at = 0;
   #isHeaderRead = false;
@@ -202,7 +202,7 @@ class ImageParser {
     if (this.#at !== this.#bytes.length) throw new ImageError('bytes follow the end of the image');
   }
 
-  /** Reads the header. Like the two below it gives false, and moves nothing, while a part is missing. */
+  /** Reads the header. Like the two methods below, returns false and consumes nothing if more bytes are needed. */
   #readHeader(): boolean {
     const bytes = this.#bytes;
     for (let i = 0; i < Math.min(MAGIC.length, bytes.length); i++) {
@@ -252,7 +252,9 @@ class ImageParser {
   }
 }
 
-/** False while the release that follows the version is not there. */
+/**
+ * Throws for a snapshot in a newer format. Returns false until the release name that follows the version has arrived.
+ */
 function refuseNewer(found: number, rest: Uint8Array): false {
   if (rest.length < RELEASE_BYTES) return false;
   const text = newerFormat('the snapshot of the store', { found, known: VERSION }, rest);

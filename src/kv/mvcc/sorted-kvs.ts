@@ -1,5 +1,5 @@
-// Gathers KeyValues in an order of their own, in slices: small runs are sorted as they fill up, and
-// merged two at a time at the end. What a limit cuts off is dropped on the way.
+// An incremental merge sort of KeyValues. Small runs are sorted as they fill up, and merged pairwise at the end.
+// Entries beyond the limit are dropped along the way.
 
 interface Pair<K> {
   readonly kv: Uint8Array;
@@ -24,7 +24,7 @@ export class SortedKvs<K> {
   /** Bytes added since the run was cut. */
   #uncutBytes = 0;
 
-  /** `order` of equal ones is that in which they were added. `limit` Infinity keeps all. */
+  /** The sort is stable. A `limit` of Infinity keeps all entries. */
   constructor(keyOf: (kv: Uint8Array) => K, order: (a: K, b: K) => number, limit: number) {
     this.#keyOf = keyOf;
     this.#order = order;
@@ -49,8 +49,7 @@ export class SortedKvs<K> {
   }
 
   /**
-   * Moves about `budget` KeyValues; once all are in order, gives them up to the limit, each through
-   * `leave`.
+   * Merges about `budget` entries. Returns null until the sort is complete, then the entries mapped through `leave`.
    */
   finish(budget: number, leave: (kv: Uint8Array) => Uint8Array): Uint8Array[] | null {
     if (this.#run.length > 0) this.#endRun();
@@ -85,7 +84,7 @@ export class SortedKvs<K> {
   /** Begins to merge the next two runs; null when only one is left. */
   #nextMerge(): Merge<K> | null {
     if (this.#runs.length < 2) {
-      // One round through all runs is over: what it made are the runs of the next.
+      // A merge pass is complete. Its outputs are the runs of the next pass.
       if (this.#merged.length === 0) return null;
       this.#runs = [...this.#merged, ...this.#runs];
       this.#merged = [];

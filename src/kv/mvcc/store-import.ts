@@ -47,7 +47,7 @@ export class StoreImport {
     if (lease !== entry.lease) this.leases.move(key, lease, entry.lease);
   }
 
-  /** What the compaction hides is left to the sweep. */
+  /** Writes the store's counters. Compacted versions are left for the sweep to remove. */
   finish({ revision, compactRevision }: Pick<StoreState, 'revision' | 'compactRevision'>): void {
     const state = { ...initialState(), revision, compactRevision, deadCount: this.#deadCount };
     this.#backend.put(Table.META, STATE_KEY, encodeState(state, new RecordWriter()), true);

@@ -1,4 +1,4 @@
-// Reading a store: the one that commands change, or a picture of it.
+// The read operations shared by the live store and its frozen views.
 
 import { type ErrorStatus, etcdErrors } from '../../api/errors.ts';
 import type { RangeRequest } from '../../api/kv.ts';
@@ -32,7 +32,7 @@ export abstract class StoreReads {
     return 'text' in plan ? plan : this.#job(plan, room);
   }
 
-  /** Like startRange() for keys up to the limit, without the count of those behind it. */
+  /** Like startRange(), but does not count the keys beyond the limit. */
   startPage(request: RangeRequest, room?: ResponseBudget): RangeJob | ErrorStatus {
     const plan = this.#plan(request);
     return 'text' in plan ? plan : this.#job({ ...plan, isPage: true }, room);
@@ -63,7 +63,7 @@ export abstract class StoreReads {
   }
 }
 
-/** A picture of a store between two commands. Release it: it holds disk space. */
+/** A point-in-time view of a store between two commands. It must be released, because it pins disk space. */
 export class FrozenStore extends StoreReads {
   override readonly view: Snapshot;
   override readonly readRevision: number;
@@ -84,7 +84,7 @@ export class FrozenStore extends StoreReads {
     return this.#snapshot.share();
   }
 
-  /** Reads that were begun may go on. */
+  /** Releases the view. Reads that have already started may continue. */
   release(): void {
     this.view.release();
   }

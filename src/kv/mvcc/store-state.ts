@@ -17,13 +17,13 @@ export interface StoreState {
   /** Reads below it are refused; -1 before the first compaction. */
   compactRevision: number;
   /**
-   * Superseded records are removed up to here, in small steps, and behind the answers: whatever a
-   * client can see depends on compactRevision alone.
+   * The position up to which superseded records are physically removed. This lags behind compaction; what clients see
+   * depends only on compactRevision.
    */
   sweptTo: Revision;
   /** The compaction whose removals are all done; -1 when there was none. */
   sweptRevision: number;
-  /** Entries in the table of deleted keys. 0 saves every put of a new key a look there. */
+  /** The number of entries in the DEAD table. If it is 0, a put of a new key skips the lookup there. */
   deadCount: number;
 }
 
@@ -66,6 +66,6 @@ export function decodeState(bytes: Uint8Array): StoreState {
     deadCount: reader.varint(),
   };
   if (bytes.length >= RECORD_BYTES_MIN && Number.isSafeInteger(state.deadCount)) return state;
-  const text = 'the database is damaged: the counters of the store make no sense';
+  const text = 'the database is damaged: the counters of the store are invalid';
   throw new BackendError(text, { diskProblem: 'damaged' });
 }

@@ -27,7 +27,7 @@ import {
 } from './store-state.ts';
 import { currentKv } from './version-reader.ts';
 
-/** A watch is never told of more changes at once: beyond that they only take memory. */
+/** The most changes buffered per batch for watchers. Beyond that they read from the history. */
 const GATHERED_CHANGES_MAX = 16_384;
 
 /** The answer to a command that changes nothing but the store's own counters. */
@@ -43,7 +43,7 @@ export class Store extends StoreReads {
   readonly backend: Backend;
   readonly leases: LeaseTable;
   override readonly counts = new OperationCounts();
-  /** Hears of each change as it is made, however many a command makes. */
+  /** Called for every change as it is made, without a limit per command. */
   onChange: ((change: Change) => void) | null = null;
   #state: StoreState;
   /** Changes made by the command that is being applied; they get one revision together. */
@@ -55,7 +55,7 @@ export class Store extends StoreReads {
   #listener: ChangeListener | null = null;
   /** Changes for the listener; null when they are too many. */
   #changes: Change[] | null = [];
-  /** The entry of the key at hand; used again for every change. */
+  /** A scratch entry for the key being changed, reused for every change. */
   readonly #entry = new IndexEntry();
   readonly #stateWriter = new RecordWriter();
 
@@ -114,7 +114,7 @@ export class Store extends StoreReads {
     return isThere ? null : etcdErrors.keyNotFound;
   }
 
-  /** A put of its own command or inside of a transaction; checked before. */
+  /** Applies a put, alone or inside a transaction. checkPutState() must have accepted it. */
   put(request: PutRequest, room: ResponseBudget): PutResult {
     this.counts.puts++;
     const { key } = request;
@@ -155,8 +155,8 @@ export class Store extends StoreReads {
   compact(request: CompactionRequest): RevisionResult | ErrorStatus {
     if (request.revision <= this.compactRevision) return etcdErrors.compacted;
     if (request.revision > this.revision) return etcdErrors.futureRevision;
-    // Tombstones of the revision that was compacted until now may go only from here on; a sweep that is
-    // inside of it has passed some.
+    // The tombstones of the previous compaction revision can be removed only now. A sweep that is inside that revision
+    // has skipped some, so it restarts there.
     const { main } = this.#state.sweptTo;
     if (main === this.compactRevision) this.#state.sweptTo = { main, sub: 0 };
     this.#state.compactRevision = request.revision;
@@ -190,7 +190,7 @@ export class Store extends StoreReads {
     this.#listener?.(changes);
   }
 
-  /** Keeps how far the sweep has come. It moves on without changing anything that can be seen. */
+  /** Records the sweep's progress, which clients can't observe. */
   recordSweep(sweep: Pick<StoreState, 'sweptTo' | 'sweptRevision' | 'deadCount'>): void {
     Object.assign(this.#state, sweep);
     this.#stateChanged = true;

@@ -21,7 +21,7 @@ import type { Store } from './store.ts';
 
 const entry = new IndexEntry();
 
-/** Whether there is anything left to remove. */
+/** Whether all compacted versions have been removed. */
 export function isSwept(store: Store): boolean {
   return store.state.sweptRevision === store.state.compactRevision;
 }
@@ -55,7 +55,7 @@ interface Found {
   readonly record: LogRecord;
 }
 
-/** Collected first, because a write ends the life of a cursor. */
+/** Collects records before any is removed, because a write invalidates the cursor. */
 function readRecords(store: Store, from: Revision, compactRevision: number, budget: number) {
   const records: Found[] = [];
   const end = revisionKey(compactRevision + 1, 0);
@@ -78,7 +78,9 @@ function removeRecord(store: Store, place: Revision): void {
   store.backend.remove(Table.LOG, revisionKey(place.main, place.sub));
 }
 
-/** The key may have been written again since, and deleted again. */
+/**
+ * Removes the key's DEAD entry if it still points to this tombstone. The key may have been recreated and deleted since.
+ */
 function removeDead(store: Store, key: Uint8Array, tombstone: Revision): boolean {
   const found = store.backend.peek(Table.DEAD, key);
   if (found === undefined) return false;

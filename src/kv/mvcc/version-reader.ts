@@ -13,7 +13,7 @@ import {
   stepBack,
 } from './record.ts';
 
-// One entry for all: it is never held across a call.
+// A shared scratch entry. It is never held across a call.
 const entry = new IndexEntry();
 
 /**
@@ -47,7 +47,7 @@ export function newestKv(view: View, entryBytes: Uint8Array): Uint8Array {
   throw new BackendError(text, { diskProblem: 'damaged' });
 }
 
-/** As newestKv(), for ranges: the same ones are mostly read again and again. */
+/** Like newestKv(), but cached, because range reads tend to repeat. */
 export function listedKv(view: View, entryBytes: Uint8Array): Uint8Array {
   decodeEntry(entryBytes, entry);
   const { recent } = view;
@@ -73,7 +73,7 @@ export function kvOfEntryAt(
   );
 }
 
-/** The version before the one at `previous`, unless that was a deletion or is compacted. */
+/** Returns the version stored at `place`, unless it is a deletion or was compacted. */
 export function kvAtRevision(view: View, place: Revision): Uint8Array | undefined {
   return walk(view, place, place.main);
 }

@@ -4,7 +4,7 @@ import { encodeEventRecord } from '../../api/results-codec.ts';
 import type { KvMachine } from '../kv-machine.ts';
 import type { Change } from '../mvcc/changes.ts';
 
-/** What was before is read for each event as it is told: it may be very much. */
+/** Reads the previous value only when the event is sent, because it may be large. */
 export class ChangeWithPrevious {
   readonly #change: Change;
   readonly #machine: KvMachine;

@@ -1,5 +1,5 @@
-// Hands changes to all watchers in one state that ask for them, whole revisions at a time. Many may watch
-// one key, so the work is counted by watchers, and the caller pauses in between to let other work run.
+// Delivers changes to the matching watchers that are in a given state, a whole revision at a time. Many may watch one
+// key, so work is measured in watchers, and the caller yields between runs.
 
 import { EventType } from '../../api/common.ts';
 import type { Change } from '../mvcc/changes.ts';
@@ -15,23 +15,23 @@ export class FanOut {
   readonly #filled: (watcher: Watcher, revision: number) => void;
   readonly #batches: (readonly Change[])[] = [];
   #changes: readonly Change[] = [];
-  /** Of the changes, the next one to look at. */
+  /** The index in #changes of the next change to match. */
   #next = 0;
   #waiting = 0;
-  /** The last revision goes on with the changes that come next. */
+  /** Whether the last revision added is incomplete and continues in the next batch. */
   #isCut = false;
   #revision: number | null = null;
-  /** What is watched of the revision at hand, ... */
+  /** The watched changes of the current revision. */
   #whole: WatchedRevision | null = null;
-  /** ... whether all its changes are there, and for whom, of those who have not been told yet. */
+  /** Whether all changes of the current revision have been matched. #shares holds the groups not yet served. */
   #isWhole = false;
   readonly #shares = new Map<Audience, Share>();
-  /** Whose turn it is, and what they get. */
+  /** The remaining watchers of the group being served. #share holds their events. */
   #watchers = NOBODY;
   #share: Share | null = null;
   #told = 0;
 
-  /** `filled` hears of each watcher whose queue has no room; it is not told of that revision. */
+  /** `filled` is called for each watcher whose queue is full. That watcher does not get the revision. */
   constructor(
     index: WatchIndex,
     state: WatcherState,
@@ -42,29 +42,31 @@ export class FanOut {
     this.#filled = filled;
   }
 
-  /** That of the change at hand: all before it are handed out. Null when all are. */
+  /** The revision being delivered; all earlier ones are done. Null if nothing is pending. */
   get revision(): number | null {
     return this.#revision;
   }
 
-  /** The one that was handed out last, be it in part. */
+  /** The last revision that was delivered, perhaps only to some watchers. */
   get told(): number {
     return this.#told;
   }
 
-  /** Changes that nobody was told of yet. */
+  /** The number of changes not yet matched against watchers. */
   get waiting(): number {
     return this.#waiting;
   }
 
-  /** Of a revision that is cut, the rest must come next, when these are handed out. */
+  /**
+   * Queues changes. If `isCut`, the last revision is incomplete, and its rest must be added after these are processed.
+   */
   add(changes: readonly Change[], isCut = false): void {
     this.#batches.push(changes);
     this.#waiting += changes.length;
     this.#isCut = isCut;
   }
 
-  /** Hands out to so many watchers; what is left of that number, 0 if there may be more to do. */
+  /** Delivers to at most `watchersMax` watchers. Returns the unused budget, or 0 if there may be more to do. */
   run(watchersMax: number): number {
     let left = watchersMax;
     while (left > 0) {
@@ -80,7 +82,7 @@ export class FanOut {
     return 0;
   }
 
-  /** Forgets what is not handed out yet. */
+  /** Discards all undelivered changes. */
   clear(): void {
     this.#batches.length = 0;
     this.#waiting = 0;
@@ -90,12 +92,12 @@ export class FanOut {
 
   #hand(watcher: Watcher): void {
     const share = this.#share!;
-    // Others may have come and gone since the change was made.
+    // The watcher may have been created, or changed state, since the change was made.
     if (watcher.state !== this.#state || watcher.next > share.revision) return;
     if (!watcher.enqueue(share)) this.#filled(watcher, share.revision);
   }
 
-  /** When the revision is there as a whole: moves to the next audience; false when all are told. */
+  /** Moves to the next group of watchers for a complete revision. Returns false when all have been served. */
   #nextShare(): boolean {
     for (const [audience, share] of this.#shares) {
       this.#shares.delete(audience);
@@ -107,7 +109,7 @@ export class FanOut {
     return false;
   }
 
-  /** Notes the next change for all who watch its key, and says how many kinds of them there are. */
+  /** Matches the next change against the index. Returns the number of groups that watch its key, or null at the end. */
   #look(): number | null {
     const change = this.#nextChange();
     if (change === undefined) {
@@ -160,7 +162,7 @@ export class FanOut {
     this.#shares.clear();
   }
 
-  /** The change at hand is the last one of its revision. */
+  /** Whether the current change is the last of its revision. */
   get #isAtEnd(): boolean {
     const next = this.#changes[this.#next];
     if (next === undefined) return !this.#isCut;

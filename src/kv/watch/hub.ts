@@ -1,6 +1,5 @@
-// All watches of a store. Each is told every change of its keys from its first revision on, in order,
-// once, and never a part of a revision; however slow its consumer is, and whether the changes are
-// made now or were made long ago.
+// Dispatches events to all watchers of a store. Each receives every change of its keys from its start revision on:
+// in order, exactly once and in whole revisions, however slow its consumer is.
 //
 //             restored, or too much at once
 //      live -----------------------------------> behind ----> ended
@@ -9,9 +8,8 @@
 //       |                       consumer has taken |  | queue is full
 //       `------- queue is full -----------------> full
 //
-// The store is never held up by watchers: a slow one reads the rest from the history later, and
-// where very many are to be told, some hear of it a little later. The owner does both in steps, in turns
-// of its own.
+// Watchers never block the store. A slow watcher catches up from the history, and delivery to very many watchers is
+// spread over several turns. The owner drives both by calling step().
 
 import { compareBytes } from '../bytes.ts';
 import type { KvMachine } from '../kv-machine.ts';
@@ -27,10 +25,10 @@ import { type QueueLimits, Watcher, type WatchOptions } from './watcher.ts';
 const QUEUE_EVENTS_MAX = 4096;
 const QUEUE_BYTES_MAX = 4 * 1024 * 1024;
 const ALL_BYTES_MAX = 256 * 1024 * 1024;
-/** Changes that a step reads, and watchers that are told in one go: each about a millisecond. */
+/** The limits for one step, in changes read and in watchers served. Each is about a millisecond of work. */
 const STEP_CHANGES = 512;
 const TOLD_MAX = 2048;
-/** More than this wait for no watcher: they are read in steps by all of them. */
+/** With more undelivered changes than this, live watchers fall behind and read them from the history. */
 const LIVE_CHANGES_MAX = 8192;
 const FIRST_KEY = Uint8Array.of(0);
 
@@ -45,32 +43,35 @@ export interface WatchEvent {
 }
 
 export interface WatchBatch {
-  /** That of the last event: everything up to it has now been taken. */
+  /** The revision of the last event. The watcher has now received everything up to it. */
   readonly revision: number;
   readonly events: readonly WatchEvent[];
-  /** What they take in memory, without what was before them: that is read when it is asked for. */
+  /** The events' size in memory, without previous values, which are read on demand. */
   readonly bytes: number;
   readonly shares: readonly Share[];
 }
 
 export interface WatchHubOptions extends Partial<QueueLimits> {
   readonly liveChangesMax?: number;
-  /** So many watchers are told as a change is made, and in each step; the others in the next ones. */
+  /** The number of watchers served immediately after a change, and in each later step. */
   readonly toldMax?: number;
-  /** Beyond this for all watches together, those who take too slowly read again later. */
+  /**
+   * The limit on queued bytes for all watches. Above it, slow watchers drop their queues and read from the history
+   * later.
+   */
   readonly allBytesMax?: number;
-  /** Hears how the bytes that wait for all watches change. */
+  /** Called with each change in the number of bytes held for all watches. */
   readonly held?: (bytes: number) => void;
-  /** Called when step() has something to do again. Must only take note of it. */
+  /** Called when step() has work again. It must only schedule the call, not make it. */
   readonly work?: () => void;
 }
 
-/** Watchers that read on together. A revision with many changes takes them several steps. */
+/** A group of watchers catching up from the history together. A large revision takes several steps. */
 interface Reading {
   readonly watchers: readonly Watcher[];
-  /** Where to read on. */
+  /** The next change to read. */
   from: Revision;
-  /** Changes of that revision were read already. */
+  /** Whether the revision of `from` is partly read already. */
   isCut: boolean;
 }
 
@@ -83,21 +84,18 @@ export class WatchHub {
   readonly #work: () => void;
   readonly #index = new WatchIndex();
   readonly #watchers = new Set<Watcher>();
-  /** In the order in which they get their turn. */
+  /** The watchers that have to catch up, in round-robin order. */
   readonly #behind = new Set<Watcher>();
   #reading: Reading | null = null;
   readonly #toReading: FanOut;
   readonly #toLive: FanOut;
-  /** Live watchers will have to read what comes after this revision; null: it is handed to them. */
+  /** If set, changes after this revision were not queued, and live watchers must read them from the history. */
   #skipAfter: number | null = null;
-  /**
-   * The revision up to which changes are known here. Not the store's: that one moves on inside of a
-   * batch, before its changes are told.
-   */
+  /** The last revision whose changes the hub has received. The store's revision is ahead of it during a batch. */
   #revision: number;
   #hasWork = false;
 
-  /** The one listener of the machine from now on. */
+  /** Registers the hub as the machine's only change listener. */
   constructor(machine: KvMachine, options: WatchHubOptions = {}) {
     this.#machine = machine;
     this.#limits = {
@@ -118,7 +116,7 @@ export class WatchHub {
     );
   }
 
-  /** A new watch `from now on` begins after it. */
+  /** The hub's current revision. A watch without a start revision begins after it. */
   get revision(): number {
     return this.#revision;
   }
@@ -127,19 +125,22 @@ export class WatchHub {
     return this.#watchers.size;
   }
 
-  /** Watchers that have not been told everything yet. */
+  /** The number of watchers that are not live. */
   get slow(): number {
     let count = 0;
     for (const { state } of this.#watchers) if (state !== 'live') count++;
     return count;
   }
 
-  /** Bytes of changes that wait to be taken. What several watches wait for is there once. */
+  /** The bytes of queued changes. A change queued for several watchers counts once. */
   get queuedBytes(): number {
     return this.#queued.bytes;
   }
 
-  /** Null when the range is empty. A watch whose beginning is compacted is created, and has ended. */
+  /**
+   * Creates a watcher, or returns null for an empty range. If its start revision is compacted, it is created as
+   * `ended`.
+   */
   create(options: WatchOptions, ready: (watcher: Watcher) => void): Watcher | null {
     const { key, rangeEnd, startRevision } = options;
     const from = key.length === 0 ? FIRST_KEY : key;
@@ -182,14 +183,14 @@ export class WatchHub {
     return { ...taken, events };
   }
 
-  /** Has what was taken on the account of all watches until the function is called. */
+  /** Keeps a taken batch charged to the hub's memory total until the returned function is called. */
   keep({ shares }: WatchBatch): () => void {
     return this.#queued.keep(shares);
   }
 
   /**
-   * The revision up to which these watchers have taken everything; null when one of them has not, or
-   * has not come to its beginning yet.
+   * Returns the revision up to which these watchers have taken all events. Returns null if one is behind, has queued
+   * events, or starts in the future.
    */
   progress(watchers: Iterable<Watcher>): number | null {
     const revision = this.#toldRevision;
@@ -201,8 +202,8 @@ export class WatchHub {
   }
 
   /**
-   * Tells those who have not heard of the newest changes yet, and reads so many changes for those who
-   * are behind; true when it should be called again.
+   * Delivers pending changes to live watchers, and reads up to `changesMax` changes for lagging ones. Returns true if
+   * there is more to do.
    */
   step(changesMax: number = STEP_CHANGES): boolean {
     this.#tellLive();
@@ -212,14 +213,14 @@ export class WatchHub {
     return this.#hasWork;
   }
 
-  /** Nobody is told anything any more: the store may be closed now. */
+  /** Stops all delivery, so that the store can be closed. */
   close(): void {
     this.#machine.changes(null);
     this.#behind.clear();
     this.#reading = null;
   }
 
-  // -------------------------------------------------------------------------- the present
+  // -------------------------------------------------------------------------- live watchers
 
   #changed(changes: readonly Change[] | null): void {
     const before = this.#revision;
@@ -231,13 +232,13 @@ export class WatchHub {
     if (this.#toLive.revision !== null) this.#askForWork();
   }
 
-  /** The store's content is another one, of a later time; where its changes begin, nobody knows. */
+  /** Handles an installed snapshot. The store has jumped ahead, so watchers must catch up from its history. */
   #restored(): void {
     if (this.#reading !== null) this.#breakOff(this.#reading);
     this.#changed(null);
   }
 
-  /** Live watchers know everything up to here. */
+  /** The revision up to which all changes have been delivered to live watchers. */
   get #toldRevision(): number {
     const { revision } = this.#toLive;
     return revision === null ? this.#revision : revision - 1;
@@ -255,14 +256,16 @@ export class WatchHub {
     }
   }
 
-  /** True when everybody was told. */
+  /** Runs one step of a fan-out. Returns true if it is finished. */
   #tell(some: FanOut): boolean {
     const isOver = some.run(this.#toldMax) > 0;
     if (this.#queued.isExceeded) this.#relieve(some.told);
     return isOver;
   }
 
-  /** The history has what others than those of this revision wait with. They read it when they come to it. */
+  /**
+   * Frees memory by dropping queued events, which their watchers later read from the history. Spares revision `told`.
+   */
   #relieve(told: number): void {
     for (const watcher of this.#watchers) {
       const { firstSpare } = watcher;
@@ -274,7 +277,10 @@ export class WatchHub {
     this.#dropSurplus(told);
   }
 
-  /** Very many watches of a slow consumer may keep a revision each, which is too much together. */
+  /**
+   * Drops even the first queued revision of some watchers. Many watches that each keep one revision can exceed the
+   * limit.
+   */
   #dropSurplus(told: number): void {
     const surplus = this.#queued.surplus();
     if (surplus.size === 0) return;
@@ -287,14 +293,14 @@ export class WatchHub {
     }
   }
 
-  /** A queue without room for this revision: its watcher reads on from there. */
+  /** Marks a watcher whose queue can't take this revision. It later resumes from that revision. */
   #filled(watcher: Watcher, revision: number): void {
     watcher.state = 'full';
     watcher.next = revision;
     this.#behind.delete(watcher);
   }
 
-  // -------------------------------------------------------------------------- the past
+  // -------------------------------------------------------------------------- catching up
 
   #fallBehind(watcher: Watcher): void {
     watcher.state = 'behind';
@@ -308,7 +314,7 @@ export class WatchHub {
     this.#work();
   }
 
-  /** Whose turn it is; the last in line from now on. */
+  /** Picks the next lagging watcher and moves it to the back. Ends those whose revision was compacted. */
   #takeTurn(): Watcher | undefined {
     for (const watcher of this.#behind) {
       this.#behind.delete(watcher);
@@ -321,7 +327,7 @@ export class WatchHub {
     return undefined;
   }
 
-  /** All who lack nothing before it read together with the one whose turn it is. */
+  /** Starts a catch-up for the next lagging watcher, together with all that are no further behind. */
   #begin(): Reading | null {
     const first = this.#takeTurn();
     if (first === undefined) return null;
@@ -338,7 +344,7 @@ export class WatchHub {
     this.#finish(reading.watchers, reading.from.main - 1);
   }
 
-  /** False when a compaction has overtaken it. */
+  /** Reads the next changes from the history. Returns false if they have been compacted. */
   #read(reading: Reading, changesMax: number): boolean {
     const { from } = reading;
     if (from.main < this.#machine.store.compactRevision) return false;
@@ -349,7 +355,7 @@ export class WatchHub {
     return true;
   }
 
-  /** They have been told everything up to there, but for those whose queue was full before. */
+  /** Ends a catch-up that delivered everything through `upTo`. Watchers whose queue filled up are skipped. */
   #finish(watchers: readonly Watcher[], upTo: number): void {
     this.#reading = null;
     for (const watcher of watchers) {
@@ -360,7 +366,7 @@ export class WatchHub {
     }
   }
 
-  /** In the middle of a revision, of which the rest may be gone. */
+  /** Aborts a catch-up, possibly within a revision whose remaining changes may be gone. */
   #breakOff({ watchers, from }: Reading): void {
     const revision = this.#toReading.revision ?? from.main;
     this.#toReading.clear();

@@ -1,13 +1,13 @@
-// Finds the watchers of a key: those of that key alone by a map, those of ranges by a search among
-// the ranges that differ. However many watch, a change costs little more than those whom it concerns.
+// Finds the watchers of a key: single-key watchers in a map, and range watchers in an interval tree of distinct ranges.
+// A lookup costs little more than the number of matches.
 
 import { compareBytes, successor } from '../bytes.ts';
 import type { Watcher } from './watcher.ts';
 
-/** Arguments that a call may have; longer keys are spelled in pieces. */
+/** Bounds the number of arguments to String.fromCharCode(). Longer keys are converted in pieces. */
 const SPELL_BYTES = 4096;
 
-/** All who ask for the same changes of the same keys: what one of them is told, the others are told too. */
+/** Watchers with the same keys and filters, which all receive the same events. */
 export interface Audience {
   readonly noPut: boolean;
   readonly noDelete: boolean;
@@ -36,7 +36,7 @@ export class WatchIndex {
     if (there.every(({ watchers }) => watchers.size === 0)) this.#keys.delete(name);
   }
 
-  /** Adds all audiences of `key` to the list. */
+  /** Appends the groups that watch `key` to `found`. */
   find(key: Uint8Array, found: Audience[]): void {
     if (this.#keys.size > 0) {
       const there = this.#keys.get(spell(key));
@@ -58,13 +58,13 @@ function asksAlike({ noPut, noDelete }: Audience, { options }: Watcher): boolean
 interface Range extends Audience {
   readonly from: Uint8Array;
   readonly to: Uint8Array | null;
-  /** The greatest end in the part of the list whose middle this range is; null is above all. */
+  /** The greatest end in this node's subtree. Null means unbounded. */
   reach: Uint8Array | null;
 }
 
 /**
- * Ranges in the order of their beginnings. The list is read as a balanced tree: the middle of a part
- * is its root. Ranges come and go rarely, so what is derived from the order is made again then.
+ * An interval tree, stored as an array sorted by range start in which the middle of each part is its root. Ranges
+ * change rarely, so the array is rebuilt after every change.
  */
 class RangeIndex {
   readonly #byName = new Map<string, Range>();
@@ -142,7 +142,7 @@ function rangeName({ from, to, options }: Watcher): string {
   return `${kind}${from.length}:${spell(from)}${to === null ? '' : `:${spell(to)}`}`;
 }
 
-/** One character a byte: bytes can't be keys of a map. */
+/** Converts bytes to a string, one character per byte, for use as a Map key. */
 function spell(bytes: Uint8Array): string {
   if (bytes.length <= SPELL_BYTES) return String.fromCharCode(...bytes);
   return spell(bytes.subarray(0, SPELL_BYTES)) + spell(bytes.subarray(SPELL_BYTES));

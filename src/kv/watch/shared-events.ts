@@ -1,21 +1,21 @@
-// What one revision has for its watchers. Its changes are in memory once, however many watch them: watchers
-// that ask for a part of them get a share, which names that part.
+// The events of a revision, shared among watchers. Each change is in memory once. Each group of watchers gets a Share,
+// which selects the changes that it watches.
 
 import type { Change } from '../mvcc/changes.ts';
 
-/** What a change takes in memory beside its bytes, with its key and its encoded form. */
+/** The memory overhead per change, including its key and encoded form. */
 const CHANGE_BYTES = 512;
 
-/** Shares that wait for watchers, in memory until the last of these has taken its own. */
+/** Accounts for the memory of queued revisions. A revision is held until its last watcher has taken its share. */
 export class HeldShares {
-  /** Over this, those who take too slowly read again later. */
+  /** The limit above which slow watchers drop their queues and read from the history later. */
   readonly max: number;
   readonly #changed: (bytes: number) => void;
-  /** Longest held first. */
+  /** The queued revisions, oldest first. */
   readonly #wholes = new Set<WatchedRevision>();
   #bytes = 0;
 
-  /** `changed` hears how the sum changes, with what is being told. */
+  /** `changed` is called with each change in held bytes, including those of events being sent. */
   constructor(max: number, changed: (bytes: number) => void) {
     this.max = max;
     this.#changed = changed;
@@ -50,8 +50,8 @@ export class HeldShares {
   }
 
   /**
-   * What watchers have taken, and are being told, stays on the account until the function is called; once,
-   * however many are told it.
+   * Keeps dequeued shares charged while they are being sent, until the returned function is called. Each revision
+   * counts once, however many watchers send it.
    */
   keep(shares: readonly Share[]): () => void {
     for (const { whole } of shares) this.#tell(whole, 1);
@@ -61,8 +61,8 @@ export class HeldShares {
   }
 
   /**
-   * Those held longest, without which the others are within twice the bound. The largest is none of them
-   * and not counted: it may be over the bound alone, and must be told nevertheless.
+   * Returns the oldest revisions to drop so that the rest fit in twice the limit. The largest revision is exempt and
+   * not counted: it may exceed the limit alone, and must still be delivered.
    */
   surplus(): ReadonlySet<WatchedRevision> {
     const surplus = new Set<WatchedRevision>();
@@ -94,21 +94,21 @@ export class WatchedRevision {
   readonly revision: number;
   readonly changes: Change[] = [];
   bytes = 0;
-  /** How many watches it waits for. */
+  /** The number of watchers that have this revision queued. */
   holders = 0;
-  /** How many watches are being told it. */
+  /** The number of watchers to which this revision is being sent. */
   tellers = 0;
 
   constructor(revision: number) {
     this.revision = revision;
   }
 
-  /** It stays in memory as a whole, be it for a part of it. */
+  /** The memory held. The whole revision stays in memory even if only part of it is needed. */
   get heldBytes(): number {
     return this.holders + this.tellers > 0 ? this.bytes : 0;
   }
 
-  /** Adds a change for all of these. */
+  /** Adds a change to the revision and to each of the shares. */
   add(change: Change, shares: readonly Share[]): void {
     const bytes = CHANGE_BYTES + 2 * change.encodedKv.length;
     const at = this.changes.push(change) - 1;

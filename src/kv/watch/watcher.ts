@@ -7,9 +7,9 @@ export interface WatchOptions {
   readonly key: Uint8Array;
   /** Empty: one key. One zero byte: every key from `key` on. Else exclusive. */
   readonly rangeEnd: Uint8Array;
-  /** The first revision to tell of, past or future; 0: the next one. */
+  /** The first revision to deliver, past or future. 0 means the next one. */
   readonly startRevision: number;
-  /** With each change, what the key was before. */
+  /** Whether each event includes the key's previous value. */
   readonly prevKv: boolean;
   readonly noPut: boolean;
   readonly noDelete: boolean;
@@ -21,46 +21,46 @@ export interface QueueLimits {
 }
 
 /**
- * - `live`: told of every change as it is made;
- * - `behind`: is to read the changes that it lacks from the history;
- * - `reading`: does so now, be it for several steps;
- * - `full`: the same, once its consumer has taken what is queued;
- * - `ended`: what it lacks was compacted.
+ * - `live`: receives each change as it is made;
+ * - `behind`: waits to read its missing changes from the history;
+ * - `reading`: is reading them, possibly over several steps;
+ * - `full`: will be `behind` once its consumer has made room in the queue;
+ * - `ended`: its missing changes were compacted, or it was cancelled.
  */
 export type WatcherState = 'live' | 'behind' | 'reading' | 'full' | 'ended';
 
 export interface TakenChanges {
-  /** That of the last change. */
+  /** The revision of the last change. */
   readonly revision: number;
   readonly changes: readonly Change[];
-  /** What they take in memory. */
+  /** The changes' size in memory. */
   readonly bytes: number;
   readonly shares: readonly Share[];
 }
 
 export class Watcher {
   readonly options: WatchOptions;
-  /** Called when there is something to take, or the watch has ended. Must only take note of it. */
+  /** Called when there are events to take or the watch has ended. It must only schedule work, not do it. */
   readonly ready: (watcher: Watcher) => void;
   readonly from: Uint8Array;
   /** Exclusive; null: to the end. */
   readonly to: Uint8Array | null;
   state: WatcherState = 'live';
-  /** No change below it is queued any more. Of a live watcher, it may lag behind the hub's own. */
+  /** The lowest revision that may still be queued. For a live watcher it may lag behind the hub's revision. */
   next: number;
   /**
-   * For the header of the answer to its creation. Not past its beginning, for there are clients that
-   * go on after the last header that they saw, whatever it came with.
+   * The header revision of the `created` response. It is never past the start revision, because some clients resume
+   * after the last header they saw, whatever the message.
    */
   readonly createdAt: number;
-  /** The compaction that has ended it; -1 while none has. */
+  /** The compaction revision that ended the watch, or -1. */
   compactRevision = -1;
   readonly #limits: QueueLimits;
   readonly #all: HeldShares;
   readonly #queue: Share[] = [];
   #events = 0;
   #bytes = 0;
-  /** How many revisions it keeps when others need the room. */
+  /** The number of queued revisions that giveBack() keeps. */
   #kept = 0;
 
   constructor(parts: {
@@ -87,7 +87,7 @@ export class Watcher {
     return this.#queue.length === 0;
   }
 
-  /** Half of the queue is free: less, and it would fall behind again at once. */
+  /** Whether half of the queue is free. With less, the watcher would fill up again immediately. */
   get hasRoom(): boolean {
     const { queueEventsMax, queueBytesMax } = this.#limits;
     return this.#events * 2 <= queueEventsMax && this.#bytes * 2 <= queueBytesMax;
@@ -138,14 +138,14 @@ export class Watcher {
     return { revision, changes, bytes, shares };
   }
 
-  /** Nobody will take what is queued. */
+  /** Discards all queued events. */
   drop(): void {
     this.#dropFrom(0);
   }
 
   /**
-   * Makes room for others. When the consumer comes for it and it is read again, the first revision stays
-   * until it is taken: else it might be read and dropped for ever. Only drop() takes that one, too.
+   * Drops queued revisions to free memory. From the second call on, the first revision stays until it is taken, because
+   * it could otherwise be read and dropped forever. Only drop() removes that one too.
    */
   giveBack(): void {
     this.#dropFrom(this.#kept);
@@ -160,7 +160,7 @@ export class Watcher {
     }
   }
 
-  /** One revision always fits into an empty queue, or it could never be told. */
+  /** An empty queue accepts any revision, because an oversized one could otherwise never be delivered. */
   #fits({ length, bytes }: Share): boolean {
     if (this.#queue.length === 0) return true;
     if (this.#all.isExceeded) return false;

@@ -35,7 +35,7 @@ test('what a file leaves without effect is told, and the protection of members s
   expect(config).toMatchObject({ name: 'a', memberProof: { secret: { file: 's' } } });
   expect(warnings).toEqual([
     `unrecognized setting nmae in ${file}`,
-    '--name has no effect here: --config-file takes its place',
+    '--name has no effect here: --config-file overrides it',
   ]);
 });
 
@@ -44,7 +44,7 @@ test.each([
   ['ETCD_NAME=a', 'no lines of the form'],
   ['name: {a: b}', 'must be a value'],
   ['max-txn-ops: many', `max-txn-ops in ${file}: "many"`],
-  ['client-transport-security: {trusted-ca: x}', 'is no setting'],
+  ['client-transport-security: {trusted-ca: x}', 'is not a known setting'],
   ['peer-transport-security: {allowed-cn: [x]}', 'needs --peer-cert-file'],
 ])('a file with %j is refused', (content, words) => {
   expect(() => fromFile(content)).toThrow(words);

@@ -22,7 +22,7 @@ test('a server that may not use its files asks for their owner, and blames no di
     "EACCES: permission denied, open 'x'",
   );
   const text = formatReport(nodeFailureReport("can't start", error));
-  expect(text).toContain('let the user that the server runs as own --data-dir');
+  expect(text).toContain('make the user that the server runs as the owner of --data-dir');
   expect(text).not.toContain('replace');
 });
 

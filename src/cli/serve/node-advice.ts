@@ -1,5 +1,5 @@
-// Why a server did not start or had to stop, in words, and what its operator can do. A node that could
-// not write stops for good: it must not go on with a state that its disk may not have.
+// Explains why a server failed to start or had to stop, and what its operator can do. A node stops after a failed
+// write, because it must not continue with state that its disk may not have.
 
 import { causesOf, type ErrorCode, type KontikiError } from '../../base/errors.ts';
 import { isRemoval, MixedHistoriesError } from '../../replica/driver/errors.ts';
@@ -17,12 +17,12 @@ const NEXT: Partial<Record<ErrorCode, readonly string[]>> = {
   STORAGE_CORRUPT: [
     'if it was copied or restored while its server ran: copy it again from a server that is stopped',
     'if not: keep the data directory for inspection, and check the disk',
-    'with other members: replace this one by one with an empty directory, which copies their data',
-    'without: nobody else has this data, so put back the newest backup of the whole directory',
+    'with other members: replace this member with one that has an empty directory, and copies their data',
+    'without: nobody else has this data, so restore the newest backup of the whole directory',
   ],
   STORAGE_DENIED: [
-    'let the user that the server runs as own --data-dir and all in it (chown -R)',
-    'look whether the file system is mounted read-only',
+    'make the user that the server runs as the owner of --data-dir and its contents (chown -R)',
+    'check whether the file system is mounted read-only',
   ],
   STORAGE_LOCKED: ['stop the other server that uses this --data-dir, or give each its own'],
   STORAGE_MISMATCH: [
@@ -31,12 +31,12 @@ const NEXT: Partial<Record<ErrorCode, readonly string[]>> = {
   ],
   STORAGE_LOST: [
     'keep the data directory for inspection, and find out whether an old copy of it was put back',
-    'if not, replace the disk or its controller: it confirms writes that it does not keep',
-    'remove this member, and add it anew with an empty --data-dir',
+    'if not, replace the disk or its controller: it acknowledges writes and then loses them',
+    'remove this member, and add it again with an empty --data-dir',
   ],
   TWO_LEADERS: [
     'find the member that voted twice: was an old copy of its --data-dir put back, or its disk lost?',
-    'remove that one, and add it anew with an empty --data-dir',
+    'remove that member, and add it again with an empty --data-dir',
     'then start this server again',
   ],
   HISTORY_DIVERGED: [
@@ -44,21 +44,23 @@ const NEXT: Partial<Record<ErrorCode, readonly string[]>> = {
     'choose one of the two ways above; docs/operate/divergence.md has the steps',
   ],
   STORAGE_VERSION: ['start the version of Kontiki that wrote this --data-dir, or a newer one'],
-  TRANSPORT_FAILED: ['check --listen-peer-urls: is the port free, is the address of this machine?'],
+  TRANSPORT_FAILED: [
+    'check --listen-peer-urls: is the port free, and does the address belong to this machine?',
+  ],
   MACHINE_FAILED: ['this is a bug: please report it with the log lines above'],
   INTERNAL: ['this is a bug: please report it with the log lines above'],
 };
 
-/** A disk that fails says so: what is missing has been taken away. */
-const LOOK_WHO = [
+/** Advice for ENOENT. A failing disk reports I/O errors, so a missing file means that something deleted it. */
+const MISSING_FILE_ADVICE = [
   'find out what removes files of --data-dir while the server runs: another start with the same path?',
   'with other members: start this server again with an empty directory, which copies their data',
-  'without: nobody else has this data, so put back the newest backup of the whole directory',
+  'without: nobody else has this data, so restore the newest backup of the whole directory',
 ];
 
 export function nodeFailureReport(what: string, error: KontikiError): Report {
   const details: Detail[] = [['why', [error.message]]];
-  // The reason itself says how a removed member comes back; its disk is as good as before.
+  // The error already explains how a removed member rejoins, and its disk is fine.
   const next = isRemoval(error) ? undefined : adviceFor(error);
   if (next !== undefined) details.push(['next', next]);
   return { headline: what, details, exitCode: ExitCode.FAILED };
@@ -69,5 +71,5 @@ function adviceFor(error: KontikiError): readonly string[] | undefined {
   if (causes.some(cause => cause instanceof MixedHistoriesError))
     return ['the state is the folder member/db in --data-dir'];
   const isMissing = causes.some(cause => 'code' in cause && cause.code === 'ENOENT');
-  return error.code === 'STORAGE_FAILED' && isMissing ? LOOK_WHO : NEXT[error.code];
+  return error.code === 'STORAGE_FAILED' && isMissing ? MISSING_FILE_ADVICE : NEXT[error.code];
 }

@@ -41,7 +41,7 @@ const SERVER_AND_TOOLS: readonly Row[] = [
   ['etcd/services/watch-stream', 'server: watches', 'as many as fit in a quarter of the heap', 'a new watch is canceled'],
   ['etcd/config/config', 'server: data in the store (`--quota-backend-bytes`)', '2 GiB', 'the alarm `NOSPACE`'],
   ['kv/mvcc/lease-table', 'server: the TTL of a lease', '{TTL_MAX} s', 'refused'],
-  ['etcd/access/stamp', 'server: the name of a user or a role', '{NAME_BYTES_MAX} bytes', 'refused'],
+  ['etcd/access/caller-header', 'server: the name of a user or a role', '{NAME_BYTES_MAX} bytes', 'refused'],
   ['etcd/access/passwords', 'server: a password', '{PASSWORD_BYTES_MAX} bytes', 'refused'],
   ['etcd/access/passwords', 'server: passwords that wait to be hashed or checked', '{WAITING_MAX}', TOO_MANY],
   ['etcd/access/tokens', 'server: an authentication token', '{TOKEN_CHARS_MAX} characters', 'it is invalid'],

@@ -1,6 +1,6 @@
 import { EventEmitter } from 'node:events';
 import { expect, test } from 'vitest';
-import { clientSocketsMax, parseLimits, SocketPlaces } from './descriptors.ts';
+import { ConnectionLimiter, clientSocketsMax, parseLimits } from './descriptors.ts';
 
 class Socket extends EventEmitter {
   destroyed = false;
@@ -22,7 +22,7 @@ test('clients get what is left after the log, the database and the peers', () =>
 });
 
 test('a client that finds all places taken is turned away, and one that leaves makes room', () => {
-  const places = new SocketPlaces(2);
+  const places = new ConnectionLimiter(2);
   const accepted: Socket[] = [];
   // Two listeners, one account.
   const [first, second] = [1, 2].map(() => places.admit<Socket>(socket => accepted.push(socket)));

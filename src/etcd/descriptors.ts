@@ -36,7 +36,7 @@ export function parseLimits(text: string): number {
 }
 
 /** Limits the number of connections across all listeners. */
-export class SocketPlaces {
+export class ConnectionLimiter {
   readonly max: number;
   #taken = 0;
   #refused = 0;

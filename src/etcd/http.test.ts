@@ -12,7 +12,7 @@ beforeEach(() => {
   [hasTime, waiting, answers] = [true, [], []];
   const work = {
     hasTimeFor: () => hasTime,
-    begin: (_: object, run: () => void) => waiting.push(run),
+    enqueue: (_: object, run: () => void) => waiting.push(run),
   };
   const handler = httpHandler({ member: { work } as unknown as Member, clientMetrics: () => '' });
   handle = path => {

@@ -6,10 +6,24 @@ import type { Gateway } from './gateway/gateway.ts';
 import { admitOrigin, isKnownHost } from './gateway/origins.ts';
 import type { Member } from './member/member.ts';
 import { metricsText } from './metrics/metrics.ts';
-import { checks, health, jsonPage, LIVEZ, NOT_FOUND, type Page, READYZ } from './probes.ts';
+import {
+  checks,
+  type HttpResponse,
+  health,
+  jsonResponse,
+  LIVEZ,
+  NOT_FOUND,
+  READYZ,
+} from './probes.ts';
 
-const FOREIGN_HOST: Page = { status: 421, body: 'this host name is not in --host-whitelist\n' };
-const FOREIGN_PAGE: Page = { status: 403, body: 'the origin of this page is not in --cors\n' };
+const FOREIGN_HOST: HttpResponse = {
+  status: 421,
+  body: 'this host name is not in --host-whitelist\n',
+};
+const FOREIGN_ORIGIN: HttpResponse = {
+  status: 403,
+  body: 'the origin of this page is not in --cors\n',
+};
 
 export interface HttpSources {
   readonly member: Member;
@@ -23,10 +37,10 @@ export function clientHttpHandler(sources: HttpSources, gateway: Gateway | null)
   const pages = httpHandler(sources);
   return exchange => {
     if (!isKnownHost(exchange, http)) return send(exchange, FOREIGN_HOST);
-    const isWelcome = admitOrigin(exchange, http);
+    const isOriginAllowed = admitOrigin(exchange, http);
     const route = /^\/v3(?:beta)?\/(.*)/.exec(urlOf(exchange)?.pathname ?? '')?.[1];
     const isForGateway = route !== undefined && gateway !== null;
-    if (isForGateway && !isWelcome) return send(exchange, FOREIGN_PAGE);
+    if (isForGateway && !isOriginAllowed) return send(exchange, FOREIGN_ORIGIN);
     // As in etcd, on any path: HAProxy's default health check is `OPTIONS /`.
     if (exchange.verb === 'OPTIONS') exchange.end('');
     else if (isForGateway) gateway.handle(exchange, route);
@@ -42,7 +56,7 @@ export function httpHandler(sources: HttpSources): HttpHandler {
   const { work, logger } = sources.member;
   const run = async (exchange: HttpExchange): Promise<void> => {
     try {
-      if (!exchange.ended) send(exchange, await pageFor(sources, exchange));
+      if (!exchange.ended) send(exchange, await responseFor(sources, exchange));
     } catch (error) {
       logger.warn('http request failed', { url: exchange.path, error: String(error) });
       send(exchange, { status: 500, body: 'internal error\n' });
@@ -51,15 +65,15 @@ export function httpHandler(sources: HttpSources): HttpHandler {
   return exchange => {
     exchange.onEnd = () => {
       if (work.hasTimeFor(exchange.connection)) void run(exchange);
-      else work.begin(exchange.connection, () => void run(exchange));
+      else work.enqueue(exchange.connection, () => void run(exchange));
     };
   };
 }
 
-function pageFor(
+function responseFor(
   { member, clientMetrics }: HttpSources,
   exchange: HttpExchange,
-): Page | Promise<Page> {
+): HttpResponse | Promise<HttpResponse> {
   const url = urlOf(exchange);
   if (url === null) return NOT_FOUND;
   const [, first = '', check] = url.pathname.split('/');
@@ -76,7 +90,7 @@ function pageFor(
     case 'readyz':
       return checks(member, READYZ, check, url);
     case 'version':
-      return jsonPage(200, {
+      return jsonResponse(200, {
         etcdserver: API_VERSION,
         etcdcluster: CLUSTER_VERSION,
         storage: STORAGE_VERSION,
@@ -100,7 +114,7 @@ function urlOf({ path }: HttpExchange): URL | null {
 
 function send(
   exchange: HttpExchange,
-  { status, type = 'text/plain; charset=utf-8', body }: Page,
+  { status, type = 'text/plain; charset=utf-8', body }: HttpResponse,
 ): void {
   exchange.status = status;
   exchange.setHeader('Content-Type', type);

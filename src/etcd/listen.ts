@@ -8,7 +8,7 @@ import type { HttpClient, HttpHandler } from '../grpc/server/http-call.ts';
 import { clientOf } from '../grpc/server/server.ts';
 import { listenAt, portOf } from '../replica/system-transport.ts';
 import { ConfigError, isSecure, parseUrl, socketFileOf } from './config/config.ts';
-import type { SocketPlaces } from './descriptors.ts';
+import type { ConnectionLimiter } from './descriptors.ts';
 import { Http1Exchange } from './http1-exchange.ts';
 import { SharedPort, sharePort } from './shared-port.ts';
 import { listenOnFile } from './unix-socket.ts';
@@ -38,18 +38,18 @@ type Accept = (socket: net.Socket) => void;
 export async function* listenAtUrls(
   flag: string,
   urls: readonly string[],
-  places: SocketPlaces,
+  limiter: ConnectionLimiter,
   acceptorOf: (url: string) => Accept,
 ): AsyncGenerator<Listener> {
   for (const [i, url] of urls.entries()) {
     const twin = urls.find(other => sharePort(url, other));
-    if (twin === undefined) yield await listen(flag, url, places.admit(acceptorOf(url)));
+    if (twin === undefined) yield await listen(flag, url, limiter.admit(acceptorOf(url)));
     else if (urls.indexOf(twin) < i) yield { url, close: async () => {} };
     else {
       const [plain, secure] = isSecure(url) ? [twin, url] : [url, twin];
       const port = new SharedPort(acceptorOf(plain), acceptorOf(secure));
       const accept: Accept = socket => port.accept(socket);
-      const listener = await listen(flag, url, places.admit(accept));
+      const listener = await listen(flag, url, limiter.admit(accept));
       const close = () => {
         port.close();
         return listener.close();

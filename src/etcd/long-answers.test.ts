@@ -64,7 +64,7 @@ function serviceOf(kv: KvMachine): KvService {
     kv,
     driver,
     callers: {
-      admitAgain: () => null,
+      reauthorize: () => null,
       command: (_: unknown, tag: number, request: Uint8Array) => Uint8Array.of(tag, ...request),
     },
     replies,

@@ -33,26 +33,26 @@ export const READYZ = [
   'stopping',
 ];
 
-export interface Page {
+export interface HttpResponse {
   readonly status: number;
   /** Plain text when left out. */
   readonly type?: string;
   readonly body: string;
 }
 
-export const NOT_FOUND: Page = { status: 404, body: '404 page not found\n' };
+export const NOT_FOUND: HttpResponse = { status: 404, body: '404 page not found\n' };
 
-export async function health(member: Member, url: URL): Promise<Page> {
-  if (member.driver.leader === 0) return healthPage('RAFT NO LEADER');
+export async function health(member: Member, url: URL): Promise<HttpResponse> {
+  if (member.driver.leader === 0) return healthResponse('RAFT NO LEADER');
   const isExcluded = url.searchParams.getAll('exclude').includes('CORRUPT');
-  if (!isExcluded && corruptionOf(member) !== null) return healthPage('ALARM CORRUPT');
+  if (!isExcluded && corruptionOf(member) !== null) return healthResponse('ALARM CORRUPT');
   const isFull = member.alarms.raised().some(({ alarm }) => alarm === AlarmType.NOSPACE);
   if (isFull && !url.searchParams.getAll('exclude').includes('NOSPACE'))
-    return healthPage('ALARM NOSPACE');
+    return healthResponse('ALARM NOSPACE');
   const serializable = url.searchParams.get('serializable') === 'true';
   const check = serializable ? CHECKS.serializable_read! : linearizableRead;
   const problem = await check(member);
-  return healthPage(problem === null ? '' : `RANGE ERROR:${problem}`);
+  return healthResponse(problem === null ? '' : `RANGE ERROR:${problem}`);
 }
 
 export async function checks(
@@ -60,7 +60,7 @@ export async function checks(
   names: readonly string[],
   only: string | undefined,
   url: URL,
-): Promise<Page> {
+): Promise<HttpResponse> {
   if (only !== undefined && !names.includes(only)) return NOT_FOUND;
   const excluded = new Set(url.searchParams.getAll('exclude').flatMap(e => e.split(',')));
   const chosen = only === undefined ? names.filter(name => !excluded.has(name)) : [only];
@@ -100,11 +100,11 @@ function linearizableRead(member: Member): Promise<string | null> {
   });
 }
 
-function healthPage(reason: string): Page {
+function healthResponse(reason: string): HttpResponse {
   const healthy = reason === '';
-  return jsonPage(healthy ? 200 : 503, { health: healthy ? 'true' : 'false', reason });
+  return jsonResponse(healthy ? 200 : 503, { health: healthy ? 'true' : 'false', reason });
 }
 
-export function jsonPage(status: number, body: object): Page {
+export function jsonResponse(status: number, body: object): HttpResponse {
   return { status, type: 'application/json', body: JSON.stringify(body) };
 }

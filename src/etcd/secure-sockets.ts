@@ -33,7 +33,11 @@ export class SecureSockets {
     this.#asksForCertificate = files?.caFile !== undefined;
     try {
       const log = (problem: string) => logger.warn(`TLS for clients: ${problem}`);
-      this.#credentials = credentialsIn(files ?? ownFiles(config, tls, logger), limits, log);
+      this.#credentials = credentialsIn(
+        files ?? selfSignedCertificate(config, tls, logger),
+        limits,
+        log,
+      );
     } catch (error) {
       if (!(error instanceof TlsFileError)) throw error;
       throw new ConfigError(`TLS for clients: ${error.message}`);
@@ -41,7 +45,10 @@ export class SecureSockets {
   }
 
   /** Returns the connection handler for a TLS listener. `offers` lists the ALPN protocols in order of preference. */
-  door(offers: readonly string[], accept: (socket: TLSSocket) => void): (socket: Socket) => void {
+  socketHandler(
+    offers: readonly string[],
+    accept: (socket: TLSSocket) => void,
+  ): (socket: Socket) => void {
     const options = {
       handshakeTimeout: HANDSHAKE_MS,
       requestCert: this.#asksForCertificate,
@@ -64,7 +71,7 @@ export class SecureSockets {
   }
 }
 
-function ownFiles(config: ServerConfig, tls: TlsConfig, logger: Logger) {
+function selfSignedCertificate(config: ServerConfig, tls: TlsConfig, logger: Logger) {
   const urls = [...config.listenClientUrls, ...config.advertiseClientUrls];
   const hosts = urls
     .filter(url => socketFileOf(url) === null)

@@ -10,11 +10,11 @@ import { createGrpcServer, type GrpcServer } from '../grpc/server/server.ts';
 import { handOver } from '../replica/hand-over.ts';
 import { checkConfig, GRPC_OVERHEAD_BYTES, isSecure, type ServerConfig } from './config/config.ts';
 import type { Logger } from './config/logger.ts';
-import { clientSocketsMax, SocketPlaces } from './descriptors.ts';
+import { ConnectionLimiter, clientSocketsMax } from './descriptors.ts';
 import { Gateway } from './gateway/gateway.ts';
 import { clientHttpHandler, httpHandler } from './http.ts';
 import { httpSockets, type Listener, listenAtUrls } from './listen.ts';
-import { limitHistory } from './member/auto-compaction.ts';
+import { startAutoCompaction } from './member/auto-compaction.ts';
 import type { Member } from './member/member.ts';
 import { grpcMetricsText, socketMetricsText, watchMetricsText } from './metrics/metrics.ts';
 import { SecureSockets } from './secure-sockets.ts';
@@ -65,7 +65,7 @@ export class EtcdServer {
     const { clientTls } = config;
     const secure = clientTls === null ? null : new SecureSockets(config, clientTls, logger);
     const flusher = new FlushQueue();
-    const { member, abandon } = await openMember(config, logger, answeringClock(flusher));
+    const { member, abandon } = await openMember(config, logger, flushingClock(flusher));
     try {
       return new EtcdServer(await serve(member, secure, flusher), abandon);
     } catch (error) {
@@ -102,8 +102,8 @@ export class EtcdServer {
     member.sweeper.stop();
     this.#publisher.stop();
     const closing = this.#listeners.map(listener => listener.close());
-    await leaveOffice(member);
-    this.#services.leave();
+    await handOverLeadership(member);
+    this.#services.endStreams();
     await this.#grpc.drain(DRAIN_MS);
     this.#release();
     await Promise.all(closing);
@@ -140,7 +140,7 @@ interface ServerParts {
 }
 
 /** Returns a clock that flushes the responses produced in a replica's turn at the end of that same turn. */
-function answeringClock(flusher: FlushQueue): Clock {
+function flushingClock(flusher: FlushQueue): Clock {
   return { ...systemClock, endOfTurn: run => systemClock.endOfTurn(() => flusher.flushAfter(run)) };
 }
 
@@ -152,10 +152,10 @@ async function serve(
   const { config, logger, held } = member;
   const services = createServices(member);
   member.gate.accounts.onChange = () => queueMicrotask(() => services.watch.checkRights());
-  const places = new SocketPlaces(clientSocketsMax());
+  const limiter = new ConnectionLimiter(clientSocketsMax());
   const clientMetrics = () =>
     grpcMetricsText(grpc.stats()) +
-    socketMetricsText(places) +
+    socketMetricsText(limiter) +
     watchMetricsText(member.watches, services.watch.streams);
 
   const grpc: GrpcServer = createGrpcServer({
@@ -181,17 +181,17 @@ async function serve(
   const probes = httpSockets(httpHandler({ member, clientMetrics }), held);
   const listeners: Listener[] = [];
   try {
-    const forClients = listenAtUrls('listen-client-urls', config.listenClientUrls, places, url =>
-      clientDoor(url, grpc, secure),
+    const forClients = listenAtUrls('listen-client-urls', config.listenClientUrls, limiter, url =>
+      clientSocketHandler(url, grpc, secure),
     );
     for await (const listener of forClients) listeners.push(listener);
     const forMetrics = listenAtUrls(
       'listen-metrics-urls',
       config.listenMetricsUrls,
-      places,
+      limiter,
       url => {
         const { accept } = config.http.gatewayUrls.includes(url) ? clients : probes;
-        return metricsDoor(url, accept, secure);
+        return metricsSocketHandler(url, accept, secure);
       },
     );
     for await (const listener of forMetrics) listeners.push(listener);
@@ -199,24 +199,34 @@ async function serve(
     await Promise.all(listeners.map(listener => listener.close()));
     throw error;
   }
-  limitHistory(member);
+  startAutoCompaction(member);
   const publisher = new Publisher(member);
   return { member, grpc, services, http: [clients, probes], secure, listeners, publisher };
 }
 
-type Door = (socket: Socket) => void;
+type SocketHandler = (socket: Socket) => void;
 
 /** The protocol is detected from the first bytes, because a proxy may negotiate one protocol and forward another. */
-function clientDoor(url: string, grpc: GrpcServer, secure: SecureSockets | null): Door {
-  const accept: Door = socket => grpc.accept(socket);
-  return secure === null || !isSecure(url) ? accept : secure.door(['h2', ...HTTP_1], accept);
+function clientSocketHandler(
+  url: string,
+  grpc: GrpcServer,
+  secure: SecureSockets | null,
+): SocketHandler {
+  const accept: SocketHandler = socket => grpc.accept(socket);
+  return secure === null || !isSecure(url)
+    ? accept
+    : secure.socketHandler(['h2', ...HTTP_1], accept);
 }
 
-function metricsDoor(url: string, accept: Door, secure: SecureSockets | null): Door {
-  return secure === null || !isSecure(url) ? accept : secure.door(HTTP_1, accept);
+function metricsSocketHandler(
+  url: string,
+  accept: SocketHandler,
+  secure: SecureSockets | null,
+): SocketHandler {
+  return secure === null || !isSecure(url) ? accept : secure.socketHandler(HTTP_1, accept);
 }
 
-async function leaveOffice({ driver, members, logger }: Member): Promise<void> {
+async function handOverLeadership({ driver, members, logger }: Member): Promise<void> {
   const { to, error } = await handOver(driver);
   if (error !== null) logger.warn('could not hand over leadership', { error: error.message });
   else if (to !== 0) logger.info('handed over leadership', { to: members.nameOf(to) });

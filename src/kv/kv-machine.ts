@@ -19,14 +19,14 @@ import {
 import { HashJob, type HashResult } from './mvcc/hash.ts';
 import type { RangeJob } from './mvcc/range.ts';
 import type { Revision } from './mvcc/record.ts';
-import { ANSWER_BYTES_MAX, NO_ROOM, ResponseBudget } from './mvcc/response-budget.ts';
+import { ANSWER_BYTES_MAX, NO_RESPONSE, ResponseBudget } from './mvcc/response-budget.ts';
 import { readImage, writeImage } from './mvcc/snapshot-stream.ts';
 import { Store } from './mvcc/store.ts';
 import { FrozenStore, type StoreReads } from './mvcc/store-reads.ts';
 import { isSwept, sweep } from './mvcc/sweep.ts';
 
 /** Keys that a long command changes in one turn: about a millisecond. */
-const LONG_KEYS_A_TURN = 128;
+const KEYS_PER_SLICE = 128;
 /** The records swept at the end of each batch while compacted versions remain. */
 const SWEEP_RECORDS_PER_BATCH = 32;
 /** The additional records swept for each change in the batch, up to SWEEP_RECORDS_MAX. */
@@ -57,7 +57,7 @@ export interface CommandGate {
 const ALL: AwaitedResults = { has: () => true };
 
 /** A batch that is suspended at a command which takes several turns. */
-interface Underway {
+interface SuspendedBatch {
   readonly commands: readonly Command[];
   readonly awaited: AwaitedResults;
   readonly results: CommandResult[];
@@ -75,7 +75,7 @@ export class KvMachine {
   readonly #answerBytesMax: number;
   #applied: Position;
   #restored: (() => void) | null = null;
-  #underway: Underway | null = null;
+  #suspended: SuspendedBatch | null = null;
   #isClosed = false;
 
   constructor(
@@ -89,7 +89,7 @@ export class KvMachine {
   ) {
     this.#backend = backend;
     this.#answerBytesMax = options.answerBytesMax ?? ANSWER_BYTES_MAX;
-    this.#longKeysATurn = options.longKeysATurn ?? LONG_KEYS_A_TURN;
+    this.#longKeysATurn = options.longKeysATurn ?? KEYS_PER_SLICE;
     this.#sweepPerBatch = options.sweepPerBatch ?? SWEEP_RECORDS_PER_BATCH;
     this.store = new Store(backend);
     this.#applied = backend.durable;
@@ -116,22 +116,22 @@ export class KvMachine {
    * until it returns the results. Until then, reads see the state before that command.
    */
   apply(commands: readonly Command[], awaited = ALL): CommandResult[] | null {
-    return this.#goOn(commands, awaited, []);
+    return this.#applyRemaining(commands, awaited, []);
   }
 
   resume(): CommandResult[] | null {
-    const { commands, awaited, results, command, before } = this.#underway!;
+    const { commands, awaited, results, command, before } = this.#suspended!;
     const result = command.step(this.#longKeysATurn);
     if (result === null) return null;
-    this.#underway = null;
+    this.#suspended = null;
     before.release();
     results.push(result);
-    return this.#goOn(commands, awaited, results);
+    return this.#applyRemaining(commands, awaited, results);
   }
 
   /** Ends a batch, in the same turn that returned its results. Its changes and `names` are persisted atomically. */
   commit(last: Position, names: ReadonlyMap<string, Uint8Array | null>): void {
-    for (const [name, value] of names) this.#keep(name, value);
+    for (const [name, value] of names) this.#writeBookkeeping(name, value);
     if (this.#sweepPerBatch > 0 && !this.isSwept) sweep(this.store, this.#sweepBudget());
     this.#applied = last;
     this.#endBatch();
@@ -182,7 +182,7 @@ export class KvMachine {
   /** Closes the store. An unfinished batch is discarded, and replayed from the log on restart. */
   close(): Promise<void> {
     this.#isClosed = true;
-    this.#underway?.before.release();
+    this.#suspended?.before.release();
     return this.#backend.close();
   }
 
@@ -214,40 +214,47 @@ export class KvMachine {
   }
 
   /** A range to evaluate in slices by step(), while commands go on being applied. */
-  startRange(request: RangeRequest, room?: ResponseBudget): RangeJob | ErrorStatus {
-    if (this.#backend.isCrowded) return etcdErrors.tooManyRequests;
-    return this.#reads.startRange(request, room);
+  startRange(request: RangeRequest, responseBudget?: ResponseBudget): RangeJob | ErrorStatus {
+    if (this.#backend.isAtSnapshotLimit) return etcdErrors.tooManyRequests;
+    return this.#reads.startRange(request, responseBudget);
   }
 
   /** Like startRange(), but does not count the keys beyond the limit. */
-  startPage(request: RangeRequest, room: ResponseBudget): RangeJob | ErrorStatus {
-    if (this.#backend.isCrowded) return etcdErrors.tooManyRequests;
-    return this.#reads.startPage(request, room);
+  startPage(request: RangeRequest, responseBudget: ResponseBudget): RangeJob | ErrorStatus {
+    if (this.#backend.isAtSnapshotLimit) return etcdErrors.tooManyRequests;
+    return this.#reads.startPage(request, responseBudget);
   }
 
   /**
    * A transaction that only reads (see isReadOnlyTxn), outside of the log: in slices, all of one revision,
    * while commands go on being applied.
    */
-  startReadTxn(request: TxnRequest, room = new ResponseBudget(Infinity)): ReadTxnJob {
+  startReadTxn(request: TxnRequest, responseBudget = new ResponseBudget(Infinity)): ReadTxnJob {
     this.store.counts.txns++;
-    return new ReadTxnJob(request, this.#reads, room, () => this.#backend.isCrowded);
+    return new ReadTxnJob(
+      request,
+      this.#reads,
+      responseBudget,
+      () => this.#backend.isAtSnapshotLimit,
+    );
   }
 
   /** Returns a point-in-time view for a long read, while commands continue to be applied. */
   freeze(): FrozenStore | ErrorStatus {
-    return this.#backend.isCrowded ? etcdErrors.tooManyRequests : new FrozenStore(this.#reads);
+    return this.#backend.isAtSnapshotLimit
+      ? etcdErrors.tooManyRequests
+      : new FrozenStore(this.#reads);
   }
 
   /** Begins to hash the store at a revision; 0 is the newest. */
   startHash(revision: number): HashJob | ErrorStatus {
     const { store } = this;
-    if (this.#backend.isCrowded) return etcdErrors.tooManyRequests;
+    if (this.#backend.isAtSnapshotLimit) return etcdErrors.tooManyRequests;
     // The changes of an unfinished command are above every readable revision, so they do not affect the hash.
     const error = this.#reads.checkRevision(revision);
     if (error !== null) return error;
     const at = revision === 0 ? store.revision : revision;
-    return new HashJob(this.#backend.snapshot(), structuredState(store), at);
+    return new HashJob(this.#backend.snapshot(), copyState(store), at);
   }
 
   hash(revision: number): HashResult | ErrorStatus {
@@ -265,7 +272,7 @@ export class KvMachine {
    * a server does the rest when it is idle. Then flush() makes the removal physical.
    */
   sweep(budget: number): boolean {
-    if (this.#underway !== null) return false;
+    if (this.#suspended !== null) return false;
     if (isSwept(this.store)) return true;
     const isDone = sweep(this.store, budget);
     this.#endBatch();
@@ -278,15 +285,15 @@ export class KvMachine {
   }
 
   #checkBetweenBatches(): void {
-    if (this.#underway !== null) throw new BackendError('a batch is still being applied');
+    if (this.#suspended !== null) throw new BackendError('a batch is still being applied');
   }
 
   get #reads(): StoreReads {
-    return this.#underway?.before ?? this.store;
+    return this.#suspended?.before ?? this.store;
   }
 
   /** Applies the remaining commands. Returns null if it stops at one that takes several turns. */
-  #goOn(
+  #applyRemaining(
     commands: readonly Command[],
     awaited: AwaitedResults,
     results: CommandResult[],
@@ -294,13 +301,17 @@ export class KvMachine {
     const { store } = this;
     for (let i = results.length; i < commands.length; i++) {
       const command = commands[i]!;
-      const room = awaited.has(command) ? new ResponseBudget(this.#answerBytesMax) : NO_ROOM;
+      const responseBudget = awaited.has(command)
+        ? new ResponseBudget(this.#answerBytesMax)
+        : NO_RESPONSE;
       const data = this.gate === null ? command.data : this.gate.admit(command.data);
       const result =
-        data instanceof Uint8Array ? applyCommand(store, data, this.#longKeysATurn, room) : data;
+        data instanceof Uint8Array
+          ? applyCommand(store, data, this.#longKeysATurn, responseBudget)
+          : data;
       if (result instanceof LongCommand) {
         const before = new FrozenStore(store);
-        this.#underway = { commands, awaited, results, command: result, before };
+        this.#suspended = { commands, awaited, results, command: result, before };
         return null;
       }
       results.push(result);
@@ -319,7 +330,7 @@ export class KvMachine {
     this.#backend.commit(this.#applied);
   }
 
-  #keep(name: string, value: Uint8Array | null): void {
+  #writeBookkeeping(name: string, value: Uint8Array | null): void {
     const key = bookkeepingKey(name);
     const isThere = this.#backend.peek(Table.META, key) !== undefined;
     if (value !== null) this.#backend.put(Table.META, key, copyOf(value), !isThere);
@@ -331,34 +342,34 @@ export class KvMachine {
 export class ReadTxnJob implements Job<TxnResult | ErrorStatus> {
   readonly #request: TxnRequest;
   readonly #reads: StoreReads;
-  readonly #isCrowded: () => boolean;
-  readonly #room: ResponseBudget;
+  readonly #isAtSnapshotLimit: () => boolean;
+  readonly #responseBudget: ResponseBudget;
   #frozen: FrozenStore | null = null;
   #job: TxnJob | null = null;
 
   constructor(
     request: TxnRequest,
     reads: StoreReads,
-    room: ResponseBudget,
-    isCrowded: () => boolean,
+    responseBudget: ResponseBudget,
+    isAtSnapshotLimit: () => boolean,
   ) {
     this.#request = request;
-    this.#room = room;
+    this.#responseBudget = responseBudget;
     this.#reads = reads;
-    this.#isCrowded = isCrowded;
+    this.#isAtSnapshotLimit = isAtSnapshotLimit;
   }
 
   /** The first call must come before anything is applied. */
   step(budget: number): TxnResult | ErrorStatus | null {
     if (this.#job !== null) return this.#stepOn(this.#job, budget);
-    const quick = new TxnJob(this.#reads, null, this.#request, this.#room);
+    const quick = new TxnJob(this.#reads, null, this.#request, this.#responseBudget);
     const result = quick.step(budget);
     if (result !== null) return result;
     quick.abandon();
-    this.#room.clear();
-    if (this.#isCrowded()) return etcdErrors.tooManyRequests;
+    this.#responseBudget.clear();
+    if (this.#isAtSnapshotLimit()) return etcdErrors.tooManyRequests;
     this.#frozen = new FrozenStore(this.#reads);
-    this.#job = new TxnJob(this.#frozen, null, this.#request, this.#room);
+    this.#job = new TxnJob(this.#frozen, null, this.#request, this.#responseBudget);
     return null;
   }
 
@@ -375,7 +386,7 @@ export class ReadTxnJob implements Job<TxnResult | ErrorStatus> {
   }
 }
 
-function structuredState(store: Store) {
+function copyState(store: Store) {
   return { ...store.state, sweptTo: { ...store.state.sweptTo } };
 }
 

@@ -9,7 +9,7 @@ import { LeaseGrace } from './mvcc/lease-grace.ts';
 import { CLOCK_STEP_MS_MAX, clockOf, endingAfter, leasesFrom } from './mvcc/lease-table.ts';
 
 /** The maximum number of expiries proposed at a time. Each is a log entry, and other writes must get through. */
-const ENDING_MAX = 64;
+const EXPIRIES_MAX = 64;
 
 export interface LeaseTimeParts {
   readonly kv: { readonly view: View };
@@ -27,12 +27,12 @@ export interface LeaseTimeParts {
 export class LeaseTime {
   readonly #parts: LeaseTimeParts;
   /** The time of the last tick as leader, or null while this member is not the leader. */
-  #lookedAt: number | null = null;
+  #lastTickAt: number | null = null;
   /** Elapsed time not yet proposed. Capped at one clock step, because a longer gap means that the leader was paused. */
-  #owedMs = 0;
-  #isTelling = false;
-  readonly #prompt = new LeaseGrace();
-  readonly #ending = new Set<bigint>();
+  #pendingMs = 0;
+  #isProposing = false;
+  readonly #grace = new LeaseGrace();
+  readonly #expiring = new Set<bigint>();
   /**
    * The key in EXPIRY at which scans start. Earlier leases have expired or are about to, and skipping them avoids
    * scanning over their unflushed deletions.
@@ -44,67 +44,67 @@ export class LeaseTime {
   }
 
   /** Advances the clock and expires leases. Call it several times a second. */
-  look(): void {
+  tick(): void {
     const now = this.#parts.now();
-    const before = this.#lookedAt;
-    this.#lookedAt = this.#parts.driver.isLeader ? now : null;
-    if (this.#lookedAt === null || before === null) {
-      this.#owedMs = 0;
+    const before = this.#lastTickAt;
+    this.#lastTickAt = this.#parts.driver.isLeader ? now : null;
+    if (this.#lastTickAt === null || before === null) {
+      this.#pendingMs = 0;
       this.#from = EMPTY;
-      this.#prompt.forget();
+      this.#grace.forget();
       return;
     }
     if (leasesFrom(this.#parts.kv.view, this.#from, 1).ids.length === 0) return;
-    this.#owedMs = Math.min(this.#owedMs + now - before, CLOCK_STEP_MS_MAX);
-    this.#tell();
+    this.#pendingMs = Math.min(this.#pendingMs + now - before, CLOCK_STEP_MS_MAX);
+    this.#proposeClockStep();
   }
 
-  #tell(): void {
-    if (this.#isTelling) return;
-    this.#isTelling = true;
+  #proposeClockStep(): void {
+    if (this.#isProposing) return;
+    this.#isProposing = true;
     const { driver, kv } = this.#parts;
-    const passedMs = Math.floor(this.#owedMs);
-    this.#owedMs = 0;
+    const passedMs = Math.floor(this.#pendingMs);
+    this.#pendingMs = 0;
     const from = clockOf(kv.view);
-    const toldAt = this.#lookedAt!;
+    const proposedAt = this.#lastTickAt!;
     driver.propose(encodeClock(from + passedMs), {
       applied: () => {
-        this.#isTelling = false;
+        this.#isProposing = false;
         // A clock step of the previous leader may have been applied in between.
-        if (clockOf(kv.view) !== from + passedMs) this.#prompt.forget();
-        else this.#prompt.stepped({ from, lagMs: passedMs + this.#parts.now() - toldAt });
-        this.#endLeases();
+        if (clockOf(kv.view) !== from + passedMs) this.#grace.forget();
+        else this.#grace.stepped({ from, lagMs: passedMs + this.#parts.now() - proposedAt });
+        this.#expireDueLeases();
       },
       // Without a quorum nobody could renew a lease either: the time does not count.
       failed: () => {
-        this.#isTelling = false;
-        this.#prompt.forget();
+        this.#isProposing = false;
+        this.#grace.forget();
       },
     });
   }
 
-  #endLeases(): void {
+  #expireDueLeases(): void {
     const { driver, kv } = this.#parts;
-    if (!driver.isLeader || this.#ending.size > ENDING_MAX / 2) return;
+    if (!driver.isLeader || this.#expiring.size > EXPIRIES_MAX / 2) return;
     const clock = clockOf(kv.view);
-    const { ids, next } = leasesFrom(kv.view, this.#from, ENDING_MAX, clock);
+    const { ids, next } = leasesFrom(kv.view, this.#from, EXPIRIES_MAX, clock);
     this.#from = next ?? endingAfter(clock);
-    for (const id of ids) this.#end(id, encodeExpiry(id));
+    for (const id of ids) this.#proposeExpiry(id, encodeExpiry(id));
     if (this.#parts.endsPromptly?.() !== true) return;
-    const due = this.#prompt.due(kv.view, { clock, max: ENDING_MAX - ids.length });
-    for (const lease of due) this.#end(lease.id, encodePromptExpiry(lease));
+    const due = this.#grace.due(kv.view, { clock, max: EXPIRIES_MAX - ids.length });
+    for (const lease of due) this.#proposeExpiry(lease.id, encodePromptExpiry(lease));
   }
 
-  #end(id: bigint, command: Uint8Array): void {
-    if (this.#ending.has(id)) return;
-    this.#ending.add(id);
+  #proposeExpiry(id: bigint, command: Uint8Array): void {
+    if (this.#expiring.has(id)) return;
+    this.#expiring.add(id);
     const ended = () => {
-      this.#ending.delete(id);
-      this.#endLeases();
+      this.#expiring.delete(id);
+      this.#expireDueLeases();
     };
     // A failed expiry is retried on the next tick.
     const failed = () => {
-      this.#ending.delete(id);
+      this.#expiring.delete(id);
       this.#from = EMPTY;
     };
     this.#parts.driver.propose(command, { applied: ended, failed });

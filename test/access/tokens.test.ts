@@ -31,7 +31,7 @@ function tokensOf(flag: string, secret = 'of the cluster'): Tokens {
 
 async function userOf(tokens: Tokens, token: string): Promise<string | undefined> {
   await tokens.check(token);
-  return tokens.passOf(token)?.user;
+  return tokens.lookUp(token)?.user;
 }
 
 test.each([
@@ -85,7 +85,7 @@ test('a simple token lasts while it is used, and only in its cluster', async () 
   const refusals: unknown[] = [];
   for (const seconds of [9, 9, 9, 11, 0]) {
     await vi.advanceTimersByTimeAsync(seconds * 1000);
-    refusals.push(tokens.refusalOf(tokens.passOf(token)!));
+    refusals.push(tokens.refusalOf(tokens.lookUp(token)!));
   }
   expect(refusals).toEqual([
     null,
@@ -99,7 +99,7 @@ test('a simple token lasts while it is used, and only in its cluster', async () 
 test.each([
   ['neither simple nor jwt', 'other'],
   ['sign-method must be', 'jwt,sign-method=none'],
-  ['another kind', `jwt,sign-method=ES256,priv-key=${rsa}`],
+  ['wrong type', `jwt,sign-method=ES256,priv-key=${rsa}`],
 ])('a flag that earlier releases passed over is a warning: %s', (words, value) => {
   const { config, warnings } = serveSettings([`--auth-token=${value}`], {});
   expect([config.tokens.jwt, warnings]).toEqual([null, [expect.stringContaining(words)]]);

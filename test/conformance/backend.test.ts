@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { emptyPutRequest, encodePutRequest } from '../../src/api/kv-codec.ts';
 import { toBytes } from '../../src/api/proto-writer.ts';
-import { type Backend, NOWHERE, Table, type View } from '../../src/kv/backend/backend.ts';
+import { type Backend, Table, type View, ZERO_POSITION } from '../../src/kv/backend/backend.ts';
 import { MemoryBackend } from '../../src/kv/backend/memory.ts';
 import { compareBytes } from '../../src/kv/bytes.ts';
 import { CommandTag, encodeCommand } from '../../src/kv/commands/command.ts';
@@ -331,7 +331,7 @@ describe('a backend in memory', () => {
     backend.put(Table.LIVE, bytes('a'), bytes('1'), true);
     backend.commit({ term: 1, index: 1 });
     await backend.flush();
-    expect(backend.durable).toEqual(NOWHERE);
+    expect(backend.durable).toEqual(ZERO_POSITION);
   });
 });
 
@@ -341,7 +341,7 @@ describe('a backend in LMDB', () => {
     const first = new LmdbBackend(path, { flushIntervalMs: 1e6 });
     first.put(Table.LIVE, bytes('a'), bytes('1'), true);
     first.commit({ term: 3, index: 7 });
-    expect(first.durable).toEqual(NOWHERE);
+    expect(first.durable).toEqual(ZERO_POSITION);
     await first.flush();
     expect(first.durable).toEqual({ term: 3, index: 7 });
     await first.close();

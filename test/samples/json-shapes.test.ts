@@ -11,7 +11,7 @@ import { ScheduleTable } from '../../src/coordination/schedules/schedule-table.t
 import { Accounts } from '../../src/etcd/access/accounts.ts';
 import { AlarmTable } from '../../src/etcd/access/alarm-table.ts';
 import { readRecord } from '../../src/etcd/access/records.ts';
-import type { Note as CheckCommand } from '../../src/etcd/corruption/store-check.ts';
+import type { CheckCommand } from '../../src/etcd/corruption/store-check.ts';
 import { encodeMember } from '../../src/etcd/member/members.ts';
 import { MemoryBackend } from '../../src/kv/backend/memory.ts';
 import { bookData, type Page } from '../../src/members/address-book.ts';

@@ -19,7 +19,7 @@ export const BASE_PORT = 2379;
 const STEP = 10_000;
 
 /** 2379, 22379, 32379, ... and the port after each. */
-export function usualPorts(count: number): NodePorts[] {
+export function defaultPorts(count: number): NodePorts[] {
   return Array.from({ length: count }, (_, i) => {
     const client = BASE_PORT + (i === 0 ? 0 : (i + 1) * STEP);
     return { client, peer: client + 1 };
@@ -35,7 +35,7 @@ export function portsFrom(base: number, count: number): NodePorts[] {
 }
 
 export async function demoPorts(count: number, base: number | undefined): Promise<DemoPorts> {
-  const nodes = base === undefined ? usualPorts(count) : portsFrom(base, count);
+  const nodes = base === undefined ? defaultPorts(count) : portsFrom(base, count);
   const taken = await takenPort(nodes.flatMap(({ client, peer }) => [client, peer]));
   if (taken === null) return { nodes, taken };
   if (base !== undefined) throw portTaken(taken, base + 2 * count - 1);

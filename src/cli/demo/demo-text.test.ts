@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
 import { ownCommand } from '../terminal/own-command.ts';
 import { NO_STYLE } from '../terminal/style.ts';
-import { portsFrom, usualPorts } from './demo-ports.ts';
+import { defaultPorts, portsFrom } from './demo-ports.ts';
 import { type BannerFacts, banner, eventLine } from './demo-text.ts';
 
 function facts(overrides: Partial<BannerFacts> = {}): BannerFacts {
-  const nodes = usualPorts(3).map(({ client, peer }, i) => ({
+  const nodes = defaultPorts(3).map(({ client, peer }, i) => ({
     name: 'abc'[i]!,
     role: i === 0 ? 'leader' : 'follower',
     clientUrl: `http://127.0.0.1:${client}`,

@@ -48,7 +48,7 @@ export function banner(facts: BannerFacts, style: Style): string {
     '',
     ...moved,
     `  Leader elected in ${facts.electedMs} ms (term ${facts.term}). Can lose ${facts.canLose} of ${nodes.length}.`,
-    ...tries(facts).map((line, i) => `  ${(i === 0 ? 'Try' : '').padEnd(7)}${line}`),
+    ...exampleCommands(facts).map((line, i) => `  ${(i === 0 ? 'Try' : '').padEnd(7)}${line}`),
     ...(facts.playground === null ? [] : [`  Learn  ${facts.playground}`]),
     `  ${facts.hasKeys ? `Keys   ${KEYS}` : 'Stop   with SIGTERM or SIGINT (Ctrl-C)'}`,
     '',
@@ -62,7 +62,7 @@ function indented(text: string): string[] {
     .map(line => `  ${line}`);
 }
 
-function tries({ nodes, command }: BannerFacts): string[] {
+function exampleCommands({ nodes, command }: BannerFacts): string[] {
   const addresses = nodes.map(({ clientUrl }) => clientUrl.replace('http://', ''));
   const [first] = addresses;
   const isUsual = first === `127.0.0.1:${BASE_PORT}`;

@@ -25,7 +25,7 @@ export interface DemoFlags {
 }
 
 const FIRST_LEADER_MS = 30_000;
-const LOOK_MS = 20;
+const POLL_MS = 20;
 
 export function demo(this: CliContext, flags: DemoFlags): Promise<void> {
   return reporting(this, async () => {
@@ -87,7 +87,7 @@ class Demo {
     if (this.#closed) return;
     const hasKeys = this.#context.stdin.isTTY === true;
     this.#printBanner(ports, electedMs, hasKeys);
-    this.#timers.add(setInterval(() => this.#look(), LOOK_MS));
+    this.#timers.add(setInterval(() => this.#reportLeaderChange(), POLL_MS));
     await new Promise<void>(resolve => {
       if (hasKeys) this.#stopKeys = readKeys(key => this.#press(key, resolve));
       if (seconds !== undefined) this.#timers.add(setTimeout(resolve, seconds * 1000));
@@ -96,7 +96,7 @@ class Demo {
 
   nodeFailed(node: DemoNode, why: string): void {
     this.#killed.push(node);
-    this.#say(`${node.name} has failed: ${why}`);
+    this.#printEvent(`${node.name} has failed: ${why}`);
   }
 
   close(): void {
@@ -116,7 +116,7 @@ class Demo {
         return electedMs;
       }
       if (performance.now() - startedAt > FIRST_LEADER_MS) throw noLeader();
-      await new Promise(resolve => this.#timers.add(setTimeout(resolve, LOOK_MS)));
+      await new Promise(resolve => this.#timers.add(setTimeout(resolve, POLL_MS)));
     }
     return 0;
   }
@@ -138,15 +138,15 @@ class Demo {
     stdout.write(text);
   }
 
-  #say(text: string, key = ''): void {
+  #printEvent(text: string, key = ''): void {
     this.#context.process.stdout.write(`${eventLine(new Date(), key, text)}\n`);
   }
 
   /** Prints a line if the leader or term has changed. */
-  #look(): void {
+  #reportLeaderChange(): void {
     const { leader } = this.#cluster;
     if (leader === null) {
-      if (this.#leader !== null) this.#leaderless();
+      if (this.#leader !== null) this.#markLeaderless();
       return;
     }
     const { term } = leader;
@@ -155,10 +155,10 @@ class Demo {
       this.#leader === null ? ` after ${ms(performance.now() - this.#leaderlessAt)}` : '';
     this.#leader = leader;
     this.#term = term;
-    this.#say(`${leader.name} is leader of term ${term}${after}`);
+    this.#printEvent(`${leader.name} is leader of term ${term}${after}`);
   }
 
-  #leaderless(): void {
+  #markLeaderless(): void {
     this.#leader = null;
     this.#leaderlessAt = performance.now();
   }
@@ -166,43 +166,43 @@ class Demo {
   #press(key: string, quit: () => void): void {
     if (key === 'q') return quit();
     if (key === 'o') this.#openPlayground();
-    if (key === 'h') for (const line of HELP_LINES) this.#say(line);
+    if (key === 'h') for (const line of HELP_LINES) this.#printEvent(line);
     if (key !== 'k' && key !== 'r') return;
     // Ignore the key while a kill or restart is in progress.
     if (this.#busy) return;
     this.#busy = true;
     const work = key === 'k' ? this.#kill() : this.#restart();
     work
-      .catch((error: unknown) => this.#say(`failed: ${String(error)}`, key))
+      .catch((error: unknown) => this.#printEvent(`failed: ${String(error)}`, key))
       .finally(() => {
         this.#busy = false;
       });
   }
 
   #openPlayground(): void {
-    if (this.#playground === null) return this.#say('the playground is not built', 'o');
+    if (this.#playground === null) return this.#printEvent('the playground is not built', 'o');
     openBrowser(this.#playground);
-    this.#say(`opened ${this.#playground}`, 'o');
+    this.#printEvent(`opened ${this.#playground}`, 'o');
   }
 
   async #kill(): Promise<void> {
     const { leader } = this.#cluster;
-    if (leader === null) return this.#say('there is no leader to kill', 'k');
+    if (leader === null) return this.#printEvent('there is no leader to kill', 'k');
     const { term } = leader;
     this.#killed.push(leader);
-    this.#leaderless();
-    this.#say(`killed ${leader.name} (leader, term ${term})`, 'k');
+    this.#markLeaderless();
+    this.#printEvent(`killed ${leader.name} (leader, term ${term})`, 'k');
     await leader.kill();
     if (this.#cluster.canLose < 0) {
-      this.#say('no majority is left: writes wait until you restart a node with r');
+      this.#printEvent('no majority is left: writes wait until you restart a node with r');
     }
   }
 
   async #restart(): Promise<void> {
     const node = this.#killed.shift();
-    if (node === undefined) return this.#say('no node is down', 'r');
+    if (node === undefined) return this.#printEvent('no node is down', 'r');
     await node.start(why => this.nodeFailed(node, why));
-    this.#say(`started ${node.name} again from its files`, 'r');
+    this.#printEvent(`started ${node.name} again from its files`, 'r');
   }
 }
 

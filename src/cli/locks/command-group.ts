@@ -5,10 +5,10 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import type { Environment } from '../terminal/context.ts';
 import { hasTerminal } from '../terminal/programs.ts';
 
-const LOOK_MS = 20;
+const POLL_MS = 20;
 
 /** The watchdog's shell script. Reads a process or group id, then kills it once stdin closes (this program died). */
-const GUARD =
+const WATCHDOG_SCRIPT =
   'read -r id || exit; read -r _; kill -s TERM -- "$id"; sleep "$1"; kill -s KILL -- "$id"';
 
 export class CommandGroup {
@@ -17,39 +17,39 @@ export class CommandGroup {
    * Whether the command has its own process group. On a terminal it stays in the foreground group, and only the command
    * itself is signalled.
    */
-  readonly #isOwn = process.platform !== 'win32' && !hasTerminal();
-  readonly #guard: ChildProcess | null;
+  readonly #hasOwnGroup = process.platform !== 'win32' && !hasTerminal();
+  readonly #watchdog: ChildProcess | null;
 
   /** `graceMs` is the watchdog's delay between SIGTERM and SIGKILL if this program dies. */
   constructor([program, ...args]: readonly string[], env: Environment, graceMs: number) {
     // Start the watchdog first, so that the command never runs without one.
-    this.#guard = guard(graceMs);
+    this.#watchdog = startWatchdog(graceMs);
     try {
-      this.child = spawn(program!, args, { stdio: 'inherit', env, detached: this.#isOwn });
+      this.child = spawn(program!, args, { stdio: 'inherit', env, detached: this.#hasOwnGroup });
     } catch (error) {
       this.release();
       throw error;
     }
     const { pid } = this.child;
-    if (pid !== undefined) this.#guard?.stdin?.write(`${this.#isOwn ? -pid : pid}\n`);
+    if (pid !== undefined) this.#watchdog?.stdin?.write(`${this.#hasOwnGroup ? -pid : pid}\n`);
   }
 
   signal(signal: NodeJS.Signals): void {
-    if (!this.#isOwn) this.child.kill(signal);
+    if (!this.#hasOwnGroup) this.child.kill(signal);
     else this.#signalAll(signal);
   }
 
   /** Stops the watchdog after the command has exited. Remaining child processes keep running. */
   release(): void {
-    this.#guard?.kill('SIGKILL');
+    this.#watchdog?.kill('SIGKILL');
   }
 
   /** Waits up to `graceMs` for the child processes of a signalled command to exit, then kills them. */
   async end(graceMs: number): Promise<void> {
     const endAt = performance.now() + graceMs;
-    while (this.#isOwn && this.#signalAll(0)) {
+    while (this.#hasOwnGroup && this.#signalAll(0)) {
       if (performance.now() >= endAt) return void this.#signalAll('SIGKILL');
-      await new Promise(resolve => setTimeout(resolve, LOOK_MS));
+      await new Promise(resolve => setTimeout(resolve, POLL_MS));
     }
   }
 
@@ -65,9 +65,9 @@ export class CommandGroup {
 }
 
 /** Starts the watchdog in its own process group, because it must outlive this process. */
-function guard(graceMs: number): ChildProcess | null {
+function startWatchdog(graceMs: number): ChildProcess | null {
   if (process.platform === 'win32') return null;
-  const args = ['-c', GUARD, 'guard', String(Math.ceil(graceMs / 1000))];
+  const args = ['-c', WATCHDOG_SCRIPT, 'guard', String(Math.ceil(graceMs / 1000))];
   const child = spawn('sh', args, { stdio: ['pipe', 'ignore', 'ignore'], detached: true });
   // If there is no shell, the command runs without a watchdog.
   child.on('error', () => {});

@@ -6,7 +6,6 @@ import type { Lock } from '../../client/coordination/lock.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { flag, option } from '../terminal/flags.ts';
-import { interruption } from '../terminal/interruption.ts';
 import { usageError } from '../terminal/report.ts';
 import {
   type ClientFlags,
@@ -15,10 +14,11 @@ import {
   runClientCommand,
   type Session,
 } from '../terminal/session.ts';
+import { interruption } from '../terminal/signals.ts';
 import { printable, printableBytes } from '../terminal/table.ts';
 import { shellWord } from '../terminal/values.ts';
-import { reachable, ttlFlag } from './lock.ts';
-import { workUnder } from './work.ts';
+import { checkReachable, ttlFlag } from './lock.ts';
+import { runUnderLock } from './run-under-lock.ts';
 
 interface ElectFlags extends ClientFlags {
   readonly ttl: number;
@@ -36,7 +36,7 @@ async function elect(this: CliContext, flags: ElectFlags, ...words: string[]): P
     if (flags.listen && (command.length > 0 || flags.value !== undefined)) {
       throw usageError('--listen only observes: it takes neither --value nor a command.');
     }
-    await reachable(session, name);
+    await checkReachable(session, name);
     const stop = interruption();
     try {
       if (flags.listen) return await listen(session, name, stop.signal);
@@ -45,13 +45,13 @@ async function elect(this: CliContext, flags: ElectFlags, ...words: string[]): P
       const work = { command, env, ttlMs: flags.ttl, stop: stop.signal, advice };
       const run = (leadership: Lock) => {
         printElected(session, leadership);
-        return command.length > 0 ? workUnder(leadership, work) : untilLost(session, leadership);
+        return command.length > 0 ? runUnderLock(leadership, work) : untilLost(session, leadership);
       };
       const { ttl: ttlMs, value } = flags;
       const options = { ttlMs, signal: stop.signal, ...(value !== undefined && { value }) };
       return (await session.client.elect(name, run, options)) ?? ExitCode.INTERRUPTED;
     } finally {
-      stop.forget();
+      stop.dispose();
     }
   });
 }

@@ -28,9 +28,9 @@ import { renewals } from './keep-alive.ts';
 
 const SCHEMA = 'kontiki.lease/1';
 /** The maximum number of concurrent lease lookups. */
-const ASKED_MAX = 64;
+const LOOKUPS_MAX = 64;
 /** The maximum number of leases in table output. */
-const SHOWN_MAX = 1000;
+const TABLE_ROWS_MAX = 1000;
 
 async function grant(this: CliContext, flags: ClientFlags, seconds: number): Promise<void> {
   await runClientCommand(this, flags, async session => {
@@ -56,8 +56,8 @@ async function list(this: CliContext, flags: ClientFlags): Promise<void> {
     } else if (session.format === 'plain') {
       session.print(ids.map(id => `${formatLease(id)}\n`).join(''));
     } else {
-      session.print(await leaseTable(session, ids.slice(0, SHOWN_MAX)));
-      const more = ids.length - SHOWN_MAX;
+      session.print(await leaseTable(session, ids.slice(0, TABLE_ROWS_MAX)));
+      const more = ids.length - TABLE_ROWS_MAX;
       if (more > 0) session.print(`and ${formatCount(more)} more: -o plain shows all\n`);
     }
     return ExitCode.OK;
@@ -66,8 +66,8 @@ async function list(this: CliContext, flags: ClientFlags): Promise<void> {
 
 async function leaseTable(session: Session, ids: readonly bigint[]): Promise<string> {
   const rows: string[][] = [];
-  for (let at = 0; at < ids.length; at += ASKED_MAX) {
-    const some = ids.slice(at, at + ASKED_MAX);
+  for (let at = 0; at < ids.length; at += LOOKUPS_MAX) {
+    const some = ids.slice(at, at + LOOKUPS_MAX);
     for (const lease of await Promise.all(some.map(id => find(session, id)))) {
       if (lease !== null) rows.push([formatLease(lease.id), ...cells(lease)]);
     }

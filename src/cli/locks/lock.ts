@@ -6,7 +6,6 @@ import { LockError } from '../../client/coordination/lock-error.ts';
 import { prefixRange } from '../../client/operations.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
-import { interruption } from '../terminal/interruption.ts';
 import { CliError, usageError } from '../terminal/report.ts';
 import {
   type ClientFlags,
@@ -16,9 +15,10 @@ import {
   runClientCommand,
   type Session,
 } from '../terminal/session.ts';
+import { interruption } from '../terminal/signals.ts';
 import { printable } from '../terminal/table.ts';
 import { parseDuration, shellWord } from '../terminal/values.ts';
-import { lostError, workUnder } from './work.ts';
+import { lostError, runUnderLock } from './run-under-lock.ts';
 
 interface LockFlags extends ClientFlags {
   readonly ttl: number;
@@ -29,32 +29,32 @@ async function lock(this: CliContext, flags: LockFlags, ...words: string[]): Pro
   const [name = '', ...command] = words;
   await runClientCommand(this, flags, async session => {
     if (name === '') throw usageError('The name of the lock is empty.');
-    await reachable(session, name);
+    await checkReachable(session, name);
     const stop = interruption();
     try {
-      const held = await take(session, name, flags, stop.signal);
+      const held = await acquire(session, name, flags, stop.signal);
       if (held === null) return ExitCode.INTERRUPTED;
       await using _ = held;
       const { env } = this.process;
       const work = { command, env, ttlMs: flags.ttl, stop: stop.signal };
       return command.length > 0
-        ? await workUnder(held, work)
+        ? await runUnderLock(held, work)
         : await hold(session, held, stop.signal);
     } finally {
-      stop.forget();
+      stop.dispose();
     }
   });
 }
 
 /** Fails at once when no server answers, as other commands do. Reads only keys that the lock itself reads. */
-export async function reachable(session: Session, name: string): Promise<void> {
+export async function checkReachable(session: Session, name: string): Promise<void> {
   await request(session, { kind: 'read' }, settings =>
     session.client.range(prefixRange(`${name}/`), { countOnly: true, ...settings }),
   );
 }
 
 /** Acquires the lock. Returns null if the wait was interrupted. */
-async function take(
+async function acquire(
   { client, endpointsFlag }: Session,
   name: string,
   { ttl: ttlMs, wait: waitMs = Number.POSITIVE_INFINITY }: LockFlags,

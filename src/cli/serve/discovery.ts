@@ -71,14 +71,15 @@ async function withMembers(config: ServerConfig, urls: readonly string[]): Promi
 async function ownUrl(urls: readonly string[], advertised: readonly string[]): Promise<string> {
   const same = urls.find(url => advertised.includes(url));
   if (same !== undefined) return same;
-  const own = (await Promise.all(advertised.map(placesOf))).flat();
-  for (const url of urls) if ((await placesOf(url)).some(place => own.includes(place))) return url;
+  const own = (await Promise.all(advertised.map(resolveAddresses))).flat();
+  for (const url of urls)
+    if ((await resolveAddresses(url)).some(place => own.includes(place))) return url;
   throw new Error(
     `--initial-advertise-peer-urls (${advertised.join(', ')}) is none of ${urls.join(', ')}`,
   );
 }
 
-async function placesOf(url: string): Promise<string[]> {
+async function resolveAddresses(url: string): Promise<string[]> {
   const { host, port } = parseUrl('discovery-srv', url);
   const found = await lookup(host, { all: true }).catch(() => []);
   return found.map(({ address }) => `${url.split(':')[0]} ${address} ${port}`);

@@ -10,7 +10,7 @@ import { OLD_NAMES } from './other-flags.ts';
 import { type Given, SERVE_FLAGS } from './serve-flags.ts';
 
 /** Flags that still apply with --config-file. etcd lacks them, so an etcd config file would not contain them. */
-const BESIDE_A_FILE = new Set(['config-file', 'peer-secret-file', 'allow-insecure-peers']);
+const FLAGS_KEPT_WITH_FILE = new Set(['config-file', 'peer-secret-file', 'allow-insecure-peers']);
 
 export interface GivenSettings {
   readonly given: Given;
@@ -96,7 +96,7 @@ function withFormerDirectory(settings: GivenSettings, former: string | null): Gi
 
 /** As in etcd, a file takes the place of flags and variables. */
 function withFile(file: GivenSettings, others: Given): GivenSettings {
-  const kept = [...others].filter(([name]) => BESIDE_A_FILE.has(name));
+  const kept = [...others].filter(([name]) => FLAGS_KEPT_WITH_FILE.has(name));
   const given = new Map([...kept, ...renamed(file.given)]);
   const dropped = [...others].filter(([name, { text }]) => given.get(name)?.text !== text);
   const warnings = dropped.map(

@@ -21,7 +21,7 @@ async function filesAfter(rotation: Partial<Rotation>): Promise<string[]> {
   };
   const file = new LogFile(join(directory, 'a.log'), settings, error => expect.fail(error.message));
   for (const line of '1234') file.write(line);
-  await file.tidied;
+  await file.cleanedUp;
   return readdirSync(directory)
     .sort()
     .map(name => {

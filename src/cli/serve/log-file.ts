@@ -36,25 +36,25 @@ export interface Rotation {
 export class LogFile {
   readonly #path: string;
   readonly #rotation: Rotation | null;
-  readonly #tidyingFailed: (error: Error) => void;
+  readonly #onCleanupError: (error: Error) => void;
   #descriptor: number;
   #rotatedAtMs = 0;
-  #tidying: Promise<void> = Promise.resolve();
+  #cleanup: Promise<void> = Promise.resolve();
 
-  constructor(path: string, rotation: Rotation | null, tidyingFailed: (error: Error) => void) {
+  constructor(path: string, rotation: Rotation | null, onCleanupError: (error: Error) => void) {
     this.#path = resolve(path);
     this.#rotation = rotation;
-    this.#tidyingFailed = tidyingFailed;
+    this.#onCleanupError = onCleanupError;
     this.#descriptor = this.#open();
   }
 
   /** Resolves when older files are compressed and removed. */
-  get tidied(): Promise<void> {
-    return this.#tidying;
+  get cleanedUp(): Promise<void> {
+    return this.#cleanup;
   }
 
   write(line: string | Uint8Array): void {
-    if (this.#rotation !== null) this.#makeRoom(Buffer.byteLength(line), this.#rotation);
+    if (this.#rotation !== null) this.#rotateIfFull(Buffer.byteLength(line), this.#rotation);
     writeFileSync(this.#descriptor, line);
   }
 
@@ -63,29 +63,31 @@ export class LogFile {
     return openSync(this.#path, 'a', FILE_MODE);
   }
 
-  #makeRoom(bytes: number, rotation: Rotation): void {
+  #rotateIfFull(bytes: number, rotation: Rotation): void {
     const full = this.#descriptor;
     const { size } = fstatSync(full);
     if (size === 0 || size + bytes <= rotation.maxsize * 2 ** 20) return;
     this.#rotatedAtMs = Math.max(Date.now(), this.#rotatedAtMs + 1);
     if (existsSync(this.#path))
-      renameSync(this.#path, this.#olderFile(stampOf(this.#rotatedAtMs, rotation)));
+      renameSync(this.#path, this.#rotatedPath(stampOf(this.#rotatedAtMs, rotation)));
     this.#descriptor = this.#open();
     closeSync(full);
-    this.#tidying = this.#tidying.then(() => this.#tidy(rotation)).catch(this.#tidyingFailed);
+    this.#cleanup = this.#cleanup
+      .then(() => this.#cleanUpRotated(rotation))
+      .catch(this.#onCleanupError);
   }
 
-  #olderFile(stamp: string): string {
+  #rotatedPath(stamp: string): string {
     const { dir, name, ext } = parse(this.#path);
     return join(dir, `${name}-${stamp}${ext}`);
   }
 
-  async #tidy(rotation: Rotation): Promise<void> {
+  async #cleanUpRotated(rotation: Rotation): Promise<void> {
     const { maxage, maxbackups, compress } = rotation;
-    const oldest = this.#olderFile(
+    const oldest = this.#rotatedPath(
       stampOf(maxage > 0 ? Date.now() - maxage * DAY_MS : 0, rotation),
     );
-    for (const [newer, file] of (await this.#olderFiles()).entries()) {
+    for (const [newer, file] of (await this.#rotatedFiles()).entries()) {
       const isKept = file >= oldest && (maxbackups === 0 || newer < maxbackups);
       if (!isKept) await Promise.all([file, `${file}.gz`].map(path => rm(path, { force: true })));
       else if (compress && existsSync(file)) await compressFile(file);
@@ -93,11 +95,11 @@ export class LogFile {
   }
 
   /** Lists the rotated files, newest first, without the `.gz` suffix. */
-  async #olderFiles(): Promise<string[]> {
+  async #rotatedFiles(): Promise<string[]> {
     const dir = dirname(this.#path);
     const names = new Set((await readdir(dir)).map(name => name.replace(/\.gz$/, '')));
     const own = [...names].filter(
-      name => STAMP.test(name) && join(dir, name) === this.#olderFile(STAMP.exec(name)![0]),
+      name => STAMP.test(name) && join(dir, name) === this.#rotatedPath(STAMP.exec(name)![0]),
     );
     return own
       .map(name => join(dir, name))

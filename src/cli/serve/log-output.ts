@@ -7,17 +7,17 @@ import type { CliStream } from '../terminal/context.ts';
 const UNREAD_BYTES_MAX = 1024 * 1024;
 
 /** The members of a Node stream that report errors and backpressure. Streams in tests may lack them. */
-interface Troubled {
+interface StreamHealth {
   readonly writableLength?: number;
   on?(event: 'error', listener: () => void): unknown;
   removeAllListeners?(event: 'error'): unknown;
 }
 
 export class LogOutput {
-  readonly #stream: CliStream & Troubled;
+  readonly #stream: CliStream & StreamHealth;
   #lost = 0;
 
-  constructor(stream: CliStream & Troubled) {
+  constructor(stream: CliStream & StreamHealth) {
     this.#stream = stream;
     // A closed pipe or a full disk ends other commands (see main.ts), but must not end a server.
     stream.removeAllListeners?.('error');
@@ -38,7 +38,7 @@ export class LogOutput {
     }
     const lost = this.#lost;
     try {
-      if (lost > 0) this.#stream.write(noteOf(lost));
+      if (lost > 0) this.#stream.write(lostLinesWarning(lost));
       this.#lost -= lost;
       this.#stream.write(line);
     } catch {
@@ -48,7 +48,7 @@ export class LogOutput {
   }
 }
 
-function noteOf(lost: number): string {
+function lostLinesWarning(lost: number): string {
   const msg = 'log lines were lost: the output was full, closed or slow';
   return `${JSON.stringify({ level: 'warn', ts: new Date().toISOString(), msg, lost })}\n`;
 }

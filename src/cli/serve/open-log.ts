@@ -26,7 +26,7 @@ export function openLog(process: CliProcess, settings: LogSettings): OpenLog {
     for (const output of outputs) output.write(line);
   };
   const logger = jsonLogger(settings.level, write, settings.format);
-  return { logger, finish: () => Promise.all(files.map(file => file.tidied)) };
+  return { logger, finish: () => Promise.all(files.map(file => file.cleanedUp)) };
 }
 
 function openFile(

@@ -7,7 +7,7 @@ function because(why: string, ...names: string[]): Record<string, string> {
   return Object.fromEntries(names.map(name => [name, why]));
 }
 
-const ONCE_EXPERIMENTAL = [
+const FORMERLY_EXPERIMENTAL = [
   'max-learners',
   'backend-bbolt-freelist-type',
   'bootstrap-defrag-threshold-megabytes',
@@ -30,7 +30,7 @@ const ONCE_EXPERIMENTAL = [
 
 /** Maps each old flag name to its current name. */
 export const OLD_NAMES: Readonly<Record<string, string>> = {
-  ...Object.fromEntries(ONCE_EXPERIMENTAL.map(name => [`experimental-${name}`, name])),
+  ...Object.fromEntries(FORMERLY_EXPERIMENTAL.map(name => [`experimental-${name}`, name])),
   'log-output': 'log-outputs',
 };
 

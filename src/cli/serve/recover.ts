@@ -25,14 +25,14 @@ export interface RecoverFlags {
 export function recover(this: CliContext, flags: RecoverFlags): Promise<void> {
   const { stdout } = this.process;
   return reporting(this, async () => {
-    let undone = UNDONE;
+    let undone = NOTHING_CHANGED;
     const accept = (loss: NamedLoss) => {
       stdout.write(describeLoss(loss));
-      if (loss.isFollowed) undone = FOLLOWED;
+      if (loss.isFollowed) undone = ALREADY_RECOVERED;
       return flags.acceptDataLoss;
     };
     const { dataDir, peerAutoTls, acceptSecondCluster } = flags;
-    const settings = { proof: proofOf(flags), peerAutoTls, acceptSecondCluster };
+    const settings = { proof: peerCredentialsOf(flags), peerAutoTls, acceptSecondCluster };
     const isDone = await recoverData(dataDir, settings, accept).catch(refused);
     stdout.write(isDone ? DONE : undone);
     if (isDone && peerAutoTls) stdout.write(NEW_KEYS);
@@ -41,7 +41,7 @@ export function recover(this: CliContext, flags: RecoverFlags): Promise<void> {
 }
 
 /** Builds the peer credentials from the same flags that the server takes. */
-function proofOf(flags: RecoverFlags): MemberProof {
+function peerCredentialsOf(flags: RecoverFlags): MemberProof {
   const names = ['peer-secret-file', 'peer-cert-file', 'peer-key-file', 'peer-trusted-ca-file'];
   const { peerSecretFile, peerCertFile, peerKeyFile, peerTrustedCaFile } = flags;
   const texts = [peerSecretFile, peerCertFile, peerKeyFile, peerTrustedCaFile];
@@ -62,7 +62,7 @@ Done: this data directory is now a single-member cluster.
 const NEW_KEYS = `         with --peer-auto-tls they have new keys: first member remove for all of them, then member add
 `;
 
-const UNDONE = `
+const NOTHING_CHANGED = `
 Nothing was changed.
   next   if the others can be started, start them instead: nothing is lost then
          if they are running but do not answer, pass the peer credentials: --peer-secret-file, or
@@ -72,7 +72,7 @@ Nothing was changed.
 `;
 
 /** Printed if a recovered cluster has replaced this one. Restarted members of the old cluster would wait forever. */
-const FOLLOWED = `
+const ALREADY_RECOVERED = `
 Nothing was changed. Members have learned that a recovered cluster replaced this one: their logs name it.
   next   to keep that cluster, start its members, and start this member with an empty data directory
          to keep this cluster instead, stop all members of both, and run this command on each old member. Repeat

@@ -17,7 +17,7 @@ type Check = (value: GivenValue, given: Given) => unknown;
 type Checks = Readonly<Partial<Record<string, Check>>>;
 
 /** An earlier release accepted these flags with any value. */
-const ONCE_IGNORED: Checks = {
+const FORMERLY_IGNORED: Checks = {
   'max-learners': integerOf,
   'auth-token': jwtConfig,
   'auth-token-ttl': integerOf,
@@ -31,7 +31,7 @@ const ONCE_IGNORED: Checks = {
 };
 
 /** An earlier release did not know these settings: it refused the flag, but ignored the variable. */
-const ONCE_UNKNOWN: Checks = {
+const FORMERLY_UNKNOWN: Checks = {
   debug: booleanOf,
   'allow-insecure-peers': booleanOf,
   'memory-mlock': value => checkSupported('memory-mlock', value),
@@ -40,7 +40,7 @@ const ONCE_UNKNOWN: Checks = {
 };
 
 /** Only the first release ignored these flags. A member with data may date from then; a new member is refused. */
-const FIRST_IGNORED: Checks = {
+const IGNORED_BY_FIRST_RELEASE: Checks = {
   'watch-progress-notify-interval': progressInterval,
   // The retention is checked first, together with the mode, so it is never read in a mode that was not meant.
   'auto-compaction-retention': (_, given) => retention(given),
@@ -50,7 +50,7 @@ const FIRST_IGNORED: Checks = {
 /** Switches that an earlier release accepted with an empty value, meaning off. */
 const OFF_WHEN_EMPTY = ['client-cert-auth', 'auto-tls', 'peer-client-cert-auth', 'peer-auto-tls'];
 
-export function withoutUnusable(settings: GivenSettings): GivenSettings {
+export function dropInvalidLegacyValues(settings: GivenSettings): GivenSettings {
   const [given, warnings] = [new Map(settings.given), [...settings.warnings]];
   const dropInvalid = (checks: Checks, applies: (value: GivenValue) => boolean) => {
     for (const [name, check] of Object.entries(checks)) {
@@ -64,9 +64,9 @@ export function withoutUnusable(settings: GivenSettings): GivenSettings {
       }
     }
   };
-  dropInvalid(ONCE_IGNORED, () => true);
-  dropInvalid(ONCE_UNKNOWN, isVariable);
-  dropInvalid(FIRST_IGNORED, () => hasMember(dataDirOf(given)));
+  dropInvalid(FORMERLY_IGNORED, () => true);
+  dropInvalid(FORMERLY_UNKNOWN, isVariable);
+  dropInvalid(IGNORED_BY_FIRST_RELEASE, () => hasMember(dataDirOf(given)));
   for (const name of OFF_WHEN_EMPTY) if (given.get(name)?.text === '') given.delete(name);
   return { given, warnings: [...new Set(warnings)] };
 }

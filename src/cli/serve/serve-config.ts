@@ -12,7 +12,12 @@ import {
   socketFileOf,
 } from '../../etcd/config/config.ts';
 import { sharePort } from '../../etcd/shared-port.ts';
-import { hasMember, isFile, isOfEtcd, unfinishedRestore } from '../../etcd/startup/data-dir.ts';
+import {
+  hasMember,
+  holdsEtcdData,
+  isFile,
+  unfinishedRestore,
+} from '../../etcd/startup/data-dir.ts';
 import { openPeersWarnings } from '../../etcd/startup/open-peers.ts';
 import { usageError } from '../terminal/report.ts';
 import { progressInterval, retention } from './compaction-settings.ts';
@@ -21,7 +26,7 @@ import { dataDirOf, givenSettings } from './given-settings.ts';
 import { booleanOf, durationOf, type GivenValue, integerOf, isOn, listOf } from './go-flags.ts';
 import { type LogSettings, logSettings, logWarnings } from './log-settings.ts';
 import { checkSupported, IGNORED_FLAGS } from './other-flags.ts';
-import { withoutUnusable } from './released-settings.ts';
+import { dropInvalidLegacyValues } from './released-settings.ts';
 import { auditConfig, bcryptCost, httpConfig } from './serve-access.ts';
 import type { Given } from './serve-flags.ts';
 import { clientTls, memberProof, peerAutoTls, tlsWarnings } from './serve-tls.ts';
@@ -41,7 +46,7 @@ export function serveSettings(
   args: readonly string[],
   env: Readonly<Partial<Record<string, string>>>,
 ): ServeSettings {
-  const { given, warnings } = withoutUnusable(givenSettings(args, env));
+  const { given, warnings } = dropInvalidLegacyValues(givenSettings(args, env));
   const log = logSettings(given);
   for (const [name, value] of given) checkSupported(name, value);
   const config = serverConfig(given);
@@ -190,7 +195,7 @@ function refuseForeignData(dataDir: string): void {
   if (isFile(dataDir)) throw usageError(`--data-dir: ${dataDir} is a file, not a directory.`);
   const unfinished = unfinishedRestore(dataDir);
   if (unfinished !== null) throw usageError(`${unfinished}.`);
-  if (!isOfEtcd(dataDir)) return;
+  if (!holdsEtcdData(dataDir)) return;
   throw usageError(`--data-dir: ${dataDir} holds the data of etcd, which Kontiki can't read.`, [
     '--data-dir DIR                   names another directory, for a new cluster',
     'kontiki snapshot restore FILE    fills it from a snapshot of etcd, with revisions and leases',

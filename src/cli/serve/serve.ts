@@ -11,7 +11,7 @@ import { CliError, reporting } from '../terminal/report.ts';
 import { StopSignals } from '../terminal/signals.ts';
 import { styleFor } from '../terminal/style.ts';
 import { discovered } from './discovery.ts';
-import { tuneCollector } from './garbage.ts';
+import { tuneCollector } from './gc-tuning.ts';
 import { nodeFailureReport } from './node-advice.ts';
 import { openLog } from './open-log.ts';
 import { type ServeSettings, serveSettings } from './serve-config.ts';

@@ -10,12 +10,12 @@ import { CliError } from '../terminal/report.ts';
 export function writePage(path: string, { violation }: SimResult): boolean {
   const explanation = violation?.explanation;
   if (explanation === undefined) return false;
-  atFile(path, () => writeFileSync(path, explanationHtml(explanation)));
+  withFileErrors(path, () => writeFileSync(path, explanationHtml(explanation)));
   return true;
 }
 
 /** Runs a file operation and reports its failure as a CliError that names the file. */
-export function atFile<T>(path: string, run: () => T): T {
+export function withFileErrors<T>(path: string, run: () => T): T {
   try {
     return run();
   } catch (error) {

@@ -20,8 +20,8 @@ import { StopSignals } from '../terminal/signals.ts';
 import { styleFor } from '../terminal/style.ts';
 import { formatDuration } from '../terminal/values.ts';
 import type { SimFlags } from './sim-flags.ts';
-import { atFile, writePage } from './sim-page.ts';
-import { jsonResult, quietReport, replayCommand } from './sim-text.ts';
+import { withFileErrors, writePage } from './sim-page.ts';
+import { jsonResult, passedReport, replayCommand } from './sim-text.ts';
 
 const SHRINK_MS = 60_000;
 const TRACE_CHUNK_CHARS = 1 << 20;
@@ -32,19 +32,20 @@ export async function runSeed(
   given: SimulateOptions,
 ): Promise<ExitCode> {
   const { stdout, env } = context.process;
-  const forget = hearRejections(context, given.seed);
+  const forget = failOnUnhandledRejection(context, given.seed);
   try {
     const options = flags.shrink ? await shrunk(context, flags, given) : given;
     const result = await traced(options, flags.trace);
     const command = replayCommand(options, env);
     if (flags.json) stdout.write(`${JSON.stringify(jsonResult(result, command))}\n`);
-    else if (result.ok) stdout.write(quietReport(result, styleFor(stdout, env)));
+    else if (result.ok) stdout.write(passedReport(result, styleFor(stdout, env)));
     else stdout.write(`${failureReport(result, { command: () => command })}\n`);
     if (!flags.json) stdout.write(`${result.hash}\n`);
     if (flags.html !== undefined && !writePage(flags.html, result)) {
       context.process.stderr.write('no page written: the run has no linearizability violation\n');
     }
-    if (flags.open) await showPage(context, placeOf(options), { port: 0, noOpen: false });
+    if (flags.open)
+      await showPage(context, playgroundFragment(options), { port: 0, noOpen: false });
     return result.ok ? ExitCode.OK : ExitCode.FAILED;
   } finally {
     forget();
@@ -52,7 +53,7 @@ export async function runSeed(
 }
 
 /** Returns the URL fragment that opens this run in the playground. */
-function placeOf(options: SimulateOptions): string {
+function playgroundFragment(options: SimulateOptions): string {
   const run = Buffer.from(JSON.stringify({ seed: options })).toString('base64url');
   return `#${new URLSearchParams({ lesson: 'sim', run })}`;
 }
@@ -116,7 +117,7 @@ class LineFile {
   #text = '';
 
   constructor(path: string) {
-    this.#file = atFile(path, () => openSync(path, 'w'));
+    this.#file = withFileErrors(path, () => openSync(path, 'w'));
   }
 
   write(lines: string): void {
@@ -136,14 +137,14 @@ class LineFile {
 }
 
 /** Fails the run on an unhandled promise rejection. Returns a function that removes the handler. */
-function hearRejections(context: CliContext, seed: number): () => void {
-  const heard = (error: unknown) => {
+function failOnUnhandledRejection(context: CliContext, seed: number): () => void {
+  const onRejection = (error: unknown) => {
     const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
     context.process.stderr.write(
       `seed ${seed}: VIOLATION\n  A-53: unhandled promise rejection: ${text}\n`,
     );
     process.exit(ExitCode.FAILED);
   };
-  process.on('unhandledRejection', heard);
-  return () => process.off('unhandledRejection', heard);
+  process.on('unhandledRejection', onRejection);
+  return () => process.off('unhandledRejection', onRejection);
 }

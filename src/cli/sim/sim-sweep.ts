@@ -8,7 +8,13 @@ import { Progress } from '../terminal/progress.ts';
 import { StopSignals } from '../terminal/signals.ts';
 import { styleFor } from '../terminal/style.ts';
 import type { SeedRange, SimFlags } from './sim-flags.ts';
-import { isBlind, jsonSummary, progressText, replayCommand, summaryReport } from './sim-text.ts';
+import {
+  jsonSummary,
+  missesCoverage,
+  progressText,
+  replayCommand,
+  summaryReport,
+} from './sim-text.ts';
 import { SimWorkers } from './sim-workers.ts';
 
 const MINUTE_MS = 60_000;
@@ -46,7 +52,7 @@ export async function sweepSeeds(
   const judged = { ...summary, unseen };
   if (flags.json) stdout.write(`${JSON.stringify(jsonSummary(judged, cpuMinutes, replay))}\n`);
   else stdout.write(summaryReport(judged, cpuMinutes, replay, styleFor(stdout, env)));
-  if (summary.failures.length > 0 || isBlind(judged)) return ExitCode.FAILED;
+  if (summary.failures.length > 0 || missesCoverage(judged)) return ExitCode.FAILED;
   return stop.signal.aborted ? ExitCode.INTERRUPTED : ExitCode.OK;
 }
 

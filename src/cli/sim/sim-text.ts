@@ -32,7 +32,7 @@ function numbers(list: readonly number[]): string {
 }
 
 /** Formats the report of a passing run. */
-export function quietReport({ seed, stats, plan, faults }: SimResult, { green }: Style): string {
+export function passedReport({ seed, stats, plan, faults }: SimResult, { green }: Style): string {
   const { operations, acknowledged, failed, unknown, elections } = stats;
   const checks = Object.values(stats.checks).reduce((sum, n) => sum + n, 0);
   const counts = new Map<string, number>();
@@ -81,25 +81,26 @@ function wholeDuration(ms: number): string {
   return said.join(' ') || '0 s';
 }
 
-export interface JudgedSweep extends SweepSummary {
+export interface SweepWithCoverage extends SweepSummary {
   /** The expected events that never occurred. */
   readonly unseen: readonly string[];
 }
 
 /** Whether a long sweep has missed an expected event (A-52), and so does not test what it claims to. */
-export function isBlind({ seeds, unseen }: JudgedSweep): boolean {
+export function missesCoverage({ seeds, unseen }: SweepWithCoverage): boolean {
   return unseen.length > 0 && seeds >= LONG_SWEEP_SEEDS;
 }
 
 export function summaryReport(
-  summary: JudgedSweep,
+  summary: SweepWithCoverage,
   cpuMinutes: number,
   replay: (seed: number) => string,
   { red, dim }: Style,
 ): string {
   const lines = [summaryText(summary, cpuMinutes)];
   const names = summary.unseen.join(', ');
-  if (isBlind(summary)) lines.push(`${red('✗')} A-52: never seen in all these seeds: ${names}`);
+  if (missesCoverage(summary))
+    lines.push(`${red('✗')} A-52: never seen in all these seeds: ${names}`);
   else if (names !== '') lines.push(dim(`not seen in so few seeds: ${names}`));
   for (const { seed, property, message } of summary.failures) {
     const [first = ''] = message.split('\n');
@@ -112,12 +113,12 @@ export function summaryReport(
 }
 
 export function jsonSummary(
-  summary: JudgedSweep,
+  summary: SweepWithCoverage,
   cpuMinutes: number,
   replay: (seed: number) => string,
 ) {
   const failures = summary.failures.map(f => ({ ...f, replay: replay(f.seed) }));
-  const ok = failures.length === 0 && !isBlind(summary);
+  const ok = failures.length === 0 && !missesCoverage(summary);
   return { schema: SIM_SCHEMA, ok, cpuMinutes, ...summary, failures };
 }
 

@@ -89,7 +89,7 @@ class SimWorker {
     while (!this.#stopped && this.#seed <= this.#job.last) {
       const code = await this.#runProcess();
       if (code === 0) return;
-      this.#died(code);
+      this.#onExit(code);
     }
   }
 
@@ -115,9 +115,9 @@ class SimWorker {
     child.stderr!.on('data', (chunk: Buffer) => {
       this.#errors = (this.#errors + String(chunk)).slice(-ERROR_CHARS);
     });
-    child.on('message', (report: WorkerReport) => this.#heard(report));
+    child.on('message', (report: WorkerReport) => this.#onReport(report));
     child.send({ ...this.#job, first: this.#seed });
-    this.#watch();
+    this.#resetHangTimer();
     return new Promise(resolve => {
       child.once('close', code => {
         clearTimeout(this.#timer);
@@ -127,14 +127,14 @@ class SimWorker {
     });
   }
 
-  #heard({ seed, summary, cpuMinutes, failed }: WorkerReport): void {
+  #onReport({ seed, summary, cpuMinutes, failed }: WorkerReport): void {
     this.#now = { summary, cpuMinutes };
     this.#seed = seed + this.#job.step;
-    this.#watch();
+    this.#resetHangTimer();
     if (failed !== undefined) this.#onFailed(failed);
   }
 
-  #watch(): void {
+  #resetHangTimer(): void {
     clearTimeout(this.#timer);
     this.#timer = setTimeout(() => {
       this.#hangs = true;
@@ -142,7 +142,7 @@ class SimWorker {
     }, SEED_MS_MAX);
   }
 
-  #died(code: number | null): void {
+  #onExit(code: number | null): void {
     const summary = this.summary;
     const why = this.#hangs
       ? `the seed did not finish within ${SEED_MS_MAX / 1000} s`

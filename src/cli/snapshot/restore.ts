@@ -11,7 +11,7 @@ import {
 } from '../../etcd/config/config.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { reporting, usageError } from '../terminal/report.ts';
-import { runFileWork } from './file-work.ts';
+import { runSnapshotTask } from './snapshot-task.ts';
 import type { CheckFlags } from './status.ts';
 
 export interface RestoreFlags extends CheckFlags {
@@ -28,7 +28,7 @@ export interface RestoreFlags extends CheckFlags {
 
 export function restore(this: CliContext, flags: RestoreFlags, file: string): Promise<void> {
   return reporting(this, () =>
-    runFileWork(this, {
+    runSnapshotTask(this, {
       file,
       output: flags.output,
       done: 'restored',

@@ -10,7 +10,7 @@ import type { CliContext } from '../terminal/context.ts';
 import { usageError } from '../terminal/report.ts';
 import { type ClientFlags, request, runClientCommand, type Session } from '../terminal/session.ts';
 import { formatBytes } from '../terminal/values.ts';
-import { runFileWork } from './file-work.ts';
+import { runSnapshotTask } from './snapshot-task.ts';
 
 interface Download {
   readonly session: Session;
@@ -20,7 +20,7 @@ interface Download {
 
 export function save(this: CliContext, flags: ClientFlags, file: string): Promise<void> {
   return runClientCommand(this, flags, session =>
-    runFileWork(this, {
+    runSnapshotTask(this, {
       file,
       output: flags.output,
       done: 'saved',

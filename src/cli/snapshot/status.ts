@@ -4,7 +4,7 @@ import { withSnapshot } from '../../etcd/backup/snapshot-file.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { reporting } from '../terminal/report.ts';
 import type { OutputFormat } from '../terminal/session.ts';
-import { runFileWork } from './file-work.ts';
+import { runSnapshotTask } from './snapshot-task.ts';
 
 export interface CheckFlags {
   readonly output?: OutputFormat;
@@ -13,7 +13,7 @@ export interface CheckFlags {
 
 export function status(this: CliContext, flags: CheckFlags, file: string): Promise<void> {
   return reporting(this, () =>
-    runFileWork(this, {
+    runSnapshotTask(this, {
       file,
       output: flags.output,
       done: 'checked',

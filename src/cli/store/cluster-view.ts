@@ -7,7 +7,7 @@ import { ClientError } from '../../client/client-error.ts';
 import { addressOf } from '../../client/rpc/endpoints.ts';
 import { innerId } from '../../etcd/config/identity.ts';
 import { connect } from '../terminal/connect.ts';
-import { connectionWords } from '../terminal/failure.ts';
+import { describeConnectionError } from '../terminal/failure.ts';
 import type { Session } from '../terminal/session.ts';
 import { printable } from '../terminal/table.ts';
 
@@ -32,30 +32,32 @@ export interface ClusterView {
 }
 
 /** The result when no endpoint returned the member list, with each endpoint's error. */
-export interface NobodyAsked {
-  readonly asked: readonly NotTold[];
+export interface UnreachableCluster {
+  readonly asked: readonly EndpointFailure[];
 }
 
-interface NotTold {
+interface EndpointFailure {
   readonly endpoint: string;
   readonly problem: string;
   /** The server runs, and holds calls back until it has caught up. */
   readonly isBehind?: boolean;
 }
 
-interface Told {
+interface MemberListing {
   readonly endpoint: string;
   readonly members: readonly Member[];
   readonly clusterId: bigint;
   readonly memberId: bigint;
 }
 
-type Asker = Pick<Session, 'client' | 'timeoutMs' | 'tls' | 'auth'>;
+type ConnectionSettings = Pick<Session, 'client' | 'timeoutMs' | 'tls' | 'auth'>;
 
 const MEMBERS_MAX = 100;
-const ASK_MS = 1000;
+const REQUEST_TIMEOUT_MS = 1000;
 
-export async function viewCluster(session: Asker): Promise<ClusterView | NobodyAsked> {
+export async function viewCluster(
+  session: ConnectionSettings,
+): Promise<ClusterView | UnreachableCluster> {
   const view = await viewAs(session);
   if (!('asked' in view) || !session.auth) return view;
   // A member that has not caught up can't authenticate users, but reports its progress to anonymous clients.
@@ -65,34 +67,34 @@ export async function viewCluster(session: Asker): Promise<ClusterView | NobodyA
     : anonymous;
 }
 
-async function viewAs(session: Asker): Promise<ClusterView | NobodyAsked> {
+async function viewAs(session: ConnectionSettings): Promise<ClusterView | UnreachableCluster> {
   // Verifying a password alone may take a healthy member longer than the usual timeout.
-  const waitMs = session.auth ? session.timeoutMs : Math.min(ASK_MS, session.timeoutMs);
+  const waitMs = session.auth ? session.timeoutMs : Math.min(REQUEST_TIMEOUT_MS, session.timeoutMs);
   // A server that hangs must not use up the time of the others, so each has a client of its own.
   const answers = await Promise.all(
-    session.client.endpoints.map(endpoint => askMembers(session, endpoint, waitMs)),
+    session.client.endpoints.map(endpoint => fetchMembers(session, endpoint, waitMs)),
   );
-  const told = answers.filter((answer): answer is Told => 'members' in answer);
-  const [first] = told;
+  const listings = answers.filter((answer): answer is MemberListing => 'members' in answer);
+  const [first] = listings;
   if (first === undefined) {
-    return { asked: answers.filter((answer): answer is NotTold => 'problem' in answer) };
+    return { asked: answers.filter((answer): answer is EndpointFailure => 'problem' in answer) };
   }
   const { members, clusterId, endpoint: seenBy } = first;
-  const known = new Map(told.map(({ memberId, endpoint }) => [memberId, endpoint]));
+  const known = new Map(listings.map(({ memberId, endpoint }) => [memberId, endpoint]));
   const views = await Promise.all(
     members
       .slice(0, MEMBERS_MAX)
-      .map(member => askStatus(session, member, known.get(member.id), waitMs)),
+      .map(member => fetchStatus(session, member, known.get(member.id), waitMs)),
   );
   views.sort((a, b) => (a.name < b.name ? -1 : 1));
   return { clusterId, seenBy, members: views };
 }
 
-async function askMembers(
-  session: Asker,
+async function fetchMembers(
+  session: ConnectionSettings,
   endpoint: string,
   waitMs: number,
-): Promise<Told | NotTold> {
+): Promise<MemberListing | EndpointFailure> {
   await using client = connect([endpoint], waitMs, session);
   // Request the status concurrently, so that a hung server costs only one timeout.
   const status = session.auth ? null : client.status().catch(() => null);
@@ -104,18 +106,18 @@ async function askMembers(
   } catch (error) {
     if (!(error instanceof ClientError)) throw error;
     const own = await status;
-    if (own?.header?.revision === 0) return { endpoint, problem: behindWords(own), isBehind: true };
-    return { endpoint, problem: problemWords(error, waitMs) };
+    if (own?.header?.revision === 0) return { endpoint, problem: describeLag(own), isBehind: true };
+    return { endpoint, problem: describeFailure(error, waitMs) };
   }
 }
 
-function behindWords({ errors, raftAppliedIndex }: StatusResponse): string {
+function describeLag({ errors, raftAppliedIndex }: StatusResponse): string {
   return [`has not caught up (applied=${raftAppliedIndex})`, ...errors.map(printable)].join('; ');
 }
 
 /** Fetches a member's status. `known` is an endpoint at which it just answered, and overrides its advertised URLs. */
-async function askStatus(
-  session: Asker,
+async function fetchStatus(
+  session: ConnectionSettings,
   member: Member,
   known: string | undefined,
   waitMs: number,
@@ -124,7 +126,7 @@ async function askStatus(
   const name = member.name || id.toString(16);
   const address = known ?? usableAddress(member.clientUrls);
   const view = { id, name, isLearner, address, status: null, roundTripMs: 0 };
-  if (address === null) return { ...view, problem: silentWords(member) };
+  if (address === null) return { ...view, problem: describeMissingAddress(member) };
   await using client = connect([address], waitMs, session);
   try {
     // The first call authenticates, which should not count toward the round-trip time.
@@ -138,7 +140,7 @@ async function askStatus(
     return { ...view, problem: `another member (${other.toString(16)}) answers at its address` };
   } catch (error) {
     if (!(error instanceof ClientError)) throw error;
-    return { ...view, problem: problemWords(error, waitMs) };
+    return { ...view, problem: describeFailure(error, waitMs) };
   }
 }
 
@@ -153,15 +155,15 @@ function usableAddress(urls: readonly string[]): string | null {
   return null;
 }
 
-function silentWords({ name, clientUrls }: Member): string {
+function describeMissingAddress({ name, clientUrls }: Member): string {
   if (name === '') return 'has never started';
   if (clientUrls.length === 0) return 'advertises no client URL';
   return `its client URLs can't be used from here: ${clientUrls.join(', ')}`;
 }
 
 /** Describes why the last attempt failed, even if the deadline expired between attempts. */
-function problemWords(error: ClientError, waitMs: number): string {
+function describeFailure(error: ClientError, waitMs: number): string {
   const inner = /^context deadline exceeded \((.+)\)$/.exec(error.text)?.[1];
-  if (inner === undefined) return connectionWords(error, waitMs);
+  if (inner === undefined) return describeConnectionError(error, waitMs);
   return inner.replace(/^(cannot connect|lost the connection) to \S+: /, '');
 }

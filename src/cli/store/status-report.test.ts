@@ -8,8 +8,8 @@ import {
   formatStatus,
   HEALTH_EXIT,
   jsonStatus,
-  nobodyReport,
   plainStatus,
+  unknownStateReport,
 } from './status-report.ts';
 
 function status(fields: Partial<StatusResponse>): StatusResponse {
@@ -153,7 +153,7 @@ test('programs get JSON with a schema', () => {
 });
 
 test('if nobody can be asked, the state is unknown', () => {
-  const report = nobodyReport({ asked: [{ endpoint: 'a:1', problem: DOWN }] }, ['do this']);
+  const report = unknownStateReport({ asked: [{ endpoint: 'a:1', problem: DOWN }] }, ['do this']);
   expect(
     formatReport(report),
   ).toBe(`✗ The server does not answer: the state of the cluster is unknown.

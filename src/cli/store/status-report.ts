@@ -2,12 +2,12 @@
 // can be tested.
 
 import { ExitCode } from '../terminal/exit-codes.ts';
-import { wantsUser } from '../terminal/failure.ts';
+import { isAuthProblem } from '../terminal/failure.ts';
 import type { Report } from '../terminal/report.ts';
 import type { Style } from '../terminal/style.ts';
 import { formatTable, printable } from '../terminal/table.ts';
 import { formatBytes, formatCount, formatDuration } from '../terminal/values.ts';
-import type { ClusterView, MemberView, NobodyAsked } from './cluster-view.ts';
+import type { ClusterView, MemberView, UnreachableCluster } from './cluster-view.ts';
 
 export type Health = 'healthy' | 'degraded' | 'unavailable';
 
@@ -33,7 +33,7 @@ export function assess({ members }: ClusterView): Assessment {
   const healthy = voters.filter(({ status }) => status !== null && status.leader !== 0n).length;
   const hasLeader = answering.some(({ leader, raftTerm }) => leader !== 0n && raftTerm === term);
   const canLose = hasLeader ? Math.max(0, healthy - quorum) : -1;
-  const troubles = members.flatMap(troubleOf).filter(isFirstWordOfIt);
+  const troubles = members.flatMap(problemsOf).filter(isFirstReport);
   const numbers = { voters: voters.length, term, revision, notices: noticesOf(members) };
   if (!hasLeader) {
     const reason = noLeaderReason(voters.length, answeringVoters(voters), quorum);
@@ -45,7 +45,7 @@ export function assess({ members }: ClusterView): Assessment {
 }
 
 /** Filters out duplicates: every member reports a member that has stopped because its history diverged. */
-function isFirstWordOfIt(trouble: string, at: number, all: readonly string[]): boolean {
+function isFirstReport(trouble: string, at: number, all: readonly string[]): boolean {
   const news = /reports: .* has stopped: .*/.exec(trouble)?.[0];
   return news === undefined || all.findIndex(other => other.endsWith(news)) === at;
 }
@@ -61,7 +61,7 @@ function noLeaderReason(voters: number, answering: number, quorum: number): stri
   return `Only ${answering} of ${voters} voters answer, a leader needs ${quorum}.`;
 }
 
-function troubleOf({ name, status, problem }: MemberView): string[] {
+function problemsOf({ name, status, problem }: MemberView): string[] {
   const who = printable(name);
   if (status === null)
     return [`${who} does not answer (${printable(problem ?? 'no reason known')}).`];
@@ -87,7 +87,7 @@ export const HEALTH_EXIT: Readonly<Record<Health, ExitCode>> = {
   unavailable: ExitCode.UNAVAILABLE,
 };
 
-const SENTENCES: Readonly<Record<Health, string>> = {
+const HEALTH_LABELS: Readonly<Record<Health, string>> = {
   healthy: '● HEALTHY',
   degraded: '◐ DEGRADED',
   unavailable: '○ UNAVAILABLE',
@@ -99,7 +99,7 @@ export function formatStatus(view: ClusterView, assessment: Assessment, style: S
   const paint = { healthy: style.green, degraded: style.yellow, unavailable: style.red }[health];
   const where = `term ${formatCount(term)} · revision ${formatCount(revision)} · seen by ${view.seenBy}`;
   const lines = [
-    `${paint(SENTENCES[health])}  ${abilities(assessment, alarmsOf(view, REFUSING_ALARM))}     ${style.dim(where)}`,
+    `${paint(HEALTH_LABELS[health])}  ${abilities(assessment, alarmsOf(view, REFUSING_ALARM))}     ${style.dim(where)}`,
   ];
   for (const reason of reasons) lines.push(`  ${reason}`);
   for (const notice of notices) lines.push(`  ${style.yellow('Warning')}  ${notice}`);
@@ -203,13 +203,16 @@ const BEHIND_STEPS = [
   'without a leader, start the members that have the data',
 ];
 
-export function nobodyReport({ asked }: NobodyAsked, reachSteps: readonly string[]): Report {
+export function unknownStateReport(
+  { asked }: UnreachableCluster,
+  connectionAdvice: readonly string[],
+): Report {
   const silence = asked.length === 1 ? 'The server does not answer' : 'No server answers';
-  const lacksUser = asked.some(({ problem }) => wantsUser(problem));
+  const lacksUser = asked.some(({ problem }) => isAuthProblem(problem));
   const isBehind = !lacksUser && asked.some(one => one.isBehind);
   const otherwise = isBehind ? 'No server that answers has caught up' : silence;
   const who = lacksUser ? 'You are not signed in' : otherwise;
-  const next = isBehind ? BEHIND_STEPS : reachSteps;
+  const next = isBehind ? BEHIND_STEPS : connectionAdvice;
   return {
     headline: `${who}: the state of the cluster is unknown.`,
     details: [

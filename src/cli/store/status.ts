@@ -2,7 +2,7 @@
 
 import { buildCommand } from '@stricli/core';
 import type { CliContext } from '../terminal/context.ts';
-import { reachSteps } from '../terminal/failure.ts';
+import { connectionAdvice } from '../terminal/failure.ts';
 import { CliError } from '../terminal/report.ts';
 import {
   type ClientFlags,
@@ -16,8 +16,8 @@ import {
   formatStatus,
   HEALTH_EXIT,
   jsonStatus,
-  nobodyReport,
   plainStatus,
+  unknownStateReport,
 } from './status-report.ts';
 
 async function status(this: CliContext, flags: ClientFlags): Promise<void> {
@@ -25,7 +25,7 @@ async function status(this: CliContext, flags: ClientFlags): Promise<void> {
     const view = await viewCluster(session);
     if ('asked' in view) {
       const problems = view.asked.map(({ problem }) => problem);
-      throw new CliError(nobodyReport(view, reachSteps(session, problems)));
+      throw new CliError(unknownStateReport(view, connectionAdvice(session, problems)));
     }
     const assessment = assess(view);
     switch (session.format) {

@@ -21,7 +21,7 @@ export function parseTxnJson(text: string): TxnRequest {
     throw new Error(`not JSON: ${(error as Error).message}`);
   }
   const { compare, success, failure, ...rest } = objectAt('the transaction', root);
-  noMore('the transaction', rest);
+  rejectUnknownFields('the transaction', rest);
   return {
     compare: listAt('compare', compare).map((one, i) => compareAt(`compare[${i}]`, one)),
     success: listAt('success', success).map((one, i) => opAt(`success[${i}]`, one)),
@@ -31,7 +31,7 @@ export function parseTxnJson(text: string): TxnRequest {
 
 function compareAt(place: string, json: unknown): Compare {
   const { key, target, result, value, ...rest } = objectAt(place, json);
-  noMore(place, rest);
+  rejectUnknownFields(place, rest);
   const known = typeof target === 'string' ? targetOf(target) : null;
   if (known === null) {
     throw new Error(`${place}.target: expected version, create, mod, value or lease`);
@@ -59,12 +59,12 @@ function opAt(place: string, json: unknown): RequestOp {
   const key = textAt(`${inner}.key`, rawKey);
   if (kind === 'put') {
     const { value, ...rest } = fields;
-    noMore(inner, rest);
+    rejectUnknownFields(inner, rest);
     return op.put(key, textAt(`${inner}.value`, value));
   }
   if (kind !== 'get' && kind !== 'del') throw new Error(`${place}: expected one of put, get, del`);
   const { prefix = false, ...rest } = fields;
-  noMore(inner, rest);
+  rejectUnknownFields(inner, rest);
   if (typeof prefix !== 'boolean') throw new Error(`${inner}.prefix: expected true or false`);
   const keys = prefix ? prefixRange(key) : key;
   return kind === 'get' ? op.get(keys) : op.delete(keys);
@@ -89,7 +89,7 @@ function textAt(place: string, value: unknown): string {
 }
 
 /** Rejects unknown fields. Ignoring a misspelled field could drop the transaction's condition. */
-function noMore(place: string, rest: Json): void {
+function rejectUnknownFields(place: string, rest: Json): void {
   const [unknown] = Object.keys(rest);
   if (unknown !== undefined) throw new Error(`${place}: unknown field ${JSON.stringify(unknown)}`);
 }

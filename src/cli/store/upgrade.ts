@@ -29,12 +29,12 @@ async function upgrade(this: CliContext, { finish, ...flags }: UpgradeFlags): Pr
     const state = await request(session, kind, settings =>
       session.client.upgrade({ finish, ...settings }),
     );
-    tell(session, state);
+    printUpgrade(session, state);
     return ExitCode.OK;
   });
 }
 
-function tell(session: Session, { formats, newest, behind }: UpgradeResponse): void {
+function printUpgrade(session: Session, { formats, newest, behind }: UpgradeResponse): void {
   const isFinished = formats >= newest;
   if (session.format === 'json') {
     return session.printJson({ schema: SCHEMA, isFinished, formats, newest, behind });

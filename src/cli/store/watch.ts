@@ -43,7 +43,7 @@ async function watch(this: CliContext, flags: WatchFlags, ...words: string[]): P
       session.client.range(keys, { countOnly: true, ...settings }),
     );
     const startRevision = flags.from ?? (header?.revision ?? 0) + 1;
-    if (session.format === 'table') session.warn(session.style.dim(whatIsWatched(flags, key)));
+    if (session.format === 'table') session.warn(session.style.dim(watchBanner(flags, key)));
     const updates = session.client.watch(keys, { startRevision, prevKv: flags.prev });
     try {
       for await (const { events } of updates) {
@@ -61,7 +61,7 @@ async function watch(this: CliContext, flags: WatchFlags, ...words: string[]): P
   });
 }
 
-function whatIsWatched({ prefix, from }: WatchFlags, key: string): string {
+function watchBanner({ prefix, from }: WatchFlags, key: string): string {
   const since = from === undefined ? 'from now on' : `from revision ${from} on`;
   if (prefix) return `Watching keys that begin with ${shellWord(key)}, ${since}.`;
   return `Watching the single key ${shellWord(key)}, ${since}. Use --prefix to watch all keys that begin with it.`;
@@ -100,7 +100,7 @@ function runFor(
   env: CliContext['process']['env'],
 ): Promise<void> {
   const text = (bytes: Uint8Array) => JSON.stringify(Buffer.from(bytes).toString());
-  const told = {
+  const eventVariables = {
     ETCD_WATCH_REVISION: String(kv.modRevision),
     ETCD_WATCH_EVENT_TYPE: JSON.stringify(type.toUpperCase()),
     ETCD_WATCH_KEY: text(kv.key),
@@ -108,7 +108,7 @@ function runFor(
   };
   // spawn() throws some errors and emits others.
   return new Promise<void>((resolve, reject) => {
-    const child = spawn(program!, args, { stdio: 'inherit', env: { ...env, ...told } });
+    const child = spawn(program!, args, { stdio: 'inherit', env: { ...env, ...eventVariables } });
     child.once('close', () => resolve());
     child.once('error', reject);
   }).catch(error => Promise.reject(notStarted(program!, error)));

@@ -16,7 +16,7 @@ export type Action =
   | { readonly kind: 'write'; readonly check: string };
 
 /** The part of a session that explanations need. */
-export interface Asked extends Credentials {
+export interface FailureContext extends Credentials {
   readonly client: { readonly endpoints: readonly string[] };
   readonly timeoutMs: number;
   /** The --endpoints and TLS flags to repeat in suggested commands. */
@@ -26,7 +26,7 @@ export interface Asked extends Credentials {
 
 const PROBE_MS = 1000;
 
-function isMute({ state }: Probe): boolean {
+function hasNoAnswer({ state }: Probe): boolean {
   return state === 'silent' || state === 'unreachable';
 }
 
@@ -62,20 +62,20 @@ export function clientFailureReport(error: unknown): Report | null {
 export async function explainFailure(
   error: ClientError,
   action: Action,
-  asked: Asked,
+  asked: FailureContext,
   known?: readonly Probe[],
 ): Promise<Report> {
   if (!isUnreachable(error)) return refusalReport(error, action);
-  const probes = known ?? (await askAll(asked.client.endpoints, asked));
+  const probes = known ?? (await probeAll(asked.client.endpoints, asked));
   return unreachableReport(error, action, probes, asked);
 }
 
 /** Probes all servers concurrently, each over its own connection. */
-export function askAll(endpoints: readonly string[], credentials: Credentials): Promise<Probe[]> {
-  return Promise.all(endpoints.map(endpoint => ask(endpoint, credentials)));
+export function probeAll(endpoints: readonly string[], credentials: Credentials): Promise<Probe[]> {
+  return Promise.all(endpoints.map(endpoint => probeEndpoint(endpoint, credentials)));
 }
 
-async function ask(endpoint: string, credentials: Credentials): Promise<Probe> {
+async function probeEndpoint(endpoint: string, credentials: Credentials): Promise<Probe> {
   await using client = connect([endpoint], PROBE_MS, credentials);
   try {
     const { leader, raftTerm } = await client.status();
@@ -85,12 +85,12 @@ async function ask(endpoint: string, credentials: Credentials): Promise<Probe> {
   } catch (error) {
     if (!(error instanceof ClientError)) throw error;
     const state = error.code === Code.UNAVAILABLE ? 'unreachable' : 'silent';
-    return { endpoint, state, words: connectionWords(error, PROBE_MS) };
+    return { endpoint, state, words: describeConnectionError(error, PROBE_MS) };
   }
 }
 
 /** Describes a connection failure, without the server's address. */
-export function connectionWords(error: ClientError, waitedMs: number): string {
+export function describeConnectionError(error: ClientError, waitedMs: number): string {
   if (error.code === Code.DEADLINE_EXCEEDED) return `no answer within ${formatDuration(waitedMs)}`;
   return error.text.replace(/^(cannot connect|lost the connection) to \S+: /, '');
 }
@@ -100,7 +100,7 @@ export function unreachableReport(
   error: ClientError,
   action: Action,
   probes: readonly Probe[],
-  asked: Pick<Asked, 'timeoutMs' | 'endpointsFlag' | 'endpointsGiven'>,
+  asked: Pick<FailureContext, 'timeoutMs' | 'endpointsFlag' | 'endpointsGiven'>,
 ): Report {
   const details: Detail[] = [
     ['asked', probes.map(({ endpoint, words }) => `${endpoint}  ${words}`)],
@@ -127,7 +127,7 @@ export function unreachableReport(
 }
 
 function causeOf(error: ClientError, probes: readonly Probe[], timeoutMs: number): string {
-  const silent = probes.every(isMute);
+  const silent = probes.every(hasNoAnswer);
   const sent = error.outcome === 'unknown' && !isNoLeader(error);
   if (silent && !sent)
     return probes.length === 1 ? 'The server does not answer.' : 'No server answers.';
@@ -139,10 +139,10 @@ function causeOf(error: ClientError, probes: readonly Probe[], timeoutMs: number
 
 function nextSteps(
   probes: readonly Probe[],
-  asked: Pick<Asked, 'endpointsFlag' | 'endpointsGiven'>,
+  asked: Pick<FailureContext, 'endpointsFlag' | 'endpointsGiven'>,
 ) {
-  if (probes.every(isMute)) {
-    return reachSteps(
+  if (probes.every(hasNoAnswer)) {
+    return connectionAdvice(
       asked,
       probes.map(({ words }) => words),
     );
@@ -153,16 +153,16 @@ function nextSteps(
   ];
 }
 
-export function wantsUser(problem: string): boolean {
+export function isAuthProblem(problem: string): boolean {
   return problem === etcdErrors.userEmpty.text || problem === etcdErrors.authFailed.text;
 }
 
 /** Returns advice for when no server answers. `problems` are the connection errors. */
-export function reachSteps(
-  { endpointsGiven }: Pick<Asked, 'endpointsGiven'>,
+export function connectionAdvice(
+  { endpointsGiven }: Pick<FailureContext, 'endpointsGiven'>,
   problems: readonly string[],
 ): string[] {
-  if (problems.some(wantsUser)) return USER_STEPS;
+  if (problems.some(isAuthProblem)) return USER_STEPS;
   // A TLS server closes the connection of a plaintext client.
   if (problems.some(words => /certificate|TLS|closed by the server/i.test(words))) return TLS_STEPS;
   if (endpointsGiven) return ['check that the servers run and that host and port are right'];

@@ -8,16 +8,16 @@ import { connect } from './connect.ts';
 import type { CliContext } from './context.ts';
 import {
   type Action,
-  askAll,
   clientFailureReport,
   explainFailure,
   isNoLeader,
   type Probe,
+  probeAll,
 } from './failure.ts';
 import { option } from './flags.ts';
 import { CliError, reporting, usageError } from './report.ts';
 import { type Style, styleFor } from './style.ts';
-import { type TlsFlags, tlsFlags, tlsOf, tlsWords } from './tls-flags.ts';
+import { formatTlsFlags, type TlsFlags, tlsFlags, tlsOf } from './tls-flags.ts';
 import { authOf, type UserFlags, userFlags } from './user-flags.ts';
 import { parseDuration } from './values.ts';
 
@@ -84,7 +84,7 @@ export class Session {
     this.style = styleFor(stdout, env);
     this.endpointsGiven = flags.endpoints !== undefined || Boolean(fromEnvironment);
     const endpointsFlag = flags.endpoints && ` --endpoints ${flags.endpoints.join(',')}`;
-    this.endpointsFlag = (endpointsFlag ?? '') + tlsWords(flags);
+    this.endpointsFlag = (endpointsFlag ?? '') + formatTlsFlags(flags);
     this.tls = tlsOf(flags, env);
     this.auth = authOf(flags, env);
     this.client = connect(endpoints, this.timeoutMs, this);
@@ -131,9 +131,9 @@ export function runClientCommand(
   });
 }
 
-const PAUSE_MS = 100;
+const RETRY_MS = 100;
 /** Without --timeout, a request fails after this time if no server is reachable. */
-const NOBODY_MS = 1000;
+const UNREACHABLE_MS = 1000;
 
 /**
  * Sends one request. A "no leader" error means that it had no effect, so it is retried until the timeout to ride out an
@@ -145,27 +145,27 @@ export async function request<T>(
   call: (settings: { readonly deadlineMs: number }) => Promise<T>,
 ): Promise<T> {
   const endAt = performance.now() + session.timeoutMs;
-  const patience = session.timeoutGiven ? null : new Patience(session);
+  const reachability = session.timeoutGiven ? null : new ReachabilityCheck(session);
   try {
     for (;;) {
       try {
         return await call({ deadlineMs: Math.max(1, endAt - performance.now()) });
       } catch (error) {
         if (!(error instanceof ClientError)) throw error;
-        const again = isNoLeader(error) && performance.now() + PAUSE_MS < endAt;
+        const again = isNoLeader(error) && performance.now() + RETRY_MS < endAt;
         if (!again) {
-          throw new CliError(await explainFailure(error, action, session, patience?.probes));
+          throw new CliError(await explainFailure(error, action, session, reachability?.probes));
         }
-        await new Promise(resolve => setTimeout(resolve, PAUSE_MS));
+        await new Promise(resolve => setTimeout(resolve, RETRY_MS));
       }
     }
   } finally {
-    patience?.end();
+    reachability?.end();
   }
 }
 
 /** Ends a request early when no server can be reached: its call then fails as not sent. */
-class Patience {
+class ReachabilityCheck {
   /** The probe results, if the request was ended early. */
   probes: readonly Probe[] | undefined;
   readonly #session: Session;
@@ -174,7 +174,7 @@ class Patience {
 
   constructor(session: Session) {
     this.#session = session;
-    this.#timer = setTimeout(() => void this.#ask(), NOBODY_MS);
+    this.#timer = setTimeout(() => void this.#probe(), UNREACHABLE_MS);
   }
 
   end(): void {
@@ -182,9 +182,9 @@ class Patience {
     clearTimeout(this.#timer);
   }
 
-  async #ask(): Promise<void> {
+  async #probe(): Promise<void> {
     const { client } = this.#session;
-    const probes = await askAll(client.endpoints, this.#session);
+    const probes = await probeAll(client.endpoints, this.#session);
     if (this.#ended || probes.some(({ state }) => state !== 'unreachable')) return;
     this.probes = probes;
     client.close();

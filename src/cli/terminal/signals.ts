@@ -1,6 +1,6 @@
 // The first SIGTERM or SIGINT starts a graceful shutdown of a long-running command. The second exits immediately.
 
-import type { Logger } from '../../etcd/config/logger.ts';
+import { type Logger, silentLogger } from '../../etcd/config/logger.ts';
 
 const SIGNALS = { SIGTERM: 15, SIGINT: 2 } as const;
 type StopSignal = keyof typeof SIGNALS;
@@ -38,4 +38,18 @@ export class StopSignals {
     this.#logger.info('stopping', { signal });
     this.#resolve(signal);
   }
+}
+
+export interface Interruption {
+  /** Aborted by the first SIGINT or SIGTERM. */
+  readonly signal: AbortSignal;
+  dispose(): void;
+}
+
+/** Turns SIGINT and SIGTERM into an AbortSignal, so that a command can clean up before it exits. */
+export function interruption(): Interruption {
+  const controller = new AbortController();
+  const signals = new StopSignals(silentLogger);
+  void signals.first.then(name => controller.abort(name));
+  return { signal: controller.signal, dispose: () => signals.close() };
 }

@@ -58,7 +58,7 @@ function checkUse(tls: ClientTls, paths: string): void {
 }
 
 /** Formats the TLS flags for use in suggested commands. */
-export function tlsWords(flags: TlsFlags): string {
+export function formatTlsFlags(flags: TlsFlags): string {
   return NAMES.map(name => (flags[name] ? ` --${name} ${flags[name]}` : '')).join('');
 }
 

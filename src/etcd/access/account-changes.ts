@@ -11,8 +11,8 @@ import { rangeBound } from '../../kv/mvcc/version-reader.ts';
 import { keyField } from '../audit/audit-log.ts';
 import type { Fields } from '../config/logger.ts';
 import type { Accounts } from './accounts.ts';
+import { NAME_BYTES_MAX } from './caller-header.ts';
 import { ROOT } from './rights.ts';
-import { NAME_BYTES_MAX } from './stamp.ts';
 
 type Refusal = ErrorStatus | null;
 type KeyRange = Pick<roles.Permission, 'key' | 'rangeEnd'>;
@@ -88,7 +88,7 @@ export const ACCOUNT_CHANGES = {
     revokePermission,
     request => ({ role: request.role, ...rangeFields(request) }),
   ),
-  tokenSecret: change(0x9b, bytes => Buffer.from(bytes).toString('hex'), keepSecret),
+  tokenSecret: change(0x9b, bytes => Buffer.from(bytes).toString('hex'), storeSecret),
 } as const;
 
 function enable(accounts: Accounts): Refusal {
@@ -102,11 +102,11 @@ function enable(accounts: Accounts): Refusal {
 function disable(accounts: Accounts): Refusal {
   if (!accounts.settings.isOn) return null;
   accounts.set({ isOn: false, secret: '' });
-  return accounts.advance();
+  return accounts.bumpRevision();
 }
 
 /** Stores the token secret. Several members may propose one, and the first wins. */
-function keepSecret(accounts: Accounts, secret: string): Refusal {
+function storeSecret(accounts: Accounts, secret: string): Refusal {
   if (accounts.settings.isOn && accounts.settings.secret === '') accounts.set({ secret });
   return null;
 }
@@ -129,15 +129,15 @@ function changePassword(
   if (user === null) return etcdErrors.userNotFound;
   const password = user.options?.noPassword ? EMPTY : Buffer.from(hashedPassword, 'base64');
   accounts.putUser(name, { ...user, password });
-  accounts.endTokens(name);
-  return accounts.advance();
+  accounts.invalidateTokens(name);
+  return accounts.bumpRevision();
 }
 
 function deleteUser(accounts: Accounts, { name }: users.AuthUserDeleteRequest): Refusal {
   if (accounts.settings.isOn && name === ROOT) return etcdErrors.invalidAuthManagement;
   if (accounts.user(name) === null) return etcdErrors.userNotFound;
   accounts.putUser(name, null);
-  return accounts.advance();
+  return accounts.bumpRevision();
 }
 
 function grantRole(
@@ -151,16 +151,19 @@ function grantRole(
   // Keep the roles sorted by bytes: etcd binary-searches this list if it restores a snapshot of this store.
   const sorted = [...user.roles, role].sort((a, b) => compareBytes(Buffer.from(a), Buffer.from(b)));
   accounts.putUser(name, { ...user, roles: sorted });
-  return accounts.advance();
+  return accounts.bumpRevision();
 }
 
 function revokeRole(accounts: Accounts, request: users.AuthUserRevokeRoleRequest): Refusal {
   const isRoot = request.name === ROOT && request.role === ROOT;
   if (accounts.settings.isOn && isRoot) return etcdErrors.invalidAuthManagement;
-  return takeRole(accounts, request) ?? accounts.advance();
+  return removeRoleFromUser(accounts, request) ?? accounts.bumpRevision();
 }
 
-function takeRole(accounts: Accounts, { name, role }: users.AuthUserRevokeRoleRequest): Refusal {
+function removeRoleFromUser(
+  accounts: Accounts,
+  { name, role }: users.AuthUserRevokeRoleRequest,
+): Refusal {
   const user = accounts.user(name);
   if (user === null) return etcdErrors.userNotFound;
   if (!user.roles.includes(role)) return etcdErrors.roleNotGranted;
@@ -173,15 +176,15 @@ function addRole(accounts: Accounts, { name }: roles.AuthRoleAddRequest): Refusa
   if (Buffer.byteLength(name) > NAME_BYTES_MAX) return kontikiErrors.nameTooLong;
   if (accounts.role(name) !== null) return etcdErrors.roleExists;
   accounts.putRole(name, { name: Buffer.from(name), keyPermission: [] });
-  return accounts.advance();
+  return accounts.bumpRevision();
 }
 
 function deleteRole(accounts: Accounts, { role }: roles.AuthRoleDeleteRequest): Refusal {
   if (accounts.settings.isOn && role === ROOT) return etcdErrors.invalidAuthManagement;
   if (accounts.role(role) === null) return etcdErrors.roleNotFound;
   accounts.putRole(role, null);
-  for (const name of accounts.userNames()) takeRole(accounts, { name, role });
-  return accounts.advance();
+  for (const name of accounts.userNames()) removeRoleFromUser(accounts, { name, role });
+  return accounts.bumpRevision();
 }
 
 function grantPermission(
@@ -198,7 +201,7 @@ function grantPermission(
     ...role,
     keyPermission: all.sort((a, b) => compareBytes(a.key, b.key)),
   });
-  return accounts.advance();
+  return accounts.bumpRevision();
 }
 
 function revokePermission(
@@ -210,7 +213,7 @@ function revokePermission(
   const keyPermission = role.keyPermission.filter(other => !isSameRange(other, request));
   if (keyPermission.length === role.keyPermission.length) return etcdErrors.permissionNotGranted;
   accounts.putRole(request.role, { ...role, keyPermission });
-  return accounts.advance();
+  return accounts.bumpRevision();
 }
 
 function isRange({ key, rangeEnd }: KeyRange): boolean {

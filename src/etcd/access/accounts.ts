@@ -28,11 +28,11 @@ export interface AccountSettings {
 }
 
 export const SETTINGS = 'settings';
-export const FIRST_SETTINGS: Readonly<AccountSettings> = { isOn: false, revision: 1, secret: '' };
+export const INITIAL_SETTINGS: Readonly<AccountSettings> = { isOn: false, revision: 1, secret: '' };
 
 export class Accounts {
   /** Replaced on every change, so a cached permission check is valid as long as this is the same object. */
-  settings: Readonly<AccountSettings> = FIRST_SETTINGS;
+  settings: Readonly<AccountSettings> = INITIAL_SETTINGS;
   /** Called on every change, while a batch is being applied. */
   onChange: (() => void) | null = null;
   readonly #backend: Backend;
@@ -44,7 +44,7 @@ export class Accounts {
   }
 
   reload(): void {
-    this.settings = { ...readJson(this.#backend, SETTINGS, FIRST_SETTINGS) };
+    this.settings = { ...readJson(this.#backend, SETTINGS, INITIAL_SETTINGS) };
     this.#rights.clear();
     this.onChange?.();
   }
@@ -55,7 +55,7 @@ export class Accounts {
   }
 
   /** Increments the auth revision, which completes a change of users or roles. */
-  advance(): null {
+  bumpRevision(): null {
     this.set({ revision: this.settings.revision + 1 });
     return null;
   }
@@ -88,7 +88,7 @@ export class Accounts {
   }
 
   /** Invalidates the user's existing tokens, as part of the change in progress. */
-  endTokens(name: string): void {
+  invalidateTokens(name: string): void {
     writeJson(this.#backend, `since:${name}`, this.settings.revision + 1);
   }
 

@@ -12,7 +12,11 @@ import { readJson, writeJson } from './records.ts';
 export const ALARM_TAG = 0x82;
 /** Bounds the table, because a caller may raise an alarm for any member id. */
 const ALARMS_MAX = 256;
-const ADDING = new Set<number>([CommandTag.PUT, CommandTag.APPEND, CommandTag.LEASE_GRANT]);
+const SPACE_CONSUMING = new Set<number>([
+  CommandTag.PUT,
+  CommandTag.APPEND,
+  CommandTag.LEASE_GRANT,
+]);
 
 interface StoredAlarm {
   /** The member id that clients see, in decimal. */
@@ -66,7 +70,7 @@ export class AlarmTable {
 function takesSpace(command: Uint8Array): boolean {
   return command[0] === CommandTag.TXN
     ? hasPut(decodeTxnRequest(command.subarray(1)))
-    : ADDING.has(command[0]!);
+    : SPACE_CONSUMING.has(command[0]!);
 }
 
 function hasPut({ success, failure }: TxnRequest): boolean {

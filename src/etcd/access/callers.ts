@@ -8,22 +8,28 @@ import type { KvMachine } from '../../kv/kv-machine.ts';
 import type { ServerConfig } from '../config/config.ts';
 import type { Fields } from '../config/logger.ts';
 import type { AccountSettings, Accounts } from './accounts.ts';
+import {
+  ANONYMOUS_CALLER,
+  type CallerHeader,
+  commandWithCaller,
+  encodeCallerHeader,
+  NAME_BYTES_MAX,
+} from './caller-header.ts';
 import type { Gate } from './gate.ts';
-import { type Need, namesKeys, refusalOf } from './needs.ts';
+import { authorize, namesKeys, type PermissionCheck } from './permission-checks.ts';
 import type { Rights } from './rights.ts';
 import { SessionNames } from './session-names.ts';
-import { encodeStamp, NAME_BYTES_MAX, type Stamp, stampedCommand, UNSTAMPED } from './stamp.ts';
-import { type Pass, Tokens } from './tokens.ts';
+import { Tokens, type VerifiedToken } from './tokens.ts';
 
-const MEMBER_STAMP = encodeStamp({ ...UNSTAMPED, isMember: true });
+const MEMBER_HEADER = encodeCallerHeader({ ...ANONYMOUS_CALLER, isMember: true });
 
 /** A caller's identity, cached for the calls of one connection that carry the same token. */
-interface Identity extends Stamp {
+interface Identity extends CallerHeader {
   readonly token: string | undefined;
   /** The metadata of the last call. Calls with equal headers share this object, which saves the token lookup. */
   metadata: ServerCall['metadata'];
-  readonly pass: Pass | undefined;
-  readonly stamp: Uint8Array;
+  readonly pass: VerifiedToken | undefined;
+  readonly header: Uint8Array;
   sessions: SessionNames | null;
   /** The cached rights, valid while `settings` is the current Accounts.settings. */
   known: { readonly rights: Rights; readonly settings: AccountSettings } | null;
@@ -32,7 +38,7 @@ interface Identity extends Stamp {
 /** The `state` of a call that was admitted while authentication was enabled. */
 interface Admission {
   readonly identity: Identity;
-  readonly need: Need;
+  readonly check: PermissionCheck;
   readonly request: Uint8Array;
   readonly settings: AccountSettings;
 }
@@ -61,23 +67,23 @@ export class Callers {
     this.tokens = new Tokens(parts.config.tokens, this.accounts);
   }
 
-  get areChecked(): boolean {
+  get isAuthEnabled(): boolean {
     return this.accounts.settings.isOn;
   }
 
   /** Authorizes a call. Returns null if it may proceed. A token that `tokens.check()` has not verified is rejected. */
-  admit(call: ServerCall, need: Need, request: Uint8Array): ErrorStatus | null {
+  admit(call: ServerCall, check: PermissionCheck, request: Uint8Array): ErrorStatus | null {
     const { settings } = this.accounts;
     if (!settings.isOn) return null;
     const identity = this.#identify(call);
-    const admission = { identity, need, request, settings };
-    const refusal = this.#tokenRefusal(identity, need) ?? this.#refusalOf(admission);
+    const admission = { identity, check, request, settings };
+    const refusal = this.#tokenRefusal(identity, check) ?? this.#refusalOf(admission);
     if (refusal === null) call.state = admission;
     return refusal;
   }
 
   /** Authorizes a read again after it has waited, because the caller's rights may have been revoked meanwhile. */
-  admitAgain(call: ServerCall): ErrorStatus | null {
+  reauthorize(call: ServerCall): ErrorStatus | null {
     const { settings } = this.accounts;
     if (!settings.isOn) return null;
     const admission = call.state as Admission | null;
@@ -89,7 +95,7 @@ export class Callers {
    * Whether a rejected call could succeed after the caller authenticates again. Also true if the call began while
    * authentication was disabled.
    */
-  mayReturn(call: ServerCall): boolean {
+  mayRetryAfterSignIn(call: ServerCall): boolean {
     const admission = call.state as Admission | null;
     if (admission === null) return true;
     const identity = { ...admission.identity, signedAt: 0 };
@@ -98,7 +104,7 @@ export class Callers {
 
   /** The rights of an admitted caller, or null if authentication is disabled. */
   rightsOf(call: ServerCall): Rights | null {
-    return this.areChecked ? this.accounts.rightsOf(this.#identityOf(call).user) : null;
+    return this.isAuthEnabled ? this.accounts.rightsOf(this.#identityOf(call).user) : null;
   }
 
   /** The caller's session id mapping, or null if authentication is disabled. */
@@ -113,43 +119,49 @@ export class Callers {
 
   /** Builds the log command for a request, with a caller header if authentication or the audit log needs one. */
   command(call: ServerCall, tag: number, request: Uint8Array): Uint8Array {
-    const isStamped =
-      this.areChecked || (this.#parts.gate.audit !== null && this.#parts.supportsAccessControl());
-    if (!isStamped) return taggedInPlace(tag, request) ?? encodeCommand(tag as CommandTag, request);
-    return stampedCommand(this.#identityOf(call).stamp, tag, request);
+    const needsHeader =
+      this.isAuthEnabled ||
+      (this.#parts.gate.audit !== null && this.#parts.supportsAccessControl());
+    if (!needsHeader)
+      return taggedInPlace(tag, request) ?? encodeCommand(tag as CommandTag, request);
+    return commandWithCaller(this.#identityOf(call).header, tag, request);
   }
 
   /**
    * Builds a command that undoes the call's own write. It is logged under the caller's name but needs no permission.
    */
   undoCommand(call: ServerCall, tag: number, request: Uint8Array): Uint8Array {
-    if (!this.areChecked) return this.command(call, tag, request);
-    return stampedCommand(encodeStamp({ ...this.#identityOf(call), isMember: true }), tag, request);
+    if (!this.isAuthEnabled) return this.command(call, tag, request);
+    return commandWithCaller(
+      encodeCallerHeader({ ...this.#identityOf(call), isMember: true }),
+      tag,
+      request,
+    );
   }
 
   /** Builds a command that this member proposes on its own behalf. */
   ownCommand(tag: number, request: Uint8Array): Uint8Array {
     if (!this.#parts.supportsAccessControl()) return encodeCommand(tag as CommandTag, request);
-    return stampedCommand(MEMBER_STAMP, tag, request);
+    return commandWithCaller(MEMBER_HEADER, tag, request);
   }
 
   /** Writes an audit line for an operation whose caller is known only to this member. */
   audit(call: ServerCall, op: string, fields: Fields = {}): void {
     const { gate, kv } = this.#parts;
-    gate.audit?.noteCall(this.#identityOf(call), { op, revision: kv.store.revision, ...fields });
+    gate.audit?.recordCall(this.#identityOf(call), { op, revision: kv.store.revision, ...fields });
   }
 
-  #tokenRefusal({ token, pass }: Identity, need: Need): ErrorStatus | null {
+  #tokenRefusal({ token, pass }: Identity, check: PermissionCheck): ErrorStatus | null {
     if (token === undefined) return null;
     if (pass === undefined) return etcdErrors.invalidAuthToken;
-    return this.tokens.refusalOf(pass, namesKeys(need));
+    return this.tokens.refusalOf(pass, namesKeys(check));
   }
 
-  #refusalOf({ identity, need, request }: Admission): ErrorStatus | null {
+  #refusalOf({ identity, check, request }: Admission): ErrorStatus | null {
     const { settings } = this.accounts;
     if (identity.known?.settings !== settings)
       identity.known = { settings, rights: this.accounts.rightsOf(identity.user) };
-    return refusalOf(identity.known.rights, identity.signedAt, need, request, this.#parts.kv.view);
+    return authorize(identity.known.rights, identity.signedAt, check, request, this.#parts.kv.view);
   }
 
   /** The token of a call that began while authentication was disabled was not checked, so it names no user. */
@@ -169,7 +181,7 @@ export class Callers {
       last.metadata = call.metadata;
       return last;
     }
-    const pass = token === undefined ? undefined : this.tokens.passOf(token);
+    const pass = token === undefined ? undefined : this.tokens.lookUp(token);
     const identity = this.#newIdentity(call, token, pass);
     if (token === undefined || identity.pass !== undefined)
       this.#identities.set(call.connection, identity);
@@ -177,12 +189,16 @@ export class Callers {
   }
 
   /** A call with a token never takes the name in its certificate, which may be a proxy's. */
-  #newIdentity(call: ServerCall, token: string | undefined, pass: Pass | undefined): Identity {
+  #newIdentity(
+    call: ServerCall,
+    token: string | undefined,
+    pass: VerifiedToken | undefined,
+  ): Identity {
     const isCertified = token === undefined && this.#parts.config.clientCertAuth;
     const name = isCertified ? call.connection.commonName : (pass?.user ?? '');
     const user = Buffer.byteLength(name) > NAME_BYTES_MAX ? '' : name;
-    const stamp = { user, signedAt: pass?.signedAt ?? 0, address: call.peer, isMember: false };
-    const { signedAt, address, isMember } = stamp;
+    const header = { user, signedAt: pass?.signedAt ?? 0, address: call.peer, isMember: false };
+    const { signedAt, address, isMember } = header;
     return {
       user,
       signedAt,
@@ -191,7 +207,7 @@ export class Callers {
       token,
       metadata: call.metadata,
       pass,
-      stamp: encodeStamp(stamp),
+      header: encodeCallerHeader(header),
       sessions: null,
       known: null,
     };

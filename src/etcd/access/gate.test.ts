@@ -13,9 +13,14 @@ import { KvMachine } from '../../kv/kv-machine.ts';
 import { leaseKey } from '../../kv/mvcc/record.ts';
 import { fromJson } from '../gateway/from-json.ts';
 import { ACCOUNT_CHANGES } from './account-changes.ts';
+import {
+  ANONYMOUS_CALLER,
+  type CallerHeader,
+  commandWithCaller,
+  encodeCallerHeader,
+} from './caller-header.ts';
 import { Gate } from './gate.ts';
 import { rightsFrom } from './rights.ts';
-import { encodeStamp, type Stamp, stampedCommand, UNSTAMPED } from './stamp.ts';
 
 /** Stored in formats 4: root, a user app that may write the key k, permissions on, and a member's NOSPACE. */
 const SAMPLE: { commands: string[]; image: string } = JSON.parse(
@@ -25,16 +30,16 @@ const AT = { term: 1, index: 1 };
 const key = btoa('k');
 
 function command(
-  stamp: Partial<Stamp> | null,
+  stamp: Partial<CallerHeader> | null,
   tag: number,
   message: string,
   request: object,
 ): Uint8Array {
-  const head = stamp === null ? EMPTY : encodeStamp({ ...UNSTAMPED, ...stamp });
-  return stampedCommand(head, tag, fromJson(message, JSON.stringify(request)));
+  const head = stamp === null ? EMPTY : encodeCallerHeader({ ...ANONYMOUS_CALLER, ...stamp });
+  return commandWithCaller(head, tag, fromJson(message, JSON.stringify(request)));
 }
 
-const put = (stamp: Partial<Stamp> | null): Uint8Array =>
+const put = (stamp: Partial<CallerHeader> | null): Uint8Array =>
   command(stamp, CommandTag.PUT, 'PutRequest', { key });
 const revoke = (user: string): Uint8Array =>
   command({ user }, ACCOUNT_CHANGES.roleRevokePermission.tag, 'AuthRoleRevokePermissionRequest', {
@@ -73,11 +78,11 @@ test('a member compacts without being a user', () => {
 });
 
 test('a malformed request is refused, and a kind of a later release stops the member', () => {
-  const stamp = encodeStamp({ ...UNSTAMPED, user: 'app' });
-  expect(applied(stampedCommand(stamp, CommandTag.PUT, Uint8Array.of(10, 9)))).toMatchObject([
+  const stamp = encodeCallerHeader({ ...ANONYMOUS_CALLER, user: 'app' });
+  expect(applied(commandWithCaller(stamp, CommandTag.PUT, Uint8Array.of(10, 9)))).toMatchObject([
     { code: 13 },
   ]);
-  expect(() => applied(stampedCommand(stamp, 0xee, EMPTY))).toThrow('no commands of kind 238');
+  expect(() => applied(commandWithCaller(stamp, 0xee, EMPTY))).toThrow('no commands of kind 238');
 });
 
 test("a leader's snapshot brings users, roles and alarms along", async () => {

@@ -14,21 +14,32 @@ import { CHECK_TAG } from '../corruption/store-check.ts';
 import { ACCOUNT_CHANGES } from './account-changes.ts';
 import { Accounts } from './accounts.ts';
 import { ALARM_TAG, AlarmTable, alarmName } from './alarm-table.ts';
-import { type Need, needs, refusalOf, txnNeed } from './needs.ts';
-import { decodeStamp, STAMP_TAG, type Stamp, stampLength, UNSTAMPED } from './stamp.ts';
+import {
+  ANONYMOUS_CALLER,
+  CALLER_HEADER_TAG,
+  type CallerHeader,
+  callerHeaderLength,
+  decodeCallerHeader,
+} from './caller-header.ts';
+import {
+  authorize,
+  type PermissionCheck,
+  requires,
+  txnPermissionCheck,
+} from './permission-checks.ts';
 
 /** The permission that each store command requires. Null for lease timing commands, which members propose. */
-const STORE_NEEDS: Readonly<Record<CommandTag, Need | null>> = {
-  [CommandTag.PUT]: needs.put,
-  [CommandTag.DELETE_RANGE]: needs.deleteRange,
-  [CommandTag.TXN]: txnNeed(),
-  [CommandTag.COMPACT]: needs.root,
-  [CommandTag.LEASE_GRANT]: needs.user,
-  [CommandTag.LEASE_REVOKE]: needs.lease,
+const STORE_PERMISSIONS: Readonly<Record<CommandTag, PermissionCheck | null>> = {
+  [CommandTag.PUT]: requires.put,
+  [CommandTag.DELETE_RANGE]: requires.deleteRange,
+  [CommandTag.TXN]: txnPermissionCheck(),
+  [CommandTag.COMPACT]: requires.root,
+  [CommandTag.LEASE_GRANT]: requires.user,
+  [CommandTag.LEASE_REVOKE]: requires.lease,
   [CommandTag.LEASE_RENEW]: null,
   [CommandTag.LEASE_CLOCK]: null,
   [CommandTag.LEASE_EXPIRE]: null,
-  [CommandTag.APPEND]: needs.append,
+  [CommandTag.APPEND]: requires.append,
 };
 const CHANGES = new Map(
   Object.entries(ACCOUNT_CHANGES).map(([op, change]) => [change.tag, { op, ...change }]),
@@ -56,10 +67,10 @@ export class Gate implements CommandGate {
   admit(data: Uint8Array): Uint8Array | CommandResult {
     const isOpen =
       !this.accounts.settings.isOn && this.audit === null && this.alarms.all.length === 0;
-    if (isOpen && data[0]! < STAMP_TAG) return data;
+    if (isOpen && data[0]! < CALLER_HEADER_TAG) return data;
     try {
-      if (data[0] !== STAMP_TAG) return this.#admit(UNSTAMPED, data);
-      return this.#admit(decodeStamp(data), data.subarray(stampLength(data)));
+      if (data[0] !== CALLER_HEADER_TAG) return this.#admit(ANONYMOUS_CALLER, data);
+      return this.#admit(decodeCallerHeader(data), data.subarray(callerHeaderLength(data)));
     } catch (error) {
       if (error instanceof ProtoError) return MALFORMED;
       throw error;
@@ -69,29 +80,29 @@ export class Gate implements CommandGate {
   restored(): void {
     this.accounts.reload();
     this.alarms.reload();
-    this.audit?.reached(this.#store.revision);
+    this.audit?.advanceTo(this.#store.revision);
   }
 
-  #admit(stamp: Stamp, command: Uint8Array): Uint8Array | CommandResult {
+  #admit(caller: CallerHeader, command: Uint8Array): Uint8Array | CommandResult {
     const tag = command[0] as CommandTag;
-    const need = STORE_NEEDS[tag];
-    if (need === undefined)
-      return this.#applyOwn(stamp, command) ?? { revision: this.#store.revision };
-    this.audit?.beginCommand(stamp, tag);
-    if (need === null) return command;
-    return this.#refusalOf(stamp, need, command) ?? this.alarms.refusalOf(command) ?? command;
+    const check = STORE_PERMISSIONS[tag];
+    if (check === undefined)
+      return this.#applyServerCommand(caller, command) ?? { revision: this.#store.revision };
+    this.audit?.beginCommand(caller, tag);
+    if (check === null) return command;
+    return this.#refusalOf(caller, check, command) ?? this.alarms.refusalOf(command) ?? command;
   }
 
   #refusalOf(
-    { user, signedAt, isMember }: Stamp,
-    need: Need,
+    { user, signedAt, isMember }: CallerHeader,
+    check: PermissionCheck,
     command: Uint8Array,
   ): ErrorStatus | null {
     if (!this.accounts.settings.isOn || isMember) return null;
-    return refusalOf(
+    return authorize(
       this.accounts.rightsOf(user),
       signedAt,
-      need,
+      check,
       command.subarray(1),
       this.#store.view,
     );
@@ -100,24 +111,26 @@ export class Gate implements CommandGate {
   /**
    * Applies an alarm, account or corruption check command. Returns an unknown command unchanged, which stops the store.
    */
-  #applyOwn(stamp: Stamp, command: Uint8Array): Uint8Array | ErrorStatus | null {
+  #applyServerCommand(caller: CallerHeader, command: Uint8Array): Uint8Array | ErrorStatus | null {
     const tag = command[0]!;
     if (tag === ALARM_TAG)
-      return this.#refusalOf(stamp, needs.root, command) ?? this.#changeAlarm(stamp, command);
+      return this.#refusalOf(caller, requires.root, command) ?? this.#changeAlarm(caller, command);
     if (CHANGES.has(tag))
-      return this.#refusalOf(stamp, needs.root, command) ?? this.#changeAccounts(stamp, command);
+      return (
+        this.#refusalOf(caller, requires.root, command) ?? this.#changeAccounts(caller, command)
+      );
     if (tag !== CHECK_TAG) return command;
     this.onCheck?.(command);
     return null;
   }
 
-  #changeAccounts(stamp: Stamp, command: Uint8Array): ErrorStatus | null {
+  #changeAccounts(caller: CallerHeader, command: Uint8Array): ErrorStatus | null {
     const { op, apply, describe } = CHANGES.get(command[0]!)!;
     const [request, before] = [command.subarray(1), this.accounts.settings];
     const refusal = apply(this.accounts, request);
     const { settings } = this.accounts;
     if (settings === before) return refusal;
-    this.audit?.note(stamp, {
+    this.audit?.record(caller, {
       op,
       revision: this.#store.revision,
       authRevision: settings.revision,
@@ -126,13 +139,13 @@ export class Gate implements CommandGate {
     return null;
   }
 
-  #changeAlarm(stamp: Stamp, command: Uint8Array): ErrorStatus | null {
+  #changeAlarm(caller: CallerHeader, command: Uint8Array): ErrorStatus | null {
     const request = decodeAlarmRequest(command.subarray(1));
-    const refusal = this.alarms.apply(request, stamp.isMember);
+    const refusal = this.alarms.apply(request, caller.isMember);
     const op = request.action === AlarmAction.ACTIVATE ? 'alarmOn' : 'alarmOff';
     const fields = { alarm: alarmName(request.alarm), member: hexId(request.memberId) };
     if (refusal === null)
-      this.audit?.note(stamp, { op, revision: this.#store.revision, ...fields });
+      this.audit?.record(caller, { op, revision: this.#store.revision, ...fields });
     return refusal;
   }
 }

@@ -16,7 +16,7 @@ const PROGRAM = `
 `;
 
 /** The call that a hash is for. The work is skipped if the call has ended while queued. */
-interface Asker {
+interface PendingCall {
   readonly ended: boolean;
 }
 
@@ -31,21 +31,25 @@ export class Passwords {
     this.#cost = cost;
   }
 
-  async hash(asker: Asker, password: string): Promise<Buffer> {
+  async hash(call: PendingCall, password: string): Promise<Buffer> {
     if (Buffer.byteLength(password) > PASSWORD_BYTES_MAX)
       throw new EtcdError(kontikiErrors.passwordTooLong);
-    return Buffer.from(await this.#inLine<string>(asker, ['hashSync', password, this.#cost]));
+    return Buffer.from(await this.#enqueue<string>(call, ['hashSync', password, this.#cost]));
   }
 
   /**
    * Verifies a password. Takes equally long without a stored hash, so that timing does not reveal which users exist.
    */
-  async matches(asker: Asker, password: string, stored: Uint8Array | undefined): Promise<boolean> {
+  async matches(
+    call: PendingCall,
+    password: string,
+    stored: Uint8Array | undefined,
+  ): Promise<boolean> {
     const hash = Buffer.from(stored ?? []).toString();
     // Keep one extra code unit, so that the last significant character is not cut in half.
     if (HASH.test(hash))
-      return this.#inLine(asker, ['compareSync', password.slice(0, PASSWORD_BYTES_MAX + 1), hash]);
-    await this.hash(asker, '');
+      return this.#enqueue(call, ['compareSync', password.slice(0, PASSWORD_BYTES_MAX + 1), hash]);
+    await this.hash(call, '');
     return false;
   }
 
@@ -54,16 +58,16 @@ export class Passwords {
     void this.#worker?.terminate();
   }
 
-  #inLine<T>(asker: Asker, job: readonly unknown[]): Promise<T> {
+  #enqueue<T>(call: PendingCall, job: readonly unknown[]): Promise<T> {
     if (this.#waiting === WAITING_MAX) throw new EtcdError(etcdErrors.tooManyRequests);
     this.#waiting += 1;
-    const result = this.#last.then(() => this.#run<T>(asker, job));
+    const result = this.#last.then(() => this.#run<T>(call, job));
     this.#last = result.catch(() => {}).then(() => this.#waiting--);
     return result;
   }
 
-  async #run<T>(asker: Asker, job: readonly unknown[]): Promise<T> {
-    if (asker.ended || this.#isClosed) throw new EtcdError(etcdErrors.stopped);
+  async #run<T>(call: PendingCall, job: readonly unknown[]): Promise<T> {
+    if (call.ended || this.#isClosed) throw new EtcdError(etcdErrors.stopped);
     this.#worker ??= this.#start();
     this.#worker.postMessage(job);
     const [result] = await once(this.#worker, 'message');

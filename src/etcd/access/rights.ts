@@ -34,29 +34,29 @@ class KeyRanges {
 
   /** Whether the key or range is covered. `rangeEnd` has the same meaning as in a request. */
   has(key: Uint8Array, rangeEnd: Uint8Array = EMPTY): boolean {
-    const range = this.#around(key);
+    const range = this.#rangeContaining(key);
     return range !== null && (rangeEnd.length === 0 || reaches(range, rangeBound(key, rangeEnd)));
   }
 
   /** Whether the key in `bytes[start, end)` is covered. */
   hasAt(bytes: Uint8Array, start: number, end: number): boolean {
-    return this.#around(bytes, start, end) !== null;
+    return this.#rangeContaining(bytes, start, end) !== null;
   }
 
   /** Whether all keys of the lease are covered. Reads one key per range, however many keys the lease has. */
   hasKeysOf(lease: bigint, view: View): boolean {
-    if (lease === 0n || this.#around(EMPTY)?.to === null) return true;
+    if (lease === 0n || this.#rangeContaining(EMPTY)?.to === null) return true;
     for (let from: Uint8Array | null = EMPTY; from !== null; ) {
       const key = firstKeyOf(lease, from, view);
       if (key === null) break;
-      const range = this.#around(key);
+      const range = this.#rangeContaining(key);
       if (range === null) return false;
       from = range.to;
     }
     return true;
   }
 
-  #around(bytes: Uint8Array, start = 0, end = bytes.length): Range | null {
+  #rangeContaining(bytes: Uint8Array, start = 0, end = bytes.length): Range | null {
     let low = 0;
     for (let high = this.#ranges.length; low < high; ) {
       const middle = (low + high) >> 1;
@@ -87,28 +87,28 @@ function firstKeyOf(lease: bigint, from: Uint8Array, view: View): Uint8Array | n
   return key;
 }
 
-interface Holder {
+interface UserInfo {
   readonly user: string;
   readonly roles: readonly string[];
   /** The auth revision of the last password change. Tokens from earlier revisions are invalid. */
   readonly since: number;
 }
 
-export interface Rights extends Holder {
+export interface Rights extends UserInfo {
   readonly isRoot: boolean;
   readonly read: KeyRanges;
   readonly write: KeyRanges;
 }
 
-export function rightsFrom(holder: Holder, permissions: readonly Permission[]): Rights {
-  const isRoot = holder.roles.includes(ROOT);
+export function rightsFrom(info: UserInfo, permissions: readonly Permission[]): Rights {
+  const isRoot = info.roles.includes(ROOT);
   const all = isRoot ? [EVERYTHING] : permissions;
   const rangesFor = (type: PermissionType): KeyRanges =>
     new KeyRanges(
       all.filter(({ permType }) => permType === type || permType === PermissionType.READWRITE),
     );
   return {
-    ...holder,
+    ...info,
     isRoot,
     read: rangesFor(PermissionType.READ),
     write: rangesFor(PermissionType.WRITE),

@@ -28,10 +28,10 @@ export class SessionNames {
   /** Maps a name back to its session id. Returns 0 if the number is not a name. */
   sessionOf(name: number): number {
     if (name < FIRST_NAME || this.secret === '') return 0;
-    return this.#known.get(name) ?? this.#learn(name);
+    return this.#known.get(name) ?? this.#decodeAndCache(name);
   }
 
-  #learn(name: number): number {
+  #decodeAndCache(name: number): number {
     const session = this.#permute(name - FIRST_NAME, ROUNDS.toReversed());
     if (this.#known.size === KNOWN_MAX) this.#known.clear();
     this.#known.set(name, session);

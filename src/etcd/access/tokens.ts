@@ -7,7 +7,7 @@ import type { Accounts } from './accounts.ts';
 import { jwtOf, readJwt, readSimpleToken, simpleToken } from './token-formats.ts';
 
 /** The size of the cache of verified tokens. An evicted token is verified again on its next use. */
-const KNOWN_MAX = 50_000;
+const CACHED_TOKENS_MAX = 50_000;
 const TOKEN_CHARS_MAX = 16 * 1024;
 
 export interface Claims {
@@ -16,7 +16,7 @@ export interface Claims {
   readonly signedAt: number;
 }
 
-export interface Pass extends Claims {
+export interface VerifiedToken extends Claims {
   endsAtMs: number;
   /** The cluster's secret at the time the token was verified. */
   readonly secret: string;
@@ -28,7 +28,7 @@ export class Tokens {
   #nowMs = 0;
   /** The auth revision at which this process first checked a JWT. */
   #firstRevision = Number.POSITIVE_INFINITY;
-  readonly #known = new Map<string, Pass>();
+  readonly #known = new Map<string, VerifiedToken>();
   /** Verifications in progress. Thousands of calls may arrive with the same new token. */
   readonly #checking = new Map<string, Promise<void>>();
 
@@ -50,7 +50,7 @@ export class Tokens {
   }
 
   /** Returns the token's claims, or undefined until check() has verified its signature. */
-  passOf(token: string): Pass | undefined {
+  lookUp(token: string): VerifiedToken | undefined {
     return this.#known.get(token);
   }
 
@@ -66,7 +66,7 @@ export class Tokens {
    * Counts as a use of the token. As in etcd, a JWT from before the last change of users or roles is refused only for
    * calls that name keys, so an administrator can make several changes with one token.
    */
-  refusalOf(pass: Pass, namesKeys = true): ErrorStatus | null {
+  refusalOf(pass: VerifiedToken, namesKeys = true): ErrorStatus | null {
     const { secret } = this.#accounts.settings;
     const now = this.#now();
     if (now >= pass.endsAtMs) return etcdErrors.invalidAuthToken;
@@ -76,7 +76,7 @@ export class Tokens {
     return pass.secret === secret ? null : etcdErrors.invalidAuthToken;
   }
 
-  #isOutdated({ user, signedAt }: Pass, namesKeys: boolean): boolean {
+  #isOutdated({ user, signedAt }: VerifiedToken, namesKeys: boolean): boolean {
     const { revision } = this.#accounts.settings;
     this.#firstRevision = Math.min(this.#firstRevision, revision);
     if (signedAt >= revision) return false;
@@ -102,7 +102,8 @@ export class Tokens {
     const bare = token.replace(/^Bearer /, '');
     const payload = jwt === null ? readSimpleToken(bare, secret) : await readJwt(bare, jwt);
     if (payload === null || payload.exp * 1000 <= Date.now()) return;
-    if (this.#known.size === KNOWN_MAX) this.#known.delete(this.#known.keys().next().value!);
+    if (this.#known.size === CACHED_TOKENS_MAX)
+      this.#known.delete(this.#known.keys().next().value!);
     const { username: user, revision: signedAt, exp } = payload;
     this.#known.set(token, { user, signedAt, endsAtMs: exp * 1000, secret });
   }

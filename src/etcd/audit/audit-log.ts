@@ -5,7 +5,7 @@ import { isUtf8 } from 'node:buffer';
 import { EventType } from '../../api/common.ts';
 import { CommandTag } from '../../kv/commands/command-tag.ts';
 import type { Change } from '../../kv/mvcc/changes.ts';
-import { type Stamp, UNSTAMPED } from '../access/stamp.ts';
+import { ANONYMOUS_CALLER, type CallerHeader } from '../access/caller-header.ts';
 import { type AuditConfig, ConfigError } from '../config/config.ts';
 import type { Fields, Logger } from '../config/logger.ts';
 import { AuditFile } from './audit-file.ts';
@@ -36,7 +36,7 @@ export class AuditLog {
   readonly #logged: Set<string>;
   readonly #loggedRevision: number;
   #revision: number;
-  #stamp: Stamp = UNSTAMPED;
+  #caller: CallerHeader = ANONYMOUS_CALLER;
   #cause: string | undefined;
 
   constructor(queue: AuditQueue, tail: readonly string[]) {
@@ -47,46 +47,46 @@ export class AuditLog {
   }
 
   /** Sets the caller and the command type to which the following changes are attributed. */
-  beginCommand(stamp: Stamp, tag: number): void {
-    this.#stamp = stamp;
+  beginCommand(caller: CallerHeader, tag: number): void {
+    this.#caller = caller;
     this.#cause = CAUSES[tag];
   }
 
   changed({ type, key, revision: { main } }: Change): void {
     const op = type === EventType.DELETE ? 'delete' : 'put';
-    this.reached(main - 1);
+    this.advanceTo(main - 1);
     this.#revision = main;
-    this.note(this.#stamp, { op, revision: main, ...keyField('key', key), via: this.#cause });
+    this.record(this.#caller, { op, revision: main, ...keyField('key', key), via: this.#cause });
   }
 
   /**
    * Records that the store is at this revision. Logs a gap if revisions were skipped, as after a snapshot, a crash or a
    * run without the audit log.
    */
-  reached(revision: number): void {
+  advanceTo(revision: number): void {
     if (revision <= this.#revision) return;
     if (revision > this.#loggedRevision)
       this.queue.addGap({ from: this.#revision + 1, to: revision });
     this.#revision = revision;
   }
 
-  note(stamp: Stamp, event: AuditEvent): void {
-    this.reached(event.revision);
-    const fields = fieldsOf(stamp, event);
+  record(caller: CallerHeader, event: AuditEvent): void {
+    this.advanceTo(event.revision);
+    const fields = fieldsOf(caller, event);
     if (event.revision > this.#loggedRevision && this.#logged.size > 0) this.#logged.clear();
     if (!this.#logged.delete(fields)) this.queue.add(fields, event.revision);
   }
 
   /** Logs a call that is not a log command, and so is never replayed. */
-  noteCall(stamp: Stamp, event: AuditEvent): void {
-    this.reached(event.revision);
-    this.queue.add(fieldsOf(stamp, event), event.revision);
+  recordCall(caller: CallerHeader, event: AuditEvent): void {
+    this.advanceTo(event.revision);
+    this.queue.add(fieldsOf(caller, event), event.revision);
   }
 }
 
 type AuditEvent = Fields & { readonly op: string; readonly revision: number };
 
-function fieldsOf({ user, address }: Stamp, event: AuditEvent): string {
+function fieldsOf({ user, address }: CallerHeader, event: AuditEvent): string {
   return JSON.stringify({ ...event, user, address }).slice(1);
 }
 

@@ -82,7 +82,7 @@ class Tree {
 
   add(entry: BoltEntry): void {
     const bytes = ELEMENT_BYTES + entry.key.length + entry.value.length;
-    if (this.#leaf.length > 1 && this.#leafBytes + bytes > roomFor(this.#leafBytes))
+    if (this.#leaf.length > 1 && this.#leafBytes + bytes > roundUpToPages(this.#leafBytes))
       this.#endLeaf();
     this.#leaf.push(entry);
     this.#leafBytes += bytes;
@@ -158,7 +158,7 @@ class Pages {
     write: (page: Buffer, item: T, at: number, data: number) => number,
   ): number {
     const id = this.count;
-    const length = roomFor(bytes) / PAGE_BYTES;
+    const length = roundUpToPages(bytes) / PAGE_BYTES;
     this.count += length;
     if (this.#output === null) return id;
     const page = blankPage({ id, type, count: items.length, length });
@@ -170,7 +170,7 @@ class Pages {
   }
 }
 
-function roomFor(bytes: number): number {
+function roundUpToPages(bytes: number): number {
   return Math.ceil(bytes / PAGE_BYTES) * PAGE_BYTES;
 }
 

@@ -7,7 +7,7 @@
 import { decodeUser } from '../../api/auth-codec.ts';
 import { decodeRole } from '../../api/auth-roles-codec.ts';
 import type { Backend, View } from '../../kv/backend/backend.ts';
-import { Accounts, FIRST_SETTINGS, SETTINGS } from '../access/accounts.ts';
+import { Accounts, INITIAL_SETTINGS, SETTINGS } from '../access/accounts.ts';
 import { ROLE, readJson, readRecord, recordNames, USER } from '../access/records.ts';
 import { ROOT } from '../access/rights.ts';
 import { type BoltEntry, damaged, SnapshotError } from './bolt-format.ts';
@@ -17,8 +17,8 @@ import type { Buckets } from './bolt-writer.ts';
 const REVISION_BYTES = 8;
 
 export function accountBuckets(view: View): Buckets {
-  const { isOn, revision } = readJson(view, SETTINGS, FIRST_SETTINGS);
-  if (!isOn && revision === FIRST_SETTINGS.revision) return {};
+  const { isOn, revision } = readJson(view, SETTINGS, INITIAL_SETTINGS);
+  if (!isOn && revision === INITIAL_SETTINGS.revision) return {};
   const value = Buffer.alloc(REVISION_BYTES);
   value.writeBigUInt64BE(BigInt(revision));
   const enabled = { key: Buffer.from('authEnabled'), value: Uint8Array.of(Number(isOn)) };
@@ -56,5 +56,5 @@ function revisionOf(bolt: BoltReader): number {
   const revision = bytes.length === REVISION_BYTES ? Number(bytes.readBigUInt64BE()) : Number.NaN;
   if (!Number.isSafeInteger(revision))
     throw damaged('the revision of users and roles is malformed');
-  return Math.max(FIRST_SETTINGS.revision, revision);
+  return Math.max(INITIAL_SETTINGS.revision, revision);
 }

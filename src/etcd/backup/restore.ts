@@ -35,7 +35,7 @@ export interface RestoreSettings {
   readonly dropPermissions: boolean;
 }
 
-interface Restoration {
+interface RestoreJob {
   readonly file: SnapshotFile;
   readonly summary: SnapshotSummary;
   readonly cluster: InitialCluster;
@@ -83,9 +83,9 @@ function restoredSummary(found: SnapshotSummary, settings: RestoreSettings): Sna
   throw new ConfigError(`--bump-revision: ${revision} leaves too few revisions for later writes`);
 }
 
-async function writeMember(directory: string, restoration: Restoration): Promise<void> {
+async function writeMember(directory: string, restoration: RestoreJob): Promise<void> {
   const { clusterId, self, members } = restoration.cluster;
-  const { book, birth } = foundingOf(restoration);
+  const { book, birth } = bootstrapState(restoration);
   const log = (): void => {};
   const identity = { clusterId, nodeId: self.id, birth };
   const store = await fileStorage(directory).open(identity, { trailingEntries: 0, log });
@@ -109,7 +109,7 @@ async function writeMember(directory: string, restoration: Restoration): Promise
 }
 
 /** Members agree on the identity of the cluster only if they restore the same content with the same settings. */
-function foundingOf({ summary, cluster, dropPermissions }: Restoration): {
+function bootstrapState({ summary, cluster, dropPermissions }: RestoreJob): {
   book: Uint8Array;
   birth: number;
 } {
@@ -131,7 +131,7 @@ function foundingOf({ summary, cluster, dropPermissions }: Restoration): {
   return { book, birth: members.get(cluster.self.id)!.birth };
 }
 
-async function fill(backend: Backend, book: Uint8Array, restoration: Restoration): Promise<void> {
+async function fill(backend: Backend, book: Uint8Array, restoration: RestoreJob): Promise<void> {
   const written: Pause = async progress => {
     backend.commit(RESTORED_AT);
     if (backend.pendingBytes > PENDING_BYTES_MAX) await backend.flush();
@@ -147,7 +147,7 @@ async function fill(backend: Backend, book: Uint8Array, restoration: Restoration
 
 async function copyRecords(
   target: StoreImport,
-  { file, summary, pause }: Restoration,
+  { file, summary, pause }: RestoreJob,
 ): Promise<void> {
   for (const { id, ttl } of file.leases()) {
     target.leases.grant(id, ttl);

@@ -32,7 +32,7 @@ const REST_FACTOR = 200;
  */
 const LACKS_REVISION = -1;
 
-export type Note =
+export type CheckCommand =
   | { readonly kind: 'ask'; readonly revision: number }
   | ({ readonly kind: 'hash'; readonly round: LogIndex } & StoreHash);
 
@@ -51,17 +51,17 @@ export class StoreCheck {
   #liveAfter: LogIndex = 0;
   /** The latest round requested since the start. */
   #round = { index: 0, revision: -1 };
-  #own: number | null = null;
+  #ownHash: number | null = null;
   #job: StateHash | null = null;
   /** The backend snapshot taken at the last round request of the batch being applied. */
-  #held: { readonly question: Uint8Array; readonly state: Snapshot } | null = null;
+  #snapshot: { readonly question: Uint8Array; readonly state: Snapshot } | null = null;
   /**
    * Whether any command has changed the store since the last round. Leases, users and roles change without a new
    * revision.
    */
   #hasChanged = false;
   #spentMs = 0;
-  #heardAt = 0;
+  #lastCommandAt = 0;
   #timer: Timer | null = null;
   #pause: Timer | null = null;
 
@@ -80,31 +80,32 @@ export class StoreCheck {
     if (state !== 'running') return;
     this.#driver = driver;
     this.#liveAfter = raft.last.index;
-    this.#wait();
+    this.#scheduleTick();
   }
 
   stop(): void {
     this.#driver = null;
     this.#timer?.cancel();
-    this.#letGo();
+    this.#releaseSnapshot();
     this.#abandon();
   }
 
   /** Called while a batch is being applied, at the position of each command with CHECK_TAG. */
   reached(command: Uint8Array): void {
-    if (this.#driver === null || noteOf(command).kind !== 'ask') return;
+    if (this.#driver === null || decodeCheckCommand(command).kind !== 'ask') return;
     const { backend } = this.#parts.kv.store;
-    this.#letGo();
-    if (!backend.isCrowded) this.#held = { question: command, state: backend.snapshot() };
+    this.#releaseSnapshot();
+    if (!backend.isAtSnapshotLimit)
+      this.#snapshot = { question: command, state: backend.snapshot() };
   }
 
   applied(commands: readonly Entry[]): void {
     for (let i = 0; i < commands.length; i++) {
       const { data, index } = commands[i]!;
       if (data[0] !== CHECK_TAG) this.#hasChanged ||= data[0] !== CommandTag.LEASE_CLOCK;
-      else if (index > this.#liveAfter) this.#hear(index, data);
+      else if (index > this.#liveAfter) this.#onCheckCommand(index, data);
     }
-    this.#letGo();
+    this.#releaseSnapshot();
   }
 
   /** Discards the current round after a membership change or an installed snapshot. */
@@ -114,16 +115,16 @@ export class StoreCheck {
     this.#round = { index: 0, revision: -1 };
   }
 
-  #wait(): void {
+  #scheduleTick(): void {
     this.#timer = this.#parts.clock.after(COMPARE_MS, () => {
-      this.#wait();
-      this.#look();
+      this.#scheduleTick();
+      this.#tick();
     });
   }
 
-  #look(): void {
+  #tick(): void {
     const { clock, kv, isSupported } = this.#parts;
-    const quietMs = clock.now() - this.#heardAt;
+    const quietMs = clock.now() - this.#lastCommandAt;
     if (!isSupported() || this.#job !== null || quietMs < COMPARE_MS / 2) return;
     this.#verdicts.conclude();
     const { revision } = kv.store;
@@ -131,16 +132,16 @@ export class StoreCheck {
     // A follower waits longer than the leader. If the leader requests no round, only this member's store has changed.
     const waitMs = this.#driver?.isLeader ? restMs : restMs + COMPARE_MS;
     const isDue = (this.#hasChanged || revision > this.#round.revision) && quietMs >= waitMs;
-    if (this.#round.index === 0 || isDue) this.#say({ kind: 'ask', revision });
+    if (this.#round.index === 0 || isDue) this.#propose({ kind: 'ask', revision });
   }
 
-  #hear(index: LogIndex, command: Uint8Array): void {
-    const note = noteOf(command);
-    this.#heardAt = this.#parts.clock.now();
-    if (note.kind === 'ask') return this.#beginRound(index, note.revision, command);
+  #onCheckCommand(index: LogIndex, command: Uint8Array): void {
+    const check = decodeCheckCommand(command);
+    this.#lastCommandAt = this.#parts.clock.now();
+    if (check.kind === 'ask') return this.#beginRound(index, check.revision, command);
     // A member that restarted with an empty disk finds its previous replica's hashes in the log. Ignore those.
-    const isOfFormer = note.member === this.#driver?.id && note.hash !== this.#own;
-    if (note.round === this.#round.index && !isOfFormer) this.#verdicts.hear(note);
+    const isOfFormer = check.member === this.#driver?.id && check.hash !== this.#ownHash;
+    if (check.round === this.#round.index && !isOfFormer) this.#verdicts.addHash(check);
   }
 
   #beginRound(index: LogIndex, revision: number, question: Uint8Array): void {
@@ -148,15 +149,15 @@ export class StoreCheck {
     this.#abandon();
     this.#verdicts.beginRound();
     this.#round = { index, revision };
-    this.#own = null;
+    this.#ownHash = null;
     this.#hasChanged = false;
     if (revision > kv.store.revision)
-      return this.#sayHash(LACKS_REVISION, kv.store.compactRevision);
-    const history = this.#held?.question === question ? kv.startHash(revision) : null;
+      return this.#proposeHash(LACKS_REVISION, kv.store.compactRevision);
+    const history = this.#snapshot?.question === question ? kv.startHash(revision) : null;
     // The revision is compacted, or too many reads are open, so this member skips the round.
     if (!(history instanceof HashJob)) return;
-    const job = new StateHash(history, this.#held!.state);
-    this.#held = null;
+    const job = new StateHash(history, this.#snapshot!.state);
+    this.#snapshot = null;
     this.#job = job;
     this.#spentMs = 0;
     this.#hashLater(job);
@@ -181,12 +182,12 @@ export class StoreCheck {
     this.#spentMs += clock.now() - from;
     if (result === null) return this.#hashLater(job);
     this.#job = null;
-    this.#sayHash(result.hash, result.compactRevision);
+    this.#proposeHash(result.hash, result.compactRevision);
   }
 
-  #letGo(): void {
-    this.#held?.state.release();
-    this.#held = null;
+  #releaseSnapshot(): void {
+    this.#snapshot?.state.release();
+    this.#snapshot = null;
   }
 
   #abandon(): void {
@@ -195,18 +196,25 @@ export class StoreCheck {
     this.#job = null;
   }
 
-  #sayHash(hash: number, compacted: number): void {
+  #proposeHash(hash: number, compacted: number): void {
     const { index: round, revision } = this.#round;
-    this.#own = hash;
-    this.#say({ kind: 'hash', round, member: this.#driver?.id ?? 0, revision, compacted, hash });
+    this.#ownHash = hash;
+    this.#propose({
+      kind: 'hash',
+      round,
+      member: this.#driver?.id ?? 0,
+      revision,
+      compacted,
+      hash,
+    });
   }
 
-  #say(note: Note): void {
-    const json = new TextEncoder().encode(JSON.stringify(note));
+  #propose(check: CheckCommand): void {
+    const json = new TextEncoder().encode(JSON.stringify(check));
     this.#driver?.propose(Uint8Array.of(CHECK_TAG, ...json), NOBODY);
   }
 }
 
-function noteOf(command: Uint8Array): Note {
+function decodeCheckCommand(command: Uint8Array): CheckCommand {
   return JSON.parse(new TextDecoder().decode(command.subarray(1)));
 }

@@ -37,9 +37,9 @@ export class StoreVerdicts {
     this.#hashes = new Map();
   }
 
-  hear(said: StoreHash): void {
-    this.#hashes.set(said.member, said);
-    const all = this.#comparableWith(said);
+  addHash(reported: StoreHash): void {
+    this.#hashes.set(reported.member, reported);
+    const all = this.#comparableWith(reported);
     const right = this.#majorityOf(all);
     if (right === undefined) return;
     for (const one of all) {

@@ -22,7 +22,7 @@ import { ROUTES, type Route } from './routes.ts';
 const IDLE_MS = 1000;
 /** Disables timeouts: an in-memory connection is never lost, however long the process is paused. */
 const NEVER_MS = 2 ** 30;
-const PASSED_ON = ['token', 'authorization', 'hasleader', SESSION_METADATA];
+const FORWARDED_HEADERS = ['token', 'authorization', 'hasleader', SESSION_METADATA];
 
 export class Gateway {
   readonly #member: Member;
@@ -108,7 +108,7 @@ class Bridge implements Caller {
 /** Builds the call options from the HTTP headers. Returns null if a header is malformed. */
 function optionsOf({ metadata: headers }: HttpExchange): CallOptions | null {
   const metadata: Record<string, string> = {};
-  for (const name of PASSED_ON) {
+  for (const name of FORWARDED_HEADERS) {
     const value = headers.get(name === 'authorization' ? name : `grpc-metadata-${name}`);
     if (value) metadata[name] = value;
   }

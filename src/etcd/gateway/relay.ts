@@ -50,7 +50,7 @@ export class Relay {
     this.#objects = new JsonObjects(parts.bodyBytesMax);
     const { exchange, call } = parts;
     exchange.onData = chunk => this.#received(chunk);
-    exchange.onEnd = () => this.#inTurn(() => this.#endRequest());
+    exchange.onEnd = () => this.#whenScheduled(() => this.#endRequest());
     exchange.onCancel = () => this.#release();
     call.onDrain = () => exchange.resume();
     call.onMessage = message => this.#beginAnswer(message);
@@ -65,7 +65,7 @@ export class Relay {
   #received(chunk: Uint8Array): void {
     if (this.#isOver) return;
     this.#holdUnread(chunk.length);
-    this.#inTurn(() => {
+    this.#whenScheduled(() => {
       const before = this.#objects.bytes;
       this.#read(chunk);
       this.#holdUnread(this.#objects.bytes - before - chunk.length);
@@ -91,7 +91,7 @@ export class Relay {
     call.halfClose();
   }
 
-  #inTurn(run: () => void): void {
+  #whenScheduled(run: () => void): void {
     const { work, caller } = this.#parts;
     const guarded = (): void => {
       try {
@@ -103,7 +103,7 @@ export class Relay {
       }
     };
     if (work.hasTimeFor(caller)) guarded();
-    else work.begin(caller, guarded);
+    else work.enqueue(caller, guarded);
   }
 
   #beginAnswer(message: Uint8Array): void {
@@ -114,7 +114,7 @@ export class Relay {
     const needsLength = route.kind !== 'unary' && exchange.beginChunk !== undefined;
     const pieces = this.#piecesOf(message);
     this.#answer = { message, pieces, countedBytes: needsLength ? 0 : null };
-    this.#goOn();
+    this.#scheduleWrite();
   }
 
   #piecesOf(message: Uint8Array): Iterator<string, void> {
@@ -124,21 +124,21 @@ export class Relay {
   }
 
   /** Schedules the next write. Deferred, because the caller may be the step that wrote the previous response. */
-  #goOn(): void {
+  #scheduleWrite(): void {
     const { exchange, work, caller } = this.#parts;
     exchange.onDrain = null;
-    queueMicrotask(() => work.goOn(caller, this.#writeSome));
+    queueMicrotask(() => work.runJob(caller, this.#writeSome));
   }
 
   readonly #writeSome: Step = () => {
     if (this.#answer === null) return null;
     const { exchange, route } = this.#parts;
-    const { text, isLast } = someOf(this.#answer.pieces);
+    const { text, isLast } = takeText(this.#answer.pieces);
     if (this.#count(this.#answer, text, isLast)) return this.#writeSome;
     if (isLast && route.kind === 'unary') this.#finish(text);
     else if (text === '') this.#endAnswer();
     else if (exchange.write(text)) return this.#writeSome;
-    else exchange.onDrain = () => this.#goOn();
+    else exchange.onDrain = () => this.#scheduleWrite();
     return null;
   };
 
@@ -207,7 +207,7 @@ function* resultLine(json: Iterable<string>): Generator<string, void> {
   yield '}\n';
 }
 
-function someOf(pieces: Iterator<string, void>): { text: string; isLast: boolean } {
+function takeText(pieces: Iterator<string, void>): { text: string; isLast: boolean } {
   let text = '';
   for (let i = 0; i < STEP_PIECES && text.length < STEP_CHARS; i++) {
     const { value, done } = pieces.next();

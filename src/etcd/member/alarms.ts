@@ -7,15 +7,15 @@ import { toBytes } from '../../api/proto-writer.ts';
 import { ALARM_TAG } from '../access/alarm-table.ts';
 import type { Member } from './member.ts';
 
-const LOOK_MS = 500;
+const POLL_MS = 500;
 
 export class Alarms {
   readonly #member: Member;
-  readonly #timer = setInterval(() => this.#look(), LOOK_MS).unref();
+  readonly #timer = setInterval(() => this.#poll(), POLL_MS).unref();
   /** The size of the last rejected write. */
-  #wantedBytes = 0;
-  #wasTold = false;
-  #isTelling = false;
+  #rejectedBytes = 0;
+  #wasPublished = false;
+  #isPublishing = false;
 
   constructor(member: Member) {
     this.#member = member;
@@ -24,13 +24,13 @@ export class Alarms {
   /** Whether a write of this size stays below the quota. Raises the alarm if not. */
   admits(bytes: number): boolean {
     if (bytes === 0 || this.#fits(bytes)) return true;
-    this.#wantedBytes = bytes;
-    this.#look();
+    this.#rejectedBytes = bytes;
+    this.#poll();
     return false;
   }
 
   get isFull(): boolean {
-    return !this.#fits(this.#wantedBytes);
+    return !this.#fits(this.#rejectedBytes);
   }
 
   /** Lists the alarms raised by operators and by members that exceed their quota. */
@@ -56,7 +56,7 @@ export class Alarms {
   }
 
   disarmed(): void {
-    this.#wantedBytes = 0;
+    this.#rejectedBytes = 0;
   }
 
   stop(): void {
@@ -71,33 +71,33 @@ export class Alarms {
     return this.#member.size.isBelow(this.#member.config.quotaBackendBytes - bytes);
   }
 
-  #look(): void {
+  #poll(): void {
     const { gate, kv } = this.#member;
-    if (kv.isClosed || this.#isTelling) return;
-    const isTold = gate.alarms.all.some(
+    if (kv.isClosed || this.#isPublishing) return;
+    const isPublished = gate.alarms.all.some(
       ({ isOwn, member }) => isOwn && BigInt(member) === this.#own.memberId,
     );
     // If the published alarm is gone from the table, an operator disarmed it, possibly through another member.
-    if (!this.isFull || (this.#wasTold && !isTold)) this.disarmed();
-    this.#wasTold = isTold;
-    if (this.#member.supports('alarms') && this.isFull !== isTold) this.#tell(this.isFull);
+    if (!this.isFull || (this.#wasPublished && !isPublished)) this.disarmed();
+    this.#wasPublished = isPublished;
+    if (this.#member.supports('alarms') && this.isFull !== isPublished) this.#publish(this.isFull);
   }
 
-  #tell(isFull: boolean): void {
+  #publish(isFull: boolean): void {
     const { driver, callers, logger } = this.#member;
     const action = isFull ? AlarmAction.ACTIVATE : AlarmAction.DEACTIVATE;
-    this.#isTelling = true;
+    this.#isPublishing = true;
     driver.propose(
       callers.ownCommand(ALARM_TAG, toBytes(encodeAlarmRequest, { action, ...this.#own })),
       {
         applied: () => {
-          [this.#isTelling, this.#wasTold] = [false, isFull];
+          [this.#isPublishing, this.#wasPublished] = [false, isFull];
           if (isFull)
             logger.warn('alarm NOSPACE: the database fills its quota. Delete keys and compact');
           else logger.info('the alarm NOSPACE has ended');
         },
         failed: () => {
-          this.#isTelling = false;
+          this.#isPublishing = false;
         },
       },
     );

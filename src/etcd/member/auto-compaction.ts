@@ -9,42 +9,42 @@ import type { Retention } from '../config/config.ts';
 import type { Member } from './member.ts';
 
 const HOUR_MS = 3_600_000;
-const COUNTED_EVERY_MS = 300_000;
+const REVISION_MODE_PERIOD_MS = 300_000;
 /** The number of samples between two compactions, which sets how precisely a revision's time is known. */
-const LOOKS = 10;
+const SAMPLES_PER_PERIOD = 10;
 /** The maximum number of samples over the retention period. */
-const NOTES_MAX = 1000;
+const SAMPLES_MAX = 1000;
 
-interface Note {
+interface RevisionSample {
   readonly atMs: number;
   readonly revision: number;
 }
 
 /** Decides when to compact and to which revision, keeping the most recent revisions or time span. */
-export class HistoryLimit {
+export class CompactionSchedule {
   /** The interval at which poll() should be called. */
-  readonly lookMs: number;
+  readonly pollMs: number;
   readonly #retention: Retention;
   readonly #everyMs: number;
   #dueAtMs: number;
-  #notes: Note[] = [];
+  #samples: RevisionSample[] = [];
 
   constructor(retention: Retention, nowMs: number) {
     this.#retention = retention;
     if (retention.kind === 'revisions') {
-      this.#everyMs = COUNTED_EVERY_MS;
+      this.#everyMs = REVISION_MODE_PERIOD_MS;
       // Timers can fire early, so a single check in each period could miss its due time.
-      this.lookMs = COUNTED_EVERY_MS / LOOKS;
-      this.#dueAtMs = nowMs + COUNTED_EVERY_MS;
+      this.pollMs = REVISION_MODE_PERIOD_MS / SAMPLES_PER_PERIOD;
+      this.#dueAtMs = nowMs + REVISION_MODE_PERIOD_MS;
       return;
     }
     this.#everyMs = Math.min(retention.ms, HOUR_MS);
-    this.lookMs = Math.max(this.#everyMs / LOOKS, retention.ms / NOTES_MAX);
+    this.pollMs = Math.max(this.#everyMs / SAMPLES_PER_PERIOD, retention.ms / SAMPLES_MAX);
     this.#dueAtMs = nowMs + retention.ms;
   }
 
   /** Samples the revision. Returns the revision to compact to now, or 0 if no compaction is due. */
-  look(nowMs: number, revision: number): number {
+  poll(nowMs: number, revision: number): number {
     const oldest = this.#oldestToKeep(nowMs, revision);
     if (nowMs < this.#dueAtMs) return 0;
     this.#dueAtMs = nowMs + this.#everyMs;
@@ -54,25 +54,25 @@ export class HistoryLimit {
   #oldestToKeep(nowMs: number, revision: number): number {
     const retention = this.#retention;
     if (retention.kind === 'revisions') return revision - retention.count;
-    this.#notes.push({ atMs: nowMs, revision });
-    const old = this.#notes.findLastIndex(({ atMs }) => atMs <= nowMs - retention.ms);
-    if (old > 0) this.#notes.splice(0, old);
-    return old < 0 ? 0 : this.#notes[0]!.revision;
+    this.#samples.push({ atMs: nowMs, revision });
+    const old = this.#samples.findLastIndex(({ atMs }) => atMs <= nowMs - retention.ms);
+    if (old > 0) this.#samples.splice(0, old);
+    return old < 0 ? 0 : this.#samples[0]!.revision;
   }
 }
 
 /** Runs automatic compaction until the member stops. */
-export function limitHistory(member: Member): void {
+export function startAutoCompaction(member: Member): void {
   const { retention } = member.config;
   if (retention === null) return;
-  const limit = new HistoryLimit(retention, performance.now());
+  const limit = new CompactionSchedule(retention, performance.now());
   const timer = setInterval(() => {
     const { driver, id, kv } = member;
     if (kv.isClosed) return;
-    const revision = limit.look(performance.now(), kv.store.revision);
-    const isNews = revision > Math.max(0, kv.store.compactRevision);
-    if (isNews && driver.leader === id) compact(member, revision);
-  }, limit.lookMs).unref();
+    const revision = limit.poll(performance.now(), kv.store.revision);
+    const isNewer = revision > Math.max(0, kv.store.compactRevision);
+    if (isNewer && driver.leader === id) compact(member, revision);
+  }, limit.pollMs).unref();
   void member.driver.closed.then(() => clearInterval(timer));
 }
 

@@ -30,7 +30,7 @@ export class ServerMachine implements Machine {
   stopwatch: Stopwatch | null = null;
   readonly #memberChanged: (member: MemberInfo) => void;
   /** The member records of the batch being applied, by position. Null if the batch has no member command. */
-  #told: readonly Told[] | null = null;
+  #batchMembers: readonly DecodedMember[] | null = null;
 
   constructor(
     kv: KvMachine,
@@ -57,10 +57,10 @@ export class ServerMachine implements Machine {
 
   apply(commands: readonly Entry[], awaited: AwaitedResults): unknown[] | null {
     this.stopwatch?.start();
-    this.#told = membersIn(commands);
-    const told = this.#told;
-    if (told === null) return this.kv.apply(commands, awaited);
-    const inner = commands.filter((_, i) => told[i] === undefined);
+    this.#batchMembers = membersIn(commands);
+    const decoded = this.#batchMembers;
+    if (decoded === null) return this.kv.apply(commands, awaited);
+    const inner = commands.filter((_, i) => decoded[i] === undefined);
     return this.#withMembers(this.kv.apply(inner, awaited));
   }
 
@@ -70,9 +70,9 @@ export class ServerMachine implements Machine {
 
   commit(last: LogId, names: NameChanges): void {
     this.stopwatch?.stop();
-    if (this.#told === null) return this.kv.commit(last, names);
-    const members = this.#withFormOfIds(this.#told.filter(member => member != null));
-    this.#told = null;
+    if (this.#batchMembers === null) return this.kv.commit(last, names);
+    const members = this.#withIdFormat(this.#batchMembers.filter(member => member != null));
+    this.#batchMembers = null;
     const records = members.map(member => [memberName(member.id), encodeMember(member)] as const);
     this.kv.commit(last, new Map([...names, ...records]));
     for (const member of members) this.#memberChanged(member);
@@ -101,13 +101,15 @@ export class ServerMachine implements Machine {
 
   /** Merges the store's results with those of the member commands, in batch order. */
   #withMembers(results: unknown[] | null): unknown[] | null {
-    if (results === null || this.#told === null) return results;
+    if (results === null || this.#batchMembers === null) return results;
     let next = 0;
-    return this.#told.map(member => (member === undefined ? results[next++] : isKnown(member)));
+    return this.#batchMembers.map(member =>
+      member === undefined ? results[next++] : isKnown(member),
+    );
   }
 
   /** Gives each record the id format of the cluster's first record, so that visible ids never change. */
-  #withFormOfIds(members: readonly MemberInfo[]): MemberInfo[] {
+  #withIdFormat(members: readonly MemberInfo[]): MemberInfo[] {
     if (members.length === 0) return [];
     const [stored] = this.kv.bookkeeping(MEMBER_PREFIX);
     const wideIds = (stored === undefined ? members[0] : decodeMember(stored[1]))?.wideIds;
@@ -123,17 +125,17 @@ export class ServerMachine implements Machine {
 }
 
 /** A decoded member record, null for a malformed one, or undefined for a store command. */
-type Told = MemberInfo | null | undefined;
+type DecodedMember = MemberInfo | null | undefined;
 
 /** Decodes the member commands of a batch. Usually returns null: members publish their URLs only at startup. */
-function membersIn(commands: readonly Entry[]): Told[] | null {
+function membersIn(commands: readonly Entry[]): DecodedMember[] | null {
   for (let i = 0; i < commands.length; i++) {
-    if (commands[i]!.data[0] === MEMBER_TAG) return commands.map(toldBy);
+    if (commands[i]!.data[0] === MEMBER_TAG) return commands.map(decodeMemberEntry);
   }
   return null;
 }
 
-function toldBy({ data }: Entry): Told {
+function decodeMemberEntry({ data }: Entry): DecodedMember {
   return data[0] === MEMBER_TAG ? decodeMember(data.subarray(1)) : undefined;
 }
 

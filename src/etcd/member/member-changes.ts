@@ -8,13 +8,13 @@ import { innerId, memberId } from '../config/identity.ts';
 import type { Member } from './member.ts';
 import {
   addressIn,
+  type ClusterView,
   checkAddition,
-  checkFree,
   checkPromotion,
   checkRemoval,
+  checkUrlsUnused,
   memberAt,
   refuse,
-  type Sight,
 } from './member-checks.ts';
 import { encodeMemberCommand, type MemberInfo } from './members.ts';
 
@@ -36,15 +36,15 @@ export class MemberChanges {
   async add({ peerUrls, isLearner }: MemberAddRequest): Promise<ListedMember> {
     const address = addressIn(peerUrls);
     const check = () => {
-      const sight = this.#look();
-      checkAddition(sight, isLearner, this.#member.config.maxLearners);
-      checkFree(sight, peerUrls);
+      const view = this.#clusterView();
+      checkAddition(view, isLearner, this.#member.config.maxLearners);
+      checkUrlsUnused(view, peerUrls);
     };
     check();
     // A server that was started before being added already has an id.
     const id = this.#member.membership.waitingAt(address) ?? memberId(peerUrls, String(Date.now()));
     // Publish the URLs first. Clients do not see them until the member is added.
-    await this.#tell({ id, name: '', peerUrls, clientUrls: [] });
+    await this.#publish({ id, name: '', peerUrls, clientUrls: [] });
     await this.#edit(() => {
       check();
       return { wishes: new Map([[id, { address, birth: 0, votes: !isLearner }]]) };
@@ -55,7 +55,7 @@ export class MemberChanges {
   /** Removes a member, which shuts down when it learns of its removal. */
   remove(id: bigint): Promise<void> {
     return this.#edit(() => {
-      checkRemoval(this.#look(), id);
+      checkRemoval(this.#clusterView(), id);
       return { remove: innerId(id) };
     });
   }
@@ -63,7 +63,7 @@ export class MemberChanges {
   /** The learner votes from now on. The leader refuses one that has not caught up. */
   promote(id: bigint): Promise<void> {
     return this.#edit(() => {
-      checkPromotion(this.#look(), id);
+      checkPromotion(this.#clusterView(), id);
       const { config } = this.#member.membership.page();
       // The learner was added but has not joined yet.
       if (!config.learners.includes(innerId(id))) refuse(etcdErrors.learnerNotReady);
@@ -73,13 +73,13 @@ export class MemberChanges {
 
   async update(id: bigint, peerUrls: string[]): Promise<void> {
     const address = addressIn(peerUrls);
-    const sight = this.#look();
-    memberAt(sight, id);
-    checkFree(sight, peerUrls, id);
+    const view = this.#clusterView();
+    memberAt(view, id);
+    checkUrlsUnused(view, peerUrls, id);
     const unstarted = { id: innerId(id), name: '', clientUrls: [] };
-    await this.#tell({ ...(this.#member.members.get(innerId(id)) ?? unstarted), peerUrls });
+    await this.#publish({ ...(this.#member.members.get(innerId(id)) ?? unstarted), peerUrls });
     // A connected member announces its own address when it moves, so update only a disconnected one.
-    if (!sight.isConnected(id)) await this.#edit(() => this.#moved(innerId(id), address));
+    if (!view.isConnected(id)) await this.#edit(() => this.#moved(innerId(id), address));
   }
 
   #moved(id: number, address: string): MembersChange {
@@ -90,7 +90,7 @@ export class MemberChanges {
     return { wishes: new Map([[id, { ...wish, address }]]) };
   }
 
-  #look(): Sight {
+  #clusterView(): ClusterView {
     const { driver } = this.#member;
     const { links } = driver.report();
     const up = links.filter(({ state }) => state === 'connected').map(link => link.id);
@@ -106,7 +106,7 @@ export class MemberChanges {
     return this.#member.membership.members.edit(change);
   }
 
-  #tell(info: MemberInfo): Promise<void> {
+  #publish(info: MemberInfo): Promise<void> {
     return new Promise((resolve, reject) => {
       const command = encodeMemberCommand(info);
       this.#member.driver.propose(command, { applied: () => resolve(), failed: reject });

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { addressIn, checkAddition, checkRemoval, type Sight } from './member-checks.ts';
+import { addressIn, type ClusterView, checkAddition, checkRemoval } from './member-checks.ts';
 
-function sightOf(names: readonly string[], isStrict: boolean): Sight {
+function sightOf(names: readonly string[], isStrict: boolean): ClusterView {
   const members = names.map((name, i) => ({
     id: BigInt(i),
     name,
@@ -14,8 +14,8 @@ function sightOf(names: readonly string[], isStrict: boolean): Sight {
 
 test('without the strict check a change may count on members that have not started', () => {
   for (const check of [
-    (sight: Sight) => checkAddition(sight, false, 1),
-    (sight: Sight) => checkRemoval(sight, 0n),
+    (sight: ClusterView) => checkAddition(sight, false, 1),
+    (sight: ClusterView) => checkRemoval(sight, 0n),
   ]) {
     expect(() => check(sightOf(['a', 'b', ''], true))).toThrow('not enough started');
     expect(() => check(sightOf(['a', 'b', ''], false))).not.toThrow();

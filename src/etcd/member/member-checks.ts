@@ -6,7 +6,7 @@ import { type ErrorStatus, EtcdError, etcdErrors } from '../../api/errors.ts';
 import { ConfigError, peerAddress } from '../config/config.ts';
 
 /** The members and their connectivity, as this member sees them. */
-export interface Sight {
+export interface ClusterView {
   readonly members: readonly Member[];
   /** True for the local id as well. */
   isConnected(id: bigint): boolean;
@@ -15,42 +15,41 @@ export interface Sight {
 }
 
 /** Returns the member with this id. Like all checks in this file, throws an EtcdError on failure. */
-export function memberAt({ members }: Sight, id: bigint): Member {
+export function memberAt({ members }: ClusterView, id: bigint): Member {
   return members.find(member => member.id === id) ?? refuse(etcdErrors.memberNotFound);
 }
 
-export function checkAddition(sight: Sight, isLearner: boolean, learnersMax: number): void {
-  const { voters, started } = votersOf(sight);
+export function checkAddition(view: ClusterView, isLearner: boolean, learnersMax: number): void {
+  const { voters, started } = votersOf(view);
   const quorum = majority(voters.length + 1);
   const isSecond = voters.length === 1 && started.length === 1;
-  if (sight.isStrict && !isLearner && !isSecond && started.length < quorum) {
+  if (view.isStrict && !isLearner && !isSecond && started.length < quorum) {
     refuse(etcdErrors.memberNotEnoughStarted);
   }
-  const connected = voters.filter(({ id }) => sight.isConnected(id));
-  if (sight.isStrict && voters.length > 1 && connected.length < quorum)
-    refuse(etcdErrors.unhealthy);
-  const learners = sight.members.length - voters.length;
+  const connected = voters.filter(({ id }) => view.isConnected(id));
+  if (view.isStrict && voters.length > 1 && connected.length < quorum) refuse(etcdErrors.unhealthy);
+  const learners = view.members.length - voters.length;
   if (isLearner && learners >= learnersMax) refuse(etcdErrors.tooManyLearners);
 }
 
-export function checkRemoval(sight: Sight, id: bigint): void {
+export function checkRemoval(view: ClusterView, id: bigint): void {
   // A learner does not count toward the quorum.
-  if (memberAt(sight, id).isLearner) return;
-  const { voters, started } = votersOf(sight);
+  if (memberAt(view, id).isLearner) return;
+  const { voters, started } = votersOf(view);
   const left = started.filter(member => member.id !== id);
-  if (voters.length === 1 || (sight.isStrict && left.length < majority(voters.length - 1))) {
+  if (voters.length === 1 || (view.isStrict && left.length < majority(voters.length - 1))) {
     refuse(etcdErrors.memberNotEnoughStarted);
   }
   // Removing a disconnected member does not reduce the number of connected ones.
-  if (!sight.isStrict || !sight.isConnected(id)) return;
-  const connected = voters.filter(voter => voter.id !== id && sight.isConnected(voter.id));
+  if (!view.isStrict || !view.isConnected(id)) return;
+  const connected = voters.filter(voter => voter.id !== id && view.isConnected(voter.id));
   if (connected.length < majority(voters.length - 1)) refuse(etcdErrors.unhealthy);
 }
 
-export function checkPromotion(sight: Sight, id: bigint): void {
-  if (!memberAt(sight, id).isLearner) refuse(etcdErrors.memberNotLearner);
-  const { voters, started } = votersOf(sight);
-  if (sight.isStrict && started.length + 1 < majority(voters.length + 1))
+export function checkPromotion(view: ClusterView, id: bigint): void {
+  if (!memberAt(view, id).isLearner) refuse(etcdErrors.memberNotLearner);
+  const { voters, started } = votersOf(view);
+  if (view.isStrict && started.length + 1 < majority(voters.length + 1))
     refuse(etcdErrors.memberNotEnoughStarted);
 }
 
@@ -69,7 +68,11 @@ export function addressIn(peerUrls: readonly string[]): string {
 }
 
 /** Throws if a member other than `id` uses one of the URLs. */
-export function checkFree({ members }: Sight, peerUrls: readonly string[], id?: bigint): void {
+export function checkUrlsUnused(
+  { members }: ClusterView,
+  peerUrls: readonly string[],
+  id?: bigint,
+): void {
   const others = members.filter(member => member.id !== id);
   if (others.some(member => member.peerUrls.some(url => peerUrls.includes(url)))) {
     refuse(etcdErrors.peerUrlExists);
@@ -77,7 +80,7 @@ export function checkFree({ members }: Sight, peerUrls: readonly string[], id?: 
 }
 
 /** A member has a name once it has started. */
-function votersOf({ members }: Sight) {
+function votersOf({ members }: ClusterView) {
   const voters = members.filter(({ isLearner }) => !isLearner);
   return { voters, started: voters.filter(({ name }) => name !== '') };
 }

@@ -115,19 +115,19 @@ export class Member {
     });
     this.size = new StoreSize(parts.kv);
     this.keyCount = new KeyCount(parts.kv, this.work);
-    this.sweeper = new Sweeper(parts.kv, parts.logger, () => this.size.forget());
+    this.sweeper = new Sweeper(parts.kv, parts.logger, () => this.size.invalidate());
     const hasRoom = () => parts.kv.backlogBytes <= BACKLOG_BYTES_MAX;
     this.admission = new WriteAdmission(this.work, hasRoom);
     // `work` is called while a batch is being applied, so defer the read to a later turn.
-    const read = () => this.work.goOn(HISTORY, this.#readHistory);
-    const work = () => this.work.begin(HISTORY, read);
+    const read = () => this.work.runJob(HISTORY, this.#readHistory);
+    const work = () => this.work.enqueue(HISTORY, read);
     this.watches = new WatchHub(parts.kv, {
       ...WATCH_QUEUES,
       work,
       held: bytes => this.held.add(bytes),
     });
     const pings = setInterval(
-      () => this.measures.notePings(this.driver.report().links),
+      () => this.measures.recordPings(this.driver.report().links),
       PING_MS,
     ).unref();
     void parts.driver.closed.then(() => {

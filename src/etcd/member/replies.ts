@@ -94,7 +94,7 @@ export class Replies {
     encode: Encode<T>,
     body: T,
   ): Step {
-    const long = new ProtoWriter(roomFor(items, bytes));
+    const long = new ProtoWriter(capacityFor(items, bytes));
     return fillSteps(
       long,
       items,
@@ -116,7 +116,7 @@ export class Replies {
     body: T,
     send: (message: Uint8Array) => void,
   ): Step {
-    const long = new ProtoWriter(roomFor(fields, bytesOf(fields)));
+    const long = new ProtoWriter(capacityFor(fields, bytesOf(fields)));
     return fillSteps(
       long,
       fields,
@@ -146,7 +146,7 @@ export class Replies {
   }
 }
 
-function roomFor(items: readonly Uint8Array[], bytes: number): number {
+function capacityFor(items: readonly Uint8Array[], bytes: number): number {
   return bytes + items.length * ITEM_OVERHEAD_BYTES + MESSAGE_OVERHEAD_BYTES;
 }
 

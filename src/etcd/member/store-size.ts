@@ -10,7 +10,7 @@ type Store = Pick<KvMachine, 'size' | 'flush' | 'backlogBytes'>;
 export class StoreSize {
   readonly #kv: Store;
   #size: BackendSize = { totalBytes: 0, inUseBytes: 0 };
-  #askedAt = Number.NEGATIVE_INFINITY;
+  #measuredAt = Number.NEGATIVE_INFINITY;
   #isFlushing = false;
 
   constructor(kv: Store) {
@@ -20,15 +20,15 @@ export class StoreSize {
   /** Returns the cached size. Free pages are reused, but the file itself never shrinks. */
   get(): BackendSize {
     const now = performance.now();
-    if (now - this.#askedAt > AGE_MS_MAX) {
-      this.#askedAt = now;
+    if (now - this.#measuredAt > AGE_MS_MAX) {
+      this.#measuredAt = now;
       this.#size = this.#kv.size();
     }
     return this.#size;
   }
 
-  forget(): void {
-    this.#askedAt = Number.NEGATIVE_INFINITY;
+  invalidate(): void {
+    this.#measuredAt = Number.NEGATIVE_INFINITY;
   }
 
   /**
@@ -46,7 +46,7 @@ export class StoreSize {
     this.#isFlushing = true;
     const done = (): void => {
       this.#isFlushing = false;
-      this.forget();
+      this.invalidate();
     };
     // A store that can't write stops its node by itself.
     this.#kv.flush().then(done, done);

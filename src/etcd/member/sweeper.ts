@@ -8,24 +8,24 @@ import type { Logger } from '../config/logger.ts';
 const RECORDS_PER_TURN = 150;
 /** With more unflushed data than this, the sweep waits for the disk. */
 const BACKLOG_BYTES_MAX = 256 * 1024;
-const LOOK_MS = 500;
+const POLL_MS = 500;
 /** The pause between steps, unless a caller is waiting for the sweep to finish. */
 const REST_MS = 2;
 
 export class Sweeper {
   readonly #kv: KvMachine;
   readonly #logger: Logger;
-  readonly #madeRoom: () => void;
+  readonly #onSwept: () => void;
   readonly #timer: NodeJS.Timeout;
   #waiting: (() => void)[] = [];
   #isSweeping = false;
   #isStopped = false;
 
-  constructor(kv: KvMachine, logger: Logger, madeRoom: () => void = () => {}) {
-    this.#madeRoom = madeRoom;
+  constructor(kv: KvMachine, logger: Logger, onSwept: () => void = () => {}) {
+    this.#onSwept = onSwept;
     this.#kv = kv;
     this.#logger = logger;
-    this.#timer = setInterval(() => this.#look(), LOOK_MS).unref();
+    this.#timer = setInterval(() => this.#poll(), POLL_MS).unref();
   }
 
   /** Calls `done` once all compacted versions are removed and that is flushed to disk. */
@@ -40,7 +40,7 @@ export class Sweeper {
     clearInterval(this.#timer);
   }
 
-  #look(): void {
+  #poll(): void {
     if (!this.#kv.isSwept) this.#begin();
   }
 
@@ -60,13 +60,13 @@ export class Sweeper {
       this.#logger.warn('removing compacted versions failed', { error: String(error) });
       return;
     }
-    if (!isSwept) return this.#sweepOn();
+    if (!isSwept) return this.#scheduleNextStep();
     this.#isSweeping = false;
     const waiting = this.#waiting;
     this.#waiting = [];
     // A failed flush stops the node, so the waiting calls are released either way.
     const settle = () => {
-      this.#madeRoom();
+      this.#onSwept();
       for (const done of waiting) done();
     };
     this.#kv.flush().then(settle, settle);
@@ -76,7 +76,7 @@ export class Sweeper {
    * Schedules the next step, always in a later turn. During a long command nothing can be swept and there may be
    * nothing to flush, so an immediate retry would starve that command.
    */
-  #sweepOn(): void {
+  #scheduleNextStep(): void {
     const next = () => this.#sweep();
     const later = () => {
       if (this.#waiting.length > 0) setImmediate(next);

@@ -2,13 +2,13 @@ import { expect, test } from 'vitest';
 import { emptyPutRequest } from '../../api/kv-codec.ts';
 import { MemoryBackend } from '../../kv/backend/memory.ts';
 import { KvMachine } from '../../kv/kv-machine.ts';
-import { NO_ROOM } from '../../kv/mvcc/response-budget.ts';
+import { NO_RESPONSE } from '../../kv/mvcc/response-budget.ts';
 import type { Step } from '../scheduling/request-scheduler.ts';
 import { KeyCount } from './key-count.ts';
 
 function put(kv: KvMachine, prefix: string, count: number): void {
   for (let i = 0; i < count; i++)
-    kv.store.put({ ...emptyPutRequest(), key: Buffer.from(`${prefix}${i}`) }, NO_ROOM);
+    kv.store.put({ ...emptyPutRequest(), key: Buffer.from(`${prefix}${i}`) }, NO_RESPONSE);
   kv.store.endCommand();
   kv.commit({ term: 1, index: kv.store.revision }, new Map());
 }
@@ -19,7 +19,7 @@ function setup() {
   const finish = () => {
     for (let step: Step | null | undefined = steps.pop(); step; ) step = step();
   };
-  return { kv, finish, count: new KeyCount(kv, { goOn: (_, step) => void steps.push(step) }) };
+  return { kv, finish, count: new KeyCount(kv, { runJob: (_, step) => void steps.push(step) }) };
 }
 
 test('a large store is counted in steps, with the keys that change meanwhile', () => {

@@ -17,13 +17,13 @@ const COUNTER: Caller = { isHeldUp: false };
 
 export class KeyCount {
   readonly #kv: KvMachine;
-  readonly #work: Pick<RequestScheduler, 'goOn'>;
+  readonly #work: Pick<RequestScheduler, 'runJob'>;
   /** The store's `reloads` when the last count began. */
   #reloads = -1;
   /** The number of keys minus the store's `keysGained`; null until it is counted. */
   #base: number | null = null;
 
-  constructor(kv: KvMachine, work: Pick<RequestScheduler, 'goOn'>) {
+  constructor(kv: KvMachine, work: Pick<RequestScheduler, 'runJob'>) {
     this.#kv = kv;
     this.#work = work;
   }
@@ -53,6 +53,6 @@ export class KeyCount {
       return null;
     };
     // Even a small store takes two steps: one to count and one to finish.
-    if (step()?.()) this.#work.goOn(COUNTER, step);
+    if (step()?.()) this.#work.runJob(COUNTER, step);
   }
 }

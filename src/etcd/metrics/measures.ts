@@ -68,7 +68,7 @@ export class Measures {
   }
 
   /** Records the latest round-trip times. Call it at the interval at which members ping each other. */
-  notePings(links: DriverReport['links']): void {
+  recordPings(links: DriverReport['links']): void {
     this.roundTrips = new Map(
       links.map(({ id }) => [id, this.roundTrips.get(id) ?? new Histogram(NETWORK_BOUNDS)]),
     );

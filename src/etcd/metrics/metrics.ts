@@ -7,12 +7,12 @@ import type { DriverReport } from '../../replica/driver/driver-types.ts';
 import { alarmName } from '../access/alarm-table.ts';
 import { hexId } from '../config/identity.ts';
 import { API_VERSION, CLUSTER_VERSION } from '../config/version.ts';
-import { descriptorsMax, openDescriptors, type SocketPlaces } from '../descriptors.ts';
+import { type ConnectionLimiter, descriptorsMax, openDescriptors } from '../descriptors.ts';
 import type { Member } from '../member/member.ts';
-import { type Labels, Text } from './text.ts';
+import { type Labels, MetricsText } from './text.ts';
 
 export function metricsText(member: Member): string {
-  const text = new Text();
+  const text = new MetricsText();
   const report = member.driver.report();
   raftMetrics(text, member, report);
   storeMetrics(text, member);
@@ -25,7 +25,7 @@ export function metricsText(member: Member): string {
   return text.toString();
 }
 
-function raftMetrics(text: Text, member: Member, report: DriverReport): void {
+function raftMetrics(text: MetricsText, member: Member, report: DriverReport): void {
   const { raft } = report;
   const gauge = (name: string, help: string, value: number) => text.one(name, 'gauge', help, value);
   gauge('etcd_server_has_leader', 'Whether a leader is known.', raft.leader === 0 ? 0 : 1);
@@ -58,7 +58,7 @@ function raftMetrics(text: Text, member: Member, report: DriverReport): void {
   gauge('kontiki_log_bytes', 'Bytes of the log on disk.', report.logBytes);
 }
 
-function storeMetrics(text: Text, member: Member): void {
+function storeMetrics(text: MetricsText, member: Member): void {
   const { totalBytes, inUseBytes } = member.size.get();
   const { store } = member.kv;
   const gauge = (name: string, help: string, value: number) => text.one(name, 'gauge', help, value);
@@ -75,7 +75,7 @@ function storeMetrics(text: Text, member: Member): void {
   gauge('etcd_debugging_mvcc_compact_revision', 'The compacted revision.', store.compactRevision);
 }
 
-function operationMetrics(text: Text, { kv, keyCount }: Member): void {
+function operationMetrics(text: MetricsText, { kv, keyCount }: Member): void {
   const keys = keyCount.get();
   if (keys !== null)
     text.one('etcd_debugging_mvcc_keys_total', 'gauge', 'Keys in the store.', keys);
@@ -92,7 +92,7 @@ function operationMetrics(text: Text, { kv, keyCount }: Member): void {
   counter('etcd_debugging_server_lease_expired_total', 'Leases expired.', counts.leasesExpired);
 }
 
-function linkMetrics(text: Text, member: Member, { links }: DriverReport): void {
+function linkMetrics(text: MetricsText, member: Member, { links }: DriverReport): void {
   const local = hexId(member.members.shownId(member.id));
   const up = links.filter(link => link.state === 'connected');
   text.metric(
@@ -127,7 +127,7 @@ function linkMetrics(text: Text, member: Member, { links }: DriverReport): void 
   );
 }
 
-function workMetrics(text: Text, { work, admission }: Member): void {
+function workMetrics(text: MetricsText, { work, admission }: Member): void {
   const waiting = 'Requests and responses queued in the scheduler.';
   text.one('kontiki_turn_waiting', 'gauge', waiting, work.waiting);
   const late = 'Writes that are queued because the disk or the store is behind.';
@@ -137,7 +137,7 @@ function workMetrics(text: Text, { work, admission }: Member): void {
   text.one('kontiki_turn_deferred_total', 'counter', deferred, work.deferred);
 }
 
-function durationMetrics(text: Text, { measures, members }: Member): void {
+function durationMetrics(text: MetricsText, { measures, members }: Member): void {
   const { logSyncs, commits, roundTrips, calls, failedProposals, slowApplies } = measures;
   text.histograms('etcd_disk_wal_fsync_duration_seconds', 'Synced writes of the log.', [
     [{}, logSyncs],
@@ -164,7 +164,7 @@ function durationMetrics(text: Text, { measures, members }: Member): void {
   text.one('etcd_server_slow_apply_total', 'counter', 'Batches that were slow.', slowApplies);
 }
 
-function accessMetrics(text: Text, { gate, alarms }: Member): void {
+function accessMetrics(text: MetricsText, { gate, alarms }: Member): void {
   const { revision } = gate.accounts.settings;
   text.one('etcd_debugging_auth_revision', 'gauge', 'Changes of users and roles.', revision);
   text.metric(
@@ -190,7 +190,7 @@ function accessMetrics(text: Text, { gate, alarms }: Member): void {
   text.one('kontiki_audit_failures_total', 'counter', 'Failed writes to the audit log.', failures);
 }
 
-function processMetrics(text: Text): void {
+function processMetrics(text: MetricsText): void {
   const { rss } = process.memoryUsage();
   const { user, system } = process.cpuUsage();
   const started = Date.now() / 1000 - process.uptime();
@@ -208,7 +208,7 @@ function processMetrics(text: Text): void {
 
 export function grpcMetricsText(stats: ServerStats): string {
   const { bytesIn, bytesOut, methods, heldBytes, heldBytesMax } = stats;
-  const text = new Text();
+  const text = new MetricsText();
   text.one('kontiki_held_bytes', 'gauge', 'Bytes held in memory for clients.', heldBytes);
   const bound = 'Limit of held bytes. Above it, the client that holds the most is disconnected.';
   text.one('kontiki_held_bytes_max', 'gauge', bound, heldBytesMax);
@@ -226,8 +226,8 @@ export function grpcMetricsText(stats: ServerStats): string {
   return text.toString();
 }
 
-export function socketMetricsText({ taken, max, refused }: SocketPlaces): string {
-  const text = new Text();
+export function socketMetricsText({ taken, max, refused }: ConnectionLimiter): string {
+  const text = new MetricsText();
   text.one('kontiki_client_connections', 'gauge', 'Open connections of clients.', taken);
   const bound =
     'Limit of client connections, which reserves file descriptors for the log and the peers.';
@@ -238,7 +238,7 @@ export function socketMetricsText({ taken, max, refused }: SocketPlaces): string
 }
 
 export function watchMetricsText({ size, slow, queuedBytes }: WatchHub, streams: number): string {
-  const text = new Text();
+  const text = new MetricsText();
   const gauge = (name: string, help: string, value: number) => text.one(name, 'gauge', help, value);
   gauge('etcd_debugging_mvcc_watch_stream_total', 'Open streams of watches.', streams);
   gauge('etcd_debugging_mvcc_watcher_total', 'Watches.', size);

@@ -5,7 +5,7 @@ import type { Histogram } from './histogram.ts';
 type Kind = 'counter' | 'gauge' | 'histogram';
 export type Labels = Readonly<Record<string, string>>;
 
-export class Text {
+export class MetricsText {
   readonly #lines: string[] = [];
 
   metric(name: string, kind: Kind, help: string, samples: readonly [Labels, number][]): void {

@@ -43,7 +43,7 @@ describe('the work of a turn', () => {
   test('is bounded for all callers and jobs together', () => {
     const { work, turn, spend } = setup();
     const log: string[] = [];
-    for (let i = 0; i < 1500; i++) work.goOn(caller(), job(`${i}`, 20, log, spend));
+    for (let i = 0; i < 1500; i++) work.runJob(caller(), job(`${i}`, 20, log, spend));
     const longest = Math.max(...Array.from({ length: 50 }, turn));
     expect(longest).toBeGreaterThan(0);
     expect(longest).toBeLessThanOrEqual(8.5);
@@ -59,7 +59,7 @@ describe('the work of a turn', () => {
         done.push(name);
       };
       if (work.hasTimeFor(who)) run();
-      else work.begin(who, run);
+      else work.enqueue(who, run);
     };
     for (let i = 0; i < 5000; i++) ask(greedy, 'greedy');
     expect(done.length).toBe(8);
@@ -73,10 +73,10 @@ describe('the work of a turn', () => {
   test('is bounded together with what comes later in the same turn', () => {
     const { work, turn, spend } = setup();
     const log: string[] = [];
-    for (let i = 0; i < 30; i++) work.goOn(caller(), job('early', 1, log, spend));
+    for (let i = 0; i < 30; i++) work.runJob(caller(), job('early', 1, log, spend));
     // The first 16 were done at once; this takes 7 of the next 8 milliseconds.
     expect(turn()).toBe(7);
-    for (let i = 0; i < 30; i++) work.goOn(caller(), job('late', 1, log, spend));
+    for (let i = 0; i < 30; i++) work.runJob(caller(), job('late', 1, log, spend));
     expect(log.filter(name => name === 'late')).toHaveLength(2);
     while (work.waiting > 0) turn();
     expect(log).toHaveLength(60);
@@ -87,7 +87,7 @@ describe('the work of a turn', () => {
 
   test('is short for long jobs beside writes, but as long as all else took', () => {
     const { work, turn, spend } = setup();
-    work.goOn(caller(), job('list', 100, [], spend));
+    work.runJob(caller(), job('list', 100, [], spend));
     expect(turn()).toBe(8);
     work.isWriting = () => true;
     expect(turn()).toBe(0.5);
@@ -100,9 +100,9 @@ describe('the work of a turn', () => {
     const log: string[] = [];
     const [a, b] = [caller(), caller()];
     spend(0);
-    work.goOn(a, job('a1', 40, log, spend));
-    work.goOn(a, job('a2', 3, log, spend));
-    work.goOn(b, job('b', 3, log, spend));
+    work.runJob(a, job('a1', 40, log, spend));
+    work.runJob(a, job('a2', 3, log, spend));
+    work.runJob(b, job('b', 3, log, spend));
     while (work.waiting > 0) turn();
     expect(log.lastIndexOf('b')).toBeLessThan(10);
     expect(log.indexOf('a2')).toBeGreaterThan(log.lastIndexOf('a1'));
@@ -112,8 +112,8 @@ describe('the work of a turn', () => {
     const { work, turn, spend, timers, turns } = setup();
     const log: string[] = [];
     const slow = caller();
-    work.goOn(slow, job('begun', 3, log, spend));
-    work.goOn(slow, job('next', 3, log, spend));
+    work.runJob(slow, job('begun', 3, log, spend));
+    work.runJob(slow, job('next', 3, log, spend));
     slow.isHeldUp = true;
     turn();
     turn();

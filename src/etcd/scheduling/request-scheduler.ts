@@ -11,14 +11,14 @@ const TURN_MS = 8;
  * While writes are in flight, jobs get only this much of each turn, or as long as the other work took. A write takes
  * four turns, so longer turns would multiply its latency.
  */
-const BESIDE_WRITES_MS = 0.25;
+const JOB_MS_DURING_WRITES = 0.25;
 /** The polling interval when every queued job is blocked by a slow reader. */
 const HELD_UP_MS = 10;
 
 /** Does about half a millisecond of work and returns what is to be done next; null when all is done. */
 export type Step = () => Step | null;
 
-interface JobLine {
+interface JobQueue {
   readonly steps: Step[];
   /** Whether the first job has started. It holds memory, so it runs to its end even if the caller is blocked. */
   hasBegun: boolean;
@@ -50,7 +50,7 @@ export class RequestScheduler {
   readonly #clock: SchedulerClock;
   /** The queued requests and jobs of each caller. The maps' order is the round-robin order. */
   readonly #requests = new Map<object, (() => void)[]>();
-  readonly #jobs = new Map<Caller, JobLine>();
+  readonly #jobs = new Map<Caller, JobQueue>();
   /** The end of this turn's budget, or 0 before any work in this turn. */
   #endsAt = 0;
   #isScheduled = false;
@@ -63,7 +63,7 @@ export class RequestScheduler {
   /** Requests and jobs that wait for a later turn. */
   get waiting(): number {
     let count = 0;
-    for (const line of this.#requests.values()) count += line.length;
+    for (const queue of this.#requests.values()) count += queue.length;
     for (const { steps } of this.#jobs.values()) count += steps.length;
     return count;
   }
@@ -75,32 +75,32 @@ export class RequestScheduler {
 
   /** Whether a request of this caller may run now. If not, queue it with enqueue(). */
   hasTimeFor(caller: object): boolean {
-    return !this.#requests.has(caller) && !this.#isOver();
+    return !this.#requests.has(caller) && !this.#isBudgetSpent();
   }
 
   /** Queues a request. The requests of one caller run in order. */
-  begin(caller: object, run: () => void): void {
+  enqueue(caller: object, run: () => void): void {
     this.#deferred += 1;
-    const line = this.#requests.get(caller);
-    if (line === undefined) this.#requests.set(caller, [run]);
-    else line.push(run);
+    const queue = this.#requests.get(caller);
+    if (queue === undefined) this.#requests.set(caller, [run]);
+    else queue.push(run);
     this.#schedule();
   }
 
   /** Runs a job in steps, starting now if there is time. The jobs of one caller run one after another. */
-  goOn(caller: Caller, first: Step): void {
-    const mayBegin = !this.#jobs.has(caller) && !caller.isHeldUp && !this.#isOver();
+  runJob(caller: Caller, first: Step): void {
+    const mayBegin = !this.#jobs.has(caller) && !caller.isHeldUp && !this.#isBudgetSpent();
     const next = mayBegin ? first() : first;
     if (next === null) return;
     this.#deferred += 1;
-    const line = this.#jobs.get(caller);
-    if (line === undefined) this.#jobs.set(caller, { steps: [next], hasBegun: mayBegin });
-    else line.steps.push(next);
+    const queue = this.#jobs.get(caller);
+    if (queue === undefined) this.#jobs.set(caller, { steps: [next], hasBegun: mayBegin });
+    else queue.steps.push(next);
     this.#schedule();
   }
 
   /** Whether this turn's budget is used up. The first call in a turn starts the budget. */
-  #isOver(): boolean {
+  #isBudgetSpent(): boolean {
     const now = this.#clock.now();
     if (this.#endsAt === 0) {
       this.#endsAt = now + TURN_MS;
@@ -134,16 +134,16 @@ export class RequestScheduler {
   #fairEnd(): number {
     if (!this.isWriting()) return Number.POSITIVE_INFINITY;
     const now = this.#clock.now();
-    return now + Math.max(BESIDE_WRITES_MS, now - this.#jobsEndedAt);
+    return now + Math.max(JOB_MS_DURING_WRITES, now - this.#jobsEndedAt);
   }
 
   #runRequests(until: number): void {
-    for (const [caller, line] of this.#requests) {
+    for (const [caller, queue] of this.#requests) {
       if (this.#clock.now() >= until) return;
-      const run = line.shift()!;
+      const run = queue.shift()!;
       // Move the caller to the back before running the request, which may queue more work.
       this.#requests.delete(caller);
-      if (line.length > 0) this.#requests.set(caller, line);
+      if (queue.length > 0) this.#requests.set(caller, queue);
       run();
     }
   }
@@ -151,21 +151,21 @@ export class RequestScheduler {
   /** Runs job steps until `until`. Returns true if time ran out, and false if no job can proceed. */
   #runJobs(until: number): boolean {
     let heldUp = 0;
-    for (const [caller, line] of this.#jobs) {
+    for (const [caller, queue] of this.#jobs) {
       if (heldUp >= this.#jobs.size) return false;
       if (this.#clock.now() >= until) return true;
       this.#jobs.delete(caller);
-      this.#jobs.set(caller, line);
-      if (!line.hasBegun && caller.isHeldUp) {
+      this.#jobs.set(caller, queue);
+      if (!queue.hasBegun && caller.isHeldUp) {
         heldUp += 1;
         continue;
       }
       heldUp = 0;
-      const next = line.steps[0]!();
-      line.hasBegun = next !== null;
-      if (next !== null) line.steps[0] = next;
-      else line.steps.shift();
-      if (line.steps.length === 0) this.#jobs.delete(caller);
+      const next = queue.steps[0]!();
+      queue.hasBegun = next !== null;
+      if (next !== null) queue.steps[0] = next;
+      else queue.steps.shift();
+      if (queue.steps.length === 0) this.#jobs.delete(caller);
     }
     return false;
   }

@@ -19,9 +19,9 @@ function setup() {
   const write = (number: number): PendingWrite => ({
     call: { connection, ended: false } as unknown as ServerCall,
     bytes: 100,
-    place: null,
+    position: null,
     propose() {
-      if (store.room === 0) return late.cameBack(this);
+      if (store.room === 0) return late.requeue(this);
       late.done(this);
       store.room -= 1;
       store.done.push(number);
@@ -39,7 +39,7 @@ function setup() {
 
 test('writes for which there is no room are done later, in their order, and none is refused', () => {
   const { late, store, write, pass, held } = setup();
-  for (let i = 0; i < 50; i++) late.begin(write(i));
+  for (let i = 0; i < 50; i++) late.submit(write(i));
   expect([late.waiting, held()]).toEqual([50, 5000]);
   for (let i = 0; i < 100 && late.waiting > 0; i++) pass(10, 3);
   expect(store).toMatchObject({ done: Array.from({ length: 50 }, (_, i) => i), refused: [] });
@@ -48,9 +48,9 @@ test('writes for which there is no room are done later, in their order, and none
 
 test('a new write does not pass those that wait', () => {
   const { late, store, write, pass } = setup();
-  late.begin(write(1));
+  late.submit(write(1));
   store.room = 1;
-  late.begin(write(2));
+  late.submit(write(2));
   expect(store.done).toEqual([]);
   pass(10, 2);
   pass(10, 2);
@@ -60,9 +60,9 @@ test('a new write does not pass those that wait', () => {
 test('who has waited for too long is refused, also when nothing is tried', () => {
   const { late, store, write, pass, held } = setup();
   store.isOpen = false;
-  late.begin(write(1));
+  late.submit(write(1));
   pass(WAIT_MS_MAX / 2);
-  late.begin(write(2));
+  late.submit(write(2));
   pass(WAIT_MS_MAX / 2);
   expect([store.refused, late.waiting]).toEqual([[1], 1]);
   store.isOpen = true;
@@ -76,7 +76,7 @@ test('so many bytes are under way at a time, and the others follow as these are 
   for (let i = 0; i < 100; i++) {
     const large = { ...write(i), bytes: 1024 * 1024 };
     large.propose = () => void underWay.push(large);
-    late.begin(large);
+    late.submit(large);
   }
   expect(underWay).toHaveLength(8);
   for (let done = 1; done <= 100; done++) {
@@ -96,10 +96,10 @@ test('a small write passes large ones that wait, and then they go one at a time'
       bytes: 1024 * 1024,
       propose: () => void underWay.push(large),
     };
-    late.begin(large);
+    late.submit(large);
   }
   store.room = 1;
-  late.begin(write(99));
+  late.submit(write(99));
   expect(store.done).toEqual([99]);
   for (const large of underWay.splice(0)) late.done(large);
   pass(10);
@@ -111,8 +111,8 @@ test('a small write passes large ones that wait, and then they go one at a time'
 test('large writes go one at a time until a slow small write is answered, and for a moment after', () => {
   const { late, write, pass } = setup();
   const slow = { ...write(0), propose() {} };
-  late.begin(slow);
-  for (let i = 0; i < 20; i++) late.begin({ ...slow, bytes: 1024 * 1024 });
+  late.submit(slow);
+  for (let i = 0; i < 20; i++) late.submit({ ...slow, bytes: 1024 * 1024 });
   pass(200);
   late.done(slow);
   pass(10);

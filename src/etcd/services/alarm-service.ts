@@ -11,8 +11,8 @@ import { decodeAlarmRequest, encodeAlarmResponse } from '../../api/maintenance-c
 import type { UnaryCall } from '../../grpc/calls.ts';
 import { ALARM_TAG } from '../access/alarm-table.ts';
 import type { Member } from '../member/member.ts';
-import { caughtUp } from './current-reads.ts';
-import { commitNew } from './log-requests.ts';
+import { caughtUp } from './linearizable-reads.ts';
+import { commitAccessCommand } from './log-requests.ts';
 
 export async function alarm(member: Member, call: UnaryCall, message: Uint8Array): Promise<void> {
   const request = decodeAlarmRequest(message);
@@ -22,7 +22,7 @@ export async function alarm(member: Member, call: UnaryCall, message: Uint8Array
   const isEnded = request.action === AlarmAction.DEACTIVATE;
   const isWritten = isEnded ? member.supports('alarms') : request.action === AlarmAction.ACTIVATE;
   if (alarms.length > 0 && isWritten)
-    await commitNew(member, member.callers.command(call, ALARM_TAG, message));
+    await commitAccessCommand(member, member.callers.command(call, ALARM_TAG, message));
   if (alarms.length > 0 && isEnded) member.alarms.disarmed();
   member.replies.send(call, member.kv.store.revision, encodeAlarmResponse, {
     header: null,

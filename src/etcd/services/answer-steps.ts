@@ -23,54 +23,56 @@ export interface SlicedJob<T> {
   abandon(): void;
 }
 
-export interface Answering<T> {
+export interface SlicedResponse<T> {
   readonly call: ServerCall;
   /** A lower size limit, for responses that are encoded in one step. */
   readonly bytesMax?: number;
   /** Starts the job once the caller is scheduled. The data it collects must fit the given budget. */
-  begin(room: ResponseBudget): SlicedJob<T> | ErrorStatus;
+  begin(responseBudget: ResponseBudget): SlicedJob<T> | ErrorStatus;
   /** Sends the response, at once or in further steps. `bytes` is the size of the collected data. */
   answer(result: T, bytes: number): Step | null;
 }
 
-export function answerInSteps<T>(work: RequestScheduler, answering: Answering<T>): void {
-  work.goOn(answering.call.connection, new AnswerSteps(answering).first);
+export function answerInSteps<T>(work: RequestScheduler, answering: SlicedResponse<T>): void {
+  work.runJob(answering.call.connection, new AnswerSteps(answering).first);
 }
 
 class AnswerSteps<T> {
-  readonly #answering: Answering<T>;
-  readonly #room: ResponseBudget;
+  readonly #answering: SlicedResponse<T>;
+  readonly #responseBudget: ResponseBudget;
   #job: SlicedJob<T> | null = null;
   #heldBytes = 0;
 
-  constructor(answering: Answering<T>) {
+  constructor(answering: SlicedResponse<T>) {
     this.#answering = answering;
-    this.#room = new ResponseBudget(Math.min(READ_BYTES_MAX, answering.bytesMax ?? Infinity));
+    this.#responseBudget = new ResponseBudget(
+      Math.min(READ_BYTES_MAX, answering.bytesMax ?? Infinity),
+    );
   }
 
   readonly first: Step = () => this.#guarded(() => this.#begin());
-  readonly #gather: Step = () => this.#guarded(() => this.#gatherOn());
+  readonly #gather: Step = () => this.#guarded(() => this.#collect());
 
   #begin(): Step | null {
-    const job = this.#answering.begin(this.#room);
+    const job = this.#answering.begin(this.#responseBudget);
     if ('text' in job) {
       this.#answering.call.fail(job.code as StatusCode, job.text);
       return null;
     }
     this.#job = job;
-    return this.#gatherOn();
+    return this.#collect();
   }
 
-  #gatherOn(): Step | null {
+  #collect(): Step | null {
     const result = this.#job!.step(STEP_KEYS);
-    this.#hold(this.#room.bytes);
-    if (this.#room.isExceeded) {
+    this.#hold(this.#responseBudget.bytes);
+    if (this.#responseBudget.isExceeded) {
       this.#answering.call.fail(Status.RESOURCE_EXHAUSTED, TOO_LARGE);
       return null;
     }
     if (result === null) return this.#gather;
     this.#job = null;
-    return this.#then(this.#answering.answer(result, this.#room.bytes));
+    return this.#then(this.#answering.answer(result, this.#responseBudget.bytes));
   }
 
   #then(step: Step | null): Step | null {

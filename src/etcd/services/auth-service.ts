@@ -14,8 +14,8 @@ import { EVERYTHING, ROOT } from '../access/rights.ts';
 import type { Claims } from '../access/tokens.ts';
 import type { Member } from '../member/member.ts';
 import { encodeNothing, refuse } from '../member/replies.ts';
-import { caughtUp, readCurrent } from './current-reads.ts';
-import { commitNew } from './log-requests.ts';
+import { caughtUp, readLinearizable } from './linearizable-reads.ts';
+import { commitAccessCommand } from './log-requests.ts';
 
 const SECRET_BYTES = 32;
 
@@ -49,7 +49,7 @@ export class AuthService {
     request: Uint8Array,
   ): Promise<void> {
     describe(request);
-    await commitNew(this.#member, this.#member.callers.command(call, tag, request));
+    await commitAccessCommand(this.#member, this.#member.callers.command(call, tag, request));
     await ensureSecret(this.#member);
     this.#send(call, encodeNothing, null);
   }
@@ -76,7 +76,7 @@ export class AuthService {
 
   userGet(call: UnaryCall, message: Uint8Array): void {
     const { name } = userCodec.decodeAuthUserGetRequest(message);
-    readCurrent(this.#member, call, () => {
+    readLinearizable(this.#member, call, () => {
       const user = this.#accounts.user(name);
       if (user === null) return refuse(call, etcdErrors.userNotFound);
       this.#send(call, userCodec.encodeAuthUserGetResponse, { header: null, roles: user.roles });
@@ -85,7 +85,7 @@ export class AuthService {
 
   roleGet(call: UnaryCall, message: Uint8Array): void {
     const { role: name } = roleCodec.decodeAuthRoleGetRequest(message);
-    readCurrent(this.#member, call, () => {
+    readLinearizable(this.#member, call, () => {
       const role = this.#accounts.role(name);
       if (role === null) return refuse(call, etcdErrors.roleNotFound);
       const perm = name === ROOT ? [EVERYTHING] : role.keyPermission;
@@ -94,14 +94,14 @@ export class AuthService {
   }
 
   userList(call: UnaryCall): void {
-    readCurrent(this.#member, call, () => {
+    readLinearizable(this.#member, call, () => {
       const users = this.#accounts.userNames();
       this.#send(call, userCodec.encodeAuthUserListResponse, { header: null, users });
     });
   }
 
   roleList(call: UnaryCall): void {
-    readCurrent(this.#member, call, () => {
+    readLinearizable(this.#member, call, () => {
       const roles = this.#accounts.roleNames();
       this.#send(call, roleCodec.encodeAuthRoleListResponse, { header: null, roles });
     });
@@ -152,7 +152,7 @@ export class AuthService {
 export async function ensureSecret(member: Member): Promise<void> {
   const { isOn, secret } = member.callers.accounts.settings;
   if (!isOn || secret !== '') return;
-  await commitNew(
+  await commitAccessCommand(
     member,
     member.callers.ownCommand(ACCOUNT_CHANGES.tokenSecret.tag, randomBytes(SECRET_BYTES)),
   );

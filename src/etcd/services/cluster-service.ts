@@ -13,8 +13,8 @@ import {
 import type { UnaryCall } from '../../grpc/calls.ts';
 import type { Member } from '../member/member.ts';
 import { MemberChanges } from '../member/member-changes.ts';
-import { readCurrent } from './current-reads.ts';
-import { failing } from './in-turn.ts';
+import { failCallOnError } from './handlers.ts';
+import { readLinearizable } from './linearizable-reads.ts';
 
 /** Cluster answers carry no revision. */
 const NO_REVISION = 0;
@@ -31,7 +31,7 @@ export class ClusterService {
   memberList(call: UnaryCall, message: Uint8Array): void {
     const { linearizable } = decodeMemberListRequest(message);
     if (!linearizable) return this.#answer(call, this.#changes.list());
-    readCurrent(this.#member, call, () => this.#answer(call, this.#changes.list()));
+    readLinearizable(this.#member, call, () => this.#answer(call, this.#changes.list()));
   }
 
   memberAdd(call: UnaryCall, message: Uint8Array): void {
@@ -69,7 +69,7 @@ export class ClusterService {
       this.#member.callers.audit(call, call.path.replace(/.*\/M/, 'm'), { members });
       done(result);
     };
-    change.then(logged).catch(failing(this.#member, call));
+    change.then(logged).catch(failCallOnError(this.#member, call));
   }
 
   #answer(call: UnaryCall, members: ListedMember[]): void {

@@ -18,15 +18,20 @@ import { compareBytes, prefixEnd } from '../../kv/bytes.ts';
 import type { Watcher } from '../../kv/watch/watcher.ts';
 import type { Member } from '../member/member.ts';
 import { encodeNothing, refuse, statusOf } from '../member/replies.ts';
-import { readCurrent } from './current-reads.ts';
 import { withLease } from './lease-service.ts';
+import { readLinearizable } from './linearizable-reads.ts';
 import { CHANGES, createdFirst, put, remove, transact, wasCreatedAt } from './log-requests.ts';
-import { linePrefix, type Place, takePlace, Waiting } from './place-in-line.ts';
-import { Sharers } from './sharers.ts';
+import {
+  EntrySharers,
+  joinQueue,
+  type QueueEntry,
+  QueueWaiter,
+  queuePrefix,
+} from './wait-queue.ts';
 
 export class ElectionService {
   readonly #member: Member;
-  readonly #sharers = new Sharers();
+  readonly #sharers = new EntrySharers();
   readonly #observers = new Set<Observer>();
 
   constructor(member: Member) {
@@ -35,29 +40,35 @@ export class ElectionService {
 
   campaign(call: UnaryCall, message: Uint8Array): void {
     const { name, lease: asked, value } = decodeCampaignRequest(message);
-    const prefix = linePrefix(name);
+    const prefix = queuePrefix(name);
     const failed = (status: ErrorStatus) => refuse(call, status);
-    const wait = (place: Place, lease: bigint) => {
-      const leader = { name, key: place.key, rev: place.revision, lease };
+    const wait = (entry: QueueEntry, lease: bigint) => {
+      const leader = { name, key: entry.key, rev: entry.revision, lease };
       const first = () => this.#answerCampaign(call, leader);
       const sharers = this.#sharers;
-      new Waiting(this.#member, call, { prefix, place, first, sharers, namesLease: asked !== 0n });
+      new QueueWaiter(this.#member, call, {
+        prefix,
+        entry,
+        first,
+        sharers,
+        namesLease: asked !== 0n,
+      });
     };
-    const placed = (place: Place, lease: bigint) => {
-      const isSame = place.value === null || compareBytes(place.value, value) === 0;
-      if (isSame) return wait(place, lease);
+    const onQueued = (entry: QueueEntry, lease: bigint) => {
+      const isSame = entry.value === null || compareBytes(entry.value, value) === 0;
+      if (isSame) return wait(entry, lease);
       // A repeated campaign replaces the value.
-      const op = put(place.key, value, lease);
-      this.#guarded(call, place.key, place.revision, op, {
-        done: () => wait(place, lease),
+      const op = put(entry.key, value, lease);
+      this.#transactIfOwner(call, entry.key, entry.revision, op, {
+        done: () => wait(entry, lease),
         failed,
       });
     };
     withLease(this.#member, call, asked, {
       failed,
       done: lease => {
-        const done = (place: Place) => placed(place, lease);
-        takePlace(this.#member, call, { prefix, lease, value }, { done, failed });
+        const done = (entry: QueueEntry) => onQueued(entry, lease);
+        joinQueue(this.#member, call, { prefix, lease, value }, { done, failed });
       },
     });
   }
@@ -65,7 +76,7 @@ export class ElectionService {
   proclaim(call: UnaryCall, message: Uint8Array): void {
     const { leader, value } = decodeProclaimRequest(message);
     if (leader === null) return refuse(call, LEADER_MISSING);
-    this.#guarded(call, leader.key, leader.rev, put(leader.key, value, leader.lease), {
+    this.#transactIfOwner(call, leader.key, leader.rev, put(leader.key, value, leader.lease), {
       failed: status => refuse(call, status),
       done: ({ revision, succeeded }) => {
         if (!succeeded) return refuse(call, NOT_LEADER);
@@ -78,15 +89,15 @@ export class ElectionService {
   resign(call: UnaryCall, message: Uint8Array): void {
     const { leader } = decodeResignRequest(message);
     if (leader === null) return refuse(call, LEADER_MISSING);
-    this.#guarded(call, leader.key, leader.rev, remove(leader.key), {
+    this.#transactIfOwner(call, leader.key, leader.rev, remove(leader.key), {
       failed: status => refuse(call, status),
       done: ({ revision }) => this.#member.replies.send(call, revision, encodeNothing, null),
     });
   }
 
   leader(call: UnaryCall, message: Uint8Array): void {
-    const prefix = linePrefix(decodeLeaderRequest(message).name);
-    readCurrent(this.#member, call, () => {
+    const prefix = queuePrefix(decodeLeaderRequest(message).name);
+    readLinearizable(this.#member, call, () => {
       const kv = createdFirst(this.#member, prefix);
       if (kv === null) return refuse(call, NO_LEADER);
       const { replies, kv: machine } = this.#member;
@@ -96,7 +107,7 @@ export class ElectionService {
   }
 
   observe(call: StreamCall, message: Uint8Array): void {
-    const prefix = linePrefix(decodeLeaderRequest(message).name);
+    const prefix = queuePrefix(decodeLeaderRequest(message).name);
     const ended = (observer: Observer) => this.#observers.delete(observer);
     this.#observers.add(new Observer(this.#member, call, { prefix, ended }));
   }
@@ -105,7 +116,7 @@ export class ElectionService {
     for (const observer of [...this.#observers]) observer.end();
   }
 
-  #guarded(
+  #transactIfOwner(
     call: UnaryCall,
     key: Uint8Array,
     revision: number,
@@ -130,7 +141,7 @@ class Observer {
   readonly #prefix: Uint8Array;
   readonly #ended: (observer: Observer) => void;
   #watcher: Watcher | null = null;
-  #told: KeyValue | null = null;
+  #lastSent: KeyValue | null = null;
   #isBlocked = false;
 
   constructor(
@@ -145,7 +156,7 @@ class Observer {
     call.onCancel = () => this.#release();
     call.onDrain = () => {
       this.#isBlocked = false;
-      this.#tell();
+      this.#sendLeader();
     };
     call.sendHeaders();
     member.driver.read({
@@ -162,25 +173,27 @@ class Observer {
     if (this.#call.ended) return;
     const { watches } = this.#member;
     const range = { key: this.#prefix, rangeEnd: prefixEnd(this.#prefix) ?? Uint8Array.of(0) };
-    const watcher = watches.create({ ...range, startRevision: 0, ...CHANGES }, () => this.#news());
+    const watcher = watches.create({ ...range, startRevision: 0, ...CHANGES }, () =>
+      this.#onChange(),
+    );
     this.#watcher = watcher;
-    this.#tell();
+    this.#sendLeader();
   }
 
-  #news(): void {
-    this.#member.work.begin(this.#call.connection, () => this.#tell());
+  #onChange(): void {
+    this.#member.work.enqueue(this.#call.connection, () => this.#sendLeader());
   }
 
-  #tell(): void {
+  #sendLeader(): void {
     const watcher = this.#watcher;
     if (watcher === null || this.#isBlocked) return;
-    const refusal = this.#member.callers.admitAgain(this.#call);
+    const refusal = this.#member.callers.reauthorize(this.#call);
     if (refusal !== null) return this.#fail(refusal);
     // Discard the events: they only signal a change, and the latest state is read below.
     while (this.#member.watches.take(watcher, Infinity, Infinity) !== null);
     const kv = createdFirst(this.#member, this.#prefix);
-    if (kv === null || kv.modRevision === this.#told?.modRevision) return;
-    this.#told = kv;
+    if (kv === null || kv.modRevision === this.#lastSent?.modRevision) return;
+    this.#lastSent = kv;
     const { replies, kv: machine } = this.#member;
     const response = { header: null, kv };
     const message = replies.message(machine.store.readRevision, encodeLeaderResponse, response);

@@ -32,9 +32,9 @@ export class HealthService {
       call.send(toBytes(encodeHealthCheckResponse, { status: ServingStatus.SERVICE_UNKNOWN }));
       return;
     }
-    this.#tell(call);
+    this.#sendStatus(call);
     call.onCancel = () => this.#forget(call);
-    this.#timer ??= setInterval(() => this.#tellAll(), WATCH_INTERVAL_MS).unref();
+    this.#timer ??= setInterval(() => this.#sendStatusToAll(), WATCH_INTERVAL_MS).unref();
   }
 
   close(): void {
@@ -48,15 +48,15 @@ export class HealthService {
     return { status: serving ? ServingStatus.SERVING : ServingStatus.NOT_SERVING };
   }
 
-  #tell(call: StreamCall): void {
+  #sendStatus(call: StreamCall): void {
     const response = this.#response();
     if (this.#watchers.get(call) === response.status) return;
     this.#watchers.set(call, response.status);
     call.send(toBytes(encodeHealthCheckResponse, response));
   }
 
-  #tellAll(): void {
-    for (const call of this.#watchers.keys()) this.#tell(call);
+  #sendStatusToAll(): void {
+    for (const call of this.#watchers.keys()) this.#sendStatus(call);
   }
 
   #forget(call: StreamCall): void {

@@ -10,7 +10,7 @@ test('a client with very many leases is stopped and heard again a few times, not
   const counts = { asked: 0, answered: 0, paused: 0, resumed: 0 };
   let sink: RenewalSink | null = null;
   const renewals = {
-    ask: (_: bigint, asks: RenewalSink) => {
+    renew: (_: bigint, asks: RenewalSink) => {
       counts.asked += 1;
       sink = asks;
     },

@@ -7,7 +7,7 @@ import {
 import type { KontikiError } from '../../base/errors.ts';
 import type { StreamCall } from '../../grpc/calls.ts';
 import type { StatusCode } from '../../grpc/status.ts';
-import { needs } from '../access/needs.ts';
+import { requires } from '../access/permission-checks.ts';
 import type { Member } from '../member/member.ts';
 import { refuse, statusOf } from '../member/replies.ts';
 import { permittedMessages } from './permitted.ts';
@@ -28,22 +28,22 @@ export class KeepAliveStream implements RenewalSink {
   constructor(member: Member, renewals: Renewals, call: StreamCall) {
     this.#member = member;
     this.#call = call;
-    const ask = permittedMessages(member, call, needs.lease, (message, refusal) => {
-      if (refusal === null) renewals.ask(decodeLeaseKeepAliveRequest(message).id, this);
+    const ask = permittedMessages(member, call, requires.lease, (message, refusal) => {
+      if (refusal === null) renewals.renew(decodeLeaseKeepAliveRequest(message).id, this);
       else refuse(call, refusal);
     });
     call.onMessage = message => {
       this.#unanswered += 1;
       ask(message);
-      this.#goOn();
+      this.#updateFlow();
     };
     call.onHalfClose = () => {
       this.#isHalfClosed = true;
-      this.#goOn();
+      this.#updateFlow();
     };
     call.onDrain = () => {
       this.#isBlocked = false;
-      this.#goOn();
+      this.#updateFlow();
     };
   }
 
@@ -52,7 +52,7 @@ export class KeepAliveStream implements RenewalSink {
     const response = { header: null, id, ttl };
     const message = this.#member.replies.message(revision, encodeLeaseKeepAliveResponse, response);
     if (!this.#call.send(message)) this.#isBlocked = true;
-    this.#goOn();
+    this.#updateFlow();
   }
 
   renewalFailed(error: KontikiError): void {
@@ -60,7 +60,7 @@ export class KeepAliveStream implements RenewalSink {
     this.#call.end(code as StatusCode, text);
   }
 
-  #goOn(): void {
+  #updateFlow(): void {
     if (this.#call.ended) return;
     if (this.#isHalfClosed && this.#unanswered === 0) return this.#call.end();
     const max = this.#isPaused ? UNANSWERED_MAX / 2 : UNANSWERED_MAX;

@@ -40,7 +40,7 @@ import { bytesOf, encodeNothing, failWith, isLongList, refuse } from '../member/
 import type { Step } from '../scheduling/request-scheduler.ts';
 import type { PendingWrite } from '../scheduling/write-admission.ts';
 import { answerInSteps } from './answer-steps.ts';
-import { lacksLeader, lostRights, readCurrent } from './current-reads.ts';
+import { failIfNoLeader, failIfUnauthorized, readLinearizable } from './linearizable-reads.ts';
 import { checkRangeStream, RangeStream } from './range-stream.ts';
 import { proposeWrite, type WriteSink } from './session-writes.ts';
 
@@ -63,7 +63,7 @@ export class KvService {
     if (error !== null) return refuse(call, error);
     const isLocal = request.serializable && !this.#isAhead(request);
     if (isLocal) return answerRange(this.#member, call, request);
-    if (lacksLeader(this.#member, call)) return;
+    if (failIfNoLeader(this.#member, call)) return;
     this.#member.driver.read(new RangeRead(this.#member, call, request));
   }
 
@@ -72,8 +72,9 @@ export class KvService {
     const error = checkRangeStream(request);
     if (error !== null) return refuse(call, error);
     const stream = new RangeStream(this.#member, call, request);
-    if (request.serializable && !this.#isAhead(request)) return stream.readOn();
-    if (!lacksLeader(this.#member, call)) readCurrent(this.#member, call, () => stream.readOn());
+    if (request.serializable && !this.#isAhead(request)) return stream.readNextChunk();
+    if (!failIfNoLeader(this.#member, call))
+      readLinearizable(this.#member, call, () => stream.readNextChunk());
   }
 
   put(call: UnaryCall, message: Uint8Array): void {
@@ -98,7 +99,7 @@ export class KvService {
     if (error !== null) return refuse(call, error);
     if (this.#isRefused(call, message)) return;
     const command = this.#member.callers.command(call, CommandTag.DELETE_RANGE, message);
-    this.#member.admission.begin(
+    this.#member.admission.submit(
       new Deletion(this.#member, call, command, encodeDeleteRangeResult),
     );
   }
@@ -117,7 +118,7 @@ export class KvService {
     const request = decodeCompactionRequest(message);
     if (this.#isRefused(call, message)) return;
     const command = this.#member.callers.command(call, CommandTag.COMPACT, message);
-    this.#member.admission.begin(new Compaction(this.#member, call, command, request));
+    this.#member.admission.submit(new Compaction(this.#member, call, command, request));
   }
 
   #readTxn(call: UnaryCall, request: TxnRequest): void {
@@ -127,7 +128,7 @@ export class KvService {
     );
     const answer = () => answerTxn(this.#member, call, request);
     if (isLocal) return answer();
-    if (!lacksLeader(this.#member, call)) readCurrent(this.#member, call, answer);
+    if (!failIfNoLeader(this.#member, call)) readLinearizable(this.#member, call, answer);
   }
 
   /**
@@ -146,7 +147,7 @@ export class KvService {
   ): void {
     if (this.#isRefused(call, message)) return;
     const command = this.#member.callers.command(call, tag, message);
-    this.#member.admission.begin(new Write(this.#member, call, command, encode));
+    this.#member.admission.submit(new Write(this.#member, call, command, encode));
   }
 
   #isRefused(call: UnaryCall, message: Uint8Array): boolean {
@@ -155,7 +156,7 @@ export class KvService {
       refuse(call, etcdErrors.requestTooLarge);
       return true;
     }
-    return lacksLeader(this.#member, call);
+    return failIfNoLeader(this.#member, call);
   }
 
   #lacksSpace(call: UnaryCall, cost: number): boolean {
@@ -175,7 +176,7 @@ const INTERNAL = { code: Status.INTERNAL, message: 'internal error' };
 class Write<T extends Answer> implements WriteSink, PendingWrite {
   protected readonly member: Member;
   readonly call: UnaryCall;
-  place: PendingWrite['place'] = null;
+  position: PendingWrite['position'] = null;
   protected readonly command: Uint8Array;
   readonly #encode: Encode<T>;
 
@@ -218,7 +219,7 @@ class Write<T extends Answer> implements WriteSink, PendingWrite {
   }
 
   failed(error: KontikiError): void {
-    if (error.code === 'OVERLOADED') return this.member.admission.cameBack(this);
+    if (error.code === 'OVERLOADED') return this.member.admission.requeue(this);
     this.member.measures.failedProposals += 1;
     this.member.admission.done(this);
     failWith(this.call, error);
@@ -242,7 +243,7 @@ class Deletion extends Write<DeleteRangeResult> {
     const list = { field: DELETE_PREV_KVS, items, bytes };
     const { replies, work } = this.member;
     const first = replies.listSteps(this.call, revision, list, encodeDeleteRangeResult, rest);
-    work.goOn(this.call.connection, first);
+    work.runJob(this.call.connection, first);
   }
 }
 
@@ -280,7 +281,8 @@ class RangeRead implements ReadSink {
   }
 
   ready(): void {
-    if (!lostRights(this.#member, this.#call)) answerRange(this.#member, this.#call, this.#request);
+    if (!failIfUnauthorized(this.#member, this.#call))
+      answerRange(this.#member, this.#call, this.#request);
   }
 
   failed(error: KontikiError): void {
@@ -292,7 +294,7 @@ function answerTxn({ kv, work, replies }: Member, call: UnaryCall, request: TxnR
   answerInSteps(work, {
     call,
     bytesMax: ANSWER_BYTES_MAX,
-    begin: room => kv.startReadTxn(request, room),
+    begin: responseBudget => kv.startReadTxn(request, responseBudget),
     answer(result) {
       if (isRefusal(result)) refuse(call, result);
       else replies.send(call, result.revision, encodeTxnResult, result);
@@ -313,7 +315,7 @@ function answerRange(member: Member, call: UnaryCall, request: RangeRequest): vo
   }
   answerInSteps(work, {
     call,
-    begin: room => kv.startRange(request, room),
+    begin: responseBudget => kv.startRange(request, responseBudget),
     answer: (result, bytes) => sendRange(member, call, result, bytes),
   });
 }

@@ -5,7 +5,7 @@ import { supports } from '../../members/features.ts';
 import type { Member } from '../member/member.ts';
 
 /** The tick interval: the short grace period of kv/mvcc/lease-grace.ts, minus the time a commit may take. */
-const LOOK_MS = 150;
+const TICK_MS = 150;
 
 export class LeaseKeeper {
   readonly #timer: NodeJS.Timeout;
@@ -13,7 +13,7 @@ export class LeaseKeeper {
   constructor({ kv, driver, membership }: Member) {
     const endsPromptly = (): boolean => supports(membership.page().formats, 'promptLeaseExpiry');
     const time = new LeaseTime({ kv, driver, endsPromptly, now: () => performance.now() });
-    this.#timer = setInterval(() => time.look(), LOOK_MS).unref();
+    this.#timer = setInterval(() => time.tick(), TICK_MS).unref();
   }
 
   close(): void {

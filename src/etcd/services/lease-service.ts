@@ -30,16 +30,16 @@ import type { Rights } from '../access/rights.ts';
 import type { Member } from '../member/member.ts';
 import { encodeNothing, failWith, refuse, statusOf } from '../member/replies.ts';
 import { answerInSteps, type SlicedJob } from './answer-steps.ts';
-import { lacksLeader, readCurrent } from './current-reads.ts';
 import { KeepAliveStream } from './keep-alive-stream.ts';
-import type { Answered } from './log-requests.ts';
+import { failIfNoLeader, readLinearizable } from './linearizable-reads.ts';
+import type { ResultSink } from './log-requests.ts';
 import { Renewals } from './renewals.ts';
 import { proposeWrite } from './session-writes.ts';
 
 /** The minimum TTL in election timeouts, as in etcd. A lease must outlast an election. */
 const TTL_MIN_TIMEOUTS = 1.5;
 /** The TTL of a lease granted implicitly for a lock or an election, as in etcd. */
-const GRANTED_SECONDS = 60;
+const IMPLICIT_TTL_SECONDS = 60;
 const ID_BYTES = 8;
 const LISTED_BYTES = 16;
 
@@ -90,7 +90,8 @@ export class LeaseService {
     this.#read(call, () =>
       answerInSteps(this.#member.work, {
         call,
-        begin: room => new KeysOfLease(this.#member, withKeys ? id : null, room),
+        begin: responseBudget =>
+          new KeysOfLease(this.#member, withKeys ? id : null, responseBudget),
         answer: keys => this.#answerTimeToLive(call, id, keys),
       }),
     );
@@ -108,8 +109,8 @@ export class LeaseService {
       replies.send(call, kv.store.readRevision, encodeLeaseLeasesResponse, response);
       return null;
     };
-    const begin = (room: ResponseBudget) =>
-      new AllLeases(this.#member, room, this.#member.callers.rightsOf(call));
+    const begin = (responseBudget: ResponseBudget) =>
+      new AllLeases(this.#member, responseBudget, this.#member.callers.rightsOf(call));
     this.#read(call, () => answerInSteps(work, { call, begin, answer: send }));
   }
 
@@ -145,7 +146,7 @@ export class LeaseService {
   }
 
   #read(call: UnaryCall, ready: () => void): void {
-    if (!lacksLeader(this.#member, call)) readCurrent(this.#member, call, ready);
+    if (!failIfNoLeader(this.#member, call)) readLinearizable(this.#member, call, ready);
   }
 }
 
@@ -154,11 +155,11 @@ export function withLease(
   member: Member,
   call: UnaryCall,
   asked: bigint,
-  answered: Answered<bigint>,
+  answered: ResultSink<bigint>,
 ): void {
   if (asked !== 0n) return answered.done(asked);
   const id = freshId();
-  const request = toBytes(encodeLeaseGrantRequest, { id, ttl: GRANTED_SECONDS });
+  const request = toBytes(encodeLeaseGrantRequest, { id, ttl: IMPLICIT_TTL_SECONDS });
   member.driver.propose(member.callers.command(call, CommandTag.LEASE_GRANT, request), {
     applied: result =>
       isRefusal(result as object) ? answered.failed(result as ErrorStatus) : answered.done(id),
@@ -170,21 +171,22 @@ export function withLease(
 class KeysOfLease implements SlicedJob<Uint8Array[]> {
   readonly #member: Member;
   readonly #id: bigint | null;
-  readonly #room: ResponseBudget;
+  readonly #responseBudget: ResponseBudget;
   readonly #keys: Uint8Array[] = [];
   #next: Uint8Array;
 
-  constructor(member: Member, id: bigint | null, room: ResponseBudget) {
+  constructor(member: Member, id: bigint | null, responseBudget: ResponseBudget) {
     this.#member = member;
     this.#id = id;
-    this.#room = room;
+    this.#responseBudget = responseBudget;
     this.#next = leaseKey(id ?? 0n);
   }
 
   step(budget: number): Uint8Array[] | null {
     if (this.#id === null) return this.#keys;
     const { keys, next } = keysOfLease(this.#member.kv.view, this.#id, this.#next, budget);
-    for (const key of keys) if (this.#room.take(LISTED_BYTES + key.length)) this.#keys.push(key);
+    for (const key of keys)
+      if (this.#responseBudget.take(LISTED_BYTES + key.length)) this.#keys.push(key);
     if (next === null) return this.#keys;
     this.#next = next;
     return null;
@@ -197,14 +199,14 @@ class KeysOfLease implements SlicedJob<Uint8Array[]> {
 class AllLeases implements SlicedJob<ReadonlySet<bigint> | ErrorStatus> {
   readonly #rights: Rights | null;
   readonly #member: Member;
-  readonly #room: ResponseBudget;
+  readonly #responseBudget: ResponseBudget;
   readonly #ids = new Set<bigint>();
   #next = EMPTY;
 
-  constructor(member: Member, room: ResponseBudget, rights: Rights | null) {
+  constructor(member: Member, responseBudget: ResponseBudget, rights: Rights | null) {
     this.#rights = rights;
     this.#member = member;
-    this.#room = room;
+    this.#responseBudget = responseBudget;
   }
 
   step(budget: number): ReadonlySet<bigint> | ErrorStatus | null {
@@ -212,7 +214,7 @@ class AllLeases implements SlicedJob<ReadonlySet<bigint> | ErrorStatus> {
     const isForeign = (id: bigint): boolean =>
       this.#rights?.read.hasKeysOf(id, this.#member.kv.view) === false;
     if (ids.some(isForeign)) return etcdErrors.permissionDenied;
-    for (const id of ids) if (this.#room.take(LISTED_BYTES)) this.#ids.add(id);
+    for (const id of ids) if (this.#responseBudget.take(LISTED_BYTES)) this.#ids.add(id);
     if (next === null) return this.#ids;
     this.#next = next;
     return null;

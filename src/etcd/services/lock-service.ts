@@ -11,12 +11,17 @@ import type { Member } from '../member/member.ts';
 import { encodeNothing, refuse } from '../member/replies.ts';
 import { withLease } from './lease-service.ts';
 import { remove, transact } from './log-requests.ts';
-import { linePrefix, type Place, takePlace, Waiting } from './place-in-line.ts';
-import { Sharers } from './sharers.ts';
+import {
+  EntrySharers,
+  joinQueue,
+  type QueueEntry,
+  QueueWaiter,
+  queuePrefix,
+} from './wait-queue.ts';
 
 export class LockService {
   readonly #member: Member;
-  readonly #sharers = new Sharers();
+  readonly #sharers = new EntrySharers();
 
   constructor(member: Member) {
     this.#member = member;
@@ -24,17 +29,23 @@ export class LockService {
 
   lock(call: UnaryCall, message: Uint8Array): void {
     const { name, lease: asked } = decodeLockRequest(message);
-    const prefix = linePrefix(name);
+    const prefix = queuePrefix(name);
     const failed = (status: ErrorStatus) => refuse(call, status);
-    const wait = (place: Place) => {
-      const first = () => this.#answer(call, place.key);
+    const wait = (entry: QueueEntry) => {
+      const first = () => this.#answer(call, entry.key);
       const sharers = this.#sharers;
-      new Waiting(this.#member, call, { prefix, place, first, sharers, namesLease: asked !== 0n });
+      new QueueWaiter(this.#member, call, {
+        prefix,
+        entry,
+        first,
+        sharers,
+        namesLease: asked !== 0n,
+      });
     };
     withLease(this.#member, call, asked, {
       failed,
       done: lease => {
-        takePlace(this.#member, call, { prefix, lease, value: null }, { done: wait, failed });
+        joinQueue(this.#member, call, { prefix, lease, value: null }, { done: wait, failed });
       },
     });
   }

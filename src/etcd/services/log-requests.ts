@@ -24,7 +24,7 @@ import { isRefusal } from '../../kv/mvcc/store.ts';
 import type { Member } from '../member/member.ts';
 import { statusOf } from '../member/replies.ts';
 
-export interface Answered<T> {
+export interface ResultSink<T> {
   done(result: T): void;
   failed(status: ErrorStatus): void;
 }
@@ -34,25 +34,25 @@ export function transact(
   member: Member,
   call: ServerCall,
   request: TxnRequest,
-  answered: Answered<TxnResult>,
+  sink: ResultSink<TxnResult>,
   kind: 'command' | 'undoCommand' = 'command',
 ): void {
   const command = member.callers[kind](call, CommandTag.TXN, toBytes(encodeTxnRequest, request));
   member.driver.propose(command, {
     applied(result) {
       const answer = result as TxnResult | ErrorStatus;
-      if (isRefusal(answer)) answered.failed(answer);
-      else answered.done(answer);
+      if (isRefusal(answer)) sink.failed(answer);
+      else sink.done(answer);
     },
     failed(error) {
       member.measures.failedProposals += 1;
-      answered.failed(statusOf(error));
+      sink.failed(statusOf(error));
     },
   });
 }
 
 /** Commits a command that older releases can't apply. Rejects if the upgrade is unfinished or the command fails. */
-export async function commitNew(member: Member, command: Uint8Array): Promise<void> {
+export async function commitAccessCommand(member: Member, command: Uint8Array): Promise<void> {
   if (!member.supports('accessControl')) throw new EtcdError(kontikiErrors.notUpgraded);
   const { driver } = member;
   const result = await new Promise<unknown>((applied, failed) =>
@@ -97,7 +97,7 @@ export function remove(key: Uint8Array): RequestOp {
 
 /** Returns the oldest key with this prefix, by create revision, or null if there is none. */
 export function createdFirst(member: Member, prefix: Uint8Array): KeyValue | null {
-  return one(member, prefix, { sortOrder: SortOrder.ASCEND });
+  return firstMatch(member, prefix, { sortOrder: SortOrder.ASCEND });
 }
 
 export function createdLastBefore(
@@ -106,13 +106,17 @@ export function createdLastBefore(
   revision: number,
 ): KeyValue | null {
   const order = { sortOrder: SortOrder.DESCEND, maxCreateRevision: revision - 1 };
-  return one(member, prefix, order);
+  return firstMatch(member, prefix, order);
 }
 
 /**
  * Reads the first matching key from local state. The caller must ensure that this member has applied enough of the log.
  */
-function one({ kv }: Member, prefix: Uint8Array, how: Partial<RangeRequest>): KeyValue | null {
+function firstMatch(
+  { kv }: Member,
+  prefix: Uint8Array,
+  how: Partial<RangeRequest>,
+): KeyValue | null {
   const rangeEnd = prefixEnd(prefix) ?? Uint8Array.of(0);
   const range = { key: prefix, rangeEnd, limit: 1, sortTarget: SortTarget.CREATE, ...how };
   const result = kv.range({ ...emptyRangeRequest(), ...range });

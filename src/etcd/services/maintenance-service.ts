@@ -22,8 +22,8 @@ import type { Member } from '../member/member.ts';
 import { encodeNothing, failWith, refuse } from '../member/replies.ts';
 import { openPeersWarnings } from '../startup/open-peers.ts';
 import { answerInSteps } from './answer-steps.ts';
-import { readCurrent } from './current-reads.ts';
-import { upgradeNotes } from './upgrade-service.ts';
+import { readLinearizable } from './linearizable-reads.ts';
+import { upgradeNotices } from './upgrade-service.ts';
 
 /** A member that has not caught up shows no revision: clients would take it for the cluster's. */
 const NO_REVISION = 0;
@@ -53,7 +53,7 @@ export class MaintenanceService {
       storageVersion: STORAGE_VERSION,
       dbSizeQuota: config.quotaBackendBytes,
       downgradeInfo: { enabled: false, targetVersion: '' },
-      notices: [...openPeersWarnings(config), ...upgradeNotes(membership.upgrade)],
+      notices: [...openPeersWarnings(config), ...upgradeNotices(membership.upgrade)],
     };
     replies.send(
       call,
@@ -95,7 +95,7 @@ export class MaintenanceService {
   /** Hashes the store at a revision, after applying everything committed before the call. */
   hashKv(call: UnaryCall, message: Uint8Array): void {
     const { revision } = decodeHashKVRequest(message);
-    readCurrent(this.#member, call, () =>
+    readLinearizable(this.#member, call, () =>
       this.#hashAt(call, revision, result => this.#sendHashKv(call, result)),
     );
   }

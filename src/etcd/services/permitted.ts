@@ -4,32 +4,32 @@
 import type { ErrorStatus } from '../../api/errors.ts';
 import type { ServerCall, StreamCall } from '../../grpc/calls.ts';
 import { tokenOf } from '../access/callers.ts';
-import { type Need, needs } from '../access/needs.ts';
+import { type PermissionCheck, requires } from '../access/permission-checks.ts';
 import type { Member } from '../member/member.ts';
 import { failWith, refuse } from '../member/replies.ts';
-import { caughtUp, lacksLeader, readCurrent } from './current-reads.ts';
-import { failing, type Handle, inTurn } from './in-turn.ts';
+import { failCallOnError, type Handle, scheduled } from './handlers.ts';
+import { caughtUp, failIfNoLeader, readLinearizable } from './linearizable-reads.ts';
 
 /** The heap overhead of a queued message, in addition to its bytes. */
 const WAITING_BYTES = 256;
 
 /** Holds calls back until the member has caught up once: before that, even its authentication settings are old. */
 export function afterCatchUp<C extends ServerCall>(member: Member, handle: Handle<C>): Handle<C> {
-  const later = inTurn(member, handle);
+  const later = scheduled(member, handle);
   return (call, message) => {
     if (member.barrier.isOpen) return handle(call, message);
     call.connection.holdWaiting(message.length);
     passesBarrier(member, call)
       .finally(() => call.connection.holdWaiting(-message.length))
       .then(hasPassed => hasPassed && !call.ended && later(call, message))
-      .catch(failing(member, call));
+      .catch(failCallOnError(member, call));
   };
 }
 
 /** Resolves to false when the member has not caught up in time; the call has then failed. */
 function passesBarrier(member: Member, call: ServerCall): Promise<boolean> {
   return new Promise(resolve => {
-    if (!member.barrier.isOpen && lacksLeader(member, call)) return resolve(false);
+    if (!member.barrier.isOpen && failIfNoLeader(member, call)) return resolve(false);
     member.barrier.whenOpen({
       ready: () => resolve(true),
       failed: error => {
@@ -46,18 +46,18 @@ function passesBarrier(member: Member, call: ServerCall): Promise<boolean> {
  */
 export function permitted<C extends ServerCall>(
   member: Member,
-  need: Need,
+  need: PermissionCheck,
   handle: Handle<C>,
 ): Handle<C> {
   const { callers } = member;
-  const decide = inTurn<C>(member, (call, message) => {
+  const decide = scheduled<C>(member, (call, message) => {
     const refusal = callers.admit(call, need, message);
     if (refusal === null) handle(call, message);
     else refuse(call, refusal);
   });
   return (call, message) => {
-    if (!callers.areChecked) return handle(call, message);
-    if (need !== needs.root && callers.admit(call, need, message) === null)
+    if (!callers.isAuthEnabled) return handle(call, message);
+    if (need !== requires.root && callers.admit(call, need, message) === null)
       return handle(call, message);
     decideLater(member, call, message, decide);
   };
@@ -65,10 +65,10 @@ export function permitted<C extends ServerCall>(
 
 /** Makes a follower catch up before a membership change. With a stale log it might consider authentication disabled. */
 export function whenCurrent<C extends ServerCall>(member: Member, handle: Handle<C>): Handle<C> {
-  const later = inTurn(member, handle);
+  const later = scheduled(member, handle);
   return (call, message) => {
     if (member.driver.isLeader || member.driver.leader === 0) handle(call, message);
-    else readCurrent(member, call, () => later(call, message));
+    else readLinearizable(member, call, () => later(call, message));
   };
 }
 
@@ -79,13 +79,13 @@ function decideLater<C extends ServerCall>(
   decide: Handle<C>,
 ): void {
   call.connection.holdWaiting(message.length);
-  learnOf(member, call)
+  refreshAuthState(member, call)
     .finally(() => call.connection.holdWaiting(-message.length))
     .then(() => call.ended || decide(call, message))
-    .catch(failing(member, call));
+    .catch(failCallOnError(member, call));
 }
 
-async function learnOf(member: Member, call: ServerCall): Promise<void> {
+async function refreshAuthState(member: Member, call: ServerCall): Promise<void> {
   const token = tokenOf(call);
   await caughtUp(member);
   if (token !== undefined) await member.callers.tokens.check(token);
@@ -97,7 +97,7 @@ type Verdict = (message: Uint8Array, refusal: ErrorStatus | null) => void;
 export function permittedMessages(
   member: Member,
   call: StreamCall,
-  need: Need,
+  need: PermissionCheck,
   verdict: Verdict,
 ): (message: Uint8Array) => void {
   const { callers } = member;
@@ -110,7 +110,7 @@ export function permittedMessages(
   const decideWaiting = async (): Promise<void> => {
     while (waiting.length > 0) {
       const count = waiting.length;
-      if (await passesBarrier(member, call)) await learnOf(member, call);
+      if (await passesBarrier(member, call)) await refreshAuthState(member, call);
       else call.onCancel?.(call);
       for (const message of waiting.splice(0, count)) {
         call.connection.holdWaiting(-message.length - WAITING_BYTES);
@@ -123,7 +123,7 @@ export function permittedMessages(
       return verdict(message, null);
     undecided += 1;
     call.connection.holdWaiting(message.length + WAITING_BYTES);
-    if (waiting.push(message) === 1) decideWaiting().catch(failing(member, call));
+    if (waiting.push(message) === 1) decideWaiting().catch(failCallOnError(member, call));
   });
 }
 
@@ -135,7 +135,7 @@ function inStream(
   call: StreamCall,
   handle: (message: Uint8Array) => void,
 ): (message: Uint8Array) => void {
-  const run = inTurn(member, (_: StreamCall, message) => {
+  const run = scheduled(member, (_: StreamCall, message) => {
     try {
       handle(message);
     } catch (error) {

@@ -64,7 +64,7 @@ test('a hundred lists that nobody reads take one chunk each, and are complete fo
   const readers = Array.from({ length: LISTS }, () => new Reader());
   for (const reader of readers) {
     const request = { ...emptyRangeRequest(), key: bytes('k'), rangeEnd: bytes('l') };
-    new RangeStream(member, reader as unknown as StreamCall, request).readOn();
+    new RangeStream(member, reader as unknown as StreamCall, request).readNextChunk();
   }
   await settled();
   for (const { heldBytes, unreadBytes, keys } of readers) {

@@ -57,19 +57,21 @@ export class RangeStream {
     this.#rest = { ...request, sortTarget: SortTarget.KEY };
     this.#limit = request.limit > 0 ? request.limit : Infinity;
     call.onDrain = () => {
-      if (this.#isBlocked) this.readOn();
+      if (this.#isBlocked) this.readNextChunk();
     };
   }
 
-  readOn(): void {
+  readNextChunk(): void {
     this.#isBlocked = false;
     const { kv, work } = this.#member;
     const limit = Math.min(this.#chunkKeys, this.#limit - this.#sent);
     const request = { ...this.#rest, limit };
     answerInSteps(work, {
       call: this.#call,
-      begin: room =>
-        request.countOnly ? kv.startRange(request, room) : kv.startPage(request, room),
+      begin: responseBudget =>
+        request.countOnly
+          ? kv.startRange(request, responseBudget)
+          : kv.startPage(request, responseBudget),
       answer: (result, bytes) => this.#answer(result, bytes),
     });
   }
@@ -86,7 +88,7 @@ export class RangeStream {
     else if (bytes > CHUNK_BYTES * 2) this.#chunkKeys = Math.ceil(this.#chunkKeys / 2);
     const chunk = toBytes(encodeRangeResult, { ...result, more: false, count: 0 });
     this.#isBlocked = !this.#call.send(toBytes(encodeChunk, chunk));
-    if (!this.#isBlocked) this.readOn();
+    if (!this.#isBlocked) this.readNextChunk();
     return null;
   }
 
@@ -102,7 +104,7 @@ export class RangeStream {
     const { kv, work } = this.#member;
     answerInSteps(work, {
       call: this.#call,
-      begin: room => kv.startRange(request, room),
+      begin: responseBudget => kv.startRange(request, responseBudget),
       answer: ({ count }) => this.#end({ ...last, count: this.#sent + count }),
     });
     return null;

@@ -34,7 +34,7 @@ function apply(at: number): void {
 
 test('a hundred thousand renewals go one bounded entry at a time, and each client hears its own in order', () => {
   const clients = Array.from({ length: 100 }, () => new Client());
-  for (let i = 0; i < 100_000; i++) renewals.ask(BigInt(i), clients[i % 100]!);
+  for (let i = 0; i < 100_000; i++) renewals.renew(BigInt(i), clients[i % 100]!);
   let applied = 0;
   for (; applied < entries.length; applied++) {
     expect(entries).toHaveLength(applied + 1);
@@ -49,12 +49,12 @@ test('a hundred thousand renewals go one bounded entry at a time, and each clien
 
 test('a lost entry fails those who are in it, once, and the next ones go on', () => {
   const [first, second] = [new Client(), new Client()];
-  renewals.ask(1n, first);
-  renewals.ask(2n, first);
-  renewals.ask(3n, first);
+  renewals.renew(1n, first);
+  renewals.renew(2n, first);
+  renewals.renew(3n, first);
   entries[0]!.sink.failed(new KontikiError('NO_LEADER', 'not-applied', 'lost'));
   expect(first.failures).toBe(1);
-  renewals.ask(4n, second);
+  renewals.renew(4n, second);
   apply(1);
   apply(2);
   expect([first.heard, second.heard]).toEqual([[2n, 3n], [4n]]);

@@ -25,7 +25,7 @@ export class Renewals implements ProposalSink {
   readonly #driver: Member['driver'];
   #waiting: Renewal[] = [];
   /** The renewals of the entry in flight. */
-  #asked: readonly Renewal[] = [];
+  #inFlight: readonly Renewal[] = [];
   /** Guards against reentry, because a rejected proposal fails before propose() returns. */
   #isProposing = false;
 
@@ -33,35 +33,35 @@ export class Renewals implements ProposalSink {
     this.#driver = driver;
   }
 
-  ask(id: bigint, sink: RenewalSink): void {
+  renew(id: bigint, sink: RenewalSink): void {
     this.#waiting.push({ id, sink });
-    this.#goOn();
+    this.#proposeNext();
   }
 
   applied(result: unknown): void {
     const { revision, ttls } = result as RenewResult;
-    const asked = this.#asked;
-    this.#asked = [];
-    for (let i = 0; i < asked.length; i++) {
-      const { id, sink } = asked[i]!;
+    const inFlight = this.#inFlight;
+    this.#inFlight = [];
+    for (let i = 0; i < inFlight.length; i++) {
+      const { id, sink } = inFlight[i]!;
       sink.renewed(id, ttls[i]!, revision);
     }
-    this.#goOn();
+    this.#proposeNext();
   }
 
   failed(error: KontikiError): void {
-    const sinks = new Set(this.#asked.map(({ sink }) => sink));
-    this.#asked = [];
+    const sinks = new Set(this.#inFlight.map(({ sink }) => sink));
+    this.#inFlight = [];
     for (const sink of sinks) sink.renewalFailed(error);
-    this.#goOn();
+    this.#proposeNext();
   }
 
-  #goOn(): void {
+  #proposeNext(): void {
     if (this.#isProposing) return;
     this.#isProposing = true;
-    while (this.#asked.length === 0 && this.#waiting.length > 0) {
-      this.#asked = this.#waiting.splice(0, ENTRY_RENEWALS_MAX);
-      this.#driver.propose(encodeRenewal(this.#asked.map(({ id }) => id)), this);
+    while (this.#inFlight.length === 0 && this.#waiting.length > 0) {
+      this.#inFlight = this.#waiting.splice(0, ENTRY_RENEWALS_MAX);
+      this.#driver.propose(encodeRenewal(this.#inFlight.map(({ id }) => id)), this);
     }
     this.#isProposing = false;
   }

@@ -10,7 +10,7 @@ test('every request waits when the turn has had its time, on the account of its 
   const waiting: (() => void)[] = [];
   const work = {
     hasTimeFor: () => false,
-    begin: (_: object, run: () => void) => waiting.push(run),
+    enqueue: (_: object, run: () => void) => waiting.push(run),
   };
   const config = { watchProgressNotifyIntervalMs: 1000, electionTimeoutMs: 1000 };
   const { handlers, close } = createServices({ work, config } as unknown as Member);

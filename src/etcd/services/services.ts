@@ -10,14 +10,14 @@ import type {
 } from '../../grpc/calls.ts';
 import { txnMessagesMax } from '../../kv/commands/validate.ts';
 import { ACCOUNT_CHANGES, type AccountChange } from '../access/account-changes.ts';
-import { type Need, needs, txnNeed } from '../access/needs.ts';
+import { type PermissionCheck, requires, txnPermissionCheck } from '../access/permission-checks.ts';
 import type { Member } from '../member/member.ts';
 import { alarm } from './alarm-service.ts';
 import { AuthService } from './auth-service.ts';
 import { ClusterService } from './cluster-service.ts';
 import { ElectionService } from './election-service.ts';
+import { asyncHandler, type Handle, scheduled } from './handlers.ts';
 import { HealthService } from './health-service.ts';
-import { awaited, type Handle, inTurn } from './in-turn.ts';
 import { KvService } from './kv-service.ts';
 import { LeaseKeeper } from './lease-keeper.ts';
 import { LeaseService } from './lease-service.ts';
@@ -36,7 +36,7 @@ export interface Services {
   readonly handlers: Handlers;
   readonly watch: WatchService;
   /** Ends the unbounded streams (watches and observers). Other calls in progress are still answered. */
-  leave(): void;
+  endStreams(): void;
   close(): void;
 }
 
@@ -49,7 +49,7 @@ export function createServices(member: Member): Services {
   const closing = [new LeaseKeeper(member), election, watch, health, auth];
   routeKeys(routes, member);
   routeLeases(routes, new LeaseService(member));
-  routeLines(routes, new LockService(member), election);
+  routeLocks(routes, new LockService(member), election);
   routeMembers(routes, member);
   routeMaintenance(routes, member);
   routeAuth(routes, auth);
@@ -59,7 +59,7 @@ export function createServices(member: Member): Services {
   return {
     handlers: routes.handlers,
     watch,
-    leave() {
+    endStreams() {
       watch.close();
       election.close();
     },
@@ -85,17 +85,21 @@ class Routes {
     return new Routes(this.#member, this.handlers, true);
   }
 
-  unary({ path }: Method, need: Need | null, handle: Handle<UnaryCall>): void {
-    this.handlers[path] = { kind: 'unary', handle: this.#admitted(need, handle) };
+  unary({ path }: Method, check: PermissionCheck | null, handle: Handle<UnaryCall>): void {
+    this.handlers[path] = { kind: 'unary', handle: this.#admitted(check, handle) };
   }
 
   /** For rare calls, which can afford promises. */
-  async(method: Method, need: Need | null, handle: Handle<UnaryCall, Promise<void>>): void {
-    this.unary(method, need, awaited(this.#member, handle));
+  async(
+    method: Method,
+    check: PermissionCheck | null,
+    handle: Handle<UnaryCall, Promise<void>>,
+  ): void {
+    this.unary(method, check, asyncHandler(this.#member, handle));
   }
 
-  stream({ path }: Method, need: Need | null, handle: Handle<StreamCall>): void {
-    this.handlers[path] = { kind: 'serverStream', handle: this.#admitted(need, handle) };
+  stream({ path }: Method, check: PermissionCheck | null, handle: Handle<StreamCall>): void {
+    this.handlers[path] = { kind: 'serverStream', handle: this.#admitted(check, handle) };
   }
 
   /** Such a stream checks each of its messages, by permittedMessages(). */
@@ -103,48 +107,52 @@ class Routes {
     this.handlers[path] = { kind: 'bidi', handle };
   }
 
-  #admitted<C extends ServerCall>(need: Need | null, handle: Handle<C>): Handle<C> {
+  #admitted<C extends ServerCall>(check: PermissionCheck | null, handle: Handle<C>): Handle<C> {
     const member = this.#member;
-    const checked = need === ANYBODY ? handle : permitted(member, need, handle);
-    return inTurn(member, this.#isEarly ? checked : afterCatchUp(member, checked));
+    const checked = check === ANYBODY ? handle : permitted(member, check, handle);
+    return scheduled(member, this.#isEarly ? checked : afterCatchUp(member, checked));
   }
 }
 
 function routeKeys(routes: Routes, member: Member): void {
   const kv = new KvService(member);
   const store = new StoreService(member, kv);
-  routes.unary(methods.kv.range, needs.range, kv.range.bind(kv));
-  routes.stream(methods.kv.rangeStream, needs.range, kv.rangeStream.bind(kv));
-  routes.unary(methods.kv.put, needs.put, kv.put.bind(kv));
-  routes.unary(methods.kv.deleteRange, needs.deleteRange, kv.deleteRange.bind(kv));
-  routes.unary(methods.kv.txn, txnNeed(txnMessagesMax(member.config.maxTxnOps)), kv.txn.bind(kv));
-  routes.unary(methods.kv.compact, needs.root, kv.compact.bind(kv));
-  routes.unary(methods.store.append, needs.append, store.append.bind(store));
-  routes.async(methods.store.openSession, needs.user, store.openSession.bind(store));
+  routes.unary(methods.kv.range, requires.range, kv.range.bind(kv));
+  routes.stream(methods.kv.rangeStream, requires.range, kv.rangeStream.bind(kv));
+  routes.unary(methods.kv.put, requires.put, kv.put.bind(kv));
+  routes.unary(methods.kv.deleteRange, requires.deleteRange, kv.deleteRange.bind(kv));
+  routes.unary(
+    methods.kv.txn,
+    txnPermissionCheck(txnMessagesMax(member.config.maxTxnOps)),
+    kv.txn.bind(kv),
+  );
+  routes.unary(methods.kv.compact, requires.root, kv.compact.bind(kv));
+  routes.unary(methods.store.append, requires.append, store.append.bind(store));
+  routes.async(methods.store.openSession, requires.user, store.openSession.bind(store));
 }
 
 function routeLeases(routes: Routes, lease: LeaseService): void {
-  routes.unary(methods.lease.grant, needs.user, lease.grant.bind(lease));
-  routes.unary(methods.lease.revoke, needs.lease, lease.revoke.bind(lease));
-  routes.unary(methods.lease.timeToLive, needs.timeToLive, lease.timeToLive.bind(lease));
-  routes.unary(methods.lease.leases, needs.user, lease.leases.bind(lease));
+  routes.unary(methods.lease.grant, requires.user, lease.grant.bind(lease));
+  routes.unary(methods.lease.revoke, requires.lease, lease.revoke.bind(lease));
+  routes.unary(methods.lease.timeToLive, requires.timeToLive, lease.timeToLive.bind(lease));
+  routes.unary(methods.lease.leases, requires.user, lease.leases.bind(lease));
   routes.bidi(methods.lease.keepAlive, lease.keepAlive.bind(lease));
 }
 
 /** The writes of these calls are checked at apply time, as transactions of the caller. */
-function routeLines(routes: Routes, lock: LockService, election: ElectionService): void {
-  routes.unary(methods.lock.lock, needs.line, lock.lock.bind(lock));
-  routes.unary(methods.lock.unlock, needs.heldKey, lock.unlock.bind(lock));
-  routes.unary(methods.election.campaign, needs.line, election.campaign.bind(election));
-  routes.unary(methods.election.proclaim, needs.heldKey, election.proclaim.bind(election));
-  routes.unary(methods.election.resign, needs.heldKey, election.resign.bind(election));
-  routes.unary(methods.election.leader, needs.line, election.leader.bind(election));
-  routes.stream(methods.election.observe, needs.line, election.observe.bind(election));
+function routeLocks(routes: Routes, lock: LockService, election: ElectionService): void {
+  routes.unary(methods.lock.lock, requires.line, lock.lock.bind(lock));
+  routes.unary(methods.lock.unlock, requires.heldKey, lock.unlock.bind(lock));
+  routes.unary(methods.election.campaign, requires.line, election.campaign.bind(election));
+  routes.unary(methods.election.proclaim, requires.heldKey, election.proclaim.bind(election));
+  routes.unary(methods.election.resign, requires.heldKey, election.resign.bind(election));
+  routes.unary(methods.election.leader, requires.line, election.leader.bind(election));
+  routes.stream(methods.election.observe, requires.line, election.observe.bind(election));
 }
 
 function routeMembers(routes: Routes, member: Member): void {
   const cluster = new ClusterService(member);
-  const list = permitted<UnaryCall>(member, needs.user, cluster.memberList.bind(cluster));
+  const list = permitted<UnaryCall>(member, requires.user, cluster.memberList.bind(cluster));
   const listLater = afterCatchUp(member, list);
   // A member without any state lists the peers that it waits for, and `kontiki status` shows which are missing.
   routes.early.unary(methods.cluster.memberList, ANYBODY, (call, message) => {
@@ -154,7 +162,7 @@ function routeMembers(routes: Routes, member: Member): void {
   for (const name of ['memberAdd', 'memberRemove', 'memberUpdate', 'memberPromote'] as const)
     routes.unary(
       methods.cluster[name],
-      needs.root,
+      requires.root,
       whenCurrent(member, cluster[name].bind(cluster)),
     );
 }
@@ -162,17 +170,17 @@ function routeMembers(routes: Routes, member: Member): void {
 function routeMaintenance(routes: Routes, member: Member): void {
   const service = new MaintenanceService(member);
   for (const name of ['moveLeader', 'defragment', 'hash', 'hashKv'] as const)
-    routes.unary(methods.maintenance[name], needs.root, service[name].bind(service));
-  routes.early.unary(methods.maintenance.status, needs.user, service.status.bind(service));
-  routes.async(methods.maintenance.alarm, needs.alarm, alarm.bind(null, member));
-  routes.early.stream(methods.maintenance.snapshot, needs.root, sendSnapshot.bind(null, member));
-  routes.unary(methods.maintenance.downgrade, needs.root, downgrade.bind(null, member));
-  routes.unary(methods.upgrades.upgrade, needs.upgrade, upgrade.bind(null, member));
+    routes.unary(methods.maintenance[name], requires.root, service[name].bind(service));
+  routes.early.unary(methods.maintenance.status, requires.user, service.status.bind(service));
+  routes.async(methods.maintenance.alarm, requires.alarm, alarm.bind(null, member));
+  routes.early.stream(methods.maintenance.snapshot, requires.root, sendSnapshot.bind(null, member));
+  routes.unary(methods.maintenance.downgrade, requires.root, downgrade.bind(null, member));
+  routes.unary(methods.upgrades.upgrade, requires.upgrade, upgrade.bind(null, member));
 }
 
 function routeAuth(routes: Routes, auth: AuthService): void {
   const route = (method: Method, change: AccountChange): void =>
-    routes.async(method, needs.root, (call, message) => auth.change(call, change, message));
+    routes.async(method, requires.root, (call, message) => auth.change(call, change, message));
   route(methods.auth.enable, ACCOUNT_CHANGES.authEnable);
   route(methods.auth.disable, ACCOUNT_CHANGES.authDisable);
   for (const name of [
@@ -187,10 +195,10 @@ function routeAuth(routes: Routes, auth: AuthService): void {
     route(methods.auth[name], ACCOUNT_CHANGES[name]);
   routes.async(methods.auth.status, ANYBODY, auth.status.bind(auth));
   routes.async(methods.auth.authenticate, ANYBODY, auth.authenticate.bind(auth));
-  routes.async(methods.auth.userAdd, needs.root, auth.userAdd.bind(auth));
-  routes.async(methods.auth.userChangePassword, needs.root, auth.userChangePassword.bind(auth));
-  routes.unary(methods.auth.userGet, needs.ownUser, auth.userGet.bind(auth));
-  routes.unary(methods.auth.roleGet, needs.ownRole, auth.roleGet.bind(auth));
-  routes.unary(methods.auth.userList, needs.root, auth.userList.bind(auth));
-  routes.unary(methods.auth.roleList, needs.root, auth.roleList.bind(auth));
+  routes.async(methods.auth.userAdd, requires.root, auth.userAdd.bind(auth));
+  routes.async(methods.auth.userChangePassword, requires.root, auth.userChangePassword.bind(auth));
+  routes.unary(methods.auth.userGet, requires.ownUser, auth.userGet.bind(auth));
+  routes.unary(methods.auth.roleGet, requires.ownRole, auth.roleGet.bind(auth));
+  routes.unary(methods.auth.userList, requires.root, auth.userList.bind(auth));
+  routes.unary(methods.auth.roleList, requires.root, auth.roleList.bind(auth));
 }

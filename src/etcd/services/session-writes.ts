@@ -4,7 +4,7 @@
 import { type ErrorStatus, EtcdError, etcdErrors, kontikiErrors } from '../../api/errors.ts';
 import { SESSION_METADATA } from '../../api/store.ts';
 import type { UnaryCall } from '../../grpc/calls.ts';
-import { KeptAnswer } from '../../kv/commands/session-responses.ts';
+import { CachedResponse } from '../../kv/commands/session-responses.ts';
 import type { ProposalSink } from '../../replica/driver/driver-types.ts';
 import type { Member } from '../member/member.ts';
 
@@ -27,7 +27,7 @@ export function proposeWrite(
   if (session === 0) throw new EtcdError(kontikiErrors.sessionEnded);
   driver.proposeInSession(session, number, command, {
     applied(result, index, term) {
-      if (!(result instanceof KeptAnswer)) return sink.applied(forSession(result), index, term);
+      if (!(result instanceof CachedResponse)) return sink.applied(forSession(result), index, term);
       const { revision, body } = result;
       replies.send(call, revision, (bytes, writer) => writer.raw(bytes), body);
       sink.repeated();

@@ -11,7 +11,7 @@ import { STORAGE_VERSION } from '../config/version.ts';
 import type { Member } from '../member/member.ts';
 import { refuse } from '../member/replies.ts';
 import type { Step } from '../scheduling/request-scheduler.ts';
-import { lostRights } from './current-reads.ts';
+import { failIfUnauthorized } from './linearizable-reads.ts';
 
 /** The longest that a client may stall. The database can't reuse free pages while the view is open. */
 const STALL_MS_MAX = 120_000;
@@ -21,7 +21,7 @@ const NO_STATE = 'kontiki: this member does not have the data of its cluster yet
  * With a leader, the member catches up first. Without one it sends what it has, because a backup is needed most then.
  */
 export function sendSnapshot(member: Member, call: StreamCall): void {
-  const begin = (): void => member.work.begin(call.connection, () => beginStream(member, call));
+  const begin = (): void => member.work.enqueue(call.connection, () => beginStream(member, call));
   if (member.driver.leader === 0) member.barrier.afterReplay({ ready: begin, failed: begin });
   else member.barrier.read({ ready: begin, failed: begin });
 }
@@ -30,13 +30,13 @@ function beginStream(member: Member, call: StreamCall): void {
   const { kv, barrier, membership } = member;
   if (call.ended) return;
   if (kv.isClosed) return refuse(call, etcdErrors.stopped);
-  if (lostRights(member, call)) return;
+  if (failIfUnauthorized(member, call)) return;
   // A snapshot of a member that has not caught up would pass every check, yet lack data.
   const lacksData = !barrier.isOpen || membership.isComing;
   if (lacksData) return call.fail(Status.FAILED_PRECONDITION, NO_STATE);
   const store = kv.freeze();
   if ('text' in store) refuse(call, store);
-  else new SnapshotStream(member, call, store).goOn();
+  else new SnapshotStream(member, call, store).resume();
 }
 
 class SnapshotStream {
@@ -59,9 +59,9 @@ class SnapshotStream {
     member.callers.audit(call, 'snapshot');
   }
 
-  goOn(): void {
+  resume(): void {
     this.#call.onDrain = null;
-    this.#member.work.goOn(this.#call.connection, this.#step);
+    this.#member.work.runJob(this.#call.connection, this.#step);
   }
 
   readonly #step: Step = () => {
@@ -84,7 +84,7 @@ class SnapshotStream {
       response,
     );
     if (this.#call.send(message)) return this.#step;
-    this.#call.onDrain = () => this.goOn();
+    this.#call.onDrain = () => this.resume();
     return null;
   }
 

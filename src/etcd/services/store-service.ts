@@ -18,11 +18,11 @@ export class StoreService {
   }
 
   append(call: UnaryCall, message: Uint8Array): void {
-    if (!this.#isTooEarly(call)) this.#kv.append(call, message);
+    if (!this.#failIfUnsupported(call)) this.#kv.append(call, message);
   }
 
   async openSession(call: UnaryCall): Promise<void> {
-    if (this.#isTooEarly(call)) return;
+    if (this.#failIfUnsupported(call)) return;
     await ensureSecret(this.#member);
     const { driver, replies, kv, callers } = this.#member;
     driver.openSession({
@@ -36,7 +36,7 @@ export class StoreService {
   }
 
   /** Fails the call if a member runs an older release, which could not apply the command. */
-  #isTooEarly(call: UnaryCall): boolean {
+  #failIfUnsupported(call: UnaryCall): boolean {
     const { membership, members } = this.#member;
     if (members.areUpdated(membership.page().members.keys())) return false;
     refuse(call, kontikiErrors.notAllUpdated);

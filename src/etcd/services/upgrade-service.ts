@@ -13,14 +13,14 @@ import type { UpgradeState } from '../../members/formats.ts';
 import { CLUSTER_VERSION } from '../config/version.ts';
 import type { Member } from '../member/member.ts';
 import { failWith } from '../member/replies.ts';
-import { readCurrent } from './current-reads.ts';
+import { readLinearizable } from './linearizable-reads.ts';
 
 /** These answers carry no revision. */
 const NO_REVISION = 0;
 
 export function upgrade(member: Member, call: UnaryCall, message: Uint8Array): void {
   const { finish } = decodeUpgradeRequest(message);
-  if (!finish) return readCurrent(member, call, () => answer(member, call));
+  if (!finish) return readLinearizable(member, call, () => answer(member, call));
   member.membership.finishUpgrade().then(
     () => answer(member, call),
     error => refuse(call, error),
@@ -41,7 +41,7 @@ export function downgrade({ replies, kv }: Member, call: UnaryCall, message: Uin
 }
 
 /** Returns a status notice if an upgrade is ready to be finished. */
-export function upgradeNotes({ formats, newest, behind }: UpgradeState): string[] {
+export function upgradeNotices({ formats, newest, behind }: UpgradeState): string[] {
   if (formats >= newest || behind.length > 0) return [];
   return ['all members run a new release, whose formats are not in use yet: kontiki upgrade'];
 }

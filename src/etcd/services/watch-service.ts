@@ -5,7 +5,7 @@ import { etcdErrors } from '../../api/errors.ts';
 import type { StreamCall } from '../../grpc/calls.ts';
 import type { Member } from '../member/member.ts';
 import { refuse } from '../member/replies.ts';
-import { lacksLeader } from './current-reads.ts';
+import { failIfNoLeader } from './linearizable-reads.ts';
 import { WatchStream } from './watch-stream.ts';
 
 /** A stream that requires a leader ends after this many election timeouts without one, as in etcd. */
@@ -29,7 +29,7 @@ export class WatchService {
   }
 
   watch(call: StreamCall): void {
-    if (lacksLeader(this.#member, call)) return;
+    if (failIfNoLeader(this.#member, call)) return;
     if (this.#member.driver.lacksState) return refuse(call, etcdErrors.noLeader);
     const asksForLeader = call.metadata.get('hasleader') === 'true';
     const ended = (stream: WatchStream) => this.#streams.delete(stream);

@@ -19,7 +19,7 @@ function streamOf(options: WatchHubOptions = {}) {
   const machine = new KvMachine(new MemoryBackend());
   const watches = new WatchHub(machine, options);
   const steps: Step[] = [];
-  const work = { hasTimeFor: () => true, goOn: (_: object, step: Step) => steps.push(step) };
+  const work = { hasTimeFor: () => true, runJob: (_: object, step: Step) => steps.push(step) };
   const replies = new Replies({ memberId: 1, cluster: () => 1 }, () => 1);
   const member = {
     kv: machine,

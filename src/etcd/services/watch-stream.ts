@@ -14,11 +14,11 @@ import type { StreamCall } from '../../grpc/calls.ts';
 import { type StatusCode, statusName } from '../../grpc/status.ts';
 import type { WatchBatch } from '../../kv/watch/hub.ts';
 import type { Watcher } from '../../kv/watch/watcher.ts';
-import { mayWatch, needs } from '../access/needs.ts';
+import { mayWatch, requires } from '../access/permission-checks.ts';
 import { GRPC_OVERHEAD_BYTES } from '../config/config.ts';
 import type { Member } from '../member/member.ts';
 import type { Caller, Step } from '../scheduling/request-scheduler.ts';
-import { LongNews } from './long-news.ts';
+import { LargeBatchSender } from './large-batch-sender.ts';
 import { permittedMessages } from './permitted.ts';
 
 /** Whole revisions up to about this much are sent in one message to a watch that catches up. */
@@ -41,7 +41,7 @@ interface Watch {
   readonly request: WatchCreateRequest;
   readonly watcher: Watcher;
   /** Whether events were sent since the last progress notification. */
-  isNews: boolean;
+  hasSentEvents: boolean;
   /**
    * Whether the client was told that compaction ended the watch. It may still cancel the watch, and gets a response.
    */
@@ -57,9 +57,9 @@ export class WatchStream implements Caller {
   /** The watches with something to send, in round-robin order. */
   readonly #waiting = new Set<Watch>();
   /** The large batch being sent for the first waiting watch, if any. */
-  #long: LongNews | null = null;
+  #largeBatch: LargeBatchSender | null = null;
   /** Responses deferred until a revision's last fragment is sent, because clients join consecutive messages. */
-  readonly #afterParts: Uint8Array[] = [];
+  readonly #afterFragments: Uint8Array[] = [];
   #nextId = 0;
   /** The account settings against which the watches were last authorized. */
   #checked: object | null = null;
@@ -77,7 +77,7 @@ export class WatchStream implements Caller {
     this.#call = call;
     this.asksForLeader = how.asksForLeader;
     this.#ended = how.ended;
-    call.onMessage = permittedMessages(member, call, needs.watch, (message, refusal) =>
+    call.onMessage = permittedMessages(member, call, requires.watch, (message, refusal) =>
       this.#received(message, refusal),
     );
     call.onDrain = () => this.#drained();
@@ -97,12 +97,13 @@ export class WatchStream implements Caller {
   /** Ends the watches whose keys the caller may not read any more. */
   checkRights(): void {
     const { callers, kv } = this.#member;
-    if (!callers.areChecked || this.#checked === callers.accounts.settings || kv.isClosed) return;
+    if (!callers.isAuthEnabled || this.#checked === callers.accounts.settings || kv.isClosed)
+      return;
     this.#checked = callers.accounts.settings;
     const rights = callers.rightsOf(this.#call)!;
     const denial = rights.user === '' ? etcdErrors.userEmpty : etcdErrors.permissionDenied;
     for (const watch of this.#watches.values())
-      if (!mayWatch(rights, watch.request)) this.#giveUp(watch, reasonOf(denial));
+      if (!mayWatch(rights, watch.request)) this.#cancelWithReason(watch, reasonOf(denial));
   }
 
   /**
@@ -110,9 +111,9 @@ export class WatchStream implements Caller {
    */
   notifyProgress(): void {
     for (const watch of this.#watches.values()) {
-      const { isNews, request, watcher, id } = watch;
-      watch.isNews = false;
-      const isQuiet = !isNews && !this.#waiting.has(watch) && !this.#isBlocked;
+      const { hasSentEvents, request, watcher, id } = watch;
+      watch.hasSentEvents = false;
+      const isQuiet = !hasSentEvents && !this.#waiting.has(watch) && !this.#isBlocked;
       if (!isQuiet || !request.progressNotify) continue;
       const revision = this.#member.watches.progress([watcher]);
       if (revision !== null) this.#send(revision, { watchId: id });
@@ -139,7 +140,7 @@ export class WatchStream implements Caller {
     };
     let watch: Watch | null = null;
     const watcher = this.#member.watches.create(options, () => {
-      if (watch !== null) this.#hasNews(watch);
+      if (watch !== null) this.#onEvents(watch);
     });
     if (watcher === null) return this.#refuse(watchCancelReasons.emptyRange);
     if (this.#isTaken(request.watchId)) {
@@ -147,10 +148,10 @@ export class WatchStream implements Caller {
       return this.#refuse(watchCancelReasons.duplicateId);
     }
     const id = request.watchId === 0 ? this.#freeId() : request.watchId;
-    watch = { id, request, watcher, isNews: false, isOver: false };
+    watch = { id, request, watcher, hasSentEvents: false, isOver: false };
     this.#watches.set(id, watch);
     this.#send(watcher.createdAt, { watchId: id, created: true });
-    if (watcher.state === 'ended') this.#hasNews(watch);
+    if (watcher.state === 'ended') this.#onEvents(watch);
   }
 
   /** Returns why a watch can't be created, in etcd's order. An empty range and a duplicate id are checked later. */
@@ -183,7 +184,7 @@ export class WatchStream implements Caller {
 
   #forget(watch: Watch): void {
     const [first] = this.#waiting;
-    if (watch === first) this.#endLong();
+    if (watch === first) this.#endLargeBatch();
     this.#watches.delete(watch.id);
     this.#waiting.delete(watch);
     this.#member.watches.cancel(watch.watcher);
@@ -207,7 +208,7 @@ export class WatchStream implements Caller {
   // -------------------------------------------------------------------------- events
 
   /** Called while the store applies a batch, so sending is deferred until the batch ends. */
-  #hasNews(watch: Watch): void {
+  #onEvents(watch: Watch): void {
     this.#waiting.add(watch);
     this.#schedule();
   }
@@ -215,37 +216,37 @@ export class WatchStream implements Caller {
   #schedule(): void {
     if (this.#isScheduled || this.#isBlocked) return;
     this.#isScheduled = true;
-    queueMicrotask(() => this.#member.work.goOn(this, this.#tellSome));
+    queueMicrotask(() => this.#member.work.runJob(this, this.#sendSome));
   }
 
-  readonly #tellSome: Step = () => {
+  readonly #sendSome: Step = () => {
     this.checkRights();
     for (let i = 0; i < STEP_MESSAGES && !this.#isBlocked; i++) {
       const [watch] = this.#waiting;
       if (watch === undefined) break;
-      if (this.#long === null) this.#tell(watch);
-      if (this.#long === null) continue;
-      if (!this.#long.step()) break;
-      this.#endLong();
-      if (this.#watches.get(watch.id) === watch) this.#passTurn(watch);
+      if (this.#largeBatch === null) this.#sendNext(watch);
+      if (this.#largeBatch === null) continue;
+      if (!this.#largeBatch.step()) break;
+      this.#endLargeBatch();
+      if (this.#watches.get(watch.id) === watch) this.#requeue(watch);
     }
-    if (this.#waiting.size > 0 && !this.#isBlocked) return this.#tellSome;
+    if (this.#waiting.size > 0 && !this.#isBlocked) return this.#sendSome;
     this.#isScheduled = false;
     if (this.#isProgressAsked && !this.#isBlocked) this.#answerProgress();
     return null;
   };
 
-  #tell(watch: Watch): void {
+  #sendNext(watch: Watch): void {
     const { watcher, id, request } = watch;
     const eventsMax = request.prevKv ? MESSAGE_PREVIOUS_MAX : MESSAGE_EVENTS_MAX;
     const batch = this.#member.watches.take(watcher, eventsMax, MESSAGE_BYTES_MAX);
     if (batch !== null) {
-      watch.isNews = true;
-      if (batch.events.length > eventsMax || this.#mayNeedParts(request, batch)) {
-        this.#long = this.#longNews(watch, batch);
+      watch.hasSentEvents = true;
+      if (batch.events.length > eventsMax || this.#mayNeedFragments(request, batch)) {
+        this.#largeBatch = this.#largeBatchSender(watch, batch);
         return;
       }
-      this.#passTurn(watch);
+      this.#requeue(watch);
       const eventRecords = batch.events.map(event => event.record);
       return this.#send(batch.revision, { watchId: id, eventRecords });
     }
@@ -257,29 +258,30 @@ export class WatchStream implements Caller {
   }
 
   /** Whether the batch may need fragments. With prevKv its encoded size is not known yet. */
-  #mayNeedParts({ fragment, prevKv }: WatchCreateRequest, { bytes }: WatchBatch): boolean {
+  #mayNeedFragments({ fragment, prevKv }: WatchCreateRequest, { bytes }: WatchBatch): boolean {
     return fragment && (prevKv || bytes > this.#fragmentBytes);
   }
 
   /**
    * Moves the watch to the back of the queue if it needs another turn: to send more, to report its end, or to resume.
    */
-  #passTurn(watch: Watch): void {
+  #requeue(watch: Watch): void {
     const { isDrained, state } = watch.watcher;
     this.#waiting.delete(watch);
     if (!isDrained || state === 'ended' || state === 'full') this.#waiting.add(watch);
   }
 
-  #longNews(watch: Watch, batch: WatchBatch): LongNews {
+  #largeBatchSender(watch: Watch, batch: WatchBatch): LargeBatchSender {
     const { id, request } = watch;
     const { replies } = this.#member;
-    return new LongNews({
+    return new LargeBatchSender({
       batch,
       connection: this.#call.connection,
-      letGo: this.#member.watches.keep(batch),
+      release: this.#member.watches.keep(batch),
       partBytesMax: request.fragment ? this.#fragmentBytes : REVISION_BYTES_MAX,
       send: (records, isLast) => {
-        if (!isLast && !request.fragment) return this.#giveUp(watch, watchCancelReasons.tooLarge);
+        if (!isLast && !request.fragment)
+          return this.#cancelWithReason(watch, watchCancelReasons.tooLarge);
         const what = { ...NOTHING, watchId: id, fragment: !isLast };
         const send = (message: Uint8Array) => this.#sendMessage(message);
         return replies.fieldSteps(batch.revision, records, encodeWatchResult, what, send);
@@ -287,16 +289,16 @@ export class WatchStream implements Caller {
     });
   }
 
-  #giveUp(watch: Watch, cancelReason: string): null {
+  #cancelWithReason(watch: Watch, cancelReason: string): null {
     this.#forget(watch);
     this.#send(0, { watchId: watch.id, canceled: true, cancelReason });
     return null;
   }
 
-  #endLong(): void {
-    this.#long?.drop();
-    this.#long = null;
-    for (const message of this.#afterParts.splice(0)) this.#sendMessage(message);
+  #endLargeBatch(): void {
+    this.#largeBatch?.drop();
+    this.#largeBatch = null;
+    for (const message of this.#afterFragments.splice(0)) this.#sendMessage(message);
   }
 
   /** The size above which messages are split, for clients that accept fragments. */
@@ -309,7 +311,7 @@ export class WatchStream implements Caller {
       ...NOTHING,
       ...what,
     });
-    if (this.#long?.isInParts) this.#afterParts.push(message);
+    if (this.#largeBatch?.isFragmenting) this.#afterFragments.push(message);
     else this.#sendMessage(message);
   }
 
@@ -328,7 +330,7 @@ export class WatchStream implements Caller {
   }
 
   #release(): void {
-    this.#endLong();
+    this.#endLargeBatch();
     for (const { watcher } of this.#watches.values()) this.#member.watches.cancel(watcher);
     this.#watches.clear();
     this.#waiting.clear();

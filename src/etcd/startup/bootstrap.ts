@@ -14,13 +14,13 @@ import {
   type ServerConfig,
 } from '../config/config.ts';
 import { hexId } from '../config/identity.ts';
-import { askingLinks } from './peer-keys.ts';
+import { queryOnlyLinks } from './peer-keys.ts';
 
 /** The time to keep asking. The queried member may not have applied the addition yet, or may still be starting. */
-const PATIENCE_MS = 10_000;
-const PAUSE_MS = 250;
+const JOIN_TIMEOUT_MS = 10_000;
+const RETRY_MS = 250;
 /** An initial member whose machine is down delays the start of the others by this long. */
-const BRIEF_MS = 2000;
+const PROBE_TIMEOUT_MS = 2000;
 
 type Found = Extract<Answer, { problem: null }>;
 
@@ -34,18 +34,18 @@ export async function findOwnMember(config: ServerConfig): Promise<InitialCluste
         'there is nobody to join',
     );
   }
-  const { ask, close } = asker(config);
-  const endAt = systemClock.now() + PATIENCE_MS;
+  const { ask, close } = openQueryTransport(config);
+  const endAt = systemClock.now() + JOIN_TIMEOUT_MS;
   try {
     for (;;) {
       const answers = await Promise.all(others.map(ask));
       const found = answers.filter(isInCluster);
       for (const answer of found) {
         const id = listedId(self, answer);
-        if (id !== undefined) return placeOf(id, answer, { self, members });
+        if (id !== undefined) return clusterFromAnswer(id, answer, { self, members });
       }
-      if (systemClock.now() >= endAt) throw noPlace(self, found, { others, answers });
-      await pause(systemClock, PAUSE_MS);
+      if (systemClock.now() >= endAt) throw joinError(self, found, { others, answers });
+      await pause(systemClock, RETRY_MS);
     }
   } finally {
     await close();
@@ -61,14 +61,17 @@ export async function findInitialMembers(config: ServerConfig): Promise<InitialC
   const initial = initialCluster(config);
   const others = initial.members.filter(member => member !== initial.self).flatMap(addressesOf);
   // Ids of members are derived from the token: a cluster with another token has none of them.
-  const isFounder = ({ id }: { id: number }) => initial.members.some(member => member.id === id);
+  const isInitialMember = ({ id }: { id: number }) =>
+    initial.members.some(member => member.id === id);
   const found = await askBriefly(config, others);
   const [newest] = found
-    .filter(one => one.clusterId === initial.clusterId || one.introduction.members.some(isFounder))
+    .filter(
+      one => one.clusterId === initial.clusterId || one.introduction.members.some(isInitialMember),
+    )
     .sort((a, b) => b.introduction.index - a.introduction.index);
   if (newest === undefined) return initial;
   const id = listedId(initial.self, newest) ?? initial.self.id;
-  if (id !== initial.self.id) return placeOf(id, newest, initial);
+  if (id !== initial.self.id) return clusterFromAnswer(id, newest, initial);
   return { ...initial, clusterId: newest.clusterId };
 }
 
@@ -79,16 +82,16 @@ function listedId(self: InitialMember, { introduction }: Found): number | undefi
 }
 
 async function askBriefly(config: ServerConfig, addresses: readonly string[]): Promise<Found[]> {
-  const { ask, close } = asker(config);
+  const { ask, close } = openQueryTransport(config);
   const answers: Answer[] = [];
   const all = Promise.all(addresses.map(async address => answers.push(await ask(address))));
-  await Promise.race([all, sleep(BRIEF_MS, undefined, { ref: false })]);
+  await Promise.race([all, sleep(PROBE_TIMEOUT_MS, undefined, { ref: false })]);
   await close();
   return answers.filter(isInCluster);
 }
 
-function asker(config: ServerConfig) {
-  const transport = tcpLinks(config.memberProof, askingLinks(config.peerAutoTls)).create({
+function openQueryTransport(config: ServerConfig) {
+  const transport = tcpLinks(config.memberProof, queryOnlyLinks(config.peerAutoTls)).create({
     clusterId: 0,
     nodeId: 0,
     address: '127.0.0.1:0',
@@ -110,7 +113,7 @@ function addressesOf({ peerUrls }: Pick<InitialMember, 'peerUrls'>): string[] {
 }
 
 /** Builds the initial cluster from a running member's list, with the names from --initial-cluster. */
-function placeOf(
+function clusterFromAnswer(
   id: number,
   { clusterId, introduction }: Found,
   initial: Pick<InitialCluster, 'self' | 'members'>,
@@ -125,7 +128,7 @@ function placeOf(
   return { clusterId, self, members };
 }
 
-function noPlace(
+function joinError(
   { name, peerUrls }: InitialMember,
   found: readonly Found[],
   { others, answers }: { others: readonly string[]; answers: readonly Answer[] },

@@ -19,7 +19,7 @@ export function hasMember(dataDir: string): boolean {
 /**
  * Whether the directory holds etcd's data. etcd uses the same directory names, so a drop-in replacement can meet them.
  */
-export function isOfEtcd(dataDir: string): boolean {
+export function holdsEtcdData(dataDir: string): boolean {
   const has = (name: string) => existsSync(join(memberDir(dataDir), name));
   return !hasMember(dataDir) && (has('wal') || has('snap'));
 }

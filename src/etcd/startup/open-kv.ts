@@ -11,14 +11,18 @@ import { hasOthers } from '../../replica/driver/recovery.ts';
 import type { Logger } from '../config/logger.ts';
 
 /** The member's Raft state, which is stored outside the database. */
-interface Kept {
+interface RaftState {
   readonly identity: { readonly nodeId: NodeId };
   /** Null when the log is new. */
   readonly recovered: PersistentState | null;
   readonly newestSnapshot: SnapshotMeta | null;
 }
 
-export async function openKv(directory: string, log: Kept, logger: Logger): Promise<KvMachine> {
+export async function openKv(
+  directory: string,
+  log: RaftState,
+  logger: Logger,
+): Promise<KvMachine> {
   const open = async () => new KvMachine(await openDatabase(directory, text => logger.info(text)));
   try {
     return await open();
@@ -33,7 +37,7 @@ export async function openKv(directory: string, log: Kept, logger: Logger): Prom
   }
 }
 
-function isReplaceable({ identity, recovered, newestSnapshot }: Kept): boolean {
+function isReplaceable({ identity, recovered, newestSnapshot }: RaftState): boolean {
   if (recovered === null) return false;
   const { index } = recovered.snapshot.last;
   const hasAll = index === 0 || (newestSnapshot !== null && newestSnapshot.last.index >= index);

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { type Clock, randomId } from '../../base/clock.ts';
 import type { LogLevel } from '../../base/log.ts';
 import { systemClock } from '../../base/system-clock.ts';
-import { keptAnswers, SESSIONS_MAX } from '../../kv/commands/session-responses.ts';
+import { responseCacheCodec, SESSIONS_MAX } from '../../kv/commands/session-responses.ts';
 import { supports } from '../../members/features.ts';
 import type { DriverEvents } from '../../replica/driver/driver-types.ts';
 import { startError } from '../../replica/driver/errors.ts';
@@ -15,7 +15,7 @@ import { Replica, type ReplicaParts } from '../../replica/replica.ts';
 import { driverSettings, LOCK_WAIT_MS } from '../../replica/settings.ts';
 import { fileStorage, givenCluster } from '../../replica/system-storage.ts';
 import { tcpTransport } from '../../replica/system-transport.ts';
-import { STAMP_BYTES_MAX } from '../access/stamp.ts';
+import { CALLER_HEADER_BYTES_MAX } from '../access/caller-header.ts';
 import { openAuditLog } from '../audit/audit-log.ts';
 import {
   ConfigError,
@@ -56,7 +56,7 @@ export async function openMember(
   logger: Logger,
   clock: Clock = systemClock,
 ): Promise<OpenMember> {
-  const initial = await startingPoint(config, logger);
+  const initial = await resolveInitialCluster(config, logger);
   const [peerUrl] = config.listenPeerUrls as [string];
   const members = new MemberTable(initial?.members ?? [], isSecure(peerUrl) ? 'https' : 'http');
   // Validate the peer credential files before opening any data.
@@ -145,7 +145,7 @@ function replicaSettings(
         entryBytesMax: entryBytesMax(config),
       },
       limits: { ...settings.limits, sessionsMax: SESSIONS_MAX },
-      replies: keptAnswers,
+      replies: responseCacheCodec,
       words: { ...words, rejoining: 'start the server again' },
     },
     random: Math.random,
@@ -167,7 +167,10 @@ function shownCluster(membership: Membership, clusterId: number): () => number {
  * Resolves the initial cluster. Returns null if the member has data and the --initial-* flags are invalid, which is
  * harmless.
  */
-async function startingPoint(config: ServerConfig, logger: Logger): Promise<InitialCluster | null> {
+async function resolveInitialCluster(
+  config: ServerConfig,
+  logger: Logger,
+): Promise<InitialCluster | null> {
   if (!hasMember(config.dataDir)) {
     return config.initialClusterState === 'existing'
       ? findOwnMember(config)
@@ -282,7 +285,7 @@ function timing(config: ServerConfig) {
 
 /** The largest log entry: a request, its caller header and the tag byte. */
 function entryBytesMax({ maxRequestBytes }: ServerConfig): number {
-  return Math.min(maxRequestBytes + STAMP_BYTES_MAX, REQUEST_BYTES_MAX) + 1;
+  return Math.min(maxRequestBytes + CALLER_HEADER_BYTES_MAX, REQUEST_BYTES_MAX) + 1;
 }
 
 function logStart(logger: Logger, config: ServerConfig, id: bigint): void {

@@ -14,7 +14,7 @@ test('a stored first contact holds, unless the replicated state names another ke
   const admitted = (named?: string) => {
     const cluster = { nameOf: String, keyOf: () => named, isExpected: () => true };
     return [MET, OTHER].filter(
-      key => keys.doubt({ nodeId: 7, key, isPeer: true, isDialed: false }, cluster) === null,
+      key => keys.verify({ nodeId: 7, key, isPeer: true, isDialed: false }, cluster) === null,
     );
   };
   expect([admitted(), admitted(OTHER)]).toEqual([[MET], [OTHER]]);

@@ -17,7 +17,7 @@ const VALID_YEARS = 20;
 const LINE = /^(\d{1,16}) ((?:[0-9A-F]{2}:){31}[0-9A-F]{2})$/;
 
 /** The membership information that key verification needs. */
-export interface Acquaintance {
+export interface KnownMembers {
   nameOf(id: number): string;
   /** The key that the replicated state names. */
   keyOf(id: number): string | undefined;
@@ -39,12 +39,20 @@ export class PeerKeys {
     this.#known = usable(this.#knownFile, readKnown);
   }
 
-  sockets(limits: TlsLimits, cluster: Acquaintance, tell: (problem: string) => void): SocketLayer {
-    return keyedSockets({ pem: this.#pem, limits }, claim => this.doubt(claim, cluster), tell);
+  sockets(
+    limits: TlsLimits,
+    cluster: KnownMembers,
+    onProblem: (problem: string) => void,
+  ): SocketLayer {
+    return keyedSockets(
+      { pem: this.#pem, limits },
+      claim => this.verify(claim, cluster),
+      onProblem,
+    );
   }
 
   /** Verifies a peer's key. Returns the reason for rejecting it, or null to accept it. */
-  doubt(claim: KeyClaim, cluster: Acquaintance): string | null {
+  verify(claim: KeyClaim, cluster: KnownMembers): string | null {
     const known = cluster.keyOf(claim.nodeId) ?? this.#known.get(claim.nodeId);
     if (known === claim.key) return null;
     const name = cluster.nameOf(claim.nodeId);
@@ -70,7 +78,7 @@ export class PeerKeys {
 }
 
 /** Transport options for a process that only queries members. It presents a throwaway key and verifies none. */
-export function askingLinks(limits: TlsLimits | null): { sockets?: SocketLayer } {
+export function queryOnlyLinks(limits: TlsLimits | null): { sockets?: SocketLayer } {
   if (limits === null) return {};
   return {
     sockets: keyedSockets(

@@ -12,7 +12,7 @@ import { type MemberProof, tcpLinks } from '../../replica/system-transport.ts';
 import { ConfigError } from '../config/config.ts';
 import { decodeMember, MEMBER_PREFIX } from '../member/members.ts';
 import { hasMember, memberDir } from './data-dir.ts';
-import { askingLinks } from './peer-keys.ts';
+import { queryOnlyLinks } from './peer-keys.ts';
 import { claimLog } from './wal-dir.ts';
 
 /** The possible data loss, with a lookup for member names. */
@@ -34,7 +34,7 @@ export async function recoverData(
   accept: (loss: NamedLoss) => boolean | Promise<boolean>,
 ): Promise<boolean> {
   if (!hasMember(dataDir)) throw new ConfigError(`there is no member's data in ${dataDir}`);
-  const links = tcpLinks(proof, askingLinks(peerAutoTls ? {} : null));
+  const links = tcpLinks(proof, queryOnlyLinks(peerAutoTls ? {} : null));
   const dir = memberDir(dataDir);
   claimLog(dir);
   const log = () => {};

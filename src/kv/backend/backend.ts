@@ -35,7 +35,7 @@ export interface Position {
   readonly index: number;
 }
 
-export const NOWHERE: Position = { term: 0, index: 0 };
+export const ZERO_POSITION: Position = { term: 0, index: 0 };
 
 export interface Count {
   readonly count: number;
@@ -67,7 +67,7 @@ export interface BackendSize {
 }
 
 export interface Backend extends View {
-  /** The position given to the last commit() that is durable; NOWHERE when there is none. */
+  /** The position given to the last commit() that is durable; ZERO_POSITION when there is none. */
   readonly durable: Position;
   /**
    * Bytes in memory that wait for the disk. Grows without bound when the disk is slower than the
@@ -75,7 +75,7 @@ export interface Backend extends View {
    */
   readonly pendingBytes: number;
   /** True if so many snapshots are open that reads needing another one must be refused. */
-  readonly isCrowded: boolean;
+  readonly isAtSnapshotLimit: boolean;
   /**
    * Writes a key. `isNew` must be true exactly if the key does not exist yet, because counting relies on it. The
    * backend keeps `key` and `value`, so the caller must not modify them afterwards.

@@ -154,11 +154,11 @@ export class CowTree<V> {
     const child = this.#owned(node.children[at]!);
     node.children[at] = child;
     this.#remove(child, key);
-    this.#tidy(node, at);
+    this.#mergeIfSparse(node, at);
   }
 
   /** Joins child `at` with a neighbour if both are nearly empty. */
-  #tidy(node: Node<V>, at: number): void {
+  #mergeIfSparse(node: Node<V>, at: number): void {
     const children = node.children!;
     const weight = weightOf(children[at]!);
     if (weight >= NODE_ENTRIES_MIN || children.length === 1) return;
@@ -188,7 +188,7 @@ export class TreeCursor<V> {
   readonly #to: Uint8Array | null;
   /** Inner nodes from the root down, and which child of each we are in. */
   readonly #path: Node<V>[] = [];
-  readonly #places: number[] = [];
+  readonly #childIndexes: number[] = [];
   #leaf: Node<V> | null;
   #at: number;
 
@@ -198,7 +198,7 @@ export class TreeCursor<V> {
     while (node.children !== null) {
       const place = childIndex(node, from);
       this.#path.push(node);
-      this.#places.push(place);
+      this.#childIndexes.push(place);
       node = node.children[place]!;
     }
     const at = searchKeys(node.keys, from);
@@ -236,16 +236,17 @@ export class TreeCursor<V> {
 
   #nextLeaf(): void {
     let depth = this.#path.length - 1;
-    while (depth >= 0 && this.#places[depth]! + 1 >= this.#path[depth]!.children!.length) depth--;
+    while (depth >= 0 && this.#childIndexes[depth]! + 1 >= this.#path[depth]!.children!.length)
+      depth--;
     if (depth < 0) {
       this.#leaf = null;
       return;
     }
-    this.#places[depth]! += 1;
-    let node = this.#path[depth]!.children![this.#places[depth]!]!;
+    this.#childIndexes[depth]! += 1;
+    let node = this.#path[depth]!.children![this.#childIndexes[depth]!]!;
     for (let i = depth + 1; i < this.#path.length; i++) {
       this.#path[i] = node;
-      this.#places[i] = 0;
+      this.#childIndexes[i] = 0;
       node = node.children![0]!;
     }
     this.#leaf = node;

@@ -5,13 +5,13 @@ import {
   type Backend,
   type BackendSize,
   type Count,
-  NOWHERE,
   type Position,
   type Replacement,
   type Snapshot,
   TABLE_COUNT,
   type Table,
   type View,
+  ZERO_POSITION,
 } from './backend.ts';
 import { CowTree, type TreeCursor } from './cow-tree.ts';
 import type { Cursor } from './cursor.ts';
@@ -50,9 +50,9 @@ class MemoryTables implements View {
 }
 
 export class MemoryBackend extends MemoryTables implements Backend {
-  readonly durable: Position = NOWHERE;
+  readonly durable: Position = ZERO_POSITION;
   readonly pendingBytes: number = 0;
-  readonly isCrowded: boolean = false;
+  readonly isAtSnapshotLimit: boolean = false;
   #bytes = 0;
 
   constructor() {

@@ -6,7 +6,7 @@ import { emptyPutRequest } from '../../api/kv-codec.ts';
 import { decodeAppendRequest } from '../../api/store-codec.ts';
 import { readValue } from '../../api/stored-key-value.ts';
 import { EMPTY } from '../bytes.ts';
-import { NO_ROOM } from '../mvcc/response-budget.ts';
+import { NO_RESPONSE } from '../mvcc/response-budget.ts';
 import type { Store } from '../mvcc/store.ts';
 import { currentKv } from '../mvcc/version-reader.ts';
 
@@ -33,6 +33,6 @@ export function applyAppend(store: Store, bytes: Uint8Array): AppendResult | Err
   whole.set(before);
   whole.set(value, before.length);
   const request = { ...emptyPutRequest(), key, value: whole, ignoreLease: true };
-  const { revision } = store.put(request, NO_ROOM);
+  const { revision } = store.put(request, NO_RESPONSE);
   return { revision, length };
 }

@@ -16,7 +16,7 @@ import { decodeTxnRequest } from '../../api/txn-codec.ts';
 import { newerData } from '../../base/newer-data.ts';
 import { BackendError } from '../backend/backend.ts';
 import { EMPTY } from '../bytes.ts';
-import { ANSWER_TOO_LARGE, NO_ROOM, type ResponseBudget } from '../mvcc/response-budget.ts';
+import { ANSWER_TOO_LARGE, NO_RESPONSE, type ResponseBudget } from '../mvcc/response-budget.ts';
 import type { RevisionResult, Store } from '../mvcc/store.ts';
 import { type AppendResult, applyAppend } from './append.ts';
 import { CommandTag } from './command-tag.ts';
@@ -64,12 +64,12 @@ export function encodeCommand(tag: CommandTag, request: Uint8Array): Uint8Array 
 export class LongCommand {
   readonly #store: Store;
   readonly #job: Job<CommandResult>;
-  readonly #room: ResponseBudget;
+  readonly #responseBudget: ResponseBudget;
 
-  constructor(store: Store, job: Job<CommandResult>, room: ResponseBudget) {
+  constructor(store: Store, job: Job<CommandResult>, responseBudget: ResponseBudget) {
     this.#store = store;
     this.#job = job;
-    this.#room = room;
+    this.#responseBudget = responseBudget;
   }
 
   /** Applies one slice. Returns the result after the last slice, and null before. */
@@ -77,7 +77,7 @@ export class LongCommand {
     const result = this.#job.step(budget);
     if (result === null) return null;
     this.#store.endCommand();
-    return answerOf(result, this.#room);
+    return answerOf(result, this.#responseBudget);
   }
 }
 
@@ -89,11 +89,11 @@ export function applyCommand(
   store: Store,
   command: Uint8Array,
   keysMax: number,
-  room: ResponseBudget,
+  responseBudget: ResponseBudget,
 ): CommandResult | LongCommand {
   let result: CommandResult | LongCommand;
   try {
-    result = dispatch(store, command, keysMax, room);
+    result = dispatch(store, command, keysMax, responseBudget);
   } catch (error) {
     // Decoding comes before the first write, so nothing is left half done.
     if (error instanceof ProtoError) return MALFORMED;
@@ -101,27 +101,27 @@ export function applyCommand(
   }
   if (result instanceof LongCommand) return result;
   store.endCommand();
-  return answerOf(result, room);
+  return answerOf(result, responseBudget);
 }
 
-function answerOf(result: CommandResult, room: ResponseBudget): CommandResult {
-  return room.isWanted && room.isExceeded ? ANSWER_TOO_LARGE : result;
+function answerOf(result: CommandResult, responseBudget: ResponseBudget): CommandResult {
+  return responseBudget.isWanted && responseBudget.isExceeded ? ANSWER_TOO_LARGE : result;
 }
 
 function dispatch(
   store: Store,
   command: Uint8Array,
   keysMax: number,
-  room: ResponseBudget,
+  responseBudget: ResponseBudget,
 ): CommandResult | LongCommand {
   const request = command.subarray(1);
   switch (command[0]) {
     case CommandTag.PUT:
-      return applyPut(store, request, room);
+      return applyPut(store, request, responseBudget);
     case CommandTag.DELETE_RANGE:
-      return applyDeleteRange(store, request, keysMax, room);
+      return applyDeleteRange(store, request, keysMax, responseBudget);
     case CommandTag.TXN:
-      return applyTxn(store, decodeTxnRequest(request), keysMax, room);
+      return applyTxn(store, decodeTxnRequest(request), keysMax, responseBudget);
     case CommandTag.COMPACT:
       return store.compact(decodeCompactionRequest(request));
     case CommandTag.LEASE_GRANT:
@@ -147,35 +147,39 @@ function unknownKind(tag: number): BackendError {
   return new BackendError(text, { diskProblem: 'version' });
 }
 
-function applyPut(store: Store, bytes: Uint8Array, room: ResponseBudget): PutResult | ErrorStatus {
+function applyPut(
+  store: Store,
+  bytes: Uint8Array,
+  responseBudget: ResponseBudget,
+): PutResult | ErrorStatus {
   reader.reset(bytes);
   const request = decodePutRequest(reader);
-  return checkPut(request) ?? store.checkPutState(request) ?? store.put(request, room);
+  return checkPut(request) ?? store.checkPutState(request) ?? store.put(request, responseBudget);
 }
 
 function applyDeleteRange(
   store: Store,
   bytes: Uint8Array,
   keysMax: number,
-  room: ResponseBudget,
+  responseBudget: ResponseBudget,
 ): DeleteRangeResult | ErrorStatus | LongCommand {
   const request = decodeDeleteRangeRequest(bytes);
   const error = checkDelete(request);
   if (error !== null) return error;
-  if (request.rangeEnd.length === 0) return deleteOne(store, request, room);
-  return atOnce(store, new DeleteJob(store, request, room), keysMax, room);
+  if (request.rangeEnd.length === 0) return deleteOne(store, request, responseBudget);
+  return runOrSlice(store, new DeleteJob(store, request, responseBudget), keysMax, responseBudget);
 }
 
 function applyTxn(
   store: Store,
   request: TxnRequest,
   keysMax: number,
-  room: ResponseBudget,
+  responseBudget: ResponseBudget,
 ): TxnResult | ErrorStatus | LongCommand {
   store.counts.txns++;
-  const job = new TxnJob(store, store, request, room);
-  const isLong = keysMax !== Infinity && isLongTxn(store, request, keysMax, room);
-  return isLong ? new LongCommand(store, job, room) : job.step(Infinity)!;
+  const job = new TxnJob(store, store, request, responseBudget);
+  const isLong = keysMax !== Infinity && isLongTxn(store, request, keysMax, responseBudget);
+  return isLong ? new LongCommand(store, job, responseBudget) : job.step(Infinity)!;
 }
 
 function applyLeaseRevoke(
@@ -185,16 +189,16 @@ function applyLeaseRevoke(
 ): RevisionResult | ErrorStatus | LongCommand {
   if (!store.leases.has(lease)) return etcdErrors.leaseNotFound;
   store.counts.leasesRevoked++;
-  return atOnce(store, new RevokeJob(store, lease), keysMax, NO_ROOM);
+  return runOrSlice(store, new RevokeJob(store, lease), keysMax, NO_RESPONSE);
 }
 
-function atOnce<T extends CommandResult>(
+function runOrSlice<T extends CommandResult>(
   store: Store,
   job: Job<T> & { isLong(keysMax: number): boolean },
   keysMax: number,
-  room: ResponseBudget,
+  responseBudget: ResponseBudget,
 ): T | LongCommand {
-  return job.isLong(keysMax) ? new LongCommand(store, job, room) : job.step(keysMax)!;
+  return job.isLong(keysMax) ? new LongCommand(store, job, responseBudget) : job.step(keysMax)!;
 }
 
 /** The proposer chooses the lease id. If each replica generated one, they would diverge. */

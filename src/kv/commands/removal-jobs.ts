@@ -25,17 +25,17 @@ export class DeleteJob implements Job<DeleteRangeResult> {
   readonly #store: Store;
   readonly #request: DeleteRangeRequest;
   readonly #to: Uint8Array | null;
-  readonly #room: ResponseBudget;
+  readonly #responseBudget: ResponseBudget;
   readonly #encodedPrevKvs: Uint8Array[] = [];
   #ahead: Keys | null = null;
   #next: Uint8Array | null;
   #deleted = 0;
 
-  constructor(store: Store, request: DeleteRangeRequest, room: ResponseBudget) {
+  constructor(store: Store, request: DeleteRangeRequest, responseBudget: ResponseBudget) {
     store.counts.deletes++;
     this.#store = store;
     this.#request = request;
-    this.#room = room;
+    this.#responseBudget = responseBudget;
     this.#to = rangeBound(request.key, request.rangeEnd);
     const isEmpty = this.#to !== null && compareBytes(request.key, this.#to) >= 0;
     this.#next = isEmpty ? null : request.key;
@@ -62,7 +62,8 @@ export class DeleteJob implements Job<DeleteRangeResult> {
     this.#next = next;
     this.#deleted += keys.length;
     for (const key of keys) {
-      if (this.#request.prevKv) keepPrevious(store, key, this.#room, this.#encodedPrevKvs);
+      if (this.#request.prevKv)
+        keepPrevious(store, key, this.#responseBudget, this.#encodedPrevKvs);
       store.deleteKey(key);
     }
   }
@@ -109,12 +110,12 @@ export class RevokeJob implements Job<RevisionResult> {
 export function deleteOne(
   store: Store,
   { key, prevKv }: DeleteRangeRequest,
-  room: ResponseBudget,
+  responseBudget: ResponseBudget,
 ): DeleteRangeResult {
   store.counts.deletes++;
   const encodedPrevKvs: Uint8Array[] = [];
   const isThere = store.view.peek(Table.LIVE, key) !== undefined;
-  if (isThere && prevKv) keepPrevious(store, key, room, encodedPrevKvs);
+  if (isThere && prevKv) keepPrevious(store, key, responseBudget, encodedPrevKvs);
   if (isThere) store.deleteKey(key);
   return { revision: store.readRevision, deleted: isThere ? 1 : 0, encodedPrevKvs };
 }
@@ -123,12 +124,12 @@ export function deleteOne(
 function keepPrevious(
   store: Store,
   key: Uint8Array,
-  room: ResponseBudget,
+  responseBudget: ResponseBudget,
   into: Uint8Array[],
 ): void {
-  if (!room.isWanted || room.isExceeded) return;
+  if (!responseBudget.isWanted || responseBudget.isExceeded) return;
   const previous = currentKv(store.view, key) ?? EMPTY;
-  if (room.take(previous.length)) into.push(previous);
+  if (responseBudget.take(previous.length)) into.push(previous);
 }
 
 /** Counts the keys in a range, up to `max`. */

@@ -18,12 +18,12 @@ import type { CommandResult } from './command.ts';
 /** The maximum number of sessions. Opening another evicts the least recently used. Must be equal on all members. */
 export const SESSIONS_MAX = 10_000;
 /** The maximum size of a cached response. Each session keeps eight, also in memory. Must be equal on all members. */
-const KEPT_BYTES_MAX = 1024;
+const CACHED_BYTES_MAX = 1024;
 
 const writer = new ProtoWriter();
 
 /** The cached response to a retried write, without its header. */
-export class KeptAnswer {
+export class CachedResponse {
   readonly revision: number;
   readonly body: Uint8Array;
 
@@ -34,14 +34,14 @@ export class KeptAnswer {
 }
 
 /** Implements the driver's ReplyCodec structurally, because this layer may not import that type. */
-export const keptAnswers = {
+export const responseCacheCodec = {
   /** Called for every write in a session, on every member. */
   encode(result: unknown): Uint8Array {
     writer.reset();
-    encodeKept(result as CommandResult, writer);
+    encodeCached(result as CommandResult, writer);
     return writer.finish();
   },
-  decode(bytes: Uint8Array): KeptAnswer | ErrorStatus {
+  decode(bytes: Uint8Array): CachedResponse | ErrorStatus {
     const reader = new ProtoReader(bytes);
     const kept = { revision: 0, body: EMPTY_BYTES as Uint8Array, code: 0, text: '', puts: 0 };
     for (let field = reader.next(); field !== 0; field = reader.next()) {
@@ -54,16 +54,19 @@ export const keptAnswers = {
     }
     const { code, text, revision, puts } = kept;
     if (code !== Code.OK) return { code: code as Code, text };
-    return new KeptAnswer(revision, puts === 0 ? kept.body : withPuts(kept.body, puts, revision));
+    return new CachedResponse(
+      revision,
+      puts === 0 ? kept.body : withPuts(kept.body, puts, revision),
+    );
   },
 };
 
-function encodeKept(result: CommandResult, w: ProtoWriter): void {
+function encodeCached(result: CommandResult, w: ProtoWriter): void {
   if (isRefusal(result)) return encodeRefusal(result, w);
   // Store only the count of plain puts, so that a transaction with thousands of them still fits.
   const puts = 'responses' in result && result.responses.every(isPlainPut);
   encodeBody(puts ? { ...result, responses: [] } : result, w);
-  if (w.length > KEPT_BYTES_MAX) {
+  if (w.length > CACHED_BYTES_MAX) {
     w.reset();
     return encodeRefusal(kontikiErrors.answerTooLong, w);
   }

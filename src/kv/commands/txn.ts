@@ -48,10 +48,10 @@ export function isLongTxn(
   { view }: StoreReads,
   request: TxnRequest,
   max: number,
-  room: ResponseBudget,
+  responseBudget: ResponseBudget,
 ): boolean {
   let left = max;
-  for (const range of rangesOf(request, room.isWanted, [])) {
+  for (const range of rangesOf(request, responseBudget.isWanted, [])) {
     left -= countKeys(view, range, left + 1);
     if (left < 0) return true;
   }
@@ -86,7 +86,7 @@ export class TxnJob implements Job<TxnResult | ErrorStatus> {
   readonly #reads: StoreReads;
   readonly #store: Store | null;
   readonly #request: TxnRequest;
-  readonly #room: ResponseBudget;
+  readonly #responseBudget: ResponseBudget;
   /** The range comparisons still to be evaluated. Null before the first step. */
   #comparisons: RangedCompare[] | null = null;
   #known: Map<Compare, boolean> | null = null;
@@ -96,11 +96,16 @@ export class TxnJob implements Job<TxnResult | ErrorStatus> {
   #open: Job<unknown> | null = null;
 
   /** `store` may be null only for a read-only transaction. */
-  constructor(reads: StoreReads, store: Store | null, request: TxnRequest, room: ResponseBudget) {
+  constructor(
+    reads: StoreReads,
+    store: Store | null,
+    request: TxnRequest,
+    responseBudget: ResponseBudget,
+  ) {
     this.#reads = reads;
     this.#store = store;
     this.#request = request;
-    this.#room = room;
+    this.#responseBudget = responseBudget;
   }
 
   step(budget: number): TxnResult | ErrorStatus | null {
@@ -159,25 +164,28 @@ export class TxnJob implements Job<TxnResult | ErrorStatus> {
   #runOp(op: PlainOp, into: TxnResult, at: number, budget: number): boolean {
     switch (op.kind) {
       case 'put':
-        into.responses[at] = { kind: 'put', put: this.#store!.put(op.put, this.#room) };
+        into.responses[at] = { kind: 'put', put: this.#store!.put(op.put, this.#responseBudget) };
         return false;
       case 'deleteRange': {
         const { deleteRange: request } = op;
         const isRange = request.rangeEnd.length > 0;
         const answer = isRange
-          ? this.#goOn(() => new DeleteJob(this.#store!, request, this.#room), budget)
-          : deleteOne(this.#store!, request, this.#room);
+          ? this.#stepJob(() => new DeleteJob(this.#store!, request, this.#responseBudget), budget)
+          : deleteOne(this.#store!, request, this.#responseBudget);
         if (answer !== null) into.responses[at] = { kind: 'deleteRange', deleteRange: answer };
         return isRange;
       }
       case 'range': {
         const { range: request } = op;
         // Skip the read if no client on this replica waits for the result. Reads have no effect on the store.
-        if (!this.#room.isWanted || this.#room.isExceeded) return false;
+        if (!this.#responseBudget.isWanted || this.#responseBudget.isExceeded) return false;
         const isRange = request.rangeEnd.length > 0;
         // The revision was already checked, and the transaction can't make it unreadable.
         const answer = isRange
-          ? this.#goOn(() => this.#reads.startRange(request, this.#room) as RangeJob, budget)
+          ? this.#stepJob(
+              () => this.#reads.startRange(request, this.#responseBudget) as RangeJob,
+              budget,
+            )
           : this.#rangeOne(request);
         if (answer !== null) into.responses[at] = { kind: 'range', range: answer };
         return isRange;
@@ -187,11 +195,11 @@ export class TxnJob implements Job<TxnResult | ErrorStatus> {
 
   #rangeOne(request: RangeRequest): RangeResult {
     const answer = this.#reads.range(request) as RangeResult;
-    for (const kv of answer.encodedKvs) this.#room.take(kv.length);
+    for (const kv of answer.encodedKvs) this.#responseBudget.take(kv.length);
     return answer;
   }
 
-  #goOn<T>(begin: () => Job<T>, budget: number): T | null {
+  #stepJob<T>(begin: () => Job<T>, budget: number): T | null {
     this.#open ??= begin();
     const answer = (this.#open as Job<T>).step(budget);
     if (answer !== null) this.#open = null;

@@ -104,7 +104,7 @@ export class LmdbBackend implements Backend {
   #commits = 0;
   #durableCommits = 0;
   /** Whether there are writes since the last commit(). */
-  #isMidway = false;
+  #hasUncommitted = false;
   /** How many changes #active had at the last commit, and their bytes. */
   #committedChanges = 0;
   #committedBytes = 0;
@@ -112,7 +112,7 @@ export class LmdbBackend implements Backend {
   #timer: NodeJS.Timeout | null = null;
   #failure: BackendError | null = null;
   #isClosed = false;
-  #isGivenUp = false;
+  #isAborted = false;
   #stopwatch: Stopwatch | null = null;
   /** Resolves when the environments that were replaced are closed and removed. */
   #retiring: Promise<unknown> = Promise.resolve();
@@ -141,7 +141,7 @@ export class LmdbBackend implements Backend {
     return bytes;
   }
 
-  get isCrowded(): boolean {
+  get isAtSnapshotLimit(): boolean {
     return this.#environment.views >= this.#heldStatesMax;
   }
 
@@ -178,7 +178,7 @@ export class LmdbBackend implements Backend {
   commit(at: Position): void {
     const failure = this.#failure ?? this.#environment.damage;
     if (failure !== null) throw failure;
-    this.#isMidway = false;
+    this.#hasUncommitted = false;
     this.#committed = at;
     this.#commits++;
     const { changes, bytes } = this.#active;
@@ -226,7 +226,7 @@ export class LmdbBackend implements Backend {
     if (this.#isClosed) return;
     this.#isClosed = true;
     try {
-      if (this.#isMidway) this.#giveUp();
+      if (this.#hasUncommitted) this.#abort();
       else await this.flush();
     } finally {
       this.#stopTimer();
@@ -242,7 +242,7 @@ export class LmdbBackend implements Backend {
   }
 
   #changed(): void {
-    this.#isMidway = true;
+    this.#hasUncommitted = true;
     const { changes, bytes } = this.#active;
     const isLarge = changes - this.#committedChanges >= PART_CHANGES_MAX;
     if (!isLarge && bytes - this.#committedBytes < PART_BYTES_MAX) return;
@@ -254,8 +254,8 @@ export class LmdbBackend implements Backend {
     this.#stopTimer();
     if (this.#waiting.length === 0) {
       // Only a group that spans several turns can be unfinished here.
-      if (this.#isMidway && this.#active.changes === 0) return;
-      this.#closeLayer(this.#isMidway ? null : this.#committed);
+      if (this.#hasUncommitted && this.#active.changes === 0) return;
+      this.#closeLayer(this.#hasUncommitted ? null : this.#committed);
     }
     const layer = this.#waiting.shift()!;
     const { changes, at } = layer;
@@ -276,7 +276,7 @@ export class LmdbBackend implements Backend {
   }
 
   #finishWriting({ at, commits }: Layer): void {
-    if (this.#isGivenUp) return;
+    if (this.#isAborted) return;
     this.#stopwatch?.stop();
     const old = this.#base;
     this.#base = this.#environment.view();
@@ -336,8 +336,8 @@ export class LmdbBackend implements Backend {
   }
 
   /** Rejects all pending flushes. A write in progress continues, but its result is ignored. */
-  #giveUp(): void {
-    this.#isGivenUp = true;
+  #abort(): void {
+    this.#isAborted = true;
     const waiters = this.#waiters;
     this.#waiters = [];
     const error = new BackendError('closed in the middle of a group of changes');
@@ -363,7 +363,7 @@ export class LmdbBackend implements Backend {
     this.#waiting = [];
     this.#writing = null;
     this.#renewView();
-    this.#isMidway = false;
+    this.#hasUncommitted = false;
     this.#committed = this.#environment.position();
     this.#becameDurable(this.#committed, this.#commits);
     this.#retiring = Promise.all([this.#retiring, removeOld(old)]);

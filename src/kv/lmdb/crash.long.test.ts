@@ -226,9 +226,9 @@ for (let i = 0; i < 15_000; i++) backend.put(1, key(i), old, true);
 backend.commit({ term: 1, index: 1 });
 await backend.flush();
 let transactions = 0;
-const { carryOut } = InstructionList.prototype;
-InstructionList.prototype.carryOut = async function (root) {
-  await carryOut.call(this, root);
+const { execute } = InstructionList.prototype;
+InstructionList.prototype.execute = async function (root) {
+  await execute.call(this, root);
   if (++transactions === Number(killText)) process.kill(process.pid, 'SIGKILL');
 };
 for (let i = 0; i < 15_000; i++) backend.remove(1, key(i));

@@ -16,9 +16,9 @@ import { syncDirectory, syncDirectorySync } from '../../base/system-directory.ts
 import {
   BackendError,
   type BackendSize,
-  NOWHERE,
   type Position,
   TABLE_COUNT,
+  ZERO_POSITION,
 } from '../backend/backend.ts';
 import type { Overlay } from '../backend/overlay.ts';
 import { RecentKvs } from '../backend/recent-kvs.ts';
@@ -148,7 +148,7 @@ export class LmdbEnvironment {
   /** The position of the state that is on disk. */
   position(): Position {
     const bytes = this.#header.get(POSITION_KEY);
-    return bytes === undefined ? NOWHERE : positionIn(bytes);
+    return bytes === undefined ? ZERO_POSITION : positionIn(bytes);
   }
 
   /**

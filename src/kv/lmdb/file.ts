@@ -17,8 +17,8 @@ import { open, type RootDatabase, type RootDatabaseOptionsWithPath } from 'lmdb'
 import { newerFormat, type Versions } from '../../base/newer-data.ts';
 import { wordBytes } from '../../base/platform.ts';
 import { BackendError, type DiskProblem } from '../backend/backend.ts';
+import { damaged } from './checksum.ts';
 import { checkPages, type Tree, treeAt } from './pages.ts';
-import { damaged } from './seal.ts';
 
 const DATA_FILE = 'data.mdb';
 const MAGIC = 0xbeefc0de;

@@ -2,7 +2,7 @@
 // that release granted no leases. The file itself stays as it is.
 
 import type { Database, RootDatabase } from 'lmdb';
-import { NOWHERE, type Position } from '../backend/backend.ts';
+import { type Position, ZERO_POSITION } from '../backend/backend.ts';
 import { EMPTY } from '../bytes.ts';
 import { type Changes, type PhysicalChange, readBlob } from './blobs.ts';
 import { openRoot } from './file.ts';
@@ -42,7 +42,7 @@ export class Format1 implements Changes {
     // This key exists if the journal is complete but may not have been applied to the tables yet.
     const journalled = header.get(new TextEncoder().encode('journal'));
     const position = journalled ?? header.get(new TextEncoder().encode('position'));
-    this.position = position === undefined ? NOWHERE : positionIn(position);
+    this.position = position === undefined ? ZERO_POSITION : positionIn(position);
     this.#transaction = this.#root.useReadTransaction();
     this.#changes = this.#all(journalled === undefined ? null : journal);
   }

@@ -52,7 +52,7 @@ test('a list has keys and values of any size, over many chunks, in its order', a
     list.put(dbi, key, value);
     expected.set(Buffer.from(key).toString('hex'), Buffer.from(value).toString('hex'));
   }
-  await list.carryOut(root);
+  await list.execute(root);
   expect(content()).toEqual(expected);
 }, 60_000);
 
@@ -63,7 +63,7 @@ test('nothing of a list is there before it is carried out, and all of it after',
     if (i % 1000 === 999) await new Promise(resolve => setImmediate(resolve));
   }
   expect(content().size).toBe(0);
-  await list.carryOut(root);
+  await list.execute(root);
   expect(content().size).toBe(5000);
 });
 
@@ -71,11 +71,11 @@ test('a list is empty after it was carried out, and can be used again', async ()
   const list = new InstructionList();
   for (let round = 0; round < 5; round++) {
     for (let i = 0; i < 200; i++) list.put(dbi, Uint8Array.of(round + 1, i), filled(2000, round));
-    await list.carryOut(root);
+    await list.execute(root);
     for (let i = 0; i < 200; i++) list.remove(dbi, Uint8Array.of(round + 1, i));
   }
   expect(content().size).toBe(200);
-  await list.carryOut(root);
+  await list.execute(root);
   expect(content().size).toBe(0);
 });
 
@@ -83,6 +83,6 @@ test('the removal of a key that is not there is no failure', async () => {
   const list = new InstructionList();
   list.remove(dbi, Uint8Array.of(1));
   list.put(dbi, Uint8Array.of(2), Uint8Array.of(2));
-  await list.carryOut(root);
+  await list.execute(root);
   expect(content()).toEqual(new Map([['02', '02']]));
 });

@@ -14,7 +14,7 @@
 import type { RootDatabase } from 'lmdb';
 import * as lmdb from 'lmdb';
 import { withSpareBytes } from '../bytes.ts';
-import { SEAL_BYTES, sealOf, writeSeal } from './seal.ts';
+import { CHECKSUM_BYTES, checksumOf, writeChecksum } from './checksum.ts';
 
 const PUT = 15;
 const REMOVE = 13;
@@ -73,19 +73,19 @@ export class InstructionList {
   }
 
   /** Puts a value followed by the record's checksum. */
-  putSealed(table: number, key: Uint8Array, value: Uint8Array): void {
-    const seal = sealOf(key, value);
-    const size = value.length + SEAL_BYTES;
+  putWithChecksum(table: number, key: Uint8Array, value: Uint8Array): void {
+    const checksum = checksumOf(key, value);
+    const size = value.length + CHECKSUM_BYTES;
     const isCopied = size <= COPIED_BYTES_MAX;
     const at = this.#beginPut(table, key, size, isCopied);
     const { addresses, bytes } = this.#chunk;
     if (isCopied) {
-      this.#valuesFrom -= SEAL_BYTES;
-      writeSeal(seal, bytes, this.#valuesFrom);
+      this.#valuesFrom -= CHECKSUM_BYTES;
+      writeChecksum(checksum, bytes, this.#valuesFrom);
       addresses[at >>> 3] = this.#copy(value);
     } else {
       const record = withSpareBytes(value);
-      writeSeal(seal, record, value.length);
+      writeChecksum(checksum, record, value.length);
       addresses[at >>> 3] = this.#keep(record);
     }
   }
@@ -96,7 +96,7 @@ export class InstructionList {
   }
 
   /** Executes the list as one transaction and resolves when it is durable. The list is then empty and reusable. */
-  async carryOut(root: RootDatabase<Uint8Array, Uint8Array>): Promise<void> {
+  async execute(root: RootDatabase<Uint8Array, Uint8Array>): Promise<void> {
     const { env } = root as unknown as { env: NativeEnvironment };
     this.#chunk.words[this.#at >>> 2] = END;
     const address = this.#chunks[0]!.address + CHUNK_HEAD_BYTES;

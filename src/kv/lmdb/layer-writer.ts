@@ -23,7 +23,7 @@ const TRANSACTION_TURNS_MAX = 16;
 type Table = Database<Uint8Array, Uint8Array>;
 
 /** LMDB's own numbers of the tables. */
-interface Numbers {
+interface TableHandles {
   readonly header: number;
   readonly journal: number;
   readonly tables: readonly number[];
@@ -36,10 +36,10 @@ interface ReadyLayer {
 
 export class LayerWriter {
   readonly #root: RootDatabase<Uint8Array, Uint8Array>;
-  readonly #numbers: Numbers;
+  readonly #handles: TableHandles;
   /** A layer that is being made ready while the one before it is written. */
   #next: ReadyLayer | null = null;
-  #isMakingReady = false;
+  #isEncoding = false;
   #spareList: InstructionList | null = null;
   /** Whether a group of changes is partly on disk. */
   #hasParts = false;
@@ -51,7 +51,7 @@ export class LayerWriter {
     parts: { readonly header: Table; readonly journal: Table; readonly tables: readonly Table[] },
   ) {
     this.#root = root;
-    this.#numbers = {
+    this.#handles = {
       header: numberOf(parts.header),
       journal: numberOf(parts.journal),
       tables: parts.tables.map(numberOf),
@@ -59,18 +59,18 @@ export class LayerWriter {
   }
 
   prepare(changes: Overlay, at: Position): void {
-    if (this.#isMakingReady || this.#hasParts) return;
-    this.#next ??= this.#makeReady(changes, at);
+    if (this.#isEncoding || this.#hasParts) return;
+    this.#next ??= this.#encodeLayer(changes, at);
   }
 
   /** Writes all of a layer or nothing, and with it the parts before. One call at a time. */
   async write(changes: Overlay, at: Position): Promise<void> {
     const isReady = this.#next?.changes === changes;
-    const { list, ready } = isReady ? this.#next! : this.#makeReady(changes, at);
+    const { list, ready } = isReady ? this.#next! : this.#encodeLayer(changes, at);
     if (isReady) this.#next = null;
     await ready;
-    if (this.#hasParts) list.put(this.#numbers.header, VOID_KEY, EMPTY);
-    await this.#carryOut(list);
+    if (this.#hasParts) list.put(this.#handles.header, VOID_KEY, EMPTY);
+    await this.#execute(list);
     if (this.#hasParts) await this.#clearJournal();
   }
 
@@ -80,7 +80,7 @@ export class LayerWriter {
    */
   async writePart(changes: Overlay, before: LmdbView): Promise<void> {
     this.#hasParts = true;
-    const { journal, tables } = this.#numbers;
+    const { journal, tables } = this.#handles;
     const walk = new ChangeWalk(changes);
     const undo = new BlobWriter();
     await this.#transaction(list => {
@@ -92,7 +92,7 @@ export class LayerWriter {
         const { table, key, value } = walk;
         undo.add(table, key, before.stored(table, key) ?? null);
         if (value === null) list.remove(tables[table]!, key);
-        else list.putSealed(tables[table]!, key, value);
+        else list.putWithChecksum(tables[table]!, key, value);
       }
       return false;
     });
@@ -100,19 +100,19 @@ export class LayerWriter {
 
   /** Writes changes in several transactions: the position comes with the last. */
   async fill(changes: Changes, at: Position): Promise<void> {
-    const { header } = this.#numbers;
+    const { header } = this.#handles;
     await this.#writeTables(changes);
     await this.#inOneTurn(list => list.put(header, POSITION_KEY, encodePosition(at)));
   }
 
-  #makeReady(changes: Overlay, at: Position): ReadyLayer {
+  #encodeLayer(changes: Overlay, at: Position): ReadyLayer {
     const list = this.#takeList();
     const walk = new ChangeWalk(changes);
-    this.#isMakingReady = true;
+    this.#isEncoding = true;
     const ready = overTurns(() => {
       const isEnded = this.#addChanges(list, walk);
-      if (isEnded) list.put(this.#numbers.header, POSITION_KEY, encodePosition(at));
-      this.#isMakingReady = !isEnded;
+      if (isEnded) list.put(this.#handles.header, POSITION_KEY, encodePosition(at));
+      this.#isEncoding = !isEnded;
       return isEnded;
     });
     // An error surfaces when the layer is written.
@@ -121,7 +121,7 @@ export class LayerWriter {
   }
 
   async #clearJournal(): Promise<void> {
-    const { journal, header } = this.#numbers;
+    const { journal, header } = this.#handles;
     const blobs = this.#blobs;
     let blob = 0;
     await this.#transaction(list => {
@@ -156,11 +156,11 @@ export class LayerWriter {
   async #transaction(add: (list: InstructionList) => boolean): Promise<void> {
     const list = this.#takeList();
     await overTurns(() => add(list));
-    await this.#carryOut(list);
+    await this.#execute(list);
   }
 
-  async #carryOut(list: InstructionList): Promise<void> {
-    await list.carryOut(this.#root);
+  async #execute(list: InstructionList): Promise<void> {
+    await list.execute(this.#root);
     this.#spareList = list;
   }
 
@@ -176,9 +176,9 @@ export class LayerWriter {
     for (let i = 0; i < TURN_CHANGES_MAX && bytes < TURN_BYTES_MAX; i++) {
       if (!walk.next()) return true;
       const { table, key, value } = walk;
-      const number = this.#numbers.tables[table]!;
+      const number = this.#handles.tables[table]!;
       if (value === null) list.remove(number, key);
-      else list.putSealed(number, key, value);
+      else list.putWithChecksum(number, key, value);
       bytes += key.length + (value?.length ?? 0);
     }
     return false;

@@ -7,7 +7,7 @@ import { adoptBuilding, discardBuilding, OlderFormat, openBuilding } from './env
 import { writeFailure } from './file.ts';
 import { Format1 } from './format-1.ts';
 
-const TOLD_EVERY_MS = 5000;
+const PROGRESS_LOG_MS = 5000;
 
 export async function openDatabase(
   directory: string,
@@ -28,14 +28,14 @@ async function convert(
   log: (text: string) => void,
 ): Promise<void> {
   const old = new Format1(path, MAP_BYTES);
-  const tell = (what: string) => log(`converting the database of an older release: ${what}`);
-  tell(
+  const logProgress = (what: string) => log(`converting the database of an older release: ${what}`);
+  logProgress(
     `${old.size} records. The old database stays until this is done, so the disk needs space for both`,
   );
   const timer = setInterval(() => {
     const percent = Math.min(99, Math.floor((100 * old.walked) / old.size));
-    tell(`${percent} %`);
-  }, TOLD_EVERY_MS);
+    logProgress(`${percent} %`);
+  }, PROGRESS_LOG_MS);
   try {
     await copyInto(directory, old);
   } catch (error) {
@@ -47,7 +47,7 @@ async function convert(
   }
   // The old state is removed when the newest is opened.
   await adoptBuilding(directory);
-  tell('done');
+  logProgress('done');
 }
 
 async function copyInto(directory: string, old: Format1): Promise<void> {

@@ -9,7 +9,7 @@
 // Offsets count from behind the first 24 bytes; `lower` is where they end, `upper` where nodes begin.
 
 import { readSync } from 'node:fs';
-import { damaged } from './seal.ts';
+import { damaged } from './checksum.ts';
 
 const HEAD_BYTES = 24;
 const TRANSACTION_AT = 8;
@@ -44,7 +44,7 @@ interface File {
 }
 
 /** The kind of each page (0 if it is not a valid tree page), and the children of each branch page. */
-interface Survey {
+interface PageMap {
   readonly kinds: Uint8Array;
   readonly children: ReadonlyMap<number, readonly number[]>;
 }
@@ -56,15 +56,15 @@ export function treeAt(bytes: DataView, at: number): Tree {
 
 /** Throws if a page of any tree is missing or invalid. The `main` tree lists the named trees. */
 export function checkPages(file: File, free: Tree, main: Tree): void {
-  const survey = surveyOf(file);
-  checkTree(survey, free);
-  for (const leaf of checkTree(survey, main)) {
-    for (const named of namedTrees(file, leaf)) checkTree(survey, named);
+  const pageMap = scanPages(file);
+  checkTree(pageMap, free);
+  for (const leaf of checkTree(pageMap, main)) {
+    for (const named of namedTrees(file, leaf)) checkTree(pageMap, named);
   }
 }
 
 /** Returns its leaves. */
-function checkTree({ kinds, children }: Survey, tree: Tree): number[] {
+function checkTree({ kinds, children }: PageMap, tree: Tree): number[] {
   const leaves: number[] = [];
   const stack = [tree];
   for (let next = stack.pop(); next !== undefined; next = stack.pop()) {
@@ -79,7 +79,7 @@ function checkTree({ kinds, children }: Survey, tree: Tree): number[] {
   return leaves;
 }
 
-function surveyOf({ descriptor, pages, pageBytes, transaction }: File): Survey {
+function scanPages({ descriptor, pages, pageBytes, transaction }: File): PageMap {
   const kinds = new Uint8Array(pages);
   const children = new Map<number, number[]>();
   const chunk = new DataView(new ArrayBuffer(Math.min(CHUNK_BYTES, pages * pageBytes)));

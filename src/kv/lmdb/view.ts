@@ -4,6 +4,7 @@ import type { Database, RootDatabase } from 'lmdb';
 import { BackendError, type Count, type Table, type View } from '../backend/backend.ts';
 import type { Cursor } from '../backend/cursor.ts';
 import { compareBytes, copyOf, RecordWriter } from '../bytes.ts';
+import { checkedLength, damaged, plainView } from './checksum.ts';
 import {
   bucketBound,
   isLong,
@@ -12,7 +13,6 @@ import {
   SHORT_KEY_BYTES_MAX,
   valueOfLong,
 } from './keys.ts';
-import { checkedLength, damaged, plainView } from './seal.ts';
 
 /**
  * A bucket of long keys is sorted in passes, each of which keeps the least keys up to a bound. Every

@@ -48,7 +48,7 @@ export class RangeJob {
   readonly #plan: RangePlan;
   readonly #to: Uint8Array | null;
   readonly #pin: () => Snapshot;
-  readonly #room: ResponseBudget;
+  readonly #responseBudget: ResponseBudget;
   /** Results to gather, one more than the limit to know whether there are more. */
   readonly #wanted: number;
   #view: View;
@@ -64,12 +64,12 @@ export class RangeJob {
   #result: RangeResult | null = null;
 
   /** `view` must not change between calls of one slice; `pin` gives a view that never does. */
-  constructor(plan: RangePlan, view: View, pin: () => Snapshot, room: ResponseBudget) {
+  constructor(plan: RangePlan, view: View, pin: () => Snapshot, responseBudget: ResponseBudget) {
     const { request } = plan;
     this.#plan = plan;
     this.#view = view;
     this.#pin = pin;
-    this.#room = room;
+    this.#responseBudget = responseBudget;
     this.#to = rangeBound(request.key, request.rangeEnd);
     this.#wanted = resultsWanted(request);
     this.#sorted = sorted(request) as SortedKvs<never> | null;
@@ -105,7 +105,7 @@ export class RangeJob {
   #readOne(): void {
     this.#next = null;
     this.#result = rangeOne(this.#view, this.#plan);
-    for (const kv of this.#result.encodedKvs) this.#room.take(kv.length);
+    for (const kv of this.#result.encodedKvs) this.#responseBudget.take(kv.length);
   }
 
   #isPageFull(): boolean {
@@ -131,8 +131,8 @@ export class RangeJob {
         break;
       }
       looked += this.#take(cursor);
-      if (this.#room.isExceeded) {
-        this.#giveUp();
+      if (this.#responseBudget.isExceeded) {
+        this.#abortTooLarge();
         break;
       }
     }
@@ -152,8 +152,8 @@ export class RangeJob {
     if (this.#found >= this.#wanted || !passes(kv, this.#plan.request)) return cost;
     const kept = this.#sorted === null && this.#plan.request.keysOnly ? withoutValue(kv) : kv;
     this.#found++;
-    if (!this.#room.take(kept.length)) return cost;
-    if (this.#sorted !== null) this.#room.giveBack(this.#sorted.add(kept));
+    if (!this.#responseBudget.take(kept.length)) return cost;
+    if (this.#sorted !== null) this.#responseBudget.giveBack(this.#sorted.add(kept));
     else this.#keep(kept);
     return cost;
   }
@@ -165,16 +165,16 @@ export class RangeJob {
     kvs.push(kv);
     if (request.limit <= 0 || this.#wanted !== Infinity) return;
     if (!isDescendingByKey(request)) {
-      if (kvs.length > request.limit) this.#room.giveBack(kvs.pop()!.length);
+      if (kvs.length > request.limit) this.#responseBudget.giveBack(kvs.pop()!.length);
     } else if (kvs.length >= 2 * request.limit) {
       for (const dropped of kvs.splice(0, kvs.length - request.limit)) {
-        this.#room.giveBack(dropped.length);
+        this.#responseBudget.giveBack(dropped.length);
       }
     }
   }
 
   /** Stops because the response is too large. The caller detects that from the ResponseBudget, not from the result. */
-  #giveUp(): void {
+  #abortTooLarge(): void {
     this.#next = null;
     this.#kvs = [];
     this.#sorted = null;

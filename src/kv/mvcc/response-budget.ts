@@ -56,4 +56,4 @@ export class ResponseBudget {
 }
 
 /** The budget for commands that no local client is waiting for. */
-export const NO_ROOM = new ResponseBudget(0);
+export const NO_RESPONSE = new ResponseBudget(0);

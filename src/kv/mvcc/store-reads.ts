@@ -27,15 +27,15 @@ export abstract class StoreReads {
   }
 
   /** A range that is to be evaluated in slices; writes may go on between them. */
-  startRange(request: RangeRequest, room?: ResponseBudget): RangeJob | ErrorStatus {
+  startRange(request: RangeRequest, responseBudget?: ResponseBudget): RangeJob | ErrorStatus {
     const plan = this.#plan(request);
-    return 'text' in plan ? plan : this.#job(plan, room);
+    return 'text' in plan ? plan : this.#job(plan, responseBudget);
   }
 
   /** Like startRange(), but does not count the keys beyond the limit. */
-  startPage(request: RangeRequest, room?: ResponseBudget): RangeJob | ErrorStatus {
+  startPage(request: RangeRequest, responseBudget?: ResponseBudget): RangeJob | ErrorStatus {
     const plan = this.#plan(request);
-    return 'text' in plan ? plan : this.#job({ ...plan, isPage: true }, room);
+    return 'text' in plan ? plan : this.#job({ ...plan, isPage: true }, responseBudget);
   }
 
   /** Whether a read at a revision named by a client inside of a transaction is possible. */
@@ -53,8 +53,8 @@ export abstract class StoreReads {
     return { request, revision, isNewest, headerRevision: current, isPage: false };
   }
 
-  #job(plan: RangePlan, room = new ResponseBudget(Infinity)): RangeJob {
-    return new RangeJob(plan, this.view, () => this.pin(), room);
+  #job(plan: RangePlan, responseBudget = new ResponseBudget(Infinity)): RangeJob {
+    return new RangeJob(plan, this.view, () => this.pin(), responseBudget);
   }
 
   #checkReadable(revision: number): ErrorStatus | null {

@@ -115,15 +115,15 @@ export class Store extends StoreReads {
   }
 
   /** Applies a put, alone or inside a transaction. checkPutState() must have accepted it. */
-  put(request: PutRequest, room: ResponseBudget): PutResult {
+  put(request: PutRequest, responseBudget: ResponseBudget): PutResult {
     this.counts.puts++;
     const { key } = request;
-    const isAsked = request.prevKv && room.isWanted && !room.isExceeded;
+    const isAsked = request.prevKv && responseBudget.isWanted && !responseBudget.isExceeded;
     const needsPrevious = isAsked || request.ignoreValue;
     const previous = needsPrevious ? (currentKv(this.backend, key) ?? null) : null;
     const value = request.ignoreValue && previous !== null ? readValue(previous) : request.value;
     this.#put(key, value, request.ignoreLease ? null : request.lease);
-    const isKept = isAsked && previous !== null && room.take(previous.length);
+    const isKept = isAsked && previous !== null && responseBudget.take(previous.length);
     return { revision: this.readRevision, encodedPrevKv: isKept ? previous : null };
   }
 

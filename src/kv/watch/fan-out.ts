@@ -3,11 +3,11 @@
 
 import { EventType } from '../../api/common.ts';
 import type { Change } from '../mvcc/changes.ts';
-import type { Audience, WatchIndex } from './key-index.ts';
+import type { WatcherGroup, WatchIndex } from './key-index.ts';
 import { Share, WatchedRevision } from './shared-events.ts';
 import type { Watcher, WatcherState } from './watcher.ts';
 
-const NOBODY: Iterator<Watcher> = [].values();
+const NO_WATCHERS: Iterator<Watcher> = [].values();
 
 export class FanOut {
   readonly #index: WatchIndex;
@@ -25,11 +25,11 @@ export class FanOut {
   #whole: WatchedRevision | null = null;
   /** Whether all changes of the current revision have been matched. #shares holds the groups not yet served. */
   #isWhole = false;
-  readonly #shares = new Map<Audience, Share>();
+  readonly #shares = new Map<WatcherGroup, Share>();
   /** The remaining watchers of the group being served. #share holds their events. */
-  #watchers = NOBODY;
+  #watchers = NO_WATCHERS;
   #share: Share | null = null;
-  #told = 0;
+  #lastDelivered = 0;
 
   /** `filled` is called for each watcher whose queue is full. That watcher does not get the revision. */
   constructor(
@@ -48,8 +48,8 @@ export class FanOut {
   }
 
   /** The last revision that was delivered, perhaps only to some watchers. */
-  get told(): number {
-    return this.#told;
+  get lastDelivered(): number {
+    return this.#lastDelivered;
   }
 
   /** The number of changes not yet matched against watchers. */
@@ -71,11 +71,11 @@ export class FanOut {
     let left = watchersMax;
     while (left > 0) {
       const { value: watcher } = this.#watchers.next();
-      if (watcher !== undefined) this.#hand(watcher);
+      if (watcher !== undefined) this.#deliver(watcher);
       else if (!this.#isWhole || !this.#nextShare()) {
-        const audiences = this.#look();
-        if (audiences === null) return left;
-        left -= audiences;
+        const groups = this.#matchNext();
+        if (groups === null) return left;
+        left -= groups;
       }
       left -= 1;
     }
@@ -90,7 +90,7 @@ export class FanOut {
     this.#end();
   }
 
-  #hand(watcher: Watcher): void {
+  #deliver(watcher: Watcher): void {
     const share = this.#share!;
     // The watcher may have been created, or changed state, since the change was made.
     if (watcher.state !== this.#state || watcher.next > share.revision) return;
@@ -99,18 +99,18 @@ export class FanOut {
 
   /** Moves to the next group of watchers for a complete revision. Returns false when all have been served. */
   #nextShare(): boolean {
-    for (const [audience, share] of this.#shares) {
-      this.#shares.delete(audience);
-      this.#watchers = audience.watchers.values();
+    for (const [group, share] of this.#shares) {
+      this.#shares.delete(group);
+      this.#watchers = group.watchers.values();
       this.#share = share;
-      this.#told = share.revision;
+      this.#lastDelivered = share.revision;
       return true;
     }
     return false;
   }
 
   /** Matches the next change against the index. Returns the number of groups that watch its key, or null at the end. */
-  #look(): number | null {
+  #matchNext(): number | null {
     const change = this.#nextChange();
     if (change === undefined) {
       this.#end();
@@ -119,22 +119,22 @@ export class FanOut {
     const { main } = change.revision;
     this.#revision = main;
     if (this.#whole?.revision !== main) this.#whole = new WatchedRevision(main);
-    const audiences: Audience[] = [];
-    this.#index.find(change.key, audiences);
+    const groups: WatcherGroup[] = [];
+    this.#index.find(change.key, groups);
     const shares: Share[] = [];
-    for (const audience of audiences) {
-      if (wants(audience, change)) shares.push(this.#shareOf(audience, this.#whole));
+    for (const group of groups) {
+      if (wants(group, change)) shares.push(this.#shareOf(group, this.#whole));
     }
     if (shares.length > 0) this.#whole.add(change, shares);
     this.#isWhole = this.#isAtEnd;
-    return audiences.length;
+    return groups.length;
   }
 
-  #shareOf(audience: Audience, whole: WatchedRevision): Share {
-    let share = this.#shares.get(audience);
+  #shareOf(group: WatcherGroup, whole: WatchedRevision): Share {
+    let share = this.#shares.get(group);
     if (share !== undefined) return share;
     share = new Share(whole);
-    this.#shares.set(audience, share);
+    this.#shares.set(group, share);
     return share;
   }
 
@@ -155,7 +155,7 @@ export class FanOut {
     this.#next = 0;
     this.#revision = null;
     this.#isWhole = false;
-    this.#watchers = NOBODY;
+    this.#watchers = NO_WATCHERS;
     this.#share = null;
     if (this.#isCut) return;
     this.#whole = null;
@@ -170,6 +170,6 @@ export class FanOut {
   }
 }
 
-function wants({ noPut, noDelete }: Audience, change: Change): boolean {
+function wants({ noPut, noDelete }: WatcherGroup, change: Change): boolean {
   return change.type === EventType.PUT ? !noPut : !noDelete;
 }

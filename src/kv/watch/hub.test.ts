@@ -405,10 +405,10 @@ describe('what waits for watches', () => {
 
 describe('a change that many watch', () => {
   const watchers = 1000;
-  const toldMax = 100;
+  const deliveriesMax = 100;
 
   function crowd(): Watched & { readonly all: readonly Watcher[]; readonly ready: () => number } {
-    const w = open({ toldMax });
+    const w = open({ deliveriesMax });
     let ready = 0;
     const all = Array.from({ length: watchers }, () => w.hub.create(watch('a'), () => ready++)!);
     return { ...w, all, ready: () => ready };
@@ -418,26 +418,26 @@ describe('a change that many watch', () => {
     const w = crowd();
     apply(w.machine, put('a', '1'), txn(['a', '2'], ['b', 'x']));
     expect(w.ready()).toBeGreaterThan(0);
-    expect(w.ready()).toBeLessThanOrEqual(toldMax);
+    expect(w.ready()).toBeLessThanOrEqual(deliveriesMax);
     let before = w.ready();
     let steps = 0;
     for (let isOver = false; !isOver; before = w.ready()) {
       isOver = !w.hub.step();
-      expect(w.ready() - before).toBeLessThanOrEqual(toldMax);
+      expect(w.ready() - before).toBeLessThanOrEqual(deliveriesMax);
       steps += 1;
     }
-    expect(steps).toBeGreaterThanOrEqual((2 * watchers) / toldMax);
+    expect(steps).toBeGreaterThanOrEqual((2 * watchers) / deliveriesMax);
     for (const watcher of w.all) expect(w.taken(watcher)).toEqual(['2:a=1', '3:a=2']);
   });
 
   test('is told in as many steps to those who read it from the history', () => {
-    const w = open({ toldMax });
+    const w = open({ deliveriesMax });
     apply(w.machine, put('a', '1'), put('a', '2'));
     const all = Array.from({ length: watchers }, () => w.create(watch('a', { startRevision: 2 })));
     w.hub.step();
     const told = all.filter(({ isDrained }) => !isDrained).length;
     expect(told).toBeGreaterThan(0);
-    expect(told).toBeLessThanOrEqual(toldMax);
+    expect(told).toBeLessThanOrEqual(deliveriesMax);
     while (w.hub.step());
     for (const watcher of all) expect(w.taken(watcher)).toEqual(['2:a=1', '3:a=2']);
   });

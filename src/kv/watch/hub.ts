@@ -27,7 +27,7 @@ const QUEUE_BYTES_MAX = 4 * 1024 * 1024;
 const ALL_BYTES_MAX = 256 * 1024 * 1024;
 /** The limits for one step, in changes read and in watchers served. Each is about a millisecond of work. */
 const STEP_CHANGES = 512;
-const TOLD_MAX = 2048;
+const DELIVERIES_MAX = 2048;
 /** With more undelivered changes than this, live watchers fall behind and read them from the history. */
 const LIVE_CHANGES_MAX = 8192;
 const FIRST_KEY = Uint8Array.of(0);
@@ -54,7 +54,7 @@ export interface WatchBatch {
 export interface WatchHubOptions extends Partial<QueueLimits> {
   readonly liveChangesMax?: number;
   /** The number of watchers served immediately after a change, and in each later step. */
-  readonly toldMax?: number;
+  readonly deliveriesMax?: number;
   /**
    * The limit on queued bytes for all watches. Above it, slow watchers drop their queues and read from the history
    * later.
@@ -67,7 +67,7 @@ export interface WatchHubOptions extends Partial<QueueLimits> {
 }
 
 /** A group of watchers catching up from the history together. A large revision takes several steps. */
-interface Reading {
+interface CatchUp {
   readonly watchers: readonly Watcher[];
   /** The next change to read. */
   from: Revision;
@@ -80,13 +80,13 @@ export class WatchHub {
   readonly #limits: QueueLimits;
   readonly #queued: HeldShares;
   readonly #liveChangesMax: number;
-  readonly #toldMax: number;
+  readonly #deliveriesMax: number;
   readonly #work: () => void;
   readonly #index = new WatchIndex();
   readonly #watchers = new Set<Watcher>();
   /** The watchers that have to catch up, in round-robin order. */
   readonly #behind = new Set<Watcher>();
-  #reading: Reading | null = null;
+  #reading: CatchUp | null = null;
   readonly #toReading: FanOut;
   readonly #toLive: FanOut;
   /** If set, changes after this revision were not queued, and live watchers must read them from the history. */
@@ -104,7 +104,7 @@ export class WatchHub {
     };
     this.#queued = new HeldShares(options.allBytesMax ?? ALL_BYTES_MAX, options.held ?? nothing);
     this.#liveChangesMax = options.liveChangesMax ?? LIVE_CHANGES_MAX;
-    this.#toldMax = options.toldMax ?? TOLD_MAX;
+    this.#deliveriesMax = options.deliveriesMax ?? DELIVERIES_MAX;
     this.#work = options.work ?? nothing;
     this.#revision = machine.store.revision;
     const filled = (watcher: Watcher, revision: number) => this.#filled(watcher, revision);
@@ -161,7 +161,7 @@ export class WatchHub {
     });
     this.#watchers.add(watcher);
     this.#index.add(watcher);
-    if (next <= this.#revision && !this.#isOver(watcher)) this.#fallBehind(watcher);
+    if (next <= this.#revision && !this.#endIfCompacted(watcher)) this.#fallBehind(watcher);
     return watcher;
   }
 
@@ -193,7 +193,7 @@ export class WatchHub {
    * events, or starts in the future.
    */
   progress(watchers: Iterable<Watcher>): number | null {
-    const revision = this.#toldRevision;
+    const revision = this.#deliveredRevision;
     for (const { state, isDrained, next, options } of watchers) {
       if (state !== 'live' || !isDrained || next > revision + 1) return null;
       if (options.startRevision > revision) return null;
@@ -206,9 +206,9 @@ export class WatchHub {
    * there is more to do.
    */
   step(changesMax: number = STEP_CHANGES): boolean {
-    this.#tellLive();
+    this.#deliverLive();
     this.#reading ??= this.#begin();
-    if (this.#reading !== null) this.#readOn(this.#reading, changesMax);
+    if (this.#reading !== null) this.#continueCatchUp(this.#reading, changesMax);
     this.#hasWork = this.#toLive.revision !== null || this.#behind.size > 0;
     return this.#hasWork;
   }
@@ -228,24 +228,24 @@ export class WatchHub {
     const waiting = this.#toLive.waiting + (changes?.length ?? 0);
     if (changes === null || waiting > this.#liveChangesMax) this.#skipAfter ??= before;
     else if (this.#skipAfter === null) this.#toLive.add(changes);
-    this.#tellLive();
+    this.#deliverLive();
     if (this.#toLive.revision !== null) this.#askForWork();
   }
 
   /** Handles an installed snapshot. The store has jumped ahead, so watchers must catch up from its history. */
   #restored(): void {
-    if (this.#reading !== null) this.#breakOff(this.#reading);
+    if (this.#reading !== null) this.#abortCatchUp(this.#reading);
     this.#changed(null);
   }
 
   /** The revision up to which all changes have been delivered to live watchers. */
-  get #toldRevision(): number {
+  get #deliveredRevision(): number {
     const { revision } = this.#toLive;
     return revision === null ? this.#revision : revision - 1;
   }
 
-  #tellLive(): void {
-    const isOver = this.#tell(this.#toLive);
+  #deliverLive(): void {
+    const isOver = this.#deliver(this.#toLive);
     if (!isOver || this.#skipAfter === null) return;
     const next = this.#skipAfter + 1;
     this.#skipAfter = null;
@@ -257,36 +257,36 @@ export class WatchHub {
   }
 
   /** Runs one step of a fan-out. Returns true if it is finished. */
-  #tell(some: FanOut): boolean {
-    const isOver = some.run(this.#toldMax) > 0;
-    if (this.#queued.isExceeded) this.#relieve(some.told);
+  #deliver(some: FanOut): boolean {
+    const isOver = some.run(this.#deliveriesMax) > 0;
+    if (this.#queued.isExceeded) this.#freeMemory(some.lastDelivered);
     return isOver;
   }
 
   /**
    * Frees memory by dropping queued events, which their watchers later read from the history. Spares revision `told`.
    */
-  #relieve(told: number): void {
+  #freeMemory(delivered: number): void {
     for (const watcher of this.#watchers) {
       const { firstSpare } = watcher;
-      if (firstSpare === null || firstSpare === told) continue;
+      if (firstSpare === null || firstSpare === delivered) continue;
       watcher.giveBack();
       if (watcher.state !== 'ended') this.#filled(watcher, firstSpare);
       if (this.#queued.bytes * 2 <= this.#queued.max) return;
     }
-    this.#dropSurplus(told);
+    this.#dropSurplus(delivered);
   }
 
   /**
    * Drops even the first queued revision of some watchers. Many watches that each keep one revision can exceed the
    * limit.
    */
-  #dropSurplus(told: number): void {
+  #dropSurplus(delivered: number): void {
     const surplus = this.#queued.surplus();
     if (surplus.size === 0) return;
     for (const watcher of this.#watchers) {
       const { firstQueued } = watcher;
-      if (firstQueued === null || firstQueued.revision === told) continue;
+      if (firstQueued === null || firstQueued.revision === delivered) continue;
       if (!surplus.has(firstQueued)) continue;
       watcher.drop();
       if (watcher.state !== 'ended') this.#filled(watcher, firstQueued.revision);
@@ -315,10 +315,10 @@ export class WatchHub {
   }
 
   /** Picks the next lagging watcher and moves it to the back. Ends those whose revision was compacted. */
-  #takeTurn(): Watcher | undefined {
+  #nextLagging(): Watcher | undefined {
     for (const watcher of this.#behind) {
       this.#behind.delete(watcher);
-      if (!this.#isOver(watcher)) {
+      if (!this.#endIfCompacted(watcher)) {
         this.#behind.add(watcher);
         return watcher;
       }
@@ -328,24 +328,24 @@ export class WatchHub {
   }
 
   /** Starts a catch-up for the next lagging watcher, together with all that are no further behind. */
-  #begin(): Reading | null {
-    const first = this.#takeTurn();
+  #begin(): CatchUp | null {
+    const first = this.#nextLagging();
     if (first === undefined) return null;
     const watchers = [...this.#behind].filter(watcher => watcher.next >= first.next);
     for (const watcher of watchers) watcher.state = 'reading';
     return { watchers, from: { main: first.next, sub: 0 }, isCut: false };
   }
 
-  #readOn(reading: Reading, changesMax: number): void {
+  #continueCatchUp(reading: CatchUp, changesMax: number): void {
     if (this.#toReading.revision === null && !this.#read(reading, changesMax)) {
-      return this.#breakOff(reading);
+      return this.#abortCatchUp(reading);
     }
-    if (!this.#tell(this.#toReading) || reading.isCut) return;
+    if (!this.#deliver(this.#toReading) || reading.isCut) return;
     this.#finish(reading.watchers, reading.from.main - 1);
   }
 
   /** Reads the next changes from the history. Returns false if they have been compacted. */
-  #read(reading: Reading, changesMax: number): boolean {
+  #read(reading: CatchUp, changesMax: number): boolean {
     const { from } = reading;
     if (from.main < this.#machine.store.compactRevision) return false;
     const { changes, next } = this.#machine.history(from, this.#revision, changesMax);
@@ -367,14 +367,14 @@ export class WatchHub {
   }
 
   /** Aborts a catch-up, possibly within a revision whose remaining changes may be gone. */
-  #breakOff({ watchers, from }: Reading): void {
+  #abortCatchUp({ watchers, from }: CatchUp): void {
     const revision = this.#toReading.revision ?? from.main;
     this.#toReading.clear();
     this.#finish(watchers, revision - 1);
   }
 
   /** Ends a watch that lacks compacted changes. The compacted revision itself can still be read. */
-  #isOver(watcher: Watcher): boolean {
+  #endIfCompacted(watcher: Watcher): boolean {
     const { compactRevision } = this.#machine.store;
     if (watcher.next >= compactRevision) return false;
     watcher.state = 'ended';

@@ -5,57 +5,57 @@ import { compareBytes, successor } from '../bytes.ts';
 import type { Watcher } from './watcher.ts';
 
 /** Bounds the number of arguments to String.fromCharCode(). Longer keys are converted in pieces. */
-const SPELL_BYTES = 4096;
+const CONVERT_BYTES_MAX = 4096;
 
 /** Watchers with the same keys and filters, which all receive the same events. */
-export interface Audience {
+export interface WatcherGroup {
   readonly noPut: boolean;
   readonly noDelete: boolean;
   readonly watchers: Set<Watcher>;
 }
 
 export class WatchIndex {
-  readonly #keys = new Map<string, Audience[]>();
+  readonly #keys = new Map<string, WatcherGroup[]>();
   readonly #ranges = new RangeIndex();
 
   add(watcher: Watcher): void {
     if (!isOneKey(watcher)) return this.#ranges.add(watcher);
-    const name = spell(watcher.from);
+    const name = toMapKey(watcher.from);
     const there = this.#keys.get(name) ?? [];
-    const audience = there.find(one => asksAlike(one, watcher));
-    if (audience !== undefined) return void audience.watchers.add(watcher);
-    there.push(audienceOf(watcher));
+    const group = there.find(one => hasSameFilters(one, watcher));
+    if (group !== undefined) return void group.watchers.add(watcher);
+    there.push(groupOf(watcher));
     this.#keys.set(name, there);
   }
 
   remove(watcher: Watcher): void {
     if (!isOneKey(watcher)) return this.#ranges.remove(watcher);
-    const name = spell(watcher.from);
+    const name = toMapKey(watcher.from);
     const there = this.#keys.get(name) ?? [];
     for (const { watchers } of there) watchers.delete(watcher);
     if (there.every(({ watchers }) => watchers.size === 0)) this.#keys.delete(name);
   }
 
   /** Appends the groups that watch `key` to `found`. */
-  find(key: Uint8Array, found: Audience[]): void {
+  find(key: Uint8Array, found: WatcherGroup[]): void {
     if (this.#keys.size > 0) {
-      const there = this.#keys.get(spell(key));
-      if (there !== undefined) for (const audience of there) found.push(audience);
+      const there = this.#keys.get(toMapKey(key));
+      if (there !== undefined) for (const group of there) found.push(group);
     }
     this.#ranges.find(key, found);
   }
 }
 
-function audienceOf(watcher: Watcher): Audience {
+function groupOf(watcher: Watcher): WatcherGroup {
   const { noPut, noDelete } = watcher.options;
   return { noPut, noDelete, watchers: new Set([watcher]) };
 }
 
-function asksAlike({ noPut, noDelete }: Audience, { options }: Watcher): boolean {
+function hasSameFilters({ noPut, noDelete }: WatcherGroup, { options }: Watcher): boolean {
   return noPut === options.noPut && noDelete === options.noDelete;
 }
 
-interface Range extends Audience {
+interface Range extends WatcherGroup {
   readonly from: Uint8Array;
   readonly to: Uint8Array | null;
   /** The greatest end in this node's subtree. Null means unbounded. */
@@ -78,7 +78,7 @@ class RangeIndex {
       return;
     }
     const { from, to } = watcher;
-    this.#byName.set(name, { ...audienceOf(watcher), from, to, reach: to });
+    this.#byName.set(name, { ...groupOf(watcher), from, to, reach: to });
     this.#sorted = null;
   }
 
@@ -91,7 +91,7 @@ class RangeIndex {
     this.#sorted = null;
   }
 
-  find(key: Uint8Array, found: Audience[]): void {
+  find(key: Uint8Array, found: WatcherGroup[]): void {
     const sorted = this.#inOrder();
     if (sorted.length > 0) findIn(sorted, 0, sorted.length, key, found);
   }
@@ -105,7 +105,13 @@ class RangeIndex {
   }
 }
 
-function findIn(sorted: Range[], low: number, high: number, key: Uint8Array, found: Audience[]) {
+function findIn(
+  sorted: Range[],
+  low: number,
+  high: number,
+  key: Uint8Array,
+  found: WatcherGroup[],
+) {
   if (low >= high) return;
   const middle = (low + high) >>> 1;
   const range = sorted[middle]!;
@@ -139,11 +145,13 @@ function isOneKey({ from, to }: Watcher): boolean {
 
 function rangeName({ from, to, options }: Watcher): string {
   const kind = (options.noPut ? 1 : 0) + (options.noDelete ? 2 : 0);
-  return `${kind}${from.length}:${spell(from)}${to === null ? '' : `:${spell(to)}`}`;
+  return `${kind}${from.length}:${toMapKey(from)}${to === null ? '' : `:${toMapKey(to)}`}`;
 }
 
 /** Converts bytes to a string, one character per byte, for use as a Map key. */
-function spell(bytes: Uint8Array): string {
-  if (bytes.length <= SPELL_BYTES) return String.fromCharCode(...bytes);
-  return spell(bytes.subarray(0, SPELL_BYTES)) + spell(bytes.subarray(SPELL_BYTES));
+function toMapKey(bytes: Uint8Array): string {
+  if (bytes.length <= CONVERT_BYTES_MAX) return String.fromCharCode(...bytes);
+  return (
+    toMapKey(bytes.subarray(0, CONVERT_BYTES_MAX)) + toMapKey(bytes.subarray(CONVERT_BYTES_MAX))
+  );
 }

@@ -150,9 +150,14 @@ async function run(seed: number): Promise<{ live: number; ended: number; told: n
   const { machine: follower, close } = openFollower(seed);
   const queueEventsMax = [2, 8, 1000][seed % 3]!;
   const liveChangesMax = seed % 2 === 0 ? 3 : 1000;
-  const toldMax = [3, 20, 2000][Math.floor(seed / 3) % 3]!;
+  const deliveriesMax = [3, 20, 2000][Math.floor(seed / 3) % 3]!;
   const allBytesMax = [1, 5000, 1e9, 1e9][seed % 4]!;
-  const hub = new WatchHub(follower, { queueEventsMax, liveChangesMax, toldMax, allBytesMax });
+  const hub = new WatchHub(follower, {
+    queueEventsMax,
+    liveChangesMax,
+    deliveriesMax,
+    allBytesMax,
+  });
   const pairs: Pair[] = [];
   let batch: Uint8Array[] = [];
   for (let step = 0; step < 600; step++) {

@@ -12,7 +12,7 @@ export class HeldShares {
   readonly max: number;
   readonly #changed: (bytes: number) => void;
   /** The queued revisions, oldest first. */
-  readonly #wholes = new Set<WatchedRevision>();
+  readonly #revisions = new Set<WatchedRevision>();
   #bytes = 0;
 
   /** `changed` is called with each change in held bytes, including those of events being sent. */
@@ -33,7 +33,7 @@ export class HeldShares {
     const before = whole.heldBytes;
     whole.holders += 1;
     if (whole.holders === 1) {
-      this.#wholes.add(whole);
+      this.#revisions.add(whole);
       this.#bytes += whole.bytes;
     }
     this.#account(whole, before);
@@ -43,7 +43,7 @@ export class HeldShares {
     const before = whole.heldBytes;
     whole.holders -= 1;
     if (whole.holders === 0) {
-      this.#wholes.delete(whole);
+      this.#revisions.delete(whole);
       this.#bytes -= whole.bytes;
     }
     this.#account(whole, before);
@@ -54,9 +54,9 @@ export class HeldShares {
    * counts once, however many watchers send it.
    */
   keep(shares: readonly Share[]): () => void {
-    for (const { whole } of shares) this.#tell(whole, 1);
+    for (const { whole } of shares) this.#addSenders(whole, 1);
     return () => {
-      for (const { whole } of shares) this.#tell(whole, -1);
+      for (const { whole } of shares) this.#addSenders(whole, -1);
     };
   }
 
@@ -67,9 +67,9 @@ export class HeldShares {
   surplus(): ReadonlySet<WatchedRevision> {
     const surplus = new Set<WatchedRevision>();
     let largest: WatchedRevision | null = null;
-    for (const whole of this.#wholes) if (whole.bytes > (largest?.bytes ?? 0)) largest = whole;
+    for (const whole of this.#revisions) if (whole.bytes > (largest?.bytes ?? 0)) largest = whole;
     let over = this.#bytes - 2 * this.max - (largest?.bytes ?? 0);
-    for (const whole of this.#wholes) {
+    for (const whole of this.#revisions) {
       if (over <= 0) break;
       if (whole === largest) continue;
       surplus.add(whole);
@@ -78,9 +78,9 @@ export class HeldShares {
     return surplus;
   }
 
-  #tell(whole: WatchedRevision, watches: number): void {
+  #addSenders(whole: WatchedRevision, watches: number): void {
     const before = whole.heldBytes;
-    whole.tellers += watches;
+    whole.senders += watches;
     this.#account(whole, before);
   }
 
@@ -97,7 +97,7 @@ export class WatchedRevision {
   /** The number of watchers that have this revision queued. */
   holders = 0;
   /** The number of watchers to which this revision is being sent. */
-  tellers = 0;
+  senders = 0;
 
   constructor(revision: number) {
     this.revision = revision;
@@ -105,7 +105,7 @@ export class WatchedRevision {
 
   /** The memory held. The whole revision stays in memory even if only part of it is needed. */
   get heldBytes(): number {
-    return this.holders + this.tellers > 0 ? this.bytes : 0;
+    return this.holders + this.senders > 0 ? this.bytes : 0;
   }
 
   /** Adds a change to the revision and to each of the shares. */

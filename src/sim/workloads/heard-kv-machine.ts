@@ -68,7 +68,7 @@ export class HeardKvMachine implements Machine {
     this.hub = new WatchHub(this.#machine, {
       queueEventsMax,
       liveChangesMax,
-      toldMax,
+      deliveriesMax: toldMax,
       work: () => this.#stepLater(),
     });
   }

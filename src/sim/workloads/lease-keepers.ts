@@ -38,7 +38,7 @@ export class LeaseKeepers {
   /** Some renewals come right behind a step of the clock, where a lease may be over and not yet ended. */
   #lookAt(incarnation: Incarnation): void {
     const { driver, machine } = incarnation;
-    this.#of(incarnation).look();
+    this.#of(incarnation).tick();
     if (!driver!.isLeader || !this.#chance.chance(0.5)) return;
     const { view } = machine as HeardKvMachine;
     const { ids } = leasesFrom(view, EMPTY, 1, clockOf(view) + LOOK_US / 1000);

@@ -2,7 +2,7 @@
 
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
-import { NOWHERE } from '../../../src/kv/backend/backend.ts';
+import { ZERO_POSITION } from '../../../src/kv/backend/backend.ts';
 import type { Changes } from '../../../src/kv/lmdb/blobs.ts';
 import { LmdbEnvironment } from '../../../src/kv/lmdb/environment.ts';
 import { Format1 } from '../../../src/kv/lmdb/format-1.ts';
@@ -56,7 +56,7 @@ LmdbEnvironment.prototype.fill = async function (changes, at) {
   isConverting = true;
   for (let part = new Part(changes); ; part = new Part(changes)) {
     step();
-    await fill.call(this, part, NOWHERE);
+    await fill.call(this, part, ZERO_POSITION);
     if (!part.isFull) break;
   }
   step();

@@ -21,11 +21,11 @@ import { prefixEnd } from '../../kv/bytes.ts';
 import type { Rights } from './rights.ts';
 
 /** Whether `rights` permit the request. Not called for the root role. Throws a ProtoError for a malformed request. */
-export type Need = (rights: Rights, request: Uint8Array, view: View) => boolean;
+export type PermissionCheck = (rights: Rights, request: Uint8Array, view: View) => boolean;
 
 const [KEY_TAG, VALUE_TAG, KEY_START] = [0x0a, 0x12, 2];
 
-export const needs = {
+export const requires = {
   user: () => true,
   root: () => false,
   /** Unlock, Proclaim and Resign: their transaction is checked when it is applied. */
@@ -67,39 +67,39 @@ export const needs = {
   upgrade: (_, request) => !decodeUpgradeRequest(request).finish,
   ownUser: (rights, request) => decodeAuthUserGetRequest(request).name === rights.user,
   ownRole: (rights, request) => rights.roles.includes(decodeAuthRoleGetRequest(request).role),
-} satisfies Record<string, Need>;
+} satisfies Record<string, PermissionCheck>;
 
-const KEYLESS: ReadonlySet<Need> = new Set([
-  needs.user,
-  needs.root,
-  needs.lease,
-  needs.timeToLive,
-  needs.alarm,
-  needs.upgrade,
-  needs.ownUser,
-  needs.ownRole,
+const KEYLESS: ReadonlySet<PermissionCheck> = new Set([
+  requires.user,
+  requires.root,
+  requires.lease,
+  requires.timeToLive,
+  requires.alarm,
+  requires.upgrade,
+  requires.ownUser,
+  requires.ownRole,
 ]);
 
 /** False for calls about users, roles, leases, members and maintenance. */
-export function namesKeys(need: Need): boolean {
-  return !KEYLESS.has(need);
+export function namesKeys(check: PermissionCheck): boolean {
+  return !KEYLESS.has(check);
 }
 
 /** Returns the error for an unauthorized request, or null. `signedAt` is as in CallerHeader. */
-export function refusalOf(
+export function authorize(
   rights: Rights,
   signedAt: number,
-  need: Need,
+  check: PermissionCheck,
   request: Uint8Array,
   view: View,
 ): ErrorStatus | null {
   if (rights.user === '') return etcdErrors.userEmpty;
   if (signedAt > 0 && signedAt < rights.since) return etcdErrors.invalidAuthToken;
-  return rights.isRoot || need(rights, request, view) ? null : etcdErrors.permissionDenied;
+  return rights.isRoot || check(rights, request, view) ? null : etcdErrors.permissionDenied;
 }
 
 /** Builds the check for transactions. `messagesMax` bounds how much a caller can make a member decode. */
-export function txnNeed(messagesMax?: number): Need {
+export function txnPermissionCheck(messagesMax?: number): PermissionCheck {
   return (rights, request, view) =>
     mayTransact(rights, decodeTxnRequest(request, messagesMax), view);
 }

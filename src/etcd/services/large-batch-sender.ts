@@ -9,37 +9,37 @@ import type { Step } from '../scheduling/request-scheduler.ts';
 const STEP_EVENTS = 200;
 const STEP_BYTES = 512 * 1024;
 
-export interface LongNewsParts {
+export interface LargeBatchParts {
   readonly batch: WatchBatch;
   /** The connection to which buffered data is charged until it is sent. */
   readonly connection: CallerConnection;
   /** Releases the batch's events, which other watches may share. */
-  readonly letGo: () => void;
+  readonly release: () => void;
   /** The maximum size of a fragment, unless it holds a single event. */
   readonly partBytesMax: number;
   /** Starts sending a fragment. Returns null if the client does not accept fragments and this is not the last one. */
   readonly send: (records: readonly Uint8Array[], isLast: boolean) => Step | null;
 }
 
-export class LongNews {
-  readonly #parts: LongNewsParts;
+export class LargeBatchSender {
+  readonly #parts: LargeBatchParts;
   #next = 0;
   #records: Uint8Array[] = [];
   #recordBytes = 0;
   #sending: Step | null = null;
   #isOver = false;
-  #isInParts = false;
+  #isFragmenting = false;
   #heldBytes = 0;
   #isDropped = false;
 
-  constructor(parts: LongNewsParts) {
+  constructor(parts: LargeBatchParts) {
     this.#parts = parts;
     parts.connection.holdShared(parts.batch.bytes);
   }
 
   /** Whether a fragment other than the last has been sent. */
-  get isInParts(): boolean {
-    return this.#isInParts;
+  get isFragmenting(): boolean {
+    return this.#isFragmenting;
   }
 
   /** True when nothing is left to be done. */
@@ -56,7 +56,7 @@ export class LongNews {
     this.#isDropped = true;
     this.#hold(0);
     this.#parts.connection.holdShared(-this.#parts.batch.bytes);
-    this.#parts.letGo();
+    this.#parts.release();
   }
 
   #gather(): void {
@@ -77,7 +77,7 @@ export class LongNews {
   #send(isLast: boolean): void {
     this.#sending = this.#parts.send(this.#records, isLast);
     this.#isOver = isLast || this.#sending === null;
-    this.#isInParts ||= !isLast;
+    this.#isFragmenting ||= !isLast;
     this.#records = [];
     this.#recordBytes = 0;
   }

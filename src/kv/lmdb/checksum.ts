@@ -7,14 +7,14 @@
 import { endianness } from 'node:os';
 import { BackendError } from '../backend/backend.ts';
 
-export const SEAL_BYTES = 4;
+export const CHECKSUM_BYTES = 4;
 /** Signed, so that V8 keeps it as an integer and converts nothing in the loops. */
 const MULTIPLIER = 0x9e37_79b1 | 0;
 /** From this length on, creating a DataView to read whole words pays off. */
 const VIEWED_BYTES_MIN = 1024;
 const IS_LITTLE_ENDIAN = endianness() === 'LE';
 
-export function sealOf(key: Uint8Array, value: Uint8Array): number {
+export function checksumOf(key: Uint8Array, value: Uint8Array): number {
   const seed = seedOf(key, value.length);
   return value.length < VIEWED_BYTES_MIN
     ? mixed(value, 0, value.length, seed)
@@ -24,12 +24,12 @@ export function sealOf(key: Uint8Array, value: Uint8Array): number {
 function mixedLarge(value: Uint8Array, seed: number): number {
   const view = new DataView(value.buffer, value.byteOffset, value.length);
   const whole = value.length & ~3;
-  let seal = seed | 0;
+  let checksum = seed | 0;
   for (let i = 0; i < whole; i += 4) {
-    seal = Math.imul(seal ^ view.getInt32(i, true), MULTIPLIER);
-    seal = (seal << 13) | (seal >>> 19);
+    checksum = Math.imul(checksum ^ view.getInt32(i, true), MULTIPLIER);
+    checksum = (checksum << 13) | (checksum >>> 19);
   }
-  return mixed(value, whole, value.length, seal);
+  return mixed(value, whole, value.length, checksum);
 }
 
 /**
@@ -54,28 +54,28 @@ const NONE = new Int32Array();
 /** Verifies a record of `size` bytes and returns the length of its value. Throws if the checksum does not match. */
 export function checkedLength(key: Uint8Array, buffer: Uint8Array, size: number): number {
   plainView(buffer);
-  const length = size - SEAL_BYTES;
-  let seal = seedOf(key, length);
+  const length = size - CHECKSUM_BYTES;
+  let checksum = seedOf(key, length);
   let at = 0;
   if (words !== NONE) {
     const whole = length >> 2;
     for (; at < whole; at++) {
-      seal = Math.imul(seal ^ words[at]!, MULTIPLIER);
-      seal = (seal << 13) | (seal >>> 19);
+      checksum = Math.imul(checksum ^ words[at]!, MULTIPLIER);
+      checksum = (checksum << 13) | (checksum >>> 19);
     }
     at *= 4;
   }
-  if (length < 0 || mixed(bytes, at, length, seal) !== wordAt(bytes, length)) {
+  if (length < 0 || mixed(bytes, at, length, checksum) !== wordAt(bytes, length)) {
     throw damaged('a record does not match its checksum');
   }
   return length;
 }
 
-export function writeSeal(seal: number, into: Uint8Array, at: number): void {
-  into[at] = seal;
-  into[at + 1] = seal >>> 8;
-  into[at + 2] = seal >>> 16;
-  into[at + 3] = seal >>> 24;
+export function writeChecksum(checksum: number, into: Uint8Array, at: number): void {
+  into[at] = checksum;
+  into[at + 1] = checksum >>> 8;
+  into[at + 2] = checksum >>> 16;
+  into[at + 3] = checksum >>> 24;
 }
 
 function seedOf(key: Uint8Array, valueBytes: number): number {
@@ -83,17 +83,17 @@ function seedOf(key: Uint8Array, valueBytes: number): number {
 }
 
 function mixed(from: Uint8Array, at: number, end: number, seed: number): number {
-  let seal = seed;
+  let checksum = seed;
   let i = at;
   for (; i + 4 <= end; i += 4) {
-    seal = Math.imul(seal ^ wordAt(from, i), MULTIPLIER);
-    seal = (seal << 13) | (seal >>> 19);
+    checksum = Math.imul(checksum ^ wordAt(from, i), MULTIPLIER);
+    checksum = (checksum << 13) | (checksum >>> 19);
   }
   for (; i < end; i++) {
-    seal = Math.imul(seal ^ from[i]!, MULTIPLIER);
-    seal = (seal << 13) | (seal >>> 19);
+    checksum = Math.imul(checksum ^ from[i]!, MULTIPLIER);
+    checksum = (checksum << 13) | (checksum >>> 19);
   }
-  return seal;
+  return checksum;
 }
 
 function wordAt(from: Uint8Array, at: number): number {

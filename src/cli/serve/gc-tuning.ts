@@ -9,7 +9,7 @@ const YOUNG_BYTES_MAX = 8 * 1024 * 1024;
 /** A flag that was given to `node` itself stays in force. */
 export function tuneCollector(): void {
   const given = [...process.execArgv, process.env.NODE_OPTIONS].join(' ').replaceAll('_', '-');
-  if (!/heap-growing-percent|external-memory/.test(given)) collectSeldom();
+  if (!/heap-growing-percent|external-memory/.test(given)) reduceFullCollections();
   if (!given.includes('semi-space')) boundYoungGeneration();
 }
 
@@ -18,7 +18,7 @@ export function tuneCollector(): void {
  * would run a full collection every few megabytes. The V8 of Node 24 can count buffers as part of the heap, and then
  * needs a smaller growth factor.
  */
-function collectSeldom(): void {
+function reduceFullCollections(): void {
   const countsBuffers = process.versions.v8.startsWith('13.');
   if (countsBuffers) setFlagsFromString('--external-memory-accounted-in-global-limit');
   setFlagsFromString(`--heap-growing-percent=${countsBuffers ? 100 : 400}`);

@@ -12,23 +12,22 @@ import type { Watcher } from '../../kv/watch/watcher.ts';
 import type { Member } from '../member/member.ts';
 import { failWith, refuse } from '../member/replies.ts';
 import {
-  type Answered,
   createdLastBefore,
   DELETIONS,
   get,
   hasNoneBefore,
   isWrittenOnce,
   put,
+  type ResultSink,
   remove,
   touch,
   transact,
   wasCreatedAt,
 } from './log-requests.ts';
-import type { Sharers } from './sharers.ts';
 
 const SLASH = 47;
 
-export interface Place {
+export interface QueueEntry {
   readonly key: Uint8Array;
   /** The key's create revision. The entry with the lower revision is ahead. */
   readonly revision: number;
@@ -36,7 +35,7 @@ export interface Place {
   readonly value: Uint8Array | null;
 }
 
-export function linePrefix(name: Uint8Array): Uint8Array {
+export function queuePrefix(name: Uint8Array): Uint8Array {
   const prefix = new Uint8Array(name.length + 1);
   prefix.set(name);
   prefix[name.length] = SLASH;
@@ -46,17 +45,17 @@ export function linePrefix(name: Uint8Array): Uint8Array {
 /**
  * Joins the queue. Calls with the same lease share one entry: the second call rewrites the key to mark it as shared.
  */
-export function takePlace(
+export function joinQueue(
   member: Member,
   call: UnaryCall,
-  line: { readonly prefix: Uint8Array; readonly lease: bigint; readonly value: Uint8Array | null },
-  answered: Answered<Place>,
+  queue: { readonly prefix: Uint8Array; readonly lease: bigint; readonly value: Uint8Array | null },
+  answered: ResultSink<QueueEntry>,
 ): void {
-  const key = Buffer.concat([line.prefix, Buffer.from(line.lease.toString(16))]);
-  const mark = line.value === null ? touch(key) : put(key, line.value, line.lease);
+  const key = Buffer.concat([queue.prefix, Buffer.from(queue.lease.toString(16))]);
+  const mark = queue.value === null ? touch(key) : put(key, queue.value, queue.lease);
   const request = {
     compare: [wasCreatedAt(key, 0)],
-    success: [put(key, line.value ?? EMPTY, line.lease)],
+    success: [put(key, queue.value ?? EMPTY, queue.lease)],
     failure: [ifUnshared(key, mark), get(key)],
   };
   transact(member, call, request, {
@@ -75,56 +74,56 @@ function ifUnshared(key: Uint8Array, op: RequestOp): RequestOp {
 }
 
 /** Waits until an entry reaches the head of the queue, or the call is cancelled. */
-export class Waiting {
+export class QueueWaiter {
   readonly #member: Member;
   readonly #call: UnaryCall;
   readonly #prefix: Uint8Array;
-  readonly #place: Place;
+  readonly #entry: QueueEntry;
   readonly #first: () => void;
   /** Whether the caller supplied the lease. Other calls with the same lease then share the entry. */
   readonly #namesLease: boolean;
-  readonly #sharers: Sharers;
+  readonly #sharers: EntrySharers;
   #watcher: Watcher | null = null;
 
   /** `first` is called once, when the entry is at the head of the queue and still exists. */
   constructor(
     member: Member,
     call: UnaryCall,
-    line: {
+    queue: {
       readonly prefix: Uint8Array;
-      readonly place: Place;
+      readonly entry: QueueEntry;
       readonly first: () => void;
       readonly namesLease: boolean;
-      readonly sharers: Sharers;
+      readonly sharers: EntrySharers;
     },
   ) {
     this.#member = member;
     this.#call = call;
-    this.#prefix = line.prefix;
-    this.#place = line.place;
-    this.#first = line.first;
-    this.#namesLease = line.namesLease;
-    this.#sharers = line.sharers;
-    line.sharers.add(line.place.revision, call);
+    this.#prefix = queue.prefix;
+    this.#entry = queue.entry;
+    this.#first = queue.first;
+    this.#namesLease = queue.namesLease;
+    this.#sharers = queue.sharers;
+    queue.sharers.add(queue.entry.revision, call);
     // Remove a cancelled caller's entry, which would otherwise block the queue until its lease expires.
     call.onCancel = () => this.#cancelled();
     if (call.cancelled) this.#cancelled();
-    else this.#look();
+    else this.#checkPredecessor();
   }
 
-  #look(): void {
+  #checkPredecessor(): void {
     this.#stopWatching();
     if (this.#call.ended) return this.#stopWaiting();
-    const before = createdLastBefore(this.#member, this.#prefix, this.#place.revision);
-    if (before === null) return this.#checkPlace();
+    const before = createdLastBefore(this.#member, this.#prefix, this.#entry.revision);
+    if (before === null) return this.#checkEntry();
     const { watches, work } = this.#member;
-    const gone = () => work.begin(this.#call.connection, () => this.#look());
+    const gone = () => work.enqueue(this.#call.connection, () => this.#checkPredecessor());
     const options = { key: before.key, rangeEnd: EMPTY, startRevision: 0, ...DELETIONS };
     this.#watcher = watches.create(options, gone);
   }
 
   /** Checks with a linearizable read that the entry still exists. Its lease may have expired during the wait. */
-  #checkPlace(): void {
+  #checkEntry(): void {
     this.#stopWaiting();
     this.#member.driver.read({
       ready: () => this.#answer(),
@@ -134,9 +133,9 @@ export class Waiting {
 
   #answer(): void {
     if (this.#call.ended) return;
-    const refusal = this.#member.callers.admitAgain(this.#call);
-    if (refusal !== null) return this.#turnAway(refusal);
-    const { key, revision } = this.#place;
+    const refusal = this.#member.callers.reauthorize(this.#call);
+    if (refusal !== null) return this.#reject(refusal);
+    const { key, revision } = this.#entry;
     const own = createdLastBefore(this.#member, key, revision + 1);
     if (own?.createRevision === revision) this.#first();
     else refuse(this.#call, SESSION_EXPIRED);
@@ -148,10 +147,10 @@ export class Waiting {
    * its owner may hold the lock. So does the entry of a caller that only has to authenticate again, because its next
    * call may already have acquired the lock.
    */
-  #turnAway(refusal: ErrorStatus): void {
+  #reject(refusal: ErrorStatus): void {
     const done = (): void => refuse(this.#call, refusal);
-    const mayBeShared = this.#namesLease && this.#member.callers.mayReturn(this.#call);
-    if (this.#place.value !== null || mayBeShared) done();
+    const mayBeShared = this.#namesLease && this.#member.callers.mayRetryAfterSignIn(this.#call);
+    if (this.#entry.value !== null || mayBeShared) done();
     else this.#transact(this.#removal(), { done, failed: status => refuse(this.#call, status) });
   }
 
@@ -161,7 +160,7 @@ export class Waiting {
    */
   #cancelled(): void {
     this.#stopWaiting();
-    const { key, revision } = this.#place;
+    const { key, revision } = this.#entry;
     if (this.#sharers.has(revision)) return;
     const txn = this.#removal();
     if (!this.#namesLease) return this.#transact(txn, IGNORED);
@@ -171,18 +170,18 @@ export class Waiting {
   }
 
   #removal(): TxnRequest {
-    const { key, revision } = this.#place;
+    const { key, revision } = this.#entry;
     return { compare: [wasCreatedAt(key, revision)], success: [remove(key)], failure: [] };
   }
 
-  #transact(request: TxnRequest, answered: Answered<unknown>): void {
-    const kind = this.#place.value === null ? 'undoCommand' : 'command';
+  #transact(request: TxnRequest, answered: ResultSink<unknown>): void {
+    const kind = this.#entry.value === null ? 'undoCommand' : 'command';
     transact(this.#member, this.#call, request, answered, kind);
   }
 
   #stopWaiting(): void {
     this.#stopWatching();
-    this.#sharers.delete(this.#place.revision, this.#call);
+    this.#sharers.delete(this.#entry.revision, this.#call);
   }
 
   #stopWatching(): void {
@@ -196,3 +195,23 @@ const SESSION_EXPIRED: ErrorStatus = {
   code: Code.FAILED_PRECONDITION,
   text: 'mutex: session is expired',
 };
+
+/** Tracks the calls on this member that share a wait queue entry because they name the same lease. */
+export class EntrySharers {
+  /** The calls, by the create revision of their entry. */
+  readonly #calls = new Map<number, Set<object>>();
+
+  add(revision: number, call: object): void {
+    this.#calls.set(revision, (this.#calls.get(revision) ?? new Set()).add(call));
+  }
+
+  delete(revision: number, call: object): void {
+    const calls = this.#calls.get(revision);
+    calls?.delete(call);
+    if (calls?.size === 0) this.#calls.delete(revision);
+  }
+
+  has(revision: number): boolean {
+    return this.#calls.has(revision);
+  }
+}

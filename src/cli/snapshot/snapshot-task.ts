@@ -8,15 +8,15 @@ import { BackendError } from '../../kv/backend/backend.ts';
 import { StorageError } from '../../storage/log-store.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
-import { interruption } from '../terminal/interruption.ts';
 import { Progress } from '../terminal/progress.ts';
 import { CliError, usageError } from '../terminal/report.ts';
 import type { OutputFormat } from '../terminal/session.ts';
+import { interruption } from '../terminal/signals.ts';
 import { formatBytes } from '../terminal/values.ts';
 
 const SCHEMA = 'kontiki.snapshot/1';
 
-interface FileWork {
+interface SnapshotTask {
   readonly file: string;
   readonly output: OutputFormat | undefined;
   readonly done: 'saved' | 'checked' | 'restored';
@@ -24,8 +24,11 @@ interface FileWork {
 }
 
 /** Resolves to the exit code, or rejects with a CliError. */
-export async function runFileWork({ process }: CliContext, work: FileWork): Promise<number> {
-  const { signal, forget } = interruption();
+export async function runSnapshotTask(
+  { process }: CliContext,
+  work: SnapshotTask,
+): Promise<number> {
+  const { signal, dispose: forget } = interruption();
   const progress = new Progress(process.stderr, process.env);
   let shown = 'waiting for the first bytes';
   const pause: Pause = text => {
@@ -46,7 +49,7 @@ export async function runFileWork({ process }: CliContext, work: FileWork): Prom
   }
 }
 
-function explained(error: unknown, { file, done }: FileWork): unknown {
+function explained(error: unknown, { file, done }: SnapshotTask): unknown {
   if (error instanceof ConfigError) return usageError(`${error.message}.`);
   if (error instanceof SnapshotError) {
     const subject = done === 'saved' ? `${file} was not saved. What the server sent` : file;
@@ -62,7 +65,7 @@ function failure(headline: string, exitCode: ExitCode = ExitCode.FAILED): CliErr
   return new CliError({ headline, details: [], exitCode });
 }
 
-function describe(summary: SnapshotSummary, { file, output, done }: FileWork): string {
+function describe(summary: SnapshotSummary, { file, output, done }: SnapshotTask): string {
   if (output === 'json') return `${JSON.stringify({ schema: SCHEMA, file, ...summary })}\n`;
   const rows = {
     [done]: file,

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { CallerConnection } from '../../grpc/calls.ts';
 import type { WatchEvent } from '../../kv/watch/hub.ts';
-import { LongNews } from './long-news.ts';
+import { LargeBatchSender } from './large-batch-sender.ts';
 
 const RECORD_BYTES = 1000;
 const EVENTS = 5000;
@@ -19,10 +19,10 @@ function newsOf(partBytesMax: number, mayCut = true) {
     },
   } as WatchEvent;
   const sent: { readonly records: number; readonly isLast: boolean }[] = [];
-  const news = new LongNews({
+  const news = new LargeBatchSender({
     batch: { revision: 7, events: Array(EVENTS).fill(event), bytes: 10_000, shares: [] },
     connection: { holdUntold: hold, holdShared: hold } as unknown as CallerConnection,
-    letGo: () => (kept -= 1),
+    release: () => (kept -= 1),
     partBytesMax,
     send: (records, isLast) => {
       if (!isLast && !mayCut) return null;

@@ -10,10 +10,10 @@ import { CliError } from '../terminal/report.ts';
 import { CommandGroup } from './command-group.ts';
 
 /** The share of the TTL that remains when the holder is notified of a lost lock, minus a safety margin. */
-const GRACE_PART = 0.08;
+const GRACE_SHARE = 0.08;
 const SIGNAL_BASE = 128;
 
-export interface Work {
+export interface LockedCommand {
   readonly command: readonly string[];
   readonly env: Environment;
   readonly ttlMs: number;
@@ -24,24 +24,24 @@ export interface Work {
 }
 
 /** Resolves to the command's exit code, or to 128 plus the signal number if it was killed, as in a shell. */
-export function workUnder(
+export function runUnderLock(
   lock: Lock,
-  { command, env, ttlMs, stop, advice }: Work,
+  { command, env, ttlMs, stop, advice }: LockedCommand,
 ): Promise<number> {
-  const told = {
+  const lockVariables = {
     KONTIKI_LOCK_TOKEN: String(lock.token),
     // The variables that `etcdctl lock` sets.
     ETCD_LOCK_KEY: lock.key,
     ETCD_LOCK_REV: String(lock.token),
   };
-  const graceMs = ttlMs * GRACE_PART;
+  const graceMs = ttlMs * GRACE_SHARE;
   const taken = `${command[0]} was read as a command to run under the lock`;
   const next = advice === undefined ? [taken] : [taken, advice];
   const failure = (error: unknown) => notStarted(command[0]!, error as NodeJS.ErrnoException, next);
   return new Promise((resolve, reject) => {
     let group: CommandGroup;
     try {
-      group = new CommandGroup(command, { ...env, ...told }, graceMs);
+      group = new CommandGroup(command, { ...env, ...lockVariables }, graceMs);
     } catch (error) {
       // spawn() throws some errors and emits others.
       return reject(failure(error));
@@ -54,8 +54,8 @@ export function workUnder(
     };
     const stopped = () => {
       // The terminal already sends Ctrl-C to the command. A second signal could cut its cleanup short.
-      const isTold = stop.reason === 'SIGINT' && hasTerminal();
-      if (!isTold) group.signal(stop.reason as NodeJS.Signals);
+      const isSignalled = stop.reason === 'SIGINT' && hasTerminal();
+      if (!isSignalled) group.signal(stop.reason as NodeJS.Signals);
     };
     lock.signal.addEventListener('abort', lost, { once: true });
     stop.addEventListener('abort', stopped, { once: true });

@@ -10,7 +10,7 @@ import { failKnown, guarded, refuse } from '../member/replies.ts';
 export type Handle<C, R = void> = (call: C, message: Uint8Array) => R;
 
 /** Runs a handler through the scheduler. The requests of one connection are handled in order, across all its calls. */
-export function inTurn<C extends ServerCall>(
+export function scheduled<C extends ServerCall>(
   { work, logger, kv }: Member,
   handle: Handle<C>,
 ): Handle<C> {
@@ -30,25 +30,25 @@ export function inTurn<C extends ServerCall>(
   return (call, message) => {
     if (work.hasTimeFor(call.connection)) return run(call, message);
     call.connection.holdUnsent(message.length);
-    work.begin(call.connection, () => runLater(call, message));
+    work.enqueue(call.connection, () => runLater(call, message));
   };
 }
 
 /** Wraps an async handler. The request's bytes are charged to the connection until the handler settles. */
-export function awaited<C extends ServerCall>(
+export function asyncHandler<C extends ServerCall>(
   member: Member,
   handle: Handle<C, Promise<void>>,
 ): Handle<C> {
   return (call, message) => {
     call.connection.holdWaiting(message.length);
     void handle(call, message)
-      .catch(failing(member, call))
+      .catch(failCallOnError(member, call))
       .finally(() => call.connection.holdWaiting(-message.length));
   };
 }
 
 /** Returns a rejection handler that fails the call with the error. */
-export function failing({ logger }: Member, call: ServerCall): (error: unknown) => void {
+export function failCallOnError({ logger }: Member, call: ServerCall): (error: unknown) => void {
   return error => {
     if (failKnown(call, error)) return;
     logger.error('a handler failed', { path: call.path, error: String(error) });

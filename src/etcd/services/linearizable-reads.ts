@@ -6,16 +6,16 @@ import type { Member } from '../member/member.ts';
 import { failWith, refuse } from '../member/replies.ts';
 
 /** Calls `ready` once this member has applied everything committed before the call. Fails the call on a timeout. */
-export function readCurrent(member: Member, call: ServerCall, ready: () => void): void {
+export function readLinearizable(member: Member, call: ServerCall, ready: () => void): void {
   member.driver.read({
-    ready: () => lostRights(member, call) || ready(),
+    ready: () => failIfUnauthorized(member, call) || ready(),
     failed: error => failWith(call, error),
   });
 }
 
 /** Authorizes a call again after a wait. If it is no longer permitted, fails it and returns true. */
-export function lostRights({ callers }: Member, call: ServerCall): boolean {
-  const refusal = callers.admitAgain(call);
+export function failIfUnauthorized({ callers }: Member, call: ServerCall): boolean {
+  const refusal = callers.reauthorize(call);
   if (refusal !== null) refuse(call, refusal);
   return refusal !== null;
 }
@@ -27,7 +27,7 @@ export function caughtUp({ driver }: Member): Promise<void> {
 }
 
 /** Fails the call and returns true if it carries the `hasleader` header and there is no leader. */
-export function lacksLeader({ driver }: Member, call: ServerCall): boolean {
+export function failIfNoLeader({ driver }: Member, call: ServerCall): boolean {
   if (driver.leader !== 0 || call.metadata.get('hasleader') !== 'true') return false;
   refuse(call, etcdErrors.noLeader);
   return true;

@@ -38,7 +38,7 @@ export const EMPTY_BYTES = new Uint8Array(0);
 /** Decodes one message: the shape of every decodeX function of this folder. */
 export type Decode<T> = (source: Uint8Array | ProtoReader) => T;
 
-/** Decoders take bytes, or a reader that stands inside an outer message. */
+/** Returns a reader for `source`: either bytes, or a reader positioned inside an outer message. */
 export function readerOf(source: Uint8Array | ProtoReader): ProtoReader {
   return source instanceof ProtoReader ? source : new ProtoReader(source);
 }

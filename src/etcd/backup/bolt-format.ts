@@ -31,7 +31,7 @@ export interface Meta {
   /** The page of the tree that lists the buckets. */
   readonly root: number;
   readonly pages: number;
-  /** Of two valid copies, the one with the higher number counts. */
+  /** The transaction id. Of two valid meta pages, the one with the higher id is current. */
   readonly txid: number;
 }
 

@@ -46,7 +46,7 @@ export interface TokenConfig {
 
 export interface HttpConfig {
   readonly hasGateway: boolean;
-  /** Those of listenMetricsUrls that serve the gateway too. */
+  /** The entries of listenMetricsUrls that also serve the gateway. */
   readonly gatewayUrls: readonly string[];
   /** The origins that may call the gateway from a browser. `*` allows all. */
   readonly origins: readonly string[];
@@ -70,7 +70,7 @@ export interface ServerConfig {
   readonly initialClusterToken: string;
   /** Extra listeners for /metrics and the health endpoints. */
   readonly listenMetricsUrls: readonly string[];
-  /** For https URLs of clients and metrics. */
+  /** The TLS settings for https client and metrics URLs. */
   readonly clientTls: TlsConfig | null;
   /** The credentials that authenticate peers. With neither TLS nor a secret, any connection is trusted. */
   readonly memberProof: MemberProof;

@@ -138,7 +138,7 @@ export class Replies {
     return writer.finish();
   }
 
-  /** For the few messages without a header. */
+  /** Sends a response that has no header. */
   sendBare<T>(call: UnaryCall, encode: Encode<T>, body: T): void {
     writer.reset();
     encode(body, writer);

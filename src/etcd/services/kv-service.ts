@@ -47,7 +47,7 @@ import { proposeWrite, type WriteSink } from './session-writes.ts';
 /** Field numbers of the lists in RangeResponse and DeleteRangeResponse. */
 const RANGE_KVS = 2;
 const DELETE_PREV_KVS = 3;
-/** What a put costs in the quota beside its key and value, as etcd counts it. */
+/** The overhead charged to the quota for each put, in addition to its key and value, as in etcd. */
 const PUT_COST_BYTES = 256;
 
 export class KvService {

@@ -89,7 +89,7 @@ class Routes {
     this.handlers[path] = { kind: 'unary', handle: this.#admitted(check, handle) };
   }
 
-  /** For rare calls, which can afford promises. */
+  /** Registers an async handler. Only for infrequent calls, because promises cost allocations. */
   async(
     method: Method,
     check: PermissionCheck | null,

@@ -32,7 +32,7 @@ const REVISION_BYTES_MAX = Math.min(256 * 1024 * 1024, getHeapStatistics().heap_
 const STEP_MESSAGES = 32;
 /** The watch id of a progress notification for the whole stream. No watch has this id. */
 const WHOLE_STREAM = -1;
-/** What a watch without events costs in memory, and the share of the heap that all may take. */
+/** The memory of an idle watch. All watches together may use a quarter of the heap. */
 const WATCH_BYTES = 2048;
 const WATCHES_MAX = Math.floor(getHeapStatistics().heap_size_limit / 4 / WATCH_BYTES);
 

@@ -36,7 +36,7 @@ const HEADER_TABLE = 'header';
 const JOURNAL_TABLE = 'undo';
 /** The journal blobs undone per transaction: some ten thousand changes. */
 const UNDONE_BLOBS = 16;
-/** Two copies of the root pointers stand at the file's beginning. */
+/** The file starts with two meta pages. */
 const META_PAGES = 2;
 
 interface TreeStats {

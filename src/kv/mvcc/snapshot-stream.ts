@@ -25,7 +25,7 @@ const CHUNK_BYTES = 64 * 1024;
 const HEADER_BYTES_MAX = 24;
 /** Far above any request; a length beyond it is damage, and must not make us buffer for ever. */
 const ENTRY_BYTES_MAX = 1024 ** 3;
-/** How much a restore gathers before the backend may write. */
+/** The bytes that a restore buffers before it lets the backend write. */
 const DRAIN_BYTES = 1024 * 1024;
 
 /** An image that is damaged, cut short, of another format or of another position. */

@@ -264,7 +264,7 @@ export class WatchHub {
   }
 
   /**
-   * Frees memory by dropping queued events, which their watchers later read from the history. Spares revision `delivered`.
+   * Frees memory by dropping queued events, which are later read from the history. Spares revision `delivered`.
    */
   #freeMemory(delivered: number): void {
     for (const watcher of this.#watchers) {

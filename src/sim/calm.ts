@@ -1,5 +1,5 @@
-// A-50: where nothing goes wrong, nothing much happens. A run without faults begins with an idle time:
-// one leader is elected, and from then on there are heartbeats and their answers, and nothing else.
+// A-50: a run without faults starts with an idle period. One leader is elected, and after that only heartbeats and
+// their replies are sent.
 
 import type { Judge } from './oracles/judge.ts';
 import { HEAVY_TAIL_MAX } from './time/prng.ts';
@@ -10,17 +10,17 @@ export interface CalmParts {
   readonly world: World;
   readonly plan: Plan;
   readonly judge: Judge;
-  /** How often a leader was elected, and how many messages have left a node so far. */
+  /** The number of elections and of messages sent so far. */
   counts(): { readonly elections: number; readonly messages: number };
 }
 
-/** An election takes no longer, even if the first ones to try collided. */
+/** Upper bound for an election, in election timeouts, even after split votes. */
 const ELECTION_TIMEOUTS = 10;
 const IDLE_US = 3_000_000;
 
 /**
- * A run is calm when it meets no fault, and the slowest wire and disk are faster than an election. That links
- * carry few bytes is no reason to replace a leader that gets on.
+ * A run is calm if it has no faults, and its slowest link and disk are much faster than an election timeout. Low
+ * bandwidth (`narrow`) does not count as a fault: it must not depose a leader that makes progress.
  */
 export function isCalm({ classes, delayMs, syncMs, electionTicks, tickMs, turnUs }: Plan): boolean {
   const slowestMs = HEAVY_TAIL_MAX * Math.max(2 * delayMs, syncMs) + turnUs / 1000;
@@ -43,7 +43,7 @@ export async function idleTime(parts: CalmParts): Promise<void> {
   });
 }
 
-/** One leader for the whole run. */
+/** Checks that the whole run had exactly one election. */
 export function checkElections({ judge, counts }: CalmParts): void {
   const { elections } = counts();
   judge.check(
@@ -54,7 +54,7 @@ export function checkElections({ judge, counts }: CalmParts): void {
   );
 }
 
-/** A heartbeat to each follower and its answer, and one round more at either end. */
+/** The message budget: a heartbeat and its reply for each follower, plus one extra round at the start and the end. */
 export function messagesMax({ nodes, tickMs, heartbeatTicks }: Plan, us: number): number {
   const rounds = Math.ceil(us / (tickMs * heartbeatTicks * 1000)) + 2;
   return 2 * (nodes - 1) * rounds;

@@ -1,6 +1,6 @@
 /**
- * A whole cluster in virtual time, from one seed. For testing a state machine of one's
- * own under every fault there is, see OwnMachine.
+ * A deterministic simulator that runs a whole cluster in virtual time from one seed. To test your own state machine
+ * under all its faults, see OwnMachine.
  *
  * @module kontiki/sim
  */

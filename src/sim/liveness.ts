@@ -1,6 +1,5 @@
-// The second phase of a run: everything inside a random quorum is made whole, everything outside
-// stays broken for good, and in bounded time the quorum must elect a leader, commit what clients ask
-// for, and come to equal states. Raft promises no more, and no less.
+// The liveness phase of a run. A random quorum is healed while all other nodes stay broken. Within bounded time that
+// quorum must elect a leader, commit client requests and converge to equal states.
 
 import type { LogIndex, NodeId } from '../raft/types.ts';
 import type { ProposalSink } from '../replica/driver/driver-types.ts';
@@ -31,20 +30,20 @@ export interface LivenessParts {
 }
 
 /**
- * In election timeouts, from when all run and no disk holds them up. One passes until the first node asks,
- * at most two; the rest is for those that ask at the same moment, or lack entries that others have.
+ * The bound for an election, in election timeouts from when all nodes run and no disk stalls. The first candidate needs
+ * at most two; the rest allows for split votes and candidates with short logs.
  */
 const ELECT_TIMEOUTS = 10;
-/** Where nodes run without asking first, those that can't win end the elections of the others. */
+/** The bound without pre-vote, where candidates that cannot win disrupt the elections of others. */
 const ELECT_UNASKED_TIMEOUTS = 60;
 /** Generous, since snapshots take their time. */
 const CONVERGE_TIMEOUTS = 60;
-/** A write that is in flight for longer began when something was still wrong with the disk. */
+/** A write in flight for longer than this began while the disk still had a fault. */
 const WRITE_MS_MAX = 20;
 const SLACK_US = 20_000_000;
 const LOOK_US = 20_000;
 const PROPOSE_US = 500_000;
-/** What was in flight before this pause has reached a log after it, or is lost. */
+/** After this pause, any change that was in flight has reached a log or is lost. */
 const FREEZE_US = 100_000;
 
 export class Liveness implements ProposalSink {
@@ -62,7 +61,7 @@ export class Liveness implements ProposalSink {
 
   failed(): void {}
 
-  /** Runs the phase. A cluster that lost its quorum for good promises nothing. */
+  /** Runs the phase. Nothing is checked if the cluster has lost its quorum for good. */
   async run(): Promise<void> {
     const { judge } = this.#parts;
     await this.#freeze();
@@ -84,7 +83,7 @@ export class Liveness implements ProposalSink {
     };
     await this.#until('A-47', boundUs, serves, 'commits nothing');
     const convergeUs = SLACK_US + CONVERGE_TIMEOUTS * electionUs;
-    // First while clients go on writing: a lagging node must gain on them.
+    // Clients keep writing during this first check, so a lagging node must catch up under load.
     const { commitIndex } = this.#parts.shadow;
     const caughtUp = () => this.#haveApplied(commitIndex);
     await this.#until(
@@ -100,7 +99,7 @@ export class Liveness implements ProposalSink {
     await this.#until('A-40', tellUs, () => this.#isTold(), 'leaves its watchers waiting');
   }
 
-  /** The longest election timeout of the quorum: somebody may be changing the setting. */
+  /** The longest election timeout in the quorum, since nodes may have different settings. */
   get #electionUs(): number {
     const { cluster, plan } = this.#parts;
     const ticks = [...this.#core].map(id => cluster.electionTicksOf(id));
@@ -130,10 +129,7 @@ export class Liveness implements ProposalSink {
     });
   }
 
-  /**
-   * No change of membership that is still on its way from the operator may put the quorum out of
-   * office that is chosen next: the last ones reach a log, or never will.
-   */
+  /** Lets pending membership changes finish or fail, so that none can invalidate the quorum that is chosen next. */
   async #freeze(): Promise<void> {
     const { cluster, network, world, plan, operator } = this.#parts;
     network.mood.takesChanges = false;
@@ -143,7 +139,7 @@ export class Liveness implements ProposalSink {
     await world.runUntil(Math.max(world.now, tries) + FREEZE_US);
   }
 
-  /** All lose power at once, and come back with nobody asking for anything: it is all still there. */
+  /** Cuts the power of all nodes and restarts them. All committed entries must come back without any new proposal. */
   async #restart(boundUs: number): Promise<void> {
     const { cluster, shadow, judge } = this.#parts;
     if (judge.violation !== null) return;
@@ -158,7 +154,7 @@ export class Liveness implements ProposalSink {
     await this.#until('A-48', boundUs, isBack, what);
   }
 
-  /** Nodes with whole disks, in random order, until they are a quorum of all that may count. */
+  /** Picks nodes with intact disks at random, until they form a quorum of every configuration that may be in effect. */
   #chooseCore(): boolean {
     const { cluster, shadow, chance, workload } = this.#parts;
     const configs = shadow.liveConfigurations(cluster.founding);
@@ -171,8 +167,8 @@ export class Liveness implements ProposalSink {
       if (counts) this.#core.add(id);
     }
     if (!this.#isQuorum()) return false;
-    // A node that has lost nothing but its state gets it from that quorum, unless a member is of
-    // the release before, whose nodes do not ask for a state.
+    // A node that lost only its state fetches it from that quorum, unless a node may use the old wire version, which
+    // cannot request it.
     if (this.#parts.plan.encode) return true;
     for (const { id, isUsable, shadow: own } of cluster.members) {
       if (isUsable && own.lacksState && own.hasWholeLog) this.#core.add(id);
@@ -200,8 +196,7 @@ export class Liveness implements ProposalSink {
     });
     for (const member of cluster.members) {
       if (this.#core.has(member.id)) continue;
-      // A node outside of the quorum is dead, or alive behind a wall that lets nothing in, and
-      // perhaps nothing out.
+      // A node outside the quorum is dead, or running but cut off from incoming and perhaps outgoing messages.
       if (chance.chance(0.5)) cluster.kill(member, 'lost');
       for (const id of this.#core) {
         network.cut(id, member.id);
@@ -210,7 +205,7 @@ export class Liveness implements ProposalSink {
       if (member.isUsable) member.state = member.state === 'down' ? 'gone' : member.state;
     }
     for (const id of this.#core) {
-      // Messages that are still on their way, and late, would hold up all that comes after them.
+      // Delayed messages still in flight would block all later ones.
       for (const other of this.#core) if (id < other) network.reset(id, other);
       const member = cluster.member(id)!;
       Object.assign(member.disk.mood, { slowness: 1, full: null, failNextSync: false, dieAt: 0 });
@@ -241,7 +236,7 @@ export class Liveness implements ProposalSink {
     for (const id of this.#core) {
       const member = cluster.member(id)!;
       if (member.state === 'down' && member.restartAt <= world.now) cluster.start(member);
-      // A node that stopped when the fault was in flight is cleared away a moment later.
+      // A node that stopped during a fault is killed a moment later.
       if (member.state === 'down' && member.restartAt > world.now + 1e6) member.restartAt = 0;
     }
   }
@@ -274,7 +269,7 @@ export class Liveness implements ProposalSink {
     return this.#haveApplied(report.commitIndex);
   }
 
-  /** Every watcher on a node of the quorum has been told everything. */
+  /** Whether every watcher on a node of the quorum has received all events. */
   #isTold(): boolean {
     const config = this.#leader()?.driver?.report().raft.config;
     if (config === undefined) return false;
@@ -288,7 +283,7 @@ export class Liveness implements ProposalSink {
     if (config === undefined) return false;
     return [...this.#core].every(id => {
       const member = this.#parts.cluster.member(id)!;
-      // A node that was removed in the meantime is told nothing any more.
+      // A node that was removed in the meantime receives no more entries.
       if (!config.voters.includes(id) && !config.learners.includes(id)) return true;
       return (member.driver?.appliedIndex ?? 0) >= index;
     });

@@ -1,5 +1,5 @@
-// A failed run as a page of text: how to replay it, what was broken, what had been done to the
-// cluster, and the last steps of all nodes side by side.
+// Formats a failed run as text: how to replay it, the violated property, the injected faults, and the last steps of all
+// nodes side by side.
 
 import type { TraceEvent } from '../raft/trace.ts';
 import type { NodeId } from '../raft/types.ts';
@@ -7,9 +7,9 @@ import { PROPERTIES } from './oracles/properties.ts';
 import type { FaultRecord, SimResult } from './types.ts';
 
 export interface ReportOptions {
-  /** How a person runs this seed again. */
+  /** Returns the command that replays a seed. */
   readonly command?: (seed: number) => string;
-  /** A file with the steps of this run, for those that the playground can not run again. */
+  /** The path of a trace file, for runs that the playground cannot replay from the seed. */
   readonly trace?: string | null;
   readonly rowsMax?: number;
   readonly faultsMax?: number;
@@ -40,7 +40,7 @@ export function failureReport(result: SimResult, options: ReportOptions = {}): s
   return lines.join('\n');
 }
 
-/** The playground can't run the state machine of somebody else, so it gets the steps as a file. */
+/** The playground cannot run a user's state machine, so it gets such a run as a trace file. */
 function watchLine({ stack }: SimResult, command: string, trace: string | null): string[] {
   if (stack !== 'own') return [`  watch:  ${command} --open`];
   return trace === null ? [] : [`  watch:  npx kontiki playground, and drop ${trace} on the page`];
@@ -60,7 +60,7 @@ function faultLines(faults: readonly FaultRecord[], max: number): string[] {
   ];
 }
 
-/** One column a node, one row a step. */
+/** Formats the trace with one column per node and one row per step. */
 export function columns(result: Pick<SimResult, 'trace'>, rowsMax: number): string[] {
   const rows = result.trace.filter(({ event }) => isWorthARow(event)).slice(-rowsMax);
   if (rows.length === 0) return [];

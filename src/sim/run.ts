@@ -26,12 +26,15 @@ import type { CreateWorkload, Workload } from './workloads/workload.ts';
 
 const TRACE_MAX = 400;
 
-/** Runs one seed. Resolves whatever happens: a violation is a result, too. */
+/** Runs one seed. A violation does not reject the promise; it is part of the result. */
 export function simulate(options: SimulateOptions): Promise<SimResult> {
   return simulateWorkload(options, workloadFor(options.stack ?? 'core'));
 }
 
-/** As simulate(), with a workload, and so a state machine, of the caller's. Runs of the past and of instances bring their own. */
+/**
+ * Like simulate(), with the caller's workload and state machine. Plans with backup or instance faults use their own
+ * workload.
+ */
 export async function simulateWorkload(
   options: SimulateOptions,
   createWorkload: CreateWorkload,
@@ -174,7 +177,7 @@ class Simulation {
     this.#traffic.check(this.#judge, this.#plan, {
       simulatedMs: this.#world.nowMs,
       members: this.#cluster.members.length,
-      // Services write of their own accord as well: renewed locks, runs of schedules, births.
+      // Nodes also write without clients: lock renewals, schedule runs and membership records.
       operations: Math.max(this.#clients.called.length, this.#shadow.commitIndex),
     });
   }

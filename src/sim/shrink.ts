@@ -1,7 +1,6 @@
-// Makes a failing run small enough to be understood: a smaller cluster, fewer kinds of trouble, a
-// shorter time, fewer faults, fewer operations, as long as the same property stays broken. Faults and
-// operations have numbers and generators of their own (schedule.ts), so leaving some out leaves the
-// others what they were.
+// Shrinks a failing run while the same property stays violated: a smaller cluster, fewer fault classes, less time,
+// fewer faults and fewer operations. Faults and operations have their own numbers and random streams (schedule.ts), so
+// dropping some leaves the others unchanged.
 
 import { drawPlan } from './faults/swarm.ts';
 import { simulateWorkload } from './run.ts';
@@ -12,7 +11,7 @@ import type { CreateWorkload } from './workloads/workload.ts';
 export interface ShrinkOptions {
   readonly createWorkload: CreateWorkload;
   readonly runsMax?: number;
-  /** Asked before each run: the caller's clock. */
+  /** Called before each run; return true to stop, for example at a deadline. */
   readonly isOver?: () => boolean;
   /** Awaited after each run: the caller may let its event loop turn. */
   readonly onRun?: (runs: number, smallest: SimResult) => void | Promise<void>;
@@ -27,12 +26,12 @@ export interface Shrunk {
 type Only = NonNullable<SimulateOptions['only']>;
 
 const RUNS_MAX = 2000;
-/** A failure that these don't make small is looked for elsewhere. */
+/** If this many runs do not make the failure small, other seeds are tried. */
 const REDUCE_RUNS = 250;
-/** What a person can follow. */
+/** The size below which a failure is easy to follow. */
 const FAULTS_SMALL = 5;
 const OPERATIONS_SMALL = 20;
-/** Runs cheap enough to try many seeds: so much virtual time. */
+/** Durations, in virtual time, that are short enough to try many seeds. */
 const BRIEF_MS = [2000, 4000, 8000] as const;
 const SEEDS_ELSEWHERE = 150;
 /** A run whose end is this near to its violation is short enough. */
@@ -43,7 +42,7 @@ export async function shrink(start: SimulateOptions, how: ShrinkOptions): Promis
   const shrinker = new Shrinker(how);
   const first = await shrinker.run(start);
   if (first.violation === null) throw new RangeError(`seed ${start.seed} breaks nothing`);
-  // All that the seed drew is pinned down: changing one setting must not draw the others again.
+  // Pin the whole plan, so that changing one setting does not redraw the others.
   shrinker.accept({ ...start, plan: first.plan }, first);
   await shrinker.reduce(REDUCE_RUNS);
   if (!shrinker.isSmall) {
@@ -81,7 +80,7 @@ class Shrinker {
     return faults.length + operations.length;
   }
 
-  /** Until nothing more can be left out, or so many runs are over. */
+  /** Shrinks until nothing more can be dropped, or `runsMax` runs are used up. */
   async reduce(runsMax: number): Promise<void> {
     this.#runsMax = Math.min(this.#how.runsMax ?? RUNS_MAX, runsMax);
     await this.shorten();
@@ -95,8 +94,8 @@ class Shrinker {
   }
 
   /**
-   * Some failures hang on the exact course of a long run, and any change undoes them. The same trouble
-   * in a brief run of another seed mostly leads to the same place.
+   * Searches short runs of other seeds for the same violation. Some failures depend on the exact course of a long run,
+   * and vanish with any change.
    */
   async lookElsewhere(): Promise<void> {
     this.#runsMax = this.#how.runsMax ?? RUNS_MAX;
@@ -131,7 +130,7 @@ class Shrinker {
     return { options, result: this.#result, runs: this.#runs };
   }
 
-  /** What comes after the violation does not matter, and often little of what comes before. */
+  /** Shortens the run: everything after the violation is irrelevant, and often much before it. */
   async shorten(): Promise<void> {
     const { violation, plan } = this.#result;
     const enough = Math.ceil(violation!.timeMs) + 1;
@@ -140,7 +139,7 @@ class Shrinker {
       return;
     }
     if (enough <= plan.durationMs) return;
-    // It shows only when the time is over: in the liveness phase, or in the history as a whole.
+    // The violation shows only at the end: in the liveness phase, or in the complete history.
     await this.#try({ plan: { liveness: false } });
     for (let share = 0.1; share < 0.8; share *= 2) {
       const durationMs = Math.ceil(plan.durationMs * share);
@@ -148,7 +147,7 @@ class Shrinker {
     }
   }
 
-  /** Settings of their own, and ambient trouble, one after the other. */
+  /** Tries simpler settings and fewer constant faults, one change at a time. */
   async simplify(): Promise<void> {
     for (const simpler of SIMPLER) {
       const change = simpler(this.#result.plan);
@@ -169,7 +168,7 @@ class Shrinker {
     }
   }
 
-  /** What broke it mostly happened just before. */
+  /** Tries keeping only the last few, because the cause usually comes just before the violation. */
   async #keepLast(what: keyof Only): Promise<void> {
     const all = this.#happened(what);
     for (let count = 1; count < all.length / 2; count *= 2) {
@@ -212,7 +211,7 @@ class Shrinker {
   }
 }
 
-/** Settings that the seed would not have drawn: what a person has to type. */
+/** Returns the settings that differ from those the seed would draw, which a replay must specify. */
 function differences({ seed, plan = {} }: SimulateOptions, start: SimulateOptions): Partial<Plan> {
   const drawn = drawPlan({ ...start, seed }) as unknown as Readonly<Record<string, unknown>>;
   // Without its classes a seed draws differently from there on, so then everything is named.

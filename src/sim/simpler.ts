@@ -1,5 +1,5 @@
-// What makes a run simpler: smaller clusters, fewer clients, links and disks that behave. The shrinker
-// tries each alone, in this order: what saves most time first.
+// The simplifications that the shrinker tries on a plan: smaller clusters, fewer clients, reliable links and disks.
+// Those that save the most time come first.
 
 import { DEFAULTS } from '../raft/config.ts';
 import { AMBIENT, SESSIONS_MAX } from './faults/swarm.ts';

@@ -1,5 +1,5 @@
-// what must happen now and then. A sweep in which no disk was ever full, or no watch ever fell
-// behind, proves nothing about either, however green it is. Each class of fault counts as well.
+// coverage events that a long sweep must see, including every fault class. A sweep in which no disk was ever
+// full, or no watch ever fell behind, says nothing about those cases.
 
 import type { SweepSummary } from './sweep.ts';
 import { FAULT_CLASSES, NODE_FAULT_CLASSES, type Stack } from './types.ts';

@@ -1,4 +1,4 @@
-// The page that a sweep ends with.
+// Formats the summary of a sweep.
 
 import type { SweepSummary } from './sweep.ts';
 

@@ -1,4 +1,4 @@
-// Many seeds, one after the other, and what they amount to.
+// Runs many seeds in sequence and sums up their results.
 
 import { simulateWorkload } from './run.ts';
 import type { FaultClass, SimResult, SimulateOptions } from './types.ts';
@@ -12,7 +12,7 @@ export interface SweepOptions {
   readonly createWorkload: CreateWorkload;
   readonly stack?: SimulateOptions['stack'];
   readonly plan?: SimulateOptions['plan'];
-  /** Asked before each seed: the caller's clock. */
+  /** Called before each seed; return true to stop, for example at a deadline. */
   readonly isOver?: () => boolean;
   /** Every so many seeds one is run twice, and the hashes compared; 0: never. */
   readonly twiceEvery?: number;
@@ -102,7 +102,7 @@ function add(summary: SweepSummary, { seed, stats, violation }: SimResult): void
   }
 }
 
-/** Sums of two sweeps, for those that ran side by side. */
+/** Adds up the summaries of two parallel sweeps. */
 export function merge(a: SweepSummary, b: SweepSummary): SweepSummary {
   const sum: SweepSummary = { ...a, failures: [...a.failures, ...b.failures] };
   for (const key of ['faults', 'checks', 'marks'] as const) {

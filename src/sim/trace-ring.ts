@@ -1,4 +1,4 @@
-// The last steps of all cores: what a failure report shows.
+// A ring buffer of the last steps of all cores, for failure reports.
 
 import type { TraceEvent } from '../raft/trace.ts';
 

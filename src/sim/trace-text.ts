@@ -1,4 +1,4 @@
-// A run as a file for the playground: a JSON value for each step, and one for what was broken at the end.
+// Encodes a run as a trace file for the playground: one JSON line per step, and a last one for the violation.
 
 import type { TraceEvent } from '../raft/trace.ts';
 import type { Violation } from './types.ts';
@@ -13,7 +13,7 @@ export function stepLine(
   return `${JSON.stringify({ timeMs, ...sent, ...event, ...(down.length > 0 && { down }) })}\n`;
 }
 
-/** Nothing for a run that broke nothing. */
+/** Returns an empty string for a run without a violation. */
 export function verdictLine(violation: Violation | null): string {
   if (violation === null) return '';
   const { timeMs, property, message } = violation;

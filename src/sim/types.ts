@@ -1,5 +1,5 @@
-// What goes into a simulation and what comes out. Plain data: a plan can be printed, changed and
-// replayed, and a result can cross a thread.
+// The inputs and results of a simulation. They are plain data, so a plan can be printed, edited and replayed, and a
+// result can be sent between threads.
 
 import type { Explanation } from '../check/explain.ts';
 import type { TraceEvent } from '../raft/trace.ts';
@@ -7,18 +7,18 @@ import type { NodeId } from '../raft/types.ts';
 import type { Theme } from './faults/themes.ts';
 
 /**
- * Kinds of trouble. A seed draws a subset (swarm testing: leaving some out finds more).
- * - links that only lose: `loss`, `delay`, `partition`, `flap`, `clog`, `reset` (all in flight);
- * - links worse than TCP can be: `duplicate`, `reorder`; bytes that change on the way: `corrupt`;
- * - what is in flight when a process ends, and reaches the next one: `held`;
- * - processes: `crash`, `crashAtOperation`, `pause`, `starve`, and `clock` (drift and steps);
- * - time: `suspend` (a machine is paused with its clock), `settings` (nodes with other election
- *   timeouts), `slowApply` (commands that hold up the process);
- * - disks: `tornWrites` (a crash keeps any subset), `slowDisk`, `fsyncError`, `fullDisk`, `bitRot`,
- *   `staleSector`, `misdirected`, `lostDisk`; and those that forget what they confirmed (amnesia.ts):
- *   `oldImage`, `fsyncLie`; and `lostState`: snapshots and database are damaged, and the log is whole;
- * - `ambush`: one of these, at the moment at which it does most harm (ambush.ts);
- * - operators: `membership`, `transfer`, `snapshot` (frequent ones), `campaign`.
+ * The fault classes. Each seed draws a subset, because leaving some out finds more bugs (swarm testing).
+ * - links that lose or delay messages: `loss`, `delay`, `partition`, `flap`, `clog`, `reset` (drops all in flight);
+ * - links worse than TCP: `duplicate`, `reorder`, `corrupt`;
+ * - `held`: messages sent to a dead process reach its successor;
+ * - processes: `crash`, `crashAtOperation`, `pause`, `starve`, and `clock` (drift and jumps);
+ * - time: `suspend` (a machine is paused with its clock), `settings` (different election timeouts), `slowApply`
+ *   (commands that block the process);
+ * - disks: `tornWrites` (a crash keeps any subset), `slowDisk`, `fsyncError`, `fullDisk`, `bitRot`, `staleSector`,
+ *   `misdirected`, `lostDisk`; the rollbacks `oldImage` and `fsyncLie`; and `lostState` (snapshots and database are
+ *   damaged, but the log is intact);
+ * - `ambush`: one of these faults, targeted at a critical Raft event;
+ * - operators: `membership`, `transfer`, `snapshot` (frequent snapshots), `campaign`.
  */
 export const FAULT_CLASSES = [
   'loss',
@@ -58,18 +58,18 @@ export const FAULT_CLASSES = [
 ] as const;
 
 /**
- * Trouble that only the stack `node` can meet, for it is about the API of a node:
- * - `close`: a node is closed in good order while it is used, and started again;
- * - `move`: a node starts again at another address, and only its own settings know;
- * - `narrow`: links carry so many bytes a second and no more;
- * - `founders`: one founder is started with another list of members, until a person corrects it.
+ * Fault classes of the `node` stack only:
+ * - `close`: a node is closed gracefully while in use, and restarted;
+ * - `move`: a node restarts at another address;
+ * - `narrow`: links have limited bandwidth;
+ * - `founders`: one initial member starts with a wrong peer list, until the operator corrects it.
  */
 export const NODE_FAULT_CLASSES = ['close', 'move', 'narrow', 'founders'] as const;
 
 /**
- * Mistakes with backups, which may lose acknowledged writes. No seed draws them; a plan that names one gets a run
- * of another kind (past/past-run.ts):
- * - `disksSetBack`: one whole disk, or those of a majority, are as on an earlier day;
+ * Backup mistakes, which may lose acknowledged writes. No seed draws them; a plan that names one gets a special kind of
+ * run (past/past-run.ts):
+ * - `disksSetBack`: one disk, or those of a majority, are rolled back to an earlier copy;
  * - `partsSetBack`: some of log, snapshots, identity and state are older than the rest;
  * - `disksSwapped`: two nodes get each other's disks;
  * - `foreignBackup`: a node gets another node's copy, or parts of it.
@@ -83,8 +83,8 @@ export const PAST_FAULT_CLASSES = [
 export type PastFaultClass = (typeof PAST_FAULT_CLASSES)[number];
 
 /**
- * What happens to interchangeable instances. No seed draws these; a plan that names one makes a run of its own kind
- * (instances/episodes.ts). `wrongList`: the source of addresses lags, fails and goes back in time.
+ * Fault classes for interchangeable instances. No seed draws them; a plan that names one gets a special kind of run
+ * (instances/episodes.ts). With `wrongList`, discovery lags, fails and returns stale answers.
  */
 export const INSTANCE_FAULT_CLASSES = [
   'roughStart',
@@ -111,7 +111,7 @@ export type Stack = 'core' | 'kv' | 'node' | 'own';
 
 /** Everything that a seed decides before the run begins. Times in virtual milliseconds. */
 export interface Plan {
-  /** The corner that this plan goes to; null for most (themes.ts). */
+  /** The risky area on which this plan concentrates; null for most plans (themes.ts). */
   readonly theme: Theme | null;
   readonly nodes: number;
   readonly durationMs: number;
@@ -122,15 +122,15 @@ export interface Plan {
   readonly inflightMessagesMax: number;
   readonly trailingEntries: number;
   readonly leaseReads: boolean;
-  /** The share of nodes that ask before they raise the term (§9.6). */
+  /** The share of nodes that use pre-vote (§9.6). */
   readonly preVoteShare: number;
-  /** A commit goes with the next append instead of at once. */
+  /** A new commit index is sent with the next append, not at once. */
   readonly commitsTravelAlong: boolean;
-  /** Bare drivers sign their leaderships, as whole nodes always do (raft/marks.ts). */
+  /** Bare drivers give each leadership a unique mark, as whole nodes always do (raft/marks.ts). */
   readonly marksLeaderships?: boolean;
-  /** Bytes of entries that a leader takes beyond its commit. */
+  /** The most bytes of uncommitted entries that a leader accepts. */
   readonly uncommittedBytesMax: number;
-  /** Sessions of clients that are remembered; the one used longest ago goes first. */
+  /** The most client sessions kept; the least recently used one is evicted first. */
   readonly sessionsMax: number;
   readonly snapshotCount: number;
   readonly snapshotChunkBytes: number;
@@ -158,14 +158,11 @@ export interface Plan {
   readonly faultEveryMs: number;
   readonly classes: readonly FaultClass[];
   /**
-   * Damage spares nothing: no quorum of whole disks need be left. The cluster may stop then, and is
-   * not asked to live; what was acknowledged must not change or vanish all the same.
+   * Damage may hit a majority of the disks. The cluster may then stop, and liveness is not checked, but acknowledged
+   * writes must still never change or vanish silently.
    */
   readonly beyondAtlas: boolean;
-  /**
-   * Of the disks that are lost, the share that an empty one replaces under the old id, if the
-   * cluster can bear that.
-   */
+  /** The share of lost disks that are replaced by an empty one under the old id, where that is safe. */
   readonly emptyDiskShare: number;
   readonly clients: number;
   /** Operations of all clients together. */
@@ -176,7 +173,7 @@ export interface Plan {
   readonly leaseShare: number;
   readonly keys: number;
   readonly clientTimeoutMs: number;
-  /** Mean time between two looks at the durable image of a disk. */
+  /** Mean time between two checks of a disk's durable contents. */
   readonly probeEveryMs: number;
   readonly liveness: boolean;
 }
@@ -191,7 +188,7 @@ export interface SimulateOptions {
     readonly faults?: readonly number[];
     readonly operations?: readonly number[];
   };
-  /** Only these properties count: what would one check alone have found? */
+  /** Only violations of these properties count. This shows what one check finds on its own. */
   readonly properties?: readonly string[];
   /** Called with every step of every core; `sentMs`: when the message that it received was sent, or null. */
   readonly onTrace?: (
@@ -205,14 +202,14 @@ export interface SimulateOptions {
   readonly traceMax?: number;
 }
 
-/** A fact that must hold and did not. */
+/** A violated invariant. */
 export interface Violation {
   /** The property's id: `A-01` and the like, see properties.ts. */
   readonly property: string;
   readonly message: string;
   readonly timeMs: number;
   readonly node: NodeId;
-  /** Of a history that no order explains: what clients saw, the contradiction marked. */
+  /** For a history that is not linearizable: the clients' operations, with the contradiction marked. */
   readonly explanation?: Explanation;
 }
 
@@ -238,11 +235,11 @@ export interface SimStats {
   readonly snapshotsTaken: number;
   readonly snapshotsInstalled: number;
   readonly membershipChanges: number;
-  /** Times each invariant was looked at. */
+  /** How often each invariant was checked. */
   readonly checks: Readonly<Record<string, number>>;
   /** Times each class of fault really happened. */
   readonly faults: Readonly<Partial<Record<FaultClass, number>>>;
-  /** What should happen now and then in a sweep; the tests of sweeps ask for each mark. */
+  /** How often each coverage event occurred. */
   readonly marks: Readonly<Record<string, number>>;
 }
 

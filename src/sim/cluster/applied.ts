@@ -1,5 +1,5 @@
-// What the state machines of all nodes did, compared with each other: the state after each index,
-// commands of sessions, commands that somebody was told would never be applied.
+// Compares the state machines of all nodes: the state after each index, the commands of sessions, and the commands that
+// a client was told would never be applied.
 
 import type { Entry, LogIndex, NodeId } from '../../raft/types.ts';
 import type { Judge } from '../oracles/judge.ts';
@@ -12,7 +12,7 @@ export class AppliedTable {
   readonly #sessions = new Map<number, LogIndex>();
   readonly #operations = new Map<number, LogIndex>();
   readonly #refused = new Map<number, string>();
-  /** The highest index that a client was told of. */
+  /** The highest index acknowledged to any client. */
   acknowledged: LogIndex = 0;
 
   constructor(judge: Judge) {

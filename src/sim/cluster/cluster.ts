@@ -1,5 +1,5 @@
-// A whole cluster of production nodes in one process: starts, kills and watches them. What happens
-// to it is decided elsewhere (faults.ts, clients.ts); here is only how.
+// A cluster of production nodes in one process. This file starts, kills and observes the nodes; faults.ts and
+// clients.ts decide when.
 
 import { KontikiError } from '../../base/errors.ts';
 import type { RaftConfig } from '../../raft/config.ts';
@@ -34,9 +34,9 @@ import { type Incarnation, Member } from './member.ts';
 import { drawApplyUs, drawDrift, drawSlowness, settingsOf } from './traits.ts';
 
 const NO_CONFIG: Configuration = { voters: [], outgoing: [], learners: [], learnersNext: [] };
-/** The process of a node that stopped by itself is cleared away after this time. */
+/** Delay before the process of a node that stopped itself is killed. */
 const CLEAR_US = 20_000;
-/** The longest pause before a node that stops by itself again and again is started. */
+/** The longest backoff before restarting a node that keeps stopping. */
 const RESTART_US_MAX = 2_000_000;
 /** A node that halts has stopped within this time. */
 const STOPPED_US = 1_000_000;
@@ -71,7 +71,7 @@ export class Cluster {
     for (const id of voters) this.add(id, true);
   }
 
-  /** A node with an empty disk. Unless it is a founder, somebody must add it to the cluster. */
+  /** Adds a node with an empty disk. Unless it is an initial member, the operator must add it to the configuration. */
   add(id: NodeId, isFounder = false): Member {
     const { world, seed, plan, shadow } = this.#parts;
     const chance = Prng.stream(seed, 'node', id);
@@ -80,8 +80,8 @@ export class Cluster {
     const driftPpm = drawDrift(plan.driftPpm, chance);
     const cell = plan.durableMachine ? { bytes: null } : null;
     const member = new Member(id, disk, shadow.node(id), { driftPpm, cell, isFounder });
-    // V8 puts a function that is written where it is assigned to a property among the old objects; there
-    // it holds all of a run until the next full collection. Named first, it goes with the run.
+    // V8 allocates a function literal that is assigned directly to a property in the old generation, where it would
+    // retain the whole run until the next full collection. Naming it first avoids that.
     const died = () => {
       world.after(0, 'fault', null, () => this.kill(member, this.#anyLoss(chance)));
     };
@@ -103,7 +103,7 @@ export class Cluster {
     return this.members.find(member => member.id === id);
   }
 
-  /** Somebody changes a setting node by node, and is not through yet. */
+  /** Nodes may have different election timeouts, as during a rolling change of that setting. */
   electionTicksOf(id: NodeId): number {
     const { seed, plan } = this.#parts;
     const factor = Prng.stream(seed, 'settings', id).pick([1, 1, 2, 5]);
@@ -114,7 +114,7 @@ export class Cluster {
     return this.members.filter(({ isRunning }) => isRunning);
   }
 
-  /** The leader of the highest term, as far as leaders know. */
+  /** The running node that believes it leads in the highest term. */
   leader(): Member | null {
     let best: Member | null = null;
     for (const member of this.running()) {
@@ -139,20 +139,20 @@ export class Cluster {
     member.incarnation = incarnation;
     process.enter(() => {
       tracked(process, this.#boot(member, incarnation)).catch(error => {
-        // A driver that fails to start tells it by an event as well.
+        // A driver that fails to start also reports that through its `stopped` event.
         if (!process.isDead && incarnation.driver === null) this.#refused(member, error);
       });
     });
   }
 
-  /** The node goes down, to come back elsewhere; null when that can't be. */
+  /** Kills the node so that it restarts at another address. Returns that address, or null if it cannot move. */
   move(member: Member): string | null {
     const address = this.#parts.workload.move?.(member) ?? null;
     if (address !== null) this.kill(member, null);
     return address;
   }
 
-  /** Stops a node in good order; its process ends when nothing is left open. */
+  /** Closes a node gracefully, and then ends its process. */
   close(member: Member): void {
     const { incarnation } = member;
     const { workload } = this.#parts;
@@ -165,7 +165,10 @@ export class Cluster {
     });
   }
 
-  /** Null: the process dies and the machine goes on; else a power loss of this kind. */
+  /**
+   * With `loss` null only the process dies. Otherwise the machine loses power, and unsynced writes are treated as
+   * `loss` says.
+   */
   kill(member: Member, loss: Loss | null): void {
     const { incarnation } = member;
     if (incarnation === null) return;
@@ -189,7 +192,7 @@ export class Cluster {
     if (incarnation !== null) this.#parts.world.pause(incarnation.process, untilUs);
   }
 
-  /** Opens a copy of what is durable on this node's disk now, and compares it with the promises. */
+  /** Recovers a copy of the node's durable files, and compares the result with what the node has acknowledged. */
   probe(member: Member): void {
     const { world, judge, seed } = this.#parts;
     const { damaged, halted } = member.shadow;
@@ -271,7 +274,7 @@ export class Cluster {
   #raftConfig({ id, starts }: Member): RaftConfig {
     const { seed, plan, judge } = this.#parts;
     const chance = Prng.stream(seed, 'raft', id, starts);
-    // Drawn for the node and not for its start: it is a setting that stays.
+    // Drawn per node, not per start, because a setting survives restarts.
     const preVote = Prng.stream(seed, 'asks', id).chance(plan.preVoteShare);
     const electionTicks = this.electionTicksOf(id);
     if (electionTicks !== plan.electionTicks) judge.happened('settings');
@@ -305,7 +308,7 @@ export class Cluster {
     if (input.kind === 'applied') this.#holdUp(event);
   }
 
-  /** Commands that took their time: nothing else happened in the process meanwhile. */
+  /** Simulates slow commands by pausing the process for the time that they took. */
   #holdUp({ node, was, now }: TraceEvent): void {
     const { world, judge } = this.#parts;
     const member = this.member(node);
@@ -318,7 +321,7 @@ export class Cluster {
 
   // -------------------------------------------------------------------------- stopping
 
-  /** The core does nothing any more; the node around it must stop, and say why. */
+  /** Checks that a node whose core has halted stops with an error soon after. */
   #mustStop(id: NodeId): void {
     const { world, judge } = this.#parts;
     const incarnation = this.member(id)?.incarnation;
@@ -329,7 +332,7 @@ export class Cluster {
     });
   }
 
-  /** A node that stops by itself may have a good reason: a disk that we broke. */
+  /** Handles a node that stopped by itself. That is a violation unless an injected fault explains it. */
   #refused(member: Member, error: unknown): void {
     const { world, judge } = this.#parts;
     const failure = error instanceof KontikiError ? error : null;
@@ -343,9 +346,9 @@ export class Cluster {
     if (reason === 'stoppedByRemoval') this.#checkRemoved(member);
     member.state = 'starting';
     const { incarnation } = member;
-    // What the node still does, such as condemning its data, waits for no event of its own.
+    // Let the node's remaining promises run, such as the one that writes its data-loss marker.
     incarnation?.process.stir();
-    // Mostly the node has time to condemn its data before its process ends.
+    // Usually, but not always, the node has time to write its data-loss marker before it is killed.
     const clearUs = reason === 'stoppedByLoss' ? CLEAR_US * (1 + (world.now % 20)) : CLEAR_US;
     world.after(clearUs, 'fault', null, () => {
       if (member.incarnation !== incarnation) return;
@@ -364,7 +367,7 @@ export class Cluster {
     });
   }
 
-  /** A supervisor waits longer each time before it starts a server that stops again and again. */
+  /** The restart delay, with exponential backoff as a process supervisor applies it. */
   #patience(member: Member): number {
     const { now } = this.#parts.world;
     const again = now - member.startedAt < RESTART_US_MAX;
@@ -373,7 +376,7 @@ export class Cluster {
     return member.restartUs;
   }
 
-  /** A supervisor starts the process again, and what no sync could write is still to be seen. */
+  /** After a failed sync the process may restart without a power loss, and then still sees the unsynced data. */
   #lossAfterError({ id, starts }: Member): Loss | null {
     return Prng.stream(this.#parts.seed, 'syncError', id, starts).pick([null, 'lost']);
   }

@@ -1,5 +1,4 @@
-// A node that stops by itself, or refuses to start, must have a good reason: something that we broke
-// and that it can't do without.
+// Decides whether a node's stop, or its refusal to start, is an expected result of an injected fault.
 
 import { causesOf, KontikiError } from '../../base/errors.ts';
 import { isRemoval } from '../../replica/driver/errors.ts';
@@ -7,22 +6,21 @@ import { isRemovalReason } from '../../storage/data-loss-marker.ts';
 import { StorageError } from '../../storage/log-store.ts';
 import type { Member } from './member.ts';
 
-/** A snapshot that was no more than begun. Without it a node has all that it had before. */
+/** An unfinished snapshot file. A node loses nothing without it. */
 const BEGUN_SNAPSHOT = /snapshots\/(own|from)-/;
 
-/** The mark of the reason; null when there is none. */
+/** Returns the name of the expected failure, or null if the failure is unexpected. */
 export function excuseOf(member: Member, error: unknown): string | null {
   const { disk, shadow } = member;
   const code = codeOf(error);
   const corrupt = code === 'CORRUPT' || code === 'STORAGE_CORRUPT' || code === 'STORAGE_MISMATCH';
   if (corrupt && (shadow.lacksSome || missesDamaged(member))) return 'refusedDamage';
   if (code === 'STORAGE_LOST' && shadow.lostUpTo > 0) {
-    // Started again, the node is to refuse by itself.
+    // After a restart the node must detect the loss again by itself.
     return shadow.halted ? 'stoppedByLoss' : 'refusedLoss';
   }
   const isCondemned = code === 'LOST' || code === 'STORAGE_LOST';
-  // The data of a removed node says so as well when the node is started again.
-  // A crash may have left the mark without its reason.
+  // A removed node's data-loss marker names the removal as its reason, but a crash may have left the marker empty.
   const isRemoved = isCondemned && (isRemoval(error) || isRemovalReason(shadow.condemnedFor));
   if (code === 'REMOVED' || isRemoved) return 'stoppedByRemoval';
   if (isCondemned && shadow.halted) return 'refusedCondemned';
@@ -32,7 +30,7 @@ export function excuseOf(member: Member, error: unknown): string | null {
   return null;
 }
 
-/** A damaged snapshot file is missed only by a state machine that has to begin with it. */
+/** A damaged snapshot file matters only if the state machine has to be restored from it. */
 function missesDamaged({ shadow, incarnation, isRunning }: Member): boolean {
   const file = /^snapshots\/(\d+)-/.exec(shadow.damagedAt ?? '');
   if (!shadow.damaged || file === null || isRunning) return shadow.damaged;

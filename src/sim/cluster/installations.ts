@@ -1,5 +1,4 @@
-// What stands in the settings of each node: written by a person when the node was installed, from what
-// that person knew then, and seldom looked at again.
+// The configuration of each node, as an operator wrote it when installing the node. It is rarely updated afterwards.
 
 import type { ConfigChange, NodeId } from '../../raft/types.ts';
 import type { MemberChange } from '../../replica/members/changes.ts';
@@ -13,12 +12,12 @@ import type { Member } from './member.ts';
 export interface Installation extends Settings {
   readonly peers: Readonly<Record<number, string>>;
   readonly join: boolean;
-  /** A node that lost its disk is taken back. */
+  /** A node that lost its disk may rejoin. */
   readonly rejoin: true;
 }
 
 const FIRST_PORT = 2380;
-/** Nobody has this id. */
+/** An id that no node has. */
 const STRANGER = 999;
 
 export class Installations {
@@ -27,7 +26,7 @@ export class Installations {
   readonly #cluster: Cluster;
   readonly #of = new Map<NodeId, Installation>();
   readonly #moves = new Map<NodeId, number>();
-  /** The founder whose list is wrong; 0 when all have the same. */
+  /** The initial member whose peer list is wrong; 0 if all lists are equal. */
   #mistaken: NodeId = 0;
 
   constructor({ seed, plan, cluster }: Surroundings) {
@@ -58,7 +57,7 @@ export class Installations {
     return address;
   }
 
-  /** Gives this founder, before its first start, a list that leaves somebody out or names one too many. */
+  /** Gives this initial member, before its first start, a peer list with one member too few or too many. */
   mistake(id: NodeId): void {
     this.#mistaken = id;
   }
@@ -91,7 +90,7 @@ export class Installations {
     const { voters } = this.#cluster.founding;
     if (id !== this.#mistaken) return voters;
     const others = voters.filter(other => other !== id);
-    // A founder that is alone in its list would be a cluster of its own, and rightly so.
+    // A node that lists only itself would correctly bootstrap a cluster of its own.
     return others.length > 1 && this.#seed % 2 === 0
       ? [id, ...others.slice(1)]
       : [...voters, STRANGER];
@@ -104,7 +103,7 @@ export class Installations {
     return [...new Set([...voters, ...learners, newcomer])];
   }
 
-  /** Nodes agree on what they must agree on; the rest is everybody's own. */
+  /** Settings that must match are equal on all nodes; the others may vary per node. */
   #settings(id: NodeId): Settings {
     const { tickMs, heartbeatTicks, leaseReads, requestTimeoutMs } = this.#plan;
     const { snapshotCount, trailingEntries, classes } = this.#plan;

@@ -1,5 +1,5 @@
-// How a node begins to run on its simulated machine. The stack `core` has a bare driver with a state
-// machine; other workloads bring a Replica or a whole node (`Workload.launch`).
+// Starts a node on its simulated machine. The `core` stack runs a bare driver with a state machine; other workloads
+// start a Replica or a whole node (`Workload.launch`).
 
 import type { KontikiError } from '../../base/errors.ts';
 import type { RaftConfig } from '../../raft/config.ts';
@@ -13,7 +13,7 @@ import type { Plan } from '../types.ts';
 import type { Workload } from '../workloads/workload.ts';
 import type { Incarnation, Member } from './member.ts';
 
-/** The events that the simulator has to hear of; a driver calls more than these. */
+/** The subset of a driver's events that the simulator needs. */
 export interface LaunchEvents {
   restored(): void;
   stopped(error: KontikiError | null): void;
@@ -27,10 +27,10 @@ export interface Launch {
   readonly network: SimNetwork;
   readonly workload: Workload;
   readonly raft: RaftConfig;
-  /** Used once, in an empty store. */
+  /** The configuration with which an empty store is bootstrapped. */
   readonly initialConfig: Configuration;
   readonly events: LaunchEvents;
-  /** A core under the eyes of all checks. */
+  /** Creates a Raft core that all checks observe. */
   readonly createCore: CreateCore;
   /** Opens the log on the node's disk. Never resolves once the process is dead. */
   openStore(identity: Identity): Promise<LogStore>;

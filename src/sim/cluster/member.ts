@@ -1,5 +1,5 @@
-// One node of the simulated cluster: what lives as long as its disk, and what one incarnation of its
-// process has. Everything that runs in it is production code but clock, disk, wires and chance.
+// One node of the simulated cluster: the state that lasts as long as its disk, and its current incarnation. It runs
+// production code, with a simulated clock, disk, network and random source.
 
 import type { KontikiError } from '../../base/errors.ts';
 import type { NodeId } from '../../raft/types.ts';
@@ -20,7 +20,7 @@ import type { MachineCell } from '../workloads/workload.ts';
  */
 export type MemberState = 'down' | 'starting' | 'running' | 'broken' | 'gone';
 
-/** What one start of a node brings into being, and a kill takes away. */
+/** The objects that one start of a node creates, and that a kill destroys. */
 export interface Incarnation {
   readonly process: Process;
   readonly clock: SimClock;
@@ -36,9 +36,9 @@ export class Member {
   readonly driftPpm: number;
   /** Null for a state machine in memory. */
   readonly cell: MachineCell | null;
-  /** One of the first nodes: an empty disk means the cluster's beginning. */
+  /** Whether the node is an initial member, which bootstraps the cluster from an empty disk. */
   readonly isFounder: boolean;
-  /** So long a command holds up the whole process, in microseconds. */
+  /** The time for which each applied command blocks the process, in microseconds. */
   applyUs = 0;
   state: MemberState = 'down';
   incarnation: Incarnation | null = null;
@@ -47,9 +47,9 @@ export class Member {
   wasWiped?: boolean;
   /** When the last start began, in microseconds. */
   startedAt = 0;
-  /** How long it was waited before the last start of a node that had stopped by itself. */
+  /** The delay before the last restart of a node that had stopped by itself. */
   restartUs = 0;
-  /** Why it stopped by itself, last time it did. */
+  /** The error with which the node last stopped by itself. */
   error: KontikiError | null = null;
   /** Started again at this time, in microseconds; 0: not planned. */
   restartAt = 0;
@@ -80,7 +80,7 @@ export class Member {
     return this.incarnation?.machine ?? null;
   }
 
-  /** Has a disk with its data on it, though perhaps no process. */
+  /** Whether the node still has its disk and data, running or not. */
   get isUsable(): boolean {
     return this.state !== 'broken' && this.state !== 'gone';
   }

@@ -1,5 +1,5 @@
-// Nodes as the server runs them: a Replica around the workload's state machine. They found their cluster, keep an
-// address book, reach each other by address and birth, and take back a member that has lost its disk.
+// Runs nodes as the server does: a Replica around the workload's state machine. They bootstrap their cluster, keep an
+// address book, connect by address and replica id, and let a member that lost its disk rejoin.
 
 import { randomId } from '../../base/clock.ts';
 import { NOBODY } from '../../members/address-book.ts';
@@ -103,7 +103,7 @@ export class Replicas implements OperatorHands {
   }
 }
 
-/** A node that has lost its data, or a founder that missed the founding, can't take part before the others let it in. */
+/** False for a node that lost its data or missed the bootstrap: it cannot take part until the others admit it. */
 export function hasPlace({ isFounder, wasWiped, shadow }: Member): boolean {
   return !(isFounder || wasWiped) || shadow.durable.lastIndex > 0;
 }

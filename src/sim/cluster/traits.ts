@@ -1,4 +1,4 @@
-// What a run decides of its nodes: settings that all share, and what is peculiar to one of them.
+// Draws the Raft settings that all nodes of a run share, and the properties of single nodes.
 
 import { DEFAULTS, type RaftConfig } from '../../raft/config.ts';
 import type { Prng } from '../time/prng.ts';
@@ -14,7 +14,7 @@ export function settingsOf(plan: Plan): Omit<RaftConfig, 'id' | 'random'> {
   return { ...DEFAULTS, electionTicks, heartbeatTicks, ...window, ...kept, ...rest };
 }
 
-/** One bad disk among good ones: its writes are in flight while others elect and fall. */
+/** Makes an occasional disk much slower, so that its writes are still in flight while leaders change. */
 export function drawSlowness({ classes }: Plan, chance: Prng): number {
   return classes.includes('slowDisk') && chance.chance(0.25) ? chance.logUniform(2, 50) : 1;
 }
@@ -25,7 +25,7 @@ export function drawApplyUs({ classes, tickMs, electionTicks }: Plan, chance: Pr
   return Math.round(tickMs * electionTicks * chance.logUniform(0.1, 100));
 }
 
-/** The extremes are where promises break. */
+/** Draws clock drift. Half of the draws are the extremes, where lease guarantees are most at risk. */
 export function drawDrift(max: number, chance: Prng): number {
   if (max === 0) return 0;
   return chance.chance(0.5) ? chance.pick([-max, max]) : chance.between(-max, max);

@@ -1,6 +1,6 @@
-// Links as a user's node has them: a peer is reached at an address that somebody told, and only if the
-// two agree on their identities. Which nodes may talk is decided by the transport that clusters within one
-// process use (transport/memory.ts); the messages then take the simulated wires, with all their faults.
+// Simulated connections with production handshakes: a peer is dialled at an address, and the link comes up only if both
+// ends accept each other's identity. The memory transport (transport/memory.ts) decides which links are up; the
+// messages travel over the simulated network, with its faults.
 
 import type { Message } from '../../raft/messages.ts';
 import type { NodeId } from '../../raft/types.ts';
@@ -18,9 +18,9 @@ import type { Process } from '../time/process.ts';
 import type { World } from '../time/world.ts';
 import type { SimNetwork } from './sim-network.ts';
 
-/** How long it takes until both ends know of a change. */
+/** The time until both ends notice that a link came up or went down. */
 const HANDSHAKE_US = 1000;
-/** How often it is tried again to reach a peer, and noticed that one is out of reach. */
+/** The interval for redialling peers and detecting unreachable ones. */
 const DIAL_US = 100_000;
 
 export class AddressWires extends MemoryNetwork {
@@ -43,14 +43,14 @@ export class AddressWires extends MemoryNetwork {
     return this.#wires.isCut(from, to);
   }
 
-  /** The end of the wires that one incarnation of a node holds. */
+  /** Creates the transport for one incarnation of a node. */
   endOf(process: Process, options: MemoryTransportOptions): GuardedTransport {
     return new AddressedTransport(this, this.#wires.transport(process), process, options);
   }
 }
 
 class AddressedTransport implements GuardedTransport {
-  /** Knows who is where. */
+  /** Resolves addresses and performs handshakes. */
   readonly #directory: GuardedTransport;
   /** Carries messages. */
   readonly #wires: Transport;
@@ -99,7 +99,7 @@ class AddressedTransport implements GuardedTransport {
     const isUp = (message: Message) => this.isUp(message.to);
     if (messages.every(isUp)) return this.#wires.send(messages);
     this.#wires.send(messages.filter(isUp));
-    // The directory drops them, and says so where that is due.
+    // The directory drops these messages and reports their peers as unreachable.
     this.#directory.send(messages.filter(message => !isUp(message)));
   }
 
@@ -116,7 +116,7 @@ class AddressedTransport implements GuardedTransport {
     await this.#wires.close();
   }
 
-  /** A paused process hears of it when it goes on. */
+  /** Runs a callback in the process, or when it resumes if it is paused. */
   #tell(run: () => void): void {
     this.#process.enter(run, 'notice');
   }

@@ -1,4 +1,4 @@
-// A file of the simulated disk as a node has opened it: the node's own handle, good until it is closed.
+// A handle to a file of the simulated disk, valid until it is closed.
 
 import type { DiskFile, Done, Path } from '../../storage/disk.ts';
 import { StorageError } from '../../storage/log-store.ts';
@@ -6,7 +6,7 @@ import type { MemoryInode } from '../../storage/memory/inode.ts';
 import type { Process } from '../time/process.ts';
 import type { SimDisk } from './sim-disk.ts';
 
-/** The time that an operation of the disk takes, but for a sync. */
+/** The duration of a disk operation other than a sync. */
 export const OPERATION_US = 30;
 
 export class OpenFile implements DiskFile {

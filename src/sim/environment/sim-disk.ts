@@ -1,6 +1,6 @@
-// A node's disk: slow now and then, full, failing, lying in wait. It keeps apart what programs see
-// and what a power loss leaves, and completes every operation as an event of the world. Its own
-// and not storage's memory disk, because the log's write must cost a callback and nothing else.
+// A simulated disk that can be slow, full, failing or silently corrupt. It tracks both the visible contents and those
+// that survive a power loss, and completes each operation as a simulation event. It is separate from storage's memory
+// disk so that a log write costs only one callback.
 
 import type { Disk, DiskFile, DiskLock, Done, Path } from '../../storage/disk.ts';
 import { StorageError } from '../../storage/log-store.ts';
@@ -10,30 +10,30 @@ import { mix32, type Prng } from '../time/prng.ts';
 import type { Process } from '../time/process.ts';
 import { OPERATION_US, OpenFile } from './open-file.ts';
 
-/** How a disk behaves now; the faults change it. Times in microseconds. */
+/** The current behaviour of a disk, which faults change. Times are in microseconds. */
 export interface DiskMood {
-  /** Mean of a sync. */
+  /** The mean duration of a sync. */
   syncUs: number;
   /** Everything takes this many times longer. */
   slowness: number;
   /** Files can't grow whose paths begin with this: all of them, or snapshots only; null: none. */
   full: Path | null;
-  /** The next sync of any kind fails; what it was to write is seen and never durable. */
+  /** The next sync fails. Its data stays visible, but never becomes durable. */
   failNextSync: boolean;
   /** The process dies at the n-th operation from now; 0: it doesn't. */
   dieAt: number;
-  /** Whether that operation comes to nothing; left to chance when it is not said. */
+  /** Whether the process dies before that operation takes effect; random if not set. */
   dieBefore?: boolean;
 }
 
-/** A write that will turn out never to have happened, or to have happened elsewhere as well. */
+/** A write that is later lost (`stale`), or also lands at a wrong offset (`misdirected`). */
 interface LatentDamage {
   readonly kind: 'stale' | 'misdirected';
   file: MemoryInode | null;
   offset: number;
   before: Uint8Array;
   written: Uint8Array;
-  /** Writes to the file since; damage shows only where it is not at the log's very end. */
+  /** Writes to the file since then. The damage is applied only once it is no longer at the end of the log. */
   writesSince: number;
 }
 
@@ -78,7 +78,7 @@ export class SimDisk implements Disk {
     this.mood.dieAt = 0;
   }
 
-  /** The process is gone. Null: the machine goes on, all that was written stays to be seen. */
+  /** Detaches the dead process. With `loss` null there is no power loss, and unsynced writes stay visible. */
   release(loss: Loss | null): CrashTraces {
     this.#process = null;
     if (loss !== null) return this.#names.crash(loss, this.#chance);
@@ -86,7 +86,7 @@ export class SimDisk implements Disk {
     return { renamesLost: 0, keptSome: false, toreSome: false };
   }
 
-  /** What would be there after a power loss now. For a second opinion, never for the node. */
+  /** A copy of what would survive a power loss now, for checks only. */
   cloneDurable(process: Process, chance: Prng): SimDisk {
     const copy = new SimDisk(`${this.#name}-image`, chance, 1);
     copy.#names = this.#names.cloneDurable();
@@ -99,7 +99,7 @@ export class SimDisk implements Disk {
     return this.#names.cloneDurable();
   }
 
-  /** The disk, which nobody has open, goes back in time: all files, or those under this prefix. */
+  /** Rolls the closed disk back to an earlier image: all files, or those under this prefix. */
   putBack(image: MemoryNames, prefix: string): void {
     this.#names.putBack(image, prefix);
   }
@@ -123,7 +123,7 @@ export class SimDisk implements Disk {
     return `${path} at ${offset}`;
   }
 
-  /** The next write of the log leaves damage that shows once it is not the last one any more. */
+  /** Arranges for the next log write to be damaged, once later writes have followed it. */
   plant(kind: LatentDamage['kind']): void {
     const none = new Uint8Array(0);
     this.#latent = { kind, file: null, offset: 0, before: none, written: none, writesSince: 0 };
@@ -193,7 +193,7 @@ export class SimDisk implements Disk {
     });
   }
 
-  /** A full disk says so when a file is to grow. */
+  /** Always infinite: this disk reports that it is full only when a file grows. */
   async spareBytes(): Promise<number> {
     return Number.POSITIVE_INFINITY;
   }
@@ -209,7 +209,7 @@ export class SimDisk implements Disk {
     return this.#operate(us, apply);
   }
 
-  /** Not counted among the operations: nothing depends on it. */
+  /** Closing is not counted as an operation, because a crash there changes nothing. */
   close(owner: Process): Promise<void> {
     if (owner !== this.#process || this.#halted) return new Promise(() => {});
     this.#stir(owner);
@@ -267,7 +267,7 @@ export class SimDisk implements Disk {
     });
   }
 
-  /** A short write: a disk without room takes what goes into the space that the file has already. */
+  /** A short write: a full disk accepts only the bytes that fit into the file's existing space. */
   writeWhatFits(file: MemoryInode, offset: number, bytes: Uint8Array): void {
     const fits = Math.min(bytes.length, file.size - offset);
     if (fits <= 0) return;
@@ -285,8 +285,8 @@ export class SimDisk implements Disk {
   // -------------------------------------------------------------------------- inside
 
   /**
-   * An operation that leaves nothing for a crash to show: before, during and after it are the same
-   * to everybody else, so it takes no time and is no event. The process may die with it all the same.
+   * Runs an operation that changes nothing on disk, so it takes no time and is not an event. The process can still be
+   * made to die at it.
    */
   #look<T>(look: () => T): Promise<T> {
     const process = this.#process;
@@ -305,7 +305,10 @@ export class SimDisk implements Disk {
     process.touch();
   }
 
-  /** `apply` takes effect at once; of a sync, `settle` hears when it ends whether it was one. */
+  /**
+   * Runs a changing operation. `apply` takes effect at once; for a sync, `settle` is told at completion whether it
+   * succeeded.
+   */
   #operate<T>(us: number, apply: () => T, settle?: (isDone: boolean) => void): Promise<T> {
     const process = this.#process;
     if (process === null || this.#halted) return new Promise(() => {});
@@ -341,7 +344,7 @@ export class SimDisk implements Disk {
     });
   }
 
-  /** The time that an operation takes. It has an end, however slow a disk is. */
+  /** The duration of an operation, capped however slow the disk is. */
   #takes(us: number): number {
     return Math.min(us * this.mood.slowness, OPERATION_US_MAX);
   }
@@ -416,7 +419,7 @@ export class SimDisk implements Disk {
 
 function nothing(): void {}
 
-/** Four words stand for a batch: its header and body checksums are among them. */
+/** A cheap digest of a batch: its length and the header bytes that hold a checksum. */
 function digestOf(bytes: Uint8Array): number {
   let h = bytes.length;
   for (let i = 4; i < 12 && i < bytes.length; i++) h = mix32(h, bytes[i]!);

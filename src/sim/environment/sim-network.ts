@@ -1,6 +1,5 @@
-// The wires between the nodes of a run, and what can be wrong with them. By default a link is what
-// TCP gives: ordered, never repeating, now and then losing everything that is in flight. The
-// harsher classes (duplicates, reordering, changed bytes) are beyond it and must be survived too.
+// The simulated network and its faults. By default a link behaves like TCP: ordered, without duplicates, and sometimes
+// losing everything in flight. Duplicates, reordering and corruption go beyond TCP, and must be survived too.
 
 import type { Message } from '../../raft/messages.ts';
 import type { NodeId } from '../../raft/types.ts';
@@ -19,7 +18,7 @@ import { SimTransport } from './sim-transport.ts';
 export interface NetworkMood {
   /** Mean of the one-way delay, with a heavy tail. */
   delayUs: number;
-  /** Bytes a millisecond of each lane of a link; 0: without a bound. */
+  /** Bandwidth of each lane of a link, in bytes per millisecond; 0 for unlimited. */
   bytesPerMs: number;
   lossRate: number;
   duplicateRate: number;
@@ -29,7 +28,7 @@ export interface NetworkMood {
   queueMessagesMax: number;
   /** What was sent to a dead incarnation reaches the next one. */
   holdsOverRestart: boolean;
-  /** False: requests for membership changes that nodes hand on are lost. */
+  /** If false, forwarded membership change requests are dropped. */
   takesChanges: boolean;
   encode: boolean;
 }
@@ -38,13 +37,13 @@ export interface NetworkWatch {
   /** Every message that leaves a node, before anything happens to it. */
   sent(message: Message, process: Process): void;
   happened(what: 'loss' | 'duplicate' | 'reorder' | 'corrupt' | 'held' | 'narrow'): void;
-  /** Bytes were changed and nobody noticed. */
+  /** Called if a corrupted frame was accepted. */
   corruptionUnnoticed(message: Message): void;
 }
 
 /** How long a sender takes to notice that a link is gone. */
 const NOTICE_US = 20_000;
-/** While a message is on its way for longer, both ends hear as often that it gets on. */
+/** During a long transmission, both ends get a progress notice at this interval. */
 const PROGRESS_US = 100_000;
 
 class Link {
@@ -57,9 +56,9 @@ class Link {
   underWay = 0;
   /** Counts resets: what was sent before the last one does not arrive. */
   connection = 0;
-  /** Nothing overtakes: the arrival of the last message, and of the last snapshot chunk. */
+  /** The arrival times of the last message and the last snapshot chunk, which later ones must not precede. */
   readonly lastArrival = { messages: 0, snapshot: 0 };
-  /** Until these times the lanes carry what was sent before. */
+  /** The times until which each lane is busy with earlier messages. */
   readonly busyUntil = { messages: 0, snapshot: 0 };
 
   constructor(from: NodeId, to: NodeId) {
@@ -79,7 +78,7 @@ export class SimNetwork {
   readonly #transports = new Map<NodeId, SimTransport>();
   readonly #links = new Map<number, Link>();
   readonly #writer = new ByteWriter();
-  /** A view of a small array of its own would make V8 move that one out of its heap first. */
+  /** Buffers for encoded frames. Taking a view of a small array would make V8 move that array off its heap first. */
   readonly #slab = new PayloadSlab();
 
   constructor(world: World, chance: Prng, mood: NetworkMood, watch: NetworkWatch) {
@@ -127,7 +126,7 @@ export class SimNetwork {
     }
   }
 
-  /** The connections are reset, in the middle of whatever they carry; senders notice. */
+  /** Resets the connections between two nodes. Messages in flight are lost, and their senders are notified. */
   reset(a: NodeId, b: NodeId): void {
     for (const [from, to] of [
       [a, b],
@@ -143,8 +142,8 @@ export class SimNetwork {
   }
 
   /**
-   * Whether anything is in flight that takes at least so long from now. Where messages overtake each
-   * other nobody can tell.
+   * Whether a message in flight needs at least `us` more to arrive. Arrival times are not tracked while messages are
+   * reordered.
    */
   isSlow(us: number): boolean {
     for (const { lastArrival } of this.#links.values()) {
@@ -180,7 +179,7 @@ export class SimNetwork {
     }
     if (lossRate > 0 && this.#chance.chance(lossRate)) {
       this.#watch.happened('loss');
-      // A stream that breaks is noticed; a message that a full queue dropped may not be.
+      // A sender notices a broken stream, but not always a message dropped from a full queue.
       if (this.#chance.chance(0.5)) sender.noticeLoss(to, NOTICE_US);
       return;
     }
@@ -225,13 +224,13 @@ export class SimNetwork {
     }
   }
 
-  /** Messages of one turn leave together, and arrive as others where they are encoded. */
+  /** Records the send time for each decoded message, because decoding creates new objects. */
   #noteDeparture(first: Message, received: readonly Message[]): void {
     const sentAt = this.departures!.get(first)!;
     for (const message of received) this.departures!.set(message, sentAt);
   }
 
-  /** When the last byte has left the sender; what follows waits behind it. */
+  /** Returns the time at which the last byte leaves the sender. Later messages queue behind it. */
   #transmit(link: Link, lane: 'messages' | 'snapshot', messages: readonly Message[]): number {
     const world = this.#world;
     const from = Math.max(world.now, link.busyUntil[lane]);
@@ -294,7 +293,7 @@ export class SimNetwork {
     return received.length > 0 ? received : null;
   }
 
-  /** The highest that both ends speak, as the handshake of real links finds it. */
+  /** The highest wire version that both ends support, as a real handshake would negotiate it. */
   #versionOf({ from, to }: Link): number {
     const sender = this.#transports.get(from)?.wireVersion ?? WIRE_VERSION;
     return Math.min(sender, this.#transports.get(to)?.wireVersion ?? WIRE_VERSION);
@@ -311,14 +310,14 @@ export class SimNetwork {
   }
 }
 
-/** The consensus itself survives repeats. What is handed on for clients counts on links that don't. */
+/** Raft messages may be duplicated. Forwarded client requests rely on links that never duplicate. */
 function isRepeatable({ kind }: Message): boolean {
   return kind !== 'forward' && kind !== 'forwardChange';
 }
 
 const KIND_DIGESTS = new Map<string, number>();
 
-/** The fields that decide what a message means; entries are named by the last of them. */
+/** Hashes the significant fields of a message. */
 function digestOf(m: Message): number {
   let code = KIND_DIGESTS.get(m.kind);
   if (code === undefined) {

@@ -1,4 +1,4 @@
-// One incarnation's end of the simulated wires.
+// The transport of one incarnation on the simulated network.
 
 import type { Message } from '../../raft/messages.ts';
 import type { NodeId } from '../../raft/types.ts';
@@ -10,7 +10,7 @@ import type { SimNetwork } from './sim-network.ts';
 
 export class SimTransport implements Transport {
   readonly process: Process;
-  /** A cluster is upgraded node by node, and sometimes set back: one start in four is of the release before. */
+  /** One start in four uses the oldest wire version, as during a rolling upgrade or a rollback. */
   readonly wireVersion: number;
   readonly #network: SimNetwork;
   #events: TransportEvents | null = null;
@@ -28,7 +28,7 @@ export class SimTransport implements Transport {
     this.#network.register(this);
   }
 
-  /** Every node can reach every other: membership is the core's affair. */
+  /** Does nothing: every node can reach every other, and the core enforces membership. */
   setPeers(): void {}
 
   send(messages: readonly Message[]): void {
@@ -37,7 +37,7 @@ export class SimTransport implements Transport {
       this.#network.send(this, messages[0]!.to, [messages[0]!]);
       return;
     }
-    // Lanes are few: looked for one after the other they are found faster than in a map.
+    // With so few lanes, a linear search is faster than a map.
     const lanes: Message[][] = [];
     for (let i = 0; i < messages.length; i++) {
       const message = messages[i]!;
@@ -49,7 +49,7 @@ export class SimTransport implements Transport {
     for (let i = 0; i < lanes.length; i++) this.#network.send(this, lanes[i]![0]!.to, lanes[i]!);
   }
 
-  /** Nobody has to be dialed here: a message that is lost is lost on its way. */
+  /** Always true: there are no connections to dial, and messages are lost only in the network. */
   isUp(): boolean {
     return true;
   }

@@ -1,14 +1,13 @@
-// Trouble at the worst moment. Faults at random times rarely meet the few microseconds in which a
-// leader has appended something that nobody else has, or in which a change of membership is in one
-// log only. An ambush waits for such a moment, at whichever node it comes, and strikes there:
-// Figure 8, the membership bug of 2015 and deaf leaders are all of this kind. Which moment and which
-// blow is drawn, so the combinations that nobody thought of come as well.
+// Targeted faults (the fault class `ambush`). A fault at a random time rarely hits the microseconds in which only the
+// leader has an entry or a membership change. A targeted fault waits for such a trigger on any node and then strikes
+// that node; Figure 8 of the Raft paper and the membership bug of 2015 need this timing. Trigger and action are drawn
+// at random, so unforeseen combinations occur too.
 
 import type { TraceEvent } from '../../raft/trace.ts';
 import type { NodeId } from '../../raft/types.ts';
 import type { Prng } from '../time/prng.ts';
 
-/** What a node does that makes it worth striking. */
+/** The Raft events that can trigger a targeted fault. */
 export const MOMENTS = [
   'elected',
   'appended',
@@ -51,11 +50,11 @@ export interface Ambush {
   readonly moment: Moment;
   readonly blow: Blow;
   readonly chance: Prng;
-  /** This many such moments pass unharmed first. */
+  /** The number of matching triggers to let pass first. */
   skip: number;
 }
 
-/** With more ambushes there would be a strike at every step. */
+/** The most targeted faults that wait at once. With more, every step would trigger one. */
 const ARMED_MAX = 4;
 
 export class Ambushes {
@@ -66,7 +65,7 @@ export class Ambushes {
     this.#strike = strike;
   }
 
-  /** The oldest of too many is forgotten. */
+  /** Arms a targeted fault, dropping the oldest if there are too many. */
   lay(ambush: Ambush): void {
     this.#armed.push(ambush);
     if (this.#armed.length > ARMED_MAX) this.#armed.shift();
@@ -76,14 +75,14 @@ export class Ambushes {
     this.#armed = [];
   }
 
-  /** Hears of every step of every core. */
+  /** Called with every step of every core. */
   saw(event: TraceEvent): void {
     for (let i = 0; i < this.#armed.length; i++) {
       const ambush = this.#armed[i]!;
       if (!isMoment(ambush.moment, event) || ambush.skip-- > 0) continue;
       this.#armed.splice(i, 1);
       this.#strike(ambush, event.node);
-      // One blow a step.
+      // At most one fault per step.
       return;
     }
   }

@@ -1,17 +1,15 @@
-// Disks that go back in time. `oldImage`: a copy of the whole data, as a snapshot of a virtual machine or
-// a backup, is put back. `fsyncLie`: from some moment on the log's syncs keep nothing, which shows when
-// the power fails; what other files and the state machine have stored stays.
+// Disk rollback faults. `oldImage` restores an earlier copy of all data, as from a backup or a VM snapshot. With
+// `fsyncLie` the log's syncs stop persisting, which shows at the next power loss; other files and the state machine
+// keep their data.
 //
-// No consensus survives the loss of what a quorum was counted for, and nobody can tell (docs/adr/0010).
-// So the atlas is stricter here than for damage, which a node finds by itself: what is lost is durable
-// on a quorum of the others, the term and the vote are the same as before, no configuration is among
-// what is lost, and one node at a time has lost something.
+// No consensus protocol survives, or can detect, the loss of data that a quorum relied on (docs/adr/0010). These faults
+// therefore have stricter limits than detectable damage: the lost entries are durable on a quorum of the other nodes,
+// term and vote are unchanged, no configuration entry is lost, and only one node is affected at a time.
 //
-// A lost disk may be replaced by an empty one under the old id. That node has forgotten its votes as well,
-// but nobody can win by a second one while all others are in the term of one leader and have voted for it or
-// for nobody. It begins with the founding configuration, so there must have been no other. Whole nodes tell
-// the new replica from the old one (docs/adr/0013): there it is enough that a quorum of the others holds
-// what was on the disk.
+// A lost disk may also be replaced by an empty one under the old id. A bare driver has then forgotten its vote, so all
+// other nodes must be in the leader's term and have voted for it or not at all, and the configuration must still be the
+// initial one. Whole nodes recognise a new replica (docs/adr/0013), so for them it is enough that a quorum of the
+// others has the lost entries.
 
 import { type Configuration, type LogIndex, NO_NODE, type NodeId } from '../../raft/types.ts';
 import { MemoryNames } from '../../storage/memory/names.ts';
@@ -38,7 +36,7 @@ interface Image {
   readonly disk: MemoryNames;
   readonly cell: Uint8Array | null;
   readonly past: DurablePast;
-  /** Entries were being written: a part of them may be in it, of which `past` does not know. */
+  /** Entries were being written, so the image may contain some that `past` does not list. */
   readonly isBlurred: boolean;
 }
 
@@ -47,18 +45,18 @@ const TRIES = 40;
 
 export class Amnesia {
   readonly #parts: AmnesiaParts;
-  /** No disk goes back any more. */
+  /** Once set, no more disks are rolled back. */
   ended = false;
 
   constructor(parts: AmnesiaParts) {
     this.#parts = parts;
   }
 
-  /** Takes an image now, and puts it back later, once that is allowed; `did` is told of it then. */
+  /** Takes an image now, and restores it once that is safe. `did` then receives a description. */
   begin(what: Forgetting, chance: Prng, did: (text: string) => void): void {
     const { cluster, electionUs } = this.#parts;
     const victims = cluster.members.filter(m => m.isRunning && m.shadow.isWhole);
-    // A leader that has lost something is told so by nobody.
+    // Prefer followers: no other node would detect a leader's loss.
     const followers = victims.filter(m => !m.shadow.isLeader);
     const some = followers.length > 0 && chance.chance(0.7) ? followers : victims;
     if (some.length === 0) return;
@@ -68,7 +66,7 @@ export class Amnesia {
     this.#tryLater({ what, member, image, everyUs, did, left: TRIES });
   }
 
-  /** The node's disk is lost, and an empty one takes its place; false: that would break what Raft rests on. */
+  /** Replaces the node's disk by an empty one. Returns false if that would violate Raft's assumptions. */
   replaceDisk(member: Member, hasBirths: boolean): boolean {
     const isBorne = hasBirths ? this.#isHeldByOthers(member) : this.#mayForgetAll(member);
     if (!isBorne) return false;
@@ -93,7 +91,7 @@ export class Amnesia {
       if (!member.isUsable) return;
       const isReady = !image.isBlurred && !isTooSoon(attempt);
       if (isReady && this.#mayForget(member, image.past)) return this.#goBack(attempt);
-      // While it starts, nobody has looked yet at what its last crash has left.
+      // While the node starts, the result of its last crash has not been checked yet.
       const isOfUse = !image.isBlurred && member.shadow.votesAsIn(image.past);
       const isOld = member.isRunning && !isOfUse;
       const left = attempt.left - 1;
@@ -115,7 +113,7 @@ export class Amnesia {
     did(`node ${member.id} loses ${lost}, the last ${ms} ms`);
   }
 
-  /** Whether all is as the head of this file says. */
+  /** Whether the limits at the top of this file allow the rollback. */
   #mayForget(member: Member, past: DurablePast): boolean {
     const { cluster, shadow } = this.#parts;
     if (member.incarnation === null || !member.shadow.isWhole) return false;
@@ -159,7 +157,7 @@ export class Amnesia {
   }
 }
 
-/** A state machine on a good disk is to be ahead of the log at times. */
+/** Delays the fault until a durable state machine is ahead of the log that will be restored. */
 function isTooSoon({ what, member: { cell }, image, left }: Attempt): boolean {
   return what === 'fsyncLie' && left > TRIES / 2 && cell !== null && cell.bytes === image.cell;
 }

@@ -1,6 +1,5 @@
-// Does what the schedule says, as far as the cluster can bear it: a fault that would destroy the
-// last good copy of something committed is not injected. Every fault that really happened is
-// recorded and counted.
+// Injects the scheduled faults, and records and counts each one that happened. A fault that would destroy the last good
+// copy of committed data is skipped.
 
 import type { TraceEvent } from '../../raft/trace.ts';
 import type { NodeId } from '../../raft/types.ts';
@@ -31,16 +30,16 @@ export interface FaultParts {
   readonly network: SimNetwork;
   readonly shadow: Shadow;
   readonly operator: Operator;
-  /** Nodes tell a replica from the one that had its id before. */
+  /** Whether nodes use replica ids to tell a new replica from an earlier one with the same node id. */
   readonly hasBirths: boolean;
   /** Proposes this many commands at once at one node. */
   readonly flood: (member: Member, count: number, chance: Prng) => void;
 }
 
 const LOOK_US = 100_000;
-/** The share of the chunks after which their file is damaged. */
+/** The probability that a snapshot file is damaged after one of its chunks is sent. */
 const COPY_ROT = 0.2;
-/** Few messages take so long where links are not slow. */
+/** A delay above this counts as an occurrence of the `delay` fault. */
 const SLOW_US = 20_000;
 
 export class Faults {
@@ -87,7 +86,7 @@ export class Faults {
     this.#lookAfter();
   }
 
-  /** From here on nothing goes wrong any more. */
+  /** Stops injecting faults. */
   end(): void {
     this.#ended = true;
     this.#network.ended = true;
@@ -102,21 +101,21 @@ export class Faults {
   }
 
   /**
-   * A copy of the state that was made for followers of a durable machine is damaged while it is sent.
-   * Its node can't miss it, so it stays whole: it must go on, start again, and send another.
+   * Damages the snapshot that a durable state machine is sending to a follower. The sender does not depend on that
+   * file, so it must keep running and send a new one.
    */
   #rotCopy(id: NodeId): void {
     const { cluster, judge, plan } = this.#parts;
     const member = cluster.member(id);
     if (this.#ended || member?.cell == null || !plan.classes.includes('bitRot')) return;
     const report = member.driver?.report().raft;
-    // Else it may be a received one that the machine has still to begin with.
+    // Otherwise the file may be a received snapshot that the machine has not restored yet.
     if (report === undefined || report.appliedIndex < report.snapshotIndex) return;
     if (!this.#copies.chance(COPY_ROT)) return;
     if (member.disk.rot(this.#copies, 'snapshots/') !== null) judge.mark('copyRotted');
   }
 
-  /** Starts again what is down, each node after a while of its own; and are the links slow? */
+  /** Restarts crashed nodes after a random delay, and counts slow links. */
   #lookAfter(): void {
     const { world, cluster, network, judge } = this.#parts;
     if (this.#hasDelay && network.isSlow(SLOW_US)) judge.happened('delay');
@@ -159,7 +158,7 @@ export class Faults {
     this.#record(ambush.number, 'ambush', `node ${id}, just ${ambush.moment}: ${what}`);
   }
 
-  /** Says what was done; null: nothing could be. */
+  /** Injects one fault. Returns its description, or null if it was not possible. */
   #perform(name: FaultClass, chance: Prng): string | null {
     switch (name) {
       case 'partition':
@@ -224,7 +223,7 @@ export class Faults {
     return `${fault.what}, ${ms(durationUs)}`;
   }
 
-  /** Mostly one of the leader's: they carry entries and the chunks of snapshots. */
+  /** Resets a connection, usually one of the leader's, which carry entries and snapshot chunks. */
   #resetLink(chance: Prng): string | null {
     const { network } = this.#parts;
     const [a, b] = [this.#pickLiving(chance), this.#pickLiving(chance)];
@@ -240,7 +239,7 @@ export class Faults {
     return address && `node ${member!.id} to ${address}`;
   }
 
-  /** As a supervisor does before it ends a process: what is in flight has a while to end. */
+  /** Closes a node gracefully, as a supervisor does before it ends a process. */
   #close(chance: Prng): string | null {
     const member = this.#pickLiving(chance);
     if (member?.driver == null) return null;
@@ -273,7 +272,9 @@ export class Faults {
     return `node ${member.id}, ${ms(us)}`;
   }
 
-  /** The old leader may go deaf right after: for a while it does not know that another leads. */
+  /**
+   * Transfers leadership. Sometimes the old leader then receives no messages, and so does not learn of its successor.
+   */
   #transfer(chance: Prng): string | null {
     const { cluster, world, operator } = this.#parts;
     const old = cluster.leader();
@@ -298,7 +299,7 @@ export class Faults {
       return `node ${member.id}`;
     }
     const us = chance.heavyTail(4 * this.#electionUs);
-    // Most disks run out of room for a second copy of the state before the log does.
+    // A disk usually runs out of space for a snapshot before it does for the log.
     mood.full = chance.chance(0.5) ? 'snapshots/' : '';
     this.#parts.world.after(us, 'fault', null, () => {
       mood.full = null;
@@ -311,7 +312,7 @@ export class Faults {
     return member && `node ${member.id}: ${this.#strikes.stall(member, chance)}`;
   }
 
-  /** A clock jumps ahead, as no monotonic one should. Leases are promised clocks that do not. */
+  /** Makes a monotonic clock jump ahead. Skipped with lease reads, which assume that clocks do not jump. */
   #stepClock(chance: Prng): string | null {
     const member = this.#pickLiving(chance);
     if (member === null || this.#parts.plan.leaseReads) return null;
@@ -320,7 +321,9 @@ export class Faults {
     return `node ${member.id} jumps ${ms(us)}`;
   }
 
-  /** The atlas: a node's data is damaged only while the others hold a quorum of whole disks. */
+  /**
+   * Damages a node's data, but only while a quorum of the other nodes has intact disks, unless the plan says otherwise.
+   */
   #damage(
     name: 'bitRot' | 'staleSector' | 'misdirected' | 'lostDisk',
     chance: Prng,
@@ -347,7 +350,10 @@ export class Faults {
     }
   }
 
-  /** What the log goes on from is damaged while others have it. The node must start, and get it from them. */
+  /**
+   * Damages a node's snapshot and state machine, but not its log. The node must start and fetch the state from the
+   * others.
+   */
   #loseState(chance: Prng): string | null {
     const victims = this.#parts.cluster.members.filter(m => m.isUsable && m.shadow.isWhole);
     const able = victims.filter(({ id }) => this.canLose(id));
@@ -362,7 +368,7 @@ export class Faults {
     return `node ${member.id}: ${place ?? 'its database'}`;
   }
 
-  /** The node stays away for good, or somebody puts an empty disk in its place. */
+  /** The node is either gone for good, or gets an empty disk. */
   #loseDisk(member: Member): string {
     const { cluster, judge, seed, plan } = this.#parts;
     const isReplaced = Prng.stream(seed, 'empty disk', member.id).chance(plan.emptyDiskShare);
@@ -377,7 +383,7 @@ export class Faults {
     return `node ${member.id}`;
   }
 
-  /** Found when the node starts again: soon, or perhaps under newer data. */
+  /** Flips a bit. The node finds the damage at its next start, unless it has been overwritten by then. */
   #rot(member: Member, chance: Prng): string {
     const place = member.disk.rot(chance) ?? 'nothing there';
     member.shadow.damagedAt = place;
@@ -386,7 +392,7 @@ export class Faults {
     return `node ${member.id}: ${place}${crashes ? ', and it crashes' : ''}`;
   }
 
-  /** Would every configuration that may be in force still have a quorum of whole disks? */
+  /** Whether every configuration that may be in effect would keep a quorum of intact disks without this node. */
   canLose(id: NodeId): boolean {
     const { cluster, shadow } = this.#parts;
     const whole = cluster.members
@@ -400,7 +406,7 @@ export class Faults {
     const { cluster } = this.#parts;
     const living = cluster.members.filter(m => m.incarnation !== null);
     if (living.length === 0) return null;
-    // A fault that befalls a leader shows more than one elsewhere.
+    // Faults on the leader reveal more bugs.
     const leader = cluster.leader();
     return leader !== null && chance.chance(0.4) ? leader : chance.pick(living);
   }

@@ -1,10 +1,9 @@
-// Plans with a name, for comparing runs: `kontiki sim --plan usual`. What goes wrong, and how
-// often, is drawn by each seed as ever.
+// Named plans, for comparable runs: `kontiki sim --plan usual`. Each seed still draws its own faults and their rates.
 
 import { BATCH_BYTES_TARGET } from '../../storage/open.ts';
 import { INSTANCE_FAULT_CLASSES, PAST_FAULT_CLASSES, type Plan, type Stack } from '../types.ts';
 
-/** Three nodes with etcd's timing; every kind of trouble has its effect in it. */
+/** Three nodes with etcd's default timing, which every fault class can affect. */
 const USUAL: Partial<Plan> = {
   nodes: 3,
   tickMs: 100,
@@ -16,7 +15,7 @@ const USUAL: Partial<Plan> = {
   turnUs: 0,
 };
 
-/** Some twelve days, with mistakes with backups in the nights between them. */
+/** About twelve rounds of operation, with backup mistakes while the cluster is down between them. */
 const YESTERDAY: Partial<Plan> = {
   nodes: 3,
   tickMs: 20,
@@ -26,7 +25,7 @@ const YESTERDAY: Partial<Plan> = {
   classes: [...PAST_FAULT_CLASSES, 'snapshot'],
 };
 
-/** A service without names or disks: its start, and one to three things that a platform does to it. */
+/** A service of instances: its start, then one to three platform events such as scaling or a rollout. */
 const INSTANCES: Partial<Plan> = {
   tickMs: 50,
   heartbeatTicks: 5,

@@ -1,6 +1,5 @@
-// Ways to take a network apart: halves, one alone, a ring and a bridge (everybody hears somebody,
-// nobody hears all), one direction only, links that come and go, links that hold everything back
-// and then let it go at once.
+// Network faults: partitions into halves, an isolated node, ring and bridge topologies, one-way cuts, flapping links,
+// and clogged links that hold messages back and then deliver them all at once.
 
 import type { NodeId } from '../../raft/types.ts';
 import type { SimNetwork } from '../environment/sim-network.ts';
@@ -62,9 +61,9 @@ export function drawPartition(ids: readonly NodeId[], chance: Prng): NetworkFaul
 export class NetworkFaults {
   readonly #world: World;
   readonly #network: SimNetwork;
-  /** Nothing is cut or clogged any more. */
+  /** Once set, no more links are cut or clogged. */
   ended = false;
-  /** How many faults cut a link; it is up again when none does. */
+  /** The number of active faults that cut each link. The link heals when it reaches zero. */
   readonly #cuts = new Map<string, number>();
 
   constructor(world: World, network: SimNetwork) {

@@ -1,5 +1,5 @@
-// The person who runs the cluster: adds and removes nodes, replaces dead ones, hands leadership over.
-// Like a real one it acts on what a leader reports, which may be out of date.
+// The simulated operator: adds and removes nodes, replaces dead ones and transfers leadership. It acts on a leader's
+// report, which may be stale.
 
 import { type ConfigChange, type Configuration, NO_DATA } from '../../raft/types.ts';
 import type { ProposalSink, ReadSink } from '../../replica/driver/driver-types.ts';
@@ -14,7 +14,7 @@ import type { OperatorHands } from '../workloads/workload.ts';
 
 const VOTERS_MAX = 7;
 const MEMBERS_MAX = 40;
-/** The kinds of trouble that cost nodes: somebody replaces them. */
+/** The fault classes that destroy nodes, which the operator then replaces. */
 const REPAIRED: readonly FaultClass[] = [
   'membership',
   'bitRot',
@@ -38,7 +38,7 @@ export interface OperatorParts {
   readonly hands: OperatorHands;
 }
 
-/** Asks the driver itself. */
+/** Performs the operator's actions directly on a node's driver. */
 export const DRIVER_HANDS: OperatorHands = {
   changeMembership: ({ driver }, changes, sink) => {
     driver!.changeMembership(changes, NO_DATA, -1, sink);
@@ -50,10 +50,10 @@ export class Operator implements ProposalSink, ReadSink {
   /** Changes that were applied. */
   changes = 0;
   ended = false;
-  /** When a node was last asked for a change, in microseconds; it tries for a while. */
+  /** When a node was last asked for a change, in microseconds. The node retries until its request timeout. */
   lastAskedAt = Number.NEGATIVE_INFINITY;
   readonly #parts: OperatorParts;
-  /** Nodes that were voters of some configuration: one that is no member any more was removed. */
+  /** Nodes that were once voters. One that is no longer a member has been removed. */
   readonly #wasMember = new Set<number>();
 
   constructor(parts: OperatorParts) {
@@ -65,7 +65,7 @@ export class Operator implements ProposalSink, ReadSink {
     if (REPAIRED.some(name => classes.includes(name))) this.#repairLater();
   }
 
-  /** A change out of the blue. Null when nobody could be asked. */
+  /** Requests a random membership change. Returns null if there is no leader to ask. */
   changeMembership(chance: Prng): string | null {
     const leader = this.#parts.cluster.leader();
     if (leader === null) return null;
@@ -112,7 +112,7 @@ export class Operator implements ProposalSink, ReadSink {
     this.#parts.judge.mark('leadershipTransferred');
   }
 
-  /** Refused or unknown: looked at again next time. */
+  /** Ignores a failed change; the next repair round checks again. */
   failed(): void {}
 
   #draw(leader: Member, chance: Prng): ConfigChange[] | null {
@@ -218,7 +218,7 @@ export class Operator implements ProposalSink, ReadSink {
       const { id } = member;
       if (!this.#wasMember.has(id) || members.has(id) || member.state === 'gone') continue;
       world.after(SWITCH_OFF_US, 'fault', null, () => {
-        // Only a removal that can't be taken back any more is one.
+        // A node counts as removed only once no possible configuration contains it.
         const configs = shadow.liveConfigurations(cluster.founding);
         const isMember = configs.some(config => isIn(config, id));
         if (isMember || member.state === 'gone' || this.ended) return;

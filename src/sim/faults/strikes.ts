@@ -1,5 +1,5 @@
-// The blows of ambushes (ambush.ts). A strike comes in the middle of a step: links are cut at once,
-// before the step's messages leave; everything else waits until the event that runs is over.
+// The actions of targeted faults (ambush.ts). They start in the middle of a step: links are cut at once, before the
+// step's messages leave, and all other actions wait for the end of the current event.
 
 import type { NodeId } from '../../raft/types.ts';
 import type { Loss } from '../../storage/memory/inode.ts';
@@ -13,7 +13,7 @@ export interface StrikeParts extends FaultParts {
   readonly links: NetworkFaults;
   readonly electionUs: number;
   readonly loss: (chance: Prng) => Loss | null;
-  /** Another ambush of the same fault. */
+  /** Arms a follow-up under the same fault number. */
   readonly lay: (ambush: Ambush) => void;
 }
 
@@ -29,7 +29,7 @@ export class Strikes {
     this.#parts = parts;
   }
 
-  /** Says what was done. */
+  /** Performs the action and returns its description. */
   strike(ambush: Ambush, id: NodeId): string | null {
     const { chance, blow } = ambush;
     const member = this.#parts.cluster.member(id);
@@ -62,7 +62,7 @@ export class Strikes {
     }
   }
 
-  /** The disk hangs: what is asked of it meanwhile takes very long. */
+  /** Stalls the disk: operations that start during the stall take very long. */
   stall(member: Member, chance: Prng): string {
     const { world, electionUs } = this.#parts;
     const us = electionUs * chance.logUniform(0.5, 10);
@@ -94,7 +94,7 @@ export class Strikes {
     return what;
   }
 
-  /** Some others, often those that joined last: what is new is on few disks. */
+  /** Picks a minority of the other nodes, often the newest members, so that new entries reach few disks. */
   #drawFew(member: Member, chance: Prng): Set<NodeId> {
     const ids = this.#parts.cluster.members
       .filter(({ id, state }) => id !== member.id && state !== 'gone')
@@ -124,7 +124,7 @@ export class Strikes {
     return `stands still for ${Math.round(us / 1000)} ms`;
   }
 
-  /** Commands that only this node has; then it is alone with them. */
+  /** Proposes a burst of commands at this node, and isolates it before they are replicated. */
   #flood(member: Member, chance: Prng): string {
     const count = chance.between(2, FLOOD_MAX);
     this.#soon(() => {

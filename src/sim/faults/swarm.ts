@@ -1,6 +1,5 @@
-// What a seed decides before its run begins: the size of the cluster, its settings, and which kinds
-// of trouble it will meet and how much of each. A tenth of the seeds meet none, a quarter one kind
-// only: a fault that hides another one's effect is left out often enough (swarm testing).
+// Draws a run's plan from its seed: cluster size, settings, fault classes and their rates. A tenth of the seeds have no
+// faults and a quarter have one class only, because one fault can mask the effect of another (swarm testing).
 
 import { DEFAULTS } from '../../raft/config.ts';
 import { LIMITS } from '../../replica/driver/driver-types.ts';
@@ -15,18 +14,21 @@ import {
 } from '../types.ts';
 import { drawTheme, type Theme, themedPlan } from './themes.ts';
 
-/** These are rare, because each costs a node for good. */
+/** These classes are rare, because each destroys a node. */
 const COSTLY: readonly FaultClass[] = ['bitRot', 'staleSector', 'misdirected', 'lostDisk'];
-/** These are drawn by themselves: in the common draw they would give every older seed another run. */
+/**
+ * These classes have their own random streams; adding them to the common draw would change the run of every recorded
+ * seed.
+ */
 const FORGETTING: readonly FaultClass[] = ['oldImage', 'fsyncLie'];
 const TIMING: readonly FaultClass[] = ['suspend', 'settings', 'slowApply'];
 const LATE: readonly FaultClass[] = [...FORGETTING, ...TIMING, 'lostState'];
 const DRAWN = FAULT_CLASSES.filter(name => !LATE.includes(name));
-/** The fastest clock is then 10 % faster than the slowest one: what lease reads are promised. */
+/** The fastest clock then runs 10 % faster than the slowest, which is the most that lease reads allow. */
 const DRIFT_PPM_MAX = 47_000;
 /** Hardly any run opens more sessions. */
 export const SESSIONS_MAX = 64;
-/** These are no faults that happen, but how links and disks behave all the time. */
+/** Classes that describe the constant behaviour of links and disks, rather than scheduled events. */
 export const AMBIENT: ReadonlySet<FaultClass> = new Set([
   'loss',
   'delay',
@@ -74,15 +76,15 @@ export function drawPlan(options: SimulateOptions): Plan {
 }
 
 /**
- * Clients of etcd have no sessions, and those of Kontiki do. A write that is repeated takes long, and of two such
- * revocations with one revision the checker can't tell which made it: so there are either leases or sessions.
+ * Gives a store run either leases or sessions. A retried revocation takes long, and the checker cannot tell which of
+ * two overlapping ones created a revision.
  */
 function storePlan({ leaseShare }: Plan, chance: Prng): Partial<Plan> {
   const sessionShare = leaseShare === 0 && chance.chance(0.5) ? 0.5 : 0;
   return { sessionShare, durableMachine: false };
 }
 
-/** What users of a node can't set is as in production; its ticks are a fifth of a heartbeat. */
+/** Settings that a node's users cannot change have their production values. A tick is a fifth of a heartbeat. */
 function nodePlan(chance: Prng, has: (name: FaultClass) => boolean): Partial<Plan> {
   const { appendEntriesMax, inflightMessagesMax, uncommittedBytesMax } = DEFAULTS;
   return {
@@ -101,7 +103,7 @@ function nodePlan(chance: Prng, has: (name: FaultClass) => boolean): Partial<Pla
   };
 }
 
-/** True for a tenth of the runs with damage. All others see to it that a whole quorum lives on. */
+/** True for a tenth of the runs with damage. In all other runs a quorum of disks stays intact. */
 function goesBeyondAtlas(seed: number, classes: readonly FaultClass[]): boolean {
   const damages = classes.some(name => COSTLY.includes(name));
   return damages && Prng.stream(seed, 'atlas').chance(0.1);
@@ -117,7 +119,7 @@ function drawThemed(options: SimulateOptions) {
   return { theme, themed: theme === null ? {} : themedPlan(theme, chance) };
 }
 
-/** Rare, because its runs take long; and pointless where the plan says how a log is written. */
+/** Draws the theme `parts`. It is rare because its runs are slow, and is skipped if the plan sets the batch size. */
 function drawParts({ seed, plan }: SimulateOptions): Theme | null {
   if (plan?.batchBytesTarget !== undefined) return null;
   return Prng.stream(seed, 'parts').chance(0.02) ? 'parts' : null;
@@ -131,7 +133,7 @@ function drawClasses(chance: Prng): FaultClass[] {
   return DRAWN.filter(name => chance.chance(COSTLY.includes(name) ? share / 2 : share));
 }
 
-/** Kinds that only some stacks can meet. */
+/** Adds the fault classes that only some stacks support. */
 function drawMore(
   { seed, stack }: SimulateOptions,
   theme: Theme | null,
@@ -143,7 +145,7 @@ function drawMore(
   return [...classes, ...NODE_FAULT_CLASSES.filter(() => chance.chance(0.4))];
 }
 
-/** Nodes for which time passes in another way, most where leases count on it. */
+/** Adds timing faults, most often in runs with lease reads. */
 function withLateComers(
   seed: number,
   theme: Theme | null,
@@ -156,7 +158,7 @@ function withLateComers(
   return [...classes, ...TIMING.filter(() => chance.chance(share))];
 }
 
-/** Nodes that have to get their state from others, most where snapshots are made all the time. */
+/** Adds the `lostState` fault, most often in runs with frequent snapshots. */
 function withLostStates(
   seed: number,
   theme: Theme | null,
@@ -167,7 +169,7 @@ function withLostStates(
   return isDrawn ? [...classes, 'lostState'] : classes;
 }
 
-/** Disks that go back in time, in one run with trouble in four; now and then there is nothing else. */
+/** Adds disk rollbacks to one in four runs with faults, sometimes as the only fault. */
 function withForgetting(
   seed: number,
   theme: Theme | null,
@@ -180,10 +182,7 @@ function withForgetting(
   return [...classes, ...FORGETTING.filter(() => chance.chance(share))];
 }
 
-/**
- * What only some seeds have, each from a stream of its own. A plan that names its classes gets none of it,
- * as with themes.
- */
+/** Draws rare settings, each from its own random stream. A plan that lists its fault classes gets none of them. */
 function drawSeldom({ seed, stack, plan }: SimulateOptions, classes: readonly FaultClass[]) {
   const seldom = <T>(name: string, share: number, draw: (chance: Prng) => T, usual: T): T => {
     const chance = Prng.stream(seed, name);
@@ -215,7 +214,7 @@ function drawSettings(chance: Prng, tickMs: number, snapshots: boolean) {
     appendEntriesMax: chance.pick([1, 4, 64, 4096]),
     inflightMessagesMax: chance.pick([1, 2, 8, 256]),
     trailingEntries: snapshots ? chance.pick([0, 5, 50]) : chance.pick([0, 100, 5000]),
-    // The promise that other clocks run at most 10 % faster is kept by every plan.
+    // Every plan keeps clock drift within the 10 % that lease reads assume.
     leaseReads: chance.chance(0.2),
     snapshotCount: snapshots ? Math.round(chance.logUniform(10, 100)) : chance.pick([200, 10_000]),
     snapshotChunkBytes: chance.pick([256, 4096, 262_144]),
@@ -227,7 +226,10 @@ function drawSettings(chance: Prng, tickMs: number, snapshots: boolean) {
   };
 }
 
-/** As in production mostly, where no run reaches it; else so small that a crash comes between two parts. */
+/**
+ * Usually the production batch size, which no run reaches; sometimes so small that a crash can fall between two parts
+ * of a write.
+ */
 function drawBatchBytes(seed: number): number {
   const chance = Prng.stream(seed, 'batches');
   return chance.chance(0.25) ? Math.round(chance.logUniform(100, 1600)) : BATCH_BYTES_TARGET;

@@ -1,7 +1,6 @@
-// Plans with a theme. Most seeds draw everything independently, and meet each corner now and then;
-// three in ten go to one corner and stay there: small logs and snapshots all the time, one
-// membership change after the other, leases at the edge of their promise. Data, so that the next
-// corner is a few lines. A theme only replaces what it names; the rest is drawn as ever.
+// Themed plans. Most seeds draw every setting independently. Three in ten concentrate on one risky area instead:
+// constant snapshots, constant membership changes, or leases at their drift limit. A theme overrides only the settings
+// that it names.
 
 import type { Prng } from '../time/prng.ts';
 import type { FaultClass, Plan } from '../types.ts';
@@ -29,7 +28,7 @@ const DRAWN: readonly Theme[] = [
 
 interface ThemeData {
   readonly always: readonly FaultClass[];
-  /** Each of these classes has half a chance; one that is named twice has more. */
+  /** Each of these classes is included with probability one half; one listed twice gets two chances. */
   readonly maybe: readonly FaultClass[];
   readonly moments: readonly Moment[];
   readonly blows: readonly Blow[];
@@ -37,8 +36,8 @@ interface ThemeData {
 }
 
 const DATA: Record<Theme, ThemeData> = {
-  // Even numbers of voters, in which two majorities of neighbouring configurations can just miss
-  // each other, and leaders that are cut off with a change that nobody else has.
+  // Even numbers of voters, where majorities of consecutive configurations barely overlap, and leaders that are
+  // isolated with an unreplicated change.
   membership: {
     always: ['membership', 'ambush'],
     maybe: ['partition', 'crash', 'transfer', 'flap', 'loss', 'duplicate', 'held', 'lostDisk'],
@@ -50,7 +49,7 @@ const DATA: Record<Theme, ThemeData> = {
       operationsPerSecond: chance.pick([4, 8, 16]),
     }),
   },
-  // Leaders fall right after a minority has their entries (§5.4.2).
+  // Leaders crash right after a minority has their entries (§5.4.2).
   figure8: {
     always: ['ambush'],
     maybe: ['crash', 'transfer', 'slowDisk', 'reorder', 'tornWrites'],
@@ -62,7 +61,7 @@ const DATA: Record<Theme, ThemeData> = {
       operationsPerSecond: chance.pick([4, 8, 16]),
     }),
   },
-  // Clocks as far apart as the promise allows, and leaders that are stopped, deaf or deposed.
+  // Maximum clock drift, with leaders that are paused, isolated or deposed.
   lease: {
     always: ['ambush'],
     maybe: ['pause', 'partition', 'transfer', 'crash', 'delay', 'clock', 'campaign'],
@@ -106,7 +105,7 @@ const DATA: Record<Theme, ThemeData> = {
       operationsPerSecond: chance.pick([16, 32]),
     }),
   },
-  // Disks that forget and lie, in nodes that start again and again.
+  // Disks that corrupt or lose data, in nodes that restart often.
   damage: {
     always: ['crash'],
     maybe: ['bitRot', 'staleSector', 'misdirected', 'lostDisk', 'tornWrites', 'crashAtOperation'],
@@ -119,8 +118,7 @@ const DATA: Record<Theme, ThemeData> = {
       operationsPerSecond: chance.pick([8, 16, 32]),
     }),
   },
-  // Leaders that change all the time send snapshots to logs that hold more, and every write of a log
-  // is cut in parts.
+  // Frequent leader changes send snapshots to followers with longer logs, and every log write is split into parts.
   parts: {
     always: ['snapshot', 'ambush', 'flap', 'transfer', 'campaign'],
     maybe: [],
@@ -151,7 +149,7 @@ export function drawTheme(chance: Prng): Theme | null {
   return chance.chance(THEMED) ? chance.pick(DRAWN) : null;
 }
 
-/** What the theme decides of a plan. */
+/** Returns the settings that the theme overrides. */
 export function themedPlan(theme: Theme, chance: Prng): Partial<Plan> {
   const { always, maybe, plan } = DATA[theme];
   const drawn = maybe.filter(() => chance.chance(0.5));
@@ -159,7 +157,7 @@ export function themedPlan(theme: Theme, chance: Prng): Partial<Plan> {
   return { classes, ...plan(chance) };
 }
 
-/** What an ambush may wait for, and do. */
+/** Draws the trigger and the action of a targeted fault. */
 export function drawAmbush(theme: Theme | null, chance: Prng): { moment: Moment; blow: Blow } {
   const { moments, blows } = theme === null ? { moments: MOMENTS, blows: BLOWS } : DATA[theme];
   return { moment: chance.pick(moments), blow: chance.pick(blows) };

@@ -1,4 +1,5 @@
-// What a platform does to the instances of a service. Each episode begins at rest.
+// Platform events for a service of instances: scaling, rollouts, crashes and partitions. Each starts from a stable
+// cluster.
 
 import { majority } from '../../raft/quorum.ts';
 import type { Prng } from '../time/prng.ts';
@@ -16,7 +17,7 @@ const FOUNDERS_MIN = 3;
 /** The pace at which voters may be killed: each is replaced after five seconds. */
 const KILL_EVERY_MS = 6000;
 
-/** Instances come, crash, pause and are cut off while the first of them try to found. */
+/** Instances start, crash, pause and are partitioned while the first ones try to bootstrap. */
 export async function roughStart(platform: Platform, chance: Prng): Promise<void> {
   platform.start(chance.between(2, 4));
   for (let left = chance.between(2, 6); left > 0; left--) {
@@ -57,7 +58,10 @@ async function scale(platform: Platform, chance: Prng): Promise<void> {
   platform.start(Math.max(0, FOUNDERS_MIN - platform.pods.length));
 }
 
-/** As a Deployment does it: an old instance is told to stop when enough are ready, and is not waited for. */
+/**
+ * A rolling update as in a Deployment: an old instance is told to stop once enough are ready, without waiting for its
+ * exit.
+ */
 async function rollOut(platform: Platform, chance: Prng): Promise<void> {
   const old = chance.shuffle(platform.pods);
   const surge = chance.pick([1, 2, old.length]);
@@ -71,7 +75,7 @@ async function rollOut(platform: Platform, chance: Prng): Promise<void> {
   }
 }
 
-/** A minority of the voters at once, or one voter after the other. */
+/** Kills a minority of the voters at once, or one voter after another. */
 async function vanish(platform: Platform, chance: Prng): Promise<void> {
   const bearable = platform.voters.length - majority(platform.voters.length);
   for (const count of bearable > 1 && chance.chance(0.5) ? [1, 1, 1] : [bearable]) {
@@ -81,7 +85,7 @@ async function vanish(platform: Platform, chance: Prng): Promise<void> {
   }
 }
 
-/** Any part of the instances, which stay listed, for longer than it takes to give up unlisted ones. */
+/** Partitions some instances, which stay listed, for longer than it takes to declare unlisted ones lost. */
 async function cutOff(platform: Platform, chance: Prng): Promise<void> {
   const { world } = platform.parts;
   const some = chance.shuffle(platform.pods).slice(chance.between(1, platform.pods.length - 1));
@@ -94,7 +98,7 @@ async function cutOff(platform: Platform, chance: Prng): Promise<void> {
 async function totalLoss(platform: Platform, chance: Prng): Promise<void> {
   const { watch } = platform.parts;
   watch.excuse = 'loss';
-  // The writes so far reach every voter, so a survivor has to bring them along.
+  // Let the writes so far reach every voter, so that any survivor must preserve them.
   await platform.pass(2000);
   const { pods, voters } = platform;
   const dead = chance.chance(0.3) ? pods : chance.shuffle(voters).slice(0, majority(voters.length));
@@ -103,7 +107,7 @@ async function totalLoss(platform: Platform, chance: Prng): Promise<void> {
   platform.start(dead.length);
 }
 
-/** New instances that see only each other found a second cluster; then the source lists all again. */
+/** New instances that see only each other bootstrap a second cluster; then discovery lists all instances again. */
 async function splitList(platform: Platform, chance: Prng): Promise<void> {
   const { watch, listing, judge } = platform.parts;
   const older = platform.pods[0]!.node!.cluster;

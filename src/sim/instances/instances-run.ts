@@ -1,5 +1,6 @@
-// A run of interchangeable instances: a start, then episodes (episodes.ts), with rest and an audit after each.
-// Replicas come and go here, so the oracles of single replicas don't apply; service-watch.ts has what must hold.
+// A run of interchangeable instances: a start, then platform events (episodes.ts), each followed by a check of the
+// settled cluster. Replicas are replaced here, so the per-replica oracles do not apply; service-watch.ts has the
+// invariants.
 
 import { SimNetwork } from '../environment/sim-network.ts';
 import { Judge } from '../oracles/judge.ts';
@@ -128,7 +129,7 @@ export class InstancesRun {
   }
 }
 
-/** Links as TCP gives them: they are cut, and lose nothing otherwise. */
+/** A network with TCP's behaviour: links can be cut, but otherwise lose nothing. */
 function createNetwork(world: World, seed: number, plan: Plan): SimNetwork {
   const rates = { lossRate: 0, duplicateRate: 0, reorderRate: 0, corruptRate: 0 };
   const links = {

@@ -1,4 +1,5 @@
-// A source of addresses as DNS is: late, now and then empty, and older than the answer before.
+// Simulated discovery that behaves like DNS: answers are late, sometimes empty, and sometimes older than the previous
+// one.
 
 import type { Prng } from '../time/prng.ts';
 import type { World } from '../time/world.ts';
@@ -8,7 +9,7 @@ const USUAL_LAG_MS = 300;
 
 export class Listing {
   isWrong = false;
-  /** These instances see only each other, and the rest does not see them: what a source must never do. */
+  /** These instances see only each other, and the others do not see them. Real discovery must never do that. */
   readonly apart = new Set<string>();
   readonly #world: World;
   readonly #chance: Prng;
@@ -34,7 +35,7 @@ export class Listing {
     return addresses.filter(address => this.apart.has(address) === this.apart.has(asker));
   }
 
-  /** Each asker stays with one name server for a while. */
+  /** Each caller keeps the same name server, and so the same lag, for a while. */
   #cachedFor(asker: string): number {
     const now = this.#world.nowMs;
     if ((this.#cached.get(asker)?.until ?? 0) <= now) {

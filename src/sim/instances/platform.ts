@@ -1,4 +1,4 @@
-// Starts and ends the instances of a service, lists them, and sees whether they have come to rest.
+// The simulated platform: starts, stops and lists the instances of a service, and waits for them to settle.
 
 import type { SimNetwork } from '../environment/sim-network.ts';
 import { Prng } from '../time/prng.ts';
@@ -23,7 +23,7 @@ export class Platform {
     this.#chance = Prng.stream(parts.seed, 'platform');
   }
 
-  /** Those that are to stay. */
+  /** The pods that have not been told to stop. */
   get pods(): Pod[] {
     return this.#listed.filter(({ isStopping }) => !isStopping);
   }
@@ -69,7 +69,7 @@ export class Platform {
     );
   }
 
-  /** Ends all faults, and waits until all are in one cluster whose votes are in place. */
+  /** Ends all faults, and waits until all instances are in one cluster with the right voters. */
   async rest(): Promise<void> {
     this.network.healAll();
     this.parts.listing.isWrong = false;

@@ -1,4 +1,4 @@
-// One instance of a service: the production node, with a schedule, a lock in turns, and writes in a session.
+// One instance of a service: a production node that runs a schedule, competes for a lock and writes in a session.
 
 import { pause } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
@@ -121,14 +121,14 @@ export class Pod {
     return openInstance(options, [this.address], system, this.id);
   }
 
-  /** Answers are late by chance, so cards overtake each other. */
+  /** Delays answers at random, so that status messages arrive out of order. */
   #connect({ clusterId, nodeId, address }: TransportRequest): GuardedTransport {
     const own = this.process.isDead ? `ended-${this.id}` : address;
     const transport = this.#parts.wires.endOf(this.process, { clusterId, nodeId, address: own });
     const ask = transport.ask.bind(transport);
     const later = (run: () => void) => void this.#clock.after(this.#chance.logUniform(1, 300), run);
     transport.ask = (to, answered) => later(() => ask(to, answer => later(() => answered(answer))));
-    // Connections end with their transport: no link may lead on to the replica of the next birth.
+    // Connections must end with their transport, and never carry over to the instance's next replica.
     const close = transport.close.bind(transport);
     transport.close = () => {
       const closed = close();

@@ -1,4 +1,4 @@
-// What must hold for a service of instances, whatever its platform does.
+// The invariants of a service of instances, which hold under all platform events.
 
 import { isHeld, type Lock } from '../../coordination/locks/lock.ts';
 import type { ScheduledRun } from '../../coordination/schedules/definition.ts';
@@ -11,7 +11,7 @@ export class ServiceWatch {
   /** `loss`: the cluster may begin again. `split`: the source hides instances, so there may be two. */
   excuse: 'loss' | 'split' | null = 'loss';
   readonly counts = { operations: 0, acknowledged: 0 };
-  /** The clusters that have said that there is another one. */
+  /** The clusters that have reported a split brain. */
   readonly alarmed = new Set<number>();
   readonly #judge: Judge;
   readonly #holders = new Map<NodeId, Lock>();
@@ -87,12 +87,12 @@ export class ServiceWatch {
     );
   }
 
-  /** What a read that begins now has to see. */
+  /** The writes that a read starting now must see. */
   get acknowledged(): readonly number[] {
     return [...this.#acknowledged];
   }
 
-  /** No instance that has the writes so far is left. */
+  /** Forgets the acknowledged writes, once no instance that has them is left. */
   forgetWrites(): void {
     this.#acknowledged = [];
   }

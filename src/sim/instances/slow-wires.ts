@@ -1,5 +1,5 @@
-// Links that come up and go down a moment after their cause, all together. With a dozen instances, a look at every
-// link after each change would take most of a run's time.
+// Links whose state changes are applied in delayed batches. With a dozen instances, checking every link after each
+// change would take most of a run's time.
 
 import { AddressWires } from '../environment/address-wires.ts';
 import type { SimNetwork } from '../environment/sim-network.ts';

@@ -1,5 +1,5 @@
-// What a crash may leave of a node's log: all that was durable, and of the batches in flight the first
-// ones, the last of them perhaps in part, for storage cuts a large batch in several writes.
+// The logs that a crash may legally leave: everything durable, plus a prefix of the batches in flight. The last of
+// these may be partial, because storage splits a large batch into several writes.
 
 import type { LogIndex, NodeId, PersistentState, SnapshotMeta, Term } from '../../raft/types.ts';
 import { chain, type ShadowLog } from './shadow-log.ts';
@@ -9,7 +9,7 @@ export interface Vote {
   readonly votedFor: NodeId;
 }
 
-/** What of a node was durable at some moment. */
+/** A node's durable log and vote at some moment. */
 export interface DurablePast {
   readonly log: ShadowLog;
   readonly vote: Vote;
@@ -55,7 +55,7 @@ export function crashStates(durable: DurablePast, underWay: readonly Change[]): 
   return states;
 }
 
-/** The first entry that was not there before: no part of a batch may take back what was. */
+/** The first entry of the batch that the log did not have yet. A partial write must not drop earlier ones. */
 function firstNew(log: ShadowLog, { first, chains }: Change): LogIndex {
   let held = 0;
   while (held < chains.length && log.chainAt(first + held) === chains[held]) held += 1;
@@ -65,7 +65,7 @@ function firstNew(log: ShadowLog, { first, chains }: Change): LogIndex {
 export class CrashState {
   readonly #log: ShadowLog;
   readonly #vote: Vote;
-  /** Where the log may end at the least; it may as well end anywhere behind. */
+  /** The lowest index at which the recovered log may end. */
   readonly #shortest: LogIndex;
 
   constructor(log: ShadowLog, vote: Vote, shortest: LogIndex = log.lastIndex) {
@@ -85,7 +85,7 @@ export class CrashState {
     return `${lastIndex}/${lastTerm}${part}, term ${term}, vote ${votedFor}`;
   }
 
-  /** The log that was left, given that it is this one. */
+  /** The expected log, cut to the length that was recovered. */
   logOf({ entries, snapshot }: PersistentState): ShadowLog {
     const last = entries.at(-1) ?? snapshot.last;
     const log = this.#log.clone();
@@ -103,7 +103,7 @@ export class CrashState {
     if (first === undefined) return true;
     let hash = log.chainAt(first.index - 1);
     if (hash === undefined) {
-      // What lies before is compacted; the terms are all that can be compared.
+      // Earlier entries are compacted, so only terms can be compared.
       return entries.every(e => (log.termAt(e.index) ?? e.term) === e.term);
     }
     for (const entry of entries) hash = chain(hash, entry);

@@ -1,4 +1,4 @@
-// Where broken promises are reported. The first one counts: what follows a violation is noise.
+// Collects property checks and violations. Only the first violation is kept, because later ones follow from it.
 
 import type { Explanation } from '../../check/explain.ts';
 import type { NodeId } from '../../raft/types.ts';
@@ -9,7 +9,7 @@ export class Judge {
   violation: Violation | null = null;
   readonly faults: Partial<Record<FaultClass, number>> = {};
   readonly marks: Record<string, number> = {};
-  /** How often each property was looked at; in a map, for this is counted more often than all else. */
+  /** How often each property was checked. A map is used because this is the hottest counter. */
   readonly #checks = new Map<string, { count: number }>();
   readonly #world: World;
   readonly #only: readonly string[] | null;
@@ -24,7 +24,7 @@ export class Judge {
     return Object.fromEntries([...this.#checks].map(([property, { count }]) => [property, count]));
   }
 
-  /** `holds` was looked at; `message` is made only when it is broken. */
+  /** Counts a check of the property, and reports a violation unless it `holds`. `message` is called only then. */
   check(property: string, node: NodeId, holds: boolean, message: () => string): void {
     this.count(property);
     if (!holds) this.fail(property, node, message());
@@ -47,7 +47,7 @@ export class Judge {
     this.faults[fault] = (this.faults[fault] ?? 0) + 1;
   }
 
-  /** Something that a sweep must see now and then, or it does not test what it claims to. */
+  /** Counts a coverage event, which a long sweep must see at least once. */
   mark(name: string): void {
     this.marks[name] = (this.marks[name] ?? 0) + 1;
   }

@@ -1,6 +1,5 @@
-// One node's promises: the log as it was handed to storage, the part of it that storage has called
-// durable, and what is between the two. A restart must bring back the durable part, or that and
-// some of the batches in between; nothing else is a legal outcome of a crash (A-28).
+// The reference model of one node's log: the entries passed to storage, and the part that storage has confirmed as
+// durable. After a crash the node must recover the durable part, plus at most a prefix of the pending batches (A-28).
 
 import type { RaftConfig } from '../../raft/config.ts';
 import type { Ready } from '../../raft/io.ts';
@@ -50,21 +49,21 @@ export class NodeShadow {
   bootstrapped = false;
   /** A sync of this incarnation failed. */
   syncFailed = false;
-  /** Bits were changed on its disk: it may refuse to start, but not forget. */
+  /** The disk has corrupted data. The node may refuse to start, but must not silently lose entries. */
   damaged = false;
-  /** The state before its log was damaged, and it has not got another one yet. */
+  /** The node's snapshot or state machine was damaged, and it has not fetched a new state yet. */
   lacksState = false;
-  /** Files of states up to here may be damaged: the log may go on from one of them, or do so after a crash. */
+  /** Snapshot files up to this index may be damaged. The log may start at one of them, now or after a crash. */
   damagedStates: LogIndex = -1;
   /** The place of the damage, if it is known. */
   damagedAt: string | null = null;
-  /** The log that was recovered last goes on from the state of this index. */
+  /** The snapshot index at which the last recovered log starts. */
   beginsAt: LogIndex = 0;
-  /** The disk went back in time: it had everything up to here, and has less now. 0: it has all. */
+  /** The last index that the disk had before it was rolled back; 0 if it was not. */
   lostUpTo: LogIndex = 0;
-  /** The node has found out that its disk lost something, and must do nothing any more. */
+  /** The node has detected that its disk lost entries, and must do nothing more. */
   halted = false;
-  /** Why the node began to condemn its data since it last opened it; empty if it did not. */
+  /** The reason for which the node began to write its data-loss marker since it last started; empty if it did not. */
   condemnedFor = '';
   #condemned = false;
   /** The hash of the log up to `lostUpTo`. */
@@ -74,9 +73,9 @@ export class NodeShadow {
   /** The first entry that a write in flight replaces; Infinity when none does. */
   firstUnderWay = Infinity;
   #notedCommit: LogIndex = 0;
-  /** The newest complete snapshot file of the store that runs. */
+  /** The newest complete snapshot file of the running store. */
   newestFile: () => SnapshotMeta | null = () => null;
-  /** Ticks since it heard a leader; below `electionTicks` it sticks to that one. */
+  /** Ticks since the node last heard from a leader. Below `electionTicks` it must ignore other candidates. */
   ticksSilent = 0;
   electionTicks = 0;
   /** Ticks since the node heard a leader or started, with those for which it was paused. */
@@ -85,12 +84,12 @@ export class NodeShadow {
   leaseTicks = 0;
   #config: RaftConfig | null = null;
   readonly #matches = new Matches();
-  /** The configurations in the log that was handed over, and the one before it. */
+  /** The configurations in the log passed to storage, and the one in effect before that log. */
   #configs: PlacedConfig[] = [];
   readonly #shadow: Shadow;
-  /** How far the durable log reached by a write of each term, of late. */
+  /** The highest durable index reached by a write of each recent term. */
   readonly #reached = new Map<Term, LogIndex>();
-  /** Batches that were handed to storage and that it has not called durable, in order. */
+  /** The batches passed to storage and not yet confirmed as durable, in order. */
   #pending: Change[] = [];
 
   constructor(id: NodeId, shadow: Shadow) {
@@ -98,7 +97,7 @@ export class NodeShadow {
     this.#shadow = shadow;
   }
 
-  /** Whether the disk has all that it ever confirmed, and the node a state to answer from. */
+  /** Whether the disk has everything that it confirmed, and the node has an intact state. */
   get isWhole(): boolean {
     return this.hasWholeLog && !this.lacksState;
   }
@@ -108,8 +107,8 @@ export class NodeShadow {
   }
 
   /**
-   * Whether the node has not got back, durably, all that its disk has lost, or has other entries in
-   * the place of committed ones.
+   * Whether the node still lacks a durable copy of entries that its disk lost, or has other entries in place of
+   * committed ones.
    */
   get lacksSome(): boolean {
     const { lostUpTo: last, durable } = this;
@@ -122,7 +121,7 @@ export class NodeShadow {
     return false;
   }
 
-  /** The newest configuration in the log that was handed over; null before there is any. */
+  /** The newest configuration in the log passed to storage, or null. */
   get configuration(): Configuration | null {
     return this.#configs[this.#configs.length - 1]?.config ?? null;
   }
@@ -136,7 +135,7 @@ export class NodeShadow {
     return term === this.vote.term && votedFor === this.vote.votedFor;
   }
 
-  /** Whether the log has only more entries than it had then, and no configuration among them. */
+  /** Whether the log has only grown since then, and by no configuration entry. */
   hasOnlyEntriesMore({ log }: DurablePast): boolean {
     const { durable } = this;
     const last = log.lastIndex;
@@ -145,7 +144,7 @@ export class NodeShadow {
     return hash === log.chainAt(last);
   }
 
-  /** The disk is as it was then: what became durable since is gone. */
+  /** Rolls the model back with the disk: everything that became durable since then is lost. */
   goBack({ log, vote }: DurablePast): void {
     this.lostUpTo = this.durable.lastIndex;
     this.#lost = this.durable.chainAt(this.lostUpTo)!;
@@ -156,7 +155,7 @@ export class NodeShadow {
     this.#shadow.spec.lost(this.id, log.lastIndex);
   }
 
-  /** An empty disk takes the place of the node's own: the node knows nothing, not even how it voted. */
+  /** Resets the model for an empty disk: the node has no log and no vote. */
   forgetAll(): void {
     this.goBack({ log: new ShadowLog(), vote: { term: 0, votedFor: NO_NODE } });
     this.handed = new ShadowLog();
@@ -166,7 +165,7 @@ export class NodeShadow {
     this.#shadow.spec.lost(this.id, null);
   }
 
-  /** Effects left the core: its log now contains what they say. */
+  /** Records a Ready: the core's log now contains its entries and snapshot. */
   ready(ready: Ready, commitIndex: LogIndex): void {
     const { entries, snapshot, committed } = ready;
     if (snapshot !== null) this.#installHanded(snapshot);
@@ -179,7 +178,7 @@ export class NodeShadow {
     this.#shadow.spec.applies(this.id, committed);
   }
 
-  /** What the node's core calls with each Ready. */
+  /** Returns the callback that receives each Ready of the node's core. */
   watchReady(shadow: Shadow): CoreWatch['ready'] {
     return (ready, commit, commitIndex) => {
       this.ready(ready, commitIndex);
@@ -187,7 +186,7 @@ export class NodeShadow {
     };
   }
 
-  /** A new core begins with what storage recovered and the state machine holds. */
+  /** Checks and records the recovered state with which a new core starts. */
   begins(config: RaftConfig, state: PersistentState, cursors: Cursors): void {
     const { judge, committed, spec } = this.#shadow;
     this.electionTicks = config.checkQuorum ? config.electionTicks : 0;
@@ -209,7 +208,7 @@ export class NodeShadow {
     spec.begins(config, state, cursors.commitIndex);
   }
 
-  /** Looks at the whole state before and after a step, now and then. */
+  /** Checks the whole state before and after a step. Called for a sample of the steps. */
   sample(before: RaftReport, after: RaftReport): void {
     const { judge, spec } = this.#shadow;
     checkStep(judge, before, after);
@@ -221,7 +220,7 @@ export class NodeShadow {
     look(judge, 'A-17', this.id, fault);
   }
 
-  /** Storage takes a batch; the result is to be called when it says that the batch is durable. */
+  /** Records a batch passed to storage. Call the returned function when storage confirms it as durable. */
   handOver(batch: LogBatch): () => void {
     const { entries, hardState, snapshot } = batch;
     const change: Change = {
@@ -250,16 +249,16 @@ export class NodeShadow {
   }
 
   /**
-   * Was the log durable up to here by a write of this term or a later one? One sync may take two
-   * writes, the second of which drops entries for a newer leader; what the older one is told of them
-   * is no less true, but late: until then every vote of this node was given with them in its log.
+   * Whether a write of this term or a later one made the log durable up to `index`. One sync can cover two writes, of
+   * which the second truncates entries for a newer leader. The ack to the older leader is then late but still true:
+   * every earlier vote of this node was cast with those entries in its log.
    */
   wasDurable(index: LogIndex, since: Term): boolean {
     for (const [term, reached] of this.#reached) if (term >= since && reached >= index) return true;
     return false;
   }
 
-  /** What storage recovered after a restart, null: nothing. */
+  /** Checks the state that storage recovered after a restart; null if it found none. */
   recovered(state: PersistentState | null): void {
     const { judge } = this.#shadow;
     this.syncFailed = false;
@@ -296,14 +295,14 @@ export class NodeShadow {
     this.bootstrapped = true;
   }
 
-  /** The mark is durable that the node's data must not be used again. */
+  /** Records that the node's data-loss marker is durable. */
   didCondemn(): void {
     this.#condemned = true;
   }
 
   /**
-   * Takes an image of what the disk must hold now. The result compares a recovery with it, and says
-   * what is wrong; null when nothing is.
+   * Captures what the disk must hold now. The returned function compares a recovered state with that, and returns the
+   * mismatch or null.
    */
   comparer(): (state: PersistentState | null) => string | null {
     const states = this.#crashStates();
@@ -315,7 +314,7 @@ export class NodeShadow {
     };
   }
 
-  /** The configuration in force must be the newest one in the log, when the log is all told. */
+  /** Checks that the configuration in effect is the newest one in the log, once the model has seen the whole log. */
   #checkConfig({ last, configIndex }: RaftReport): void {
     const { handed } = this;
     if (last.index !== handed.lastIndex || last.term !== handed.lastTerm) return;
@@ -350,7 +349,7 @@ export class NodeShadow {
     const { handed } = this;
     const first = entries[0]!;
     const { judge } = this.#shadow;
-    // As of the Ready before: what this one commits it may as well have replaced.
+    // Use the commit index of the previous Ready: this one may both replace an entry and commit its replacement.
     judge.check('A-15', this.id, first.index > this.#notedCommit, () => {
       return `node ${this.id} overwrites entry ${first.index}, committed up to ${this.#notedCommit}`;
     });

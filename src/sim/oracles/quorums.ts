@@ -1,4 +1,4 @@
-// Quorums as the checks count them: by definition, and not as the core computes them.
+// Quorum arithmetic for the checks, written from the definition and independent of the core's.
 
 import type { Configuration, NodeId } from '../../raft/types.ts';
 
@@ -11,7 +11,7 @@ function isMajority(of: readonly NodeId[], nodes: readonly NodeId[]): boolean {
   return of.length === 0 || of.filter(id => nodes.includes(id)).length * 2 > of.length;
 }
 
-/** Would these be enough if everybody counted who is there, voter or not? */
+/** Whether these nodes would be a majority if non-voters counted too. */
 export function isEnough(config: Configuration, nodes: readonly NodeId[]): boolean {
   const { voters, outgoing } = config;
   return nodes.length * 2 > voters.length && nodes.length * 2 > outgoing.length;
@@ -21,7 +21,7 @@ export function hasVote({ voters, outgoing }: Configuration, node: NodeId): bool
   return voters.includes(node) || outgoing.includes(node);
 }
 
-/** No quorum of one leaves a quorum of the other to the rest: tried with every set of nodes. */
+/** Whether every quorum of `a` intersects every quorum of `b`, checked over all subsets of nodes. */
 export function quorumsMeet(a: Configuration, b: Configuration): boolean {
   const all = [...new Set([...a.voters, ...a.outgoing, ...b.voters, ...b.outgoing])];
   for (let set = 0; set < 2 ** all.length; set++) {

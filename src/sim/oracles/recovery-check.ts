@@ -1,4 +1,4 @@
-// after a start the snapshot file, the log and the state machine tell one story, the committed one.
+// after a start, the snapshot file, the log and the state machine all agree with the committed history.
 
 import type { LogId, LogIndex, PersistentState, SnapshotMeta } from '../../raft/types.ts';
 import type { ShadowLog } from './shadow-log.ts';
@@ -7,13 +7,13 @@ export interface Recovery {
   readonly state: PersistentState;
   /** The newest complete snapshot file; null when there is none. */
   readonly file: SnapshotMeta | null;
-  /** The index that the state machine stands at. */
+  /** The state machine's applied index. */
   readonly applied: LogIndex;
-  /** The snapshot that the log goes on from was damaged: the node is to get the state from others. */
+  /** The snapshot at the start of the log was damaged, so the node may have to fetch the state from others. */
   readonly mayLack: boolean;
 }
 
-/** What does not fit together; null when all does. */
+/** Returns a description of the inconsistency, or null. */
 export function recoveryFault(
   { state, file, applied, mayLack }: Recovery,
   committed: ShadowLog,

@@ -1,5 +1,4 @@
-// What is looked at in the whole state of a replica, every so many steps: what leaders believe of their
-// followers (A-17), and what must stay within its bounds (A-49).
+// Sampled checks of a replica's whole state: the leader's view of its followers (A-17), and resource bounds (A-49).
 
 import type { RaftConfig } from '../../raft/config.ts';
 import type { ProgressReport, RaftReport } from '../../raft/report.ts';
@@ -7,17 +6,16 @@ import type { LogIndex, NodeId, Term } from '../../raft/types.ts';
 import type { Judge } from './judge.ts';
 import type { NodeShadow } from './node-shadow.ts';
 
-/** A-17 over time: a leader's matches of one term, as they were last seen. */
+/** A-17: tracks a leader's matchIndex for each follower within one term. */
 export class Matches {
   #term: Term = 0;
   #configIndex: LogIndex = 0;
   readonly #match = new Map<NodeId, LogIndex>();
 
-  /** What is wrong with a leader's view of its followers; null when nothing is. */
+  /** Returns what is wrong with a leader's view of its followers, or null. */
   fault(report: RaftReport, leader: NodeShadow, node: (id: NodeId) => NodeShadow): string | null {
     const { currentTerm, configIndex } = report;
-    // A node that was removed and came back begins again, and both may have happened since the last
-    // look.
+    // A node may have been removed and added again since the last sample, which resets its matchIndex.
     const isSame = currentTerm === this.#term && configIndex === this.#configIndex;
     if (!isSame) this.#match.clear();
     this.#term = currentTerm;
@@ -39,7 +37,7 @@ export class Matches {
     // In a newer term the follower may have been told to drop what it acknowledged.
     if (follower.term > leader.term) return null;
     const { durable, lostUpTo } = follower;
-    // What was lost was acknowledged before; more than that was not.
+    // The follower may have acknowledged entries that its disk later lost, but no more than those.
     const heldOnce = Math.max(durable.lastIndex, lostUpTo);
     if (matchIndex > heldOnce) return `${name} is beyond its disk's ${durable.lastIndex}`;
     const [theirs, ours] = [durable.chainAt(matchIndex), leader.handed.chainAt(matchIndex)];
@@ -48,7 +46,7 @@ export class Matches {
   }
 }
 
-/** A-49: what has grown beyond what the settings allow; null when nothing has. */
+/** A-49: returns the quantity that exceeds its configured bound, or null. */
 export function outgrown(report: RaftReport, config: RaftConfig): string | null {
   const { uncommittedBytes, progress, snapshotIndex, compacted } = report;
   // One batch is let through when nothing is in flight.
@@ -68,7 +66,7 @@ export function outgrown(report: RaftReport, config: RaftConfig): string | null 
   return null;
 }
 
-/** Counts the looks, and fails with what they found. */
+/** Counts a check, and reports `fault` unless it is null. */
 export function look(judge: Judge, property: string, node: NodeId, fault: string | null): void {
   judge.check(property, node, fault === null, () => `node ${node}: ${fault}`);
 }

@@ -1,5 +1,5 @@
-// A log as hashes: for each index the term and a hash of the whole log up to there. Two logs that
-// agree in one hash agree in all before it, so comparing logs is comparing numbers.
+// A log as a hash chain: each index has its term and a hash of the whole log up to it. Two logs with the same hash at
+// an index are equal up to that index.
 
 import type { Entry, LogIndex, Term } from '../../raft/types.ts';
 import { hashBytes, mix32 } from '../time/prng.ts';
@@ -29,7 +29,7 @@ export function chain(before: number, entry: Entry): number {
 }
 
 export class ShadowLog {
-  /** The log is known from behind this index on. */
+  /** Only entries after this index are known. */
   #base: LogIndex = 0;
   #terms: Term[] = [0];
   #chains: number[] = [0];
@@ -76,7 +76,7 @@ export class ShadowLog {
     this.#chains.push(hash);
   }
 
-  /** Forgets what is far in the past, a lot at once. */
+  /** Drops old entries, in large batches. */
   trim(before: LogIndex): void {
     const count = before - this.#base;
     if (count < 4096 || count >= this.#terms.length) return;

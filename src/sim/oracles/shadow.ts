@@ -1,7 +1,6 @@
-// What the whole cluster has ever promised, kept beside it: each term's leader, each vote
-// on durable storage, what was committed. Every step of every core, every message and every
-// completion of a log write passes here, so a broken promise is named when it happens and not when
-// it shows. Constant cost a step; a log is compared by one hash (shadow-log.ts).
+// The reference model of the whole cluster: each term's leader, every durable vote, and the committed log. It sees
+// every step, message and completed log write, so a violation is reported when it happens, not when its effect shows.
+// The cost per step is constant, because logs are compared by hash (shadow-log.ts).
 
 import type { Input } from '../../raft/io.ts';
 import type { Message } from '../../raft/messages.ts';
@@ -28,7 +27,7 @@ export class Shadow {
   #configs: { index: LogIndex; term: Term; config: Configuration }[] = [];
   elections = 0;
   readonly #leaders = new Map<Term, NodeId>();
-  /** The last round that the leader of a term has sent to anybody. */
+  /** The last heartbeat round that the leader of each term has sent. */
   readonly #rounds = new Map<Term, number>();
   /** Terms that a candidate began. */
   readonly #begun = new Set<Term>();
@@ -37,7 +36,7 @@ export class Shadow {
   /** The one hash that a log may have up to (index, term). */
   readonly #chains = new Map<number, number>();
   readonly #nodes = new Map<NodeId, NodeShadow>();
-  // What is checked at every step is counted here: these are the simulator's hot loop.
+  // Counters for the checks of every step, kept as fields because this is the simulator's hot loop.
   #steps = 0;
   #leaderSteps = 0;
   #entries = 0;
@@ -62,7 +61,7 @@ export class Shadow {
     return this.#nodes.values();
   }
 
-  /** How often each of the invariants that are checked in here by the way was looked at. */
+  /** How often each of the invariants in this file was checked. */
   get checks(): Record<string, number> {
     return {
       'A-02': this.#steps,
@@ -94,7 +93,7 @@ export class Shadow {
     this.#entries += 1;
   }
 
-  /** A first entry that was lost before it was committed has founded nothing: the next founding may differ. */
+  /** A first entry that was lost before it was committed has bootstrapped nothing, so the next one may differ. */
   #forgetLostFounding(): void {
     const areEmpty = [...this.nodes].every(({ handed }) => handed.lastIndex === 0);
     if (areEmpty && this.commitIndex === 0) this.#chains.clear();
@@ -125,7 +124,7 @@ export class Shadow {
 
   // -------------------------------------------------------------------------- steps
 
-  /** A follower's or leader's step; the core is asked only where it is needed. */
+  /** Checks one step of a core. The core is queried only where the event does not suffice. */
   step(event: TraceEvent, input: Input, core: WatchableCore): void {
     const { was, now, node: id } = event;
     const node = this.node(id);
@@ -135,7 +134,7 @@ export class Shadow {
       node.ticksSilent += 1;
       node.ticksSinceLeader += 1 + (input.missed ?? 0);
     }
-    // A tick that changes nothing is judged by what was known before.
+    // A tick that changes nothing needs no new checks.
     if (now === was && input.kind === 'tick' && now.role !== 'leader') return;
     if (now.term < was.term || now.term < node.term) {
       const before = Math.max(was.term, node.term);
@@ -160,7 +159,10 @@ export class Shadow {
     this.spec.step(event, input, core);
   }
 
-  /** By what the node has in memory, as its leader has the word: the specification goes by its own log. */
+  /**
+   * Checks that a node halts exactly when a leader reports an acknowledged entry that is missing from its in-memory
+   * log.
+   */
   #checkLoss(node: NodeShadow, { was, halt }: TraceEvent, input: Input): void {
     const m = input.kind === 'receive' && input.message.kind === 'append' ? input.message : null;
     const told = m !== null && m.term === was.term && m.acknowledged > was.last.index;
@@ -177,9 +179,9 @@ export class Shadow {
     });
   }
 
-  /** A-07: a term begins with a candidacy. A question about one (pre-vote) is none. */
+  /** A-07: only a real candidacy starts a term; a pre-vote does not. */
   #termRose({ node, was, now, input, rules }: TraceEvent): void {
-    // The term in which a cluster is founded is nobody's.
+    // The bootstrap term has no candidate.
     if (now.role === 'candidate' || input === 'found') this.#begun.add(now.term);
     const asked = was.role === 'preCandidate' || rules.some(({ rule }) => rule === '§9.6');
     if (now.role === 'candidate' && input === 'tick' && !asked) this.judge.mark('ranUnasked');
@@ -202,7 +204,7 @@ export class Shadow {
     }
   }
 
-  /** A-26: a leader that another one has followed answers no read on its own authority. */
+  /** A-26: a deposed leader serves no read under its lease. */
   #deposed({ node, now, rules }: TraceEvent): void {
     const { lastTerm } = this.committed;
     const usesLease = rules.some(({ rule }) => rule === '§6.4.1');
@@ -212,7 +214,7 @@ export class Shadow {
     });
   }
 
-  /** A leader's commit moved: called once its Ready, with the entries it means, was seen. */
+  /** Checks that a leader's new commit index is safe. Called after the Ready with those entries was seen. */
   leaderCommitted(node: NodeShadow, { term, index, config }: LeaderCommit): void {
     const { judge } = this;
     const own = node.handed.termAt(index);
@@ -232,7 +234,7 @@ export class Shadow {
     });
   }
 
-  /** A-20: learners and outsiders hold the log, too, and a removed node may vote: none of them counts. */
+  /** A-20: learners, non-members and removed nodes may hold entries or vote, but never count towards a quorum. */
   #countsVoters(node: NodeShadow, config: Configuration, nodes: NodeId[], does: string): void {
     const others = nodes.filter(id => !hasVote(config, id));
     if (others.length === 0) return;
@@ -288,7 +290,7 @@ export class Shadow {
     for (const votes of this.#durableVotes.values()) votes.delete(voter);
   }
 
-  /** Promises that leave a node must stand on its disk already. */
+  /** Checks that the votes and acks in a message are already durable on its sender. */
   sent(m: Message): void {
     this.spec.sent(m);
     if (m.kind === 'append' || m.kind === 'snapshot') {
@@ -297,8 +299,8 @@ export class Shadow {
     }
     if (m.kind === 'voteReply') {
       if (!m.granted || m.preVote) return;
-      // A durable later term does as well: the node can't vote in this one again. Then the word that
-      // leaves is the vote.
+      // A durable later term is enough, because the node can never vote in this term again. The message then counts as
+      // the vote.
       const isPast = this.node(m.from).vote.term > m.term;
       if (isPast) this.voteDurable(m.from, m.term, m.to);
       const durable = this.#durableVotes.get(m.term)?.get(m.from);
@@ -310,8 +312,8 @@ export class Shadow {
       const { syncFailed } = node;
       this.#acknowledgements += 1;
       this.#checkEcho(m);
-      // Entries that a newer leader replaced before they were written were in the log of every vote that
-      // this node has given since: its word to the older leader takes nothing back.
+      // Entries that a newer leader replaced before they were written were in the log at every vote this node has cast
+      // since, so the ack to the older leader is harmless.
       const isReplaced = node.vote.term > m.term;
       const isMissing = m.match > node.durable.lastIndex && !node.wasDurable(m.match, m.term);
       if (isMissing && !isReplaced) {
@@ -330,7 +332,7 @@ export class Shadow {
     return this.#rounds.get(term) ?? 0;
   }
 
-  /** A round stands for leadership: echoed in another term it confirms reads that nobody may serve. */
+  /** A heartbeat round confirms leadership. Echoed in another term, it would confirm reads that must not be served. */
   #checkEcho({ from, to, term, round }: Message & { readonly round: number }): void {
     if (round <= this.#roundOf(term)) return;
     const text = `node ${from} confirms round ${round} to ${to} in term ${term}`;

@@ -1,5 +1,5 @@
-// The executable specification (check/raft-spec/model.ts) beside a run: every step of every core, every
-// write and every message is told to it, and the first step that it forbids breaks the property `spec`.
+// Feeds every step, write and message of a run to the executable specification (check/raft-spec/model.ts). The first
+// step that it forbids violates the property `spec`.
 
 import { RaftModel } from '../../check/raft-spec/model.ts';
 import type { RaftConfig } from '../../raft/config.ts';
@@ -38,7 +38,7 @@ export class SpecWatch {
     if (input.kind === 'receive') {
       const { message } = input;
       if (halt !== null) return model.halt(node, message);
-      // What a follower appends, the message says.
+      // A follower's new entries are taken from the message.
       const isAppend = message.kind === 'append';
       const grown = !isAppend && now.last.index > was.last.index;
       const appended = grown ? between(was.last.index, now.last.index, core) : NONE;
@@ -54,18 +54,15 @@ export class SpecWatch {
   }
 
   /**
-   * Compares, now and then, the configuration that a server decides by, and what a leader takes the
-   * others' logs for.
+   * Compares a node's configuration and a leader's match indexes with the specification. Called for a sample of the
+   * steps.
    */
   look({ id, config, progress }: RaftReport): void {
     this.#model.configuration(id, config);
     for (const peer of progress) this.#model.matchIndex(id, peer.id, peer.matchIndex);
   }
 
-  /**
-   * The node has lost what was durable after this entry, or all there was when it is null, and
-   * starts again.
-   */
+  /** Records that the node lost its durable entries after `last`, or all of them if `last` is null. */
   lost(node: NodeId, last: LogIndex | null): void {
     this.#model.lose(node, last);
   }

@@ -1,4 +1,4 @@
-// The core's own invariants (raft/invariants.ts), looked at now and then on the whole state.
+// Checks the core's own invariants (raft/invariants.ts) on a sample of its states.
 
 import { checkState, checkTransition } from '../../raft/invariants.ts';
 import type { RaftReport } from '../../raft/report.ts';

@@ -1,27 +1,27 @@
-// What nodes say to each other, counted, and how much of it a run can ask for. A repeat that begets
-// repeats breaks no promise and costs only messages (B19): so there is a budget. It is counted in
-// what an untroubled cluster of all members there ever were would send; runs stay below a fourth of it.
+// A budget for the messages between nodes. A retransmission storm violates no safety property and only wastes messages
+// (B19), so it needs its own check. The budget is a multiple of what a fault-free cluster with all members would send;
+// normal runs use less than a quarter of it.
 
 import type { Message } from '../../raft/messages.ts';
 import type { Plan } from '../types.ts';
 import type { Judge } from './judge.ts';
 
-/** What a run was about, for its budget. */
+/** The size of a run, from which its budget is computed. */
 export interface Demand {
   readonly simulatedMs: number;
-  /** All nodes that there ever were. */
+  /** The number of nodes that ever existed. */
   readonly members: number;
   /** Calls of clients, or entries committed: whichever are more. */
   readonly operations: number;
 }
 
-/** Appends and their answers, in multiples of what the run demands. */
+/** The budget for appends and their replies, as a multiple of the fault-free traffic. */
 const APPENDS_MAX = 5;
-/** Where appends get lost, a gap costs all that was sent behind it: a part of the window, again and again. */
+/** When appends are lost, each gap causes this share of the in-flight window to be sent again. */
 const WINDOW_SHARE = 1 / 16;
 /** Votes, forwarded commands, reads and chunks of snapshots, in multiples of the demand. */
 const OTHERS_MAX = 4;
-/** A short run may have its one snapshot, or a few elections. */
+/** The lowest baseline, so that a short run can afford a snapshot and a few elections. */
 const DEMAND_MIN = 1000;
 
 export class Traffic {

@@ -1,5 +1,5 @@
-// Votes and terms as messages change them: a vote goes to a log that is not behind (A-06), and who hears
-// a leader is not disturbed by anybody else (A-21), nor votes while that one may hold a lease (A-26).
+// Checks how messages change votes and terms. A vote goes only to a candidate with an up-to-date log (A-06). A node
+// with a live leader ignores other terms (A-21), and does not vote while that leader may hold a lease (A-26).
 
 import type { Message, VoteRequest } from '../../raft/messages.ts';
 import type { TraceEvent } from '../../raft/trace.ts';
@@ -16,7 +16,7 @@ export class VoteWatch {
     this.#judge = judge;
   }
 
-  /** A message was received, and this is what became of its receiver. */
+  /** Checks the effect of a received message on its receiver. */
   received(node: NodeShadow, event: TraceEvent, m: Message, core: WatchableCore): void {
     const { was, now } = event;
     if (m.kind === 'append' || m.kind === 'snapshot') {
@@ -57,7 +57,7 @@ export class VoteWatch {
     if (!hears) return;
     const isOutsider = !isMember(core.report().config, m.from);
     if (isOutsider) this.#judge.mark('outsiderHeard');
-    // A leader believes the answers of those that it asked.
+    // A leader must accept a higher term in replies from its own followers.
     if (m.kind !== 'voteRequest' && !(leads && isOutsider)) return;
     this.#judge.check('A-21', node.id, now.term === was.term, () => {
       const who = leads ? 'which leads' : `which hears leader ${was.leader}`;
@@ -67,7 +67,7 @@ export class VoteWatch {
   }
 }
 
-/** Whether a message disturbs a leader. One that hands over leadership asks for the election itself. */
+/** Whether a message could disrupt a leader. A vote request that follows a leadership transfer does not count. */
 function disturbs(m: Message): boolean {
   switch (m.kind) {
     case 'voteRequest':

@@ -1,6 +1,5 @@
-// Production code with an ear to it: the core and the store of a node, passing everything on
-// unchanged and telling the shadow of it. They also count asynchronous calls, so that the world
-// knows when promises may be ready (process.ts).
+// Wrappers around a node's production core and store. They forward every call unchanged and report it to the reference
+// model. They also count asynchronous calls, so that the simulation knows when promises may be ready (process.ts).
 
 import type { RaftConfig } from '../../raft/config.ts';
 import type { Input, Ready } from '../../raft/io.ts';
@@ -30,7 +29,7 @@ import type {
 import type { Process } from '../time/process.ts';
 import type { NodeShadow } from './node-shadow.ts';
 
-/** What hears of the steps of a core. */
+/** An observer of a core's steps. */
 export interface CoreWatch {
   begins(config: RaftConfig, state: PersistentState, cursors: Cursors): void;
   step(event: TraceEvent, input: Input, core: WatchableCore): void;
@@ -39,14 +38,14 @@ export interface CoreWatch {
   sample(before: RaftReport, after: RaftReport): void;
 }
 
-/** Where a core begins. */
+/** The indexes at which a core starts. */
 export interface Cursors {
   readonly commitIndex: LogIndex;
   /** The index that the state machine holds. */
   readonly appliedIndex: LogIndex;
 }
 
-/** What a watch may ask of a core during a step; it costs more than what the event says. */
+/** The queries that an observer may make during a step. They cost more than reading the event. */
 export interface WatchableCore {
   report(): RaftReport;
   entryAt(index: LogIndex): Entry | undefined;
@@ -60,7 +59,7 @@ export interface LeaderCommit {
   readonly config: Configuration;
 }
 
-/** The whole state is looked at every so many steps; it costs as much as fifty of them. */
+/** The whole state is checked once in this many steps, because one check costs as much as fifty steps. */
 const SAMPLE_STEPS = 101;
 
 export class WatchedCore implements RaftCore {

@@ -1,4 +1,4 @@
-// Copies of the disks, one each night, and the mistakes that an operator makes with them.
+// Nightly copies of the disks, and the mistakes that an operator can make when restoring them.
 
 import { majority } from '../../raft/quorum.ts';
 import type { MemoryNames } from '../../storage/memory/names.ts';
@@ -25,7 +25,10 @@ export class Backups {
     for (const host of hosts) this.#copies.set(host, []);
   }
 
-  /** Copies the disks that work. The others get their last copy back, or the run would soon have no nodes. */
+  /**
+   * Copies the working disks. Nodes that refused to start get their last copy back, or the run would soon have no
+   * nodes.
+   */
   take(): void {
     this.#night += 1;
     for (const [host, copies] of this.#copies) {
@@ -34,7 +37,7 @@ export class Backups {
     }
   }
 
-  /** While all machines are off. Says in words what it did. */
+  /** Performs a fault while all machines are off, and returns its description. */
   perform(fault: PastFaultClass, chance: Prng): string {
     const all = chance.shuffle(this.#hosts);
     const [a, b = a] = all as [Host, Host?];
@@ -52,7 +55,7 @@ export class Backups {
     }
   }
 
-  /** Without parts, the whole disk. */
+  /** Restores the given parts of a copy, or the whole disk if `parts` is empty. */
   #restore(host: Host, from: Host, parts: readonly string[], chance: Prng): string {
     const copy = chance.pick(this.#copies.get(from)!.slice(-4));
     if (parts.length === 0) putBack(host, copy);

@@ -1,12 +1,12 @@
-// What must hold when disks go back so far that acknowledged writes are lost. Each state is the list of all
-// commands that led to it, so two states are of one history when one begins with the other.
+// The invariants for disk rollbacks that lose acknowledged writes. Each state lists all commands that led to it, so two
+// states share a history if one is a prefix of the other.
 
 import type { KontikiError } from '../../base/errors.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { LogIndex, NodeId, Term } from '../../raft/types.ts';
 import type { Judge } from '../oracles/judge.ts';
 
-/** What a node may stop with after its disk, or that of another node, was tampered with. */
+/** The error codes with which a node may stop after any disk was tampered with. */
 const REFUSALS: readonly string[] = [
   ...['HISTORY_DIVERGED', 'TWO_LEADERS'],
   ...['STORAGE_LOST', 'STORAGE_MISMATCH', 'STORAGE_CORRUPT'],
@@ -16,7 +16,7 @@ export class HistoryWatch {
   readonly #judge: Judge;
   readonly #ledTerms = new Set<Term>();
   readonly #committed = new Map<LogIndex, Term>();
-  /** A term was led twice, or a leader lacked a committed entry. */
+  /** A term had two leaders, or a leader lacked a committed entry. */
   #isForked = false;
   /** Today's newest linearizable read of each node that has not stopped. */
   readonly #reads = new Map<NodeId, string>();
@@ -58,7 +58,7 @@ export class HistoryWatch {
     this.#reads.set(node, history);
   }
 
-  /** A leader's snapshot took the place of the state. */
+  /** Checks a state that was replaced by a leader's snapshot. */
   replaced(node: NodeId, before: string, now: string): void {
     this.#judge.check('history', node, now.startsWith(before), () => {
       return `node ${node} has given up writes that it had applied, and has not said so`;
@@ -74,7 +74,7 @@ export class HistoryWatch {
     });
   }
 
-  /** The nodes of a day reach each other, so those that still run must agree. */
+  /** Checks that the nodes still running at the end of a round agree, since they could all reach each other. */
   endDay(): void {
     for (const [a, ours] of this.#reads) {
       for (const [b, theirs] of this.#reads) {

@@ -1,5 +1,5 @@
-// A machine whose disk is copied and put back: the production driver and log, and a state that lists every
-// command that led to it.
+// A machine whose disk is copied and restored. It runs the production driver and log, with a state that lists every
+// applied command.
 
 import { randomId } from '../../base/clock.ts';
 import type { KontikiError } from '../../base/errors.ts';
@@ -35,7 +35,7 @@ export interface HostParts {
   readonly onTrace: (event: TraceEvent) => void;
 }
 
-/** The table of other runs knows one history only. */
+/** Disables the comparison of states, which assumes a single history. */
 const NO_TABLE = { state() {}, command() {} };
 const KEY = 0;
 

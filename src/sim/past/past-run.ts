@@ -1,8 +1,7 @@
-// A run in which disks go back further than Raft can bear. Acknowledged writes do get lost here, so the
-// oracles of other runs don't apply; what must hold is that no two nodes differ in silence (history-watch.ts).
-//
-//   a day     a majority starts, the others come later or stay away; clients write and read everywhere
-//   a night   all lose power; the disks are copied, and perhaps tampered with (backups.ts)
+// A run in which disks are rolled back further than Raft tolerates. Acknowledged writes are lost here, so the usual
+// oracles do not apply; instead, no two nodes may diverge silently (history-watch.ts). Two phases alternate:
+// - day: a majority starts, the others start later or not at all, and clients write and read on all nodes;
+// - night: all nodes lose power, and the disks are copied and perhaps tampered with (backups.ts).
 
 import { majority } from '../../raft/quorum.ts';
 import type { TraceEvent } from '../../raft/trace.ts';
@@ -128,7 +127,9 @@ export class PastRun {
     this.#faults.push({ number, timeMs: this.#world.nowMs, class: fault, what });
   }
 
-  /** Messages are not encoded: some links would be of the release before, which has no marks. */
+  /**
+   * Messages are not encoded, because some links would then use the old wire version, which has no leadership marks.
+   */
   #createNetwork(): SimNetwork {
     const links = { corruptRate: 0, encode: false, holdsOverRestart: false, takesChanges: true };
     const mood = { ...this.#plan, ...links, delayUs: this.#plan.delayMs * 1000 };

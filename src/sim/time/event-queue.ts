@@ -1,5 +1,5 @@
-// Virtual time's to-do list: a binary heap in a total order. Two events at the same time run in the
-// order in which they were put in, so a run never depends on how the heap happens to be shaped.
+// The queue of simulation events: a binary heap with a total order. Events with the same time run in insertion order,
+// so a run never depends on the shape of the heap.
 
 import type { Process } from './process.ts';
 
@@ -7,9 +7,9 @@ export interface SimEvent {
   /** Virtual microseconds since the run began; an integer. */
   time: number;
   sequence: number;
-  /** Which way it comes: an event loop that wakes up serves them in any order. */
+  /** The event's source. A process that resumes may serve its sources in any order. */
   readonly kind: EventKind;
-  /** Whose turn it is: dropped when that process is dead, put off while it is paused. */
+  /** The process that runs the event. The event is dropped if that process is dead, and deferred while it is paused. */
   readonly owner: Process | null;
   /** Null once cancelled. */
   run: (() => void) | null;
@@ -39,7 +39,7 @@ export class EventQueue {
     return event;
   }
 
-  /** Puts a popped event in again for later, behind all that stands there. */
+  /** Requeues a popped event for a later time, after all events already queued for that time. */
   postpone(event: SimEvent, time: number): void {
     this.#sequence += 1;
     event.time = time;

@@ -1,6 +1,6 @@
-// All chance of a simulation. One seed gives a tree of generators: a stream is named, not drawn, so
-// a new draw in one subsystem never shifts another. Integer arithmetic only, and no function of
-// Math whose last bit an engine may choose, so a seed means the same on every release of Node.
+// The simulator's random numbers. Streams are derived from the seed by name, so a new draw in one subsystem never
+// shifts another. Only integer arithmetic and exactly specified Math functions are used, so a seed gives the same run
+// on every Node version.
 
 /** Small Fast Counter, 32 bit: 128 bits of state, one addition chain a draw. */
 const TAIL_DOUBLINGS = 10;
@@ -24,7 +24,7 @@ export class Prng {
     for (let i = 0; i < 15; i++) this.u32();
   }
 
-  /** A generator of its own: the same for the same name, whatever was drawn here before. */
+  /** Returns an independent generator that depends only on the seed and the names. */
   static stream(seed: number, ...names: (string | number)[]): Prng {
     let name = 0x811c9dc5;
     for (const part of names) {

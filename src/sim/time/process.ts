@@ -1,41 +1,40 @@
-// One incarnation of a node: what a kill takes away. It keeps the turns that its driver asked for,
-// and counts the promises in flight in it, so that the world knows whether code is ready to run
-// although no event is due (see world.ts).
+// The process of one incarnation of a node. It holds the end-of-turn callbacks of its driver and counts its pending
+// promises, so that the simulation knows whether code is ready to run although no event is due (see world.ts).
 
 import type { NodeId } from '../../raft/types.ts';
 import type { EventKind, SimEvent } from './event-queue.ts';
 import type { World } from './world.ts';
 
-/** A turn leads to a turn; more than this without an event is a loop that never ends. */
+/** More consecutive turns than this without an event are treated as an endless loop. */
 const TURNS_MAX = 10_000;
 /** Chains of awaits that end without touching disk, clock or store are shorter than this. */
 const QUIET_ROUNDS = 24;
-/** Enough for what a call does beside the operation that it waits for. */
+/** Enough microtask rounds for a call that is waiting for one disk operation. */
 const AT_DISK_ROUNDS = 4;
 
 export class Process {
   readonly node: NodeId;
   readonly world: World;
-  /** Events until then wait here; then they all come at once. Set by the world. */
+  /** The process is paused until this time; its events are queued and then all run at once. */
   pausedUntil = 0;
   waiting: SimEvent[] = [];
   /** Appends that the log has not completed. */
   appends = 0;
-  /** Writes of the log that are with the disk. */
+  /** Log writes in flight on the disk. */
   logWrites = 0;
-  /** Disk operations with a promise that are with the disk. */
+  /** Promise-based disk operations in flight. */
   diskOperations = 0;
-  /** Calls with a promise (of storage, of the machine, of starting) that are not settled. */
+  /** Pending promise-based calls to storage, the state machine or start-up. */
   calls = 0;
-  /** Calls of users that wait for a promise of the node's; any event may settle one. */
+  /** Pending user calls to the node. Any event may settle one. */
   requests = 0;
   /** A promise was settled, or an asynchronous call begun, since the world last let them run. */
   stirred = false;
-  /** The world has waited for it in vain: it does not wait again before the next touch. */
+  /** The last wait for microtasks found no activity, so the next wait is skipped until the process is touched again. */
   #rested = false;
   #dead = false;
   #dirty = false;
-  /** The first `#turnCount` of them are due. Arrays that shrink and grow again cost memory again. */
+  /** The first `#turnCount` callbacks are due. The array is reused to avoid allocations. */
   #turns: (() => void)[] = [];
   #turnCount = 0;
   #spareTurns: (() => void)[] = [];
@@ -65,15 +64,15 @@ export class Process {
   }
 
   /**
-   * Runs code of this process outside of its own events: a client's call, a message. A stopped
-   * process takes it when it goes on.
+   * Runs code in this process from outside its own events, such as a client call or a message. A paused process runs it
+   * when it resumes.
    */
   enter(run: () => void, kind: EventKind = 'client'): void {
     if (this.admits()) run();
     else if (!this.#dead) this.world.after(0, kind, this, run);
   }
 
-  /** Code of this process may run now; it is looked at after the event. */
+  /** Whether code of this process may run now. If so, the process is checked for pending work after the event. */
   admits(): boolean {
     if (this.#dead || this.pausedUntil > this.world.now) return false;
     this.touch();
@@ -91,13 +90,13 @@ export class Process {
     this.world.after(this.#turnUs, 'turn', this, this.#runScheduled);
   }
 
-  /** Code of it is ready to run that no event of its own will bring about. */
+  /** Signals that this process has runnable microtasks that no event of its own will trigger. */
   stir(): void {
     this.stirred = true;
     this.touch();
   }
 
-  /** The world looks at it after the event that is running. */
+  /** Schedules a check of this process for pending work after the current event. */
   touch(): void {
     this.#rested = false;
     if (this.requests > 0) this.stirred = true;
@@ -111,13 +110,13 @@ export class Process {
     if (this.#turnUs === 0 && this.#turnCount > 0) this.#runTurns();
   }
 
-  /** Nothing more came of what was in flight. */
+  /** Records that the pending promises caused no further activity. */
   calm(): void {
     this.stirred = false;
     this.#rested = true;
   }
 
-  /** The world has seen it; it is not looked at again before the next touch. */
+  /** Clears the flag that touch() sets. */
   clean(): void {
     this.#dirty = false;
   }
@@ -135,12 +134,12 @@ export class Process {
       : 'none';
   }
 
-  /** A call is in flight and waits for nothing: its code must be running. */
+  /** Whether a call is pending without waiting for the disk, which means that its code is still running. */
   get isBusy(): boolean {
     return !this.#dead && this.calls > 0 && this.diskOperations === 0 && this.logWrites === 0;
   }
 
-  /** Rounds of promises in which nothing shows, after which nothing more is expected of it. */
+  /** The number of microtask rounds without activity after which the process counts as idle. */
   get patience(): number {
     const isAtDisk = this.diskOperations + this.logWrites > 0 && this.appends === 0;
     return this.calls === 1 && isAtDisk ? AT_DISK_ROUNDS : QUIET_ROUNDS;

@@ -1,5 +1,4 @@
-// A node's own idea of time: it runs a little fast or slow, and steps now and then. The driver
-// promises to need nothing of it but that it never goes back.
+// A node's clock, which drifts and sometimes jumps ahead. The driver may assume only that it never goes back.
 
 import type { Clock, Timer } from '../../base/clock.ts';
 import type { SimEvent } from './event-queue.ts';
@@ -36,7 +35,7 @@ export class SimClock implements Clock {
     return this.#at(this.#stoodStillAt ?? now);
   }
 
-  /** The clock on the wall goes on. */
+  /** Wall-clock time, which continues while the machine is suspended. */
   wall(): number {
     return this.#process.world.now / 1000;
   }
@@ -44,8 +43,8 @@ export class SimClock implements Clock {
   after(delayMs: number, fire: () => void): Timer {
     const { world } = this.#process;
     const us = Math.ceil((delayMs * 1e9) / (1e6 + this.#driftPpm));
-    // At least a moment: with fractions of milliseconds, time that is due may look due just not yet,
-    // and a stopped clock would be asked for ever.
+    // Wait at least a microsecond. With fractional milliseconds a due timer may seem not quite due, and would otherwise
+    // be set again forever without time passing.
     return new SimTimer(world.after(Math.max(us, 1), 'timer', this.#process, fire));
   }
 
@@ -59,7 +58,7 @@ export class SimClock implements Clock {
     this.#stepMs += ms;
   }
 
-  /** Stops until the process, which is to be paused now, goes on. */
+  /** Stops the clock until the process, which the caller pauses now, resumes. */
   standStill(): void {
     const { now } = this.#process.world;
     this.#goOn(now);

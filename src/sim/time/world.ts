@@ -17,7 +17,7 @@ import { type EventKind, EventQueue, type SimEvent } from './event-queue.ts';
 import { mix32 } from './prng.ts';
 import type { Process } from './process.ts';
 
-/** Recovery goes through what it has read in steps that nobody sees: it is waited for longer. */
+/** Log recovery runs many microtasks without visible activity, so it gets this many more rounds. */
 const BUSY_TURNS = 1000;
 const SHALLOW_ROUNDS = 3;
 const TURNS_MAX = 100_000;
@@ -38,12 +38,12 @@ export class World {
   /** Virtual microseconds. */
   now = 0;
   events = 0;
-  /** Raised by everything that production code does to its surroundings. */
+  /** Incremented whenever production code uses the disk, clock or network. */
   activity = 0;
   /** Ends the run after the current event: a broken invariant. */
   halted = false;
   readonly #queue = new EventQueue();
-  /** The first `#dirtyCount` are to be looked at after the running event. */
+  /** The first `#dirtyCount` processes are checked for pending work after the current event. */
   readonly #dirty: Process[] = [];
   #dirtyCount = 0;
   #low = 0x243f6a88;
@@ -53,7 +53,7 @@ export class World {
     return this.now / 1000;
   }
 
-  /** What has happened so far, as 16 hexadecimal digits. */
+  /** The rolling hash of all events so far, as 16 hexadecimal digits. */
   get hash(): string {
     const part = (value: number) => (value >>> 0).toString(16).padStart(8, '0');
     return part(this.#high) + part(this.#low);
@@ -71,7 +71,7 @@ export class World {
     event.run = null;
   }
 
-  /** For processes only: code of this one runs in this event. */
+  /** Records that this process runs code in the current event. For Process only. */
   lookAt(process: Process): void {
     this.#dirty[this.#dirtyCount] = process;
     this.#dirtyCount += 1;
@@ -90,7 +90,7 @@ export class World {
     this.#high = (Math.imul(this.#high, 0x9e3779b1) + this.#low) | 0;
   }
 
-  /** Runs events up to this time, or until `done` holds; then it is that time. */
+  /** Runs events until `done` returns true or virtual time reaches `timeUs`. */
   async runUntil(timeUs: number, done: () => boolean = never): Promise<void> {
     await this.settle();
     const queue = this.#queue;
@@ -158,7 +158,7 @@ export class World {
     for (let i = 0; i < this.#dirtyCount; i++) this.#dirty[i]!.runTurns();
   }
 
-  /** False once every touched process has come to rest; then the list is empty. */
+  /** Whether a touched process still has runnable code. Empties the list if none has. */
   #isUnsettled(): boolean {
     if (this.#dirtyCount === 0) return false;
     if (this.#readiness() !== 'none') return true;
@@ -188,7 +188,7 @@ export class World {
     return false;
   }
 
-  /** The log does more than hand a batch to the disk: it begins a new segment. */
+  /** Keeps waiting for a log that needs more microtasks than usual, because it is starting a new segment. */
   #stir(): void {
     for (let i = 0; i < this.#dirtyCount; i++) {
       const process = this.#dirty[i]!;

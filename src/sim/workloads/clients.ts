@@ -1,6 +1,6 @@
-// Closed-loop clients: each calls one thing after the other, on whatever node it has in mind, waits
-// for the answer for a while, and tries elsewhere when it may. With a session it repeats a command
-// until it knows; without one, an answer that does not come leaves the outcome unknown for ever.
+// Closed-loop clients: each sends one operation at a time to a node, waits until a timeout, and retries on another node
+// when that is safe. In a session a client retries until it knows the outcome; without one, a missing answer leaves the
+// outcome unknown.
 
 import type { KontikiError } from '../../base/errors.ts';
 import type { LogIndex } from '../../raft/types.ts';
@@ -33,7 +33,7 @@ export interface ClientCounts {
   unknown: number;
 }
 
-/** What a run needs of its clients, in any workload. */
+/** The interface between a run and its clients, for any workload. */
 export interface Crowd {
   readonly counts: ClientCounts;
   /** The numbers of the operations that were called. */
@@ -42,7 +42,7 @@ export interface Crowd {
   /** No new operations; those in progress may end. */
   stop(): void;
   takeNumber(): number;
-  /** Many commands at once, whose answers nobody waits for. */
+  /** Proposes many commands at once, without waiting for their answers. */
   flood(member: Member, count: number, chance: Prng): void;
 }
 
@@ -128,13 +128,13 @@ class Client {
     this.#usesSession = this.#chance.chance(parts.plan.sessionShare);
   }
 
-  /** The next call comes at its time, or when the last one has ended. */
+  /** Schedules the next call for its due time, or at once if that has passed. */
   start(): void {
     const at = this.#begunAt + this.#pauseUs();
     this.#later(Math.max(0, at - this.#parts.world.now), () => this.#begin());
   }
 
-  /** Gives up what has taken too long. */
+  /** Abandons the current call if its deadline has passed. */
   expire(): void {
     const call = this.#current;
     if (call !== null && this.#parts.world.now >= call.deadline) this.#giveUp(call);
@@ -278,7 +278,7 @@ class Client {
     this.start();
   }
 
-  /** From one call to the next. */
+  /** The interval between the starts of two calls. */
   #pauseUs(): number {
     const { clients, operationsPerSecond } = this.#parts.plan;
     const mean = (clients * 1e6) / operationsPerSecond;
@@ -321,7 +321,7 @@ class Call {
     this.deadline = rest.deadline;
   }
 
-  /** All attempts were refused for certain. */
+  /** Whether every attempt was definitely refused. */
   get isHarmless(): boolean {
     return !this.mayHaveEffect && this.answers === this.attempts;
   }
@@ -331,7 +331,7 @@ class Call {
 class Attempt implements ProposalSink, ReadSink {
   readonly call: Call;
   readonly member: Member;
-  /** The highest index that anybody was told of before this attempt began. */
+  /** The highest index acknowledged to any client before this attempt began. */
   readonly atLeast: LogIndex;
   readonly #client: Client;
   #answered = false;

@@ -1,5 +1,5 @@
-// What must be true of locks, elections, schedules and shared maps, told by those who use them. A lock is held by
-// a client that checks the clock and goes on: from then on none may do so with a smaller token.
+// The invariants of locks, elections, schedules and shared maps, as their users observe them. A client counts as a
+// holder when it checks its lock and continues; after that, no client may do so with a smaller token.
 
 import type { Fence } from '../../coordination/locks/lock-table.ts';
 import type { ScheduledRun } from '../../coordination/schedules/definition.ts';
@@ -18,7 +18,7 @@ interface FencedEntry {
 }
 
 export class CoordinationModel {
-  /** The highest number that anybody was told to have counted. */
+  /** The highest counter value acknowledged to any node. */
   counted = 0;
   readonly #judge: Judge;
   readonly #plan: Plan;
@@ -82,7 +82,7 @@ export class CoordinationModel {
     this.counted = Math.max(this.counted, number);
   }
 
-  /** Whether a run has begun that was due after the first of these questions. */
+  /** Whether a run has begun that was due after the first call of this method. */
   hasRunSince(now: number): boolean {
     this.#askedAt ??= now;
     return Math.max(...this.#runs.keys()) > this.#askedAt;
@@ -90,7 +90,7 @@ export class CoordinationModel {
 
   /** No due time may be left out between two that were run, where the options say so. */
   finish(): void {
-    // A node may die with a run before anybody has heard of it.
+    // A node may die with a run before the model has seen that run.
     if (this.#plan.missed !== 'run-all' || this.#plan.crashed === 'skip') return;
     const times = [...this.#runs.keys()].sort((a, b) => a - b);
     const gap = times.findIndex((time, i) => i > 0 && time - times[i - 1]! !== this.#plan.everyMs);

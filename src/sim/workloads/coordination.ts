@@ -1,5 +1,5 @@
-// What the nodes of a service do beside the calls of clients: they hold locks, stand for elections, run jobs at set
-// times and count in a shared map. What they see is judged by coordination-model.ts.
+// Background work on each node: taking locks, leader elections, scheduled jobs and a counter in a shared map.
+// coordination-model.ts checks the results.
 
 import { KontikiError } from '../../base/errors.ts';
 import type { Fence } from '../../coordination/locks/lock-table.ts';
@@ -14,21 +14,18 @@ import type { Journal, JournalCommand, JournalInParts } from './journal.ts';
 type Node = KontikiNode<Journal | JournalInParts>;
 type Held = Pick<ScheduledRun, 'name' | 'token' | 'signal' | 'check'>;
 
-/** The share of runs with duties. The others are as they would be without any of this. */
+/** The share of runs with this background work. */
 const SHARE = 0.6;
 const TTL_MS = 1000;
 const JOB_EVERY_MS = 1000;
 const STEPS_MAX = 3;
 const STEP_MS_MAX = 300;
-/** Short enough for others to want the same at the same time. */
+/** Short enough to cause contention. */
 const PAUSE_MS_MAX = 500;
-/**
- * The share of steps after which an event loop is blocked, for about as long as a lock lasts that
- * nobody renews.
- */
+/** The share of steps after which the event loop is blocked for about a lock's TTL. */
 const BLOCK_SHARE = 0.06;
 const BLOCK_MS = [500, 3000] as const;
-/** The first number of an operation of a duty; clients count from 1. */
+/** The first operation number of the background work; clients count from 1. */
 const FIRST_OPERATION = 2 ** 30;
 
 export class CoordinationWorkload {
@@ -52,7 +49,7 @@ export class CoordinationWorkload {
     this.truth = new CoordinationModel(judge, plan);
   }
 
-  /** Begins all duties of a node, for as long as it runs. */
+  /** Starts the background work on a node, for as long as the node runs. */
   attach(node: Node, incarnation: Incarnation, start: number): void {
     if (!this.#isOn) return;
     const hand = (name: string) =>
@@ -73,12 +70,12 @@ export class CoordinationWorkload {
     node.schedule('job', options, run => this.#work(works!, run));
   }
 
-  /** Whether this run has duties: then the nodes write without any client. */
+  /** Whether this run has background work, so that nodes write even without clients. */
   get isOn(): boolean {
     return this.#isOn;
   }
 
-  /** Whether a job has run that was due after somebody asked first. */
+  /** Whether a job has run that was due after the first call of this method. */
   isUpToDate(now: number): boolean {
     return !this.#isOn || this.truth.hasRunSince(now);
   }
@@ -87,7 +84,7 @@ export class CoordinationWorkload {
     const waitMs = hand.chance.pick([0, 500, 5000]);
     const taking = hand.node.lock('till', { ttlMs: TTL_MS, waitMs });
     taking.catch(() => {});
-    // The answer, or the lock itself, may come while nobody hears it.
+    // The lock may be granted, or even expire, while the event loop is blocked.
     await this.#perhapsBlock(hand);
     const lock = await taking;
     await this.#use(hand, lock);
@@ -115,8 +112,8 @@ export class CoordinationWorkload {
   }
 
   /**
-   * Looks at the clock before each step, as the docs say. Some steps are commands bound to the lock, which
-   * are safe without a look.
+   * Works under a lock, calling check() before each step as the docs advise. Some steps are commands fenced by the
+   * lock, which need no check.
    */
   async #use(hand: Hand, held: Held): Promise<void> {
     const { node, chance } = hand;
@@ -144,7 +141,7 @@ export class CoordinationWorkload {
   }
 }
 
-/** One piece of work of a node's process. */
+/** A background task in a node's process. */
 class Hand {
   readonly node: Node;
   readonly chance: Prng;
@@ -156,7 +153,7 @@ class Hand {
     this.chance = chance;
   }
 
-  /** Again and again, until the node has ended. */
+  /** Repeats the task until the node stops. */
   async goOn(duty: () => Promise<void>): Promise<void> {
     const { process } = this.#incarnation;
     process.requests += 1;
@@ -175,7 +172,7 @@ class Hand {
     return new Promise(resolve => void this.#incarnation.clock.after(ms, resolve));
   }
 
-  /** All of the process is paused, and goes on here before anything that came meanwhile is heard. */
+  /** Pauses the whole process. It resumes here, before it handles any event that arrived meanwhile. */
   async block(ms: number): Promise<void> {
     const { process } = this.#incarnation;
     const { world } = process;

@@ -1,4 +1,4 @@
-// The store of one simulated node, with its watches, and with an ear to it.
+// The key-value store of one simulated node, with its watches, wrapped so that the checks can observe it.
 
 import type { KvRequest } from '../../check/kv-history.ts';
 import type { View } from '../../kv/backend/backend.ts';
@@ -15,7 +15,7 @@ import { toBytes } from './kv-protocol.ts';
 
 /** The hash of the store is compared at every so many revisions. */
 const HASH_EVERY = 64;
-/** Stands in the place of results that a server would not make: a client that gets it fails the run. */
+/** Replaces results that a server would not compute. A client that receives it fails the run. */
 const NOT_MADE = null;
 /** A long command changes so few keys in a turn that a deletion of a handful takes several turns. */
 const LONG_KEYS_A_TURN = 1;
@@ -23,10 +23,10 @@ const LONG_KEYS_A_TURN = 1;
 export interface WatchSettings {
   readonly queueEventsMax: number;
   readonly liveChangesMax: number;
-  /** Changes that a watcher which is behind reads at a time, and how often. */
+  /** The number of changes that a lagging watcher reads per step; `stepUs` is the interval between steps. */
   readonly changesMax: number;
   readonly stepUs: number;
-  /** Watchers that are told at a time. */
+  /** The number of watchers notified per step. */
   readonly toldMax: number;
 }
 
@@ -34,7 +34,7 @@ interface KvSettings extends WatchSettings {
   readonly sweepPerBatch: number;
 }
 
-/** What is heard of a node's store. */
+/** An observer of a node's store. */
 export interface KvEar {
   willApply(commands: readonly Entry[]): void;
   /** `hash` is that of the result. */
@@ -43,7 +43,7 @@ export interface KvEar {
   restored(watchers: number): void;
 }
 
-/** The store of one node, with an ear to it. */
+/** A store that reports its commands, results and hashes to an observer. */
 export class HeardKvMachine implements Machine {
   readonly hub: WatchHub;
   readonly #machine: KvMachine;
@@ -152,7 +152,7 @@ export class HeardKvMachine implements Machine {
     });
   }
 
-  /** In a turn of its own, as a server does it. */
+  /** Serves lagging watchers in a later turn, as a server does. */
   #stepLater(): void {
     const { changesMax, stepUs } = this.#settings;
     this.#process.world.after(stepUs, 'turn', this.#process, () => {
@@ -171,7 +171,7 @@ export class HeardKvMachine implements Machine {
     if (revision < this.#nextHash) return;
     const at = this.#nextHash;
     this.#nextHash = roundUp(revision);
-    // The hash speaks of what compaction has left, so equal only at equal compactions.
+    // The hash covers only uncompacted history, so it is comparable only at equal compact revisions.
     if (at < compactRevision) return;
     const hash = this.#machine.hash(at);
     if (isRefusal(hash)) return;
@@ -183,7 +183,7 @@ function roundUp(revision: number): number {
   return (Math.floor(revision / HASH_EVERY) + 1) * HASH_EVERY;
 }
 
-/** A result's hash, by all that is in it: cheaper than by its text. */
+/** Hashes a result structurally, which is cheaper than hashing its text. */
 function hashValue(hash: number, value: unknown): number {
   if (typeof value === 'number') return mix32(mix32(hash, value | 0), Math.floor(value / 2 ** 32));
   if (value instanceof Uint8Array) return hashBytes(hash, value);

@@ -1,7 +1,6 @@
-// What the journal's users may be told. The first replica to reach a place decides what stands there;
-// every other replica, and every answer, must agree. A call begun after any client was told of a place
-// must be told of a later one, or when reading of the same: places are the order, so this is all that
-// linearizability asks for.
+// The reference model of the journal. The first replica to reach a position defines it, and all other replicas and
+// answers must agree. A write that starts after a client saw a position must get a later one, and a read at least that
+// one. Since positions are totally ordered, that is linearizability.
 
 import type { ApplyContext } from '../../node/machine/state-machine.ts';
 import type { LogIndex, NodeId } from '../../raft/types.ts';
@@ -15,7 +14,7 @@ interface Written {
 }
 
 export class JournalTruth implements JournalWatch {
-  /** The highest place that anybody was told of. */
+  /** The highest position that any client has seen. */
   seen = 0;
   readonly #judge: Judge;
   readonly #applied: AppliedTable;
@@ -73,12 +72,12 @@ export class JournalTruth implements JournalWatch {
     this.seen = Math.max(this.seen, place.count);
   }
 
-  /** What a node holds by itself may be old, never wrong. */
+  /** Checks a local read, which may be stale but never wrong. */
   peeked(node: NodeId, place: Place): void {
     this.#isPlace('answer', node, place, 'a local read');
   }
 
-  /** The operation that has a place, as far as anybody has applied it. */
+  /** The position of an operation, if any replica has applied it. */
   countOf(operation: number): number | undefined {
     return this.#written.get(operation)?.count;
   }

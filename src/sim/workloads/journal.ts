@@ -1,6 +1,5 @@
-// The state machine of the stack `node`, written as somebody would who embeds a node: a journal that
-// gives every command its place. Its users can tell from a place alone what was lost, done twice or
-// seen too late, and from the hash whether two replicas hold the same.
+// The state machine of the `node` stack, written as a user would write it: a journal that gives each command a
+// position. Positions reveal lost, duplicated and stale operations, and the hash reveals diverged replicas.
 
 import type { Fence } from '../../coordination/locks/lock-table.ts';
 import type {
@@ -15,24 +14,24 @@ export interface JournalCommand {
   /** The client's number of the operation. */
   readonly operation: number;
   readonly text: string;
-  /** What goes wrong with this command: apply() refuses it, or answers what no codec can keep. */
+  /** A deliberate fault: apply() throws, or returns a result that the codec cannot encode. */
   readonly slip?: 'refuse' | 'odd';
   /** The lock under which it was proposed. */
   readonly fence?: Fence;
 }
 
-/** The state after so many commands. */
+/** A position in the journal: the number of commands applied, and their hash. */
 export interface Place {
   readonly count: number;
   readonly hash: number;
 }
 
 export interface JournalState extends Place {
-  /** The newest texts, so that a state has some weight. */
+  /** The newest texts, which give snapshots a realistic size. */
   readonly texts: readonly string[];
 }
 
-/** Hears what each replica does. */
+/** An observer of each replica's journal. */
 export interface JournalWatch {
   applied(node: NodeId, context: ApplyContext, command: JournalCommand, place: Place): void;
   restored(node: NodeId, place: Place): void;

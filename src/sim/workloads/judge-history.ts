@@ -1,6 +1,5 @@
-// The judgement of what clients saw, in the words of the checkers: the smallest set of operations that
-// contradict each other. A history that the search can't decide is a failure too: "unknown" must
-// never count as a pass.
+// Checks the clients' history for linearizability, and reports the smallest set of contradicting operations. A history
+// that the search cannot decide also fails the run.
 
 import { type Explanation, explainLinearizability, explanationText } from '../../check/explain.ts';
 import type { Operation } from '../../check/history.ts';

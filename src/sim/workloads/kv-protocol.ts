@@ -1,5 +1,5 @@
-// Just enough of etcd's message encoding for the simulator's clients. Written a second time on
-// purpose: a mistake of the product's codecs can't hide itself behind the same mistake here.
+// A minimal encoder of etcd's messages for the simulator's clients. It is independent of the product's codecs on
+// purpose, so that the same bug cannot hide in both.
 
 import type { Compare, KeyValue, KvRequest } from '../../check/kv-history.ts';
 
@@ -117,13 +117,13 @@ function encodeCompare({ key, target, relation, operand }: Compare): Uint8Array 
   const fields = new Fields();
   fields.number(1, RELATIONS[relation]).number(2, TARGETS[target]).text(3, key);
   const field = OPERANDS[target];
-  // A union's member counts although it is zero; the default of an absent one is zero as well.
+  // A oneof field is written even if it is zero.
   if (typeof operand === 'string') fields.text(field, operand);
   else fields.number(field, operand);
   return fields.done();
 }
 
-/** A KeyValue message; bytes that are none give a RangeError. */
+/** Decodes a KeyValue message. Throws a RangeError if the bytes are malformed. */
 export function decodeKeyValue(bytes: Uint8Array): KeyValue {
   const texts = ['', ''];
   const numbers = [0, 0, 0, 0, 0, 0, 0];

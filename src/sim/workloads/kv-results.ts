@@ -1,4 +1,4 @@
-// What the store answers, as the checkers read it.
+// Converts the store's results into the checkers' format.
 
 import type { KvOutput, KvResponse } from '../../check/kv-history.ts';
 import type { CommandResult } from '../../kv/commands/command.ts';

@@ -1,6 +1,6 @@
-// What really happened to the store: the committed commands, in the order of the log, applied to the
-// checkers' model. Watches are judged by it, for it shares no line of code with them; and so is what
-// the history of clients can't tell: reads of the past, compactions, leases.
+// The reference model of the store: the committed commands, applied in log order to the checkers' model, which shares
+// no code with the store. It checks watches, and what the client history cannot show: reads of old revisions,
+// compactions and leases.
 
 import type { KvOutput, KvRequest, RevisionEvents } from '../../check/kv-history.ts';
 import { applyKv, EMPTY_KV, type KvState } from '../../check/kv-model.ts';
@@ -16,7 +16,7 @@ type KvCommand =
   | { readonly compact: number }
   | { readonly grant: number; readonly ttlMs: number };
 
-/** The property by which the answer is judged here; null: the history of clients judges it. */
+/** The property under which the model checks an answer; null if the linearizability check covers it. */
 type JudgedBy = 'A-32' | 'A-33' | null;
 
 interface Known {
@@ -24,7 +24,7 @@ interface Known {
   readonly judgedBy: JudgedBy;
 }
 
-/** Etcd's words, written a second time: they are part of what is judged. */
+/** etcd's error texts, repeated here on purpose because they are part of the check. */
 const REFUSALS = {
   compacted: 'etcdserver: mvcc: required revision has been compacted',
   future: 'etcdserver: mvcc: required revision is a future revision',
@@ -37,19 +37,19 @@ export class KvTruth {
   readonly revisions: RevisionEvents[] = [];
   /** 0: nothing was ever compacted. */
   compactRevision = 0;
-  /** Leases that took several keys with them. */
+  /** The number of ended leases that had several keys. */
   keysRevoked = 0;
-  /** Holds on to all states before it: the past is read there. */
+  /** The current state, which links to all earlier states for reads of old revisions. */
   #state: KvState = EMPTY_KV;
   #index: LogIndex = 0;
   readonly #leases: LeaseTruth;
   readonly #expires: (lease: number) => void;
   /** By its bytes, since a command comes back from the wire and the disk as another object. */
   readonly #commands = new Map<string, Known>();
-  /** Answers that nobody has given yet. */
+  /** The expected answers that no node has given yet. */
   readonly #expected = new Map<LogIndex, Known & { readonly answer: string }>();
 
-  /** `expires` hears of each lease that ends by itself, before any client can. */
+  /** `expires` is called for each lease that expires, before any client can observe it. */
   constructor(leases: LeaseTruth, expires: (lease: number) => void) {
     this.#leases = leases;
     this.#expires = expires;
@@ -59,12 +59,12 @@ export class KvTruth {
     return this.#state.revision;
   }
 
-  /** `data` is on its way into the log. */
+  /** Registers a command that is about to be proposed as `data`. */
   learn(data: Uint8Array, command: KvCommand, judgedBy: JudgedBy = null): void {
     this.#commands.set(nameOf(data), { command, judgedBy });
   }
 
-  /** Some node is about to apply these; the first to come that far counts. */
+  /** Applies these entries to the model, unless another node has already reached them. */
   apply(entries: readonly Entry[]): void {
     for (const { index, data } of entries) {
       if (index <= this.#index) continue;
@@ -80,7 +80,7 @@ export class KvTruth {
     }
   }
 
-  /** The first answer to a command is compared with the truth; the others are with the first. */
+  /** Compares the first answer to a command with the model. Later answers are compared with the first. */
   judge(judge: Judge, node: NodeId, index: LogIndex, result: CommandResult): void {
     const expected = this.#expected.get(index);
     if (expected === undefined) return;
@@ -92,7 +92,7 @@ export class KvTruth {
     });
   }
 
-  /** Servers make these commands, clients don't. */
+  /** Applies a lease-time command, which only servers propose. */
   #tellLeases(command: Uint8Array): void {
     const lease = this.#leases.tell(command);
     if (lease === 0) return;
@@ -100,7 +100,7 @@ export class KvTruth {
     this.#change({ kind: 'revoke', lease });
   }
 
-  /** Null: it is carried out. */
+  /** Returns the expected error text, or null if the command succeeds. */
   #refusal(command: KvCommand): string | null {
     if ('grant' in command) return this.#leases.has(command.grant) ? REFUSALS.leaseExists : null;
     if ('compact' in command) {
@@ -139,7 +139,7 @@ export class KvTruth {
   }
 }
 
-/** A refusal, the revision of an answer that has nothing else, or what it is in full. */
+/** The part of a result that is compared: its error text, only its revision, or the whole output. */
 function answerOf(command: KvCommand, result: CommandResult): string | number | KvOutput {
   if (isRefusal(result)) return result.text;
   return 'kind' in command ? outputOf(result) : result.revision;

@@ -1,7 +1,6 @@
-// Clients of the key-value store: puts, deletes, ranges and transactions, compactions in between,
-// and watches. What they saw is judged by the revision-ordered checker over the whole store, and the
-// watches by what the committed commands do to a model; the replicas are compared by every answer
-// and, at round revisions, by the hash of all history.
+// Clients of the key-value store: puts, deletes, ranges, transactions, compactions and watches. The revision-order
+// checker verifies their history, and a reference model verifies the watches. Replicas are compared by every answer,
+// and periodically by the hash of their whole history.
 
 import { explainRevisions } from '../../check/explain.ts';
 import { HistoryRecorder } from '../../check/history.ts';
@@ -31,7 +30,7 @@ import type { Operation, Surroundings, Workload, WorkloadParts } from './workloa
 
 /** Compactions leave so many revisions: none but the newest, or as many as most watches need. */
 const KEEP_REVISIONS = [0, 3, 30, 200] as const;
-/** Members sweep at different speeds, one perhaps not at all: nobody may notice. */
+/** Members remove compacted revisions at different speeds, or not at all. Clients must not notice. */
 const SWEEPS = [0, 1, 8, 32] as const;
 const COMPACT_FROM = 20;
 const STEPS_MAX = 5_000_000;
@@ -56,7 +55,7 @@ interface Call {
 }
 
 export class KvWorkload implements Workload {
-  /** The whole results: a checker reads them. */
+  /** Sessions keep whole results, because the checker reads them. */
   readonly replies = jsonCodec as ReplyCodec;
   readonly hands: Replicas;
   readonly hasBirths = true;
@@ -67,7 +66,7 @@ export class KvWorkload implements Workload {
   readonly #hashes = new Map<number, number>();
   readonly #truth: KvTruth;
   readonly #leases: LeaseTruth;
-  /** Of the nodes' clocks, once they are known to go right. */
+  /** The true time, or null while the nodes' clocks cannot be trusted. */
   #now: () => number | null = () => null;
   #expired = 0;
   readonly #watching: ReturnType<typeof drawSettings>;
@@ -164,7 +163,7 @@ export class KvWorkload implements Workload {
     const { id, input } = this.#calls[call]!;
     const result = answer as CommandResult;
     if (input === null) return this.#markUnrecorded(result);
-    // That there is no such lease is judged where it was applied; here it only had no effect.
+    // The model has already checked "lease not found". For the history, the call simply had no effect.
     if (isRefusal(result) && 'lease' in input) return this.#history.failed(id);
     const output = outputOf(result);
     this.#revision = Math.max(this.#revision, output.revision);
@@ -199,7 +198,7 @@ export class KvWorkload implements Workload {
     this.#watches?.finish();
   }
 
-  /** For who judges the history a call like any other, of a client that hears no answer. */
+  /** Records a lease expiry in the history as a revocation whose outcome is unknown. */
   #expires(lease: number): void {
     this.#expired += 1;
     this.#history.call(-this.#expired, { kind: 'revoke', lease });
@@ -231,7 +230,7 @@ export class KvWorkload implements Workload {
     return { number, isRead: false, data, input: null };
   }
 
-  /** Any of them may be there or not: a refusal is as good an answer. */
+  /** Draws a lease operation. The lease may not exist, and then a refusal is the correct answer. */
   #useLease(number: number, chance: Prng): Operation {
     const lease = 1 + chance.below(LEASES);
     const what = chance.float();

@@ -1,4 +1,4 @@
-// Beside each running node what a server has there: the leader moves the time of leases on.
+// Runs the server's lease clock beside each node: the leader advances the time of leases.
 
 import { EMPTY } from '../../kv/bytes.ts';
 import { encodeRenewal } from '../../kv/commands/lease-commands.ts';
@@ -35,7 +35,7 @@ export class LeaseKeepers {
     this.#world.after(LOOK_US, 'client', null, () => this.look());
   }
 
-  /** Some renewals come right behind a step of the clock, where a lease may be over and not yet ended. */
+  /** Sometimes renews a lease right after a clock step, when it may be overdue but not yet revoked. */
   #lookAt(incarnation: Incarnation): void {
     const { driver, machine } = incarnation;
     this.#of(incarnation).tick();

@@ -1,12 +1,12 @@
-// When leases end, told a second time: by the log's clock, as every replica must see it, and by the true
-// time, which nobody in the cluster knows.
+// The reference model of lease expiry, both by the log's clock, which every replica shares, and by true time, which no
+// node knows.
 
 import { CommandTag } from '../../kv/commands/command.ts';
 import type { Judge } from '../oracles/judge.ts';
 
 /** The extra time promised to a client that renews between two steps of the clock. */
 const GRACE_MS = 1000;
-/** Of somebody's leadership, after which a lease that is over must be gone. */
+/** An overdue lease must be revoked within this much leadership time. */
 const LATE_MS = 10_000;
 const ITEM_BYTES = 8;
 
@@ -14,7 +14,7 @@ interface Life {
   readonly ttlMs: number;
   /** By the log's clock. */
   endsAt: number;
-  /** In true time, when the first node knew of it. */
+  /** The true time at which the first node applied the last renewal. */
   renewedAt: number;
 }
 
@@ -46,7 +46,7 @@ export class LeaseTruth {
     this.#lives.delete(lease);
   }
 
-  /** A command about time; returns the lease that it ends, 0 for none. */
+  /** Applies a lease-time command. Returns the lease that it expires, or 0. */
   tell(command: Uint8Array): number {
     const items = itemsOf(command);
     switch (command[0]) {

@@ -1,5 +1,5 @@
-// Code of users, beside a node in its process: it proposes commands, in sessions and without, reads,
-// follows the changes, and makes mistakes. Each call must end in time, and say what is true.
+// User code in a node's process: it proposes commands with and without sessions, reads, follows changes, and misuses
+// the API. Each call must finish within its timeout and return a correct answer.
 
 import { type ErrorCode, KontikiError } from '../../base/errors.ts';
 import type { SessionClient } from '../../node/calls/session-client.ts';
@@ -12,20 +12,20 @@ import type { JournalNode, NodeWorkload } from './node-workload.ts';
 
 type Session = SessionClient<JournalCommand, Place>;
 
-/** What is done with a node, and how it must end. */
+/** A call to a node, with its expected outcome. */
 interface Deed {
   readonly kind: 'propose' | 'session' | 'read' | 'peek' | 'mistake';
   run(node: JournalNode): Promise<unknown>;
-  /** Of a mistake: how it shows, if the call comes so far. */
+  /** For a deliberate misuse: whether this is the expected error. */
   isMistake?(error: unknown): boolean;
 }
 
 const SWEEP_US = 250_000;
 const PAUSE_US = 50_000;
-/** Nodes look at the time now and then only. */
+/** Nodes check timeouts only periodically. */
 const GRACE_MS = 200;
 const LOOKS = 3;
-/** What a node does once it has told somebody that it has stopped. */
+/** A node that has failed a call with STOPPED must have ended within this time. */
 const STOPPED_US = 1_000_000;
 const BURST_MAX = 12;
 
@@ -61,7 +61,7 @@ export class NodeClients implements Crowd {
     flood(this, this.#parts.workload, member, count, chance);
   }
 
-  /** The node of this process has closed. */
+  /** Checks that a closed node has left no call pending. */
   checkClosed(incarnation: Incarnation): void {
     const isLeft = (call: Call) => call.incarnation === incarnation && call.isUnderWay;
     const left = this.#open.find(isLeft);
@@ -77,7 +77,7 @@ export class NodeClients implements Crowd {
     this.#parts.world.after(us, 'client', null, () => this.#begin(client));
   }
 
-  /** Mostly one call; now and then as many as a session lets wait. */
+  /** Usually starts one call, and sometimes a burst. */
   #begin(client: number): void {
     if (this.#stopped) return;
     const { seed, only, cluster } = this.#parts;
@@ -98,7 +98,7 @@ export class NodeClients implements Crowd {
     this.#parts.world.after(PAUSE_US, 'client', null, () => this.#begin(client));
   }
 
-  /** Resolves when it has ended, in whatever way. */
+  /** Resolves when the call has ended, with any outcome. */
   #call(member: Member, number: number): Promise<void> {
     this.called.push(number);
     this.counts.operations += 1;
@@ -186,7 +186,7 @@ export class NodeClients implements Crowd {
     } else this.counts.unknown += 1;
   }
 
-  /** By the node's own clock; after a pause everything that is late comes at once, in some order. */
+  /** Checks that the call ends within its timeout by the node's own clock, allowing for pauses of the process. */
   #watchTime(call: Call, { kind }: Deed, node: JournalNode): void {
     const { judge, plan } = this.#parts;
     const { clock } = call.incarnation;
@@ -200,7 +200,7 @@ export class NodeClients implements Crowd {
         const leftMs = dueAt - clock.now();
         if (call.hasEnded) return;
         if (leftMs > 0) lookAfter(leftMs, looksLeft);
-        // It was paused, perhaps before the end of the turn with which the time of the call begins.
+        // The process was paused, perhaps before the end of the turn in which the call's timeout starts.
         else if (-leftMs > GRACE_MS) lookAfter(limitMs, LOOKS);
         else if (looksLeft > 0) lookAfter(GRACE_MS, looksLeft - 1);
         else judge.fail('intime', node.id, late(call, limitMs));
@@ -238,9 +238,9 @@ class Call {
   readonly member: Member;
   readonly incarnation: Incarnation;
   readonly number: number;
-  /** The highest place that anybody knew of when it began. */
+  /** The highest position that any client had seen when the call began. */
   floor = 0;
-  /** A paused process takes it when it goes on. */
+  /** False while the call waits for a paused process. */
   hasBegun = false;
   what = 'a call';
   hasEnded = false;
@@ -266,7 +266,7 @@ class Call {
 
 const SLIP = new Error('a slip of the user');
 
-/** Only who made it hears of it, and hears what it was. */
+/** Draws a misuse of the API. Only its caller may get an error, and it must be the right one. */
 function drawMistake(command: JournalCommand, chance: Prng, session: () => Session): Deed {
   const isSlip = (error: unknown) => error === SLIP;
   const has = (code: ErrorCode) => (error: unknown) => codeOf(error) === code;

@@ -1,5 +1,5 @@
-// Readers that follow the changes of a node, as caches and feeds do, quickly or slowly. Each command must be
-// told once, in order and with its result; a gap must be admitted.
+// Fast and slow consumers of a node's changes(). Each command must be delivered once, in order and with its result, or
+// a gap must be reported.
 
 import { KontikiError } from '../../base/errors.ts';
 import type { NodeId } from '../../raft/types.ts';
@@ -23,7 +23,7 @@ export class NodeReaders {
     this.#truth = truth;
   }
 
-  /** Some nodes have one, as long as they run. */
+  /** Attaches a consumer to some nodes, for as long as they run. */
   attach(node: JournalNode, incarnation: Incarnation, chance: Prng): void {
     if (!chance.chance(READERS)) return;
     const { process } = incarnation;
@@ -52,7 +52,7 @@ export class NodeReaders {
     const changes = node.changes({ bufferMax });
     let last = node.localRead(({ place }) => place.count);
     for await (const { command, result } of changes) {
-      // What no codec could keep is left out.
+      // A result that the codec cannot encode is omitted.
       const count = (result as Place | undefined)?.count ?? last + 1;
       this.#told(node.id, command.operation, count, last);
       last = count;

@@ -1,5 +1,5 @@
-// The stack `node`: the very KontikiNode that users embed, with its typed state machine, codecs,
-// sessions and addresses, started as createNode() starts it.
+// The `node` stack: the KontikiNode that users embed, with its typed state machine, codecs, sessions and addresses,
+// started as createNode() starts it.
 
 import { KontikiError } from '../../base/errors.ts';
 import { jsonCodec } from '../../node/machine/state-machine.ts';
@@ -30,7 +30,7 @@ import type {
   WorkloadParts,
 } from './workload.ts';
 
-/** What waited to be tried again has ended by then. */
+/** Calls that were waiting for a retry have ended within this time after close(). */
 const CLOSED_MS = 200;
 
 export type JournalNode = KontikiNode<Journal | JournalInParts>;
@@ -64,7 +64,7 @@ export class NodeWorkload implements Workload {
     return this.#coordination.isOn;
   }
 
-  /** Neither in a run without trouble, nor once the cluster is to show that it lives. */
+  /** Event loops are never blocked in a fault-free run or in the liveness phase. */
   get #mayBlock(): boolean {
     const { plan, network } = this.#surroundings;
     return !isCalm(plan) && network.mood.takesChanges;
@@ -78,7 +78,7 @@ export class NodeWorkload implements Workload {
     if (surroundings.plan.classes.includes('founders')) this.#mistakeFounder(surroundings);
   }
 
-  /** Somebody sees that no cluster comes, and reads what the nodes say. */
+  /** Gives one initial member a wrong peer list, which the operator corrects later. */
   #mistakeFounder({ world, seed, cluster }: Surroundings): void {
     const chance = Prng.stream(seed, 'founders');
     const member = chance.pick(cluster.members);
@@ -137,13 +137,13 @@ export class NodeWorkload implements Workload {
       },
       restored: (node, place) => {
         truth.restored(node, place);
-        // What a node begins with is no news.
+        // The restore at start-up is not a snapshot installation.
         if (incarnation.driver !== null) events.restored();
       },
     };
   }
 
-  /** Everybody who waits for an answer must get one. */
+  /** Closes a node. Every pending call must then be settled. */
   async close(member: Member): Promise<void> {
     const node = this.nodeOf(member);
     const { incarnation } = member;
@@ -166,7 +166,7 @@ export class NodeWorkload implements Workload {
     return this.#installations.move(id);
   }
 
-  /** The limit of a call without one of its own. */
+  /** The node's default timeout for a call. */
   timeoutOf(id: NodeId): number {
     return this.#installations.known(id).requestTimeoutMs!;
   }

@@ -1,4 +1,4 @@
-// One watch of a client on one node, from its creation to its end, and all that was told in it.
+// One client watch on one node, with every response that it received.
 
 import type { WatchEvent, WatchResponse, WatchStream } from '../../check/watch-types.ts';
 import type { WatchBatch, WatchHub } from '../../kv/watch/hub.ts';
@@ -17,9 +17,9 @@ export interface WatchQuery {
   readonly prevKv: boolean;
   readonly noPut: boolean;
   readonly noDelete: boolean;
-  /** Everything up to there was told by another watch, which this one continues. */
+  /** The revision up to which an earlier watch, which this one resumes, delivered all events. */
   readonly resumedAfter: number | null;
-  /** Where that one was; 0 for none. */
+  /** The node of that earlier watch; 0 for none. */
   readonly lastNode: NodeId;
 }
 
@@ -31,7 +31,7 @@ const encoder = new TextEncoder();
 export class OpenWatch {
   readonly query: WatchQuery;
   readonly member: Member;
-  /** The client knows everything up to here; -1 as long as it can't say. */
+  /** The client has all events up to this revision; -1 while that is unknown. */
   reached: number;
   heardAt: number;
   isEnded = false;
@@ -43,12 +43,12 @@ export class OpenWatch {
   readonly #onReady: () => void;
   readonly #responses: WatchResponse[] = [];
   #watcher: Watcher | null = null;
-  /** Asked at, and not answered yet; 0: nothing is asked. */
+  /** The time of the pending request; 0 if there is none. */
   #askedAt = 0;
   #isClosed = false;
   /** The node's revision when the watch was created there. */
   #began = 0;
-  /** When the client last looked. */
+  /** The watcher's state when the client last checked. */
   #state: WatcherState = 'live';
 
   constructor(parts: {
@@ -116,7 +116,7 @@ export class OpenWatch {
     });
   }
 
-  /** The same for the node that the client goes to next. */
+  /** The query with which the client resumes this watch on another node. */
   continued(): WatchQuery {
     if (!this.isCreated && this.query.startRevision === 0) return this.query;
     const lastNode = this.member.id;

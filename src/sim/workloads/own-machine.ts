@@ -1,7 +1,6 @@
-// Puts a user's own state machine under the same faults as ours: the same cluster, the same disks
-// and wires, their apply(). The replicas' results are compared after every entry, and so are their
-// states while these are small: an apply() that is not deterministic is named by the first entry at
-// which two replicas are seen to differ.
+// Runs a user's state machine under the simulator's faults. The replicas' results are compared after every entry, and
+// so are their states while they are small. A non-deterministic apply() is reported at the first entry where two
+// replicas differ.
 
 import type { Codec } from '../../base/json-codec.ts';
 import type { HistoryRecorder } from '../../check/history.ts';
@@ -73,7 +72,7 @@ interface Outcome {
   readonly state: number | null;
 }
 
-/** What each entry led to, from whichever replica was first. */
+/** The outcome of each entry, from the first replica that applied it. */
 class Outcomes {
   readonly #judge: Judge;
   readonly #first = new Map<LogIndex, Outcome>();
@@ -101,7 +100,7 @@ class Outcomes {
   }
 }
 
-/** The user's machine with an ear to it. */
+/** Wraps the user's machine, and reports each result and state for comparison. */
 abstract class HeardMachine<M extends AnyStateMachine> {
   protected readonly user: M;
   readonly #node: NodeId;

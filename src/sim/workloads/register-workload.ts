@@ -1,6 +1,5 @@
-// Clients of the register machine, and the judgement of what they saw: does the order of the log
-// explain it, and if not, does any? Every key by itself, by the searching checker. Values are unique,
-// so that a stale read can't look like a fresh one.
+// Clients of the register machine, and the check of their history. The log order is tried first; if it does not explain
+// the history, the linearizability checker searches key by key. Values are unique, so a stale read cannot look fresh.
 
 import { HistoryRecorder } from '../../check/history.ts';
 import { isExplainedBy } from '../../check/linearizability/witness.ts';
@@ -30,7 +29,7 @@ import {
 } from './register-machine.ts';
 import type { MachineCell, Operation, Workload, WorkloadParts } from './workload.ts';
 
-/** Keys are used this many operations long: searching a history costs more than its length. */
+/** Each key is used for this many operations, because the search time grows faster than the history. */
 const EPOCH_OPERATIONS = 120;
 /** Texts have the keys from here on. */
 const FIRST_TEXT = EPOCH_KEYS / 2;
@@ -50,7 +49,7 @@ export class RegisterWorkload implements Workload {
   readonly #calls: { readonly of: Input; readonly id: number }[] = [];
   /** The operation of each call of the two histories. */
   readonly #operations = { register: [] as number[], text: [] as number[] };
-  /** The entry after which each read looked, by operation. */
+  /** The index at which each read was served, by operation. */
   readonly #readAt = new Map<number, LogIndex>();
 
   constructor(parts: WorkloadParts) {

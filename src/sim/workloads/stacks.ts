@@ -1,4 +1,4 @@
-// The state machines that the simulator brings along.
+// The simulator's built-in workloads, by stack.
 
 import type { Stack } from '../types.ts';
 import { KvWorkload } from './kv-workload.ts';

@@ -1,7 +1,6 @@
-// Clients that watch the store, each on one node at a time. They are quick or slow, begin in the
-// past, now or in the future, ask for progress, change the node when theirs is dead or silent or for
-// no reason at all, and go on there after the last revision that they know everything of. What each
-// was told on each node is judged as soon as that watch is over.
+// Clients that watch the store, each on one node at a time. They are fast or slow, start at past, current or future
+// revisions, and request progress. They switch nodes after a failure or at random, and resume after their last complete
+// revision. Each watch is checked when it ends.
 
 import { checkWatch } from '../../check/watch.ts';
 import type { WatchProperty, WatchStream } from '../../check/watch-types.ts';
@@ -42,7 +41,7 @@ const HURRY_US = 50_000;
 const SILENCE_US = 6_000_000;
 const NAP_US = 5_000_000;
 
-/** How the servers of a run treat their watchers. */
+/** Draws the servers' watch settings for a run. */
 export function drawSettings(seed: number): WatchSettings {
   const chance = Prng.stream(seed, 'watching');
   return {
@@ -68,7 +67,7 @@ export class WatchClients {
     for (const client of this.#clients) client.tick();
   }
 
-  /** From now on they use these nodes only, and lose no time. */
+  /** Restricts the clients to these nodes and removes their delays. Returns whether all have caught up. */
   caughtUp(nodes: ReadonlySet<NodeId>): boolean {
     return this.#clients.filter(client => !client.isDone(nodes)).length === 0;
   }
@@ -87,14 +86,14 @@ export class WatchClients {
 class WatchClient {
   readonly #parts: WatchParts;
   readonly #chance: Prng;
-  /** Mean time until it takes what is there. */
+  /** The mean delay before the client reads available events. */
   readonly #paceUs: number;
-  /** Those that it may use; null: any. */
+  /** The nodes that the client may use; null for any. */
   #nodes: ReadonlySet<NodeId> | null = null;
-  /** What it watches, or will as soon as there is a node; null: it has not decided. */
+  /** The client's current or next watch; null if it has not chosen one. */
   #query: WatchQuery | null = null;
   #watch: OpenWatch | null = null;
-  /** Nothing is taken before, although there is something. */
+  /** The client reads nothing before this time, even if events are waiting. */
   #napsUntil = 0;
   #looksAt = 0;
 
@@ -104,7 +103,7 @@ class WatchClient {
     this.#paceUs = this.#chance.pick([5000, 50_000, 400_000]);
   }
 
-  /** Every second: is all well with the watch at hand? */
+  /** Checks the current watch, about once a second. */
   tick(): void {
     const { world } = this.#parts;
     const us = this.#nodes === null ? TICK_US * (0.5 + this.#chance.float()) : HURRY_US;
@@ -120,7 +119,7 @@ class WatchClient {
     this.#look();
   }
 
-  /** Whether it knows everything there is, or what it waits for has not come to be. */
+  /** Whether the client has all events, or waits for a revision that does not exist yet. */
   isDone(nodes: ReadonlySet<NodeId>): boolean {
     this.#nodes = nodes;
     this.#napsUntil = 0;
@@ -133,7 +132,7 @@ class WatchClient {
   end(): void {
     const watch = this.#watch;
     if (watch === null) return;
-    // Its own word is taken: that it knows everything must be so.
+    // If the client believes that it has all events, the check requires that it does.
     const mustReach = watch.reached >= this.#parts.truth.revision ? watch.reached : undefined;
     this.#judge(watch, mustReach);
   }
@@ -157,7 +156,7 @@ class WatchClient {
     return running.length === 0 ? null : this.#chance.pick(running);
   }
 
-  /** To another node, or the same, after what is known. */
+  /** Resumes the watch on another or the same node. */
   #moveOn(): void {
     const watch = this.#watch!;
     this.#judge(watch);
@@ -229,7 +228,7 @@ class WatchClient {
     if (watch !== this.#watch) return;
     if (watch.hasMore) return this.#lookLater();
     if (!watch.isEnded) return;
-    // What it lacks is compacted: it starts again, where it still can.
+    // The missing revisions are compacted, so the client restarts at one that is still available.
     this.#judge(watch);
     this.#watch = null;
     const { compactRevision } = watch;

@@ -1,5 +1,5 @@
-// What clients do to a cluster and how their history is judged. The cluster around it does not know
-// which state machine it runs: the register machine, the key-value store, or a user's own.
+// The interface of a workload: what clients do, and how their history is checked. The simulated cluster is independent
+// of the state machine, which may be the register machine, the key-value store or a user's own.
 
 import type { ConfigChange, NodeId } from '../../raft/types.ts';
 import type { ProposalSink, ReadSink, ReplyCodec } from '../../replica/driver/driver-types.ts';
@@ -27,7 +27,7 @@ export interface Operation {
   readonly isRead: boolean;
   /** The command; empty for a read. */
   readonly data: Uint8Array;
-  /** The workload's own. */
+  /** Data for the workload's own use. */
   readonly input: unknown;
 }
 
@@ -41,13 +41,13 @@ export interface WorkloadParts {
   readonly leaseShare: number;
 }
 
-/** How the operator gets at a node: its driver, or what users have. Called within the node's process. */
+/** The operator's access to a node, through its driver or its public API. Called within the node's process. */
 export interface OperatorHands {
   changeMembership(member: Member, changes: readonly ConfigChange[], sink: ProposalSink): void;
   transferLeadership(member: Member, to: NodeId, sink: ReadSink): void;
 }
 
-/** For what goes on beside the clients' calls. */
+/** The parts of the simulation that a workload's background activity needs. */
 export interface Surroundings {
   readonly world: World;
   readonly seed: number;
@@ -62,15 +62,15 @@ export interface Workload {
   createMachine(process: Process, node: NodeId, cell: MachineCell | null): Machine;
   /** Starts what runs in a node; a driver with the machine when left out. */
   launch?(launch: Launch): Promise<void>;
-  /** Whether a node can take part by itself when it is started; all can when left out. */
+  /** Whether a node can take part as soon as it starts. Defaults to true. */
   hasPlace?(member: Member): boolean;
-  /** Its nodes tell a replica from the one that had its id before, and take it back. */
+  /** Whether nodes use replica ids to recognise and readmit a member that lost its disk. */
   readonly hasBirths?: boolean;
   /** The address at which a node is started from now on; null when it has to stay. */
   move?(member: Member): string | null;
-  /** Closes a node in good order. */
+  /** Closes a node gracefully. */
   close?(member: Member): Promise<void>;
-  /** What the operator uses; the driver when left out. */
+  /** The operator's access to nodes. Defaults to their drivers. */
   readonly hands?: OperatorHands;
   /** The workload's own clients, in place of the common ones. */
   createClients?(parts: ClientParts): Crowd;
@@ -78,18 +78,18 @@ export interface Workload {
   next(number: number, client: number, chance: Prng): Operation;
   /** Reads from a machine that is up to date. */
   read(machine: Machine, operation: Operation): unknown;
-  /** Client `process` calls; the result names the call. */
+  /** Records that client `process` starts an operation, and returns an id for the call. */
   called(process: number, operation: Operation): number;
   ok(call: number, result: unknown): void;
   failed(call: number): void;
   unknown(call: number): void;
-  /** The nodes have work of their own, so that no time without clients is idle. */
+  /** Whether nodes write without clients, so that the cluster is never idle. */
   readonly isBusy?: boolean;
   /** Before the first node starts. */
   begin?(surroundings: Surroundings): void;
-  /** Whether everything has arrived that these nodes owe, from now on the only ones that count. */
+  /** Whether these nodes, the only ones that count from now on, have delivered everything they owe to clients. */
   caughtUp?(nodes: ReadonlySet<NodeId>): boolean;
-  /** How long that may take beyond the cluster's own time, because the run has slowed the nodes down. */
+  /** Extra time to allow for that, because the run has slowed the nodes down. */
   catchUpUs?(): number;
   /** Judges the history, at the end of a run. */
   finish(): void;

@@ -24,7 +24,7 @@ async function ask<Q extends object, A>(
 ): Promise<A> {
   for (const [field, value] of Object.entries(request)) {
     if (TEXT_FIELDS.includes(field) && typeof value !== 'string')
-      throw new TypeError(`the ${field} must be a text, not ${typeof value}`);
+      throw new TypeError(`the ${field} must be a string, not ${typeof value}`);
   }
   return caller.call(call, request, settings);
 }
@@ -113,7 +113,8 @@ export class Roles {
   /** Replaces what the role had for exactly these keys. */
   async grant(name: string, access: Access, keys: Keys, settings?: CallSettings): Promise<void> {
     const permType = ACCESS.indexOf(access);
-    if (permType < 0) throw new TypeError(`access is one of ${ACCESS.join(', ')}, not ${access}`);
+    if (permType < 0)
+      throw new TypeError(`access must be one of ${ACCESS.join(', ')}, not ${access}`);
     await ask(
       this.#caller,
       calls.roleGrantPermission,

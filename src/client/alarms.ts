@@ -22,7 +22,7 @@ export async function alarms(caller: Caller, settings: CallSettings): Promise<Al
 
 export async function disarm(caller: Caller, alarm: Alarm, settings: CallSettings): Promise<void> {
   if (typeof alarm?.memberId !== 'bigint' || !AlarmType[alarm.type]) {
-    throw new TypeError('disarm() takes one of the alarms that alarms() gives');
+    throw new TypeError('disarm() takes one of the alarms that alarms() returns');
   }
   const request = {
     action: AlarmAction.DEACTIVATE,

@@ -170,7 +170,7 @@ test.each([
 test.each([
   [{ credentials: {} }, 'no option credentials, and ignores it. Use tls.'],
   [{ tls: { nosuch: 1 } }, 'no option tls.nosuch'],
-  [{ repeat: true }, "repeat is 'safe' or 'always'"],
+  [{ repeat: true }, "repeat must be 'safe' or 'always'"],
   [{ auth: { user: 'a' } }, 'auth needs a username and a password'],
 ])('the options %j give a warning', (options, text) => {
   const warning = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});

@@ -15,6 +15,7 @@ export function jsonOf<T = unknown>({ key, value }: KeyValue): T {
 
 export function jsonText(value: unknown): string {
   const text: string | undefined = JSON.stringify(value);
-  if (text === undefined) throw new TypeError(`JSON has no value of the type ${typeof value}`);
+  if (text === undefined)
+    throw new TypeError(`a value of the type ${typeof value} can't be encoded as JSON`);
   return text;
 }

@@ -46,7 +46,7 @@ import { Watch, type WatchOptions } from './watch/watch.ts';
 const PAGE_KEYS = 1_000;
 
 const NO_APPEND =
-  'the server has no append: it is one of etcd, or older than this client. A transaction with when.modRevision() can do the same';
+  'the server does not support append: it is etcd, or an older Kontiki release. Use a transaction with when.modRevision() instead';
 
 /** The key-value calls. Every method rejects with a ClientError, or with a TypeError for invalid arguments. */
 export class Namespace {

@@ -72,7 +72,7 @@ describe('plain JavaScript', () => {
       expect(() => putRequest('retries', value as never)).toThrow(TypeError);
       expect(() => when.value('retries', '=', value as never)).toThrow(TypeError);
     }
-    expect(() => putRequest('retries', 42 as never)).toThrow('the value must be text');
+    expect(() => putRequest('retries', 42 as never)).toThrow('the value must be a string');
   });
 
   test('a range of text is what its text says, and never all keys by mistake', () => {

@@ -38,7 +38,7 @@ export function bytesOf(value: Bytes, what = 'a key or value'): Uint8Array {
   if (typeof value === 'string') return utf8.encode(value);
   // Not instanceof: under Jest a Buffer belongs to another realm.
   if (isUint8Array(value)) return new Uint8Array(value);
-  throw new TypeError(`${what} must be text or a Uint8Array, not ${nameOf(value)}`);
+  throw new TypeError(`${what} must be a string or a Uint8Array, not ${nameOf(value)}`);
 }
 
 /** The text of a key or value in UTF-8. */
@@ -98,7 +98,7 @@ export function filled<T extends object>(defaults: T, options: Partial<T>): T {
     if (value === undefined) continue;
     if (!Object.hasOwn(defaults, name)) {
       const known = Object.keys(defaults).join(', ');
-      throw new TypeError(`there is no option ${name}; there are ${known}`);
+      throw new TypeError(`there is no option ${name}; the valid options are ${known}`);
     }
     const wanted = kindOf(request[name]);
     if (kindOf(value) !== wanted) {
@@ -175,7 +175,9 @@ function comparison(
   targetUnion: CompareTargetUnion,
 ): Compare {
   if (!Object.hasOwn(RESULTS, relation)) {
-    throw new TypeError(`a relation is one of ${Object.keys(RESULTS).join(' ')}, not ${relation}`);
+    throw new TypeError(
+      `a relation must be one of ${Object.keys(RESULTS).join(' ')}, not ${relation}`,
+    );
   }
   return { ...rangeOf(keys), result: RESULTS[relation], target, targetUnion };
 }

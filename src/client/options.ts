@@ -80,9 +80,9 @@ export function checkedOptions(options: ClientOptions): ClientOptions {
   warnOfUnknown('tls.', options.tls, TLS_NAMES);
   warnOfUnknown('channel.', options.channel, CHANNEL_NAMES);
   if (!isRepeat(options.repeat))
-    warn(`repeat is 'safe' or 'always', not ${options.repeat}: 'safe' is used.`);
+    warn(`repeat must be 'safe' or 'always', not ${options.repeat}: 'safe' is used.`);
   if (options.auth && !isUser(options.auth))
-    warn('auth needs a username and a password, both texts: the client does not sign in.');
+    warn('auth needs a username and a password, both strings: the client will not authenticate.');
   return options;
 }
 
@@ -101,7 +101,7 @@ function checkEndpoints(
   if (Array.isArray(endpoints)) return;
   if (typeof endpoints === 'string') {
     throw invalid(
-      `endpoints is a list, not a text: { endpoints: ${JSON.stringify(endpoints.split(','))} }`,
+      `endpoints must be an array, not a string: { endpoints: ${JSON.stringify(endpoints.split(','))} }`,
     );
   }
   const problem =
@@ -114,7 +114,9 @@ function checkEndpoints(
 function warnOfUnknown(path: string, options: object | undefined, known: readonly string[]): void {
   for (const name of Object.keys(options ?? {})) {
     if (known.includes(name)) continue;
-    const next = MEANT.has(name) ? `Use ${MEANT.get(name)}.` : `There are ${known.join(', ')}.`;
+    const next = MEANT.has(name)
+      ? `Use ${MEANT.get(name)}.`
+      : `The valid options are ${known.join(', ')}.`;
     warn(`the client has no option ${path}${name}, and ignores it. ${next}`);
   }
 }

@@ -58,7 +58,7 @@ export class ClientParts {
     request: Q,
     { deadlineMs, signal, repeat = this.#repeat }: RepeatSettings,
   ): Promise<A> {
-    if (!isRepeat(repeat)) throw new TypeError(`repeat is 'safe' or 'always', not ${repeat}`);
+    if (!isRepeat(repeat)) throw new TypeError(`repeat must be 'safe' or 'always', not ${repeat}`);
     const settings = { repeat, ...(deadlineMs && { deadlineMs }), ...(signal && { signal }) };
     return this.#sessions.write(call, request, settings);
   }

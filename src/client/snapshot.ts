@@ -68,7 +68,7 @@ function errorOf(error: CallError | ProtoError, endpoint: string, signal?: Abort
     new ClientError({ code, text, outcome: null, endpoint });
   if (signal?.aborted) return Object.assign(told(Code.CANCELED, ABORTED), { cause: signal.reason });
   if (!(error instanceof ProtoError)) return told(error.code, error.message);
-  return told(Code.INTERNAL, `answer is not readable: ${error.message}`);
+  return told(Code.INTERNAL, `cannot decode the response: ${error.message}`);
 }
 
 /** Holds one message. The stream is paused meanwhile, and its window bounds what the server sends ahead. */

@@ -45,7 +45,7 @@ function timeLeft(endAt: number, conflicts: number): number {
   const leftMs = endAt - performance.now();
   if (leftMs > 0) return leftMs;
   const { code, text } = plainErrors.deadlineExceeded;
-  const why = conflicts === 0 ? text : `${text} (other writes came between ${conflicts} times)`;
+  const why = conflicts === 0 ? text : `${text} (conflicted with other writes ${conflicts} times)`;
   throw new ClientError({ code, text: why, outcome: 'not-applied', endpoint: '' });
 }
 

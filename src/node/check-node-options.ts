@@ -4,10 +4,10 @@ import { checkNames, invalid, wrong } from '../base/check-options.ts';
 
 /** The required options, each with the hint for its error. */
 const REQUIRED = {
-  id: 'a whole number from 1, another one for each node',
-  peers: "where the nodes find each other: { 1: 'host:port', ... }",
+  id: 'a positive integer, unique to each node',
+  peers: "the address of each node: { 1: 'host:port', ... }",
   machine: 'an object with apply(), snapshot() and restore()',
-  storage: 'fileStorage(dir), or memoryStorage() for a node that may forget',
+  storage: 'fileStorage(dir), or memoryStorage() for a node that may lose its data',
   transport: 'tcpTransport(), or memoryTransport(network) within one process',
 };
 
@@ -35,7 +35,7 @@ export function checkNodeOptions(options: object, known: readonly string[]): voi
     if (typeof value !== 'boolean') throw wrong(name, value, 'true or false');
   }
   const { logger } = values;
-  if (typeof (logger ?? {}) !== 'object') throw wrong('logger', logger, 'console, or like it');
+  if (typeof (logger ?? {}) !== 'object') throw wrong('logger', logger, 'an object like console');
 }
 
 export function checkMachine(machine: object): void {

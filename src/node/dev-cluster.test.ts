@@ -286,7 +286,7 @@ describe('a node', () => {
       [{ storag: 1 }, 'there is no option storag. Did you mean storage?'],
       [{ storage: 'data' }, 'storage is "data", but must be fileStorage(dir)'],
       [{ transport: 'tcp' }, 'transport is "tcp", but must be tcpTransport()'],
-      [{ clusterId: 'a' }, 'clusterId is "a", but must be a whole number'],
+      [{ clusterId: 'a' }, 'clusterId is "a", but must be a positive integer'],
       [{ join: 'false' }, 'join is "false", but must be true or false'],
       [{ thread: 'yes' }, 'thread is "yes", but must be true, false'],
       [{ logger: 'console' }, 'logger is "console", but must be console'],
@@ -299,7 +299,7 @@ describe('a node', () => {
     expect(() => fileStorage(undefined as never)).toThrow("must be a directory's path");
     expect(() => tcpTransport({ secrets: 'x' } as never)).toThrow('Did you mean secret?');
     await expect(devCluster(1, { machine: new Counter() } as never)).rejects.toThrow(
-      'machine must make a state machine',
+      'machine must be a function that creates a state machine',
     );
   });
 

@@ -61,7 +61,9 @@ export async function devCluster(
     throw invalid(`a devCluster has 1 to ${NODES_MAX} nodes, not ${size}.`);
   }
   if (typeof options?.machine !== 'function') {
-    throw invalid('machine must make a state machine: { machine: () => new Counter() }.');
+    throw invalid(
+      'machine must be a function that creates a state machine: { machine: () => new Counter() }.',
+    );
   }
   const cluster = new DevCluster(size, options);
   await cluster.start();
@@ -122,7 +124,7 @@ export class DevCluster<M extends AnyStateMachine> {
       throw new KontikiError(
         'STOPPED',
         'not-applied',
-        `node ${id} is not running: restart(${id}).`,
+        `node ${id} is not running. Call restart(${id}).`,
       );
     }
     return node;
@@ -212,10 +214,9 @@ export class DevCluster<M extends AnyStateMachine> {
   }
 
   #noLeader(): KontikiError {
-    const text = `no leader within ${this.#requestTimeoutMs} ms, with nodes`;
     const running = [...this.#nodes.keys()].join(', ') || 'none';
-    const next = `${running} of ${this.#storage.size} running. A majority must run.`;
-    return new KontikiError('NO_LEADER', 'not-applied', `${text} ${next}`);
+    const text = `no leader within ${this.#requestTimeoutMs} ms, with nodes ${running} of ${this.#storage.size} running. A majority must be running.`;
+    return new KontikiError('NO_LEADER', 'not-applied', text);
   }
 }
 
@@ -272,6 +273,6 @@ class FailoverTarget implements SessionTarget {
 
 function asTransient(error: KontikiError): KontikiError {
   if (error.code !== 'STOPPED') return error;
-  const text = 'the node that had the command stopped.';
+  const text = 'the node that was handling the command stopped.';
   return new KontikiError('LEADER_CHANGED', error.outcome, text, { cause: error });
 }

@@ -534,7 +534,6 @@ function guestError(): KontikiError {
 }
 
 function skipped(index: LogIndex): KontikiError {
-  const text = `the node took over a snapshot at index ${index}; changes before it were not seen.`;
-  const next = 'Read the state anew, then begin a new stream.';
-  return new KontikiError('READER_TOO_SLOW', 'not-applied', `${text} ${next}`);
+  const text = `the node restored a snapshot at index ${index}, so the stream has missed earlier changes. Read the state again, then open a new stream.`;
+  return new KontikiError('READER_TOO_SLOW', 'not-applied', text);
 }

@@ -152,7 +152,7 @@ export async function openReplica(
   checkNumber('lockWaitMs', lockWaitMs, lockWaitMs >= 0, '0 or more');
   const peers = peerList(options.peers, id);
   const isCluster = Number.isSafeInteger(clusterId) && clusterId > 0;
-  if (!isCluster) throw wrong('clusterId', clusterId, 'a whole number from 1');
+  if (!isCluster) throw wrong('clusterId', clusterId, 'a positive integer');
   const settings = driverSettings(options, { id, voters: [], random });
   const driver = { ...settings, replies: REPLIES, ...(createCore && { createCore }) };
   const address = peers.find(peer => peer.id === id)!.address;

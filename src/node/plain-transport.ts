@@ -37,7 +37,7 @@ function withStubbedGuard({ transport, peers, driver, clock }: ReplicaParts): Gu
     isUp: () => true,
     guard() {},
     ask(_, answered) {
-      clock.after(0, () => answered({ problem: "this transport can't ask" }));
+      clock.after(0, () => answered({ problem: 'this transport has no ask() method' }));
     },
   };
 }

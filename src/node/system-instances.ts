@@ -43,7 +43,9 @@ async function ownAddresses(
     if (areOwn.includes(true)) return listed.filter((_, i) => areOwn[i]);
     const text = `no address of this machine is among \`instances\` (${source.problem ?? (listed.join(', ') || 'none')}).`;
     if (source.isFixed || clock.now() >= until)
-      throw invalid(`${text} List instances before they are ready, or give \`address\`.`);
+      throw invalid(
+        `${text} Make service discovery list instances that are not ready yet, or set \`address\`.`,
+      );
     if (isFirst) waits(text);
     await pause(clock, POLL_MS);
     signal?.throwIfAborted();

@@ -42,7 +42,7 @@ class Directory {
 
   async enter(address: string): Promise<void> {
     if (!address.startsWith(`${HOST}:`) || !FILE.test(fileOf(address)))
-      throw wrong('address', address, 'left out: localInstances() chooses a free port');
+      throw wrong('address', address, 'omitted: localInstances() chooses a free port');
     await this.#write(fileOf(address));
     this.#own.add(fileOf(address));
   }

@@ -104,7 +104,7 @@ class ReplicaWorker implements ReplicaThread {
     this.#replica = replica;
     this.rpc.serve(machine, { log }, replica);
     this.#worker.on('error', error => replica.lost(messageOf(error)));
-    this.#worker.on('exit', code => replica.lost(`it ended with ${code}`));
+    this.#worker.on('exit', code => replica.lost(`it exited with code ${code}`));
   }
 
   querySync: ReplicaThread['querySync'] = (name, ...args) => {
@@ -162,12 +162,11 @@ function recipeOf(option: string, kind: { readonly recipe?: unknown }, known: st
 }
 
 function missingScriptError(file: URL): KontikiError {
-  const text = `the program of the node's thread is not at ${fileURLToPath(file)}: bundlers leave it behind.`;
-  const next = "Bundle 'kontiki/thread' as an entry of its own, and give its URL as `thread`.";
-  return new KontikiError('INVALID_OPTION', 'not-applied', `${text} ${next}`);
+  const text = `the script of the node's thread is missing at ${fileURLToPath(file)}: bundlers do not include it. Bundle 'kontiki/thread' as a separate entry point, and pass its URL as \`thread\`.`;
+  return new KontikiError('INVALID_OPTION', 'not-applied', text);
 }
 
 function wrongScriptError(file: URL): KontikiError {
-  const text = `the program at ${fileURLToPath(file)} says nothing. Is it the bundled 'kontiki/thread'?`;
+  const text = `the worker script at ${fileURLToPath(file)} does not respond. Is it the bundled 'kontiki/thread'?`;
   return invalid(text);
 }

@@ -158,7 +158,7 @@ describe('apply()', () => {
       expect(answers[1]).toMatchObject({ reason: { name: 'TypeError', outcome: 'not-applied' } });
       expect(await balances(cluster)).toEqual([balance, balance, balance]);
     }
-    expect(errors[0]).toMatch(/broke at index \d+ with TypeError: .*user-code.test.ts/);
+    expect(errors[0]).toMatch(/crashed at index \d+ with TypeError: .*user-code.test.ts/);
     expect(errors[0]).toContain('The command: {"op":"typo","amount":1000}.');
     for (const id of [1, 2, 3]) {
       await cluster.kill(id);
@@ -241,7 +241,7 @@ describe('snapshot()', () => {
     expect(node.localRead(({ held }) => held.balance)).toBe(20);
     expect(errors).toHaveLength(2);
     for (const error of errors) {
-      expect(error).toMatch(/^INVALID_STATE: snapshot\(\) gives .*\.onChange is a function/);
+      expect(error).toMatch(/^INVALID_STATE: snapshot\(\) returned .*\.onChange is a function/);
     }
     expect(errors[0]).toContain('The first snapshot will fail');
   });
@@ -277,7 +277,7 @@ describe('devCluster() finds out at the first commands', () => {
       override snapshot = () => ({ items: this.items, onChange: () => {} });
     }
     expect(await message(() => new Handlers())).toMatch(
-      /snapshot\(\) gives .*\.onChange is a function/,
+      /snapshot\(\) returned .*\.onChange is a function/,
     );
   });
 
@@ -285,7 +285,7 @@ describe('devCluster() finds out at the first commands', () => {
     class Forgetful extends List {
       override restore = () => {};
     }
-    expect(await message(() => new Forgetful())).toContain('It was [1], and is []');
+    expect(await message(() => new Forgetful())).toContain('It was [1], and is now []');
   });
 
   test('that an apply() is not deterministic', async () => {
@@ -301,7 +301,7 @@ describe('devCluster() finds out at the first commands', () => {
         error = reason;
       });
     }
-    expect(String(error)).toContain('this node has another state than others');
+    expect(String(error)).toContain("this node's state differs from that of other nodes");
   });
 
   test('that a refused command has changed the state', async () => {

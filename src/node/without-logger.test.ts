@@ -28,7 +28,7 @@ test('and, after a while, why it is not ready', async () => {
     const warned = once(process, 'warning');
     await vi.advanceTimersByTimeAsync(10_000);
     const [{ message }] = await warned;
-    expect(message).toContain('node 1 is not ready: the node waits for its place in a cluster');
+    expect(message).toContain('node 1 is not ready: the node is waiting to join a cluster');
     expect(message).toContain('nobody listens at two');
     await node.close();
   } finally {

@@ -11,7 +11,7 @@ export function warnWithoutLogger<M extends AnyStateMachine>(
   node: KontikiNode<M>,
   { clock, warn = () => {} }: Pick<Surroundings, 'clock' | 'warn'>,
 ): void {
-  const next = 'Give createNode() a `logger` to hear more.';
+  const next = 'Pass a `logger` to createNode() for details.';
   const timer = clock.after(WARN_AFTER_MS, () => {
     const { problem } = node.health();
     if (problem !== null) warn(`node ${node.id} is not ready: ${problem}. ${next}`);

@@ -120,9 +120,8 @@ export class TestCluster<M extends AnyStateMachine> {
     const waits = ({ pendingProposals, pendingReads }: NodeReport) =>
       pendingProposals + pendingReads > 0;
     if (this.#clock.now() > since || !this.nodes.some(node => waits(node.report()))) return;
-    const text = 'time stands still in this testCluster() while a call of a node waits';
     process.emitWarning(
-      `${text}: let it pass by \`cluster.run(node.propose(...))\`.`,
+      'a call on a node of this testCluster() is waiting, but virtual time is not advancing. Wrap the call: `cluster.run(node.propose(...))`.',
       'KontikiWarning',
     );
   };

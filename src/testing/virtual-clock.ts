@@ -68,7 +68,10 @@ export class VirtualClock implements Clock {
       this.#turns = [];
       for (const run of due) run();
       if (due.length > 0) quiet = -1;
-      if (++turns > 10_000) throw new Error('the turns do not come to an end');
+      if (++turns > 10_000)
+        throw new Error(
+          'end-of-turn callbacks keep scheduling more work, so the clock never settles',
+        );
     }
   }
 
@@ -98,7 +101,8 @@ export class VirtualClock implements Clock {
     const end = this.#now + withinMs;
     await this.settle();
     while (!condition()) {
-      if (this.#now >= end) throw new Error(`not within ${withinMs} virtual ms: ${condition}`);
+      if (this.#now >= end)
+        throw new Error(`the condition was not met within ${withinMs} virtual ms: ${condition}`);
       await this.advance(5);
     }
   }

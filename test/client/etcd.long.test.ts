@@ -130,7 +130,7 @@ describe.each(CASES)('%s with %s tokens, %s', (name, kind, way) => {
 
   test('users and roles are listed and taken away', async () => {
     await expect(root.users.add('x', undefined as never)).rejects.toThrow(
-      'the password must be a text',
+      'the password must be a string',
     );
     expect(await root.roles.grants('app')).toEqual([
       { access: 'readwrite', ...prefixRange('app/') },

@@ -95,5 +95,5 @@ test('a run that is interrupted goes on in another process, with the same key', 
   await until('it is run again', () => runs.length >= 2, 30_000);
   await second.stop();
   expect(runs[1]).toMatchObject({ key: runs[0]!.key, attempt: 2 });
-  expect(() => here.schedule('x', { cron: 'never' }, work)).toThrow('is no schedule');
+  expect(() => here.schedule('x', { cron: 'never' }, work)).toThrow('is not a valid schedule');
 }, 90_000);

@@ -23,7 +23,9 @@ test('every call works on an instance without a vote, which has links to voters 
   expect(await service.done(calls())).toEqual([1, 3, 3, 4, 5, 1]);
   expect(node.report().links).toHaveLength(3);
   expect(node.instances[0]).toMatchObject({ zone: 'north', since: new Date(1_800_000_000_000) });
-  await expect(node.members.remove(node.id)).rejects.toThrow('choose their members themselves');
+  await expect(node.members.remove(node.id)).rejects.toThrow(
+    'manage their membership automatically',
+  );
 });
 
 test('all voters close at once, and the last waits for an instance that is starting', async () => {
@@ -178,7 +180,7 @@ test('an instance that was cut off until it was removed comes back by itself', a
 test.each([
   ['throws', () => Promise.reject(new Error('no name server')), 'no name server'],
   ['hangs', () => new Promise<never>(() => {}), 'no answer in time'],
-  ['gives hosts without ports', () => ['host1'], "no list of 'host:port'"],
+  ['gives hosts without ports', () => ['host1'], "did not return a list of 'host:port'"],
   ['lists too few', () => ['host1:1'], 'needs 3 instances (foundersMin)'],
 ])('an instance whose source %s stays up and says so', async (_, instances, text) => {
   const service = new Service();

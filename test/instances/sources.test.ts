@@ -58,12 +58,15 @@ test('a directory refuses an address that it would never list', async () => {
 });
 
 test.each([
-  [{ id: 1 }, 'id does not go with instances'],
+  [{ id: 1 }, "id can't be used with instances"],
   [{ instances: undefined }, 'instances is undefined'],
   [{ instances: ['no-port'] }, "a list of 'host:port'"],
   [{ instances: [] }, 'no address of this machine'],
   [{ transport: undefined }, 'transport is missing'],
-  [{ machine: { apply() {}, snapshot() {}, restore() {}, commandVersion: 1.5 } }, 'whole number'],
+  [
+    { machine: { apply() {}, snapshot() {}, restore() {}, commandVersion: 1.5 } },
+    'positive integer',
+  ],
   [{ voters: 4 }, '3 or 5'],
   [{ foundersMin: '3' }, 'must be a number'],
   [{ zones: 'a' }, 'Did you mean zone?'],

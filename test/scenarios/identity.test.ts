@@ -136,7 +136,7 @@ describe('members without volumes that are restarted one after the other', () =>
         problems.add(problem);
         return isReady;
       });
-      expect(problems).toContain('the node catches up before it takes its place');
+      expect(problems).toContain('the node is catching up before it becomes a full member');
     }
     expect(await add(2, 0)).toBe(9);
   });
@@ -177,7 +177,7 @@ describe('a member that comes back with its data', () => {
     await cluster.clock.advance(30_000);
     expect(cluster.node(id).health()).toEqual({
       ...{ isLive: true, isReady: false },
-      problem: 'the node catches up with the others',
+      problem: 'the node is catching up with the others',
     });
     cluster.network.resume(leader, id, 'snapshot');
     await cluster.clock.until(() => cluster.node(id).health().isReady);

@@ -59,7 +59,7 @@ describe('the wiped founder of a cluster that began alone, with a part of the lo
   });
 
   test('is not ready', async () => {
-    await expect(cluster.run(cluster.node(1).ready, 100)).rejects.toThrow(/not within/);
+    await expect(cluster.run(cluster.node(1).ready, 100)).rejects.toThrow(/not met within/);
     expect(cluster.node(1).report().isComing).toBe(true);
   });
 });

@@ -36,6 +36,6 @@ export async function warnOfEtcd3Holder(txn: Transact, name: string): Promise<vo
   if (hasWarned || kv === null || kv.lease === 0n || kv.version !== 1) return;
   hasWarned = true;
   warn(
-    `the key ${JSON.stringify(name)} looks like a lock of npm's etcd3, and this lock does not wait for it. Pass sharedWithEtcd3: true so that each keeps the other out, or false if the key is no lock.`,
+    `the key ${JSON.stringify(name)} looks like a lock of npm's etcd3, and this lock does not wait for it. Pass sharedWithEtcd3: true so that the two locks exclude each other, or false if the key is not a lock.`,
   );
 }

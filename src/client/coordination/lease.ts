@@ -50,6 +50,8 @@ export class HeldLease extends RenewedGrant implements Lease {
 }
 
 function leaseLost(why: string): LockError {
-  const next = 'Its keys may be gone: take a new one, and put them again.';
-  return new LockError('LEASE_LOST', `the lease ${why}. ${next}`);
+  return new LockError(
+    'LEASE_LOST',
+    `the lease ${why}. Its keys may have expired: get a new lease, and put them again.`,
+  );
 }

@@ -52,5 +52,5 @@ export function checked<T>(check: () => T): T {
 }
 
 export function stopped(): LockError {
-  return new LockError('STOPPED', 'the client is closed. Make a new one.');
+  return new LockError('STOPPED', 'the client is closed. Create a new one.');
 }

@@ -313,8 +313,9 @@ class TakenLock implements Lock {
 }
 
 function electionsName(name: string): LockError {
-  const text = `${JSON.stringify(name)} is the name of an election, and a lock would have the same keys.`;
-  return invalid(`${text} Choose another name for one of them.`);
+  return invalid(
+    `${JSON.stringify(name)} is the name of an election, and a lock would have the same keys. Choose another name for one of them.`,
+  );
 }
 
 function thisProcess(): string {

@@ -80,7 +80,7 @@ export class Renewals {
       if (this.#waiting.length === 0) this.#end(open);
     } catch (error) {
       if (!(error instanceof ProtoError)) throw error;
-      this.#lost(open, Code.INTERNAL, `answer is not readable: ${error.message}`);
+      this.#lost(open, Code.INTERNAL, `cannot decode the response: ${error.message}`);
     }
   }
 

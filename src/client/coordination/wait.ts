@@ -78,13 +78,12 @@ export class Wait {
 
 function unanswered(cause: ClientError): LockError {
   if (cause.text.includes(etcdErrors.noLeader.text)) {
-    const text = 'no leader is known. Try again; if it lasts, check that a majority runs.';
+    const text =
+      'no leader is known. Try again; if this persists, check that a majority of the servers are running.';
     return new LockError('NO_LEADER', text, { cause });
   }
-  const next = 'Check the endpoints, and that a majority of the servers runs.';
-  return new LockError('TIMEOUT', `no server has answered in time: ${cause.text}. ${next}`, {
-    cause,
-  });
+  const text = `no server has answered in time: ${cause.text}. Check the endpoints, and that a majority of the servers are running.`;
+  return new LockError('TIMEOUT', text, { cause });
 }
 
 export function isUnanswered(error: ClientError): boolean {

@@ -47,7 +47,8 @@ export class Lease extends EventEmitter<LeaseEvents> {
   /** `patience`: after how many of its lifetimes without a renewal it is lost. A new leader gives each lease a new one. */
   constructor(space: Namespace, seconds: number, options: ILeaseOptions, patience = 2) {
     super();
-    if (!(seconds >= 1)) throw new RangeError(`a lease lasts 1 second or longer, not ${seconds}`);
+    if (!(seconds >= 1))
+      throw new RangeError(`a lease's TTL must be at least 1 second, not ${seconds}`);
     this.#space = space;
     this.#patience = patience;
     this.#id = this.#begin(seconds, options);

@@ -74,7 +74,9 @@ function askedOp(op: IRequestOp): kv.RequestOp {
   if (op.request_put) return { kind: 'put', put: asked(emptyPutRequest(), op.request_put) };
   if (op.request_txn) return { kind: 'txn', txn: askedTxn(op.request_txn) };
   if (!op.request_delete_range)
-    throw new TypeError('a step of a transaction is a get, put or delete that is not awaited');
+    throw new TypeError(
+      'each operation of a transaction must be a get, put or delete that is not awaited',
+    );
   return {
     kind: 'deleteRange',
     deleteRange: asked(emptyDeleteRangeRequest(), op.request_delete_range),

@@ -63,7 +63,7 @@ export class SoftwareTransaction {
       if (await tx.#draft.commit()) return result;
     }
     throw new STMConflictError(
-      `other writes came between in each of ${retries + 1} runs of the transaction`,
+      `the transaction conflicted with other writes in each of ${retries + 1} attempts`,
     );
   }
 

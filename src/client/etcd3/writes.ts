@@ -145,7 +145,7 @@ export class ComparatorBuilder {
   // biome-ignore lint/suspicious/noThenProperty: it is the name that programs for etcd3 call
   then(...steps: Step[]): this {
     if (typeof steps[0] === 'function')
-      throw new TypeError('a transaction is not awaited itself: await its commit()');
+      throw new TypeError('a transaction cannot be awaited directly: await its commit()');
     this.#branches[0] = steps;
     return this;
   }

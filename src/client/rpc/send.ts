@@ -31,7 +31,7 @@ export async function send<Response>(
   } catch (error) {
     if (error instanceof CallError) return new Failure(error.code, error.message, error.sent);
     if (!(error instanceof ProtoError)) throw error;
-    return new Failure(Code.INTERNAL, `answer is not readable: ${error.message}`, true);
+    return new Failure(Code.INTERNAL, `cannot decode the response: ${error.message}`, true);
   }
 }
 

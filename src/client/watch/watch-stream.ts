@@ -119,7 +119,7 @@ export class WatchStream {
     } catch (error) {
       if (!(error instanceof ProtoError)) throw error;
       this.#events.unreadable(
-        this.errorOf(Code.INTERNAL, `answer is not readable: ${error.message}`),
+        this.errorOf(Code.INTERNAL, `cannot decode the response: ${error.message}`),
       );
       return null;
     }

@@ -220,7 +220,8 @@ function requestOf({ startRevision = 0, prevKv = false, without }: WatchOptions)
     without === undefined
       ? []
       : { put: [WatchFilter.NOPUT], delete: [WatchFilter.NODELETE] }[without];
-  if (filters === undefined) throw new TypeError(`without is 'put' or 'delete', not ${without}`);
+  if (filters === undefined)
+    throw new TypeError(`without must be 'put' or 'delete', not ${without}`);
   // Notices of progress move a quiet watch past compactions, so that it can go on at another server.
   const request = {
     startRevision,

@@ -173,8 +173,8 @@ export class Watches implements WatchHost {
   ): void {
     if (compactRevision !== 0) {
       const { code, text } = etcdErrors.compacted;
-      const next = `changes before revision ${compactRevision} are gone: read the keys anew`;
-      return subscriber.ended(stream.errorOf(code, `${text}; ${next}`));
+      const message = `${text}; changes before revision ${compactRevision} are gone: read the keys again`;
+      return subscriber.ended(stream.errorOf(code, message));
     }
     const error = stream.errorOf(Code.FAILED_PRECONDITION, cancelReason || 'watch canceled');
     // etcd 3.4 also says "permission denied" of a token that has ended.

@@ -126,6 +126,7 @@ function isTransient(error: unknown): boolean {
 }
 
 function timeoutError(cause?: unknown): KontikiError {
-  const text = 'the cluster did not answer in time. Check that a majority of the nodes runs.';
+  const text =
+    'the cluster did not answer in time. Check that a majority of the nodes are running.';
   return new KontikiError('TIMEOUT', 'not-applied', text, cause === undefined ? {} : { cause });
 }

@@ -37,7 +37,7 @@ const NAME_LENGTH_MAX = 512;
 
 export function checkLockName(name: string): void {
   if (typeof name === 'string' && name !== '' && name.length <= NAME_LENGTH_MAX) return;
-  throw invalid(`the name of a lock is a text of 1 to ${NAME_LENGTH_MAX} characters.`);
+  throw invalid(`a lock name must be a string of 1 to ${NAME_LENGTH_MAX} characters.`);
 }
 
 export function checkLockTimes(ttlMs: number, waitMs: number): void {
@@ -63,5 +63,5 @@ export function lockHeldMessage(name: string, holder = 'somebody else'): string 
 }
 
 export function lockLostMessage(name: string, why: string): string {
-  return `the lock ${JSON.stringify(name)} ${why}: somebody else may have it. Stop what was done under it.`;
+  return `the lock ${JSON.stringify(name)} ${why}: another process may hold it now. Stop the work that it protects.`;
 }

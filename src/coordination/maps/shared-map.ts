@@ -109,14 +109,14 @@ export class SharedMap<T> {
       if (names.includes(name) || warned.has(name) || warned.size === WARNINGS_MAX) continue;
       warned.add(name);
       this.#store.warn?.(
-        `this call of a map has no option ${name}, and ignores it. It takes ${names.join(', ')}.`,
+        `ignoring the unknown option ${name} of a map call. The valid options are ${names.join(', ')}.`,
       );
     }
     return options;
   }
 
   #checkedKey(key: string): string {
-    if (typeof key !== 'string') throw this.#store.invalid('the key of a map is a text.');
+    if (typeof key !== 'string') throw this.#store.invalid('a map key must be a string.');
     return key;
   }
 

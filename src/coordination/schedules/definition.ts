@@ -54,10 +54,10 @@ export function parseDefinition(
   surroundings: ScheduleEnvironment,
 ): Definition {
   if (typeof name !== 'string' || name === '' || name.length > NAME_LENGTH_MAX) {
-    throw invalid(`the name of a schedule is a text of 1 to ${NAME_LENGTH_MAX} characters.`);
+    throw invalid(`a schedule name must be a string of 1 to ${NAME_LENGTH_MAX} characters.`);
   }
   if (typeof options?.cron !== 'string') {
-    throw invalid("a schedule needs its times: { cron: '0 3 * * *' }.");
+    throw invalid("a schedule needs a cron expression: { cron: '0 3 * * *' }.");
   }
   checkNames(options, OPTIONS);
   const { cron, timeZone = 'UTC', missed = 'run-once', crashed = 'run-again' } = options;
@@ -76,7 +76,9 @@ function checkTimes(definition: Definition, { clock, createCalendar }: ScheduleE
   try {
     next = createCalendar(cron, timeZone).next(wallOf(clock));
   } catch (error) {
-    throw invalid(`${JSON.stringify(cron)} in ${timeZone} is no schedule: ${messageOf(error)}`);
+    throw invalid(
+      `${JSON.stringify(cron)} in ${timeZone} is not a valid schedule: ${messageOf(error)}`,
+    );
   }
   if (next === null) throw invalid(`${JSON.stringify(cron)} in ${timeZone} is never due.`);
 }

@@ -129,8 +129,10 @@ export class DueTimeAnnouncer {
     try {
       return this.#unreadable.has(key) ? null : this.#parts.createCalendar(cron, timeZone);
     } catch (error) {
-      const text = `a schedule can't be read here, and is never due while this node leads`;
-      this.#parts.log('error', `${text}: ${messageOf(error)}`);
+      this.#parts.log(
+        'error',
+        `this node can't parse a schedule, which is never due while this node is the leader: ${messageOf(error)}`,
+      );
       this.#unreadable.add(key);
       return null;
     }

@@ -18,7 +18,7 @@ export function reportFailure(
   const handled = (async () => onError())();
   const text = messageOf(error).slice(0, TEXT_LENGTH_MAX);
   handled.catch(why =>
-    warn(`onError of a schedule threw: ${messageOf(why)}. It was told that a run failed: ${text}`),
+    warn(`onError of a schedule threw: ${messageOf(why)}. The run had failed with: ${text}`),
   );
   return { end: 'failed', error: text };
 }

@@ -120,7 +120,7 @@ export class Schedules {
     const definition = parseDefinition(name, options, this.#parts);
     if (typeof work !== 'function') throw invalid('a schedule needs a function to run.');
     if (this.#registrations.has(name)) {
-      throw invalid(`the schedule ${JSON.stringify(name)} has a function on this node already.`);
+      throw invalid(`the schedule ${JSON.stringify(name)} is already registered on this node.`);
     }
     const { id: node, clock, table, log, failed: warn } = this.#parts;
     const failed = onError ?? ((error: unknown, { key }: ScheduledRun) => this.#failed(key, error));
@@ -152,7 +152,7 @@ export class Schedules {
 
   async #change(what: 'pause' | 'resume' | 'remove', name: string): Promise<void> {
     if (await this.#propose({ do: what, name }, PROPOSE_TIMEOUT_MS)) return;
-    throw invalid(`there is no schedule ${JSON.stringify(name)}. list() names them.`);
+    throw invalid(`there is no schedule ${JSON.stringify(name)}. Use list() to see the schedules.`);
   }
 
   /** Proposes the definition, and retries until it is committed: the cluster may not have bootstrapped yet. */
@@ -196,10 +196,9 @@ export class Schedules {
     if (aheadMs < CLOCK_SKEW_WARN_MS || clock.now() < this.#comparedAt + SKEW_WARN_INTERVAL_MS)
       return;
     this.#comparedAt = clock.now();
-    const text = `the leader's clock is ${Math.round(aheadMs / 1000)} s ahead of this node's. Schedules go by`;
     log(
       'warn',
-      `${text} the leader's: they run early, or late when another node leads. Set the clocks.`,
+      `the leader's clock is ${Math.round(aheadMs / 1000)} s ahead of this node's. Schedules follow the leader's clock, so they run early now, or late after a leader change. Synchronize the clocks.`,
     );
   }
 

@@ -52,8 +52,10 @@ export async function runNext(parts: RunParts, lock: HeldLock, ttlMs: number): P
   const ended = { do: 'end', name, token, due: taken.due, end } as const;
   const command = error === undefined ? ended : { ...ended, error };
   if (await proposeWithRetry(parts, command, ttlMs)) return end !== 'interrupted';
-  const text = `the run ${run.key} ended (${end}) after its right to run had`;
-  parts.log('warn', `${text}: another node may have run it as well. Was the event loop blocked?`);
+  parts.log(
+    'warn',
+    `the run ${run.key} ended (${end}) after its lock had expired: another node may have run it as well. Was the event loop blocked?`,
+  );
   return false;
 }
 
@@ -81,8 +83,10 @@ async function claimRun(
 function logAbandonedRun({ name, table, log }: RunParts, before: LastRun | null | undefined): void {
   const last = table.get(name)?.last;
   if (last === before || last?.end !== 'crashed') return;
-  const text = `the run ${keyOf(name, last.due)} was lost with node ${last.node}`;
-  log('warn', `${text}, and is not run again, as the schedule's options have it.`);
+  log(
+    'warn',
+    `the run ${keyOf(name, last.due)} was lost with node ${last.node}, and is not run again: the schedule has crashed: 'skip', or the run was lost three times.`,
+  );
 }
 
 function keyOf(name: string, due: number): string {

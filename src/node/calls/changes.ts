@@ -90,7 +90,6 @@ export class ChangeStream<T> implements AsyncIterableIterator<T, undefined> {
 }
 
 function tooSlow(bufferMax: number): KontikiError {
-  const text = `the reader fell more than ${bufferMax} changes behind, so the stream has a gap.`;
-  const next = 'Read the state anew, then begin a new stream (with a larger buffer).';
-  return new KontikiError('READER_TOO_SLOW', 'not-applied', `${text} ${next}`);
+  const text = `the reader fell more than ${bufferMax} changes behind, so the stream has a gap. Read the state again, then open a new stream with a larger bufferMax.`;
+  return new KontikiError('READER_TOO_SLOW', 'not-applied', text);
 }

@@ -23,6 +23,6 @@ export class PendingBytes {
 }
 
 export function pendingLimitError(): KontikiError {
-  const text = `the commands that wait in this node have reached the limit of ${LIMITS.pendingBytesMax} bytes. Wait for answers first.`;
+  const text = `this node's pending commands have reached the limit of ${LIMITS.pendingBytesMax} bytes. Wait for some to complete first.`;
   return new KontikiError('OVERLOADED', 'not-applied', text);
 }

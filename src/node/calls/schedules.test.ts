@@ -250,8 +250,8 @@ test('options that make no schedule are refused at once, in words', async () => 
     (options: object, name = 'job', work: unknown = () => {}) =>
     () =>
       cluster.node(1).schedule(name, options as ScheduleOptions, work as () => void);
-  expect(add({})).toThrow("a schedule needs its times: { cron: '0 3 * * *' }.");
-  expect(add({ cron: '0 25 * * *' })).toThrow('"0 25 * * *" in UTC is no schedule:');
+  expect(add({})).toThrow("a schedule needs a cron expression: { cron: '0 3 * * *' }.");
+  expect(add({ cron: '0 25 * * *' })).toThrow('"0 25 * * *" in UTC is not a valid schedule:');
   expect(add({ cron: '0 3 * * *', timeZone: 'Mars/North' })).toThrow('Mars/North');
   expect(add({ cron: '0 0 31 2 *' })).toThrow('is never due');
   expect(add({ cron: '0 3 * * *', timezone: 'UTC' })).toThrow('Did you mean timeZone?');
@@ -260,7 +260,7 @@ test('options that make no schedule are refused at once, in words', async () => 
   expect(add({ cron: '0 3 * * *' }, '')).toThrow('name');
   expect(add({ cron: '0 3 * * *' }, 'job', 'text')).toThrow('function');
   add({ cron: '0 3 * * *' })();
-  expect(add({ cron: '0 3 * * *' })).toThrow('has a function on this node already');
+  expect(add({ cron: '0 3 * * *' })).toThrow('is already registered on this node');
   await cluster.close();
 });
 

@@ -45,11 +45,11 @@ export class SessionCall<Result> {
     const cause = this.#lastError;
     if (cause !== null && !this.isInFlight) return this.withOverallOutcome(cause);
     const options = cause === null ? {} : { cause };
-    const what = `the command has no answer after ${timeoutMs} ms`;
     if (this.mayBeApplied) {
-      return new KontikiError('TIMEOUT', 'unknown', `${what}. It may take effect.`, options);
+      const text = `the command has no answer after ${timeoutMs} ms. It may still take effect.`;
+      return new KontikiError('TIMEOUT', 'unknown', text, options);
     }
-    const why = 'It was never sent: those before it in the session have no answer either.';
-    return new KontikiError('TIMEOUT', 'not-applied', `${what}. ${why}`, options);
+    const text = `the command has no answer after ${timeoutMs} ms. It was never sent, because earlier commands of the session are still unanswered.`;
+    return new KontikiError('TIMEOUT', 'not-applied', text, options);
   }
 }

@@ -245,6 +245,6 @@ function closedError(): KontikiError {
 }
 
 function waitingError(): KontikiError {
-  const text = `more than ${WAITING_MAX} commands wait in this session. Wait for answers first.`;
+  const text = `more than ${WAITING_MAX} commands are queued in this session. Wait for some to complete first.`;
   return new KontikiError('OVERLOADED', 'not-applied', text);
 }

@@ -95,6 +95,6 @@ test('an unknown option is ignored, and the log says so once', async () => {
       .set('k', value, { ttlMs: 5 } as object);
   await alone.run(Promise.all([set(1), set(2)]));
   expect(await alone.run(alone.node(1).map('m').get('k'))).toBe(2);
-  expect(alone.log.filter(line => line.includes('has no option ttlMs'))).toHaveLength(1);
+  expect(alone.log.filter(line => line.includes('unknown option ttlMs'))).toHaveLength(1);
   await alone.close();
 });

@@ -146,7 +146,7 @@ export function encodeCommand(command: unknown, codec: Codec<unknown>): Uint8Arr
     return data;
   } catch (error) {
     if (error instanceof TooLargeError) {
-      const text = `the command has more than ${entryBytesMax} bytes, the most that it may have. Split it.`;
+      const text = `the command is larger than the limit of ${entryBytesMax} bytes. Split it.`;
       throw new KontikiError('TOO_LARGE', 'not-applied', text);
     }
     const text = `the command can't be encoded: ${messageOf(error)}.`;

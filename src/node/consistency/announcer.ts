@@ -92,12 +92,14 @@ export class Announcer {
     if (versions === null)
       throw aheadError(
         version,
-        'this instance is in no cluster now. Use a session, which waits for one.',
+        'this instance is not in a cluster now. Use a session, which waits for one.',
       );
     const behind = [...versions].filter(([, known]) => known < version).map(([id]) => id);
     if (behind.length === 0) return;
-    const next = `${behind.join(', ')} has not said that it has it. Try again after the update.`;
-    throw aheadError(version, `node ${next}`);
+    throw aheadError(
+      version,
+      `node ${behind.join(', ')} has not announced that version. Try again after the upgrade.`,
+    );
   }
 
   /** Announces this node's version if necessary, since there may be a leader now. */

@@ -98,7 +98,7 @@ describe('the audit', () => {
       const log = compare(new Log(nodes, node => (nodes.length === 4 ? node % 2 : node)));
       expect(log.failed.size).toBe(0);
       expect(log.logged).toHaveLength(nodes.length);
-      expect(log.logged[0]).toContain('nobody knows which is right');
+      expect(log.logged[0]).toContain('the correct one is unknown');
     }
   });
 

@@ -240,11 +240,13 @@ export class DivergenceCheck {
     const isDecided = 2 * agreeing.length > voters().length;
     if (!isDecided && window.undecidedTicks < UNDECIDED_TICKS_MAX) return;
     window.isReported = true;
-    const text = `node ${first.node} answered ${commandAt(first.index)} differently than this one`;
-    const next = isDecided
-      ? 'Most others agree with this one.'
-      : 'Without a majority for either nobody knows which is right. Compare their states.';
-    log('error', `${text}: apply() is not deterministic. ${next}`);
+    const advice = isDecided
+      ? 'A majority agrees with this node.'
+      : 'Neither result has a majority, so the correct one is unknown. Compare the states of the nodes.';
+    log(
+      'error',
+      `node ${first.node} answered ${commandAt(first.index)} differently than this node: apply() is not deterministic. ${advice}`,
+    );
   }
 
   #otherVoters(): NodeId[] {
@@ -274,10 +276,9 @@ function exceedsLimits(windows: readonly ChecksumWindow[]): boolean {
 }
 
 function divergedError(index: LogIndex, { commandAt }: DivergenceCheckHost): KontikiError {
-  const text = `this node answered ${commandAt(index)} differently than most others.`;
-  const cause = 'apply() must depend on the state, the command and the context alone; one whose';
-  const change = 'answers were changed on purpose needs a higher version.';
-  const next = 'The state here can not be trusted: remove the data, and let the node join anew.';
-  const whole = `${text} ${cause} ${change} ${next}`;
-  return new KontikiError('NON_DETERMINISTIC_APPLY', 'unknown', whole);
+  const text =
+    `this node answered ${commandAt(index)} differently than most others. ` +
+    'apply() must depend only on the state, the command and the context. If you changed its results on purpose, raise commandVersion. ' +
+    "This node's state can't be trusted: remove its data, and let it rejoin the cluster.";
+  return new KontikiError('NON_DETERMINISTIC_APPLY', 'unknown', text);
 }

@@ -29,11 +29,11 @@ export class Discovery {
   async list(): Promise<readonly string[]> {
     try {
       const list = await Promise.race([this.#lookup(), this.#timeout()]);
-      if (!isAddressList(list)) throw new Error("it gave no list of 'host:port'");
+      if (!isAddressList(list)) throw new Error("it did not return a list of 'host:port'");
       this.problem = null;
       return list;
     } catch (error) {
-      const problem = `the source of instances failed: ${messageOf(error)}`;
+      const problem = `service discovery (\`instances\`) failed: ${messageOf(error)}`;
       if (this.problem === null) this.#log('warn', problem);
       this.problem = problem;
       return [];

@@ -23,7 +23,7 @@ export interface DriverFacade extends NodeDriver {
 }
 
 const DISPLACED =
-  'this instance has lost its place in the cluster, and seeks a new one. Try again.';
+  'this instance is no longer a member of its cluster, and is rejoining. Try again.';
 
 type Failed = ReadSink['failed'];
 type Send = (failed: Failed, timeoutMs: number | undefined) => void;

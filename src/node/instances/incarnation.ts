@@ -105,8 +105,8 @@ export class Incarnation {
       // A member that was away for long may know none of the present members.
       this.replica.membership.met(answer.node, answer.introduction);
       const card = receiveStatus(this.#host, answer.node, answer.introduction);
-      if (card === null) return answered('it is no instance');
-      answered(card.address === address ? null : `it calls itself ${card.address}`);
+      if (card === null) return answered('the node there is not an instance');
+      answered(card.address === address ? null : `it advertises the address ${card.address}`);
     });
   }
 

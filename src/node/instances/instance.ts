@@ -131,7 +131,10 @@ export class Instance implements NodeReplica {
   async close(): Promise<void> {
     const { handOverMs, log } = this.#parts;
     const deadline = this.#clock.after(handOverMs, () => {
-      log('warn', `no instance has taken this one's place within ${handOverMs} ms.`);
+      log(
+        'warn',
+        `no other instance took over this instance's membership within ${handOverMs} ms.`,
+      );
       void this.#finish(null);
     });
     this.#step({ kind: 'leave' });
@@ -283,7 +286,8 @@ export class Instance implements NodeReplica {
     const waitsFor = this.#waitsFor;
     if (waitsFor !== null && this.#clock.now() < this.#remindAt) return;
     this.#remindAt = this.#clock.now() + REMIND_MS;
-    if (waitsFor !== null) this.#parts.log('warn', `this instance waits: ${waitsFor}.`);
+    if (waitsFor !== null)
+      this.#parts.log('warn', `this instance is waiting to join a cluster: ${waitsFor}.`);
   }
 
   // -------------------------------------------------------------------------- replicas
@@ -336,7 +340,7 @@ export class Instance implements NodeReplica {
 
   #bootstrap(founding: Founding): void {
     const voters = [...founding.voters.values()].map(({ address }) => address);
-    this.#parts.log('info', `founding a cluster in which these vote: ${voters.join(', ')}`);
+    this.#parts.log('info', `bootstrapping a cluster with these voters: ${voters.join(', ')}`);
     this.#switchIncarnation(founding);
   }
 
@@ -347,8 +351,8 @@ export class Instance implements NodeReplica {
     const lacksState = this.#lacksState;
     if (founded !== 0) this.#unfetched = lacksState ? { founded, index: this.#exposedIndex } : null;
     this.#switchIncarnation(null);
-    events.displaced?.(`has ended, for ${RESTART_REASONS[reason]}`);
-    const text = `${RESTART_REASONS[reason]}. This instance gives up its locks, and seeks a new place.`;
+    events.displaced?.(`was lost because ${RESTART_REASONS[reason]}`);
+    const text = `${RESTART_REASONS[reason]}. This instance gives up its locks and joins a cluster again.`;
     if (reason === 'refused') log('info', text);
     else alarm(text);
     if (leader !== NO_NODE) events.leaderChanged(NO_NODE, term);
@@ -404,7 +408,8 @@ export class Instance implements NodeReplica {
   }
 
   #rejectReady({ code, text }: KontikiError): void {
-    const why = this.#waitsFor === null ? '' : ` It was in no cluster yet: ${this.#waitsFor}.`;
+    const why =
+      this.#waitsFor === null ? '' : ` It had not joined a cluster yet: ${this.#waitsFor}.`;
     this.#settleReady.reject(new KontikiError(code, 'not-applied', `${text}${why}`));
   }
 }

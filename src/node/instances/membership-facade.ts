@@ -38,7 +38,8 @@ export function membershipFacade(
 }
 
 async function refuse(): Promise<never> {
-  const text = 'instances choose their members themselves. Start or close one instead.';
+  const text =
+    'instances manage their membership automatically. Start or close an instance instead.';
   throw new KontikiError('MEMBERSHIP_INVALID', 'not-applied', text);
 }
 

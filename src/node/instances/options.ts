@@ -68,7 +68,7 @@ export function checkInstanceOptions<M extends AnyStateMachine>(options: Instanc
   const named = NAMED_NODE_OPTIONS.find(name => Object.hasOwn(options, name));
   if (named !== undefined)
     throw invalid(
-      `${named} does not go with instances, which have no ids, peers, disks or threads.`,
+      `${named} can't be used with instances, which have no ids, peers, disks or threads.`,
     );
   const shared = OPEN_OPTIONS.filter(name => !NAMED_NODE_OPTIONS.some(other => other === name));
   checkNodeOptions(options, [...INSTANCE_OPTIONS, ...shared]);
@@ -96,14 +96,14 @@ function checkAddressOptions<M extends AnyStateMachine>({
     throw wrong(
       'instances',
       instances,
-      "dnsInstances(), localInstances(), a list of 'host:port', or a function that gives one",
+      "dnsInstances(), localInstances(), a list of 'host:port', or a function that returns one",
     );
   }
   if (address !== undefined && !isAddressList([address]))
     throw wrong('address', address, "'host:port'");
   for (const [name, text] of Object.entries({ cluster, zone })) {
     if (typeof text !== 'string' || text.length > NAME_LENGTH_MAX)
-      throw wrong(name, text, 'a short text');
+      throw wrong(name, text, `a string of at most ${NAME_LENGTH_MAX} characters`);
   }
 }
 
@@ -111,7 +111,7 @@ function checkAddressOptions<M extends AnyStateMachine>({
 function checkVersion(machine: AnyStateMachine): void {
   const version = machine.commandVersion ?? 1;
   const isWhole = Number.isSafeInteger(version) && version > 0;
-  checkNumber('commandVersion', version, isWhole, 'a whole number from 1');
+  checkNumber('commandVersion', version, isWhole, 'a positive integer');
 }
 
 function checkNumbers<M extends AnyStateMachine>(options: InstanceOptions<M>): void {
@@ -121,7 +121,7 @@ function checkNumbers<M extends AnyStateMachine>(options: InstanceOptions<M>): v
     'foundersMin',
     foundersMin,
     Number.isInteger(foundersMin) && foundersMin > 0,
-    'a whole number from 1',
+    'a positive integer',
   );
   checkNumber(
     'lostAfterMs',
@@ -133,6 +133,6 @@ function checkNumbers<M extends AnyStateMachine>(options: InstanceOptions<M>): v
     'handOverMs',
     handOverMs,
     handOverMs >= 0 && handOverMs < 2 ** 31,
-    'from 0, and less than 2^31',
+    'at least 0 and less than 2^31',
   );
 }

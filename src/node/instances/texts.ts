@@ -6,19 +6,19 @@ import type { InstanceSettings, RestartReason, Wait } from '../../members/instan
 import { unreachable } from '../../raft/assert.ts';
 
 export const RESTART_REASONS: Readonly<Record<RestartReason, string>> = {
-  refused: 'the cluster that this instance was entering has no leader',
+  refused: 'the cluster that this instance was joining has no leader',
   removed: 'this instance was silent for so long that its cluster removed it',
-  lost: 'the cluster has lost most of its voters, and with them perhaps its last writes',
-  yielded: 'the cluster yields to another one, and its writes are lost',
+  lost: 'the cluster has lost most of its voters, and possibly its latest writes',
+  yielded: 'the cluster is merging into another cluster, and its writes are lost',
 };
 
 export const STATE_LOST =
-  'only guests have outlived the last cluster, so this one begins with an empty state machine and empty maps. ' +
-  'An instance keeps the state from its first read() on.';
+  'only guests survived the previous cluster, so the new cluster starts with an empty state machine and empty maps. ' +
+  'An instance holds a copy of the state only after its first read().';
 
 export const STATE_PARTIAL =
-  'the last cluster ended while this instance was fetching the state, and no survivor has more of it. ' +
-  'This cluster begins with an old or empty state machine and maps: all writes may be lost.';
+  'the previous cluster ended while this instance was fetching the state, and no survivor has more of it. ' +
+  'The new cluster starts with an old or empty state machine and maps: all writes may be lost.';
 
 export function roleText(
   { cluster, members, guests, config: { voters } }: Page,
@@ -30,14 +30,14 @@ export function roleText(
 }
 
 export function splitBrainText({ address }: Card): string {
-  return `two clusters of this service run, and a lock may have a holder in each: ${address} is in the other one`;
+  return `two clusters of this service are running (split brain), and a lock may have a holder in each: ${address} is in the other cluster`;
 }
 
 export function alarmText(rival: Card, isOlder: boolean): string {
   const next = isOlder
-    ? 'That one is older, so this one yields.'
-    : 'That one is younger, and yields.';
-  return `${splitBrainText(rival)}. ${next} See that \`instances\` lists every instance that runs, and raise foundersMin.`;
+    ? 'That cluster is older, so this one merges into it.'
+    : 'That cluster is newer, so it merges into this one.';
+  return `${splitBrainText(rival)}. ${next} Make sure that \`instances\` lists every running instance, and raise foundersMin.`;
 }
 
 export function waitText(
@@ -47,17 +47,17 @@ export function waitText(
   const names = 'addresses' in wait ? wait.addresses.join(', ') || 'none' : '';
   switch (wait.code) {
     case 'entering':
-      return 'it has heard of a cluster, and waits for its state';
+      return 'it has found a cluster, and is waiting to receive the state';
     case 'founding':
-      return 'the instances are founding a cluster';
+      return 'the instances are bootstrapping a cluster';
     case 'unlisted':
       return `its address ${own.address} is not among the listed instances (${names})`;
     case 'tooFew':
       return `a new cluster needs ${own.foundersMin} instances (foundersMin), and only these are listed: ${names}`;
     case 'noAnswer':
-      return `a new cluster needs every listed instance, and there is no answer from ${names} (${wait.problem ?? 'just asked'})`;
+      return `a new cluster needs every listed instance, and there is no answer from ${names} (${wait.problem ?? 'request pending'})`;
     case 'disagree':
-      return `these instances see another list, or wait for a former cluster: ${names}`;
+      return `these instances see a different list of instances, or are waiting for a previous cluster: ${names}`;
     case 'voters':
       return `its cluster has no leader. Silent voters (${names}) count as dead once they are unlisted for ${own.lostAfterMs} ms`;
     default:

@@ -79,7 +79,7 @@ export class DevChecks {
     try {
       return this.#state.encode(user.snapshot());
     } catch (error) {
-      throw failed(`snapshot() gives a state that can't be encoded: ${messageOf(error)}`, error);
+      throw failed(`snapshot() returned a state that can't be encoded: ${messageOf(error)}`, error);
     }
   }
 
@@ -88,27 +88,30 @@ export class DevChecks {
     try {
       copy.restore(this.#state.decode(state) as never);
     } catch (error) {
-      throw failed(`restore() threw for what snapshot() gave: ${messageOf(error)}`, error);
+      throw failed(
+        `restore() threw on the state that snapshot() returned: ${messageOf(error)}`,
+        error,
+      );
     }
     const again = this.#encode(copy);
     if (areEqual(state, again)) return;
     const [was, is] = [state, again].map(excerpt);
-    const what = 'a restarted node would have another state: restore() does not bring back what';
-    throw failed(`${what} snapshot() gave. It was ${was}, and is ${is}`);
+    throw failed(
+      `a restarted node would have a different state: restore() does not reproduce the state that snapshot() returned. It was ${was}, and is now ${is}`,
+    );
   }
 }
 
 function driftError(command: string, state: Uint8Array): KontikiError {
-  const text = `after ${command} this node has another state than others`;
-  const next = 'apply() must depend on the state, the command and the context alone';
   return failed(
-    `${text}: ${next}, not on time, chance or what only one node has. Here it is ${excerpt(state)}`,
+    `after ${command} this node's state differs from that of other nodes: apply() must depend only on the state, the command and the context, not on time, randomness or local data. This node's state is ${excerpt(state)}`,
   );
 }
 
 function changedError(): KontikiError {
-  const text = 'apply() changed the state and then threw, so a refused command had an effect';
-  return failed(`${text}. Check everything before the first change`);
+  return failed(
+    'apply() changed the state and then threw, so a refused command had an effect. Validate the command before the first change',
+  );
 }
 
 function failed(text: string, cause?: unknown): KontikiError {

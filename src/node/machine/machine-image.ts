@@ -106,7 +106,7 @@ export async function takeNames(
 }
 
 export function invalidSnapshotError(): KontikiError {
-  const text = 'the snapshot is damaged, or not one of this kind of state machine.';
+  const text = 'the snapshot is damaged, or belongs to a different kind of state machine.';
   return new KontikiError('STORAGE_CORRUPT', 'unknown', text);
 }
 

@@ -7,7 +7,9 @@ export type NoMachine = StateMachine<never, never, null>;
 export function noMachine(): NoMachine {
   return {
     apply: () => {
-      throw new Error('This node has no state machine of its own: it was made without `machine`.');
+      throw new Error(
+        'This node has no state machine of its own: it was created without `machine`.',
+      );
     },
     snapshot: () => null,
     restore: () => {},

@@ -143,8 +143,7 @@ export function applyBugMessage(error: unknown, index: LogIndex, command: unknow
   const name = (error as object).constructor.name;
   const place = error instanceof Error ? (error.stack?.split('\n    at ')[1] ?? '') : '';
   const where = place === '' ? '' : ` (at ${place})`;
-  const what = `apply() broke at index ${index} with ${name}: ${messageOf(error)}${where}`;
-  return `${what}. The command: ${show(command)}.`;
+  return `apply() crashed at index ${index} with ${name}: ${messageOf(error)}${where}. The command: ${show(command)}.`;
 }
 
 export function applyBugError(text: string, index: LogIndex, cause: unknown): KontikiError {
@@ -158,23 +157,22 @@ export function undecodableError(error: unknown, index: LogIndex): KontikiError 
 }
 
 export function promiseError(index: LogIndex, command: unknown): KontikiError {
-  const text = `apply() returned a promise at index ${index}, for the command ${show(command)}.`;
-  const next = 'Nodes that wait in apply() change their states in different orders. Make it';
-  return stopError(`${text} ${next} synchronous, and do what takes time before propose().`, index);
+  const text =
+    `apply() returned a promise at index ${index}, for the command ${show(command)}. ` +
+    'An asynchronous apply() would change the state in a different order on each node. Make it synchronous, and do slow work before propose().';
+  return stopError(text, index);
 }
 
 /** The error for a command that is newer than this node's state machine. Only an upgrade helps. */
 export function tooNewError(index: LogIndex, version: number, known: number): KontikiError {
-  const text = `the command at index ${index} is of version ${version}, and the state machine of this`;
-  const next = `node knows versions up to ${known}. Start the node with the newer program.`;
-  return new KontikiError('VERSION_AHEAD', 'unknown', `${text} ${next}`);
+  const text = `the command at index ${index} has version ${version}, but this node's state machine supports versions up to ${known}. Upgrade the application on this node.`;
+  return new KontikiError('VERSION_AHEAD', 'unknown', text);
 }
 
 /** The error for a command that stops every node, with advice on how to recover. */
 function stopError(text: string, index: LogIndex, cause?: unknown): KontikiError {
-  const repair = 'Nothing is lost: mend that and start the nodes again.';
-  const skip = `To leave this command out instead, start all of them with skipCommands: [${index}].`;
-  return new KontikiError('MACHINE_FAILED', 'unknown', `${text} ${repair} ${skip}`, { cause });
+  const advice = `No data is lost: fix the problem and restart the nodes. To skip this command instead, start all nodes with skipCommands: [${index}].`;
+  return new KontikiError('MACHINE_FAILED', 'unknown', `${text} ${advice}`, { cause });
 }
 
 function tagged(tag: number, content: Uint8Array): Uint8Array {
@@ -200,17 +198,17 @@ function detailsOf(error: unknown): Record<string, unknown> {
 }
 
 function resultLost(why: string): KontikiError {
-  const text = `the command was applied, but its result can't be told: ${why}.`;
+  const text = `the command was applied, but its result can't be encoded: ${why}.`;
   return new KontikiError('INVALID_RESULT', 'unknown', text);
 }
 
 function lockLost(name: string): KontikiError {
-  const text = `the command is bound to the lock ${show(name)}, which its proposer holds no longer.`;
+  const text = `the command is fenced by the lock ${show(name)}, which its proposer no longer holds.`;
   return new KontikiError('LOCK_LOST', 'not-applied', text);
 }
 
 function skippedError(): KontikiError {
-  const text = 'the command broke apply() and is left out on all nodes (skipCommands).';
+  const text = 'the command crashed apply() and is skipped on all nodes (skipCommands).';
   return new KontikiError('COMMAND_SKIPPED', 'not-applied', text);
 }
 

@@ -305,9 +305,10 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     if (this.#initial === null || !failsOnAllNodes(error)) return applyBugError(text, index, error);
     this.#broken.set(index, refusalReply(error));
     this.#settings.divergenceCheck?.replayingUpTo(index);
-    const next =
-      'The state is built anew without it, which takes as long as a restart. To refuse a';
-    this.#settings.log('error', `${text} ${next} command, throw an Error or a class of your own.`);
+    this.#settings.log(
+      'error',
+      `${text} The state is being rebuilt without this command, which takes as long as a restart. To refuse a command, throw an Error or your own subclass of it.`,
+    );
     return new HalfAppliedError('MACHINE_FAILED', 'not-applied', text, { cause: error });
   }
 

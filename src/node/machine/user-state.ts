@@ -128,7 +128,7 @@ export class UserState {
     const progress = { isComplete: false };
     await user.restoreParts(this.#decodeParts(first, frames, progress));
     if (progress.isComplete) return;
-    const text = 'restoreParts() resolved before it had taken all parts of the state.';
+    const text = 'restoreParts() resolved before it had read all parts of the state.';
     throw new KontikiError('MACHINE_FAILED', 'unknown', text);
   }
 
@@ -157,13 +157,12 @@ export class UserState {
 
   #warn(what: string, tookMs: number): void {
     this.#hasWarned = true;
-    const text = `${what} and its codec held the event loop for ${Math.round(tookMs)} ms`;
     const next = snapshotsInParts(this.user)
       ? 'Make the parts smaller.'
       : 'Give the state machine snapshotParts() and restoreParts().';
     this.#settings.log(
       'warn',
-      `${text}: no other work of this process was done meanwhile. ${next}`,
+      `${what} and its codec blocked the event loop for ${Math.round(tookMs)} ms. ${next}`,
     );
   }
 }
@@ -173,7 +172,7 @@ function encodeOrThrow<T>(method: string, encode: () => T): T {
   try {
     return encode();
   } catch (error) {
-    const text = `${method} gives a state that can't be encoded: ${messageOf(error)}.`;
+    const text = `${method} returned a state that can't be encoded: ${messageOf(error)}.`;
     throw new KontikiError('INVALID_STATE', 'not-applied', text, { cause: error });
   }
 }

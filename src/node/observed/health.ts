@@ -28,11 +28,11 @@ function problemOf(report: NodeReport): string | null {
   const { state, error, waitsFor, isComing, isBehind, isSilent, raft, stalled, links } = report;
   if (error !== null) return `the node has failed: ${error.message}`;
   if (state !== 'running') return `the node is ${state}`;
-  if (isSilent) return "the node's thread stands still";
-  if (waitsFor !== null) return `the node waits for its place in a cluster: ${waitsFor}`;
-  if (isComing) return 'the node catches up before it takes its place';
-  if (stalled) return 'the disk does not answer';
+  if (isSilent) return "the node's thread is not responding";
+  if (waitsFor !== null) return `the node is waiting to join a cluster: ${waitsFor}`;
+  if (isComing) return 'the node is catching up before it becomes a full member';
+  if (stalled) return 'the disk is not responding';
   // A leader that can reach this node but gets no replies continues without it, and never receives its proposals.
   const problem = leaderProblem(raft.id, raft.leader, links);
-  return problem ?? (isBehind ? 'the node catches up with the others' : null);
+  return problem ?? (isBehind ? 'the node is catching up with the others' : null);
 }

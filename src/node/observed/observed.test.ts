@@ -12,7 +12,7 @@ test('a node is ready while it has a leader, and says why when it is not', async
   const cluster = new NodeCluster();
   const alone = await cluster.start(1, { with: [1, 2, 3] });
   expect(alone.health()).toMatchObject({ isLive: true, isReady: false });
-  expect(alone.health().problem).toContain('waits for its place in a cluster');
+  expect(alone.health().problem).toContain('waiting to join a cluster');
   for (const id of [2, 3]) await cluster.start(id, { with: [1, 2, 3] });
   await cluster.run(alone.ready);
   await cluster.clock.until(() => alone.health().isReady);

@@ -274,5 +274,5 @@ function threadError(why: string): KontikiError {
 
 function silentError(outcome: Outcome): KontikiError {
   const next = outcome === 'unknown' ? ' The command may still take effect.' : '';
-  return new KontikiError('TIMEOUT', outcome, `the node's thread stands still.${next}`);
+  return new KontikiError('TIMEOUT', outcome, `the node's thread is not responding.${next}`);
 }

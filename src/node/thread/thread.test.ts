@@ -188,7 +188,7 @@ test('a thread that stands still leaves no caller waiting, and ends its node aft
   longer.catch(() => {});
   await expect(cluster.run(call)).rejects.toMatchObject({ code: 'TIMEOUT', outcome: 'unknown' });
   expect(cluster.clock.now() - begin).toBeLessThan(400);
-  const problem = "the node's thread stands still";
+  const problem = "the node's thread is not responding";
   expect(leader.health()).toEqual({ isLive: true, isReady: false, problem });
   await expect(cluster.run(longer)).rejects.toMatchObject({
     code: 'TIMEOUT',
@@ -196,7 +196,7 @@ test('a thread that stands still leaves no caller waiting, and ends its node aft
   });
   await cluster.run(leader.close());
   expect(leader.health().isLive).toBe(false);
-  await expect(leader.closed).rejects.toThrow('it has stood still for 15 seconds');
+  await expect(leader.closed).rejects.toThrow('it has not responded for 15 seconds');
 });
 
 test('what makes a node fail reaches its user', async () => {
@@ -293,7 +293,7 @@ test('a program that is not that of a node is found out', async () => {
       await vi.advanceTimersByTimeAsync(1000);
       await new Promise<void>(resolve => setImmediate(resolve));
     }
-    expect(text).toContain("idle.mjs says nothing. Is it the bundled 'kontiki/thread'?");
+    expect(text).toContain("idle.mjs does not respond. Is it the bundled 'kontiki/thread'?");
   } finally {
     vi.useRealTimers();
     removeDirectory(directory);

@@ -51,7 +51,7 @@ export class Watchdog {
     this.begin();
     if (this.isSilent) this.#events.silent(this.#clock.now());
     if (this.#missedChecks * this.#checkMs >= DEAD_MS) {
-      this.#events.lost(`it has stood still for ${DEAD_MS / 1000} seconds`);
+      this.#events.lost(`it has not responded for ${DEAD_MS / 1000} seconds`);
     }
   }
 }

@@ -36,7 +36,7 @@ interface Pending extends PendingCall {
 /** A leader that has transferred leadership still answers. If it is silent this long after the change, it is gone. */
 const LAST_ANSWER_MS = 300;
 const TIMER_MS_MAX = 2 ** 31 - 1;
-const NEXT = 'Look at `outcome` before trying again, or use a session, which repeats safely.';
+const RETRY_ADVICE = 'Check `outcome` before retrying, or use a session, which retries safely.';
 
 export class GuestCalls {
   /** The last entry whose result a caller got before the replica had the state. */
@@ -172,14 +172,14 @@ export class GuestCalls {
 
   #expire(call: Pending): void {
     const late = (outcome: Outcome) =>
-      new KontikiError('TIMEOUT', outcome, `the leader did not answer in time. ${NEXT}`);
+      new KontikiError('TIMEOUT', outcome, `the leader did not answer in time. ${RETRY_ADVICE}`);
     this.#fail(call, call.to === NO_NODE ? () => refusalError('noLeader') : late);
     this.#dispatch();
   }
 
   /** Fails a call whose leader is gone. A read changes nothing, so it is retried with the next leader. */
   #giveUp(call: Pending): void {
-    const text = `the leader that had the call is gone or out of reach. ${NEXT}`;
+    const text = `the leader that was handling the call has stopped or is unreachable. ${RETRY_ADVICE}`;
     if (call.request.do !== 'read')
       this.#fail(call, outcome => new KontikiError('LEADER_CHANGED', outcome, text));
     else if (this.#forget(call)) this.#take({ ...call, timeoutMs: this.#leftMs(call) });

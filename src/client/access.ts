@@ -1,4 +1,4 @@
-// Users, roles, and the switch of authentication. Once that is on, changes need a user with the role root.
+// Manages users, roles and authentication. Once authentication is enabled, changes need a user with the root role.
 
 import { type KeyRange, type Keys, rangeOf } from './operations.ts';
 import type { Caller, CallSettings } from './rpc/caller.ts';
@@ -6,16 +6,19 @@ import { type Call, calls } from './rpc/calls.ts';
 
 export type Access = 'read' | 'write' | 'readwrite';
 
-/** What a role may do with a key, or a range of keys. */
+/** A role's permission for a key or a range of keys. */
 export interface Grant extends KeyRange {
   readonly access: Access;
 }
 
-/** In the order of their numbers in the API. */
+/** Indexed by the API's permission type. */
 const ACCESS: readonly Access[] = ['read', 'write', 'readwrite'];
 const TEXT_FIELDS = ['name', 'user', 'role', 'password'];
 
-/** A password from an environment variable that is not set must not become an empty one. */
+/**
+ * Makes the call after checking its string fields, so that an unset environment variable can't become an empty
+ * password.
+ */
 async function ask<Q extends object, A>(
   caller: Caller,
   call: Call<Q, A>,
@@ -36,7 +39,7 @@ export class Users {
     this.#caller = caller;
   }
 
-  /** With null for the password, the user is known by the common name of a client certificate only. */
+  /** Adds a user. With a null password, the user can authenticate only by the common name of a client certificate. */
   async add(name: string, password: string | null, settings?: CallSettings): Promise<void> {
     const noPassword = password === null;
     const request = {
@@ -57,7 +60,7 @@ export class Users {
     return (await ask(this.#caller, calls.userList, {}, settings)).users;
   }
 
-  /** Also invalidates the user's tokens. */
+  /** Changes a user's password, and invalidates the user's tokens. */
   async setPassword(name: string, password: string, settings?: CallSettings): Promise<void> {
     await ask(
       this.#caller,
@@ -110,7 +113,7 @@ export class Roles {
     }));
   }
 
-  /** Replaces what the role had for exactly these keys. */
+  /** Grants a role access to the keys, replacing its previous permission for exactly these keys. */
   async grant(name: string, access: Access, keys: Keys, settings?: CallSettings): Promise<void> {
     const permType = ACCESS.indexOf(access);
     if (permType < 0)
@@ -123,7 +126,7 @@ export class Roles {
     );
   }
 
-  /** `keys` are those of one grant. */
+  /** Revokes a permission. `keys` must match those of an earlier grant(). */
   async revoke(role: string, keys: Keys, settings?: CallSettings): Promise<void> {
     await ask(this.#caller, calls.roleRevokePermission, { role, ...rangeOf(keys) }, settings);
   }
@@ -136,7 +139,7 @@ export class Auth {
     this.#caller = caller;
   }
 
-  /** From now on each call needs a user. The user root must exist, with the role root. */
+  /** Enables authentication, after which every call needs a user. The user root must exist and have the root role. */
   async enable(settings?: CallSettings): Promise<void> {
     await this.#caller.call(calls.authEnable, {}, settings);
   }
@@ -145,7 +148,7 @@ export class Auth {
     await this.#caller.call(calls.authDisable, {}, settings);
   }
 
-  /** Needs etcd 3.5 or newer. */
+  /** Whether authentication is enabled. Needs etcd 3.5 or newer. */
   async isEnabled(settings?: CallSettings): Promise<boolean> {
     return (await this.#caller.call(calls.authStatus, {}, settings)).enabled;
   }

@@ -1,11 +1,11 @@
-// Alarms: while one is raised, a cluster refuses writes.
+// Lists and clears alarms. While an alarm is active, the cluster refuses writes.
 
 import { AlarmAction, AlarmType } from '../api/maintenance.ts';
 import type { Caller, CallSettings } from './rpc/caller.ts';
 import { calls } from './rpc/calls.ts';
 
 export interface Alarm {
-  /** The member that it is about. */
+  /** The id of the member that the alarm is about. */
   readonly memberId: bigint;
   /** NOSPACE: the store is over its quota. CORRUPT: the data of members differ. */
   readonly type: 'NOSPACE' | 'CORRUPT';

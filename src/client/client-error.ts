@@ -1,4 +1,4 @@
-// Why a call failed, and for a write the one thing its caller must know: can it have happened?
+// The client's error type, and the rules that decide whether a failed write may have taken effect.
 
 import { Code, EtcdError, etcdErrors, kontikiErrors } from '../api/errors.ts';
 
@@ -11,12 +11,12 @@ export type Outcome =
   /** The write took effect once, but its answer was too long to be kept. Do not repeat it. */
   | 'applied';
 
-/** A call has failed. `code` is its gRPC status. */
+/** The error of a failed call. `code` is its gRPC status. */
 export class ClientError extends EtcdError {
   override readonly name = 'ClientError';
-  /** null for calls that change nothing. */
+  /** Whether a failed write took effect; null for calls that change nothing. */
   readonly outcome: Outcome | null;
-  /** The endpoint that was asked last; empty if none was. */
+  /** The endpoint of the last attempt; empty if no attempt was made. */
   readonly endpoint: string;
 
   constructor(failure: {
@@ -38,13 +38,13 @@ export class ClientError extends EtcdError {
     return copyOf(this, { text });
   }
 
-  /** The server's words, unchanged. */
+  /** The server's error message, unchanged. */
   get text(): string {
     return this.message;
   }
 }
 
-/** Outside of the class: bundlers give another name to one that speaks of itself, and stacks would show it. */
+/** Kept outside the class: bundlers rename a class that refers to itself, and that name would show in stack traces. */
 function copyOf(
   { code, text, outcome, endpoint, cause }: ClientError,
   other: { readonly text?: string; readonly outcome?: Outcome },
@@ -54,12 +54,12 @@ function copyOf(
   return error;
 }
 
-/** etcd's Raft has not taken a proposal, as during a change of leader. */
+/** etcd's error when Raft drops a proposal, for example during a leader change. */
 export const DROPPED = 'raft proposal dropped';
-/** etcd 3.4's words for a token from before the last change of users or roles. */
+/** etcd 3.4's error for a token issued before the last change to users or roles. */
 export const OLD_TOKEN = 'auth: revision in header is old';
 
-/** Refusals whose codes alone do not say so. */
+/** Errors that mean the request was not applied, although their status codes don't show that. */
 const REFUSAL_TEXTS: ReadonlySet<string> = new Set([
   etcdErrors.noLeader.text,
   etcdErrors.notSupportedForLearner.text,
@@ -68,7 +68,7 @@ const REFUSAL_TEXTS: ReadonlySet<string> = new Set([
   OLD_TOKEN,
 ]);
 
-/** Codes by which etcd refuses a request for what it says, before or instead of applying it. */
+/** Status codes with which etcd rejects a request without applying it. */
 const REFUSALS: ReadonlySet<number> = new Set([
   Code.INVALID_ARGUMENT,
   Code.NOT_FOUND,
@@ -79,13 +79,13 @@ const REFUSALS: ReadonlySet<number> = new Set([
   Code.UNAUTHENTICATED,
 ]);
 
-/** The server has no such call; Kontiki's own refusals of that code say why. */
+/** Whether the server does not know the RPC. Kontiki's own UNIMPLEMENTED errors have a prefix, and don't count. */
 export function isUnknownCall(error: unknown): error is ClientError {
   const isMissing = error instanceof ClientError && error.code === Code.UNIMPLEMENTED;
   return isMissing && !error.text.startsWith('kontiki: ');
 }
 
-/** The RPC layers refuse an answer for its size, not the server the request. */
+/** Whether gRPC rejected the response for its size, as opposed to the server rejecting the request. */
 export function isAnswerTooLarge(error: unknown): boolean {
   return (
     error instanceof ClientError &&
@@ -95,16 +95,15 @@ export function isAnswerTooLarge(error: unknown): boolean {
 }
 
 /**
- * What a failed write's error says about its effect. The prefix matters: the same codes come from
- * the RPC layers too, where RESOURCE_EXHAUSTED can mean that the answer, not the request, was too
- * large.
+ * Decides from its error whether a failed write took effect. The message prefix matters, because gRPC uses the same
+ * codes: its RESOURCE_EXHAUSTED can mean that the response, not the request, was too large.
  */
 export function outcomeOf(error: { code: number; message: string; sent: boolean }): Outcome {
   if (!error.sent) return 'not-applied';
   if (error.message === kontikiErrors.answerTooLong.text) return 'applied';
   if (error.code === Code.UNIMPLEMENTED) return 'not-applied';
   if (REFUSAL_TEXTS.has(error.message)) return 'not-applied';
-  // etcd applies the writes that take it over its quota, and answers them with this error all the same.
+  // etcd applies the write that exceeds its quota, and still returns this error.
   if (error.message === etcdErrors.noSpace.text) return 'unknown';
   const refused = REFUSALS.has(error.code) && /^(etcdserver|kontiki): /.test(error.message);
   return refused ? 'not-applied' : 'unknown';

@@ -1,5 +1,5 @@
-// A client of the etcd v3 API, for any etcd-compatible server. It knows several endpoints and goes
-// on with the next when one fails; what it repeats and what not is told in rpc/attempts.ts.
+// A client of the etcd v3 API, for any etcd-compatible server. It fails over between its endpoints; rpc/attempts.ts has
+// the retry rules.
 //
 //     await using client = new EtcdClient({ endpoints: ['localhost:2379'] });
 //     await client.put('greeting', 'hello');
@@ -22,7 +22,7 @@ import type { Caller, CallSettings } from './rpc/caller.ts';
 import { calls } from './rpc/calls.ts';
 import { type SnapshotOptions, snapshot } from './snapshot.ts';
 
-/** For calls about one server. */
+/** The settings of calls that address one particular server. */
 export interface ServerSettings extends CallSettings {
   /** Which of the client's endpoints to ask. Default: the one in use. */
   readonly endpoint?: string;
@@ -40,7 +40,7 @@ export class EtcdClient extends Namespace implements AsyncDisposable {
   readonly roles: Roles;
   readonly auth: Auth;
 
-  /** Opens no connection yet, unless it follows the members. Throws a ClientError for a malformed endpoint or option. */
+  /** Connects lazily, unless `followMembers` is set. Throws a ClientError for a malformed endpoint or option. */
   constructor(options: ClientOptions) {
     const parts = new ClientParts(checkedOptions(options));
     super(parts, new Uint8Array(0));
@@ -91,14 +91,17 @@ export class EtcdClient extends Namespace implements AsyncDisposable {
     return this.#caller.call(calls.upgrade, { finish: options.finish ?? false }, options);
   }
 
-  /** True if the server says that it serves; rejects if it cannot be asked. */
+  /** Runs a gRPC health check. Resolves to whether the server is serving; rejects if it can't be reached. */
   async health(settings: ServerSettings = {}): Promise<boolean> {
     const request = { service: '' };
     const answer = await this.#caller.callAt(settings.endpoint, calls.health, request, settings);
     return answer.status === ServingStatus.SERVING;
   }
 
-  /** A hash of the keys at `revision`, 0 meaning now: equal on all members, or data has diverged. */
+  /**
+   * Hashes a member's keys at `revision` (0 for the latest). Different hashes on two members mean that data has
+   * diverged.
+   */
   hashKV(revision = 0, settings: ServerSettings = {}): Promise<HashKVResponse> {
     return this.#caller.callAt(settings.endpoint, calls.hashKv, { revision }, settings);
   }
@@ -111,7 +114,7 @@ export class EtcdClient extends Namespace implements AsyncDisposable {
     return snapshot(this.#caller, options);
   }
 
-  /** Has one member give unused space back to its disk. A member of etcd serves nothing meanwhile. Waits up to ten minutes. */
+  /** Frees one member's unused disk space. An etcd member serves no requests meanwhile. Waits up to ten minutes. */
   defragment(settings: ServerSettings = {}): Promise<HeaderOnlyResponse> {
     return this.#caller.callAt(
       settings.endpoint,

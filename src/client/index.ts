@@ -1,5 +1,5 @@
 /**
- * The package's `kontiki/client`: what a program needs to talk to an etcd-compatible server.
+ * The entry point `kontiki/client`: a client for any etcd-compatible server.
  *
  * @module kontiki/client
  */

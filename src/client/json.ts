@@ -1,4 +1,4 @@
-// Values as JSON.
+// Encodes and decodes values as JSON.
 
 import type { KeyValue } from '../api/common.ts';
 import { textOf } from './operations.ts';

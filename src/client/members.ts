@@ -1,4 +1,4 @@
-// The members of the cluster, and changes of them.
+// Lists and changes the members of the cluster.
 
 import type { Member, MemberAddResponse, MembersResponse } from '../api/cluster.ts';
 import type { HeaderOnlyResponse } from '../api/common.ts';
@@ -6,12 +6,12 @@ import type { Caller, CallSettings } from './rpc/caller.ts';
 import { calls } from './rpc/calls.ts';
 
 export interface ListOptions extends CallSettings {
-  /** False: what the asked server knows, which may be out of date. Default true. */
+  /** If false, returns the contacted server's own list, which may be stale. Default true. */
   readonly linearizable?: boolean;
 }
 
 export interface AddOptions extends CallSettings {
-  /** It receives everything and does not vote, until it is promoted. */
+  /** Adds the member as a learner, which receives the log but does not vote until it is promoted. */
   readonly isLearner?: boolean;
 }
 

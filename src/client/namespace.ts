@@ -1,4 +1,4 @@
-// The calls about keys. A client has them for all keys, a namespace for those below its prefix.
+// The key-value calls, shared by the client (all keys) and its namespaces (the keys under a prefix).
 
 import type { KeyValue } from '../api/common.ts';
 import type {
@@ -42,7 +42,7 @@ import { callsBelow, joined, type KeyCalls, prefixed } from './rpc/prefix.ts';
 import { type Change, update } from './update.ts';
 import { Watch, type WatchOptions } from './watch/watch.ts';
 
-/** getAll() reads this many keys a call, so that no answer is huge. */
+/** The page size of getAll(), which bounds the size of each response. */
 const PAGE_KEYS = 1_000;
 
 const NO_APPEND =
@@ -71,7 +71,7 @@ export class Namespace {
   }
 
   /**
-   * The same calls for the keys below a prefix, which is added to requests and taken from answers. A namespace uses
+   * Returns a view of the keys under a prefix, which is added to requests and removed from responses. A namespace uses
    * the connections of its client, and ends with it.
    */
   namespace(prefix: Bytes): Namespace {
@@ -199,7 +199,7 @@ export class Namespace {
     });
   }
 
-  /** See `when` and `op` for its parts. */
+  /** Runs a transaction. Build its conditions with `when`, and its operations with `op`. */
   async txn(request: Partial<TxnRequest>, settings: RepeatSettings = {}): Promise<TxnResponse> {
     const whole = filled(emptyTxnRequest(), request);
     if (isReadOnly(whole))
@@ -208,11 +208,11 @@ export class Namespace {
   }
 
   /**
-   * Changes of a key, or of the keys in a range such as prefixRange('config/'), as they are made:
+   * Watches a key, or a range of keys such as prefixRange('config/'):
    *
    *     for await (const { events } of client.watch(prefixRange('config/'))) ...
    *
-   * Goes on by itself at another server when one is lost. Leaving the loop ends it.
+   * The watch resumes on another server if its connection is lost. Leaving the loop ends it.
    */
   watch(keys: Keys, options: WatchOptions = {}): Watch {
     const range = prefixed(this.#prefix, rangeOf(keys));
@@ -262,7 +262,7 @@ export class Namespace {
     return new SharedMap<T>(new KeyMap(this, name), name);
   }
 
-  /** The current leader, then each change; null while there is none. Leaving the loop ends it. */
+  /** Observes an election: yields the current leader, then each change; null while there is none. */
   leaders(
     name: string,
     options: { readonly signal?: AbortSignal } = {},

@@ -1,4 +1,4 @@
-// Requests in few words: keys as text or bytes, ranges of keys, and the parts of a transaction.
+// Helpers that build requests: keys as strings or bytes, key ranges, and the conditions and operations of transactions.
 
 import { isUint8Array } from 'node:util/types';
 import type { KeyValue } from '../api/common.ts';
@@ -15,7 +15,7 @@ import {
 } from '../api/kv.ts';
 import { emptyDeleteRangeRequest, emptyPutRequest, emptyRangeRequest } from '../api/kv-codec.ts';
 
-/** Text stands for its UTF-8 bytes. */
+/** A key or value. Strings are encoded as UTF-8. */
 export type Bytes = string | Uint8Array;
 
 export interface KeyRange {
@@ -26,13 +26,13 @@ export interface KeyRange {
 const utf8 = new TextEncoder();
 const fromUtf8 = new TextDecoder('utf-8', { ignoreBOM: true });
 const NO_BYTES = new Uint8Array(0);
-/** As a range's end: no end. */
+/** The range end that means "no upper bound". */
 const openEnd = () => Uint8Array.of(0);
 
 /**
- * Bytes are copied, for a request may be sent later or again, after its caller has used them for something else.
- * Throws a TypeError for anything else, which reaches this from plain JavaScript: copied as bytes, a
- * number would store nothing, and a range of two numbers would be the whole store.
+ * Converts a key or value to bytes. Bytes are copied, because a request may be sent or retried after the caller has
+ * reused them. Throws a TypeError for other types, which plain JavaScript can pass: treated as bytes, a number would
+ * store nothing, and a range of two numbers would cover the whole store.
  */
 export function bytesOf(value: Bytes, what = 'a key or value'): Uint8Array {
   if (typeof value === 'string') return utf8.encode(value);
@@ -49,17 +49,17 @@ export function textOf(bytes: Uint8Array): string {
 /** All keys that start with `prefix`; with an empty one, all keys. */
 export function prefixRange(prefix: Bytes): KeyRange {
   const key = bytesOf(prefix);
-  // The first key behind the prefix: its last byte that can be raised is raised, the rest dropped.
+  // The first key after the prefix: increment the last byte that is below 0xff, and drop the rest.
   let length = key.length;
   while (length > 0 && key[length - 1] === 0xff) length--;
-  // The smallest key there is is a single zero byte; an empty key is not allowed.
+  // The smallest possible key is a single zero byte, because an empty key is not allowed.
   if (length === 0) return { key: key.length === 0 ? Uint8Array.of(0) : key, rangeEnd: openEnd() };
   const rangeEnd = key.slice(0, length);
   rangeEnd[length - 1]! += 1;
   return { key, rangeEnd };
 }
 
-/** Keys from `start` on, before `end`; without `end`, all of them. */
+/** The keys from `start` (inclusive) to `end` (exclusive). Without `end`, the range has no upper bound. */
 export function keyRange(start: Bytes, end?: Bytes): KeyRange {
   return { key: bytesOf(start), rangeEnd: end === undefined ? openEnd() : bytesOf(end) };
 }
@@ -91,7 +91,7 @@ export function deleteRequest(keys: Keys, options: DeleteOptions = {}): DeleteRa
   return { ...filled(emptyDeleteRangeRequest(), options), ...rangeOf(keys) };
 }
 
-/** Lays options over the defaults; throws a TypeError for names and types that a request has not. */
+/** Merges options into the defaults. Throws a TypeError for an unknown name or a wrong type. */
 export function filled<T extends object>(defaults: T, options: Partial<T>): T {
   const request = { ...defaults } as Record<string, unknown>;
   for (const [name, value] of Object.entries(options)) {
@@ -134,7 +134,7 @@ export const op = {
   }),
 };
 
-/** The first key that a read in a transaction has found. */
+/** The first key-value pair returned by the read at position `at` of a transaction, or null. */
 export function kvAt(responses: TxnResponse['responses'], at: number): KeyValue | null {
   const response = responses[at];
   return response?.kind === 'range' ? (response.range.kvs[0] ?? null) : null;
@@ -149,11 +149,11 @@ const RESULTS = {
   '<': CompareResult.LESS,
 } as const;
 
-/** Conditions of a transaction; for a range, all of its keys must meet one. */
+/** The conditions of a transaction. For a range, every key must meet the condition. */
 export const when = {
   version: (keys: Keys, relation: Relation, version: number): Compare =>
     comparison(keys, relation, CompareTarget.VERSION, { kind: 'version', version }),
-  /** 0 is what a missing key has. */
+  /** A missing key has the create revision 0. */
   createRevision: (keys: Keys, relation: Relation, createRevision: number): Compare =>
     comparison(keys, relation, CompareTarget.CREATE, { kind: 'createRevision', createRevision }),
   modRevision: (keys: Keys, relation: Relation, modRevision: number): Compare =>

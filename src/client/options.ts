@@ -57,7 +57,7 @@ const CHANNEL_NAMES = [
   'messageBytesMax',
   'pendingCallsMax',
 ];
-/** What other clients call these options. */
+/** Option names of other etcd clients, and their equivalents here. */
 const MEANT = new Map(
   Object.entries({
     hosts: 'endpoints',

@@ -1,4 +1,4 @@
-// What a client and its namespaces share: connections, sessions, leases and watches.
+// The state shared by a client and its namespaces: connections, sessions, leases and watches.
 
 import { methods } from '../api/methods.ts';
 import { systemClock } from '../base/system-clock.ts';
@@ -16,7 +16,7 @@ const DEADLINE_MS = 5_000;
 const CONNECT_MS = 2_000;
 const FOLLOW_MS = 30_000;
 
-/** How the adapter for etcd3 reaches what a client does not show to its users. */
+/** Gives the etcd3 adapter access to a client's internals. */
 export const partsOfClients = new WeakMap<object, ClientParts>();
 
 export class ClientParts {
@@ -78,7 +78,7 @@ export class ClientParts {
   }
 
   #keepFollowing(): void {
-    // After a failure the endpoints stay as they are, and the program's own calls tell what is wrong.
+    // Ignore failures: the endpoints stay unchanged, and the program's own calls will report the problem.
     const follow = () => void this.follow({ deadlineMs: DEADLINE_MS }).catch(() => {});
     this.#following = setInterval(follow, FOLLOW_MS).unref();
     follow();

@@ -1,7 +1,7 @@
 import { onAbort } from '../base/abort.ts';
 import { systemClock } from '../base/system-clock.ts';
 
-/** Resolves after this time, or early with the signal. */
+/** Resolves after `ms`, or earlier if the signal is aborted. */
 export function pause(ms: number, signal?: AbortSignal): Promise<void> {
   return new Promise(resolve => {
     let forget = () => {};

@@ -1,4 +1,4 @@
-// The whole store of one member as a stream. The member sends no faster than the reader takes the parts.
+// Streams a backup of one member's store, with backpressure: the member sends no faster than the reader consumes.
 
 import { Code } from '../api/errors.ts';
 import type { SnapshotResponse } from '../api/maintenance.ts';
@@ -16,13 +16,18 @@ import { ABORTED } from './rpc/failure.ts';
 export interface SnapshotOptions {
   /** Which of the client's endpoints to copy. Default: the one in use. */
   readonly endpoint?: string;
-  /** For the whole snapshot. Default: none, as a large store takes long. A server that falls silent is given up. */
+  /**
+   * The deadline for the whole snapshot. Default: none, because a large store takes long. A silent server still times
+   * out.
+   */
   readonly deadlineMs?: number;
   /** Ends the snapshot with an error. */
   readonly signal?: AbortSignal;
 }
 
-/** Ends without an error only after the server has said that the snapshot is complete. */
+/**
+ * Yields the snapshot's chunks. Ends without an error only if the server has confirmed that the snapshot is complete.
+ */
 export async function* snapshot(
   caller: Caller,
   options: SnapshotOptions,
@@ -71,7 +76,7 @@ function errorOf(error: CallError | ProtoError, endpoint: string, signal?: Abort
   return told(Code.INTERNAL, `cannot decode the response: ${error.message}`);
 }
 
-/** Holds one message. The stream is paused meanwhile, and its window bounds what the server sends ahead. */
+/** Buffers one message. The stream is paused meanwhile, so flow control bounds what the server sends ahead. */
 class Inbox {
   readonly #stream: ClientStream;
   #message: Uint8Array | null = null;

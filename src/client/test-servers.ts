@@ -1,4 +1,4 @@
-// Servers on loopback that answer what a test tells them to.
+// Loopback servers with scripted responses, for tests.
 
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Server } from 'node:net';
@@ -22,7 +22,7 @@ export async function listen(server: Server): Promise<string> {
   return `127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-/** A server with these methods; gives its address. */
+/** Starts a server with these methods, and returns its address. */
 export async function serve(handlers: Record<string, Handle | MethodHandler>): Promise<string> {
   const grpc = createGrpcServer({
     handlers: Object.fromEntries(
@@ -40,7 +40,7 @@ export async function serve(handlers: Record<string, Handle | MethodHandler>): P
   return listen(server);
 }
 
-/** An address where nobody listens. */
+/** Returns an address on which nothing listens. */
 export async function nobody(): Promise<string> {
   const server = createServer();
   const address = await listen(server);

@@ -1,4 +1,4 @@
-// Reads a key, changes its value and writes it, again and again until no other write has come between.
+// Optimistic read-modify-write of one key, retried until no other write intervenes.
 
 import type { KeyValue } from '../api/common.ts';
 import { plainErrors } from '../api/errors.ts';
@@ -9,7 +9,7 @@ import { type Bytes, op, when } from './operations.ts';
 import { pause } from './pause.ts';
 import type { CallSettings } from './rpc/caller.ts';
 
-/** `value` is stored, and null deletes the key; `result` is for the caller. */
+/** Computes the new `value` to store (null deletes the key), and the `result` to return to the caller. */
 export type Change<T> = (
   kv: KeyValue | null,
 ) => Promise<{ readonly value: Bytes | null; readonly result: T }>;
@@ -27,7 +27,7 @@ export async function update<T>(
     const left = () => ({ ...settings, deadlineMs: timeLeft(endAt, conflicts) });
     const kv = await store.get(key, left()).catch(notApplied);
     const { value, result } = await change(kv);
-    // A repeated transaction would take its own first attempt for a conflict, and the change would be made twice.
+    // No blind retry: it would mistake its own first attempt for a conflict, and apply the change twice.
     const { succeeded } = await store.txn(replacing(key, kv, value), { ...left(), repeat: 'safe' });
     if (succeeded) return result;
     await pause(Math.random() * Math.min(2 ** (conflicts + 1), PAUSE_MS_MAX), settings.signal);

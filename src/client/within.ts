@@ -4,10 +4,10 @@ import { systemClock } from '../base/system-clock.ts';
 import { ClientError } from './client-error.ts';
 import { ABORTED } from './rpc/failure.ts';
 
-/** A call that fails at its deadline says why, which the deadline alone can't: those who wait for it wait this much longer. */
+/** Extra time to wait for a shared call, so that its own error, which has the reason, arrives before a bare timeout. */
 export const REASON_MS = 100;
 
-/** Waits for what a call needs before it is sent, up to its own deadline and signal. */
+/** Waits for a prerequisite of a call, such as a token or a session, within the call's deadline and signal. */
 export function within(next: Promise<void>, leftMs: number, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
     const settle = (end: () => void) => {

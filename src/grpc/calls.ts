@@ -1,30 +1,30 @@
-// What a gRPC server's handlers and a gRPC client's callers see of a call. Messages are raw bytes:
-// the codecs belong to the caller. Nothing here allocates a promise or a timer per call, because the
-// server is meant to carry more than 40,000 small calls a second on one core.
+// The call interfaces for a gRPC server's handlers and a gRPC client's callers. Messages are raw bytes; the caller
+// supplies the codecs. Nothing here allocates a promise or a timer per call, because the server must handle more than
+// 40,000 small calls a second on one core.
 //
-// Bytes and who owns them. A received message belongs to the receiver: it is a copy (or, above
-// 4 KiB, the buffer it was assembled in) that this layer never touches again, so it may be kept for
-// ever without pinning the socket's 64 KiB chunk. Bytes passed to `respond` or `send` are only read;
-// they must not change until the call has ended, as flow control may delay them.
+// Ownership of bytes: a received message belongs to the receiver. It is a copy (or, above 4 KiB, the buffer it was
+// assembled in) that this layer never touches again, so it can be kept without pinning the socket's 64 KiB chunk. Bytes
+// passed to `respond` or `send` are only read. They must not change until the call has ended, because flow control may
+// delay them.
 import type { Metadata } from './metadata.ts';
 import type { StatusCode } from './status.ts';
 
 /** Writes `value` at `at` in `into` and returns the offset after its last byte. */
 export type EncodeInto<T> = (value: T, into: Uint8Array, at: number) => number;
 
-/** The client's connection, which is charged for what a call makes the server do and keep. */
+/** The client's connection, to which the memory used by its calls is charged. */
 export interface CallerConnection {
-  /** Of the client's verified certificate; empty without one. */
+  /** The common name of the client's verified certificate; empty if there is none. */
   readonly commonName: string;
-  /** Its answers are not read as fast as they come: wait before you make it another large one. */
+  /** Whether the client reads responses too slowly. If so, wait before producing another large response. */
   readonly isHeldUp: boolean;
-  /** Puts what is gathered for an answer on its account; a negative number takes it off again. */
+  /** Charges the bytes of a response that is being assembled to the connection. A negative number releases them. */
   holdUnsent(bytes: number): void;
-  /** The same for what a stream will tell as its client reads on. That alone makes nobody wait. */
+  /** Charges bytes that a stream will turn into messages as the client reads on. They cause no backpressure. */
   holdUntold(bytes: number): void;
-  /** The same for what others share, and another account has once. It only tells who keeps the most. */
+  /** Charges bytes shared with other connections and counted elsewhere. Used only to find the largest consumer. */
   holdShared(bytes: number): void;
-  /** The same for requests that wait to be done: with very many of them it may send no more for a while. */
+  /** Charges the bytes of queued requests. Too many of them stop the client from sending for a while. */
   holdWaiting(bytes: number): void;
 }
 
@@ -35,7 +35,7 @@ export interface ServerCall {
   readonly metadata: Metadata;
   /** `address:port` of the client. */
   readonly peer: string;
-  /** Milliseconds the client was still ready to wait when the call arrived; Infinity if it set none. */
+  /** The time left until the client's deadline when the call arrived, in milliseconds; Infinity if it set none. */
   readonly deadlineMs: number;
   /** True once nobody waits for the answer: reset by the client, past its deadline, or disconnected. */
   readonly cancelled: boolean;
@@ -43,7 +43,7 @@ export interface ServerCall {
   readonly ended: boolean;
   /** Set it to learn of cancellation; called at most once, and never after the call has ended. */
   onCancel: ((call: ServerCall) => void) | null;
-  /** Scratch for the handler: whatever it must find again in `onCancel`. */
+  /** Storage for the handler's own data, for use in `onCancel`. */
   state: unknown;
   /** Ends the call with an error. Ignored once the call has ended. */
   fail(code: StatusCode, message: string): void;
@@ -63,9 +63,9 @@ export interface UnaryCall extends ServerCall {
 export interface StreamCall extends ServerCall {
   /** A message from the client; not called while reading is paused. */
   onMessage: ((message: Uint8Array) => void) | null;
-  /** The client will send no more. */
+  /** Called when the client has finished sending. */
   onHalfClose: (() => void) | null;
-  /** The output buffer is below its bound again after `send` returned false. */
+  /** Called when the output buffer is below its limit again, after `send` returned false. */
   onDrain: (() => void) | null;
   /** Bytes waiting for the client's flow-control window or the socket. */
   readonly queuedBytes: number;
@@ -88,9 +88,9 @@ export type MethodHandler =
 /** By full path, `/package.Service/Method`. */
 export type Handlers = Readonly<Record<string, MethodHandler>>;
 
-/** Hears how long unary calls took. */
+/** Receives the durations of unary calls. */
 export interface CallTimes {
-  /** False: of the calls that arrive together only the first is timed, so a busy server pays next to nothing. */
+  /** If false, only the first of the calls that arrive together is timed, which costs a busy server almost nothing. */
   readonly ofAll: boolean;
   answered(call: ServerCall, ms: number): void;
 }
@@ -107,7 +107,7 @@ export interface MethodStats {
 }
 
 export interface ServerStats {
-  /** What is kept in memory for all callers, and the bound over which the largest is turned away. */
+  /** The memory held for all clients, and the limit above which the largest consumer is disconnected. */
   readonly heldBytes: number;
   readonly heldBytesMax: number;
   readonly connections: number;
@@ -132,7 +132,7 @@ export interface ClientCall {
   readonly headers: Metadata | null;
   /** Response trailers, once they have come. */
   readonly trailers: Metadata | null;
-  /** Gives up; the call ends with CANCELLED, and the server is told. */
+  /** Cancels the call: it ends with CANCELLED, and the server is notified. */
   cancel(): void;
 }
 

@@ -10,12 +10,12 @@ export interface Timed {
   expiresAtMs: number;
   wheelPrev: Timed | null;
   wheelNext: Timed | null;
-  /** The slot it hangs in, or -1. */
+  /** The slot that holds this item, or -1. */
   wheelSlot: number;
   expire(): void;
 }
 
-/** A deadline of something that is no call. */
+/** A deadline that does not belong to a call. */
 export class Deadline implements Timed {
   expiresAtMs = 0;
   wheelPrev: Timed | null = null;
@@ -66,7 +66,7 @@ export class DeadlineWheel {
     this.#size -= 1;
   }
 
-  /** Expires all that is due. With nothing in the wheel it only moves the hand. */
+  /** Advances the wheel to `nowMs`, and expires everything that is due. */
   advance(nowMs: number): void {
     const now = Math.floor(nowMs / WHEEL_TICK_MS);
     if (this.#size > 0) {

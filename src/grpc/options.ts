@@ -6,18 +6,18 @@ import type { FlushQueue } from './http2/flush-queue.ts';
 import type { HeldBytes } from './http2/held-bytes.ts';
 import type { HttpHandler } from './server/http-call.ts';
 
-/** The bounds both sides of a connection keep. */
+/** The limits that both sides of a connection enforce. */
 export interface ConnectionLimits {
   /** A larger message from the peer fails its call with RESOURCE_EXHAUSTED. */
   readonly messageBytesMax: number;
   /** Sum of name + value + 32 over a call's headers; more is answered with HTTP 431. */
   readonly headerListBytesMax: number;
   /**
-   * What one connection may hold in unfinished and undelivered messages. From a quarter of it on,
-   * their windows open one after another.
+   * The most bytes that one connection may hold in incomplete and undelivered messages. Above a quarter of this limit,
+   * messages get flow-control window one at a time.
    */
   readonly heldBytesMax: number;
-  /** A connection with this much unsent gets no further large answers until it has read some. */
+  /** A connection with this many unsent bytes gets no further large responses until its client has read some. */
   readonly unsentBytesMax: number;
   /** Flow-control window we give each stream, and the connection as a whole. */
   readonly streamWindowBytes: number;
@@ -26,7 +26,7 @@ export interface ConnectionLimits {
   readonly sendQueueBytesMax: number;
   /** With this much unsent in the socket we stop reading from it and stop filling it. */
   readonly socketBytesMax: number;
-  /** Frames that cost the peer nothing (ping, settings, reset ...): this many at once, and a second. */
+  /** The most frames per second that cost the peer nothing (ping, settings, reset ...). They may come in one burst. */
   readonly idleFramesMax: number;
 }
 
@@ -53,7 +53,7 @@ export const DEFAULT_LIMITS: ServerLimits = {
 export interface GrpcServerOptions {
   readonly handlers: Handlers;
   readonly limits?: Partial<ServerLimits>;
-  /** The account of all that is kept for callers; others may put theirs there too. */
+  /** The memory account for all clients. It can be shared with other servers in the process. */
   readonly held?: HeldBytes;
   readonly flusher?: FlushQueue;
   /** Takes sockets that speak HTTP/1.x, their first bytes put back. Without it they are closed. */
@@ -61,20 +61,20 @@ export interface GrpcServerOptions {
   /** Takes requests over HTTP/2 that are not gRPC. Without it they are refused. */
   readonly http2?: HttpHandler;
   readonly times?: CallTimes;
-  /** A handler threw something that is not a StatusError; the client saw INTERNAL. */
+  /** Called when a handler throws something other than a StatusError. The client gets INTERNAL. */
   readonly onHandlerError?: (error: unknown, path: string) => void;
 }
 
 export interface ChannelOptions {
-  /** Sockets by another road (TLS, a test). Default: TCP to `address`. */
+  /** Creates the socket, for example for TLS or in a test. Default: a TCP connection to `address`. */
   readonly connect?: (address: { host: string; port: number }) => Duplex;
-  /** Tells that the socket of `connect` is usable when this event comes; default `connect`. */
+  /** The event that signals that the socket from `connect` is usable. Default `connect`. */
   readonly connectEvent?: 'connect' | 'secureConnect';
-  /** A server that does not take a connection within this time is passed over. Default in a client: 2000. */
+  /** The connection timeout, after which the next server is tried. Default in a client: 2000. */
   readonly connectMs?: number;
   /**
-   * A server that calls wait for and that says nothing for two to three times this long, not even that
-   * it is there, is given up: its calls end with UNAVAILABLE. Default: 5000.
+   * The keep-alive interval. If calls are waiting and the server is silent for two to three intervals, even after a
+   * ping, the calls end with UNAVAILABLE. Default: 5000.
    */
   readonly keepAliveMs?: number;
   /** A larger answer fails with RESOURCE_EXHAUSTED. Default 2^31 - 1, as in etcd's Go client. */

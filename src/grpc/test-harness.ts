@@ -122,7 +122,7 @@ export class Harness {
     this.connection.receive(Buffer.concat(parts));
   }
 
-  /** The frames written since the last look. */
+  /** The frames written since the last call. */
   heard(): Frame[] {
     for (const connection of this.#dirty) connection.flush();
     this.#dirty.clear();

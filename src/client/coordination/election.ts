@@ -1,4 +1,4 @@
-// Work that one process of many does at a time, for as long as it can; and who does it, for the others.
+// Leader election through the etcd API: running work as the leader, and observing the current leader.
 
 import type { KeyValue } from '../../api/common.ts';
 import { type RangeResponse, SortOrder, SortTarget } from '../../api/kv.ts';
@@ -49,8 +49,8 @@ export interface Onlooker {
 }
 
 /**
- * The current leader, then each change of the leader or its value; null while there is none. After the first
- * answer it goes on through any outage, as a watch does.
+ * Yields the current leader, then each change of the leader or its value; null while there is none. After the first
+ * response it survives any outage, as a watch does.
  */
 export async function* leaders(
   client: Onlooker,
@@ -80,7 +80,7 @@ export async function* leaders(
       }
       const startRevision = (header?.revision ?? 0) + 1;
       changes ??= client.watch(line, { startRevision, ...(signal && { signal }) });
-      // Only the newest state counts, and a watch that can't go on is followed by another one.
+      // An event only triggers a new read. If the watch fails, the next iteration opens a new one.
       const { done } = await changes.next().catch(() => ({ done: true }));
       if (done === true) changes = null;
     }

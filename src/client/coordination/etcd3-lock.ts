@@ -1,4 +1,5 @@
-// The lock of npm's etcd3 is no line of keys. It is one empty key of the lock's name, with the holder's lease.
+// Compatibility with the lock of npm's etcd3, which has no wait queue: it is one empty key with the lock's name,
+// attached to the holder's lease.
 
 import type { KeyValue } from '../../api/common.ts';
 import { etcdErrors } from '../../api/errors.ts';
@@ -11,7 +12,7 @@ type Transact = (request: Partial<TxnRequest>) => Promise<TxnResponse>;
 
 let hasWarned = false;
 
-/** The key of another holder, or null. A free key is taken with this lease. */
+/** Tries to create the etcd3 lock key with this lease. Returns the key if someone else holds it, and null otherwise. */
 export async function etcd3Holder(
   txn: Transact,
   { name, lease }: { readonly name: string; readonly lease: bigint },
@@ -25,7 +26,9 @@ export async function etcd3Holder(
   return holder?.lease === lease ? null : holder;
 }
 
-/** Only a warning: such a key may also be a program's own data, for which a lock must not wait. */
+/**
+ * Warns if the name looks like an etcd3 lock. Does not wait for it, because the key may be ordinary application data.
+ */
 export async function warnOfEtcd3Holder(txn: Transact, name: string): Promise<void> {
   const answer = await txn({ compare: [when.value(name, '=', '')], success: [op.get(name)] }).catch(
     error => {

@@ -1,4 +1,4 @@
-// A lease that this process keeps alive: renewed in time, and given up here before its keys can be gone.
+// A lease that this process keeps alive. If renewals fail, it counts as lost here before its keys can expire.
 
 import type { Clock } from '../../base/clock.ts';
 import { RenewedGrant } from '../../coordination/locks/renewed-grant.ts';
@@ -16,12 +16,12 @@ export interface Lease extends AsyncDisposable {
   release(): Promise<void>;
 }
 
-/** What a lease needs of its client. */
+/** The client operations that a lease needs. */
 export interface LeaseHost {
   readonly clock: Clock;
   /** Resolves to the renewed TTL in seconds, or 0 if the lease has ended. */
   renew(id: bigint, timeoutMs: number): Promise<number>;
-  /** Tries for `withinMs` to end the lease. */
+  /** Revokes the lease, retrying for up to `withinMs`. */
   revoke(id: bigint, withinMs: number): Promise<void>;
   ended(id: bigint): void;
 }

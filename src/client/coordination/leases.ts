@@ -1,4 +1,4 @@
-// Leases: as the API has them, one call each; and those that this process keeps alive by itself.
+// The lease API's individual calls, and leases that this process keeps alive automatically.
 
 import { randomBytes } from 'node:crypto';
 import type { HeaderOnlyResponse } from '../../api/common.ts';
@@ -75,7 +75,7 @@ export class Leases {
     return lease.grantedTtl === 0 ? null : lease;
   }
 
-  /** The ids of all leases; those that end first are first. */
+  /** The ids of all leases, in order of expiry. */
   async list(settings: CallSettings = {}): Promise<bigint[]> {
     const { leases } = await this.#caller.call(calls.leases, {}, settings);
     return leases.map(({ id }) => id);
@@ -104,7 +104,7 @@ export class Leases {
       try {
         await wait.answerTo(settings => this.#grantOnce(id, seconds, settings));
       } catch (error) {
-        // An answer may be lost.
+        // The grant may have succeeded even though its response was lost.
         void lease.release();
         throw error;
       }
@@ -128,8 +128,8 @@ export class Leases {
   }
 
   /**
-   * Tells all holders to stop. Resolves when they have released what they have, or after a moment; null when
-   * there are none.
+   * Aborts the signals of all holders. Resolves when they have released their leases, or after a short timeout. Returns
+   * null if no lease is held.
    */
   close(): Promise<void> | null {
     this.isClosed = true;
@@ -137,7 +137,9 @@ export class Leases {
     return this.#held.whenReleased(this.#clock);
   }
 
-  /** The id is this client's own choice: if there is such a lease, a former attempt has made it. */
+  /**
+   * Grants a lease idempotently: the client chose the id, so "lease exists" means that an earlier attempt succeeded.
+   */
   async #grantOnce(id: bigint, seconds: number, settings: CallSettings): Promise<void> {
     try {
       await this.#caller.call({ ...calls.grant, writes: false }, { id, ttl: seconds }, settings);
@@ -153,7 +155,7 @@ export class Leases {
         this.#caller.call({ ...calls.revoke, writes: false }, { id }, settings),
       );
     } catch {
-      // It has ended before, or will by itself.
+      // The lease has already ended, or will expire with its TTL.
     } finally {
       wait.end();
     }
@@ -168,7 +170,7 @@ export function checkTimes(ttlMs: number, waitMs: number): void {
   checked(() => checkLockTimes(ttlMs, waitMs));
 }
 
-/** A text, as environment variables are, would be written behind other numbers and not added to them. */
+/** Rejects strings, such as values of environment variables, which `+` would concatenate instead of adding. */
 function checkNumber(name: string, value: unknown): void {
   if (typeof value === 'number') return;
   throw invalid(`${name} is the ${typeof value} ${JSON.stringify(value)}, but must be a number.`);
@@ -178,7 +180,7 @@ export function isRefusal(error: unknown, text: string): boolean {
   return error instanceof ClientError && error.text === text;
 }
 
-/** A positive 64-bit number that no other lease has, but by a chance that nobody will live to see. */
+/** A random positive 64-bit id. The chance of a collision is negligible. */
 function freshId(): bigint {
   const id = randomBytes(ID_BYTES).readBigInt64BE() & 0x7fff_ffff_ffff_ffffn;
   return id === 0n ? 1n : id;

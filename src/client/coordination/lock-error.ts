@@ -1,5 +1,5 @@
-// What goes wrong with locks, elections and leases, under the same codes as in the library (`kontiki`), so that
-// a service can move from one to the other.
+// The errors of locks, elections and leases. They have the same codes as in the embedded library (`kontiki`), so that a
+// service can switch between the two.
 
 import { KontikiError } from '../../base/errors.ts';
 import type { Outcome } from '../client-error.ts';
@@ -25,7 +25,7 @@ export type LockErrorCode =
 export class LockError extends Error {
   override readonly name = 'LockError';
   readonly code: LockErrorCode;
-  /** Nothing was done under a lock that its caller does not have. */
+  /** Always 'not-applied': the caller does not hold the lock. */
   readonly outcome: Outcome = 'not-applied';
   /** The message without the code. */
   readonly text: string;
@@ -42,7 +42,7 @@ export function invalid(text: string): LockError {
   return new LockError('INVALID_OPTION', text);
 }
 
-/** Runs a check that the library has too, and throws its complaint as the client's error. */
+/** Runs a validation shared with the embedded library, and converts its KontikiError to a LockError. */
 export function checked<T>(check: () => T): T {
   try {
     return check();

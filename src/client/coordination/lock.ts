@@ -1,5 +1,5 @@
-// Locks by the recipe that all clients of etcd share: a key below the name, in the order of its creation, with
-// the lease of the waiting process. The first one holds the lock. Each waits for the one before it alone.
+// Distributed locks, using etcd's standard recipe. Each waiter creates a key under the lock's name, attached to its
+// lease. The key with the lowest create revision holds the lock, and each waiter watches only its predecessor.
 
 import { hostname } from 'node:os';
 import type { KeyValue } from '../../api/common.ts';
@@ -29,13 +29,14 @@ export interface LockOptions {
    * after `ttlMs` plus at most one second. Default 10,000; at least 1000.
    */
   readonly ttlMs?: number;
-  /** How long to stand in line, in order of arrival; rejects as LOCK_HELD then. 0: not at all. Default 30,000. */
+  /** How long to wait in the FIFO queue before rejecting with LOCK_HELD. 0 means do not wait. Default 30,000. */
   readonly waitMs?: number;
-  /** Ends the wait; a lock that is held already stays. */
+  /** Cancels the wait. It does not release a lock that is already held. */
   readonly signal?: AbortSignal;
   /**
-   * npm's `etcd3` locks by creating the key of that very name. True: this lock takes that key as well, so each
-   * keeps the other out. False: the key is not looked at. Default: it warns of a holder of that kind, and does not wait.
+   * Compatibility with npm's `etcd3`, which locks by creating a key with the lock's exact name. True: also take that
+   * key, so that both kinds of lock exclude each other. False: ignore the key. Default: warn about such a holder, but
+   * do not wait for it.
    */
   readonly sharedWithEtcd3?: boolean;
 }
@@ -43,43 +44,43 @@ export interface LockOptions {
 /** Held until it is released or lost. */
 export interface Lock extends AsyncDisposable {
   readonly name: string;
-  /** Where it stands in the store: `when.held(lock)` makes it a condition of a transaction. */
+  /** The lock's key in the store. Use `when.held(lock)` to make a transaction conditional on holding the lock. */
   readonly key: string;
   /**
-   * Larger than that of every former holder. Give it to whatever is changed under the lock: what remembers the
-   * largest token it has seen, and refuses smaller ones, is safe from a holder that was held up.
+   * The fencing token, larger than that of every earlier holder. Pass it to the resource that the lock protects. A
+   * resource that remembers the largest token it has seen and rejects smaller ones is safe from a paused holder.
    */
   readonly token: number;
-  /** Aborted before anybody else can have the lock, as long as the event loop runs; check() needs none. */
+  /** Aborted before anyone else can acquire the lock, provided the event loop runs. check() works even if it didn't. */
   readonly signal: AbortSignal;
   /** Throws LOCK_LOST once the TTL has expired, also right after the process was paused. */
   check(): void;
-  /** Resolves once the next one can have it. Never rejects: at worst the lock ends with its time. */
+  /** Resolves once the next waiter can acquire the lock. Never rejects: at worst the lock expires with its TTL. */
   release(): Promise<void>;
 }
 
-/** What locks need of their client. */
+/** The client operations that locks need. */
 export interface LockHost {
   readonly clock: Clock;
   readonly caller: Caller;
   readonly leases: Leases;
-  /** A transaction that may be repeated, in the namespace of the locks. */
+  /** The call for transactions that are safe to retry, in the locks' namespace. */
   readonly txn: Call<TxnRequest, TxnResponse>;
   watch(key: Bytes, options: WatchOptions): Watch;
 }
 
 interface Place {
   readonly key: string;
-  /** The revision that created the key: of two places the older one is first. */
+  /** The key's create revision, which orders the queue and is the fencing token. */
   readonly token: number;
 }
 
 interface FirstPlace extends Place {
-  /** The key was there at this revision. */
+  /** A revision at which the key was known to exist. */
   readonly seen: number;
 }
 
-/** The key before a place in its line, and as of which revision. */
+/** The wait queue as one waiter sees it at `revision`: its own key, its predecessor and the holder. */
 interface Line {
   readonly revision: number;
   readonly isThere: boolean;
@@ -89,7 +90,7 @@ interface Line {
 
 export class Locks {
   readonly #host: LockHost;
-  /** Names under which this client stood for election: a lock would be in the same line. */
+  /** The names of this client's elections. A lock with such a name would share the election's wait queue. */
   readonly #elections = new Set<string>();
 
   constructor(host: LockHost) {
@@ -105,7 +106,7 @@ export class Locks {
     return this.#take(name, options);
   }
 
-  /** `value` is what other processes see of this one. */
+  /** Campaigns in an election. `value` is what observers see while this process leads. */
   campaign(name: string, options: LockOptions, value: Bytes | undefined): Promise<Lock> {
     this.#elections.add(name);
     return this.#take(name, { ...options, sharedWithEtcd3: false }, value);
@@ -143,7 +144,7 @@ class Attempt {
           throw error;
         });
         if (place !== null) return new TakenLock(this.#host, this.#name, place, lease);
-        // The lease has ended while it waited. Another one gets a new place.
+        // The lease expired during the wait, so join the queue again with a new lease.
         void lease.release();
       }
     } catch (error) {
@@ -153,7 +154,7 @@ class Attempt {
     }
   }
 
-  /** Null when the place is lost before it was the first. */
+  /** Joins the queue and waits until the key is first. Returns null if the key or its lease is lost before that. */
   async #placeOf(lease: HeldLease, value: Bytes): Promise<FirstPlace | null> {
     const place = await this.#enter(lease, value);
     while (place !== null) {
@@ -182,7 +183,7 @@ class Attempt {
     }
   }
 
-  /** The first in the line may still have a holder of npm's etcd3 before it. */
+  /** Reads the queue. The first waiter may still have to wait for a holder that uses npm's etcd3. */
   async #lookAtBoth(place: Place, lease: bigint): Promise<Line> {
     const line = await this.#look(place);
     if (!line.isThere || line.before !== null || this.#isShared === false) return line;
@@ -216,7 +217,9 @@ class Attempt {
     };
   }
 
-  /** Also resolves when it can't be told any more: then the line is looked at again. */
+  /**
+   * Waits until the predecessor's key is deleted. Also resolves if the watch fails; the caller then rereads the queue.
+   */
   async #whenGone(before: KeyValue, revision: number, lost: AbortSignal): Promise<void> {
     const watch = this.#host.watch(before.key, { startRevision: revision + 1, without: 'put' });
     const stop = () => void watch.return();
@@ -245,7 +248,7 @@ class TakenLock implements Lock {
   readonly token: number;
   readonly #lease: HeldLease;
   readonly #host: LockHost;
-  /** Over when the lock is released or lost. */
+  /** Ends when the lock is released or lost. */
   readonly #holding: Wait;
 
   constructor(host: LockHost, name: string, { key, token, seen }: FirstPlace, lease: HeldLease) {
@@ -255,7 +258,7 @@ class TakenLock implements Lock {
     this.#lease = lease;
     this.#host = host;
     this.#holding = new Wait(host.clock, Number.POSITIVE_INFINITY, lease.signal);
-    // It fails when the client is closed or may no longer read the key. The lease still guards the lock.
+    // The watch fails if the client is closed or may no longer read the key. The lease still guards the lock.
     this.#guard(seen).catch(() => {});
   }
 
@@ -276,7 +279,7 @@ class TakenLock implements Lock {
     return this.release();
   }
 
-  /** Somebody may take the lock away by deleting its key. */
+  /** Watches the lock's key, and marks the lock as lost if someone deletes the key. */
   async #guard(since: number): Promise<void> {
     for (let seen: number | null = since; seen !== null; seen = await this.#seenAgain()) {
       if (await this.#isDeletedAfter(seen)) break;
@@ -285,7 +288,7 @@ class TakenLock implements Lock {
     this.#lease.fail(lostError(this.name, 'was taken away (its key is deleted)'));
   }
 
-  /** False when the watch ends without telling, as it does after a compaction. */
+  /** Waits for the key's deletion. Returns false if the watch ends first, as it does after a compaction. */
   async #isDeletedAfter(revision: number): Promise<boolean> {
     const { signal } = this.#holding;
     const watch = this.#host.watch(this.key, {
@@ -301,7 +304,7 @@ class TakenLock implements Lock {
     }
   }
 
-  /** The store's revision, or null when the key is gone. */
+  /** Checks that the key still exists. Returns the store's revision, or null if the key is gone. */
   async #seenAgain(): Promise<number | null> {
     const { caller, txn } = this.#host;
     const read = { compare: [], success: [op.get(this.key)], failure: [] };

@@ -1,5 +1,5 @@
-// Renews all leases of a client over one stream, which goes to whatever server answers. The stream ends with its
-// last answer: it would keep the process alive, and its token would grow old.
+// Renews all leases of a client over one keep-alive stream, to any server that answers. The stream is closed once no
+// renewal is pending, because it would keep the process alive and its auth token would expire.
 
 import { Code } from '../../api/errors.ts';
 import {
@@ -26,7 +26,7 @@ export class Renewals {
   readonly #clock: Clock;
   #open: OpenStream | null = null;
   #isClosed = false;
-  /** Without an answer, in order. */
+  /** The unanswered renewals, oldest first. */
   #waiting: Renewal[] = [];
 
   constructor(connector: StreamConnector, clock: Clock) {
@@ -35,8 +35,8 @@ export class Renewals {
   }
 
   /**
-   * Resolves to the seconds that the lease has again, 0 when it has ended. When there is no answer within
-   * the time, the next attempt goes to another server.
+   * Resolves to the lease's new TTL in seconds, or to 0 if it has expired. After a timeout, the next attempt goes to
+   * another server.
    */
   async renew(id: bigint, timeoutMs: number): Promise<number> {
     while (this.#connector.needsSignIn()) await this.#connector.signIn();
@@ -61,7 +61,7 @@ export class Renewals {
     open.stream.onMessage = message => this.#received(open, message);
     open.stream.onEnd = error => {
       const { code, message } = error ?? { code: Code.UNAVAILABLE, message: 'stream ended' };
-      // Another attempt helps after a new sign-in, and after etcd's trouble with its leader, which has the code UNKNOWN.
+      // A retry can succeed after authenticating again, and after etcd's leader errors, which have the code UNKNOWN.
       const passes = isTokenRefusal(message) ? open.dropToken() : code === Code.UNKNOWN;
       this.#lost(open, passes ? Code.UNAVAILABLE : code, message);
     };

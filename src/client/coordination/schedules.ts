@@ -1,5 +1,5 @@
-// Work at set times, with the promises of node.schedule() in the library. The state of a schedule is a key of the
-// store. Only the process that is elected for it changes it: it says which times are due, and runs them one after the other.
+// Distributed cron jobs through the etcd API, with the same guarantees as node.schedule(). A schedule's state is one
+// key. Only the process elected for the schedule changes it: that process finds the due times, and runs them in order.
 
 import { messageOf } from '../../base/errors.ts';
 import { systemClock } from '../../base/system-clock.ts';
@@ -26,25 +26,25 @@ import { pause } from '../pause.ts';
 import type { Lock } from './lock.ts';
 import { checked, invalid } from './lock-error.ts';
 
-/** One due time, as the function gets it that works for it. */
+/** One run of a schedule, as passed to the scheduled function. */
 export interface ScheduledRun {
-  /** The same whenever this due time is run again: give it to whatever must not be done twice. */
+  /** The same for every retry of this due time. Use it as an idempotency key. */
   readonly key: string;
   readonly due: Date;
-  /** 1, and more when the run was interrupted before. */
+  /** Starts at 1, and is higher when an earlier attempt was interrupted. */
   readonly attempt: number;
-  /** Larger than that of every process that had the schedule before; see Lock. */
+  /** The fencing token, larger than that of every process that ran the schedule before; see Lock. */
   readonly token: number;
-  /** For transactions: `when.held(run.lock)`. */
+  /** The run's lock. Use `when.held(run.lock)` to fence a transaction. */
   readonly lock: Lock;
-  /** Aborted when the client is closed, the schedule is stopped here, or the right to run ends. */
+  /** Aborted when the client is closed, the schedule is stopped in this process, or the run's lock is lost. */
   readonly signal: AbortSignal;
-  /** Throws LOCK_LOST when another process may have the run, also right after this one was paused. */
+  /** Throws LOCK_LOST if another process may have taken over the run, even right after a process pause. */
   check(): void;
 }
 
 export interface ScheduleOptions extends Omit<NodeOptions, 'onError'> {
-  /** What the function throws; a warning of the process when left out. */
+  /** Called with the error that the function throws. Default: a process warning. */
   readonly onError?: (error: unknown, run: ScheduledRun) => void;
 }
 
@@ -53,9 +53,9 @@ export type ScheduleHost = Pick<EtcdClient, 'get' | 'txn' | 'elect'>;
 type Work = (run: ScheduledRun) => unknown;
 
 const RETRY_MS = 500;
-/** Clocks on walls may be set meanwhile. */
+/** The longest sleep before checking the time again, because the wall clock may be adjusted meanwhile. */
 const LOOK_MS = 10_000;
-/** Of the table in the value of a schedule's key. */
+/** The name under which ScheduleTable saves its state. That state is the value of the schedule's key. */
 const IMAGE = 'schedules';
 
 export function schedule(
@@ -76,7 +76,7 @@ export function schedule(
   const serving = (async () => {
     while (!ended.signal.aborted) {
       const elected = host.elect(lockNameOf(encodeURIComponent(name)), turn, wait);
-      // Undefined: the schedule is stopped here, or the client is closed.
+      // Undefined means that the schedule was stopped in this process, or the client was closed.
       if ((await elected.catch(() => 'failed')) === undefined) return;
       await pause(RETRY_MS);
     }
@@ -95,7 +95,7 @@ interface Plan {
   readonly work: Work;
 }
 
-/** From the election of this process to its end. */
+/** Runs a schedule from the election of this process until it loses the lock. */
 class Turn {
   readonly #host: ScheduleHost;
   readonly #plan: Plan;
@@ -103,7 +103,7 @@ class Turn {
   readonly #key: string;
   readonly #calendar: Calendar;
   readonly #table = new ScheduleTable();
-  /** A write found that another process may have the schedule. */
+  /** Set when a fenced write has failed, so another process may own the schedule. */
   #isOusted = false;
 
   constructor(host: ScheduleHost, plan: Plan, lock: Lock) {
@@ -139,7 +139,7 @@ class Turn {
     return next ?? Number.POSITIVE_INFINITY;
   }
 
-  /** Whether anything was due. */
+  /** Queues the due times that have passed. Returns whether the schedule has changed. */
   #lookAtClock(): boolean {
     const schedule = this.#schedule;
     const now = Date.now();
@@ -172,7 +172,7 @@ class Turn {
     return counted && !this.#isOusted;
   }
 
-  /** False once another process may have the schedule: then nothing was written. */
+  /** Saves the schedule's state under the lock. Returns false if the lock was lost. */
   async #save(): Promise<boolean> {
     const names = new Map<string, Uint8Array>();
     this.#table.save(names);

@@ -1,4 +1,4 @@
-// Keeps a shared map as keys of the store, below `maps/<name>/`.
+// Stores a shared map as keys under the prefix `maps/<name>/`.
 
 import type { KeyValue } from '../../api/common.ts';
 import { jsonCodec } from '../../base/json-codec.ts';
@@ -12,9 +12,9 @@ import { isCompacted } from '../watch/watch.ts';
 import { invalid } from './lock-error.ts';
 
 export interface MapOptions {
-  /** For the whole call. Default: the client's `deadlineMs`. */
+  /** The timeout for the whole call. Default: the client's `deadlineMs`. */
   readonly timeoutMs?: number;
-  /** Gives up the call when it is aborted. */
+  /** Cancels the call when it is aborted. */
   readonly signal?: AbortSignal;
 }
 
@@ -65,12 +65,12 @@ export class KeyMap implements MapStore {
       expected === undefined ? when.createRevision(at, '=', 0) : when.value(at, '=', expected);
     const change = value === undefined ? op.delete(at) : op.put(at, value);
     const request = { compare: [isSo], success: [change] };
-    // A second attempt would find the value of the first one, and answer false.
+    // No blind retry: a second attempt would see the first attempt's value, and return false.
     return (await this.#host.txn(request, { ...settingsOf(options), repeat: 'safe' })).succeeded;
   }
 
   async *watch(signal: AbortSignal | undefined): AsyncGenerator<StoredEntry, void> {
-    /** What the reader knows, by the revision that made it so. */
+    /** The modification revision of each key that was delivered to the reader. */
     const told = new Map<string, number>();
     while (signal?.aborted !== true) {
       const { header } = await this.#host.range(prefixRange(this.#prefix), { countOnly: true });
@@ -81,7 +81,7 @@ export class KeyMap implements MapStore {
           startRevision: header!.revision + 1,
         });
       } catch (error) {
-        // The reader was away for so long that the store has forgotten what it missed.
+        // The reader fell behind a compaction, so list the keys again.
         if (!isCompacted(error)) throw error;
       }
     }
@@ -111,7 +111,7 @@ export class KeyMap implements MapStore {
     }
   }
 
-  /** The list of what is there may be newer than the first changes. */
+  /** Yields a change unless it was already delivered: the initial listing may be newer than the first watch events. */
   *#news(told: Map<string, number>, kv: KeyValue, value: Stored): Generator<StoredEntry, void> {
     const key = this.#keyOf(kv);
     if (kv.modRevision <= (told.get(key) ?? 0)) return;

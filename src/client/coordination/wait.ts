@@ -1,4 +1,4 @@
-// How long a caller wants to wait, over all the calls that it takes, and what was in the way last.
+// One overall timeout and abort signal for an operation that takes several calls, such as acquiring a lock.
 
 import { Code, etcdErrors } from '../../api/errors.ts';
 import { onAbort } from '../../base/abort.ts';
@@ -9,7 +9,7 @@ import { CLOSED, isPassing } from '../rpc/failure.ts';
 import { LockError, stopped } from './lock-error.ts';
 
 const RETRY_MS = 50;
-/** Another server may answer where this one does not: a call does not take all of the time. */
+/** Limits a single call, to leave time for another server if the first does not answer. */
 const CALL_MS_MAX = 3000;
 
 export class Wait {
@@ -21,7 +21,7 @@ export class Wait {
   readonly #timer: Timer | null;
   readonly #end = () => this.#controller.abort();
 
-  /** With 0 ms everything is tried once. */
+  /** With a `waitMs` of 0, every call is tried once. */
   constructor(clock: Clock, waitMs: number, signal?: AbortSignal) {
     this.#clock = clock;
     this.#until = clock.now() + waitMs;
@@ -40,14 +40,14 @@ export class Wait {
     return this.signal.aborted || this.#clock.now() >= this.#until;
   }
 
-  /** Ends all that waits under it. */
+  /** Ends the wait, and cancels its calls in flight. */
   end(): void {
     this.#timer?.cancel();
     this.#forget();
     this.#end();
   }
 
-  /** Makes a call that may be repeated, until it is answered or refused for good. */
+  /** Retries an idempotent call until it succeeds, fails permanently, or the wait is over. */
   async answerTo<T>(call: (settings: CallSettings) => Promise<T>): Promise<T> {
     for (;;) {
       try {
@@ -65,7 +65,7 @@ export class Wait {
     return pause(this.#clock, RETRY_MS);
   }
 
-  /** What the waiting caller is told when `error` has ended the wait for `what`. */
+  /** Converts the error that ended the wait for `what` into the error for the caller. */
   verdict(what: string, error: unknown): unknown {
     if (this.#outer?.aborted === true) {
       const { reason } = this.#outer;

@@ -1,4 +1,4 @@
-// Where all calls of the adapter go: to an EtcdClient, or to a test's mock.
+// Dispatches all calls of the etcd3 adapter, to an EtcdClient or to a test's mock.
 
 import { EtcdClient } from '../client.ts';
 import { type ClientParts, partsOfClients } from '../parts.ts';
@@ -12,7 +12,7 @@ export interface Mock {
   exec?(service: string, method: string, params: never, options?: CallOptions): Promise<unknown>;
 }
 
-/** How one call of the API is made. */
+/** The implementation of one API call. */
 export type Procedure<Q, A> = (
   parts: ClientParts,
   request: Q,
@@ -21,7 +21,7 @@ export type Procedure<Q, A> = (
 
 export type Options = (CallOptions & Pick<RepeatSettings, 'repeat'>) | undefined;
 
-/** A call without a request takes its options first. */
+/** The methods of a service. A call without a request takes its options as the first argument. */
 export type Service<T> = {
   [K in keyof T]: T[K] extends Procedure<infer Q, infer A>
     ? [Q] extends [undefined]

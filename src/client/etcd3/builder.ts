@@ -1,4 +1,4 @@
-// A request that is put together step by step, and sent when it is awaited.
+// The base class of request builders. A request is built by chained calls, and sent when it is awaited.
 
 import { prefixed } from '../rpc/prefix.ts';
 import type { IRequestOp } from './messages.ts';
@@ -7,7 +7,7 @@ import { type Rangable, Range } from './range.ts';
 import type { KVClient } from './services.ts';
 import { bufferOf } from './wire.ts';
 
-/** Where a request goes: a namespace, a lease or a software transaction. */
+/** The destination of a request: a namespace, a lease or a software transaction. */
 export interface Target {
   readonly prefix: Buffer;
   readonly kv: KVClient;
@@ -34,9 +34,9 @@ export abstract class Builder<Request extends Keyed, Result>
     this.#fields = fields;
   }
 
-  /** The request as a step of a transaction. */
+  /** Returns the request as an operation for a transaction. */
   abstract op(): Promise<IRequestOp>;
-  /** What awaiting the builder gives. */
+  /** Sends the request, and returns the value to which the awaited builder resolves. */
   protected abstract result(): Promise<Result>;
 
   options(options: CallOptions | undefined): this {
@@ -61,7 +61,7 @@ export abstract class Builder<Request extends Keyed, Result>
     return this;
   }
 
-  /** With the keys as the server knows them. */
+  /** Returns the request with the namespace's prefix added to its keys. */
   protected request(): Request {
     const { prefix } = this.target;
     const { key, range_end } = this.#fields;

@@ -1,4 +1,5 @@
-// election(): a line of keys below `election/NAME/`, of which the oldest leads. etcd3 and elect() have the same line.
+// election(): candidates create keys under `election/NAME/`, and the oldest key leads. npm's etcd3 and this client's
+// elect() use the same queue.
 
 import { EventEmitter, once } from 'node:events';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -12,7 +13,7 @@ import type { Key } from './range.ts';
 import { translated } from './translate-error.ts';
 import { bufferOf } from './wire.ts';
 
-/** The keys of one election, and who leads there until the signal or the client ends. */
+/** The keys of one election, and a stream of its leaders that ends with the signal or the client. */
 interface Line {
   readonly keys: Namespace;
   leaders(signal: AbortSignal): AsyncGenerator<Leader | null>;
@@ -21,7 +22,7 @@ interface Line {
 type Encoding = BufferEncoding | 'buffer';
 type Value<E> = (E extends 'buffer' ? Buffer : string) | undefined;
 
-/** A leader is told of its loss before its lease can have ended, and another one can lead. */
+/** A leader gives up after this fraction of its TTL, before its lease can expire and another candidate can lead. */
 const LEADER_PATIENCE = 0.95;
 
 export class Election {
@@ -102,7 +103,7 @@ export class Campaign extends EventEmitter<{ elected: []; error: [error: Error] 
   readonly #keys: Namespace;
   readonly #lease: Lease;
   readonly #stop = new AbortController();
-  /** The revision that has created its key. */
+  /** The create revision of the candidate's key. */
   readonly #token: Promise<number>;
   #isElected = false;
 
@@ -117,14 +118,14 @@ export class Campaign extends EventEmitter<{ elected: []; error: [error: Error] 
     this.#stand(line).catch(error => this.#fail(error));
   }
 
-  /** Resolves once it is elected. */
+  /** Resolves once this candidate is elected. */
   async wait(): Promise<this> {
     if (this.#stop.signal.aborted) throw over();
     if (!this.#isElected) await once(this, 'elected');
     return this;
   }
 
-  /** Changes its value, and keeps its place. */
+  /** Changes the candidate's value without losing its position in the queue. */
   async proclaim(value: Key): Promise<void> {
     if (this.#stop.signal.aborted) throw over();
     const [id, token] = await Promise.all([this.#lease.grant(), this.#token]);
@@ -144,7 +145,7 @@ export class Campaign extends EventEmitter<{ elected: []; error: [error: Error] 
     return this.#lease.revoke();
   }
 
-  /** The key is named by its lease, so a second attempt leaves its place as it is. */
+  /** Creates the candidate's key. The key is named after its lease, so a retry keeps the same position. */
   async #enter(value: Buffer): Promise<number> {
     const id = await this.#lease.grant();
     const before = await this.#lease.put(id).value(value).getPrevious();

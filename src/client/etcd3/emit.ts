@@ -1,4 +1,7 @@
-/** Runs a program's listeners. What they throw is an uncaught exception, and does not end the loop that calls them. */
+/**
+ * Calls the user's listeners. An error that they throw becomes an uncaught exception instead of ending the caller's
+ * loop.
+ */
 export function emitApart(emit: () => void): void {
   try {
     emit();

@@ -1,4 +1,4 @@
-// The classes by which programs for etcd3 tell errors apart, in its spelling. `cause` is the ClientError, if there is one.
+// The error classes of npm's etcd3, with its spelling. `cause` is the underlying ClientError, if there is one.
 
 export class EtcdError extends Error {}
 export class EtcdRoleExistsError extends Error {}
@@ -41,7 +41,7 @@ const RECOVERABLE = [
   GRPCUnavailableError,
 ];
 
-/** Whether the same call may work later. */
+/** Whether a retry of the same call may succeed. */
 export function isRecoverableError(error: Error): boolean {
   return RECOVERABLE.some(kind => error instanceof kind);
 }

@@ -28,7 +28,7 @@ export class Etcd3 extends Namespace {
     this.maintenance = { ...this.backend.service('Maintenance', MAINTENANCE), snapshot };
   }
 
-  /** Not in etcd3: the client below, on the same connections, for moving over call by call. */
+  /** The underlying EtcdClient, on the same connections, for migrating gradually. Not part of etcd3. */
   get native(): EtcdClient {
     return this.backend.client;
   }
@@ -59,7 +59,7 @@ export class Etcd3 extends Namespace {
     this.backend.mock = null;
   }
 
-  /** Ends watches and renewals. Leases and locks that are not revoked stay until their time is over. */
+  /** Ends watches and lease renewals. Leases and locks that were not revoked remain until their TTL expires. */
   close(): void {
     this.backend.close();
   }

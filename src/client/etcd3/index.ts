@@ -1,5 +1,5 @@
 /**
- * The interface of npm's `etcd3` over this client: a program for that package changes its import, and runs.
+ * A drop-in replacement for npm's `etcd3`, built on this client. Programs only need to change their import.
  *
  * @module kontiki-client/etcd3
  */

@@ -44,7 +44,10 @@ export class Lease extends EventEmitter<LeaseEvents> {
   #isGranted = false;
   #expiry: Timer | null = null;
 
-  /** `patience`: after how many of its lifetimes without a renewal it is lost. A new leader gives each lease a new one. */
+  /**
+   * @param lostAfterTtls The number of TTLs without a renewal after which the lease counts as lost. The default exceeds
+   * 1 because a new leader restarts every lease's TTL.
+   */
   constructor(space: Namespace, seconds: number, options: ILeaseOptions, patience = 2) {
     super();
     if (!(seconds >= 1))
@@ -60,12 +63,12 @@ export class Lease extends EventEmitter<LeaseEvents> {
     return this.#isGranted ? LeaseState.Alive : LeaseState.Pending;
   }
 
-  /** Resolves to its id. */
+  /** Resolves to the lease's id. */
   grant(): Promise<string> {
     return this.#id;
   }
 
-  /** A key that goes with the lease. */
+  /** Puts a key that is attached to the lease. */
   put(key: Key): PutBuilder {
     const { kv, prefix } = this.#space;
     const put: KVClient['put'] = (...call) =>
@@ -80,13 +83,13 @@ export class Lease extends EventEmitter<LeaseEvents> {
     return this.#renew(settingsOf(options));
   }
 
-  /** Stops the renewals. Its keys stay until its time is over. */
+  /** Stops renewing the lease. Its keys remain until the TTL expires. */
   release(): void {
     this.#expiry?.cancel();
     this.#over.abort();
   }
 
-  /** Deletes its keys now. */
+  /** Revokes the lease, which deletes its keys. */
   async revoke(options?: CallOptions): Promise<void> {
     this.release();
     const ID = await this.#id.catch(() => null);
@@ -158,7 +161,7 @@ export class Lease extends EventEmitter<LeaseEvents> {
   #lose(error: Error): void {
     if (this.revoked()) return;
     this.release();
-    // Programs answer 'lost' with a new lease, which a closed client would lose again without end.
+    // Programs react to 'lost' by creating a new lease, which would loop forever on a closed client.
     if (!this.#space.backend.closed.aborted) emitApart(() => this.emit('lost', error));
   }
 }

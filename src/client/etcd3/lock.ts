@@ -1,4 +1,5 @@
-// lock(): one empty key with the holder's lease, as in etcd3, so that processes with either client keep each other out.
+// lock(): one empty key attached to the holder's lease, as in etcd3, so that it excludes processes that use either
+// client.
 
 import { EtcdLockFailedError } from './errors.ts';
 import type { Lease } from './lease.ts';

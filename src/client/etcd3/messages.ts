@@ -1,4 +1,4 @@
-// The messages about keys under the names of etcd3's types, and transactions, whose parts are unions.
+// The key-value messages under etcd3's type names, and the conversion of transactions, whose operations are unions.
 
 import type { Member } from '../../api/cluster.ts';
 import type { Event, KeyValue } from '../../api/common.ts';
@@ -36,7 +36,7 @@ export interface ITxnRequest {
   failure?: IRequestOp[];
 }
 
-/** One of them is there. */
+/** The response to one operation of a transaction. Exactly one of the fields is set. */
 export interface IResponseOp {
   response_range: IRangeResponse;
   response_put: IPutResponse;

@@ -1,4 +1,4 @@
-// The calls about keys, for all keys or for those below a prefix.
+// The key-value calls of the etcd3 adapter, for all keys or for those under a prefix.
 
 import type { Backend } from './backend.ts';
 import { Election } from './election.ts';
@@ -14,7 +14,7 @@ import { ComparatorBuilder, type Condition, DeleteBuilder, PutBuilder } from './
 
 export class Namespace {
   readonly prefix: Buffer;
-  /** Its keys are whole: the prefix is not added. */
+  /** The raw KV service. It does not add the namespace's prefix to keys. */
   readonly kv: KVClient;
   readonly leaseClient: LeaseClient;
   /** @internal */

@@ -1,10 +1,10 @@
-// The options of etcd3, as options of an EtcdClient.
+// Converts the options of npm's etcd3 to those of an EtcdClient.
 
 import { type ClientOptions, warn } from '../options.ts';
 import type { Repeat } from '../rpc/caller.ts';
 
 export interface CallOptions {
-  /** When to give up: a date, or milliseconds since 1970. Default: after 30 s. */
+  /** The call's deadline: a date, or milliseconds since 1970. Default: after 30 s. */
   deadline?: Date | number | undefined;
 }
 
@@ -18,17 +18,17 @@ export interface CallContext {
 export interface IOptions {
   /** One endpoint, or a list of them. Default 127.0.0.1:2379. */
   hosts: string | string[];
-  /** PEM texts for TLS: the authority, and this client's key and certificate. Default: none. */
+  /** TLS credentials in PEM: the CA certificate, and this client's key and certificate. Default: none. */
   credentials?: { rootCertificate: Buffer; privateKey?: Buffer; certChain?: Buffer } | undefined;
-  /** The user to sign in as. Default: none. */
+  /** The user to authenticate as. Default: none. */
   auth?: { username: string; password: string; callOptions?: unknown } | undefined;
-  /** Milliseconds after which a server that takes no connection is passed over. Default 2000. */
+  /** The connection timeout in milliseconds, after which the next server is tried. Default 2000. */
   dialTimeout?: number | undefined;
-  /** For calls without options of their own. */
+  /** The options of calls that have none of their own. */
   defaultCallOptions?: CallOptions | ((context: CallContext) => CallOptions);
   /** `grpc.ssl_target_name_override`, `grpc.keepalive_time_ms` and `grpc.max_receive_message_length` are used. Others give a warning. */
   grpcOptions?: Record<string, unknown>;
-  /** Gives a warning: the client repeats calls and chooses servers by its own rules. */
+  /** Ignored, with a warning: the client has its own rules for retries and failover. */
   faultHandling?: unknown;
   /** Not in etcd3. 'safe' fails a write whose answer is lost. Default 'always', which sends it again as etcd3 does. */
   repeat?: Repeat;
@@ -77,7 +77,7 @@ function endpointOf(host: string, hasCredentials: boolean): string {
   return `${hasCredentials ? 'https' : scheme}://${address}${/:\d+$/.test(address!) ? '' : ':443'}`;
 }
 
-/** gRPC's options say "no limit" by -1. */
+/** Drops values that are not positive: gRPC's options use -1 for "no limit". */
 function positive(values: Record<string, unknown>): Record<string, number> {
   const numbers = Object.entries(values).map(([name, value]) => [name, Number(value)] as const);
   return Object.fromEntries(numbers.filter(([, value]) => value > 0));

@@ -4,7 +4,7 @@ import { bufferOf } from './wire.ts';
 export type Key = string | Buffer;
 export type Rangable = Range | Key | { start: Key; end: Key } | { prefix: Key };
 
-/** The keys from `start` on and before `end`. In a request, a range without an end is the one key. */
+/** The keys from `start` (inclusive) to `end` (exclusive). In a request, a range without an end is a single key. */
 export class Range {
   readonly start: Buffer;
   readonly end: Buffer;
@@ -29,7 +29,7 @@ export class Range {
     return bytes.compare(this.start) >= 0 && !endsBy(this, bytes);
   }
 
-  /** -1 if all of this range is before the other one, 1 if behind it, 0 if they overlap. */
+  /** Returns -1 if this whole range is before the other, 1 if it is after it, and 0 if they overlap. */
   compare(other: Range): number {
     return endsBy(this, other.start) ? -1 : Number(endsBy(other, this.start));
   }

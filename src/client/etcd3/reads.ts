@@ -39,7 +39,7 @@ export abstract class RangeBuilder<Result> extends Builder<IRangeRequest, Result
   }
 }
 
-/** Gives null for a key that does not exist. */
+/** Reads one key. Resolves to null if the key does not exist. */
 export class SingleRangeBuilder extends RangeBuilder<string | null> {
   async buffer(): Promise<Buffer | null> {
     return (await this.exec()).kvs[0]?.value ?? null;

@@ -1,4 +1,4 @@
-// The calls of the API one by one, which etcd3 offers as `kv`, `leaseClient`, `cluster`, `maintenance` and `auth`.
+// The raw API calls, which etcd3 exposes as `kv`, `leaseClient`, `cluster`, `maintenance` and `auth`.
 
 import type { EmptyRequest } from '../../api/common.ts';
 import { emptyDeleteRangeRequest, emptyPutRequest, emptyRangeRequest } from '../../api/kv-codec.ts';
@@ -7,7 +7,7 @@ import type { Procedure, Service } from './backend.ts';
 import { askedTxn, type ITxnRequest, type ITxnResponse, toldTxn } from './messages.ts';
 import { type Asked, asked, type Told, told } from './wire.ts';
 
-/** Goes to any member. */
+/** A call that any member can serve. */
 function plain<Q extends object, A>(
   call: Call<Q, A>,
   empty: NoInfer<Q>,
@@ -16,7 +16,7 @@ function plain<Q extends object, A>(
     caller.call(call, asked(empty, request as object), settings).then(told);
 }
 
-/** Takes effect once on Kontiki's servers, and is repeated on etcd as `repeat` says. */
+/** A write. It takes effect once on Kontiki servers; on etcd it is retried according to the `repeat` option. */
 function write<Q extends object, A>(
   call: Call<Q, A>,
   empty: NoInfer<Q>,
@@ -31,7 +31,7 @@ function bare<A>(call: Call<EmptyRequest, A>): Procedure<undefined, Told<A>> {
   return Object.assign(procedure, { hasNoRequest: true });
 }
 
-/** A member answers it without a leader. */
+/** Marks a call that a member answers even without a leader. */
 function local<Q, A>(call: Call<Q, A>): Call<Q, A> {
   return { ...call, isLocal: () => true };
 }
@@ -68,7 +68,7 @@ export const CLUSTER = {
 export const MAINTENANCE = {
   alarm: plain(calls.alarm, { action: 0, memberId: 0n, alarm: 0 }),
   status: bare(local(calls.status)),
-  // As a write it never goes to a second member while the first is blocked by it.
+  // Treated as a write, so that it is never sent to a second member while it blocks the first.
   defragment: bare(local({ ...calls.defragment, writes: true })),
   hash: bare(local(calls.hash)),
   hashKV: plain(local(calls.hashKv), { revision: 0 }),

@@ -1,4 +1,5 @@
-// stm(): a function reads and writes keys, its writes are made together, and it runs again when what it read has changed.
+// stm(): software transactional memory. A function's writes are committed atomically, and the function is rerun if a
+// key that it read has changed.
 
 import type { Target } from './builder.ts';
 import { STMConflictError } from './errors.ts';
@@ -36,7 +37,7 @@ export interface ISTMOptions {
   prefetch: string[];
   /** What counts as a conflict. Default SerializableSnapshot. */
   isolation: Isolation;
-  /** For its reads and its commit. */
+  /** The options for the transaction's reads and its commit. */
   callOptions?: CallOptions;
 }
 
@@ -54,7 +55,7 @@ export class SoftwareTransaction {
   async transact<T>(work: (tx: SoftwareTransaction) => T | PromiseLike<T>): Promise<T> {
     const { retries = 3, prefetch = [] } = this.#options;
     for (let run = 0; run <= retries; run++) {
-      // An object for each run keeps overlapping transactions apart. Programs may also use this one in `work`.
+      // A new object per attempt keeps concurrent transactions apart. Programs may also use `this` inside `work`.
       const tx = new SoftwareTransaction(this.#store, this.#options);
       tx.#draft = new Draft(this.#store.kv, this.#options);
       this.#draft = tx.#draft;
@@ -86,12 +87,12 @@ export class SoftwareTransaction {
   }
 }
 
-/** One run. To the builders it is the store. */
+/** The reads and buffered writes of one attempt. The builders use it in place of the KV service. */
 class Draft {
   readonly #kv: KVClient;
   readonly #isolation: Isolation;
   readonly #options: CallOptions | undefined;
-  /** By the key in hex. */
+  /** The reads, by hex-encoded key. */
   readonly #reads = new Map<string, Promise<IRangeResponse>>();
   #writes: IRequestOp[] = [];
 
@@ -128,10 +129,10 @@ class Draft {
     return { deleted: '1', prev_kvs: [] };
   }
 
-  /** False after a conflict. */
+  /** Commits the writes. Returns false after a conflict. */
   async commit(): Promise<boolean> {
     const compare = [...(await this.#readsUnchanged()), ...(await this.#writesUnchanged())];
-    // Sent twice, it would take its own first attempt for a conflict, and the work would be done twice.
+    // No blind retry: it would mistake its own first attempt for a conflict, and the work would be done twice.
     const options = { ...this.#options, repeat: 'safe' } as const;
     return (await this.#kv.txn({ compare, success: this.#writes }, options)).succeeded;
   }

@@ -40,7 +40,7 @@ const BY_CODE: readonly Kind[] = [
   errors.GRPCUnauthenticatedError,
 ];
 
-/** A ClientError as the error that etcd3 has for it. `fallback` takes the place of the class for its code. */
+/** Converts a ClientError to the matching etcd3 error. `fallback` replaces the class chosen by status code. */
 export function translated(error: unknown, fallback?: Kind): Error {
   if (!(error instanceof ClientError)) return error as Error;
   const { code, text } = error;

@@ -1,4 +1,4 @@
-// watch(): the updates of a Watch as events.
+// watch(): exposes the updates of a Watch as events.
 
 import { EventEmitter } from 'node:events';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -60,12 +60,12 @@ export class WatchBuilder {
     return this;
   }
 
-  /** Does not wait for a server. */
+  /** Returns the watcher immediately, without waiting for a server. */
   watcher(): Watcher {
     return new Watcher(this.#keys, this.#range, this.#options);
   }
 
-  /** Resolves once a server has taken the watch. */
+  /** Resolves once a server has accepted the watch. */
   create(): Promise<Watcher> {
     const watcher = this.watcher();
     return new Promise((resolve, reject) => {
@@ -89,7 +89,7 @@ interface WatcherEvents {
 let watchers = 0;
 
 export class Watcher extends EventEmitter<WatcherEvents> {
-  /** Null while it has no server. */
+  /** The watch id; null while disconnected. */
   id: string | null = null;
   readonly #number = watchers++;
   readonly #watch: Watch;
@@ -116,7 +116,7 @@ export class Watcher extends EventEmitter<WatcherEvents> {
     );
   }
 
-  /** As in etcd3, the revision after the last one that was told: where another watch would go on. */
+  /** As in etcd3: the revision after the last delivered one, from which a new watch would resume. */
   lastRevision(): number | null {
     return this.#next ?? null;
   }
@@ -142,7 +142,7 @@ export class Watcher extends EventEmitter<WatcherEvents> {
 
   async #follow(): Promise<void> {
     await this.#watch.ready;
-    // A program adds its listeners after create() has resolved, and events may be here already.
+    // A program adds its listeners after create() has resolved, and events may have arrived already.
     await nextTurn();
     for await (const update of this.#watch) {
       const response = this.#responseOf(update);

@@ -1,5 +1,5 @@
-// Messages in the form that programs for etcd3 know: the field names of the .proto files, 64-bit numbers as
-// texts, bytes as Buffers, and enums by their names.
+// Converts messages to and from etcd3's representation: the field names of the .proto files, 64-bit numbers as strings,
+// bytes as Buffers, and enums by name.
 
 import { isUint8Array } from 'node:util/types';
 
@@ -12,7 +12,7 @@ export const AlarmAction = { Get: 0, Activate: 1, Deactivate: 2 } as const;
 export const AlarmType = { None: 0, Nospace: 1, Corrupt: 2 } as const;
 export const Permission = { Read: 0, Write: 1, Readwrite: 2 } as const;
 
-/** By the field that holds one. */
+/** The enums, by the name of the field that holds them. */
 const ENUMS = {
   sortOrder: SortOrder,
   sortTarget: SortTarget,
@@ -24,7 +24,7 @@ const ENUMS = {
   permType: Permission,
 } as const;
 
-/** Fields whose names differ. */
+/** The fields whose names differ in etcd3. */
 const NAMES = {
   clusterId: 'cluster_id',
   memberId: 'memberID',
@@ -66,7 +66,7 @@ export interface IResponseHeader {
   raft_term: string;
 }
 
-/** An answer. As in etcd3's types, a message that may be null is not marked so. */
+/** A response in etcd3's representation. As in etcd3's types, nullable messages are not marked as such. */
 export type Told<T> = T extends number | bigint
   ? string
   : T extends Uint8Array
@@ -83,7 +83,7 @@ export type Told<T> = T extends number | bigint
           }
         : T;
 
-/** A request: each field may be left out. */
+/** A request in etcd3's representation. Every field is optional. */
 export type Asked<T> = T extends number | bigint
   ? string | number
   : T extends Uint8Array
@@ -125,7 +125,7 @@ function toldField(value: unknown, field: string): unknown {
   return message;
 }
 
-/** `empty` is the request with no field set, and tells the type of each. */
+/** Converts an etcd3 request. `empty` is a request with default values, which gives the type of each field. */
 export function asked<T extends object>(empty: T, given: object | undefined): T {
   const request = { ...empty } as Fields;
   for (const name in request) {
@@ -157,7 +157,7 @@ export function oneOf<T>(choices: Readonly<Record<string, T>>, name: string): T 
   throw new TypeError(`${JSON.stringify(name)} is not one of ${Object.keys(choices).join(', ')}`);
 }
 
-/** Always a copy. */
+/** Converts a value to a Buffer, always by copying. */
 export function bufferOf(value: string | number | Uint8Array): Buffer {
   return Buffer.from((typeof value === 'number' ? String(value) : value) as string);
 }

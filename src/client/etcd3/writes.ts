@@ -29,12 +29,12 @@ export class PutBuilder extends Builder<IPutRequest, IPutResponse> {
     return this;
   }
 
-  /** The key keeps the lease that it has. */
+  /** Keeps the key's current lease. */
   ignoreLease(): this {
     return this.with({ ignore_lease: true });
   }
 
-  /** A new revision of the key with the value that it has. */
+  /** Creates a new revision of the key without changing its value. */
   touch(): Promise<IPutResponse> {
     return this.with({ value: undefined, ignore_value: true }).exec();
   }

@@ -1,21 +1,24 @@
-// The attempts of one call: whether there is another one, how long it may take, and what they did together.
+// The retry policy for one call: whether to try again, with which timeout, and the combined outcome of all attempts.
 //
-// A read is repeated after any passing failure. A write is repeated when it surely had no effect, when its session
-// makes it take effect once, or when its caller accepts that it may take effect twice.
+// A read is retried after any transient failure. A write is retried if it certainly had no effect, if its session
+// deduplicates it, or if the caller accepts that it may take effect twice.
 
 import { etcdErrors } from '../../api/errors.ts';
 import { type ClientError, outcomeOf } from '../client-error.ts';
 import { type Failure, isPassing } from './failure.ts';
 
-/** Refusals for want of a leader do not count. */
+/** The most failed attempts of one call. "No leader" errors do not count. */
 const FAILURES_MAX = 100;
-/** A plain write waits for a leader as long as a server would let it wait, and then gets the server's refusal. */
+/**
+ * A write that can't be retried safely waits for a leader as long as a server would, then fails with the server's
+ * error.
+ */
 const LEADER_WAIT_MS = 7000;
 const PAUSE_MS_MIN = 25;
 const PAUSE_MS_MAX = 500;
 /**
- * A server that does not answer a write that may be repeated leaves time for another one. When none of them answers,
- * they are slow: each round gives them twice as long, or they would get nothing but the same writes again.
+ * Bounds the first attempt of a retryable write, to leave time for another server. If no server answers, all are
+ * probably slow, so the timeout doubles each round. Otherwise they would only receive the same writes again.
  */
 const ATTEMPT_MS_MIN = 1000;
 const ATTEMPT_MS_MAX = 2500;
@@ -25,7 +28,7 @@ export interface Plan {
   readonly isInSession: boolean;
   readonly mayApplyTwice: boolean;
   readonly deadlineMs: number;
-  /** How many endpoints there are. */
+  /** The number of endpoints. */
   readonly servers: number;
 }
 
@@ -35,11 +38,11 @@ export class Attempts {
   #made = 0;
   #failures = 0;
   #late = 0;
-  /** Refusals by learners since the last failure of another kind. */
+  /** The number of consecutive refusals by learners. */
   #learners = 0;
-  /** Some attempt may have taken effect. */
+  /** Whether any attempt may have taken effect. */
   #isOpen = false;
-  /** The last failure that says more than that time ran out. */
+  /** The last failure other than a timeout. */
   #reason: Failure | null = null;
 
   constructor(plan: Plan) {
@@ -50,7 +53,7 @@ export class Attempts {
     return this.#startAt + this.#plan.deadlineMs - performance.now();
   }
 
-  /** The deadline of the next attempt. */
+  /** The timeout of the next attempt. */
   get nextMs(): number {
     const { leftMs } = this;
     if (!this.#repeatsOpenWrite) return leftMs;
@@ -62,14 +65,14 @@ export class Attempts {
     );
   }
 
-  /** A pause comes once all endpoints have failed in turn, each time twice as long. */
+  /** The backoff before the next attempt. It applies after each round over all endpoints, and doubles each time. */
   get pauseMs(): number {
     const rounds = this.#made / this.#plan.servers;
     if (!Number.isInteger(rounds)) return 0;
     return Math.min(PAUSE_MS_MIN * 2 ** (rounds - 1), PAUSE_MS_MAX, this.leftMs);
   }
 
-  /** Notes a failure, and says whether the call may be repeated. */
+  /** Records a failure, and returns whether the call may be retried. */
   failed(failure: Failure): boolean {
     const isOpen = this.#mayHaveEffect(failure);
     this.#isOpen ||= isOpen;
@@ -86,7 +89,7 @@ export class Attempts {
     return isPassing(failure) && (!isOpen || this.#repeatsOpenWrite);
   }
 
-  /** What the caller is told after the last failure. The outcome speaks for all attempts. */
+  /** The error for the caller after the last failure. Its outcome covers all attempts. */
   errorOf(last: Failure, endpoint: string, signal?: AbortSignal): ClientError {
     const { writes } = this.#plan;
     const named = last.isLate ? (this.#reason ?? last).outOfTime() : last;

@@ -1,26 +1,28 @@
-// The token of a user: fetched before the first call, and again when a server says that it has ended.
+// Manages a user's auth token: fetched before the first call, and again when a server rejects it as expired.
 
 import { Code, etcdErrors } from '../../api/errors.ts';
 import { ClientError, OLD_TOKEN } from '../client-error.ts';
 
-/** Read again at each sign-in: a getter can give a password that has changed. */
+/** The user's credentials. They are read again at each authentication, so a getter can supply a rotated password. */
 export interface ClientAuth {
   /** The name of a user of the cluster. */
   readonly username: string;
-  /** It travels as plain text unless the endpoints are https. */
+  /** The password. It is sent in plain text unless the endpoints use https. */
   readonly password: string;
 }
 
 type Fields = Readonly<Record<string, string>>;
 
-/** The metadata of calls under one token. Calls share these objects, so a connection encodes their headers once. */
+/** The gRPC metadata for one auth token. Calls share these objects, so a connection encodes their headers once. */
 export interface Pass {
   readonly plain: Fields;
-  /** A member without a leader refuses such a call at once, and another member can be asked. */
+  /** Adds `hasleader`, so that a member without a leader refuses the call at once and another member can be tried. */
   readonly withLeader: Fields;
 }
 
-/** Without a token "user name is empty" means that authentication was switched on meanwhile. */
+/**
+ * The errors for an expired token. Without a token, "user name is empty" means that authentication was just enabled.
+ */
 const ENDED = [
   ': invalid auth token',
   ': user name is empty',
@@ -28,13 +30,18 @@ const ENDED = [
   OLD_TOKEN,
 ];
 
-/** What stands before the reason differs between calls, watches and snapshots. */
+/**
+ * Whether the server rejected the token. Matches the suffix, because calls, watches and snapshots use different
+ * prefixes.
+ */
 export function isTokenRefusal(text: string): boolean {
   return ENDED.some(reason => text.endsWith(reason));
 }
 
 export class SignIn {
-  /** For the call that signs in: a server refuses even that one with a token that has ended. */
+  /**
+   * Metadata without a token, for the Authenticate call: a server refuses even that call if it has an expired token.
+   */
   readonly anonymous: Pass;
   readonly #fetchToken: ((deadlineMs: number) => Promise<string>) | null;
   #pass: Pass | null;
@@ -47,12 +54,12 @@ export class SignIn {
     this.#pass = fetchToken === null ? this.anonymous : null;
   }
 
-  /** Null while the client has to sign in. */
+  /** The current metadata; null while the client has to authenticate. */
   get pass(): Pass | null {
     return this.#pass;
   }
 
-  /** All waiting calls share one sign-in, for checking a password costs a server much time. */
+  /** Fetches a new token. Waiting calls share one request, because checking a password is expensive for the server. */
   renew(deadlineMs: number): Promise<void> {
     this.#fetching ??= this.#fetch(deadlineMs).finally(() => {
       this.#fetching = null;
@@ -60,7 +67,7 @@ export class SignIn {
     return this.#fetching;
   }
 
-  /** Drops a pass that a server has refused. False when no other one can be had. */
+  /** Discards a token that a server has rejected. Returns false if the client can't get another one. */
   drop(refused: Pass): boolean {
     if (refused === this.anonymous) return false;
     if (this.#pass === refused) this.#pass = null;
@@ -82,7 +89,7 @@ function passOf(plain: Fields): Pass {
   let withLeader: Fields = { hasleader: 'true', ...plain };
   return {
     plain,
-    // A program may change its own metadata while it runs, to give a new token for example.
+    // A program may change its own metadata at run time, for example to supply a new token.
     get withLeader() {
       for (const name in plain) {
         if (plain[name] !== withLeader[name]) withLeader = { hasleader: 'true', ...plain };

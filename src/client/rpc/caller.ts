@@ -1,4 +1,4 @@
-// Makes one call, signed in, over as many endpoints and attempts as attempts.ts allows.
+// Makes authenticated calls, with the retries and failover that attempts.ts allows.
 
 import { Code } from '../../api/errors.ts';
 import { toBytes } from '../../api/proto-writer.ts';
@@ -15,7 +15,7 @@ import { CLOSED, Failure } from './failure.ts';
 import { firstOrSecond } from './hedged-read.ts';
 import { type Outgoing, send } from './send.ts';
 
-/** Settings of one call; what is left out comes from the client. */
+/** The settings of one call. Omitted values default to those of the client. */
 export interface CallSettings {
   /** For the whole call, retries included. Default: the client's `deadlineMs`. */
   readonly deadlineMs?: number;
@@ -39,16 +39,16 @@ export interface RepeatSettings extends CallSettings {
 }
 
 export interface WriteSettings extends RepeatSettings {
-  /** The number of a write in its session: with it, the write may be repeated. */
+  /** The write's session id and sequence number, which make it safe to retry. */
   readonly session?: string;
 }
 
 export interface OpenStream {
   readonly stream: ClientStream;
   readonly endpoint: string;
-  /** Makes the next calls go to another server. */
+  /** Makes later calls go to another server. */
   leave(): void;
-  /** The server has refused the token of this stream. False when the client has no user to sign in as. */
+  /** Discards the stream's token after the server rejected it. Returns false if the client has no credentials. */
   dropToken(): boolean;
 }
 
@@ -65,13 +65,13 @@ export interface CallerDefaults {
   readonly auth?: ClientAuth | undefined;
 }
 
-/** A new JWT is old at once when users or roles change meanwhile. */
+/** Several tries, because a new JWT is already stale if users or roles changed while it was issued. */
 const SIGN_INS_MAX = 5;
 const LAST_ATTEMPT_MS_MIN = 5;
 const NEED_NO_TOKEN: ReadonlySet<string> = new Set([calls.authenticate.path, calls.health.path]);
 
 export class Caller {
-  /** The deadline of calls that name none. */
+  /** The deadline of calls that set none. */
   readonly deadlineMs: number;
   readonly #endpoints: EndpointList;
   readonly #signIn: SignIn;
@@ -83,7 +83,7 @@ export class Caller {
     this.#signIn = new SignIn(metadata, auth ? ms => this.#tokenOf(auth, ms) : null);
   }
 
-  /** Asks whichever endpoint answers. */
+  /** Makes a call on the current endpoint, and fails over to the others. */
   async call<Q, A>(call: Call<Q, A>, request: Q, settings: WriteSettings = {}): Promise<A> {
     const { signal, session } = settings;
     const outgoing = { call, bytes: toBytes(call.encode, request), signal };
@@ -103,7 +103,7 @@ export class Caller {
     }
   }
 
-  /** Asks this endpoint, once. It needs no leader. */
+  /** Makes a call on one endpoint, without retries. The server does not need a leader. */
   async callAt<Q, A>(
     address: string | undefined,
     call: Call<Q, A>,
@@ -123,8 +123,8 @@ export class Caller {
   }
 
   /**
-   * Streams without a deadline, each to the endpoint that is in use then. Servers end them when they
-   * have no leader, for others may have one.
+   * Returns a connector for streams without a deadline, each opened to the then-current endpoint. A server that loses
+   * its leader ends these streams, so that the client can move to another server.
    */
   streams(path: string): StreamConnector {
     return {
@@ -138,7 +138,7 @@ export class Caller {
     };
   }
 
-  /** A stream to one server, which needs no leader for it. */
+  /** Opens a stream to one server, which does not need a leader. */
   async streamAt(
     address: string | undefined,
     path: string,
@@ -152,7 +152,7 @@ export class Caller {
     return this.#open(endpoint, path, pass, { deadlineMs, metadata: pass.plain });
   }
 
-  /** Calls in flight fail now; those to come, at once. */
+  /** Fails the calls in flight, and all later calls. */
   close(): void {
     this.#closed = true;
     this.#endpoints.close();
@@ -181,7 +181,7 @@ export class Caller {
     });
   }
 
-  /** Resolves when the next attempt is due; throws the call's error when there is none. */
+  /** Waits out the backoff before the next attempt, or throws the call's error if there is to be no retry. */
   async #beforeNext(
     attempts: Attempts,
     failure: Failure,
@@ -193,12 +193,12 @@ export class Caller {
     const { pauseMs } = attempts;
     if (goesOn && pauseMs > 0) await pause(pauseMs, signal);
     if (!goesOn || signal?.aborted) throw attempts.errorOf(failure, endpoint.address, signal);
-    // A timer may fire a little early, and an attempt without time would only leave the outcome open.
+    // A timer may fire slightly early, and an attempt with no time left would only make the outcome unknown.
     if (attempts.leftMs < LAST_ATTEMPT_MS_MIN)
       throw attempts.errorOf(failure.outOfTime(), endpoint.address);
   }
 
-  /** Asks with the token of the moment, and again with a new one when the server refuses that. */
+  /** Makes an attempt with the current token, and repeats it with a new token if the server rejects that one. */
   async #signedIn<A>(
     { call, signal }: Outgoing<A>,
     attempts: Attempts,
@@ -214,11 +214,11 @@ export class Caller {
     }
   }
 
-  /** Signs in if need be. A failure of that is the failure of a call that was never sent. */
+  /** Authenticates if necessary. If that fails, the call counts as never sent. */
   async #pass(leftMs: number, signal: AbortSignal | undefined): Promise<Pass | Failure> {
     try {
       while (this.#signIn.pass === null) {
-        // Other calls share this sign-in, so a call with little time must not cut it short.
+        // Other calls share this authentication, so a call with a short deadline must not cut it short.
         await within(
           this.#signIn.renew(Math.max(leftMs, this.deadlineMs)),
           leftMs + REASON_MS,
@@ -233,7 +233,7 @@ export class Caller {
   }
 
   async #tokenOf({ username: name, password }: ClientAuth, deadlineMs: number): Promise<string> {
-    // A sign-in goes through the log, and is lost with a leader as a write is. Leases can't wait for its whole deadline.
+    // Authentication goes through the log, so a leader change can lose it like a write. Retry early: leases can't wait.
     const settings = { deadlineMs, repeat: 'always' } as const;
     return (await this.call(calls.authenticate, { name, password }, settings)).token;
   }

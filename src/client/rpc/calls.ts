@@ -1,4 +1,4 @@
-// The calls of the API that this client makes: path, codecs, and whether a repeated one could do harm.
+// The RPCs that this client makes, each with its path, its codecs, and whether it is safe to retry.
 
 import * as users from '../../api/auth-codec.ts';
 import * as roles from '../../api/auth-roles-codec.ts';
@@ -26,7 +26,7 @@ export interface Call<Request, Response> {
   readonly isLocal?: (request: Request) => boolean;
 }
 
-/** Also for a write of which a second one changes nothing. */
+/** Defines a call that is safe to retry: a read, or an idempotent write. */
 function repeatable<Q, A>(
   { path }: Method,
   encode: Call<Q, A>['encode'],
@@ -60,7 +60,7 @@ export const calls = {
   txn: write(methods.kv.txn, encodeTxnRequest, decodeTxnResponse),
   repeatableTxn: repeatable(methods.kv.txn, encodeTxnRequest, decodeTxnResponse, isLocalTxn),
   append: write(methods.store.append, store.encodeAppendRequest, store.decodeAppendResponse),
-  /** A session too many is forgotten like any other. */
+  /** Safe to retry: an extra session is eventually evicted like any other. */
   openSession: repeatable(
     methods.store.openSession,
     encodeEmptyRequest,
@@ -98,7 +98,7 @@ export const calls = {
   memberPromote: write(methods.cluster.memberPromote, cluster.encodeMemberPromoteRequest, members),
 
   moveLeader: write(methods.maintenance.moveLeader, maintenance.encodeMoveLeaderRequest, nothing),
-  /** To finish what is finished changes nothing. */
+  /** Safe to retry: finishing an upgrade is idempotent. */
   upgrade: repeatable(
     methods.upgrades.upgrade,
     store.encodeUpgradeRequest,

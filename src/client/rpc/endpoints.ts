@@ -1,6 +1,5 @@
-// The servers a client knows, and the connection to each. Calls go to one of them until it fails
-// and then to the next. A connection is opened at the first call, and again at the first call after
-// it was lost.
+// The client's endpoints, and the connection to each. Calls go to one endpoint until it fails, and then to the next. A
+// connection is opened at the first call, and reopened at the first call after it was lost.
 
 import { Code } from '../../api/errors.ts';
 import { GrpcChannel, KEEP_ALIVE_MS } from '../../grpc/client/channel.ts';
@@ -31,7 +30,7 @@ export class Endpoint {
     return this.#channel;
   }
 
-  /** A server does not tell how many pings it allows, only that these were too many. */
+  /** Pings less often after `too_many_pings`. A server does not say which rate it allows. */
   #pingLess(): void {
     const { keepAliveMs = KEEP_ALIVE_MS } = this.#options;
     this.#options = { ...this.#options, keepAliveMs: Math.min(4 * keepAliveMs, KEEP_ALIVE_MS_MAX) };
@@ -50,7 +49,7 @@ export class EndpointList {
   readonly #tls: ClientTls | undefined;
   #current = 0;
 
-  /** Throws a ClientError for an empty list and for what is not an endpoint. */
+  /** Throws a ClientError for an empty list or a malformed endpoint. */
   constructor(endpoints: readonly string[], options: ChannelOptions, tls?: ClientTls) {
     if (endpoints.length === 0) throw invalid('no endpoints given');
     this.#tls = tls;
@@ -65,7 +64,7 @@ export class EndpointList {
     return this.all[this.#current]!;
   }
 
-  /** The endpoint of this name, in any of the forms in which one can be given. */
+  /** Looks up an endpoint by its address, in any accepted form. */
   get(endpoint: string): Endpoint {
     const address = addressOf(endpoint, this.#tls !== undefined);
     const found = this.all.find(one => one.address === address);
@@ -77,7 +76,7 @@ export class EndpointList {
     return this.all[(this.all.indexOf(endpoint) + 1) % this.all.length]!;
   }
 
-  /** Uses these URLs of members beside the given endpoints, which stay: members may advertise what a client can't reach. */
+  /** Adds the members' URLs to the configured endpoints. Those are kept, because advertised URLs may be unreachable. */
   follow(urls: readonly string[]): void {
     const { current, all: before } = this;
     const addresses = new Set(urls.flatMap(url => this.#usable(url)));
@@ -93,9 +92,9 @@ export class EndpointList {
 
   #usable(url: string): string[] {
     const given = this.#given.map(endpoint => endpoint.address);
-    // Passwords and values must not travel as plain text because a member also serves so.
+    // Do not downgrade to plain text just because a member also advertises an http URL.
     if (given.every(isSecure) && !isSecure(url)) return [];
-    // The "localhost" of a remote member is another machine, and the server here may be of another cluster.
+    // A remote member's "localhost" is not this machine, where a server of another cluster may be listening.
     if (THIS_MACHINE.test(url) && !given.some(address => THIS_MACHINE.test(address))) return [];
     try {
       return [addressOf(url)];
@@ -104,7 +103,7 @@ export class EndpointList {
     }
   }
 
-  /** Turns to the next endpoint, unless another call that failed at this one has done so already. */
+  /** Fails over to the next endpoint, unless another call that failed on the same endpoint has done so already. */
   leave(failed: Endpoint): void {
     if (this.current === failed) this.#current = (this.#current + 1) % this.all.length;
   }
@@ -122,8 +121,8 @@ function isSecure(address: string): boolean {
 }
 
 /**
- * 'http://host:2379' or 'host:2379', IPv6 hosts in brackets, to host:port; https:// stays. What has no
- * scheme is reached by TLS if `secure`.
+ * Normalizes 'http://host:2379' or 'host:2379' (IPv6 hosts in brackets) to host:port, and keeps an https:// prefix. An
+ * endpoint without a scheme uses TLS if `secure` is set.
  */
 export function addressOf(endpoint: string, secure = false): string {
   const parts = /^(?:(\w+):\/\/)?((?:\[[0-9a-fA-F:.]+\]|[^:[\]/\s@]+):(\d{1,5}))\/?$/.exec(

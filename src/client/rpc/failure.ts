@@ -1,14 +1,14 @@
-// One failed attempt of a call: whether another attempt may help, and what the caller is told.
+// One failed attempt of a call: whether a retry may help, and which error the caller gets.
 
 import { Code, etcdErrors, plainErrors } from '../../api/errors.ts';
 import { RESET_BY_SERVER } from '../../grpc/client/calls.ts';
 import { ClientError, DROPPED, outcomeOf } from '../client-error.ts';
 
 export const ABORTED = 'the call was aborted';
-/** What a call is told that comes too late. */
+/** The error text for calls on a closed client. */
 export const CLOSED = 'the client is closed';
 
-/** The fault is that of one server, a proxy or the moment, and not of the request. */
+/** Whether a failure is transient: caused by one server, a proxy or a temporary condition, not by the request. */
 export function isPassing({
   code,
   message,
@@ -23,7 +23,7 @@ export function isPassing({
 export class Failure {
   readonly code: number;
   readonly message: string;
-  /** false: surely no server has seen the request. */
+  /** False if no server can have received the request. */
   readonly sent: boolean;
 
   constructor(code: number, message: string, sent: boolean) {
@@ -41,7 +41,9 @@ export class Failure {
     return this.message === etcdErrors.notSupportedForLearner.text;
   }
 
-  /** A server that is gone, without leader or mute: the next call should try another. */
+  /**
+   * Whether the next call should try another server, because this one is down, unresponsive, leaderless or a learner.
+   */
   get leavesEndpoint(): boolean {
     return isPassing(this) || this.isLate || this.isOfLearner;
   }
@@ -51,7 +53,7 @@ export class Failure {
     return new ClientError({ code: this.code, text: this.message, outcome, endpoint });
   }
 
-  /** Given up by its caller; what was in the way before is worth telling. */
+  /** The error for a call that its caller aborted. It includes the previous failure, if there was one. */
   aborted(writes: boolean, endpoint: string, { reason }: AbortSignal): ClientError {
     const text = this.code === Code.CANCELED ? ABORTED : `${ABORTED} (${this.message})`;
     const error = new Failure(Code.CANCELED, text, this.sent).toError(writes, endpoint);
@@ -59,7 +61,10 @@ export class Failure {
     return error;
   }
 
-  /** The deadline has passed after this failure. An overloaded server keeps its code, by which programs slow down. */
+  /**
+   * The error when the deadline passes after this failure. "Too many requests" keeps its code, so that programs back
+   * off.
+   */
   outOfTime(): Failure {
     if (this.isLate || this.message === etcdErrors.tooManyRequests.text) return this;
     const { code, text } = plainErrors.deadlineExceeded;

@@ -1,5 +1,5 @@
-// A read that has no answer after half of its time goes to a second server as well: the first one may hang, or have
-// lost its peers a moment ago. It may also just be slow, so it is not given up.
+// Hedged reads: a read that is unanswered after half its deadline is also sent to a second server. The first may be
+// hung or newly partitioned. It may also just be slow, so its request is not cancelled.
 
 import { systemClock } from '../../base/system-clock.ts';
 import { Failure, isPassing } from './failure.ts';
@@ -8,7 +8,7 @@ const RETRY_MS = 100;
 
 export interface HedgedRead<A> {
   ask(deadlineMs: number): Promise<A | Failure>;
-  /** Its answer came first. */
+  /** Called if the second server answered first. */
   won(): void;
 }
 

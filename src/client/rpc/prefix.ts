@@ -1,4 +1,4 @@
-// Calls in a namespace: its prefix goes before each key of a request, and is taken from each key of an answer.
+// Calls in a namespace: the prefix is added to each key of a request, and removed from each key of a response.
 
 import type { KeyValue } from '../../api/common.ts';
 import type { RequestOp, TxnRequest, TxnResponse } from '../../api/kv.ts';
@@ -49,7 +49,7 @@ export function joined(prefix: Uint8Array, key: Uint8Array): Uint8Array {
   return whole;
 }
 
-/** A range without an end stops where the namespace does. */
+/** Adds the prefix to a request's keys. A range without an upper bound ends where the namespace ends. */
 export function prefixed<T extends Keyed>(prefix: Uint8Array, request: T): T {
   if (prefix.length === 0) return request;
   const { key, rangeEnd } = request;

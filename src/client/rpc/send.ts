@@ -46,7 +46,7 @@ function abortable(
   return new Promise((resolve, reject) => {
     let call: ClientCall | null = null;
     const forget = onAbort(signal, () => call?.cancel());
-    // The callback may come before there is a call.
+    // The callback may run before `call` is assigned.
     call = channel.unary(path, bytes, options, (error, answer) => {
       forget();
       if (answer === null) reject(error);

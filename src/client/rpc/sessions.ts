@@ -1,7 +1,7 @@
-// Numbers the writes of a client, so that each takes effect once however often it is sent (proto/kontiki.proto).
+// Numbers a client's writes in sessions, so that each takes effect once however often it is sent (proto/kontiki.proto).
 //
-// A session has room for a few writes at a time, so a busy client has several. Servers without sessions, etcd's
-// own, get writes as they always did.
+// A session allows only a few writes in flight, so a busy client opens several. Servers without sessions, such as etcd,
+// get plain writes.
 
 import { Code, kontikiErrors } from '../../api/errors.ts';
 import { SESSION_WRITES_MAX } from '../../api/store.ts';
@@ -12,7 +12,7 @@ import type { Caller, CallSettings, RepeatSettings } from './caller.ts';
 import { type Call, calls } from './calls.ts';
 
 const SESSIONS_MAX = 16;
-/** After an update of all members there may be sessions where there were none. */
+/** How soon to check again whether the servers support sessions, which they may after an upgrade. */
 const ASK_AGAIN_MS = 60_000;
 
 interface Place {
@@ -25,7 +25,7 @@ export class Sessions {
   readonly #sessions: SessionNumbers[] = [];
   #opening: Promise<void> | null = null;
   #missingUntil = Number.NEGATIVE_INFINITY;
-  /** Writes that wait for a place, in order. */
+  /** The writes that wait for a free slot in a session, oldest first. */
   readonly #waiting = new Set<() => void>();
 
   constructor(caller: Caller, isUsed: boolean) {
@@ -33,7 +33,7 @@ export class Sessions {
     if (!isUsed) this.#missingUntil = Number.POSITIVE_INFINITY;
   }
 
-  /** Makes a write that takes effect once, or not at all; only its last failure can leave it open which. */
+  /** Makes a write that takes effect at most once. The outcome is unknown only if the call finally fails. */
   async write<Q, A>(call: Call<Q, A>, request: Q, settings: RepeatSettings): Promise<A> {
     if (performance.now() < this.#missingUntil) return this.#caller.call(call, request, settings);
     const endAt = performance.now() + (settings.deadlineMs ?? this.#caller.deadlineMs);
@@ -50,7 +50,7 @@ export class Sessions {
           throw error;
         }
         this.#forget(session);
-        // Only what certainly had no effect may go on in another session.
+        // Only a write that certainly had no effect may be retried in another session.
         if (error.outcome === 'unknown' && settings.repeat !== 'always') throw error;
       } finally {
         session.release(number);
@@ -59,7 +59,7 @@ export class Sessions {
     }
   }
 
-  /** Null where there are no sessions. */
+  /** Reserves a sequence number in a session. Returns null if the servers do not support sessions. */
   async #place({ deadlineMs, signal }: CallSettings): Promise<Place | null> {
     const endAt = performance.now() + deadlineMs!;
     for (;;) {
@@ -93,7 +93,7 @@ export class Sessions {
     }
   }
 
-  /** Resolves when there may be room. */
+  /** Resolves when a slot may have become free. */
   async #room(leftMs: number, signal: AbortSignal | undefined): Promise<void> {
     let wake = () => {};
     const woken = new Promise<void>(resolve => {

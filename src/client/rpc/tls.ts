@@ -13,7 +13,7 @@ import { trustedAuthorities } from '../../tls/trust.ts';
 export interface ClientTls {
   /** The root or intermediate CAs that may vouch for a server. Default: those that Node.js knows. */
   readonly ca?: SecureContextOptions['ca'];
-  /** This client's certificate, for servers that ask. */
+  /** This client's certificate, for servers that require one. */
   readonly cert?: SecureContextOptions['cert'];
   /** The private key of `cert`. */
   readonly key?: SecureContextOptions['key'];
@@ -52,7 +52,9 @@ function normalized<T>(value: T): T {
   return isText ? (normalizePem(value) as T) : value;
 }
 
-/** Files that are being replaced may not belong together for a moment: the next connection reads them again. */
+/**
+ * The error for unusable credentials. During a rotation they may briefly mismatch; the next connection rereads them.
+ */
 function unusable(error: unknown): Error {
   const { reason, message } = error as { readonly reason?: string; readonly message: string };
   return new Error(

@@ -1,5 +1,6 @@
-// Streams that are opened to find the watch whose message is too large. One that lasts has no such watch, and gives
-// its watches back: servers and proxies limit streams, and all other calls would wait for one.
+// Temporary streams, used to isolate the watch whose message is too large. A trial stream that survives has no such
+// watch, and its watches return to the shared stream: servers and proxies limit the number of streams, and other calls
+// would have to wait for one.
 
 import type { Subscriber, WatchStream } from './watch-stream.ts';
 
@@ -26,7 +27,7 @@ export class TrialStreams {
     this.#unanswered.add(stream);
   }
 
-  /** A trial begins with the server's first answer: until then the stream may wait for its turn. */
+  /** Starts the trial's timer at the server's first response. Until then the stream may be waiting for a free slot. */
   answered(stream: WatchStream, first: Subscriber): void {
     if (!this.#unanswered.delete(stream)) return;
     const ms = this.#trialMs.get(first) ?? TRIAL_MS_MIN;

@@ -1,4 +1,4 @@
-// One stream to a server that carries many watches, told apart by ids that the client chooses.
+// One gRPC stream that multiplexes many watches, identified by ids that the client chooses.
 
 import { Code } from '../../api/errors.ts';
 import { ProtoError } from '../../api/proto-error.ts';
@@ -9,14 +9,14 @@ import { encodeWatchRequest } from '../../api/watch-request-codec.ts';
 import { ClientError } from '../client-error.ts';
 import type { OpenStream } from '../rpc/caller.ts';
 
-/** A watch as its stream sees it. */
+/** The interface through which a stream serves one watch. */
 export interface Subscriber {
-  /** From the first revision that it has not got yet. */
+  /** Returns the create request, starting at the first revision that the watch has not received. */
   request(): WatchCreateRequest;
   received(response: WatchResponse): void;
-  /** It has lost its server, and will get another one. */
+  /** Called when the watch has lost its server. It will be resumed on another. */
   interrupted(error: ClientError): void;
-  /** For good. Null: the client is closed. */
+  /** Called when the watch has ended permanently. The error is null if the client was closed. */
   ended(error: ClientError | null): void;
 }
 
@@ -24,7 +24,7 @@ export interface StreamEvents {
   created(subscriber: Subscriber): void;
   /** The server has refused or ended one watch. */
   canceled(subscriber: Subscriber, response: WatchResponse): void;
-  /** The server gives ids of its own, as etcd's gRPC proxy does, and not in the order of the requests. */
+  /** Called if the server assigns its own watch ids, out of request order, as etcd's gRPC proxy does. */
   ignoresIds(): void;
   unreadable(error: ClientError): void;
   lost(error: ClientError): void;
@@ -32,7 +32,7 @@ export interface StreamEvents {
 
 /** Far from the ids that servers choose, which count from 0. */
 const FIRST_ID = 2 ** 40;
-/** Of a refusal, and of what concerns the whole stream. */
+/** The watch id in a refusal, and in responses about the whole stream. */
 const NO_ID = -1;
 
 export class WatchStream {
@@ -41,7 +41,7 @@ export class WatchStream {
   readonly #events: StreamEvents;
   readonly #byId = new Map<number, Subscriber>();
   readonly #ids = new Map<Subscriber, number>();
-  /** Ids whose creation has no answer yet, oldest first. */
+  /** The ids of unanswered create requests, oldest first. */
   readonly #asked = new Set<number>();
   #nextId = FIRST_ID;
 
@@ -60,7 +60,7 @@ export class WatchStream {
     return [...this.#ids.keys()];
   }
 
-  /** It has carried one watch only, so all answers are for that one. */
+  /** Whether the stream has only ever carried one watch, so that all responses belong to that watch. */
   get isSingle(): boolean {
     return this.#nextId === FIRST_ID + 1;
   }
@@ -73,7 +73,7 @@ export class WatchStream {
     this.#send({ kind: 'create', create: { ...subscriber.request(), watchId } });
   }
 
-  /** The stream ends with its last watch. */
+  /** Removes a watch, and closes the stream if that was its last. */
   remove(subscriber: Subscriber): void {
     const watchId = this.#ids.get(subscriber)!;
     this.#ids.delete(subscriber);
@@ -102,7 +102,7 @@ export class WatchStream {
     subscriber.received(response);
   }
 
-  /** The id of the watch whose creation this answers. A refusal names none, but answers come in order. */
+  /** Returns the id of the watch that a create response is for. A refusal has no id, but responses arrive in order. */
   #answered({ watchId }: WatchResponse): number {
     const [oldest = NO_ID] = this.#asked;
     const id = watchId === NO_ID ? oldest : watchId;

@@ -1,5 +1,5 @@
-// Changes as they are made, as an async iterator. A watch outlives its connection: it goes on at the next
-// endpoint after the last revision that it has handed out, so every change comes once and in order.
+// A watch, as an async iterator of changes. If its connection is lost, it resumes on the next endpoint after the last
+// revision that it received, so every change is delivered once and in order.
 
 import type { Event, KeyValue, ResponseHeader } from '../../api/common.ts';
 import { EventType } from '../../api/common.ts';
@@ -45,22 +45,22 @@ export interface WatchOptions {
   readonly signal?: AbortSignal;
 }
 
-/** What a watch needs of its client. */
+/** The client operations that a watch needs. */
 export interface WatchHost {
-  /** Has a server send its changes. */
+  /** Starts or resumes the watch on a server. */
   add(subscriber: Subscriber): void;
-  /** Stops them until it is added again. */
+  /** Stops the watch until add() is called again. */
   suspend(subscriber: Subscriber): void;
   remove(subscriber: Subscriber): void;
 }
 
 /**
- * With this many updates and bytes that its reader has not taken, a watch is suspended. It shares its stream, so
- * pausing that would hold up other watches and locks.
+ * A watch is suspended once this many updates and bytes are unread. Its stream is shared, so pausing the stream would
+ * block other watches and locks.
  */
 const HELD_UPDATES_MAX = 64;
 const HELD_BYTES_MAX = 1024 * 1024;
-/** What an event takes in memory beside its key and value. */
+/** The memory that an event takes in addition to its key and value. */
 const EVENT_BYTES = 200;
 
 type Taker = {
@@ -72,11 +72,11 @@ export class Watch implements AsyncIterableIterator<WatchUpdate>, AsyncDisposabl
   readonly #host: WatchHost;
   readonly #options: WatchOptions;
   readonly #subscriber: Subscriber;
-  /** The length of the namespace, which the reader does not see. */
+  /** The length of the namespace's prefix, which is removed from keys. */
   readonly #prefixBytes: number;
   #forget = () => {};
   #begun: (error: ClientError | null) => void = () => {};
-  /** The first revision not told yet; 0 before the server has said where the watch begins. */
+  /** The next revision to receive; 0 until the server has said where the watch starts. */
   #next: number;
   readonly #held: WatchUpdate[] = [];
   #heldBytes = 0;
@@ -85,7 +85,7 @@ export class Watch implements AsyncIterableIterator<WatchUpdate>, AsyncDisposabl
   #isConnected: boolean | null = null;
   readonly #takers: Taker[] = [];
   #parts: Event[] = [];
-  /** Null while the watch goes on. */
+  /** Null while the watch is active. */
   #end: { readonly error: ClientError | null } | null = null;
   /**
    * Resolves when a server has accepted the watch, so that all later changes are delivered, or when the watch ends.
@@ -123,7 +123,7 @@ export class Watch implements AsyncIterableIterator<WatchUpdate>, AsyncDisposabl
     return new Promise((resolve, reject) => this.#takers.push({ resolve, reject }));
   }
 
-  /** Ends the watch. What is here and was not taken is dropped. */
+  /** Ends the watch, and drops unread updates. */
   return(): Promise<IteratorResult<WatchUpdate, undefined>> {
     this.#held.length = 0;
     this.#finish(null);
@@ -138,7 +138,7 @@ export class Watch implements AsyncIterableIterator<WatchUpdate>, AsyncDisposabl
     await this.return();
   }
 
-  /** An error is told once; after it the iterator is done. */
+  /** Returns the iterator's final result. An error is thrown once; after that the iterator is done. */
   #last(error: ClientError | null): Promise<IteratorResult<WatchUpdate, undefined>> {
     this.#end = { error: null };
     return error === null
@@ -157,9 +157,9 @@ export class Watch implements AsyncIterableIterator<WatchUpdate>, AsyncDisposabl
 
   #created({ header }: WatchResponse): void {
     this.#parts = [];
-    // A watch from now on begins after this revision, on whatever server it goes on.
+    // Fix the start revision now, so that the watch can resume from it on any server.
     if (this.#next === 0) this.#next = (header?.revision ?? 0) + 1;
-    // Later, so that a callback that throws can't break the connection.
+    // Deferred, so that a callback that throws can't break the connection.
     if (this.#isConnected !== true) queueMicrotask(() => this.#options.onConnect?.(header));
     this.#isConnected = true;
     this.#begun(null);
@@ -209,12 +209,14 @@ export class Watch implements AsyncIterableIterator<WatchUpdate>, AsyncDisposabl
   }
 }
 
-/** The changes that a watch or a read asks for are no longer in the store. */
+/** Whether the error means that the revision requested by a watch or read has been compacted. */
 export function isCompacted(error: unknown): boolean {
   return error instanceof ClientError && error.text.startsWith(etcdErrors.compacted.text);
 }
 
-/** Throws a TypeError now for what could not be encoded later, when no caller is there to catch it. */
+/**
+ * Builds the create request. Test-encodes it, so that bad options throw a TypeError now, while the caller can catch it.
+ */
 function requestOf({ startRevision = 0, prevKv = false, without }: WatchOptions) {
   const filters =
     without === undefined
@@ -222,7 +224,7 @@ function requestOf({ startRevision = 0, prevKv = false, without }: WatchOptions)
       : { put: [WatchFilter.NOPUT], delete: [WatchFilter.NODELETE] }[without];
   if (filters === undefined)
     throw new TypeError(`without must be 'put' or 'delete', not ${without}`);
-  // Notices of progress move a quiet watch past compactions, so that it can go on at another server.
+  // Progress notifications move an idle watch past compactions, so that it can resume on another server.
   const request = {
     startRevision,
     prevKv,

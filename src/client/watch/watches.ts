@@ -1,5 +1,5 @@
-// Keeps all watches of a client on a server. They share one stream, for servers and proxies limit streams, and
-// each stream costs etcd memory. When the stream is lost they go on together at the next endpoint.
+// Keeps all watches of a client connected. They share one stream, because servers and proxies limit streams, and each
+// stream costs etcd memory. If the stream is lost, they resume together on the next endpoint.
 
 import { Code, etcdErrors } from '../../api/errors.ts';
 import type { WatchResponse } from '../../api/watch.ts';
@@ -13,9 +13,11 @@ import { type Subscriber, WatchStream } from './watch-stream.ts';
 
 const RETRY_MS_MIN = 25;
 const RETRY_MS_MAX = 1000;
-/** For one watch in a row. The first refusal may be of a token that was replaced since, by one that is old as well. */
+/** The most consecutive authentications for one watch. After a rejected token, its replacement may be stale too. */
 const SIGN_INS_MAX = 3;
-/** Ends of a stream after which another server, or the same one later, can go on. Proxies end idle ones in all these ways. */
+/**
+ * Status codes after which a watch can resume, on another server or later. Proxies end idle streams with all of them.
+ */
 const PASSING: ReadonlySet<number> = new Set([
   Code.CANCELED,
   Code.UNKNOWN,
@@ -25,14 +27,17 @@ const PASSING: ReadonlySet<number> = new Set([
 
 export class Watches implements WatchHost {
   readonly #connector: StreamConnector;
-  /** All watches, with their streams. One that waits or is suspended has none. */
+  /** The stream of each watch; null for a watch that is waiting or suspended. */
   readonly #places = new Map<Subscriber, WatchStream | null>();
   readonly #waiting = new Set<Subscriber>();
   readonly #signIns = new WeakMap<Subscriber, number>();
   readonly #trials = new TrialStreams(subscriber => this.add(subscriber));
-  /** Waiting watches that get a trial stream for each group. Mixed with others, their search would begin again. */
+  /**
+   * Groups of waiting watches that each get their own trial stream. Mixing them with others would restart the
+   * bisection.
+   */
   readonly #apart: (readonly Subscriber[])[] = [];
-  /** Takes new watches. A stream whose token has ended takes none, but keeps those that it has. */
+  /** The stream for new watches. A stream whose token has expired keeps its watches, but gets no new ones. */
   #current: WatchStream | null = null;
   #sharesStreams = true;
   #retry: NodeJS.Timeout | null = null;
@@ -141,7 +146,9 @@ export class Watches implements WatchHost {
     this.#failed(stream.subscribers, error);
   }
 
-  /** A message that is too large ends its stream and names no watch. Halving finds that watch with few streams. */
+  /**
+   * An oversized message ends its stream without identifying the watch. Bisection finds that watch with few streams.
+   */
   #split(subscribers: readonly Subscriber[]): void {
     const middle = subscribers.length >> 1;
     this.#apart.push(subscribers.slice(0, middle), subscribers.slice(middle));
@@ -177,7 +184,7 @@ export class Watches implements WatchHost {
       return subscriber.ended(stream.errorOf(code, message));
     }
     const error = stream.errorOf(Code.FAILED_PRECONDITION, cancelReason || 'watch canceled');
-    // etcd 3.4 also says "permission denied" of a token that has ended.
+    // etcd 3.4 also reports an expired token as "permission denied".
     const isDenied = cancelReason.endsWith(etcdErrors.permissionDenied.text);
     if (isDenied || isTokenRefusal(cancelReason)) this.#refused(stream, subscriber, error);
     else subscriber.ended(error);

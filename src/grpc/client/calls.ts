@@ -8,7 +8,7 @@ import { CallError, Status, type StatusCode, type StatusError } from '../status.
 import type { ClientConnection } from './connection.ts';
 import type { ResponseHead } from './response-head.ts';
 
-/** How the text of an error begins when a server or a proxy has reset the stream. */
+/** The prefix of the error message when a server or proxy has reset the stream. */
 export const RESET_BY_SERVER = 'stream was reset by the server';
 const LATE = 'context deadline exceeded';
 
@@ -19,7 +19,7 @@ export type UnaryCallback = (
   call: ClientCall,
 ) => void;
 
-/** What the headers of a request are made of. */
+/** The values that make up a request's headers. */
 export interface Request {
   readonly path: string;
   readonly deadlineMs: number;
@@ -31,7 +31,7 @@ export abstract class ClientCallStream extends Stream implements ClientCall {
   readonly request: Request;
   headers: Metadata | null = null;
   trailers: Metadata | null = null;
-  /** The request's headers are in the output. */
+  /** Whether the request's headers have been written to the output buffer. */
   started = false;
   ended = false;
 
@@ -40,13 +40,13 @@ export abstract class ClientCallStream extends Stream implements ClientCall {
     this.request = request;
   }
 
-  /** The result, once; nothing more is said to the caller afterwards. */
+  /** Delivers the result to the caller, exactly once. */
   protected abstract finish(error: CallError | null): void;
   protected abstract headersArrived(): void;
-  /** Sends what the caller gave before the connection could take it. */
+  /** Sends the messages that the caller supplied before the stream was opened. */
   protected abstract sendRequest(): void;
 
-  /** The connection has a number for this call. */
+  /** Starts the call on the stream id that the connection has assigned. */
   start(id: number): void {
     this.id = id;
     this.started = true;
@@ -71,7 +71,7 @@ export abstract class ClientCallStream extends Stream implements ClientCall {
     this.finish(new CallError(code, message, sent));
   }
 
-  /** Ends a call that never got a stream, or whose stream the server has not looked at. */
+  /** Fails a call that never got a stream, or whose stream the server has not processed. */
   refused(code: StatusCode, message: string): void {
     if (this.ended) return;
     this.ended = true;
@@ -197,7 +197,7 @@ export class StreamingClientCall extends ClientCallStream implements ClientStrea
   onHeaders: (() => void) | null = null;
   onMessage: ((message: Uint8Array) => void) | null = null;
   onEnd: ((error: CallError | null) => void) | null = null;
-  /** Sent before the connection was ready; bounded by the caller heeding `false`. */
+  /** Messages sent before the connection was ready. Bounded as long as the caller respects `false` from send(). */
   #early: Uint8Array[] = [];
   #earlyBytes = 0;
   #halfClosed = false;

@@ -1,5 +1,5 @@
-// A gRPC client's connection to one server. It connects once and never again: whether and where to
-// try next is a decision of the caller, which knows the other members of the cluster.
+// A gRPC client's connection to one server. It never reconnects: the caller, which knows the other members of the
+// cluster, decides whether and where to try next.
 import { connect as connectTcp } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { CallOptions, ClientCall, ClientStream } from '../calls.ts';
@@ -14,11 +14,11 @@ import { KeepAlive } from './keep-alive.ts';
 import { checkMetadata } from './request-blocks.ts';
 
 const CONNECT_MS = 5000;
-/** etcd's servers turn away clients that ask more often than every 5 s; with this it is every 10 s. */
+/** etcd disconnects clients that ping more often than every 5 s. This interval yields a ping every 10 s. */
 export const KEEP_ALIVE_MS = 5000;
 const PENDING_CALLS_MAX = 100_000;
 
-/** One of each for all channels of the process. */
+/** The flush queue and the deadline timer are shared by all channels of the process. */
 const flusher = new FlushQueue();
 const timer = new DeadlineTimer();
 
@@ -27,7 +27,7 @@ export class GrpcChannel implements ClientHost {
   readonly timer = timer;
   readonly pendingCallsMax: number;
   readonly address: string;
-  /** The connection takes no new calls any more; called once, also after `close`. */
+  /** Called once when the connection stops accepting new calls, including after `close`. */
   onClosing: ((why: string) => void) | null = null;
   readonly #connection: ClientConnection;
   readonly #ready: Promise<void>;
@@ -70,7 +70,7 @@ export class GrpcChannel implements ClientHost {
     return this.#closing === null;
   }
 
-  /** The fast form: no promise. The callback is called exactly once, possibly before this returns. */
+  /** Makes a unary call without allocating a promise. The callback runs exactly once, possibly before this returns. */
   unary(
     path: string,
     message: Uint8Array,
@@ -82,7 +82,7 @@ export class GrpcChannel implements ClientHost {
     return call;
   }
 
-  /** The easy form. Rejects with a CallError. */
+  /** Makes a unary call and returns a promise. Rejects with a CallError. */
   request(path: string, message: Uint8Array, options: CallOptions = {}): Promise<Uint8Array> {
     return new Promise((resolve, reject) => {
       this.unary(path, message, options, (error, answer) => {
@@ -99,7 +99,7 @@ export class GrpcChannel implements ClientHost {
     return call;
   }
 
-  /** Takes no more calls; the running ones may end. */
+  /** Refuses new calls, and closes once the running calls have ended. */
   closeWhenIdle(): void {
     this.#connection.closeWhenIdle('the channel was closed');
   }
@@ -165,7 +165,7 @@ export class GrpcChannel implements ClientHost {
   }
 
   #describeLoss(error: Error | null, isSecure: boolean): string {
-    // OpenSSL's errors have their words in `reason`, and file names and numbers in the message.
+    // OpenSSL's errors have a readable `reason`; their message has file names and line numbers.
     const { code = '', reason } = (error ?? {}) as { code?: string; reason?: string };
     const what = LOSS_WORDS[code] ?? reason ?? error?.message ?? 'connection closed by the server';
     if (this.#isReady) return 'lost the connection to ' + this.address + ': ' + what;

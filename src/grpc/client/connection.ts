@@ -1,5 +1,5 @@
-// The client's side of one connection: numbers the calls, keeps to the server's stream limit, and
-// sorts out which calls a dying server has certainly never seen.
+// The client's side of one connection: assigns stream ids, respects the server's stream limit, and determines which
+// calls a closing server has certainly not processed.
 
 import type { DeadlineTimer } from '../deadline-wheel.ts';
 import { HpackDecoder } from '../hpack/decoder.ts';
@@ -34,9 +34,9 @@ export interface ClientHost {
   readonly pendingCallsMax: number;
   /** The server's SETTINGS are in: it speaks HTTP/2, and calls go out. */
   connectionReady(): void;
-  /** No new calls: the server is going away, or the connection is gone. */
+  /** Called when no new calls are accepted, because the server is going away or the connection is gone. */
   connectionClosing(why: string): void;
-  /** Whether any call runs or waits. Told after each change. */
+  /** Called after each change, with whether any call is running or waiting. */
   connectionBusy(isBusy: boolean): void;
 }
 
@@ -66,7 +66,7 @@ export class ClientConnection extends Connection {
     this.#heads = new HeadCache(decoder, readResponseHead);
   }
 
-  /** The preface and our settings; to be called when the socket is connected. */
+  /** Sends the connection preface and our settings. Call it once the socket is connected. */
   greet(): void {
     const at = this.out.reserve(PREFACE.length);
     this.out.bytes.set(PREFACE, at);
@@ -81,7 +81,7 @@ export class ClientConnection extends Connection {
     if (more > 0) this.writeWindowUpdate(0, more);
   }
 
-  /** A living server answers at once, whatever its calls do. */
+  /** Sends a PING, which a live server answers at once, however slow its calls are. */
   ping(): void {
     this.writeFrame(FrameType.PING, 0, 0, new Uint8Array(8));
   }
@@ -104,7 +104,7 @@ export class ClientConnection extends Connection {
     this.#pending.add(call);
   }
 
-  /** A call given up before it started. */
+  /** Removes a call that was cancelled before it started. */
   forget(call: ClientCallStream): void {
     this.#pending.delete(call);
     if (call.wheelSlot >= 0) this.#host.timer.remove(call);
@@ -162,12 +162,12 @@ export class ClientConnection extends Connection {
     return true;
   }
 
-  /** The answer is complete. */
+  /** Called when the response is complete. */
   remoteDone(call: ClientCallStream): void {
     this.dropStream(call);
   }
 
-  // ---- what the server says
+  // ---- frames from the server
 
   protected override headersReceived(
     id: number,
@@ -200,7 +200,7 @@ export class ClientConnection extends Connection {
     this.#startPending();
   }
 
-  /** Streams above the last one named were never looked at: their calls may safely be repeated. */
+  /** Handles GOAWAY. Streams above `lastStreamId` were not processed, so their calls are safe to retry. */
   protected override goawayReceived(lastStreamId: number, code: number, text: string): void {
     const reason = 'the server is going away' + (text === '' ? '' : ': ' + text);
     const why = code === ErrorCode.NO_ERROR ? reason : reason + ' (HTTP/2 code ' + code + ')';
@@ -253,12 +253,12 @@ export class ClientConnection extends Connection {
 
   protected override pingAcked(): void {}
 
-  /** A server that never ends one answers no ping either, and is given up for its silence. */
+  /** No timeout is needed: a server that never ends a header block answers no ping either, so keep-alive detects it. */
   protected override blockBegun(): void {}
 
   protected override blockEnded(): void {}
 
-  /** A client that stopped reading because it cannot write could wait for a server doing the same. */
+  /** The client does not limit its total buffered bytes. */
   protected override heldChanged(): void {}
 
   protected override pausesWhenCongested(): boolean {
@@ -266,7 +266,7 @@ export class ClientConnection extends Connection {
   }
 
   protected override reportBug(error: unknown): void {
-    // A caller's callback threw. It is the caller's to see, and must not be swallowed here.
+    // A caller's callback threw. Rethrow the error so that it is not swallowed.
     queueMicrotask(() => {
       throw error;
     });

@@ -1,10 +1,10 @@
-// Finds out that a server has fallen silent though its connection stands: its process hangs, or the
-// network drops all packets. A stream that waits for news from it would wait for ever.
+// Detects a server that is silent although its connection is open, because its process hangs or the network drops all
+// packets. Without this, a stream that waits for its messages would wait forever.
 
 export interface SilentPeer {
-  /** Somebody waits for something that the peer may say at any time. */
+  /** Whether any call is waiting for the peer. */
   isAwaited(): boolean;
-  /** Makes a living peer say something. */
+  /** Sends a ping, which a live peer answers. */
   ask(): void;
   giveUp(): void;
 }
@@ -15,14 +15,14 @@ export class KeepAlive {
   #hasSpoken = true;
   #isAsked = false;
 
-  /** A silent peer is asked after one to two intervals, and given up one later. */
+  /** A silent peer is pinged after one to two intervals, and declared dead one interval later. */
   constructor(peer: SilentPeer, intervalMs: number) {
     this.#peer = peer;
-    // What came while this process was held up itself is read before the peer is judged.
+    // setImmediate() lets data that arrived while this process was blocked be read before the check.
     this.#timer = setInterval(() => setImmediate(() => this.#look()), intervalMs).unref();
   }
 
-  /** The peer has said something. */
+  /** Called whenever data arrives from the peer. */
   heard(): void {
     this.#hasSpoken = true;
   }

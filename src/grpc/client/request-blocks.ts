@@ -9,8 +9,8 @@ import type { Request } from './calls.ts';
 const CACHED_MAX = 64;
 const USER_AGENT = 'grpc-kontiki/0.1';
 /**
- * These may hold passwords, so they stay out of tables, where a guess of a whole value can be tested (RFC 7541
- * §7.1.3). A `token` is drawn or signed by a server and can't be guessed: in the table it costs one byte a call.
+ * Headers that may hold passwords are never indexed, because a table lets an attacker test guesses (RFC 7541 §7.1.3). A
+ * `token` is random or signed and can't be guessed, so it is indexed and costs one byte per call.
  */
 const SECRETS: ReadonlySet<string> = new Set(['authorization', 'cookie']);
 
@@ -74,7 +74,7 @@ export class RequestBlocks {
   }
 }
 
-/** Throws INVALID_ARGUMENT, before anything is sent, for metadata that cannot travel. */
+/** Throws INVALID_ARGUMENT, before anything is sent, for metadata that is not valid in a header. */
 export function checkMetadata(metadata: Request['metadata']): void {
   if (metadata === null) return;
   for (const [name, value] of Object.entries(metadata)) {

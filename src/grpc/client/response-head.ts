@@ -1,4 +1,4 @@
-// The headers or trailers of a response, read once: its status, or why it is no gRPC response.
+// Parses the headers or trailers of a response into its status, or the reason why it is not a gRPC response.
 
 import type { HeaderField } from '../hpack/table.ts';
 import { readPseudoHeaders } from '../http2/header-names.ts';

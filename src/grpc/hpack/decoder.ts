@@ -56,7 +56,7 @@ export class HpackDecoder {
     return listBytes <= this.#listBytesMax ? fields : null;
   }
 
-  /** Size updates stand at the start of a block only (§4.2). */
+  /** Size updates are allowed only at the start of a block (§4.2). */
   #readSizeUpdates(): void {
     while (this.#at < this.#end && (this.#bytes[this.#at]! & 0xe0) === 0x20) {
       const size = this.#readInteger(5);

@@ -44,7 +44,7 @@ export class HeaderBlock {
     this.push(value);
   }
 
-  /** One byte a character; the caller checked that there are no others. */
+  /** Writes a string with one byte per character. The caller has checked that it has no wider characters. */
   string(text: string): void {
     this.integer(7, 0, text.length);
     for (let i = 0; i < text.length; i++) this.push(text.charCodeAt(i));
@@ -73,7 +73,7 @@ export class HpackEncoder {
   readonly #table = new DynamicTable(DEFAULT_TABLE_BYTES);
   /** Insertion number of each pair in the table; stale numbers fall off the table's end. */
   readonly #numbers = new Map<string, number>();
-  /** The smallest size set since the last block, or -1: the peer must hear of it (§4.2). */
+  /** The smallest table size set since the last block, or -1. The next block must announce it (§4.2). */
   #sizeUpdate = -1;
 
   /** A block without inserts stays good for as long as this number is unchanged. */
@@ -101,7 +101,7 @@ export class HpackEncoder {
     const known = STATIC_BY_PAIR.get(pair) ?? this.#dynamicIndex(pair);
     if (known > 0) return block.integer(7, 0x80, known);
     const field = headerField(name, value);
-    // A field that would push out most of the others is not worth its place.
+    // Do not index a field that would evict most of the others.
     if (indexing !== 'index' || field.size > this.#table.bytesMax / 2) {
       return block.literal(name, value, indexing === 'never' ? 0x10 : 0);
     }
@@ -120,7 +120,7 @@ export class HpackEncoder {
     return distance < this.#table.count ? STATIC_COUNT + 1 + distance : 0;
   }
 
-  /** The map is emptied of stale pairs when it holds many, so a long life cannot make it grow. */
+  /** Records a field's insertion number. Evicted fields are purged once the map is large, so it stays bounded. */
   #remember(pair: string): void {
     if (this.#numbers.size > 1024) {
       for (const [key, number] of this.#numbers) {

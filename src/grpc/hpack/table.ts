@@ -39,9 +39,9 @@ export const STATIC_FIELDS: readonly HeaderField[] = Array.from(
 export const STATIC_COUNT = STATIC_FIELDS.length;
 export const DEFAULT_TABLE_BYTES = 4096;
 
-/** Newest first for readers; a ring inside, so that insertion moves nothing. */
+/** The dynamic table, indexed from the newest entry. It is a ring buffer, so insertion moves nothing. */
 export class DynamicTable {
-  /** Moves with every change, so that a cache over the table knows when it is stale. */
+  /** Incremented with every change, so that a cache over the table knows when it is stale. */
   generation = 0;
   /** How many entries were ever inserted; entry number n is at distance `inserted - n` from the end. */
   inserted = 0;

@@ -26,31 +26,31 @@ import { readSettings, type SettingsChange } from './settings.ts';
 import type { Stream } from './stream.ts';
 import { UnfinishedMessages } from './unfinished-messages.ts';
 
-/** One stream's share before the next has its turn. */
+/** The most bytes that one stream sends before the next stream gets its turn. */
 const PUMP_BYTES = 64 * 1024;
 /**
- * A stream that is given up costs as much as so many other idle frames. They are counted over a longer
- * time, for a client whose calls all have the same deadline gives up tens of thousands at once.
+ * The flood cost of a stream reset, in idle frames. Resets are counted over a longer period, because a client whose
+ * calls all have the same deadline cancels tens of thousands at once.
  */
 const RESET_COST = 5;
 const RESETS_SECONDS = 7;
-/** A window that grows by less at a time is a flood, not a reader. */
+/** A smaller WINDOW_UPDATE counts towards the flood limit. */
 const INCREMENT_MIN = 1024;
-/** Streams we reset or ended early whose late frames are still forgiven. */
+/** The number of streams that we reset or ended early, and whose late frames are still ignored. */
 const RESET_IDS_MAX = 1024;
 
 export abstract class Connection extends FrameWriter implements LinkEvents {
   readonly streams = new Map<number, Stream>();
-  /** What the peer lets us send on the whole connection, and a fresh stream's share. */
+  /** The send window of the whole connection, and the initial send window of a new stream. */
   sendWindow = DEFAULT_WINDOW_BYTES;
   peerStreamWindow = DEFAULT_WINDOW_BYTES;
   /** Bytes of unfinished and undelivered messages and headers on all streams. */
   heldBytes = 0;
-  /** Bytes of messages for the peer: gathered, or waiting for its windows. */
+  /** Bytes of outgoing messages that are being assembled, or are waiting for flow control. */
   unsentBytes = 0;
-  /** Bytes of what streams have yet to make messages of. */
+  /** Bytes of data that streams have not yet turned into messages. */
   untoldBytes = 0;
-  /** Bytes that streams keep together with those of other connections. */
+  /** Bytes that this connection's streams share with those of other connections. */
   sharedBytes = 0;
   bytesIn = 0;
 
@@ -58,7 +58,7 @@ export abstract class Connection extends FrameWriter implements LinkEvents {
   readonly #resets: FloodGuard;
   #recvWindow: number;
   #uncredited = 0;
-  /** Its part of `unsentBytes`. */
+  /** The part of `unsentBytes` that is buffered in the socket. */
   #socketBytes = 0;
   readonly #partial = new PartialFrame();
   readonly #pings = new PingAnswers(payload =>
@@ -80,19 +80,21 @@ export abstract class Connection extends FrameWriter implements LinkEvents {
     this.#unfinished = new UnfinishedMessages(limits.heldBytesMax / 4, this.streams);
   }
 
-  /** The peer has made us work for nothing, as much as so many idle frames. */
+  /** Charges useless work caused by the peer to the flood limit, measured in idle frames. */
   protected chargeIdle(frames: number): void {
     this.#flood.charge(frames);
   }
 
-  /** Something is kept for this peer, or no longer (negative). */
+  /** Adds to the received bytes that are buffered for this peer. A negative number releases them. */
   holdUnread(bytes: number): void {
     this.heldBytes += bytes;
     this.heldChanged(bytes);
     if (bytes < 0) this.#unfinished.creditNext(this.heldBytes);
   }
 
-  /** Of what is kept for this peer, requests that are whole. Room for more comes without its help. */
+  /**
+   * Like holdUnread(), for complete requests that wait for the server. They are released without the peer sending more.
+   */
   holdWaiting(bytes: number): void {
     this.#unfinished.wholeBytes += bytes;
     this.holdUnread(bytes);
@@ -132,7 +134,7 @@ export abstract class Connection extends FrameWriter implements LinkEvents {
     start: number,
     end: number,
   ): void;
-  /** A header block has come in part: nothing else can come on the connection before its end. */
+  /** Called after the first part of a header block. No other frame may arrive until the block ends. */
   protected abstract blockBegun(): void;
   protected abstract blockEnded(): void;
   /** True for a stream number that nobody has used yet. */
@@ -140,7 +142,7 @@ export abstract class Connection extends FrameWriter implements LinkEvents {
   protected abstract settingsReceived(change: SettingsChange): void;
   protected abstract pingAcked(): void;
   protected abstract goawayReceived(lastStreamId: number, code: number, text: string): void;
-  /** The last of the streams has gone, or the connection is over. */
+  /** Called when a stream has been removed from the connection. */
   protected abstract streamRemoved(stream: Stream): void;
   protected abstract connectionOver(why: string): void;
 
@@ -158,7 +160,7 @@ export abstract class Connection extends FrameWriter implements LinkEvents {
     }
   }
 
-  /** An exception that is nobody's protocol error. */
+  /** Reports an unexpected exception, as opposed to a protocol error. */
   protected abstract reportBug(error: unknown): void;
 
   drained(): void {
@@ -272,7 +274,7 @@ export abstract class Connection extends FrameWriter implements LinkEvents {
     if (endStream) this.#unfinished.creditNext(this.heldBytes);
   }
 
-  /** The connection's window is given back on arrival: one slow stream must not stop the others. */
+  /** Replenishes the connection's window on arrival, so that one slow stream can't stall the others. */
   #creditConnection(bytes: number): void {
     this.#recvWindow -= bytes;
     if (this.#recvWindow < 0) {
@@ -407,16 +409,16 @@ export abstract class Connection extends FrameWriter implements LinkEvents {
     stream.wasReset(code, false);
   }
 
-  /** END_STREAM has left. A request the client has not finished is cut off (§8.1). */
+  /** Called once END_STREAM was sent. A request that the client has not finished is cut off (§8.1). */
   streamSent(stream: Stream): void {
     if (stream.remoteClosed) this.#remove(stream);
     else this.sentBeforeEnd(stream);
   }
 
-  /** Our side is finished first. */
+  /** Called when our side of a stream ends before the peer's side. */
   protected abstract sentBeforeEnd(stream: Stream): void;
 
-  /** Forgets a stream without another word. */
+  /** Removes a stream without sending a frame. */
   protected dropStream(stream: Stream): void {
     this.#remove(stream);
   }
@@ -443,14 +445,14 @@ export abstract class Connection extends FrameWriter implements LinkEvents {
     this.streamRemoved(stream);
   }
 
-  /** Puts a stream that the connection holds up on the list which `#pumpWaiting` works off. */
+  /** Queues a stream that the connection's window or socket blocks, for `#pumpWaiting` to resume. */
   await(stream: Stream): void {
     if (stream.waiting) return;
     stream.waiting = true;
     this.#waiting.push(stream);
   }
 
-  /** Round robin, one share each; every step moves bytes or takes a stream off the list. */
+  /** Resumes the blocked streams round robin. Every step sends bytes or removes a stream from the queue. */
   #pumpWaiting(): void {
     let next = 0;
     const waiting = this.#waiting;
@@ -462,7 +464,7 @@ export abstract class Connection extends FrameWriter implements LinkEvents {
     if (next > 0) waiting.splice(0, next);
   }
 
-  // ---- the end
+  // ---- closing
 
   /** Ends the connection because of the peer's fault or ours. */
   protected abort(code: ErrorCode, why: string): void {
@@ -474,7 +476,7 @@ export abstract class Connection extends FrameWriter implements LinkEvents {
   /** The GOAWAY's last-stream-id: the highest stream of the peer we acted on. */
   protected abstract lastPeerStreamId(): number;
 
-  /** Flushes, closes the socket politely, ends all streams. */
+  /** Flushes the output, closes the socket gracefully, and ends all streams. */
   finish(why: string): void {
     if (this.closed) return;
     this.flush();
@@ -482,7 +484,7 @@ export abstract class Connection extends FrameWriter implements LinkEvents {
     this.close(why);
   }
 
-  /** The socket is or counts as gone. */
+  /** Ends all streams because the socket is closed or abandoned. */
   close(why: string): void {
     if (this.closed) return;
     this.closed = true;

@@ -1,6 +1,6 @@
-// Bounds the frames that cost a peer nothing and us something: pings, settings, resets, empty frames
-// (RFC 9113 §10.5; the "rapid reset" attack). A budget refilled once a second; a peer that overdraws it loses
-// the connection. An honest client stays far below: a BDP-probing one sends some thousand pings a second.
+// Rate-limits frames that are free for a peer but cost us work: pings, settings, resets and empty frames (RFC 9113
+// §10.5; the "rapid reset" attack). The budget is refilled once a second, and a peer that exceeds it is disconnected.
+// Normal clients stay far below: BDP probing sends a few thousand pings a second.
 import { ConnectionError, ErrorCode } from './frames.ts';
 
 const SECOND_MS = 1000;

@@ -1,5 +1,5 @@
-// Lets every connection that has something to say write once at the end of the current turn of the
-// event loop, however many calls were answered in it. Writes are what a small call costs most.
+// Flushes each connection with pending output once, at the end of the current turn of the event loop, however many
+// calls were answered in that turn. Socket writes are the main cost of a small call.
 import type { Flusher, FrameWriter } from './frame-writer.ts';
 
 export class FlushQueue implements Flusher {
@@ -17,7 +17,7 @@ export class FlushQueue implements Flusher {
     this.#dirty.push(connection);
   }
 
-  /** For work that runs at the end of a turn itself: its answers would otherwise wait for the end of the next. */
+  /** Runs `work` and flushes at once. For work at the end of a turn, whose output would otherwise wait a whole turn. */
   flushAfter(work: () => void): void {
     this.#isFlushDue = true;
     try {

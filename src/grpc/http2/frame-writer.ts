@@ -1,5 +1,5 @@
-// The writing half of a connection: puts frames into the output and lets them leave, one write for
-// all that a turn of the event loop produced (RFC 9113 §4, §6).
+// The writing half of a connection: appends frames to the output buffer, and sends all frames of one turn of the event
+// loop in a single write (RFC 9113 §4, §6).
 
 import type { ConnectionLimits } from '../options.ts';
 import {
@@ -14,7 +14,7 @@ import {
 import type { Link } from './link.ts';
 import { OutputBuffer } from './output-buffer.ts';
 
-/** A turn that has produced this much does not wait for its end. */
+/** Output beyond this size is flushed at once instead of at the end of the turn. */
 const FLUSH_BYTES = 256 * 1024;
 
 /** Flushes its connections when the current turn ends. */
@@ -28,14 +28,14 @@ export abstract class FrameWriter {
   readonly out = new OutputBuffer();
   /** The largest frame the peer takes. */
   peerFrameMax = FRAME_PAYLOAD_MAX;
-  /** The socket has more unsent than its bound: DATA waits until it has drained. */
+  /** Whether the socket's buffer is over its limit. DATA frames then wait until it has drained. */
   congested = false;
-  /** Nothing is sent or understood any more. */
+  /** Whether the connection is closed: nothing more is sent or parsed. */
   closed = false;
 
   readonly #flusher: Flusher;
   readonly #writeLink: (bytes: Uint8Array) => void;
-  /** The flusher knows that there is output. */
+  /** Whether a flush is already scheduled. */
   #dirty = false;
 
   constructor(link: Link, limits: ConnectionLimits, flusher: Flusher) {
@@ -45,9 +45,9 @@ export abstract class FrameWriter {
     this.#writeLink = bytes => link.write(bytes);
   }
 
-  /** Whether a peer that does not read our output must stop talking, too. */
+  /** Whether to stop reading from a peer that does not read our output. */
   protected abstract pausesWhenCongested(): boolean;
-  /** So many bytes wait in the socket for the peer to read. */
+  /** Called with the number of bytes that wait in a congested socket. */
   protected abstract congestedWith(bytes: number): void;
 
   writeFrame(type: number, flags: number, id: number, payload: Uint8Array): void {
@@ -93,7 +93,7 @@ export abstract class FrameWriter {
     this.writeFrame(FrameType.GOAWAY, 0, 0, payload);
   }
 
-  /** There is output: it leaves when this turn ends. */
+  /** Schedules a flush for the end of this turn, or flushes now if there is a lot of output. */
   touch(): void {
     if (this.out.length > FLUSH_BYTES) return this.flush();
     if (this.#dirty) return;

@@ -1,6 +1,6 @@
-// Remembers what recent header blocks meant. The calls of a warm connection carry the same few bytes
-// of table indices again and again; comparing them is far cheaper than decoding and checking them.
-// An entry is good only while the HPACK table stands as it stood when the block was read.
+// Caches the parsed form of recent header blocks. The calls on a warm connection repeat the same few bytes of table
+// indices, and comparing them is far cheaper than decoding and validating them. An entry is valid only while the HPACK
+// table is unchanged.
 import type { HpackDecoder } from '../hpack/decoder.ts';
 import type { HeaderField } from '../hpack/table.ts';
 
@@ -19,13 +19,13 @@ export class HeadCache<T> {
   readonly #entries: Entry<T>[] = [];
   #next = 0;
 
-  /** `build` makes a head of the fields; null means that the list was over its limit. */
+  /** @param build Parses the fields. It gets null if the header list was over its limit. */
   constructor(decoder: HpackDecoder, build: (fields: readonly HeaderField[] | null) => T) {
     this.#decoder = decoder;
     this.#build = build;
   }
 
-  /** Heads are shared between calls: nobody may change one. */
+  /** Returns the parsed block. The result is shared between calls, and must not be modified. */
   read(bytes: Uint8Array, start: number, end: number): T {
     const generation = this.#decoder.generation;
     const entries = this.#entries;

@@ -1,5 +1,5 @@
-// Joins a header block that comes as HEADERS and CONTINUATION frames (RFC 9113 §4.3). A block that
-// grows out of proportion ends the connection: unread, it would leave the HPACK tables apart. Pure.
+// Joins a header block that arrives as HEADERS and CONTINUATION frames (RFC 9113 §4.3). An oversized block ends the
+// connection, because skipping it would leave the HPACK tables out of sync. Pure.
 import { ConnectionError, ErrorCode, FRAME_PAYLOAD_MAX } from './frames.ts';
 
 export class HeaderBlockBuffer {
@@ -12,11 +12,11 @@ export class HeaderBlockBuffer {
   constructor(id: number, endStream: boolean, listBytesMax: number) {
     this.id = id;
     this.endStream = endStream;
-    // An encoded block is rarely longer than its list; one frame more leaves room for a clear answer.
+    // An encoded block is rarely longer than its list. One extra frame allows a slightly oversized one a proper error.
     this.#bytesMax = listBytesMax + FRAME_PAYLOAD_MAX;
   }
 
-  /** Returns how much more memory it takes than before. */
+  /** Appends a fragment, and returns by how many bytes the buffer has grown. */
   append(bytes: Uint8Array, start: number, end: number): number {
     const before = this.bytes.length;
     const length = this.length + end - start;

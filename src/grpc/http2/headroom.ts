@@ -1,4 +1,4 @@
-// A large message is received behind one free byte, so that its handler can tag it without a copy.
+// Allocates large messages with one spare byte in front, so that a handler can prepend a tag without copying.
 
 /** Below this a copy costs less than the entry in a WeakSet. */
 const MESSAGE_BYTES_MIN = 16 * 1024;
@@ -11,7 +11,7 @@ export function newMessage(length: number): Uint8Array {
   return message;
 }
 
-/** The tag and the message, in the message's memory. Null when there is no free byte, or it is taken. */
+/** Prepends the tag in the message's own memory. Returns null if there is no spare byte, or it was already used. */
 export function taggedInPlace(tag: number, message: Uint8Array): Uint8Array | null {
   if (message.length < MESSAGE_BYTES_MIN || !roomy.delete(message)) return null;
   const tagged = new Uint8Array(message.buffer);

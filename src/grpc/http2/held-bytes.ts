@@ -1,6 +1,6 @@
-// The one account of what a process keeps in memory for its callers: requests that are not complete,
-// headers of open calls, answers that are being gathered or that nobody has read yet. Each connection
-// has its own part of it; when the whole is too much, the connection with the largest part is ended.
+// The total memory that a process holds for its clients: incomplete requests, headers of open calls, and responses that
+// are being assembled or are still unread. Each connection tracks its own share. When the total exceeds the limit, the
+// connection with the largest share is closed.
 
 export class HeldBytes {
   readonly max: number;

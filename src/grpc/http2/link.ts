@@ -1,4 +1,4 @@
-// What a connection needs of the socket under it, so that it can run on TCP, on TLS, or in memory.
+// The socket interface that a connection needs, so that it can run on TCP, on TLS, or in memory.
 import type { Duplex } from 'node:stream';
 
 export interface Link {
@@ -11,12 +11,12 @@ export interface Link {
   uncork(): void;
   pause(): void;
   resume(): void;
-  /** Closes after everything written has gone. */
+  /** Closes the socket after all written bytes have been sent. */
   end(): void;
   destroy(): void;
 }
 
-/** How a socket tells its connection what happened. */
+/** The events that a socket reports to its connection. */
 export interface LinkEvents {
   receive(chunk: Uint8Array): void;
   drained(): void;
@@ -45,7 +45,7 @@ export function socketLink(socket: Duplex): Link {
   };
 }
 
-/** One 'data' handler for the socket's whole life. */
+/** Forwards the socket's events to the connection, for the socket's whole lifetime. */
 export function attachSocket(socket: Duplex, events: LinkEvents): void {
   let error: Error | null = null;
   socket.on('data', (chunk: Uint8Array) => events.receive(chunk));
@@ -53,7 +53,7 @@ export function attachSocket(socket: Duplex, events: LinkEvents): void {
   socket.on('error', (problem: Error) => {
     error = problem;
   });
-  // Half-open connections serve nobody: when the peer closes its side, so do we.
+  // Half-open connections are not supported: when the peer closes its side, so do we.
   socket.on('end', () => void socket.end());
   socket.on('close', () => events.lost(error));
 }

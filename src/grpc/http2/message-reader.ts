@@ -7,7 +7,9 @@ import { newMessage } from './headroom.ts';
 
 export const MESSAGE_PREFIX_BYTES = 5;
 const FIRST_ALLOCATION_BYTES = 16 * 1024;
-/** Memory for each byte that has come. The first frame of a message of 100 kB makes room for all of it. */
+/**
+ * The buffer grows to this multiple of the bytes received. So the first frame of a 100 kB message allocates all of it.
+ */
 const GROWTH = 8;
 
 /** Throws the error a peer sees when it sends a message over the limit; the text is gRPC's own. */
@@ -72,7 +74,7 @@ export class MessageReader {
     this.#have = 0;
   }
 
-  /** Grows with what has really come: a claimed length alone must not cost memory. */
+  /** Grows the buffer in proportion to the bytes received, so that a claimed length alone costs no memory. */
   #makeRoom(size: number): void {
     const need = this.#have + size;
     if (need <= this.#buffer.length) return;

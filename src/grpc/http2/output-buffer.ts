@@ -1,12 +1,12 @@
-// Collects everything a connection says within one turn of the event loop, so that it leaves in one
-// write. A chunk is filled from front to back and never rewritten: what was handed to the socket
-// stays as it is while the next turn fills the rest of the same chunk.
+// Collects a connection's output during one turn of the event loop, so that it is sent in one write. A chunk is filled
+// from front to back and never rewritten, so bytes handed to the socket stay intact while the next turn fills the rest
+// of the chunk.
 
 const CHUNK_BYTES_MIN = 2 * 1024;
 const CHUNK_BYTES_MAX = 64 * 1024;
 
 export class OutputBuffer {
-  /** The chunk being filled; `reserve` says where, `commit` says how far. */
+  /** The chunk being filled. Write at the offset that `reserve` returns, then call `commit`. */
   bytes: Uint8Array = new Uint8Array(0);
   /** Bytes waiting to be taken. */
   length = 0;
@@ -22,13 +22,13 @@ export class OutputBuffer {
     return this.#full.length > 0;
   }
 
-  /** Room for `size` bytes in a row; returns their offset in `bytes`. */
+  /** Reserves `size` contiguous bytes, and returns their offset in `bytes`. */
   reserve(size: number): number {
     if (this.bytes.length - this.#end < size) this.#nextChunk(size);
     return this.#end;
   }
 
-  /** The reserved bytes up to the offset `end` are written. */
+  /** Marks the reserved bytes up to the offset `end` as written. */
   commit(end: number): void {
     const size = end - this.#end;
     this.length += size;
@@ -36,7 +36,7 @@ export class OutputBuffer {
     this.#end = end;
   }
 
-  /** Hands over all that waits, in order. */
+  /** Passes all pending bytes to `write`, in order. */
   take(write: (bytes: Uint8Array) => void): void {
     if (this.isInPieces) for (const piece of this.#full.splice(0)) write(piece);
     if (this.#end > this.#start) write(this.bytes.subarray(this.#start, this.#end));

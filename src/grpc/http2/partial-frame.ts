@@ -1,4 +1,4 @@
-// The frame that a socket read has cut in two: its beginning is kept until the rest comes.
+// Buffers a frame that is split across socket reads until the rest arrives.
 
 import { ConnectionError, ErrorCode, FRAME_HEADER_BYTES, FRAME_PAYLOAD_MAX } from './frames.ts';
 
@@ -12,18 +12,18 @@ export function frameBytes(bytes: Uint8Array, at: number): number {
 }
 
 export class PartialFrame {
-  /** The frame from its first byte; more room than it needs. */
+  /** The buffered frame, starting at offset 0. The array may be longer than the frame. */
   bytes = new Uint8Array(FRAME_HEADER_BYTES);
   #length = 0;
 
-  /** Keeps what begins at `at`: less than a whole frame. */
+  /** Buffers the incomplete frame that starts at `at`. */
   keep(bytes: Uint8Array, at: number): void {
     this.#ensure(bytes.length - at);
     this.bytes.set(bytes.subarray(at), 0);
     this.#length = bytes.length - at;
   }
 
-  /** Takes what belongs to the frame; returns where the rest of the chunk starts. */
+  /** Appends the frame's missing bytes from the chunk. Returns the offset at which the rest of the chunk starts. */
   fill(chunk: Uint8Array): number {
     if (this.#length === 0) return 0;
     const at = this.#take(chunk, 0, FRAME_HEADER_BYTES);
@@ -31,7 +31,7 @@ export class PartialFrame {
     return this.#take(chunk, at, frameBytes(this.bytes, 0));
   }
 
-  /** The length of the frame once it is whole, which is told once; 0 before. */
+  /** Returns the frame's length and resets the buffer if the frame is complete; otherwise returns 0. */
   takeWhole(): number {
     if (this.#length < FRAME_HEADER_BYTES) return 0;
     const whole = frameBytes(this.bytes, 0);

@@ -1,8 +1,8 @@
-// Go's clients measure their connection with a new PING as soon as the last one is answered: for a single caller that
-// is a second round trip beside each call. So a peer that pings without pause gets its answers at a pace.
+// Paces PING acknowledgements. Go clients measure bandwidth by sending a new PING as soon as the last one is answered,
+// which for a single caller adds a round trip to every call.
 
 const PACE_MS = 10;
-/** Pings in quick succession that are answered at once: a new connection finds the size of its window with them. */
+/** The number of rapid pings that are answered at once. A new connection uses them to size its window. */
 const PROMPT_PINGS = 16;
 
 export class PingAnswers {
@@ -16,7 +16,7 @@ export class PingAnswers {
     this.#answer = answer;
   }
 
-  /** One answer is held at the most, and answers keep their order. */
+  /** Handles a PING. At most one acknowledgement is delayed, and acknowledgements stay in order. */
   pinged(payload: Uint8Array): void {
     this.#release();
     const isSoon = performance.now() - this.#answeredAt < PACE_MS;

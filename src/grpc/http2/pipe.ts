@@ -1,4 +1,4 @@
-// Two sockets in memory, for a client in the process of its server. The windows of HTTP/2 bound what is between.
+// An in-memory socket pair, for a client in the same process as its server. HTTP/2 flow control bounds the buffering.
 
 import { Duplex } from 'node:stream';
 
@@ -7,7 +7,7 @@ export function socketPair(): [Duplex, Duplex] {
   return pair;
 }
 
-/** The other side hears of everything later, as from a real socket. */
+/** Delivers data to the other side asynchronously, as a real socket does. */
 function socketTo(other: () => Duplex): Duplex {
   const pass = (chunk: Buffer | null, done: () => void): void =>
     process.nextTick(() => {

@@ -1,4 +1,4 @@
-// SETTINGS payloads (RFC 9113 §6.5): what a peer may ask for, checked, and what we say ourselves. Pure.
+// Reads and validates the peer's SETTINGS payloads, and writes ours (RFC 9113 §6.5). Pure.
 import {
   ConnectionError,
   ErrorCode,

@@ -7,7 +7,7 @@ export type Protocol = 'h2' | 'http1';
 /** Enough of the preface that no HTTP/1 request line can begin with it: `PRI * HTTP/2.0`. */
 export const SNIFF_BYTES = 14;
 
-/** The protocol these first bytes speak, or null while more bytes must tell. */
+/** Returns the protocol that the first bytes indicate, or null if more bytes are needed. */
 export function sniffProtocol(first: Uint8Array): Protocol | null {
   const size = Math.min(first.length, SNIFF_BYTES);
   for (let i = 0; i < size; i++) {

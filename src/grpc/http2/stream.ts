@@ -7,19 +7,19 @@ import type { Connection } from './connection.ts';
 import { ErrorCode, Flag, FRAME_HEADER_BYTES, FrameType, writeFrameHeader } from './frames.ts';
 import { checkMessageBytes, MESSAGE_PREFIX_BYTES, MessageReader } from './message-reader.ts';
 
-/** What an undelivered message costs beside its bytes. */
+/** The memory that an undelivered message takes in addition to its bytes. */
 const MESSAGE_OVERHEAD_BYTES = 64;
 /** Smaller messages are joined with their prefix when queued, so that they need one frame, not two. */
 const JOIN_BYTES_MAX = 4096;
-/** A sender that ignores `false` this far has lost its call: the queue must have an end. */
+/** The stream is reset if a sender ignores backpressure until its queue reaches this multiple of the limit. */
 const BACKLOG_FACTOR = 64;
 
 export abstract class Stream implements Timed {
   id = 0;
   readonly connection: Connection;
-  /** What the peer lets us send. May be negative after a SETTINGS change (§6.9.2). */
+  /** The send window. It may be negative after a SETTINGS change (§6.9.2). */
   sendWindow: number;
-  /** What we still let the peer send. */
+  /** The receive window: how many more bytes the peer may send. */
   recvWindow: number;
   /** END_STREAM or RST_STREAM was sent, or received. */
   localClosed = false;
@@ -37,16 +37,18 @@ export abstract class Stream implements Timed {
   wheelSlot = -1;
 
   #reader: MessageReader | null = null;
-  /** Received, not yet handed over: the reader is paused. */
+  /** Messages that were received while the reader is paused. */
   #inbox: Uint8Array[] | null = null;
   #inboxBytes = 0;
   #paused = false;
   #delivering = false;
   /** END_STREAM came, but messages before it are still in the inbox. */
   #endHeld = false;
-  /** Our share in the connection's held bytes. */
+  /** This stream's part of the connection's `heldBytes`. */
   #heldBytes = 0;
-  /** Bytes the peer has sent and may send again; `withheld` ones only after the inbox is empty. */
+  /**
+   * Received bytes not yet returned to the peer's window. `withheld` bytes are returned only once the inbox is empty.
+   */
   #uncredited = 0;
   #withheld = 0;
 
@@ -122,15 +124,15 @@ export abstract class Stream implements Timed {
     this.#updateHeld();
   }
 
-  /** Nobody will read what arrives from here on. */
+  /** Whether further incoming messages would be ignored. */
   protected isOver(): boolean {
     return this.localClosed && this.remoteClosed;
   }
 
-  /** There is more to come after this frame: what the call keeps until then is to be accounted for. */
+  /** Called after a DATA frame without END_STREAM, so that the call can account for what it buffers meanwhile. */
   awaitEnd(): void {}
 
-  /** Keeps bytes the call itself holds (a unary request awaiting its end) on the connection's account. */
+  /** Charges bytes that the call itself buffers, such as a unary request awaiting END_STREAM, to the connection. */
   protected holdBytes(bytes: number): void {
     this.#inboxBytes = bytes;
     this.#updateHeld();
@@ -216,7 +218,7 @@ export abstract class Stream implements Timed {
     if (!this.connection.mustWait(this)) this.creditNow();
   }
 
-  /** Lets the peer send as much again as it has sent. */
+  /** Sends a WINDOW_UPDATE for all bytes received since the last one. */
   creditNow(): void {
     if (this.#uncredited === 0) return;
     this.recvWindow += this.#uncredited;
@@ -255,7 +257,7 @@ export abstract class Stream implements Timed {
     return below;
   }
 
-  /** The same for a part of a plain HTTP answer, which has no prefix. */
+  /** Like sendMessage(), for part of a plain HTTP response, which has no gRPC prefix. */
   protected sendBytes(bytes: Uint8Array): boolean {
     this.#queue ??= [];
     this.#queue.push(bytes);
@@ -284,13 +286,13 @@ export abstract class Stream implements Timed {
       this.#writeQueued(size);
       moved += size;
     }
-    // Held up by its own window only, it waits for its own WINDOW_UPDATE.
+    // A stream that only its own window blocks is resumed by its own WINDOW_UPDATE instead.
     if (this.queuedBytes > 0 && this.sendWindow > 0) this.connection.await(this);
     else if (this.queuedBytes === 0 && moved > 0) this.#emptied();
     return moved;
   }
 
-  /** Forgets all that was not sent or delivered. The stream is off the connection's books. */
+  /** Drops all unsent and undelivered data, and releases it from the connection's accounting. */
   discard(): void {
     this.localClosed = true;
     this.remoteClosed = true;
@@ -385,7 +387,7 @@ export abstract class Stream implements Timed {
 
 const EMPTY = new Uint8Array(0);
 
-/** Small messages leave the socket's chunk behind, so that keeping one does not keep 64 KiB. */
+/** Copies a message out of the socket's chunk, so that keeping the message does not keep 64 KiB alive. */
 function copyOf(bytes: Uint8Array, start: number, end: number): Uint8Array {
   const size = end - start;
   const copy = Buffer.allocUnsafe(size);
@@ -410,7 +412,7 @@ export function writeMessage(out: Uint8Array, at: number, message: Uint8Array): 
   return at + message.length;
 }
 
-/** A bomb stops at the limit: zlib is never asked for more output than that. */
+/** Decompresses a message. The output limit defends against decompression bombs. */
 function gunzip(message: Uint8Array, bytesMax: number): Uint8Array {
   try {
     return gunzipSync(message, { maxOutputLength: bytesMax });

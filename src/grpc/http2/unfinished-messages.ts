@@ -1,17 +1,17 @@
-// Many large messages at a time on one connection are slowed down, not refused: once they hold a good part of what
-// the connection may, only the first of them is given more window. It ends, and makes room for the next.
+// Throttles many concurrent large messages on one connection instead of refusing them. Once they use a large part of
+// the connection's memory limit, only the first gets more flow-control window. When it completes, the next one does.
 
 import type { Stream } from './stream.ts';
 
 export class UnfinishedMessages {
   readonly #easyBytes: number;
   readonly #open: ReadonlyMap<number, Stream>;
-  /** Whose windows wait until others are finished, in order. */
+  /** The streams whose window updates are delayed until earlier messages complete, in order. */
   readonly #waiting = new Set<Stream>();
   /** Bytes of requests that have arrived whole and wait for the server. */
   wholeBytes = 0;
 
-  /** Below `easyBytes` held on the connection no message waits. */
+  /** @param throttleBytes No message is delayed while the connection holds fewer bytes than this. */
   constructor(easyBytes: number, open: ReadonlyMap<number, Stream>) {
     this.#easyBytes = easyBytes;
     this.#open = open;

@@ -1,5 +1,5 @@
-// The server's side of one call: what handlers hold in their hands (see calls.ts). A call is the
-// HTTP/2 stream itself, so a small call costs one object.
+// The server's side of one call, as passed to handlers (see ../calls.ts). The call object is also the HTTP/2 stream, so
+// a small call allocates one object.
 import type { CallTimes, EncodeInto, ServerCall, StreamCall, UnaryCall } from '../calls.ts';
 import { ErrorCode } from '../http2/frames.ts';
 import { Stream } from '../http2/stream.ts';
@@ -19,7 +19,7 @@ export abstract class ServerStream extends Stream implements ServerCall {
   state: unknown = null;
   protected headersSent = false;
   readonly #head: RequestHead;
-  /** What an open call costs beside its messages: itself, and headers that no other call shares. */
+  /** The memory of an open call apart from its messages: the object itself, and headers that no other call shares. */
   readonly openBytes: number;
   #bodyBytes = 0;
 
@@ -83,7 +83,7 @@ export abstract class ServerStream extends Stream implements ServerCall {
     this.breakOff(Status.DEADLINE_EXCEEDED, 'context deadline exceeded');
   }
 
-  /** Ends the call over the handler's head: the client gets the status, the handler `onCancel`. */
+  /** Aborts the call without the handler's involvement: the client gets the status, and the handler gets `onCancel`. */
   breakOff(code: StatusCode, message: string): void {
     if (this.ended) return;
     const onCancel = this.onCancel;
@@ -112,7 +112,7 @@ export abstract class ServerStream extends Stream implements ServerCall {
     return this.ended || super.isOver();
   }
 
-  /** From here on nothing more is said to the handler. */
+  /** Marks the call as ended. The handler gets no more callbacks. */
   protected markEnded(code: StatusCode): void {
     this.ended = true;
     this.onCancel = null;
@@ -198,7 +198,7 @@ export class UnaryServerCall extends ServerStream implements UnaryCall {
     this.#message = message;
   }
 
-  /** A client may leave its whole request lying here, and never end it. */
+  /** Accounts for the buffered request, because a client may send it and never end the stream. */
   override awaitEnd(): void {
     if (this.#message === null || this.ended) return;
     try {
@@ -209,7 +209,7 @@ export class UnaryServerCall extends ServerStream implements UnaryCall {
     }
   }
 
-  /** The request counts once the client has finished it, so that no answer overtakes its end. */
+  /** Calls the handler only once the client has ended the stream, so that no response overtakes the request's end. */
   protected override remoteEnded(): void {
     const message = this.#message;
     this.#message = null;

@@ -1,5 +1,5 @@
-// The server's side of one connection: admits requests, answers the small ones in one piece, and
-// says goodbye without losing anybody's call.
+// The server's side of one connection: admits requests, sends small responses in one piece, and shuts down gracefully
+// without losing calls.
 
 import type { CallTimes, EncodeInto } from '../calls.ts';
 import { Deadline, type DeadlineTimer } from '../deadline-wheel.ts';
@@ -35,13 +35,13 @@ import * as blocks from './response-blocks.ts';
 /** Frame headers and header blocks of a whole response, in the worst case. */
 const RESPONSE_OVERHEAD_BYTES = 128;
 const REFUSED_COST = 5;
-/** What an open call takes of the heap, about. */
+/** The approximate heap size of an open call. */
 const CALL_BYTES = 1024;
-/** Headers of shorter blocks are the same strings for many calls. */
+/** Header blocks up to this size are cached, so their strings are shared by many calls. */
 const SHARED_BLOCK_BYTES_MAX = 1024;
 const DRAIN_PING = new TextEncoder().encode('draining');
 
-/** What a connection needs of its server. */
+/** The server facilities that a connection needs. */
 export interface ServerHost {
   readonly limits: ServerLimits;
   readonly methods: MethodTable;
@@ -62,19 +62,19 @@ export class ServerConnection extends Connection {
   times: CallTimes | undefined;
   readonly #host: ServerHost;
   readonly #heads: HeadCache<RequestHead>;
-  /** The client's SETTINGS have to come in time, like the first bytes before them. */
+  /** The timeout for the client's SETTINGS. */
   readonly #greeting = new Deadline(() => {
     this.abort(ErrorCode.SETTINGS_TIMEOUT, 'no SETTINGS came');
   });
-  /** So has the end of a header block. */
+  /** The timeout for the end of a header block. */
   readonly #blockEnd = new Deadline(() => {
-    // Its end may have come, and waits until the client reads.
+    // While the socket is congested we don't read, so the end may have arrived unseen.
     if (this.congested) this.blockBegun();
     else this.abort(ErrorCode.ENHANCE_YOUR_CALM, 'a header block did not end');
   });
   #prefaceBytes = 0;
   #lastId = 0;
-  /** The peer's table holds our two fields. Never again once it asked for a small table. */
+  /** Whether the peer's HPACK table holds our two fields. Stays false once the peer has asked for a small table. */
   #warm = false;
   #mayIndex = true;
   #tableUpdateDue = false;
@@ -94,7 +94,7 @@ export class ServerConnection extends Connection {
     host.timer.add(this.#greeting, host.limits.handshakeMs);
   }
 
-  /** What the server keeps for this client. */
+  /** The total bytes that the server holds for this client. */
   get keptBytes(): number {
     return this.heldBytes + this.unsentBytes + this.untoldBytes + this.sharedBytes;
   }
@@ -107,12 +107,12 @@ export class ServerConnection extends Connection {
     this.#host.heldChanged(bytes);
   }
 
-  /** For the client that holds the most when the whole server holds too much. */
+  /** Disconnects this client because it holds the most memory while the server is over its limit. */
   turnOut(): void {
     this.abort(ErrorCode.ENHANCE_YOUR_CALM, 'this client leaves too much unread or unfinished');
   }
 
-  /** SETTINGS go out first and unasked: Go clients wait for them before their first call. */
+  /** Sends SETTINGS without waiting for the client, because Go clients wait for them before their first call. */
   #greet(): void {
     const limits = this.#host.limits;
     const settings = settingsPayload([
@@ -258,7 +258,7 @@ export class ServerConnection extends Connection {
     return true;
   }
 
-  /** The same, encoding the message where it leaves from. */
+  /** Like respondFast(), but encodes the message directly into the output buffer. */
   respondFastWith<T>(
     call: ServerStream,
     bytesMax: number,
@@ -331,7 +331,7 @@ export class ServerConnection extends Connection {
     this.dropStream(stream);
   }
 
-  // ---- the end
+  // ---- closing
 
   /**
    * Asks the client to go elsewhere: the first GOAWAY leaves room for requests in flight, the second,

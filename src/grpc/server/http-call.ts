@@ -1,5 +1,4 @@
-// A plain HTTP request on a connection of HTTP/2, where gRPC calls may run beside it: a proxy sends both over
-// one connection.
+// A plain HTTP request on an HTTP/2 connection that may also carry gRPC calls. Proxies send both over one connection.
 
 import { HeaderBlock } from '../hpack/encoder.ts';
 import { ErrorCode } from '../http2/frames.ts';
@@ -28,12 +27,12 @@ export interface HttpExchange {
   /** The body is dropped unless the handler sets these before it returns. */
   onData: ((chunk: Uint8Array) => void) | null;
   onEnd: (() => void) | null;
-  /** The client has gone before end(). */
+  /** Called if the client disconnects before end(). */
   onCancel: ((call: never) => void) | null;
   onDrain: (() => void) | null;
   pause(): void;
   resume(): void;
-  /** Counts until the first write() or end(). */
+  /** The response status. It can be changed until the first write() or end(). */
   status: number;
   setHeader(name: string, value: string): void;
   /** False when the handler should wait for onDrain. */
@@ -41,7 +40,7 @@ export interface HttpExchange {
   /** Joins the writes of the next `bytes` bytes into one chunk of HTTP/1.1. HTTP/2 has no chunks. */
   beginChunk?(bytes: number): void;
   end(text: string): void;
-  /** Breaks off an answer, so that the client does not take it for a whole one. */
+  /** Aborts the response, so that the client does not mistake it for a complete one. */
   abort(): void;
 }
 
@@ -58,7 +57,7 @@ export class HttpCall extends ServerStream implements HttpExchange {
   onEnd: (() => void) | null = null;
   readonly #headers = new Map<string, string>();
   readonly #handler: HttpHandler;
-  /** A whole answer waits for the end of its request: curl and others fail when their upload is cut off. */
+  /** A complete response that is held until the request ends: curl and others fail if their upload is cut off. */
   #answer: string | null = null;
   #droppedBytes = 0;
 
@@ -99,7 +98,7 @@ export class HttpCall extends ServerStream implements HttpExchange {
     if (!this.ended) this.connection.resetStream(this, ErrorCode.INTERNAL_ERROR);
   }
 
-  /** The status 200 of a failed gRPC call would tell a probe that all is well. */
+  /** Responds with 503, because the status 200 of a failed gRPC call would look healthy to a probe. */
   override fail(_code: number, message: string): void {
     if (this.headersSent) return this.abort();
     this.status = 503;
@@ -107,7 +106,7 @@ export class HttpCall extends ServerStream implements HttpExchange {
     this.#finish(`${message}\n`);
   }
 
-  /** A timeout of gRPC in the headers is for the handler to keep. */
+  /** Ignores a grpc-timeout header: enforcing it is up to the handler. */
   override expire(): void {}
 
   protected override receiveBytes(bytes: Uint8Array, start: number, end: number): void {

@@ -1,5 +1,5 @@
-// The headers of a request, read once: which method, how long the client waits, or why it cannot be
-// served. Texts and codes of refusals are those of gRPC's Go server, which clients know.
+// Parses the headers of a request into its method and timeout, or the reason why it can't be served. Refusals use the
+// texts and codes of gRPC's Go server, which clients know.
 
 import type { HeaderField } from '../hpack/table.ts';
 import { readPseudoHeaders } from '../http2/header-names.ts';
@@ -16,16 +16,16 @@ export interface Refusal {
 export interface RequestHead {
   readonly path: string;
   readonly method: MethodEntry | null;
-  /** GET, say, of a request that is not meant as gRPC; else null. */
+  /** The HTTP method, such as GET, of a request that is not gRPC; otherwise null. */
   readonly plainMethod: string | null;
   readonly metadata: Metadata;
   readonly timeoutMs: number;
   readonly encoding: string;
-  /** Promised body length, or -1. */
+  /** The declared content-length, or -1. */
   readonly contentLength: number;
-  /** Not HTTP at all: answered with RST_STREAM PROTOCOL_ERROR. */
+  /** Whether the request is invalid HTTP, which is answered with RST_STREAM PROTOCOL_ERROR. */
   readonly malformed: boolean;
-  /** Good HTTP that we do not serve. */
+  /** The error for a valid HTTP request that we do not serve. */
   readonly refusal: Refusal | null;
 }
 

@@ -22,7 +22,7 @@ import { MethodTable } from './methods.ts';
 
 const KEEP_ALIVE_MS = 60_000;
 const RELIEF_MS = 50;
-/** Unless the options bring an account of their own. */
+/** The default memory limit for all clients, unless the `held` option supplies an account. */
 const HELD_BYTES_MAX = 1024 * 1024 * 1024;
 
 export interface AcceptOptions {
@@ -58,12 +58,12 @@ class SocketServer implements GrpcServer, ServerHost {
   readonly timer = new DeadlineTimer();
   readonly #options: GrpcServerOptions;
   readonly #connections = new Set<ServerConnection>();
-  /** Sockets that have not yet said what they speak. */
+  /** Sockets whose protocol is not known yet. */
   readonly #undecided = new Set<Sniffer>();
   readonly #held: HeldBytes;
   #isRelieving = false;
   #connectionsTotal = 0;
-  /** Bytes of the connections that are gone. */
+  /** The byte counts of closed connections. */
   #bytesIn = 0;
   #bytesOut = 0;
   #closing: 'no' | 'draining' | 'closed' = 'no';
@@ -178,7 +178,7 @@ class SocketServer implements GrpcServer, ServerHost {
     this.#held.add(bytes);
     if (bytes <= 0 || !this.#held.isExceeded || this.#isRelieving) return;
     this.#isRelieving = true;
-    // Not here: the connection may be in the middle of a frame.
+    // Deferred, because the connection may be in the middle of a frame.
     setImmediate(() => this.#relieve());
   }
 
@@ -192,7 +192,7 @@ class SocketServer implements GrpcServer, ServerHost {
     }
     if (largest === null) return;
     largest.turnOut();
-    // What was being gathered for it is let go in the next turns: nobody else must leave for that.
+    // Its pending responses are freed over the next turns. Wait for that before disconnecting another client.
     this.#isRelieving = true;
     setTimeout(() => this.#relieve(), RELIEF_MS).unref();
   }

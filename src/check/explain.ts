@@ -1,5 +1,5 @@
-// Explanations of a violation for people: which operations contradict each other, why, and what
-// happened around them. One form for both checkers; text here, a page in html.ts.
+// Human-readable explanations of a violation: which operations contradict each other, why, and what happened around
+// them. Both checkers use this form. It is rendered as text here, and as a web page in html.ts.
 
 import type { Operation } from './history.ts';
 import { describeOutput, describeRequest, type KvOperation } from './kv-history.ts';
@@ -13,7 +13,7 @@ export interface ExplainedOperation {
   readonly index: number;
   readonly process: number;
   readonly callTime: number;
-  /** Infinity if it is not known when the effect, if any, was over. */
+  /** Infinity if the operation's outcome is unknown. */
   readonly returnTime: number;
   readonly text: string;
   readonly isCulprit: boolean;
@@ -21,15 +21,15 @@ export interface ExplainedOperation {
 
 export interface Explanation {
   readonly title: string;
-  /** One sentence each. */
+  /** The reasons for the verdict, one sentence each. */
   readonly reasons: readonly string[];
-  /** By call time: the culprits, and what was open or ended near them. */
+  /** The culprits and the operations around them, sorted by call time. */
   readonly operations: readonly ExplainedOperation[];
 }
 
 const SHOWN_MAX = 400;
 
-/** Undefined unless the verdict is illegal. */
+/** Explains why a history is not linearizable. Returns undefined unless the verdict is illegal. */
 export function explainLinearizability<S, In, Out>(
   history: readonly Operation<In, Out>[],
   model: Model<S, In, Out>,
@@ -52,7 +52,7 @@ export function explainLinearizability<S, In, Out>(
     culprits.minimal
       ? `No order of ${count(indexes.length)} explains their answers, even if every other ` +
         'operation could take effect at any time after its call, or never.'
-      : 'No order of these operations explains their answers; there were too many to single out few.',
+      : 'No order of these operations explains their answers; there were too many to reduce to a minimal set.',
     ...(states.length > 0
       ? [`When they began, the state could only be: ${states.join(' or ')}.`]
       : []),
@@ -65,7 +65,7 @@ export function explainLinearizability<S, In, Out>(
   };
 }
 
-/** Undefined unless the verdict is illegal. */
+/** Explains a violation found by checkRevisions(). Returns undefined unless the verdict is illegal. */
 export function explainRevisions(
   history: readonly KvOperation[],
   result: RevisionResult,
@@ -107,7 +107,7 @@ function escapeControls(line: string): string {
   );
 }
 
-// Which of the culprits real time puts before which: neighbours only, the rest follows.
+// Describes the real-time order of the culprits. Only adjacent pairs are listed; the rest follows by transitivity.
 function precedences(history: readonly Operation[], indexes: readonly number[]): string[] {
   const before = (a: number, b: number) =>
     history[a]!.outcome === 'ok' && history[a]!.returnTime < history[b]!.callTime;
@@ -144,7 +144,7 @@ function explained(
   });
 }
 
-// What met the first and the last culprit, a few dozen operations at most.
+// Up to 60 operations that overlap a culprit in time.
 function nearby(history: readonly Operation[], culprits: readonly number[]): number[] {
   const near: number[] = [];
   for (let i = 0; i < history.length && near.length < 60; i++) {

@@ -1,5 +1,5 @@
-// Legal histories made to order, and mutations that break them. They test the checkers, ours and
-// anybody's: a checker that has never said "illegal" has not been tested.
+// Generates legal histories, and mutations that break them. They are for testing checkers, these or any others: a
+// checker that has never said "illegal" has not been tested.
 
 import type { Operation } from './history.ts';
 
@@ -8,13 +8,13 @@ export type Random = () => number;
 
 export interface GenerateOptions<In, Out> {
   readonly operations: number;
-  /** Operations open at once, not counting those of unknown outcome. */
+  /** The number of concurrent operations, not counting those of unknown outcome. */
   readonly clients: number;
-  /** The share of operations whose outcome nobody learns. Half of those take effect. */
+  /** The fraction of operations with an unknown outcome. Half of them take effect. */
   readonly unknownRate?: number | undefined;
   readonly random: Random;
   input(random: Random, client: number): In;
-  /** Takes effect on the caller's state, at the moment chosen within the call's interval. */
+  /** Applies an operation to the caller's own state. Called at the operation's linearization point. */
   apply(input: In): Out;
 }
 
@@ -28,8 +28,8 @@ interface Draft<In, Out> {
 }
 
 /**
- * A legal history by construction: each operation takes effect once, between call and return, and
- * answers what the state then was. Times are ordinals, no two alike.
+ * Generates a history that is legal by construction: each operation takes effect once, between its call and its return,
+ * and returns the state at that point. Times are distinct ordinals.
  */
 export function generateHistory<In, Out>(options: GenerateOptions<In, Out>): Operation<In, Out>[] {
   const { random, clients } = options;
@@ -79,18 +79,20 @@ function applyLate<In, Out>(late: Draft<In, Out>[], options: GenerateOptions<In,
   late.pop();
 }
 
-/** The ways systems lie, as changes to a history. */
+/** The consistency bugs that mutate() can inject into a history. */
 export type Mutation = 'swap' | 'drop' | 'stale' | 'duplicate' | 'lost';
 
 export const MUTATIONS: readonly Mutation[] = ['swap', 'drop', 'stale', 'duplicate', 'lost'];
 
 /**
- * Changes one thing, or returns undefined if the history offers no place for it. The result is
- * usually illegal, not always: two swapped answers may both be possible.
+ * Injects one bug, or returns undefined if the history has no suitable operation. The result is usually but not always
+ * illegal: two swapped results may both be possible.
  *
- * swap: two operations got each other's answers. drop: a write that was acknowledged never was
- * called. stale: a read got the answer of an earlier one. duplicate: a write takes effect once
- * more, later. lost: a write was acknowledged at a time when it did not take effect.
+ * - swap: two reads exchange their results.
+ * - drop: an acknowledged write is removed from the history.
+ * - stale: a read returns the result of an earlier read.
+ * - duplicate: a write takes effect a second time, later.
+ * - lost: a write is marked as failed, and a copy of it is acknowledged later.
  */
 export function mutate<In, Out>(
   history: readonly Operation<In, Out>[],
@@ -140,7 +142,7 @@ export function mutate<In, Out>(
   }
 }
 
-// Between two other events, which is possible because generated times are whole numbers.
+// A copy of an operation, placed between two later events. It fits because generated times are integers.
 function laterCopy<In, Out>(history: readonly Operation<In, Out>[], of: number, random: Random) {
   const original = history[of]!;
   const process = history.reduce((most, op) => Math.max(most, op.process), 0) + 1;

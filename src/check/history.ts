@@ -1,6 +1,5 @@
-// What clients saw: one record per operation, with the interval in which it must have taken
-// effect. Every checker of this folder reads histories in this form and no other, so a workload
-// is recorded once and judged by whichever checker fits.
+// A history of what clients observed: one record per operation, with the interval in which it must have taken effect.
+// All checkers in this folder read this format, so a workload is recorded once and can be given to any of them.
 
 /**
  * `ok`: the client got the answer. `failed`: it certainly had no effect. `unknown`: it may have
@@ -13,8 +12,8 @@ export interface Operation<In = unknown, Out = unknown> {
   readonly process: number;
   readonly callTime: number;
   /**
-   * When the client stopped waiting, in the clock of `callTime`; Infinity if it never did. For an
-   * unknown outcome it frees the process but does not bound the effect.
+   * The time at which the client stopped waiting, on the clock of `callTime`; Infinity if it never did. After an
+   * unknown outcome the process may call again, but the operation may still take effect later.
    */
   readonly returnTime: number;
   readonly input: In;
@@ -23,18 +22,15 @@ export interface Operation<In = unknown, Out = unknown> {
   readonly outcome: Outcome;
 }
 
-/** Only `illegal` and `legal` are answers. `undecided` says the budget ran out: never a pass. */
+/** A checker's result. `undecided` means that the step budget ran out, and must not be treated as a pass. */
 export type Verdict = 'legal' | 'illegal' | 'undecided';
 
-/** The history itself is unusable: the caller's mistake, not the system's. */
+/** The history is malformed. This is the caller's mistake, not a bug in the system under test. */
 export class HistoryError extends Error {
   override readonly name = 'HistoryError';
 }
 
-/**
- * Every fault that makes a history meaningless, in words; empty if it is well formed. At most
- * `faultsMax` are named.
- */
+/** Describes the defects of a malformed history, at most `faultsMax` of them. Empty if the history is well formed. */
 export function historyFaults(history: readonly Operation[], faultsMax = 20): string[] {
   const faults: string[] = [];
   const lastOf = new Map<number, number>();
@@ -47,7 +43,7 @@ export function historyFaults(history: readonly Operation[], faultsMax = 20): st
     lastOf.set(op.process, i);
     if (last !== undefined && op.callTime < history[last]!.returnTime) ordered = false;
   }
-  // A history in the order of its calls needs no sorting to be found well formed.
+  // If each process's operations are already in order, no sorting is needed to rule out overlaps.
   return ordered ? faults : [...faults, ...overlaps(history, faultsMax - faults.length)];
 }
 
@@ -86,8 +82,8 @@ function operationFault(op: Operation): string | undefined {
 }
 
 /**
- * Records a history where the events happen. Times are the ordinals of the events, so no two are
- * equal and "returned before the other was called" is exact whatever the clock does.
+ * Records a history as its events happen. Times are the ordinals of the events, so no two are equal, and the real-time
+ * order is exact regardless of any clock.
  */
 export class HistoryRecorder<In, Out> {
   #clock = 0;

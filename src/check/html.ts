@@ -88,7 +88,7 @@ ${bars.join('\n')}
 </svg>`;
 }
 
-// Events are spread evenly by rank: real times leave most of the width empty and crowd the rest.
+// Spaces events evenly by rank, because real times would leave most of the width empty and crowd the rest.
 function columnOf(operations: readonly ExplainedOperation[]): (time: number) => number {
   const times = new Set<number>();
   for (const op of operations) {

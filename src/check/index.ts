@@ -1,5 +1,6 @@
 /**
- * Judges what clients of a replicated system saw. No dependencies; runs anywhere.
+ * Consistency checkers for the histories of a replicated system. They have no dependencies, and run in any JavaScript
+ * runtime.
  *
  * @module kontiki/check
  */

@@ -1,9 +1,8 @@
-// The operations of an etcd-like store as the checkers read them: requests, and responses that
-// carry revisions. Independent of the API messages on purpose: the recorder of a history
-// translates, and a mistake of the message codecs cannot hide itself here.
+// The operations of an etcd-like store as the checkers read them: requests, and responses with revisions. These types
+// are deliberately independent of the API messages, so that a bug in the message codecs can't mask itself.
 //
-// Keys and values are strings compared by code unit. Bytes are best given as latin1 (one code
-// unit a byte), which keeps the byte order of keys.
+// Keys and values are strings, compared by code unit. Pass bytes as latin1 (one code unit per byte), which preserves
+// the byte order of keys.
 
 import type { Operation } from './history.ts';
 
@@ -38,7 +37,7 @@ export interface RangeRequest {
   readonly limit?: number | undefined;
   readonly countOnly?: boolean | undefined;
   readonly keysOnly?: boolean | undefined;
-  /** Answered from one member's state: may be old, must still be a true state. */
+  /** A serializable read: it may be stale, but must show a state that once existed. */
   readonly serializable?: boolean | undefined;
 }
 
@@ -56,8 +55,8 @@ export interface DeleteRequest {
 }
 
 /**
- * Ends a lease and deletes its keys. A lease that may expire by itself is recorded as one of
- * these with an unknown outcome, called at the earliest moment it may expire.
+ * Revokes a lease and deletes its keys. Record a lease that may expire as a revoke with an unknown outcome, called at
+ * the earliest time at which the lease can expire.
  */
 export interface RevokeRequest {
   readonly kind: 'revoke';
@@ -102,7 +101,7 @@ export interface KvOutput {
 
 export type KvOperation = Operation<KvRequest, KvOutput>;
 
-/** One change of one key, as a watcher is told. */
+/** One change of one key, as delivered to a watcher. */
 export interface KvEvent {
   readonly kind: 'put' | 'delete';
   readonly key: string;
@@ -116,13 +115,13 @@ export interface KvEvent {
   readonly prevKv?: KeyValue | null | undefined;
 }
 
-/** All that one revision changed, in the order of the requests of its transaction. */
+/** All changes of one revision, in the order of its transaction's requests. */
 export interface RevisionEvents {
   readonly revision: number;
   readonly events: readonly KvEvent[];
 }
 
-/** Whether `key` lies in what `from` and `rangeEnd` name. */
+/** Whether `key` is in the range given by `from` and `rangeEnd`. */
 export function inRange(key: string, from: string, rangeEnd: string | undefined): boolean {
   if (rangeEnd === undefined || rangeEnd === '') return key === from;
   if (rangeEnd === '\0') return key >= from;

@@ -1,6 +1,6 @@
-// An etcd-like store as a sequential specification: written for being obviously right, with
-// immutable states and no index of any kind. It is the reference the revision checker is compared
-// with, a model for the searching checker, and what history generators run.
+// A sequential specification of an etcd-like store, written to be obviously correct, with immutable states and no
+// indexes. It is the reference for testing the revision checker, a model for checkLinearizable(), and the store that
+// history generators run.
 
 import {
   type Compare,
@@ -60,7 +60,7 @@ export function kvModel(options: KvModelOptions = {}): Model<KvState, KvRequest,
       // A stale read may be any earlier state, which a sequential model cannot judge.
       if (!revisions && input.kind === 'range' && input.serializable) return state;
       const next = tryApply(state, input);
-      // A read of a revision that is not there was refused and did nothing.
+      // A read of a revision that does not exist was refused, and had no effect.
       if (next === undefined) return output === undefined ? state : undefined;
       if (output === undefined) return next.state;
       if (revisions && output.revision !== next.output.revision) return undefined;
@@ -101,7 +101,7 @@ export function isKvRead(request: KvRequest, response: KvResponse | undefined): 
   return requests.every((r, i) => isKvRead(r, response.responses[i]));
 }
 
-// The store while one request runs: its writes see each other and share one revision.
+// The store during one request. Its writes see each other, and share one revision.
 class Draft {
   kvs: readonly KeyValue[];
   readonly events: KvEvent[] = [];
@@ -180,7 +180,7 @@ function rangeOf(kvs: readonly KeyValue[], request: RangeRequest): KvResponse {
 function compareHolds(kvs: readonly KeyValue[], compare: Compare): boolean {
   const present = kvs.filter(kv => inRange(kv.key, compare.key, compare.rangeEnd));
   if (present.length > 0) return present.every(kv => compareOne(kv, compare));
-  // An absent key compares as zeros, and its value as nothing at all.
+  // For an absent key, the numeric fields compare as 0, and every comparison of its value fails.
   if (compare.target === 'value') return false;
   const { key } = compare;
   const absent = { key, value: '', createRevision: 0, modRevision: 0, version: 0, lease: 0 };
@@ -203,7 +203,7 @@ function compareOne(kv: KeyValue, compare: Compare): boolean {
   }
 }
 
-/** Shared with the revision checker: both ask the same four questions. */
+/** Evaluates a comparison operator. Shared with the revision checker. */
 export function relate<T extends string | number>(
   a: T,
   relation: Compare['relation'],
@@ -221,7 +221,7 @@ export function relate<T extends string | number>(
   }
 }
 
-// What the history leaves out was not asked for and is not compared.
+// Compares responses. Optional fields that the history omits were not requested, and are ignored.
 function sameResponse(
   request: KvRequest,
   seen: KvResponse,

@@ -1,9 +1,7 @@
-// Sequential specifications: what one client alone would see. The searching checker asks a model
-// only one question: may this operation, with this answer, come next in this state?
+// Sequential specifications, which describe what a single client would see. The linearizability checker asks a model
+// only whether an operation with a given result may come next in a given state.
 
-/**
- * `S` must not contain undefined, which `step` uses to say no. States are never changed in place.
- */
+/** A sequential specification. `S` must not include undefined, which `step` returns to reject. States are immutable. */
 export interface Model<S, In, Out> {
   readonly name: string;
   init(): S;
@@ -15,12 +13,12 @@ export interface Model<S, In, Out> {
   step(state: S, input: In, output: Out | undefined): S | undefined;
   /** Equal keys if and only if equal states. */
   stateKey(state: S): string | number;
-  /** Operations of different keys never influence each other, so they are checked apart. */
+  /** The key for partitioning. Operations on different keys never affect each other, so they are checked separately. */
   key?(input: In): string;
   /**
-   * Whether an operation with this answer changes no state whatever: a read, or a compare-and-set
-   * that did not swap. The search relies on it. A write that happens to write what is there is
-   * not one: elsewhere in the order it would change the state.
+   * Whether an operation with this result never changes any state, like a read or a failed compare-and-set. The search
+   * relies on this. A write of the value that is already there does not qualify: elsewhere in the order it would change
+   * the state.
    */
   isRead(input: In, output: Out | undefined): boolean;
   describe(input: In, output: Out | undefined): string;
@@ -144,7 +142,7 @@ export function appendModel(): Model<string, AppendInput, AppendOutput> {
 
 export type CounterInput = { readonly kind: 'add'; readonly by: number } | { readonly kind: 'get' };
 
-/** The counter after the operation; null if an add does not tell. */
+/** The counter's value after the operation; null if an add does not return it. */
 export type CounterOutput = number | null;
 
 export function counterModel(): Model<number, CounterInput, CounterOutput> {

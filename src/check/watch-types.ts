@@ -1,4 +1,4 @@
-// What a watcher asked for and was told, as recorded by its client.
+// A watch's request and responses, as recorded by its client.
 
 import type { KvEvent } from './kv-history.ts';
 
@@ -12,7 +12,7 @@ export interface WatchRequest {
   readonly noDelete?: boolean | undefined;
 }
 
-/** An event as told: `isCreate` is what the client derived, if it did. */
+/** An event as delivered. `isCreate` is the value that the client library derived, if any. */
 export interface WatchEvent extends KvEvent {
   readonly isCreate?: boolean | undefined;
 }

@@ -1,6 +1,6 @@
-// Whether a watcher was told the truth: in order, once, whole revisions, nothing left out, nothing
-// too early, with the right previous values, and progress that promises no more than was sent.
-// The truth is the list of events of each revision, from the revision checker or a replayed log.
+// Checks a watch stream: events arrive in order, once, in whole revisions, without gaps, not too early, and with the
+// right previous values, and progress notifications don't run ahead of the events. The reference is the list of events
+// of each revision, from the revision checker or a replayed log.
 
 import { HistoryError } from './history.ts';
 import { inRange, type KeyValue, type KvEvent } from './kv-history.ts';
@@ -16,7 +16,7 @@ import type {
 
 const VIOLATIONS_MAX = 20;
 
-/** At most 20 violations, the first first; empty if the stream kept every promise. */
+/** Returns up to 20 violations in stream order; empty if the stream is correct. */
 export function checkWatch(history: WatchHistory, stream: WatchStream): WatchViolation[] {
   assertRevisions(history);
   return new WatchCheck(history, stream).run();
@@ -27,12 +27,12 @@ class WatchCheck {
   readonly #request: WatchRequest;
   readonly #history: WatchHistory;
   readonly #violations: WatchViolation[] = [];
-  /** Place in the history of the first revision whose events have not all been told. */
+  /** The position in the history of the first revision whose events have not all been delivered. */
   #next = 0;
-  /** How many matching events of that revision were told in fragments already. */
-  #told = 0;
+  /** The number of that revision's matching events that were already delivered in fragments. */
+  #delivered = 0;
   #inFragments = false;
-  /** Every matching event up to this revision was told or promised to be none. */
+  /** All matching events up to this revision were delivered, or a progress notification said that there are none. */
   #reached: number;
   #started = false;
   #createdAt = 0;
@@ -78,7 +78,7 @@ class WatchCheck {
       this.#violate('protocol', response.revision, `${response.kind} came before the creation`);
     }
     if (response.revision < this.#header && response.kind !== 'canceled') {
-      const message = `the header fell from revision ${this.#header} to ${response.revision}`;
+      const message = `the header went back from revision ${this.#header} to ${response.revision}`;
       this.#violate(
         response.kind === 'progress' ? 'progress' : 'ordered',
         response.revision,
@@ -111,7 +111,7 @@ class WatchCheck {
     if (this.#inFragments) {
       this.#violate('atomic', revision, 'progress was announced inside a split revision');
     }
-    // To say "up to here you know all" is to promise that nothing up to here is still to come.
+    // A progress notification promises that no event up to its revision is still to come.
     this.#missingUpTo(revision, 'progress');
   }
 
@@ -150,33 +150,33 @@ class WatchCheck {
 
   /** The events of one revision in one response: all of them, unless the client allows splits. */
   #revision(revision: number, events: readonly WatchEvent[], isSplit: boolean): void {
-    if (this.#started && revision <= this.#reached) return this.#again(revision);
+    if (this.#started && revision <= this.#reached) return this.#reportRepeat(revision);
     if (!this.#missingUpTo(revision - 1, 'complete')) return;
-    const truth = this.#history.revisions[this.#next];
-    if (truth?.revision !== revision) {
+    const reference = this.#history.revisions[this.#next];
+    if (reference?.revision !== revision) {
       return this.#violate(
         'content',
         revision,
-        `revision ${revision} changed nothing or never was`,
+        `revision ${revision} changed nothing or does not exist`,
       );
     }
-    const expected = truth.events.filter(e => matches(this.#request, e)).slice(this.#told);
-    for (let i = 0; i < events.length; i++) this.#event(events[i]!, expected[i], truth.events);
+    const expected = reference.events.filter(e => matches(this.#request, e)).slice(this.#delivered);
+    for (let i = 0; i < events.length; i++) this.#event(events[i]!, expected[i], reference.events);
     this.#inFragments = isSplit;
     if (isSplit) {
-      this.#told += events.length;
+      this.#delivered += events.length;
       return;
     }
     if (events.length < expected.length) {
-      const message = `revision ${revision} was told in part: ${events.length} of ${expected.length} events`;
+      const message = `revision ${revision} was delivered in part: ${events.length} of ${expected.length} events`;
       this.#violate('atomic', revision, message);
     }
-    this.#told = 0;
+    this.#delivered = 0;
     this.#reached = revision;
     this.#next += 1;
   }
 
-  #again(revision: number): void {
+  #reportRepeat(revision: number): void {
     const start = this.#request.startRevision;
     if (start && revision < start) {
       return this.#violate('notEarly', revision, `the watch starts at revision ${start}`);
@@ -186,7 +186,7 @@ class WatchCheck {
       return this.#violate('notEarly', revision, `the watch was created at ${this.#createdAt}`);
     }
     const property = revision === last ? 'unique' : 'ordered';
-    this.#violate(property, revision, `revision ${revision} came after ${last} had been told`);
+    this.#violate(property, revision, `revision ${revision} came after ${last} had been delivered`);
   }
 
   #event(event: WatchEvent, expected: KvEvent | undefined, all: readonly KvEvent[]): void {
@@ -205,7 +205,7 @@ class WatchCheck {
     }
     const isCreate = expected.kind === 'put' && expected.version === 1;
     if (event.isCreate !== undefined && event.isCreate !== isCreate) {
-      this.#violate('isCreate', revision, `${name} is ${isCreate ? 'a' : 'no'} creation`);
+      this.#violate('isCreate', revision, `${name} is ${isCreate ? 'a' : 'not a'} creation`);
     }
     this.#prevKv(event, expected, name);
   }
@@ -213,31 +213,35 @@ class WatchCheck {
   #prevKv(event: WatchEvent, expected: KvEvent, name: string): void {
     const revision = event.modRevision;
     if (!this.#request.prevKv) {
-      if (event.prevKv) this.#violate('prevKv', revision, `${name} has an unasked previous value`);
+      if (event.prevKv)
+        this.#violate('prevKv', revision, `${name} has a previous value that was not requested`);
       return;
     }
-    // Truth without previous values cannot judge them.
+    // The reference has no previous value to compare with.
     if (expected.prevKv === undefined) return;
-    // What a compaction took away may be missing, but not wrong.
+    // A compacted previous value may be missing, but must not be wrong.
     const old = expected.prevKv?.modRevision ?? 0;
     const isLost = !event.prevKv && old > 0 && old <= (this.#history.compactRevision ?? 0);
     if (isLost || sameKeyValue(event.prevKv ?? null, expected.prevKv)) return;
     this.#violate('prevKv', revision, `${name} has a wrong previous value`);
   }
 
-  /** Steps over revisions that do not concern the watcher; false if one that does was left out. */
+  /**
+   * Advances past `revision`, and reports matching events that were skipped. Returns false after too many violations.
+   */
   #missingUpTo(revision: number, property: WatchProperty): boolean {
     const { revisions } = this.#history;
     const before = this.#violations.length;
     while (this.#next < revisions.length && revisions[this.#next]!.revision <= revision) {
-      const truth = revisions[this.#next]!;
-      const count = truth.events.filter(e => matches(this.#request, e)).length - this.#told;
+      const reference = revisions[this.#next]!;
+      const count =
+        reference.events.filter(e => matches(this.#request, e)).length - this.#delivered;
       if (count > 0) {
-        const message = `${count} events of revision ${truth.revision} were never told`;
-        this.#violate(property, truth.revision, message);
+        const message = `${count} events of revision ${reference.revision} were never delivered`;
+        this.#violate(property, reference.revision, message);
         if (this.#violations.length >= VIOLATIONS_MAX) return false;
       }
-      this.#told = 0;
+      this.#delivered = 0;
       this.#inFragments = false;
       this.#next += 1;
     }
@@ -267,7 +271,7 @@ function assertRevisions(history: WatchHistory): void {
   const { revisions } = history;
   for (let i = 1; i < revisions.length; i++) {
     if (revisions[i]!.revision !== revisions[i - 1]!.revision + 1) {
-      throw new HistoryError(`the true history has a gap after ${revisions[i - 1]!.revision}`);
+      throw new HistoryError(`the reference history has a gap after ${revisions[i - 1]!.revision}`);
     }
   }
 }

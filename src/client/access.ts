@@ -19,7 +19,7 @@ const TEXT_FIELDS = ['name', 'user', 'role', 'password'];
  * Makes the call after checking its string fields, so that an unset environment variable can't become an empty
  * password.
  */
-async function ask<Q extends object, A>(
+async function checkedCall<Q extends object, A>(
   caller: Caller,
   call: Call<Q, A>,
   request: Q,
@@ -48,21 +48,21 @@ export class Users {
       options: { noPassword },
       hashedPassword: '',
     };
-    await ask(this.#caller, calls.userAdd, request, settings);
+    await checkedCall(this.#caller, calls.userAdd, request, settings);
   }
 
   async delete(name: string, settings?: CallSettings): Promise<void> {
-    await ask(this.#caller, calls.userDelete, { name }, settings);
+    await checkedCall(this.#caller, calls.userDelete, { name }, settings);
   }
 
   /** The names of all users. */
   async list(settings?: CallSettings): Promise<string[]> {
-    return (await ask(this.#caller, calls.userList, {}, settings)).users;
+    return (await checkedCall(this.#caller, calls.userList, {}, settings)).users;
   }
 
   /** Changes a user's password, and invalidates the user's tokens. */
   async setPassword(name: string, password: string, settings?: CallSettings): Promise<void> {
-    await ask(
+    await checkedCall(
       this.#caller,
       calls.userChangePassword,
       { name, password, hashedPassword: '' },
@@ -72,15 +72,15 @@ export class Users {
 
   /** The names of a user's roles. */
   async roles(name: string, settings?: CallSettings): Promise<string[]> {
-    return (await ask(this.#caller, calls.userGet, { name }, settings)).roles;
+    return (await checkedCall(this.#caller, calls.userGet, { name }, settings)).roles;
   }
 
   async grant(user: string, role: string, settings?: CallSettings): Promise<void> {
-    await ask(this.#caller, calls.userGrantRole, { user, role }, settings);
+    await checkedCall(this.#caller, calls.userGrantRole, { user, role }, settings);
   }
 
   async revoke(name: string, role: string, settings?: CallSettings): Promise<void> {
-    await ask(this.#caller, calls.userRevokeRole, { name, role }, settings);
+    await checkedCall(this.#caller, calls.userRevokeRole, { name, role }, settings);
   }
 }
 
@@ -92,20 +92,20 @@ export class Roles {
   }
 
   async add(name: string, settings?: CallSettings): Promise<void> {
-    await ask(this.#caller, calls.roleAdd, { name }, settings);
+    await checkedCall(this.#caller, calls.roleAdd, { name }, settings);
   }
 
   async delete(role: string, settings?: CallSettings): Promise<void> {
-    await ask(this.#caller, calls.roleDelete, { role }, settings);
+    await checkedCall(this.#caller, calls.roleDelete, { role }, settings);
   }
 
   /** The names of all roles. */
   async list(settings?: CallSettings): Promise<string[]> {
-    return (await ask(this.#caller, calls.roleList, {}, settings)).roles;
+    return (await checkedCall(this.#caller, calls.roleList, {}, settings)).roles;
   }
 
   async grants(role: string, settings?: CallSettings): Promise<Grant[]> {
-    const { perm } = await ask(this.#caller, calls.roleGet, { role }, settings);
+    const { perm } = await checkedCall(this.#caller, calls.roleGet, { role }, settings);
     return perm.map(({ key, rangeEnd, permType }) => ({
       key,
       rangeEnd,
@@ -118,7 +118,7 @@ export class Roles {
     const permType = ACCESS.indexOf(access);
     if (permType < 0)
       throw new TypeError(`access must be one of ${ACCESS.join(', ')}, not ${access}`);
-    await ask(
+    await checkedCall(
       this.#caller,
       calls.roleGrantPermission,
       { name, perm: { permType, ...rangeOf(keys) } },
@@ -128,7 +128,12 @@ export class Roles {
 
   /** Revokes a permission. `keys` must match those of an earlier grant(). */
   async revoke(role: string, keys: Keys, settings?: CallSettings): Promise<void> {
-    await ask(this.#caller, calls.roleRevokePermission, { role, ...rangeOf(keys) }, settings);
+    await checkedCall(
+      this.#caller,
+      calls.roleRevokePermission,
+      { role, ...rangeOf(keys) },
+      settings,
+    );
   }
 }
 

@@ -16,7 +16,7 @@ import { EtcdClient } from './client.ts';
 import { bytesOf, prefixRange, textOf } from './operations.ts';
 import { EndpointList } from './rpc/endpoints.ts';
 import { Failure } from './rpc/failure.ts';
-import { firstOrSecond } from './rpc/hedged-read.ts';
+import { hedge } from './rpc/hedged-read.ts';
 import {
   cleanup,
   clientOf,
@@ -87,7 +87,7 @@ test('the second member is asked again while it has no leader', async () => {
     .fn()
     .mockResolvedValueOnce(new Failure(14, noLeader.text, true))
     .mockResolvedValue('read');
-  expect(await firstOrSecond(new Promise(() => {}), { ask, won() {} }, 2)).toBe('read');
+  expect(await hedge(new Promise(() => {}), { ask, won() {} }, 2)).toBe('read');
 });
 
 test('a sign-in leaves time for another member, however long the deadline is', async () => {
@@ -189,7 +189,7 @@ test("members come and go beside the given endpoints, but none without TLS or as
     'https://a:1',
   ]);
   expect(addresses()).toEqual(['https://a:1', 'https://b:1']);
-  list.leave(list.current);
+  list.failOver(list.current);
   list.follow(['https://c:1']);
   expect([list.current.address, ...addresses()]).toEqual([
     'https://a:1',

@@ -19,7 +19,7 @@ import type { Lease } from './coordination/lease.ts';
 import type { LeaseOptions } from './coordination/leases.ts';
 import { type Lock, type LockOptions, Locks } from './coordination/lock.ts';
 import { type ScheduledRun, type ScheduleOptions, schedule } from './coordination/schedules.ts';
-import { KeyMap } from './coordination/shared-map.ts';
+import { PrefixMapStore } from './coordination/shared-map.ts';
 import { jsonOf, jsonText } from './json.ts';
 import {
   type Bytes,
@@ -38,7 +38,7 @@ import {
 } from './operations.ts';
 import type { ClientParts } from './parts.ts';
 import type { CallSettings, RepeatSettings } from './rpc/caller.ts';
-import { callsBelow, joined, type KeyCalls, prefixed } from './rpc/prefix.ts';
+import { callsWithPrefix, joined, type KeyCalls, prefixed } from './rpc/prefix.ts';
 import { type Change, update } from './update.ts';
 import { Watch, type WatchOptions } from './watch/watch.ts';
 
@@ -59,7 +59,7 @@ export class Namespace {
     const { caller, leases } = parts;
     this.#parts = parts;
     this.#prefix = prefix;
-    this.#calls = callsBelow(prefix);
+    this.#calls = callsWithPrefix(prefix);
     const watch = (key: Bytes, options: WatchOptions) => this.watch(key, options);
     this.#locks = new Locks({
       clock: systemClock,
@@ -259,7 +259,7 @@ export class Namespace {
 
   /** Returns the map with this name, shared by all processes. Meant for settings and other small values. */
   map<T>(name: string): SharedMap<T> {
-    return new SharedMap<T>(new KeyMap(this, name), name);
+    return new SharedMap<T>(new PrefixMapStore(this, name), name);
   }
 
   /** Observes an election: yields the current leader, then each change; null while there is none. */

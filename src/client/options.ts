@@ -58,7 +58,7 @@ const CHANNEL_NAMES = [
   'pendingCallsMax',
 ];
 /** Option names of other etcd clients, and their equivalents here. */
-const MEANT = new Map(
+const EQUIVALENT_OPTIONS = new Map(
   Object.entries({
     hosts: 'endpoints',
     credentials: 'tls',
@@ -114,8 +114,8 @@ function checkEndpoints(
 function warnOfUnknown(path: string, options: object | undefined, known: readonly string[]): void {
   for (const name of Object.keys(options ?? {})) {
     if (known.includes(name)) continue;
-    const next = MEANT.has(name)
-      ? `Use ${MEANT.get(name)}.`
+    const next = EQUIVALENT_OPTIONS.has(name)
+      ? `Use ${EQUIVALENT_OPTIONS.get(name)}.`
       : `The valid options are ${known.join(', ')}.`;
     warn(`the client has no option ${path}${name}, and ignores it. ${next}`);
   }

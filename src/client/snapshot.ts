@@ -69,11 +69,12 @@ async function* partsOf(
 }
 
 function errorOf(error: CallError | ProtoError, endpoint: string, signal?: AbortSignal): Error {
-  const told = (code: number, text: string) =>
+  const clientError = (code: number, text: string) =>
     new ClientError({ code, text, outcome: null, endpoint });
-  if (signal?.aborted) return Object.assign(told(Code.CANCELED, ABORTED), { cause: signal.reason });
-  if (!(error instanceof ProtoError)) return told(error.code, error.message);
-  return told(Code.INTERNAL, `cannot decode the response: ${error.message}`);
+  if (signal?.aborted)
+    return Object.assign(clientError(Code.CANCELED, ABORTED), { cause: signal.reason });
+  if (!(error instanceof ProtoError)) return clientError(error.code, error.message);
+  return clientError(Code.INTERNAL, `cannot decode the response: ${error.message}`);
 }
 
 /** Buffers one message. The stream is paused meanwhile, so flow control bounds what the server sends ahead. */

@@ -4,7 +4,7 @@ import type { KeyValue } from '../api/common.ts';
 import { plainErrors } from '../api/errors.ts';
 import type { TxnRequest } from '../api/kv.ts';
 import { ClientError } from './client-error.ts';
-import type { Namespace } from './namespace.ts';
+import type { KeyValueCalls } from './key-value-calls.ts';
 import { type Bytes, op, when } from './operations.ts';
 import { pause } from './pause.ts';
 import type { CallSettings } from './rpc/caller.ts';
@@ -17,7 +17,7 @@ export type Change<T> = (
 const PAUSE_MS_MAX = 200;
 
 export async function update<T>(
-  store: Pick<Namespace, 'get' | 'txn'>,
+  store: Pick<KeyValueCalls, 'get' | 'txn'>,
   key: Uint8Array,
   change: Change<T>,
   settings: CallSettings & { readonly deadlineMs: number },

@@ -5,7 +5,7 @@ import { ClientError } from './client-error.ts';
 import { ABORTED } from './rpc/failure.ts';
 
 /** Extra time to wait for a shared call, so that its own error, which has the reason, arrives before a bare timeout. */
-export const REASON_MS = 100;
+export const ERROR_GRACE_MS = 100;
 
 /** Waits for a prerequisite of a call, such as a token or a session, within the call's deadline and signal. */
 export function within(next: Promise<void>, leftMs: number, signal?: AbortSignal): Promise<void> {

@@ -21,7 +21,7 @@ export interface CallerConnection {
   /** Charges the bytes of a response that is being assembled to the connection. A negative number releases them. */
   holdUnsent(bytes: number): void;
   /** Charges bytes that a stream will turn into messages as the client reads on. They cause no backpressure. */
-  holdUntold(bytes: number): void;
+  holdPending(bytes: number): void;
   /** Charges bytes shared with other connections and counted elsewhere. Used only to find the largest consumer. */
   holdShared(bytes: number): void;
   /** Charges the bytes of queued requests. Too many of them stop the client from sending for a while. */

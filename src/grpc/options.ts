@@ -1,10 +1,6 @@
-// The settings of a gRPC server and its client, with their defaults and the reason for each bound.
+// The limits of gRPC connections with their defaults, and the options of a client's channel.
 
 import type { Duplex } from 'node:stream';
-import type { CallTimes, Handlers } from './calls.ts';
-import type { FlushQueue } from './http2/flush-queue.ts';
-import type { HeldBytes } from './http2/held-bytes.ts';
-import type { HttpHandler } from './server/http-call.ts';
 
 /** The limits that both sides of a connection enforce. */
 export interface ConnectionLimits {
@@ -49,21 +45,6 @@ export const DEFAULT_LIMITS: ServerLimits = {
   idleFramesMax: 50_000,
   handshakeMs: 10_000,
 };
-
-export interface GrpcServerOptions {
-  readonly handlers: Handlers;
-  readonly limits?: Partial<ServerLimits>;
-  /** The memory account for all clients. It can be shared with other servers in the process. */
-  readonly held?: HeldBytes;
-  readonly flusher?: FlushQueue;
-  /** Takes sockets that speak HTTP/1.x, their first bytes put back. Without it they are closed. */
-  readonly http1?: (socket: Duplex) => void;
-  /** Takes requests over HTTP/2 that are not gRPC. Without it they are refused. */
-  readonly http2?: HttpHandler;
-  readonly times?: CallTimes;
-  /** Called when a handler throws something other than a StatusError. The client gets INTERNAL. */
-  readonly onHandlerError?: (error: unknown, path: string) => void;
-}
 
 export interface ChannelOptions {
   /** Creates the socket, for example for TLS or in a test. Default: a TCP connection to `address`. */

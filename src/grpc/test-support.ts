@@ -2,8 +2,7 @@
 import { createServer, type Server } from 'node:net';
 import type { Handlers, UnaryCall } from './calls.ts';
 import { GrpcChannel } from './client/channel.ts';
-import type { GrpcServerOptions } from './options.ts';
-import { createGrpcServer, type GrpcServer } from './server/server.ts';
+import { createGrpcServer, type GrpcServer, type GrpcServerOptions } from './server/server.ts';
 import { Status } from './status.ts';
 
 export interface TestServer {

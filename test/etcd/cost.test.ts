@@ -78,12 +78,12 @@ test('a put is one write of the log on each member, and travels once to each fol
 
 test('the answer to a put waits for no further turn', async () => {
   const immediate = vi.spyOn(globalThis, 'setImmediate');
-  const { touch } = ServerConnection.prototype;
+  const { scheduleFlush } = ServerConnection.prototype;
   let turns = 0;
-  const touched = vi.spyOn(ServerConnection.prototype, 'touch');
+  const touched = vi.spyOn(ServerConnection.prototype, 'scheduleFlush');
   touched.mockImplementation(function (this: ServerConnection) {
     immediate.mockClear();
-    touch.call(this);
+    scheduleFlush.call(this);
     turns += immediate.mock.calls.length;
   });
   await puts(new Uint8Array(256));

@@ -1,5 +1,5 @@
-// Linearizability by trying every order: no cleverness to be wrong about. It is the reference the
-// searching checker is compared with, and is meant for at most eight operations.
+// Checks linearizability by trying every order. It is the reference for testing the optimized search, and is meant for
+// at most eight operations.
 
 import { HistoryError, type Operation } from '../history.ts';
 import type { Model } from '../models.ts';
@@ -16,7 +16,7 @@ export function isLinearizableByBruteForce<S, In, Out>(
   const extend = (state: S): boolean => {
     if (![...rest].some(op => op.outcome === 'ok')) return true;
     return [...rest].some(op => {
-      // It cannot come next if another must come before it.
+      // An operation can't come next if another one returned before it was called.
       if ([...rest].some(other => other.outcome === 'ok' && other.returnTime < op.callTime)) {
         return false;
       }

@@ -1,10 +1,9 @@
-// The memory of the search: which configurations were explored already and led nowhere. A
-// configuration is the set of operations placed so far and the state they lead to.
+// The search's memo table of configurations that were already explored without success. A configuration is the set of
+// operations linearized so far, and the resulting state.
 //
-// Sets are stored as the bit words between the first operation not yet placed and the last one
-// placed: everything before the window is implied, so a key is a few words however long the
-// history is. Keys are compared word by word. A collision of hashes costs time and can never
-// cost a verdict.
+// A set is stored as the bit words between the first operation not yet placed and the last one placed. Everything
+// before that window is implied, so a key is a few words long however long the history is. Keys are compared word by
+// word, so a hash collision costs time but can't change a verdict.
 
 const ENTRY_HEADER_WORDS = 5;
 const CHAIN_PROBES_MAX = 64;
@@ -21,7 +20,7 @@ export interface BitWindow {
 export interface ConfigSetOptions {
   /** Words of the sets of optional operations, 0 if there are none. */
   readonly optionalWords: number;
-  /** Stop remembering at this size; the search stays right and gets slower. */
+  /** The table stops growing at this size. The search stays correct, but gets slower. */
   readonly wordsMax: number;
   /** For tests: keep only these bits of each hash. */
   readonly hashMask?: number | undefined;
@@ -47,9 +46,9 @@ export class ConfigSet {
   }
 
   /**
-   * Adds a configuration and returns true, or returns false if it cannot lead further than one
-   * added before. `optional` holds the operations of unknown outcome that were used up: with the
-   * rest equal, a configuration that has used more of them can do no more.
+   * Adds a configuration and returns true, or returns false if an earlier one dominates it. `optional` holds the
+   * operations of unknown outcome that were used: all else being equal, a configuration that has used more of them
+   * can't get further.
    */
   add(window: BitWindow, state: number, optional: Int32Array): boolean {
     const hash = this.#hash(window, state);

@@ -1,6 +1,6 @@
-// Where a history went wrong: a breadth-first run that keeps every configuration still possible
-// at each return. It is slower than the search, but it stops at the very return after which
-// nothing is possible, and it knows what was possible a little earlier: what an explanation needs.
+// Locates where a history becomes illegal, by a breadth-first search that keeps every possible configuration at each
+// return. It is slower than the main search, but finds the exact return after which no configuration is left, and the
+// configurations shortly before it. An explanation needs both.
 
 import type { Operation } from '../history.ts';
 import type { Model } from '../models.ts';
@@ -12,11 +12,11 @@ export interface Configuration<S> {
 }
 
 export interface Frontier<S> {
-  /** What was possible just before the window. */
+  /** The possible configurations just before the window. */
   readonly before: readonly Configuration<S>[];
   /** Positions of the operations of the window: those that returned in it, or were open in it. */
   readonly window: readonly number[];
-  /** The operation whose return left nothing possible. */
+  /** The operation after whose return no configuration was left. */
   readonly stuckAt: number;
 }
 
@@ -64,7 +64,7 @@ export function findFrontier<S, In, Out>(
   return undefined;
 }
 
-// Every configuration in which `op` is placed, by way of placing any open operations before it.
+// All configurations that include `op`, with any of the open operations placed before it.
 function afterReturn<S, In, Out>(
   current: readonly Configuration<S>[],
   op: number,
@@ -107,7 +107,7 @@ function keyOf<S, In, Out>(configuration: Configuration<S>, model: Model<S, In, 
   return `${configuration.placed.join(',')}|${typeof key}${key}`;
 }
 
-// At equal times calls stand before returns, as in the search.
+// At equal times, calls come before returns, as in the main search.
 function eventsOf(operations: readonly Operation[]): Event[] {
   const events: (Event & { time: number })[] = [];
   for (let op = 0; op < operations.length; op++) {

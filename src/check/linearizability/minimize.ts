@@ -1,7 +1,7 @@
-// The smallest set of operations that contradict each other. Deleting operations would not do: a
-// read of 5 is "wrong" as soon as the write of 5 is deleted. So operations are not deleted but
-// released: a released one may take effect at any time from its call on, or never, and tells
-// nothing. What stays illegal with all others released is the contradiction.
+// Finds a minimal set of operations that contradict each other. Simply deleting operations would not work: a read of 5
+// becomes illegal as soon as the write of 5 is deleted. So operations are relaxed instead: a relaxed operation has an
+// unknown outcome, and may take effect at any time after its call, or never. The operations that stay illegal with all
+// others relaxed are the contradiction.
 
 import type { Operation } from '../history.ts';
 import type { Model } from '../models.ts';
@@ -9,9 +9,9 @@ import { type Configuration, findFrontier } from './frontier.ts';
 import { searchOrder } from './wgl-search.ts';
 
 export interface MinimizeOptions {
-  /** Steps each of the many small searches may take. One that runs out counts as legal. */
+  /** The step budget of each of the many small searches. A search that runs out counts as legal. */
   readonly stepsMax?: number | undefined;
-  /** How many returns before the failure are looked at. */
+  /** The number of returns before the failure that are considered. */
   readonly windowReturns?: number | undefined;
   readonly configurationsMax?: number | undefined;
 }
@@ -19,9 +19,9 @@ export interface MinimizeOptions {
 export interface Culprits<S> {
   /** Positions in the input, by call time. */
   readonly operations: number[];
-  /** What may have been the state when the window began; empty if it began with the history. */
+  /** The possible states at the start of the window; empty if the window starts with the history. */
   readonly statesBefore: S[];
-  /** Positions of the operations shown around them: all that were considered. */
+  /** The positions of all operations that were considered, which are shown around the culprits. */
   readonly window: number[];
   /** False if the history was too wide to be reduced; `operations` is then the whole window. */
   readonly minimal: boolean;
@@ -49,13 +49,13 @@ export function minimize<S, In, Out>(
   const stepsMax = options.stepsMax ?? 200_000;
   const contradicts = (kept: ReadonlySet<number>) =>
     frontier.before.every(c => isIllegal(operations, model, window, kept, c, stepsMax));
-  // What had not returned when the last configuration vanished tells nothing yet.
+  // Operations that had not returned when the last configuration was eliminated constrain nothing.
   const end = operations[frontier.stuckAt]!.returnTime;
-  const telling = window.filter(
+  const constraining = window.filter(
     i => operations[i]!.outcome === 'ok' && operations[i]!.returnTime <= end,
   );
-  const minimal = contradicts(new Set(telling));
-  const kept = minimal ? reduce(telling, contradicts) : telling;
+  const minimal = contradicts(new Set(constraining));
+  const kept = minimal ? reduce(constraining, contradicts) : constraining;
   const fromStart = frontier.before.every(
     c => c.placed.length === 0 && model.stateKey(c.state) === model.stateKey(model.init()),
   );
@@ -107,7 +107,7 @@ function isIllegal<S, In, Out>(
     if (configuration.placed.includes(i)) continue;
     const op = operations[i]!;
     if (kept.has(i)) rest.push(op);
-    // A released read tells nothing and does nothing.
+    // A relaxed read has no effect and no result, so it is left out.
     else if (!model.isRead(op.input, undefined)) rest.push({ ...op, outcome: 'unknown' });
   }
   const options = { stepsMax, memoWordsMax: 1 << 20, from: configuration.state };

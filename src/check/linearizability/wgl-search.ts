@@ -1,14 +1,14 @@
-// The search of Wing and Gong with the memory of Lowe: try to put the operations of one history
-// in an order that respects real time and that a sequential model accepts.
+// The Wing and Gong search with Lowe's memoization: looks for an order of a history's operations that respects real
+// time and that a sequential model accepts.
 //
-// A depth-first search whose levels are the operations that change the state. Three rules keep it
-// small without losing an answer:
-// - A read that is possible now is placed at once and never taken back: if any order completes
-//   from here, so does the one with that read moved to the front.
-// - Operations of unknown outcome need not come at all. They come last, only where they change
-//   the state, and only to enable what could not come without them.
-// - A configuration is expanded once (ConfigSet), and not at all if one was that had used fewer
-//   of the unknown operations.
+// It is a depth-first search whose levels are the operations that change the state. Three rules prune it without losing
+// a solution:
+// - A read that is possible now is placed at once and never reconsidered: if any order completes from here, so does the
+//   order with that read moved to the front.
+// - Operations of unknown outcome are optional. They are tried last, only where they change the state, and only to
+//   enable operations that would be impossible without them.
+// - A configuration is expanded once (ConfigSet), and not at all if an earlier one differed only by using fewer of the
+//   unknown operations.
 
 import type { Operation, Verdict } from '../history.ts';
 import type { Model } from '../models.ts';
@@ -17,7 +17,7 @@ import { type BitWindow, ConfigSet, withRoom } from './config-set.ts';
 export interface SearchOptions<S> {
   /** The budget, counted in steps of the model. */
   readonly stepsMax: number;
-  /** 32-bit words the memory of configurations may take. */
+  /** The size limit of the memo table, in 32-bit words. */
   readonly memoWordsMax: number;
   /** Where to start, instead of the model's initial state. */
   readonly from?: S | undefined;
@@ -88,13 +88,13 @@ class Search<S, In, Out> {
   readonly #levelChoice: Int32Array;
   readonly #levelChoiceEnd: Int32Array;
   #levels = 0;
-  // Pairs of an operation and the state it leads to; a level owns a stretch.
+  // Pairs of an operation and the state that it leads to. Each level owns a contiguous range.
   #choices = new Int32Array(256);
   #choicesUsed = 0;
 
   readonly #best: Int32Array;
   #bestCount = 0;
-  // Below this the best order and the current one agree, so a new best copies only the rest.
+  // The length of the common prefix of the best order and the current one. A new best order copies only the rest.
   #bestAgrees = 0;
 
   constructor(
@@ -223,7 +223,7 @@ class Search<S, In, Out> {
     this.#levelChoiceEnd[level] = this.#choicesUsed;
   }
 
-  /** Returns the operation whose return nothing more may pass, or -1 at the end. */
+  /** Expands the operations that returned. Returns the first pending return, which bounds the candidates, or -1. */
   #expandReturned(state: number): number {
     const from = this.#states[state]!;
     let node = this.#next[0]!;
@@ -258,7 +258,7 @@ class Search<S, In, Out> {
       if (to === undefined) continue;
       const id = this.#stateId(to);
       if (id === state) continue;
-      // Where the one before it makes no difference, it should have come alone.
+      // Skip it if the previous unknown operation makes no difference: this operation is also tried without that one.
       if (without >= 0 && this.#leadsTo(without, this.#returned + u) === id) continue;
       this.#choose(this.#returned + u, id);
     }
@@ -359,7 +359,7 @@ function sequence(operations: readonly Operation[]): Int32Array {
   });
 }
 
-// Calls are in order already. At equal times calls stand before returns: what meets is concurrent.
+// Merges calls, which are already sorted, with returns. At equal times calls come first, so the operations overlap.
 function eventNodes(calls: Float64Array, returns: Float64Array): Int32Array {
   const byReturn = Int32Array.from(calls.keys());
   byReturn.sort((a, b) => returns[a]! - returns[b]! || a - b);

@@ -8,13 +8,13 @@ import { searchOrder } from './wgl-search.ts';
 export interface LinearizabilityOptions {
   /** Steps of the model all parts together may take: about 10 million a second. */
   readonly stepsMax?: number | undefined;
-  /** Bytes the memory of one part's search may take. */
+  /** The memory limit, in bytes, for the search of one part. */
   readonly memoBytesMax?: number | undefined;
   /** For tests of hash collisions. */
   readonly hashMask?: number | undefined;
 }
 
-/** A part that was not judged to its end, since another one is illegal, is undecided. */
+/** The result for one key. A part is undecided if its search was stopped because another part is illegal. */
 export interface PartResult {
   /** The key of the part, '' if the model has none. */
   readonly key: string;
@@ -55,8 +55,8 @@ const FIRST_SLICE = 100_000;
 const SLICE_FACTOR = 10;
 
 /**
- * Parts differ in how hard they are by orders of magnitude, and one illegal part decides. So each is
- * tried with few steps before any is tried with many, and the first that is illegal ends it all.
+ * Searches the parts with iteratively growing budgets. Their difficulty differs by orders of magnitude, and one illegal
+ * part decides the verdict. So every part gets a few steps before any gets many.
  */
 class PartsSearch<S, In, Out> {
   readonly #history: readonly Operation<In, Out>[];
@@ -112,7 +112,7 @@ class PartsSearch<S, In, Out> {
   }
 }
 
-/** Indexes by key, without failed operations and reads whose answer nobody saw. */
+/** Groups the indexes of operations by key, leaving out failed operations and reads of unknown outcome. */
 export function partition<S, In, Out>(
   history: readonly Operation<In, Out>[],
   model: Model<S, In, Out>,

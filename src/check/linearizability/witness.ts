@@ -1,6 +1,6 @@
-// An observer inside the system knows in which order things happened. If that order
-// explains what the clients saw, the history is legal, and nothing has to be searched for. If it
-// does not, nothing is proven: another order may.
+// Verifies a proposed linearization, such as the order that an observer inside the system saw. If that order explains
+// the history, the history is legal and no search is needed. If it does not, nothing is proven, because another order
+// may.
 
 import type { Operation } from '../history.ts';
 import type { Model } from '../models.ts';
@@ -27,7 +27,7 @@ function isComplete(history: readonly Operation[], order: readonly number[]): bo
   });
 }
 
-/** Nothing stands behind an operation that was called only after it had returned. */
+/** Whether the order respects real time: no operation follows one that was called after it had returned. */
 function isInTime(history: readonly Operation[], order: readonly number[]): boolean {
   let latestCall = Number.NEGATIVE_INFINITY;
   for (const i of order) {

@@ -1,9 +1,9 @@
-// What a server of the specification remembers: its log in memory, and a disk that lags behind it.
+// The storage of a server in the specification: its log in memory, and a disk that lags behind it.
 //
-// The TLA+ has one log, durable at once. An implementation writes in the background, with several
-// writes in flight; so here a log has a disk beside it, and Restart(i) brings back what a crash may
-// have left of the writes. Logs are complete from the first entry: what an implementation compacts is
-// committed, and what is committed the specification knows for good.
+// The TLA+ has one log, which is durable immediately. An implementation writes in the background, with several writes
+// in flight. So here each log has a disk, and Restart(i) restores whatever a crash may have left of those writes. Logs
+// are complete from the first entry: an implementation compacts only committed entries, and the specification keeps all
+// of those.
 
 export type ServerId = number;
 
@@ -41,7 +41,7 @@ export function sameConfig(a: SpecConfig, b: SpecConfig): boolean {
   return a === b || text(a) === text(b);
 }
 
-/** Quorum: a majority of each half holds. */
+/** Whether `holds` is true for a majority of the voters, and in a joint configuration also of the outgoing voters. */
 export function isQuorum(config: SpecConfig, holds: (server: ServerId) => boolean): boolean {
   return (
     isMajority(config.voters, holds) && (isSimple(config) || isMajority(config.outgoing, holds))
@@ -66,13 +66,13 @@ export function isVoter(config: SpecConfig, server: ServerId): boolean {
   return config.voters.includes(server) || config.outgoing.includes(server);
 }
 
-/** Whether every quorum of one meets every quorum of the other. */
-export function quorumsMeet(a: SpecConfig, b: SpecConfig): boolean {
+/** Whether every quorum of `a` intersects every quorum of `b`. */
+export function quorumsIntersect(a: SpecConfig, b: SpecConfig): boolean {
   const halves = (c: SpecConfig) => (isSimple(c) ? [c.voters] : [c.voters, c.outgoing]);
-  return halves(a).some(x => halves(b).some(y => majoritiesMeet(x, y)));
+  return halves(a).some(x => halves(b).some(y => majoritiesIntersect(x, y)));
 }
 
-function majoritiesMeet(a: readonly ServerId[], b: readonly ServerId[]): boolean {
+function majoritiesIntersect(a: readonly ServerId[], b: readonly ServerId[]): boolean {
   const majority = (of: readonly ServerId[]) => Math.floor(of.length / 2) + 1;
   return majority(a) + majority(b) > new Set([...a, ...b]).size;
 }
@@ -131,16 +131,16 @@ export class SpecLog {
   }
 }
 
-/** One write that an implementation hands to its disk: everything since the one before. */
+/** One write that an implementation submits to its disk, with all changes since the previous write. */
 interface Write {
   readonly term: number;
   readonly votedFor: ServerId;
   /** The entries of a received snapshot, all from the first; or null. */
   readonly snapshot: readonly SpecEntry[] | null;
-  /** Followed by `entries`, which replace what stood there. */
+  /** The index after which `entries` replace the existing entries. */
   readonly prevIndex: number;
   readonly entries: readonly SpecEntry[];
-  /** How far the log in memory is on disk once this is done. */
+  /** The index up to which the in-memory log is durable once this write completes. */
   reaches: number;
 }
 
@@ -150,11 +150,11 @@ export interface SpecSnapshot {
   readonly config: SpecConfig;
 }
 
-/** What a server found on its disk. */
+/** The state that a server recovered from its disk. */
 export interface SpecRecovered {
   readonly hardState: { readonly currentTerm: number; readonly votedFor: ServerId };
   readonly snapshot: SpecSnapshot;
-  /** Consecutive; what lies before them is compacted, and so may be what the snapshot covers. */
+  /** The consecutive entries at the end of the log. Earlier entries were compacted. */
   readonly entries: readonly SpecEntry[];
 }
 
@@ -162,12 +162,12 @@ export class SpecDisk {
   term = 0;
   votedFor: ServerId = 0;
   readonly log: SpecEntry[] = [];
-  /** Up to here the log in memory is on disk. */
+  /** The index up to which the in-memory log is durable. */
   durableIndex = 0;
-  /** Writes handed over, and writes done, since the first start. */
+  /** The number of writes submitted, and of writes completed, since the first start. */
   handed = 0;
   done = 0;
-  /** What the last write says; there need not be a write for each change. */
+  /** The term and vote of the last submitted write. Not every change needs a write of its own. */
   newest = { term: 0, votedFor: 0 };
   #writes: Write[] = [];
 
@@ -177,7 +177,7 @@ export class SpecDisk {
     this.#writes.push(write);
   }
 
-  /** The oldest write is done: writes are done in order. */
+  /** Completes the oldest write. Writes complete in order. */
   complete(): void {
     const write = this.#writes.shift();
     if (write === undefined) return;
@@ -186,22 +186,22 @@ export class SpecDisk {
     this.durableIndex = Math.max(this.durableIndex, write.reaches);
   }
 
-  /** The log in memory was cut: what is in flight makes no more durable than is left of it. */
+  /** Called when the in-memory log is truncated: writes in flight can't make anything beyond `index` durable. */
   forget(index: number): void {
     this.durableIndex = Math.min(this.durableIndex, index);
     for (const write of this.#writes) write.reaches = Math.min(write.reaches, index);
   }
 
-  /** [loss] The disk is again as it was when its log ended at `index`; term and vote are the same. */
+  /** [loss] Rolls the log on disk back to `index`. The term and vote are kept. */
   lose(index: number): void {
     this.#writes = [];
     this.log.length = Math.min(index, this.log.length);
   }
 
   /**
-   * A crash leaves the writes that were done and perhaps some of the others, in their order, the last
-   * of them in part: first its term, vote and snapshot, then its entries, of which those that were there
-   * already stay. False: not this.
+   * Checks a recovered state, and returns false if no crash can have left it. A crash keeps the completed writes and
+   * possibly a prefix of the others. The last of those may be partial: first its term, vote and snapshot, then its
+   * entries, where entries that were already on disk stay.
    */
   recover(found: SpecRecovered): boolean {
     const writes = this.#writes;
@@ -231,7 +231,7 @@ export class SpecDisk {
     return false;
   }
 
-  /** How many of its first entries are on disk already. */
+  /** The number of the write's leading entries that are already on disk. */
   #countHeld({ prevIndex, entries }: Write): number {
     let held = 0;
     while (held < entries.length) {
@@ -270,7 +270,7 @@ export class SpecDisk {
   }
 }
 
-/** Where a recovered log ends. */
+/** The index and term at which a recovered log ends. */
 export function lastOf({ snapshot, entries }: SpecRecovered): SpecPlace {
   return entries.at(-1) ?? snapshot.last;
 }

@@ -1,29 +1,28 @@
-// Raft as an executable specification: the actions of the TLA+ of Ongaro's dissertation (appendix B)
-// as a judge of steps. It does not run a cluster. It is told what happened to a server and what the
-// server became, takes the action itself on the state that it keeps for that server, and names the
-// action that forbids the step if the two differ.
+// Raft as an executable specification, following the TLA+ in Ongaro's dissertation (appendix B). It checks steps, and
+// does not run a cluster. Given an event at a server and the server's resulting state, it takes the same action on its
+// own copy of that state. If the two differ, it reports the action that forbids the step.
 //
-// It shares nothing with the implementation, so that one mistake cannot be made in both. Where an
-// implementation takes several actions at once (count a vote, become leader, append a no-op, commit),
-// the judge takes them one by one: UpdateTerm, the handler, BecomeLeader, ClientRequest,
-// AdvanceCommitIndex. A step costs what it changes, so that every step of a simulation can be judged.
+// It shares no code with the implementation, so that one mistake cannot be made in both. Where an implementation takes
+// several actions at once (count a vote, become leader, append a no-op, commit), the model takes them one by one:
+// UpdateTerm, the handler, BecomeLeader, ClientRequest, AdvanceCommitIndex. The cost of a step is proportional to what
+// it changes, so every step of a simulation can be checked.
 //
-// Beyond the TLA+, each marked where it is dealt with:
-//   [disk]      the log, term and vote become durable later; promises wait for that, crashes do not
-//   [config]    every server decides by the newest configuration in its own log (chapter 4)
-//   [ask]       a server asks before it raises its term: PreVote (9.6), except for TimeoutNow (3.10)
-//   [down]      a leader or candidate may give up within its term (6.2, 4.2.2): state is only lost
-//   [ignore]    a message may be ignored whole, as if it were lost (4.2.3)
-//   [snapshot]  a committed prefix may arrive at once (Figure 13)
-//   [found]     every founder begins with the same entry of term 1, which nobody leads
-//   [loss]      a disk may go back in time (3.8): a server stops only when it is told of its loss
+// Extensions to the TLA+, each tagged where it is handled:
+// - [disk] The log, term and vote become durable later. Votes and acks wait for that; crashes do not.
+// - [config] Every server uses the newest configuration in its own log (chapter 4).
+// - [prevote] A server holds a PreVote before it raises its term (9.6), except after TimeoutNow (3.10).
+// - [down] A leader or candidate may step down within its term (6.2, 4.2.2), which only discards state.
+// - [ignore] A message may be ignored entirely, as if it were lost (4.2.3).
+// - [snapshot] A committed prefix may arrive at once (Figure 13).
+// - [bootstrap] Every initial member starts with the same entry of term 1, a term without a leader.
+// - [loss] A disk may be rolled back (3.8). A server stops only when a message reveals its loss.
 
-import { appendFault, lossIn } from './append.ts';
+import { appendFault, detectDataLoss } from './append.ts';
 import {
   isMember,
   isQuorum,
   isVoter,
-  quorumsMeet,
+  quorumsIntersect,
   type ServerId,
   type SpecConfig,
   type SpecEntry,
@@ -46,7 +45,7 @@ import {
 import {
   type Append,
   INSTALLED,
-  isQuestion,
+  isPreVote,
   keyOf,
   type Mail,
   type SpecMessage,
@@ -61,26 +60,30 @@ import { voteFault, voteRequestFault } from './vote.ts';
 const NOTHING: readonly SpecEntry[] = [];
 
 export class RaftModel {
-  readonly #tell: (violation: SpecViolation) => void;
+  readonly #onViolation: (violation: SpecViolation) => void;
   readonly #servers = new Servers();
-  /** Every message ever sent: the network may lose, delay and repeat, but not invent. */
+  /** Hashes of all messages ever sent: the network may lose, delay and duplicate messages, but not invent them. */
   readonly #sent = new NumberSet();
   readonly #leaders = new Map<number, ServerId>();
-  /** What is committed anywhere, and in which leader's term it came to be. */
+  /** The entries committed on any server, and the term in which each was committed. */
   readonly #committed: SpecEntry[] = [];
   readonly #committedIn: number[] = [];
-  #founding: SpecEntry | null = null;
+  #bootstrapEntry: SpecEntry | null = null;
 
-  /** `tell` hears of every step that is forbidden. */
-  constructor(tell: (violation: SpecViolation) => void) {
-    this.#tell = tell;
+  /** @param onViolation Called for every forbidden step. */
+  constructor(onViolation: (violation: SpecViolation) => void) {
+    this.#onViolation = onViolation;
   }
 
   #forbid(s: Server, rule: string, message: string): void {
-    this.#tell({ server: s.id, rule, message: `${rule} forbids that server ${s.id} ${message}` });
+    this.#onViolation({
+      server: s.id,
+      rule,
+      message: `${rule} is violated: server ${s.id} ${message}`,
+    });
   }
 
-  #judge(s: Server, rule: string, fault: string | null): void {
+  #reportFault(s: Server, rule: string, fault: string | null): void {
     if (fault !== null) this.#forbid(s, rule, fault);
   }
 
@@ -91,18 +94,22 @@ export class RaftModel {
     s.habits = how;
     // [disk]
     if (!s.disk.recover(found)) {
-      return this.#forbid(s, 'Restart', `comes back with ${describe(found)}: not what it wrote`);
+      return this.#forbid(
+        s,
+        'Restart',
+        `restarts with ${describe(found)}, which is not what it wrote`,
+      );
     }
     s.restart(found);
     if (commitIndex > known) this.#forbid(s, 'Restart', `learns that ${commitIndex} is committed`);
     this.#commit(s, commitIndex);
     const { last, config } = found.snapshot;
     if (!sameConfig(config, s.log.configAt(last.index))) {
-      this.#forbid(s, 'Restart', `comes back with another configuration at ${place(last)}`);
+      this.#forbid(s, 'Restart', `restarts with a different configuration at ${place(last)}`);
     }
   }
 
-  /** All that the server has decided goes to its disk [disk]. */
+  /** Checks a write that the server submits to its disk. It must contain all unsaved changes [disk]. */
   write(id: ServerId, { hardState, entries, snapshot }: SpecWrite): void {
     const s = this.#servers.get(id);
     const term = hardState?.currentTerm ?? s.disk.newest.term;
@@ -114,14 +121,18 @@ export class RaftModel {
     for (let i = 0; i < entries.length; i++) {
       const own = s.log.entries[prevIndex + i];
       if (own !== undefined && sameEntry(entries[i]!, own)) continue;
-      return this.#forbid(s, 'Write', `stores another entry ${prevIndex + 1 + i} than it has`);
+      return this.#forbid(
+        s,
+        'Write',
+        `stores an entry ${prevIndex + 1 + i} that differs from its log`,
+      );
     }
     const prefix = snapshot === null ? null : this.#committed.slice(0, snapshot.last.index);
     const reaches = entries.length > 0 ? s.log.lastIndex : (prefix?.length ?? 0);
     s.disk.write({ term, votedFor, snapshot: prefix, prevIndex, entries, reaches });
   }
 
-  /** Restart follows; what was durable after `last` is not any more; null: the disk is a new one [loss]. */
+  /** Simulates data loss before a restart: entries after `last` are gone, or with null the whole disk is [loss]. */
   lose(id: ServerId, last: number | null): void {
     this.#servers.lose(id, last);
   }
@@ -138,17 +149,17 @@ export class RaftModel {
     this.#internal(this.#servers.get(id), now, appended, false, 'a step of its own');
   }
 
-  /** An empty server begins with the cluster's first entry [found]; one that has a log ignores it. */
+  /** Bootstrap: an empty server appends the cluster's first entry [bootstrap]. A server that has a log ignores it. */
   found(id: ServerId, now: SpecState, appended: readonly SpecEntry[]): void {
     const s = this.#servers.get(id);
     for (const entry of appended) {
-      // A first entry that was lost before it was committed has founded nothing.
-      if (this.#committed.length === 0 && this.#servers.areEmpty) this.#founding = entry;
-      this.#founding ??= entry;
+      // A first entry that was lost before it was committed has not bootstrapped a cluster.
+      if (this.#committed.length === 0 && this.#servers.areEmpty) this.#bootstrapEntry = entry;
+      this.#bootstrapEntry ??= entry;
       const isFirst = s.log.lastIndex === 0 && entry.term === 1;
-      if (!isFirst) this.#forbid(s, 'Found', `founds at ${s.log.lastIndex + 1}/${entry.term}`);
-      const isSame = sameEntry(entry, this.#founding);
-      if (!isSame) this.#forbid(s, 'Found', 'founds another cluster than the one there is');
+      if (!isFirst) this.#forbid(s, 'Found', `bootstraps at ${s.log.lastIndex + 1}/${entry.term}`);
+      const isSame = sameEntry(entry, this.#bootstrapEntry);
+      if (!isSame) this.#forbid(s, 'Found', 'bootstraps a second cluster');
       s.term = Math.max(s.term, 1);
       s.log.push(entry);
     }
@@ -160,29 +171,32 @@ export class RaftModel {
     if (m.to !== id || !this.#sent.has(keyOf(m))) {
       this.#forbid(s, 'Receive', `receives ${m.kind} of ${m.from}, which was never sent to it`);
     }
-    const loss = lossIn(s, m);
+    const loss = detectDataLoss(s, m);
     if (loss !== null) this.#forbid(s, 'Halt', `${loss}, and does not stop`);
     this.#updateTerm(s, m, now);
-    if (m.term === s.term || isQuestion(m)) this.#handle(s, m, now);
+    if (m.term === s.term || isPreVote(m)) this.#handle(s, m, now);
     this.#internal(s, now, appended, m.kind === 'timeoutNow' && m.term === s.term, m.kind);
   }
 
-  /** At this message the server stops for good [loss]. */
+  /** Checks that a server which stops permanently at this message has really lost data [loss]. */
   halt(id: ServerId, m: SpecMessage): void {
     const s = this.#servers.get(id);
-    if (lossIn(s, m) === null) this.#forbid(s, 'Halt', 'stops, which has lost nothing');
+    if (detectDataLoss(s, m) === null)
+      this.#forbid(s, 'Halt', 'stops although it has lost no data');
   }
 
-  /** UpdateTerm(i, j, m). A question about a term is not yet that term [ask]; [ignore]. */
+  /** UpdateTerm(i, j, m). A pre-vote does not change the term [prevote]; [ignore]. */
   #updateTerm(s: Server, m: SpecMessage, now: SpecState): void {
-    if (m.term <= s.term || now.term < m.term || isQuestion(m)) return;
+    if (m.term <= s.term || now.term < m.term || isPreVote(m)) return;
     [s.role, s.term, s.votedFor] = ['follower', m.term, 0];
   }
 
   #handle(s: Server, m: SpecMessage, now: SpecState): void {
     switch (m.kind) {
       case 'voteRequest':
-        return m.preVote ? this.#handleQuestion(s, m) : this.#handleRequestVoteRequest(s, m, now);
+        return m.preVote
+          ? this.#handlePreVoteRequest(s, m)
+          : this.#handleRequestVoteRequest(s, m, now);
       case 'voteReply':
         return this.#handleRequestVoteResponse(s, m);
       case 'append':
@@ -212,14 +226,16 @@ export class RaftModel {
     s.votes.set(s.term, m.from);
   }
 
-  /** Whether it would vote [ask], by its log as it is now. Nothing changes. */
-  #handleQuestion(s: Server, m: VoteRequest): void {
+  /**
+   * Records whether the server would grant its vote, given its current log [prevote]. Its term and vote don't change.
+   */
+  #handlePreVoteRequest(s: Server, m: VoteRequest): void {
     const free = m.term > s.term || s.votedFor === 0 || s.votedFor === m.from;
     if (m.term < s.term || !free || !isUpToDate(m.last, s.log)) return;
     s.promised.set(m.from, Math.max(m.term, s.promised.get(m.from) ?? 0));
   }
 
-  /** A vote counts in its own term; the answer to a question [ask] speaks of the term to come. */
+  /** Counts a vote for the current term, or a pre-vote for the next term [prevote]. */
   #handleRequestVoteResponse(s: Server, m: VoteReply): void {
     const role = m.preVote ? 'preCandidate' : 'candidate';
     const isOfNow = m.term === (m.preVote ? s.term + 1 : s.term);
@@ -227,7 +243,8 @@ export class RaftModel {
   }
 
   #followLeader(s: Server, m: Mail): void {
-    if (s.role === 'leader') this.#forbid(s, 'ElectionSafety', `leads beside ${m.from}`);
+    if (s.role === 'leader')
+      this.#forbid(s, 'ElectionSafety', `leads in the same term as ${m.from}`);
     s.role = 'follower';
   }
 
@@ -241,7 +258,7 @@ export class RaftModel {
       fresh += 1;
     }
     if (fresh < entries.length) {
-      // [ignore] Entries may be left out, e.g. where prev is compacted; half of them may not.
+      // [ignore] The entries may be ignored, for example if `prev` is compacted, but only all of them together.
       if (now.last.index !== prev.index + entries.length) return;
       if (now.last.term !== entries[entries.length - 1]!.term) return;
       for (let i = fresh; i < entries.length; i++) s.put(prev.index + 1 + i, entries[i]!);
@@ -249,19 +266,19 @@ export class RaftModel {
     const end = prev.index + entries.length;
     if (s.agreedTerm !== s.term) [s.agreedTerm, s.agreedIndex] = [s.term, 0];
     s.agreedIndex = Math.max(s.agreedIndex, end);
-    // [ignore] The news of a commit may be left out, too.
+    // [ignore] The new commit index may be ignored too.
     if (now.commitIndex > s.commitIndex && now.commitIndex === Math.min(m.leaderCommit, end)) {
       this.#commit(s, now.commitIndex);
     }
   }
 
-  /** A server that is no member any more is not counted, also if it comes back [config]. */
+  /** Records a follower's match index. A removed server's is not kept, even if the server is added again [config]. */
   #handleAppendEntriesResponse(s: Server, known: Matches, from: ServerId, match: number): void {
     if (s.role !== 'leader' || match <= (known.get(from) ?? 0)) return;
     if (isMember(s.log.config, from)) known.set(from, match);
   }
 
-  /** A snapshot up to `last` is complete and takes effect [snapshot]: the commits up to there arrive. */
+  /** Checks the installation of a complete snapshot, which commits the entries up to `last` [snapshot]. */
   installSnapshot(id: ServerId, { last, config }: SpecSnapshot, now: SpecState): void {
     const s = this.#servers.get(id);
     if (now.commitIndex > s.commitIndex) {
@@ -271,19 +288,20 @@ export class RaftModel {
       s.log.founding = config;
       for (let index = s.commitIndex + 1; index <= last.index; index++) {
         const entry = this.#committed[index - 1];
-        // What follows an equal entry stays.
+        // Entries that follow a matching entry are kept.
         if (entry !== undefined && s.log.termAt(index) !== entry.term) s.put(index, entry);
       }
       this.#commit(s, last.index);
       const known = sameConfig(config, s.log.configAt(last.index));
-      if (!known) this.#forbid(s, 'InstallSnapshot', 'takes another configuration with it');
+      if (!known)
+        this.#forbid(s, 'InstallSnapshot', 'installs a snapshot with the wrong configuration');
     }
     this.#internal(s, now, NOTHING, false, 'InstallSnapshot');
   }
 
-  // -------------------------------------------------------------------- what a server does by itself
+  // -------------------------------------------------------------------- internal actions
 
-  /** From the handled state to the one reported. */
+  /** Takes the internal actions that lead to the reported state, then compares the two states. */
   #internal(
     s: Server,
     now: SpecState,
@@ -291,12 +309,13 @@ export class RaftModel {
     handedOver: boolean,
     name: string,
   ): void {
-    // [down]; before it asks again, a candidate gives up.
-    if (now.role === 'preCandidate' && s.role !== now.role && s.role !== 'leader') this.#ask(s);
+    // [down]: a candidate steps down before it starts another pre-vote.
+    if (now.role === 'preCandidate' && s.role !== now.role && s.role !== 'leader')
+      this.#startPreVote(s);
     if (now.term > s.term) this.#timeout(s, handedOver);
     if (now.role === 'leader' && s.role === 'candidate') this.#becomeLeader(s);
     for (const entry of appended) {
-      // A change of the configuration may wait for this very commit.
+      // A configuration change may depend on a commit in this same step.
       if (entry.config !== null && !mayChange(s)) this.#advanceCommitIndex(s, now.commitIndex);
       this.#clientRequest(s, entry);
     }
@@ -310,13 +329,13 @@ export class RaftModel {
     const { disk } = s;
     for (const difference of differences(s, now)) this.#forbid(s, name, difference);
     if (now.stableIndex > disk.durableIndex) {
-      const text = `takes entry ${now.stableIndex} for durable`;
+      const text = `considers entry ${now.stableIndex} durable`;
       this.#forbid(s, 'Write', `${text}; the disk has ${disk.durableIndex}`);
     }
   }
 
-  /** [ask] */
-  #ask(s: Server): void {
+  /** Starts a pre-vote [prevote]. */
+  #startPreVote(s: Server): void {
     s.role = 'preCandidate';
     s.granted.clear();
     s.granted.add(s.id);
@@ -326,13 +345,18 @@ export class RaftModel {
   #timeout(s: Server, handedOver: boolean): void {
     const rule = 'Timeout';
     if (s.role === 'leader') this.#forbid(s, rule, 'campaigns as a leader');
-    // [config]: a removal that is not committed may need its vote (4.2.2).
+    // [config]: a server whose removal is not committed may still have to campaign (4.2.2).
     const knows = isVoter(s.log.config, s.id) || isVoter(s.log.configAt(s.commitIndex), s.id);
-    if (!knows) this.#forbid(s, rule, 'campaigns, which has no vote');
+    if (!knows) this.#forbid(s, rule, 'campaigns although it is not a voter');
     if (s.habits.asks && !handedOver) {
-      if (s.role !== 'preCandidate') this.#ask(s);
+      if (s.role !== 'preCandidate') this.#startPreVote(s);
       const may = isQuorum(s.log.config, server => s.granted.has(server));
-      if (!may) this.#forbid(s, rule, `begins term ${s.term + 1}: ${[...s.granted]} would vote`);
+      if (!may)
+        this.#forbid(
+          s,
+          rule,
+          `begins term ${s.term + 1} with only the pre-votes of ${[...s.granted]}`,
+        );
     }
     [s.role, s.term, s.votedFor] = ['candidate', s.term + 1, s.id];
     s.granted.clear();
@@ -342,7 +366,7 @@ export class RaftModel {
   }
 
   #becomeLeader(s: Server): void {
-    // [disk]: the own vote counts once it is durable.
+    // [disk]: the server's own vote counts once it is durable.
     const { disk, term } = s;
     if (disk.term === term && disk.votedFor === s.id) s.granted.add(s.id);
     if (!isQuorum(s.log.config, server => s.granted.has(server))) {
@@ -351,7 +375,7 @@ export class RaftModel {
     const other = this.#leaders.get(term) ?? s.id;
     if (other !== s.id) this.#forbid(s, 'ElectionSafety', `leads term ${term} as ${other} does`);
     this.#leaders.set(term, s.id);
-    // A leader that learns of its votes late need not have what later ones committed meanwhile.
+    // A leader that receives its votes late need not have what later leaders have committed meanwhile.
     for (let index = 1; index <= this.#committed.length; index++) {
       if (this.#committedIn[index - 1]! >= term) break;
       const own = s.log.entries[index - 1];
@@ -363,23 +387,25 @@ export class RaftModel {
     s.forgetMatches();
   }
 
-  /** What a leader itself takes for the match of another: no more than was acknowledged. */
+  /** Checks a leader's matchIndex for another server: it must not exceed what that server acknowledged. */
   matchIndex(id: ServerId, other: ServerId, match: number): void {
     const s = this.#servers.get(id);
     const known = s.matchOf(other);
     if (s.role !== 'leader' || match <= known) return;
-    const text = `takes ${match} for the match of ${other}, which acknowledged ${known}`;
+    const text = `has the matchIndex ${match} for ${other}, which acknowledged ${known}`;
     this.#forbid(s, 'HandleAppendEntriesResponse', text);
   }
 
-  /** What a server itself takes for the configuration in force. */
+  /** Checks the configuration that a server considers to be in force. */
   configuration(id: ServerId, config: SpecConfig): void {
     const s = this.#servers.get(id);
     if (sameConfig(config, s.log.config)) return;
-    this.#forbid(s, 'Quorum', 'decides by another configuration than the newest in its log');
+    this.#forbid(s, 'Quorum', 'uses a configuration other than the newest in its log');
   }
 
-  /** ClientRequest(i, v); a configuration [config] only after the one before, in an own commit. */
+  /**
+   * ClientRequest(i, v). A configuration change needs the previous one, and an entry of this term, committed [config].
+   */
   #clientRequest(s: Server, entry: SpecEntry): void {
     const rule = 'ClientRequest';
     const { log } = s;
@@ -388,9 +414,15 @@ export class RaftModel {
     if (entry.term !== s.term) this.#forbid(s, rule, `appends entry ${index} of ${entry.term}`);
     if (entry.config !== null) {
       const change = `changes the configuration at ${index}`;
-      if (!mayChange(s)) this.#forbid(s, rule, `${change} before the last one has settled`);
-      const meet = quorumsMeet(log.config, entry.config);
-      if (!meet) this.#forbid(s, rule, `${change} to one whose quorums need not meet the old ones`);
+      if (!mayChange(s))
+        this.#forbid(
+          s,
+          rule,
+          `${change} before the previous change and an entry of its own term are committed`,
+        );
+      const meet = quorumsIntersect(log.config, entry.config);
+      if (!meet)
+        this.#forbid(s, rule, `${change} to one whose quorums may not intersect the old ones`);
     }
     log.push(entry);
     if (entry.config === null) return;
@@ -403,7 +435,7 @@ export class RaftModel {
     if (to <= s.commitIndex) return;
     if (s.role !== 'leader') return this.#forbid(s, rule, `commits ${to} as a ${s.role}`);
     const { log } = s;
-    // [disk]: the own copy counts as far as it is durable.
+    // [disk]: the leader's own log counts only as far as it is durable.
     const match = (id: ServerId) => (id === s.id ? s.disk.durableIndex : s.matchOf(id));
     const holds = (id: ServerId) => match(id) >= to;
     if (!isQuorum(log.config, holds)) this.#forbid(s, rule, `commits ${to}, which no quorum holds`);
@@ -423,13 +455,13 @@ export class RaftModel {
         this.#committed.push(own);
         this.#committedIn.push(s.term);
       } else if (!sameEntry(own, this.#committed[index - 1]!)) {
-        this.#forbid(s, rule, `commits another entry at ${index}`);
+        this.#forbid(s, rule, `commits a different entry at ${index}`);
       }
     }
     s.commitIndex = to;
   }
 
-  /** These entries are given to the state machine: committed ones, and durable here [disk]. */
+  /** Checks entries passed to the state machine: they must be committed, and durable on this server [disk]. */
   apply(id: ServerId, first: number, entries: readonly SpecEntry[]): void {
     const s = this.#servers.get(id);
     const last = first + entries.length - 1;
@@ -438,24 +470,24 @@ export class RaftModel {
     for (let i = 0; i < entries.length; i++) {
       const own = this.#committed[first + i - 1];
       if (own === undefined || !sameEntry(own, entries[i]!)) {
-        return this.#forbid(s, 'Apply', `applies another entry at ${first + i}`);
+        return this.#forbid(s, 'Apply', `applies a different entry at ${first + i}`);
       }
     }
   }
 
   // -------------------------------------------------------------------- messages
 
-  /** A message leaves. Its server may have gone on since it was made: it is judged by what it was. */
+  /** Checks an outgoing message against the state in which it was created; the server may have moved on since. */
   send(m: SpecMessage): void {
     const s = this.#servers.get(m.from);
     this.#sent.add(keyOf(m));
     switch (m.kind) {
       case 'voteRequest':
-        return this.#judge(s, 'RequestVote', m.preVote ? null : voteRequestFault(s, m));
+        return this.#reportFault(s, 'RequestVote', m.preVote ? null : voteRequestFault(s, m));
       case 'voteReply':
         return this.#sendVote(s, m);
       case 'append':
-        return this.#judge(
+        return this.#reportFault(
           s,
           'AppendEntries',
           appendFault(s, m, this.#leaders.get(m.term) === s.id),
@@ -475,26 +507,27 @@ export class RaftModel {
     }
   }
 
-  /** A later term, too, leaves only once it is durable [disk]. */
+  /** Checks a vote reply. Its term, too, may be sent only once it is durable [disk]. */
   #sendVote(s: Server, m: VoteReply): void {
     if (!m.preVote) this.#sendTerm(s, m.term);
-    this.#judge(s, 'HandleRequestVoteRequest', m.granted ? voteFault(s, m) : null);
+    this.#reportFault(s, 'HandleRequestVoteRequest', m.granted ? voteFault(s, m) : null);
   }
 
-  /** What is acknowledged was compared in that term, or is committed; and it is durable [disk]. */
+  /** Acknowledged entries must have been matched in that term or be committed, and must be durable [disk]. */
   #sendAcknowledgement(s: Server, term: number, match: number): void {
     const rule = 'HandleAppendEntriesRequest';
     this.#sendTerm(s, term);
-    // An answer to an older leader was good when it was made.
+    // A reply to an older leader was valid when it was created.
     if (term < s.agreedTerm) return;
     const agreed = Math.max(s.commitIndex, term === s.agreedTerm ? s.agreedIndex : 0);
-    if (match > agreed) this.#forbid(s, rule, `acknowledges ${match}, compared are ${agreed}`);
+    if (match > agreed)
+      this.#forbid(s, rule, `acknowledges ${match}, but has matched only ${agreed}`);
     const durable = term < s.term || match <= s.disk.durableIndex;
     if (!durable) this.#forbid(s, rule, `acknowledges ${match} before it is durable`);
   }
 
-  /** No answer tells of a term that a crash could take back [disk]. */
+  /** A reply must not carry a term that a crash could roll back [disk]. */
   #sendTerm(s: Server, term: number): void {
-    if (term > s.disk.term) this.#forbid(s, 'Send', `speaks of term ${term} before it is durable`);
+    if (term > s.disk.term) this.#forbid(s, 'Send', `sends term ${term} before it is durable`);
   }
 }

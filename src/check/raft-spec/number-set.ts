@@ -1,12 +1,12 @@
-// A set of whole numbers that only grows. The specification asks it about every message of a simulation,
-// some millions a minute: a table of 32-bit words takes a third of the time of a Set.
+// An add-only hash set of integers. The specification looks up every message of a simulation in it, millions per
+// minute, and a table of 32-bit words takes a third of the time of a Set.
 
 const FIRST_SLOTS = 1024;
-/** Full to this part, the table is doubled: a look then takes one or two steps. */
-const FULL = 1 / 2;
+/** The load factor at which the table doubles, so that a lookup takes one or two probes. */
+const LOAD_FACTOR_MAX = 1 / 2;
 
 export class NumberSet {
-  /** A power of two of slots; 0 is an empty one, so numbers are kept as themselves plus one. */
+  /** The number of slots is a power of two. 0 marks an empty slot, so values are stored plus one. */
   #slots = new Int32Array(FIRST_SLOTS);
   #size = 0;
 
@@ -20,14 +20,14 @@ export class NumberSet {
     if (this.#slots[at] !== 0) return;
     this.#slots[at] = value + 1;
     this.#size += 1;
-    if (this.#size > this.#slots.length * FULL) this.#grow();
+    if (this.#size > this.#slots.length * LOAD_FACTOR_MAX) this.#grow();
   }
 
   has(value: number): boolean {
     return this.#slots[this.#find(value + 1)] !== 0;
   }
 
-  /** Where it stands, or would stand. */
+  /** The slot that holds the stored value, or the empty slot where it belongs. */
   #find(kept: number): number {
     const slots = this.#slots;
     const mask = slots.length - 1;

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { type BrokenProperty, RaftProperties } from './properties.ts';
 
-function watched(tell: (properties: RaftProperties) => void): string[] {
+function watched(onViolation: (properties: RaftProperties) => void): string[] {
   const broken: BrokenProperty[] = [];
-  tell(new RaftProperties(found => broken.push(found)));
+  onViolation(new RaftProperties(found => broken.push(found)));
   return broken.map(({ property, message }) => `${property}: ${message}`);
 }
 

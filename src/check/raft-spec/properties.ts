@@ -1,6 +1,6 @@
-// The five properties of the Raft paper's Figure 3 as a judge of what is seen of servers: the leader of a
-// term, what the logs hold, what is committed. It asks for no more than any implementation can write
-// into its log file, and knows nothing of messages: for those there is RaftModel.
+// Checks the five properties of the Raft paper's Figure 3 against observations of servers: who leads each term, what
+// the logs hold, and what is committed. It needs only what any implementation can write to a log file. It knows nothing
+// of messages, which RaftModel checks.
 
 export type RaftProperty =
   | 'Election Safety'
@@ -24,25 +24,25 @@ interface SeenServer {
   term: number;
   leads: boolean;
   commitIndex: number;
-  /** The log: entry i + 1 stands at place i. */
+  /** The log; the entry with index i + 1 is at position i. */
   log: SeenEntry[];
 }
 
 interface Committed extends SeenEntry {
-  /** The lowest term in which somebody took it for committed. */
+  /** The lowest term in which any server considered the entry committed. */
   inTerm: number;
 }
 
 export class RaftProperties {
-  readonly #tell: (broken: BrokenProperty) => void;
+  readonly #onViolation: (broken: BrokenProperty) => void;
   readonly #servers = new Map<string, SeenServer>();
   readonly #leaders = new Map<number, string>();
   readonly #committed: Committed[] = [];
-  /** What stands at (index, term), and the term of the entry before it: the same in every log. */
-  readonly #places = new Map<string, { value: string; before: number }>();
+  /** For each (index, term): the entry's value and the previous entry's term, which must be the same in every log. */
+  readonly #entriesByPosition = new Map<string, { value: string; before: number }>();
 
-  constructor(tell: (broken: BrokenProperty) => void) {
-    this.#tell = tell;
+  constructor(onViolation: (broken: BrokenProperty) => void) {
+    this.#onViolation = onViolation;
   }
 
   /** `server` leads `term`. Election Safety: at most one leader a term (§5.2). */
@@ -59,7 +59,7 @@ export class RaftProperties {
     this.#checkCompleteness(server, seen);
   }
 
-  /** `server` is in `term` and leads nobody. */
+  /** Records that `server` is in `term` and is not the leader. */
   follows(server: string, term: number): void {
     const seen = this.#server(server);
     seen.term = term;
@@ -74,7 +74,7 @@ export class RaftProperties {
       this.#broken('Leader Append-Only', server, `leader ${server} replaces its entry ${index}`);
     }
     seen.log.length = Math.min(seen.log.length, index - 1);
-    // What stands in the place of a committed entry is judged when it is taken for committed.
+    // An entry that replaces a committed one is checked when the server commits it.
     seen.commitIndex = Math.min(seen.commitIndex, index - 1);
     for (const entry of entries) {
       seen.log.push(entry);
@@ -91,7 +91,7 @@ export class RaftProperties {
     this.holds(server, index + same, entries.slice(same));
   }
 
-  /** `server` takes its entries up to `index` for committed. */
+  /** Records that `server` considers its entries up to `index` committed. */
   commits(server: string, index: number): void {
     const seen = this.#server(server);
     const end = Math.min(index, seen.log.length);
@@ -99,7 +99,7 @@ export class RaftProperties {
     seen.commitIndex = Math.max(seen.commitIndex, end);
   }
 
-  /** `server` has started again; its log, as far as it kept it, is told again by holds(). */
+  /** Records a restart of `server`. Report the log that it recovered with holds(). */
   restarts(server: string): void {
     const seen = this.#server(server);
     [seen.leads, seen.commitIndex, seen.log] = [false, 0, []];
@@ -127,9 +127,9 @@ export class RaftProperties {
     const { term, value } = log.at(-1)!;
     const before = log.at(-2)?.term ?? 0;
     const place = `${log.length}/${term}`;
-    const known = this.#places.get(place);
+    const known = this.#entriesByPosition.get(place);
     if (known === undefined) {
-      this.#places.set(place, { value, before });
+      this.#entriesByPosition.set(place, { value, before });
       return;
     }
     if (known.value === value && known.before === before) return;
@@ -166,7 +166,7 @@ export class RaftProperties {
   }
 
   #broken(property: RaftProperty, server: string, message: string): void {
-    this.#tell({ property, server, message });
+    this.#onViolation({ property, server, message });
   }
 }
 

@@ -1,5 +1,5 @@
-// The variables of one server of the specification: currentTerm, state, votedFor, log, commitIndex,
-// votesGranted, matchIndex, and what it takes to judge messages that leave later than they were made.
+// The variables of one server in the specification: currentTerm, state, votedFor, log, commitIndex, votesGranted and
+// matchIndex, plus the history needed to check messages that are sent later than they were created.
 
 import {
   lastOf,
@@ -13,7 +13,7 @@ import {
 } from './log.ts';
 import type { SpecRole, SpecState } from './types.ts';
 
-/** An index of the log for each of some servers. */
+/** A log index per server. */
 export type Matches = Map<ServerId, number>;
 
 const NOBODY: SpecConfig = { voters: [], outgoing: [], learners: [] };
@@ -25,13 +25,13 @@ function nobody(): boolean {
 }
 
 export interface Habits {
-  /** It asks before it raises its term [ask]. */
+  /** Whether the server uses PreVote [prevote]. */
   readonly asks: boolean;
-  /** It leaves candidates without an answer while a leader may count on that [ignore]. */
+  /** Whether the server ignores vote requests while a leader's lease may depend on that [ignore]. */
   readonly waits: boolean;
 }
 
-/** What the specification knows of one server. */
+/** The specification's state for one server. */
 export class Server {
   role: SpecRole = 'follower';
   term = 0;
@@ -42,18 +42,18 @@ export class Server {
   habits: Habits = { asks: true, waits: false };
   /** The servers that granted a vote or a pre-vote. */
   readonly granted = new Set<ServerId>();
-  /** By candidate: the newest term in which this server would vote for it [ask]. */
+  /** By candidate: the newest term for which this server would grant it a pre-vote [prevote]. */
   readonly promised = new Map<ServerId, number>();
-  /** Leaders: how far the others' logs are known to agree, by their answers to appends. */
+  /** On a leader: each follower's matchIndex, from its AppendEntries replies. */
   readonly match: Matches = new Map();
-  /** The same by their answers to snapshots: a late one may be ignored [ignore]. */
+  /** The same from snapshot replies. Kept apart, because a late one may be ignored [ignore]. */
   readonly installed: Matches = new Map();
-  /** The newest snapshot it received of: its file, found whole in a restart, tells of commits [snapshot]. */
+  /** The last index of the newest snapshot received. A complete file found at restart proves that commit [snapshot]. */
   offered = 0;
-  /** In this term the log was found equal to the leader's up to here. */
+  /** The term in which the log was last matched against the leader's, and the index up to which it matched. */
   agreedTerm = 0;
   agreedIndex = 0;
-  /** Votes given, by term; and the log a campaign speaks of, with the write that makes it durable. */
+  /** By term: the votes granted, and for each campaign its last log position and the write that makes it durable. */
   readonly votes = new Map<number, ServerId>();
   readonly campaigns = new Map<number, { readonly last: SpecPlace; readonly write: number }>();
   readonly id: ServerId;
@@ -62,10 +62,10 @@ export class Server {
     this.id = id;
   }
 
-  /** What is not on disk is forgotten. */
+  /** Restarts the server, discarding everything that is not on disk. */
   restart({ entries, snapshot }: SpecRecovered): void {
     const { disk } = this;
-    // What was decoded takes the place of its equals: comparing it again costs nothing.
+    // Swap in the recovered entry objects, which are equal, so that later comparisons succeed by identity.
     const first = disk.log.length - entries.length;
     for (let i = 0; i < entries.length; i++) disk.log[first + i] = entries[i]!;
     this.log = new SpecLog(snapshot.config);
@@ -76,7 +76,7 @@ export class Server {
     this.forgetMatches();
   }
 
-  /** The highest index that a leader may take for durable on another server. */
+  /** The highest index that a leader may consider durable on another server. */
   matchOf(server: ServerId): number {
     const installed = this.installed.size === 0 ? 0 : (this.installed.get(server) ?? 0);
     return Math.max(this.match.get(server) ?? 0, installed);
@@ -88,7 +88,7 @@ export class Server {
     }
   }
 
-  /** The entry at `index` replaces what stands there and all that follows. */
+  /** Writes the entry at `index`, after truncating the log from that index on. */
   put(index: number, entry: SpecEntry): void {
     if (index <= this.log.lastIndex) {
       this.log.cut(index - 1);
@@ -115,7 +115,7 @@ export class Servers {
     return [...this.#servers.values()].every(({ log }) => log.lastIndex === 0);
   }
 
-  /** The disk loses what came after `last`; null: all that it had, its term and votes as well. */
+  /** Drops the entries after `last` from the disk. With null, drops everything, including the term and votes. */
   lose(id: ServerId, last: number | null): void {
     if (last === null) this.#servers.delete(id);
     else this.get(id).disk.lose(last);
@@ -127,20 +127,17 @@ export function isUpToDate(last: SpecPlace, log: SpecLog): boolean {
   return last.index >= log.lastIndex;
 }
 
-/**
- * Whether a leader may change the configuration: the last one is committed, and its term has
- * committed something.
- */
+/** Whether a leader may change the configuration: the previous change and an entry of its own term are committed. */
 export function mayChange(s: Server): boolean {
   return s.log.configIndex <= s.commitIndex && s.log.termAt(s.commitIndex) === s.term;
 }
 
-/** Where a server is not what the specification says that it is. */
+/** Describes how a server's reported state differs from the specification's. */
 export function differences(s: Server, now: SpecState): readonly string[] {
-  if (isAs(s, now)) return NONE;
+  if (matchesState(s, now)) return NONE;
   const { role, term, votedFor, log, commitIndex } = s;
   const found: string[] = [];
-  if (now.role !== role) found.push(`becomes ${now.role}: it is ${role}`);
+  if (now.role !== role) found.push(`is a ${now.role} instead of a ${role}`);
   if (now.term !== term) found.push(`is in term ${now.term} instead of ${term}`);
   if (now.votedFor !== votedFor) found.push(`has voted for ${now.votedFor} instead of ${votedFor}`);
   if (now.last.index !== log.lastIndex || now.last.term !== log.lastTerm) {
@@ -153,14 +150,14 @@ export function differences(s: Server, now: SpecState): readonly string[] {
   return found;
 }
 
-function isAs({ role, term, votedFor, log, commitIndex }: Server, now: SpecState): boolean {
+function matchesState({ role, term, votedFor, log, commitIndex }: Server, now: SpecState): boolean {
   const { last } = now;
   const isSameLog = last.index === log.lastIndex && last.term === log.lastTerm;
   const isSameTerm = now.term === term && now.votedFor === votedFor;
   return isSameLog && isSameTerm && now.role === role && now.commitIndex === commitIndex;
 }
 
-/** What a restart has found. */
+/** Describes a recovered state for a message. */
 export function describe(found: SpecRecovered): string {
   const { currentTerm, votedFor } = found.hardState;
   return `a log up to ${place(lastOf(found))}, term ${currentTerm}, vote ${votedFor}`;

@@ -1,18 +1,18 @@
-// What the specification (model.ts) hears: messages, writes, and what a server says of itself.
-// The names are those of Figure 2. An implementation's own data fits where it has these fields.
+// The inputs of the specification (model.ts): messages, writes, and a server's reported state. The names are those of
+// Figure 2. An implementation's own objects can be passed if they have these fields.
 
 import type { ServerId, SpecEntry, SpecPlace, SpecSnapshot } from './log.ts';
 
 export type SpecRole = 'follower' | 'preCandidate' | 'candidate' | 'leader';
 
-/** What a server says of itself after a step. */
+/** The state that a server reports after a step. */
 export interface SpecState {
   readonly role: SpecRole;
   readonly term: number;
-  /** 0: nobody. */
+  /** 0 if the server has not voted in this term. */
   readonly votedFor: ServerId;
   readonly commitIndex: number;
-  /** It takes its log for durable up to here. */
+  /** The index up to which the server considers its log durable. */
   readonly stableIndex: number;
   readonly last: SpecPlace;
 }
@@ -40,7 +40,7 @@ export interface Append extends Mail {
   readonly prev: SpecPlace;
   readonly entries: readonly SpecEntry[];
   readonly leaderCommit: number;
-  /** Up to here the sender has counted the receiver's acknowledgements in this term [loss]. */
+  /** The index up to which the sender has counted the receiver's acknowledgements in this term [loss]. */
   readonly acknowledged: number;
 }
 
@@ -56,7 +56,7 @@ interface SnapshotReply extends Mail {
   readonly next: number;
 }
 
-/** A message that says nothing but a term, or serves clients. */
+/** A message of which the specification needs only the term. */
 interface Other extends Mail {
   readonly kind:
     | 'appendRejected'
@@ -82,7 +82,7 @@ export type SpecMessage =
   | SnapshotReply
   | Other;
 
-/** What a server hands to its disk at once. */
+/** The data that a server submits to its disk in one write. */
 export interface SpecWrite {
   readonly hardState: { readonly currentTerm: number; readonly votedFor: ServerId } | null;
   readonly entries: readonly SpecEntry[];
@@ -98,14 +98,14 @@ export interface SpecViolation {
 
 export const INSTALLED = -1;
 
-/** A pre-vote and its grant speak of a term that nobody is in yet. */
-export function isQuestion(m: SpecMessage): boolean {
+/** Whether the message is a pre-vote request or grant, whose term has not started yet. */
+export function isPreVote(m: SpecMessage): boolean {
   return (
     (m.kind === 'voteRequest' && m.preVote) || (m.kind === 'voteReply' && m.preVote && m.granted)
   );
 }
 
-/** A number for what a message says; an invented one has a sent one's by bad luck only. */
+/** A hash of a message's content. An invented message matches a sent one only by collision. */
 export function keyOf(m: SpecMessage): number {
   let h = mix(m.kind.length + (m.kind.charCodeAt(0) << 8), m.from);
   h = mix(mix(h, m.to), m.term);

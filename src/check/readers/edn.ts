@@ -40,7 +40,7 @@ class EdnReader {
     return values;
   }
 
-  /** Skips what means nothing; false at the end. */
+  /** Skips whitespace and comments. Returns false at the end of the text. */
   #skip(): boolean {
     for (; this.#at < this.#text.length; this.#at++) {
       const c = this.#text[this.#at]!;

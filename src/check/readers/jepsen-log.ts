@@ -14,16 +14,16 @@ export interface JepsenEvent {
   /** Undefined in histories of one register. */
   readonly key?: EdnValue | undefined;
   readonly value: EdnValue;
-  /** Something went wrong, beyond what the type says. */
+  /** Whether the event carries an error in addition to its type. */
   readonly hasError: boolean;
 }
 
 /** No two neighbouring parts match the same characters, so the search takes linear time. */
 const EVENT = /(?:^|jepsen\.(?:util|print)(?::|\s+-)?\s)\s*(\d+)\s+:([\w-]+)\s+:([\w-]+)/;
-/** No model accepts it where it needs a value. */
+/** A placeholder for a value that can't be parsed. No model accepts it where a value is needed. */
 const UNREADABLE = { keyword: 'unreadable' };
 
-/** Skips all other lines. */
+/** Parses the events in a log, and skips all other lines. */
 export function logEvents(text: string): JepsenEvent[] {
   const events: JepsenEvent[] = [];
   for (const line of text.split(/[\r\n]/)) {

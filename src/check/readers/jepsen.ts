@@ -1,11 +1,11 @@
-// Jepsen histories: as EDN, one map an event, or as lines of text (jepsen-log.ts).
-// Of one register, or of texts by key.
+// Reads Jepsen histories of one register, or of strings by key. They are either EDN with one map per event, or lines of
+// text (jepsen-log.ts):
 //
 //   {:process 4, :type :invoke, :f :write, :value 2}
 //   {:process 4, :type :invoke, :f :append, :key "a", :value "x"}
 //   INFO  jepsen.util - 4  :invoke  :cas  [3 1]
 //
-// `:ok` returns, `:fail` had no effect, `:info` nobody knows, and the process is never used again.
+// `:ok` is a success, and `:fail` had no effect. `:info` has an unknown outcome, and its process is never used again.
 
 import { HistoryError, type Operation } from '../history.ts';
 import type {
@@ -19,11 +19,11 @@ import { type EdnValue, readEdn } from './edn.ts';
 import { historyText, nonEmpty } from './history-text.ts';
 import { type JepsenEvent, logEvents } from './jepsen-log.ts';
 
-/** What the events of one kind of object mean. */
-interface Meaning<In, Out> {
+/** Converts the events of one kind of object to a model's inputs and outputs. */
+interface EventMapping<In, Out> {
   input(event: JepsenEvent): In;
   output(input: In, event: JepsenEvent): Out;
-  /** The answer that a failure is, undefined if it tells nothing. */
+  /** The output that a `:fail` event implies; undefined if it implies none. */
   refusal(input: In, event: JepsenEvent): Out | undefined;
 }
 
@@ -35,7 +35,7 @@ export function readJepsenRegister(text: string): Operation<RegisterInput, Regis
   return assemble(eventsOf(text), REGISTER);
 }
 
-/** Puts, appends and gets of texts, which events name by their `:key`. For `appendModel`. */
+/** Reads puts, appends and gets of strings, identified by each event's `:key`. For use with `appendModel`. */
 export function readJepsenAppend(text: string): Operation<AppendInput, AppendOutput>[] {
   return assemble(eventsOf(text), TEXTS);
 }
@@ -61,7 +61,7 @@ function ednEvents(text: string): JepsenEvent[] {
     const process = fields.get('process');
     if (process === undefined && fields.has('f'))
       throw new HistoryError('an event has no :process');
-    // The nemesis breaks things; it is no client.
+    // The nemesis injects faults, and is not a client.
     if (typeof process !== 'number') continue;
     const type = keywordOf(fields.get('type')) ?? '';
     const f = keywordOf(fields.get('f')) ?? '';
@@ -74,7 +74,7 @@ function ednEvents(text: string): JepsenEvent[] {
 
 function assemble<In, Out>(
   events: readonly JepsenEvent[],
-  meaning: Meaning<In, Out>,
+  mapping: EventMapping<In, Out>,
 ): Operation<In, Out>[] {
   const history: Operation<In, Out>[] = [];
   const open = new Map<number, number>();
@@ -85,17 +85,18 @@ function assemble<In, Out>(
     if (event.type === 'invoke') {
       if (at !== undefined) throw new HistoryError(`process ${process} invokes twice at ${time}`);
       open.set(process, history.length);
-      const input = meaning.input(event);
+      const input = mapping.input(event);
       history.push({ process, callTime: time, returnTime: Infinity, input, outcome: 'unknown' });
       continue;
     }
-    if (at === undefined) throw new HistoryError(`process ${process} returns nothing at ${time}`);
+    if (at === undefined)
+      throw new HistoryError(`process ${process} returns without an invocation at ${time}`);
     if (event.f !== events[history[at]!.callTime]!.f)
       throw new HistoryError(`process ${process} returns from another operation at ${time}`);
     // After :info the process stays open for ever, which is what its unknown outcome means.
     if (event.type === 'info') continue;
     open.delete(process);
-    history[at] = returned(history[at]!, event, time, meaning);
+    history[at] = returned(history[at]!, event, time, mapping);
   }
   return history;
 }
@@ -104,20 +105,20 @@ function returned<In, Out>(
   op: Operation<In, Out>,
   event: JepsenEvent,
   returnTime: number,
-  meaning: Meaning<In, Out>,
+  mapping: EventMapping<In, Out>,
 ): Operation<In, Out> {
   if (event.type === 'ok') {
-    return { ...op, returnTime, outcome: 'ok', output: meaning.output(op.input, event) };
+    return { ...op, returnTime, outcome: 'ok', output: mapping.output(op.input, event) };
   }
   if (event.type !== 'fail') {
     throw new HistoryError(`unknown event type ${event.type} at ${returnTime}`);
   }
-  const output = meaning.refusal(op.input, event);
+  const output = mapping.refusal(op.input, event);
   if (output === undefined) return { ...op, returnTime, outcome: 'failed' };
   return { ...op, returnTime, outcome: 'ok', output };
 }
 
-const REGISTER: Meaning<RegisterInput, RegisterOutput> = {
+const REGISTER: EventMapping<RegisterInput, RegisterOutput> = {
   input: event => {
     switch (event.f) {
       case 'read':
@@ -139,8 +140,8 @@ const REGISTER: Meaning<RegisterInput, RegisterOutput> = {
     if (input.kind === 'read') return { value: registerValue(event.value) };
     return input.kind === 'cas' ? { swapped: true } : {};
   },
-  // A compare-and-set that found another value was answered. With an error, or without its values,
-  // it may just as well never have arrived.
+  // A compare-and-set that found a different value has a result. If the event has an error or lacks its values, the
+  // request may never have arrived.
   refusal: (input, event) => {
     const answered = input.kind === 'cas' && Array.isArray(event.value) && !event.hasError;
     return answered ? { swapped: false } : undefined;
@@ -149,10 +150,10 @@ const REGISTER: Meaning<RegisterInput, RegisterOutput> = {
 
 function registerValue(value: EdnValue): RegisterValue {
   if (value === null || typeof value === 'number' || typeof value === 'string') return value;
-  throw new HistoryError('a register holds numbers, texts or nil');
+  throw new HistoryError('a register value must be a number, a string or nil');
 }
 
-const TEXTS: Meaning<AppendInput, AppendOutput> = {
+const TEXTS: EventMapping<AppendInput, AppendOutput> = {
   input: event => {
     const key = textOf(event.key);
     switch (event.f) {
@@ -174,7 +175,7 @@ const TEXTS: Meaning<AppendInput, AppendOutput> = {
 
 function textOf(value: EdnValue | undefined): string {
   if (typeof value === 'string' || typeof value === 'number') return String(value);
-  throw new HistoryError('keys and values are texts or numbers');
+  throw new HistoryError('keys and values must be strings or numbers');
 }
 
 function keywordOf(value: EdnValue | undefined): string | undefined {

@@ -6,7 +6,7 @@ import { historyText, nonEmpty } from './history-text.ts';
 
 const OUTCOMES: readonly string[] = ['ok', 'failed', 'unknown'] satisfies Outcome[];
 
-/** Inputs and outputs are taken as they are: `In` and `Out` are the caller's claim. Throws a HistoryError. */
+/** Reads a history. Inputs and outputs are not validated against `In` and `Out`. Throws a HistoryError. */
 export function readJsonLines<In, Out>(text: string): Operation<In, Out>[] {
   const history: Operation<In, Out>[] = [];
   const lines = historyText(text).split('\n');

@@ -1,21 +1,21 @@
-// What later answers tell of revisions that nobody answered for. An answer that shows a key as last
-// changed at revision 107, for the eighth time since it was made at 29, says that nothing changed it
-// from there to the answer's own revision, and that it lived all the time since 29. A writer that
-// breaks this at one of those revisions is refused at once, instead of after every choice that follows.
+// Constraints that later responses place on revisions without a known writer. Suppose a response shows a key created at
+// revision 29 and last changed at 107, with version 8. Then the key existed ever since 29, and did not change between
+// 107 and the response's revision. A candidate writer that violates this is rejected at once, instead of after all the
+// choices that follow it.
 
 import type { KeyValue, KvOperation, KvRequest, RevisionEvents } from '../kv-history.ts';
 import { eachKeyValue, type Plan } from './plan.ts';
 
-/** What a key must be at one revision. */
+/** A constraint on one key at one revision. */
 export interface Fact {
   readonly key: string;
   readonly createRevision: number;
-  /** The key's later change that an answer showed; before it the key has fewer versions. */
+  /** The modification revision that a response showed. Before it, the key has a lower version. */
   readonly modRevision: number;
   readonly version: number;
 }
 
-/** How far back from a change the life of its key is looked at. */
+/** How many revisions before a change the constraint is applied to. */
 const REVISIONS_BACK_MAX = 256;
 
 export class Facts {
@@ -29,8 +29,8 @@ export class Facts {
       const first = firstAtLeast(holes, beginning(kv));
       return first < holes.length && holes[first]! <= until;
     };
-    for (const { fact, until } of latestSightings(history, events, isNear)) {
-      this.#tell(fact, beginning(fact), until);
+    for (const { fact, until } of latestObservations(history, events, isNear)) {
+      this.#addToHoles(fact, beginning(fact), until);
     }
   }
 
@@ -38,13 +38,13 @@ export class Facts {
     return this.#byHole.get(revision) ?? [];
   }
 
-  /** Whether a write that certainly changes its key can't have made this revision. */
+  /** Whether the constraints rule out this write as the writer of this revision. */
   forbids(request: KvRequest, revision: number): boolean {
     if (request.kind !== 'put') return false;
     return this.at(revision).some(f => f.key === request.key && f.modRevision < revision);
   }
 
-  #tell(fact: Fact, from: number, until: number): void {
+  #addToHoles(fact: Fact, from: number, until: number): void {
     const holes = this.#holes;
     for (let i = firstAtLeast(holes, from); i < holes.length && holes[i]! <= until; i++) {
       const facts = this.#byHole.get(holes[i]!);
@@ -54,14 +54,14 @@ export class Facts {
   }
 }
 
-/** Whether a key that is `held` after this revision can still become what the fact says. */
+/** Whether a key whose state after this revision is `held` can still satisfy the constraint. */
 export function allows(fact: Fact, held: KeyValue | null, revision: number): boolean {
   if (held === null || held.createRevision !== fact.createRevision) return false;
   const toCome = fact.modRevision - revision;
   if (toCome <= 0) {
     return held.modRevision === fact.modRevision && held.version === fact.version;
   }
-  // Each revision changes a key once at most, and the last one to come does.
+  // Each revision changes a key at most once, and `fact.modRevision` does change it.
   return held.version < fact.version && fact.version - held.version <= toCome;
 }
 
@@ -69,36 +69,36 @@ function beginning({ createRevision, modRevision }: Omit<Fact, 'key'>): number {
   return Math.max(createRevision, modRevision - REVISIONS_BACK_MAX);
 }
 
-interface Sighting {
+interface Observation {
   readonly fact: Fact;
-  /** The last revision at which the key was seen so. */
+  /** The last revision at which the key was observed in this state. */
   until: number;
 }
 
-function latestSightings(
+function latestObservations(
   history: readonly KvOperation[],
   events: readonly RevisionEvents[],
-  isTelling: (kv: KeyValue, until: number) => boolean,
-): Iterable<Sighting> {
-  const sightings = new Map<string, Sighting>();
+  isRelevant: (kv: KeyValue, until: number) => boolean,
+): Iterable<Observation> {
+  const observations = new Map<string, Observation>();
   const see = (kv: KeyValue, until: number): void => {
-    if (!isTelling(kv, until)) return;
+    if (!isRelevant(kv, until)) return;
     const { key, createRevision, modRevision, version } = kv;
     const name = `${modRevision},${version},${createRevision},${key}`;
-    const known = sightings.get(name);
+    const known = observations.get(name);
     if (known !== undefined) known.until = Math.max(known.until, until);
-    else sightings.set(name, { fact: { key, createRevision, modRevision, version }, until });
+    else observations.set(name, { fact: { key, createRevision, modRevision, version }, until });
   };
   for (const { input, output, outcome } of history) {
     if (outcome !== 'ok' || output === undefined) continue;
-    // What a write shows is from just before it, or what it made itself.
+    // A write's response shows the state just before the write, or the write's own changes.
     const at = input.kind === 'range' ? input.revision || output.revision : output.revision - 1;
     eachKeyValue(output.response, kv => see(kv, Math.max(at, kv.modRevision)));
   }
   for (const { revision, events: changes } of events) {
     for (const event of changes) if (event.kind === 'put') see(event, revision);
   }
-  return sightings.values();
+  return observations.values();
 }
 
 function firstAtLeast(sorted: readonly number[], value: number): number {

@@ -1,6 +1,5 @@
-// The preparation of the revision checker: which operations wrote and which read, in the order of
-// the revisions they claim; which revisions no answered write claims (holes); and what the answers
-// and the watch tell about who made those.
+// Prepares the revision check: sorts the reads and writes by the revisions that they claim, finds the revisions that no
+// acknowledged write claims (holes), and collects evidence from responses and the watch about who wrote those.
 
 import { HistoryError } from '../history.ts';
 import type {
@@ -14,8 +13,8 @@ import { isKvRead } from '../kv-model.ts';
 import type { RevisionOptions, RevisionViolation } from './types.ts';
 
 /**
- * How an operation takes part in the order at one revision, in which the first three stand in this
- * order. A revoke tells nobody whether it deleted a key: the replay has to.
+ * An operation's role at its revision. Within one revision, writes come first, then revokes, then reads. A revoke's
+ * response does not say whether it deleted a key, so the replay has to find out.
  */
 export const Role = {
   write: 0,
@@ -26,7 +25,7 @@ export const Role = {
   staleRead: 5,
 } as const;
 
-/** What is known of one key at a hole; an undefined value was not seen, null is a delete. */
+/** An observation of one key at a hole. The value is undefined if it was not observed, and null for a delete. */
 export interface Evidence {
   readonly key: string;
   readonly value: string | null | undefined;
@@ -40,14 +39,14 @@ export interface Plan {
   readonly itemOps: Int32Array;
   readonly itemRoles: Uint8Array;
   readonly itemRevisions: Float64Array;
-  /** At i: the earliest return of the items from i on. */
+  /** At index i: the earliest return time among the items from i on. */
   readonly earliestReturn: Float64Array;
   /** Writes of unknown outcome by call time. */
   readonly unknown: Int32Array;
   readonly evidence: Map<number, Evidence[]>;
-  /** For holes with evidence: the only writes, by place in `unknown`, that can have made them. */
-  readonly makers: Map<number, number[]>;
-  /** A place in `unknown` to the hole that only this write can have made. */
+  /** For holes with evidence: the only writes that can have filled them, as positions in `unknown`. */
+  readonly writersOfHole: Map<number, number[]>;
+  /** Maps a position in `unknown` to the hole that only this write can have filled. */
   readonly reserved: Map<number, number>;
   readonly violation?: RevisionViolation | undefined;
 }
@@ -85,7 +84,7 @@ export function makePlan(history: readonly KvOperation[], options: RevisionOptio
     earliestReturn: new Float64Array(order.length + 1).fill(Infinity),
     unknown: Int32Array.from(unknown),
     evidence: new Map<number, Evidence[]>(),
-    makers: new Map<number, number[]>(),
+    writersOfHole: new Map<number, number[]>(),
     reserved: new Map<number, number>(),
   };
   for (let i = order.length - 1; i >= 0; i--) {
@@ -94,7 +93,7 @@ export function makePlan(history: readonly KvOperation[], options: RevisionOptio
     plan.itemRoles[i] = items.roles[item]!;
     plan.itemRevisions[i] = items.revisions[item]!;
     const returned = history[plan.itemOps[i]!]!.returnTime;
-    // What was read of an old revision happened at the time of another item.
+    // A read of an old revision has a separate item for its real time.
     const bound = plan.itemRoles[i] === Role.oldRead ? Infinity : returned;
     plan.earliestReturn[i] = Math.min(bound, plan.earliestReturn[i + 1]!);
   }
@@ -145,7 +144,7 @@ function refuseOldReads(request: KvRequest & { kind: 'txn' }, index: number): vo
   }
 }
 
-/** Whether a request with this response says of itself that it made its revision. */
+/** Whether the response shows that the request changed the store, and so created its revision. */
 function claimsChange(request: KvRequest, response: KvResponse): boolean {
   switch (request.kind) {
     case 'range':
@@ -167,7 +166,7 @@ function claimsChange(request: KvRequest, response: KvResponse): boolean {
   }
 }
 
-// Revisions are dense, so counting is linear where comparing would cost a second a million.
+// A counting sort, since revisions are dense. A comparison sort would take a second per million items.
 function sortedOrder(items: Items): Int32Array {
   const { count } = items;
   const ranks = new Float64Array(count);
@@ -225,7 +224,7 @@ export function eachKeyValue(response: KvResponse, visit: (kv: KeyValue) => unkn
   else if (response.kind === 'txn') for (const r of response.responses) eachKeyValue(r, visit);
 }
 
-// Names each revision no answered write claims. Bounded: there cannot be more than unknown writes.
+// Finds the revisions that no acknowledged write claims. There can't be more of them than writes of unknown outcome.
 function findHoles(plan: Plan, first: number): RevisionViolation | undefined {
   let written = first;
   let holes = 0;
@@ -238,7 +237,7 @@ function findHoles(plan: Plan, first: number): RevisionViolation | undefined {
       for (let r = written + 1; r < revision; r++) plan.evidence.set(r, []);
       if (plan.itemRoles[i]! > Role.revoke) plan.evidence.set(revision, []);
     }
-    // A revoke names the revision that it made or found: what was seen there may be another's.
+    // A revoke's revision may be its own or an existing one, so an unknown write may have created that revision.
     const isInDoubt = plan.itemRoles[i] === Role.revoke && plan.unknown.length > 0;
     if (isInDoubt && revision > written) plan.evidence.set(revision, []);
     written = Math.max(written, revision);
@@ -263,15 +262,15 @@ function explainHoles(
 ): RevisionViolation | undefined {
   if (plan.evidence.size === 0) return undefined;
   gatherEvidence(plan, history, options.events ?? []);
-  const putters = indexPuts(plan, history);
+  const puts = indexPuts(plan, history);
   for (const [revision, evidence] of plan.evidence) {
-    const makers = makersOf(evidence, putters);
-    if (makers === undefined) continue;
-    plan.makers.set(revision, makers);
+    const writersOfHole = candidateWriters(evidence, puts);
+    if (writersOfHole === undefined) continue;
+    plan.writersOfHole.set(revision, writersOfHole);
     const shown = evidence.find(e => typeof e.value === 'string')!;
     const witness = shown.witness < 0 ? [] : [shown.witness];
     const what = `${shown.key}=${shown.value} appears at revision ${revision}`;
-    if (makers.length === 0) {
+    if (writersOfHole.length === 0) {
       const failed = failedPut(history, shown.key, shown.value!);
       const message =
         failed < 0
@@ -280,14 +279,14 @@ function explainHoles(
       const operations = failed < 0 ? witness : [failed, ...witness];
       return { kind: 'revisionFromNowhere', revision, message, operations };
     }
-    if (makers.length > 1) continue;
-    const earlier = plan.reserved.get(makers[0]!);
+    if (writersOfHole.length > 1) continue;
+    const earlier = plan.reserved.get(writersOfHole[0]!);
     if (earlier !== undefined) {
       const message = `${what}, but its only write already made revision ${earlier}`;
-      const operations = [plan.unknown[makers[0]!]!, ...witness];
+      const operations = [plan.unknown[writersOfHole[0]!]!, ...witness];
       return { kind: 'appliedTwice', revision, message, operations };
     }
-    plan.reserved.set(makers[0]!, revision);
+    plan.reserved.set(writersOfHole[0]!, revision);
   }
   return undefined;
 }
@@ -297,7 +296,7 @@ function gatherEvidence(
   history: readonly KvOperation[],
   events: readonly RevisionEvents[],
 ): void {
-  const note = (revision: number, key: string, value: Evidence['value'], witness: number) => {
+  const record = (revision: number, key: string, value: Evidence['value'], witness: number) => {
     const known = plan.evidence.get(revision);
     if (known === undefined) return;
     if (known.some(e => e.key === key && (e.value === value || value === undefined))) return;
@@ -305,42 +304,42 @@ function gatherEvidence(
   };
   for (const { revision, events: changes } of events) {
     if (!plan.evidence.has(revision)) continue;
-    for (const e of changes) note(revision, e.key, e.kind === 'put' ? e.value : null, -1);
+    for (const e of changes) record(revision, e.key, e.kind === 'put' ? e.value : null, -1);
   }
-  // Nearly every key seen was made by an answered write: a glance at a small table rules it out.
+  // Nearly every observed key was written by an acknowledged write. A small filter table rules those out cheaply.
   const maybe = new Uint8Array(1 << 16);
   for (const revision of plan.evidence.keys()) maybe[revision & 0xffff] = 1;
   let i = 0;
   let hidden = false;
-  const noteKeyValue = (kv: KeyValue): void => {
+  const recordKeyValue = (kv: KeyValue): void => {
     if (maybe[kv.modRevision & 0xffff] === 0 && maybe[kv.createRevision & 0xffff] === 0) return;
     const value = hidden && kv.value === '' ? undefined : kv.value;
-    note(kv.modRevision, kv.key, value, i);
-    if (kv.createRevision !== kv.modRevision) note(kv.createRevision, kv.key, undefined, i);
+    record(kv.modRevision, kv.key, value, i);
+    if (kv.createRevision !== kv.modRevision) record(kv.createRevision, kv.key, undefined, i);
   };
   for (; i < history.length; i++) {
     const { input, output, outcome } = history[i]!;
     if (outcome !== 'ok' || output === undefined) continue;
     // Within a transaction, keysOnly hides values too; an empty one is then no evidence.
     hidden = input.kind === 'txn' || (input.kind === 'range' && input.keysOnly === true);
-    eachKeyValue(output.response, noteKeyValue);
+    eachKeyValue(output.response, recordKeyValue);
   }
 }
 
-type Putters = Map<string, Map<string, number[]>>;
+type PutIndex = Map<string, Map<string, number[]>>;
 
-function indexPuts(plan: Plan, history: readonly KvOperation[]): Putters {
-  const putters: Putters = new Map();
+function indexPuts(plan: Plan, history: readonly KvOperation[]): PutIndex {
+  const puts: PutIndex = new Map();
   for (let u = 0; u < plan.unknown.length; u++) {
     eachPut(history[plan.unknown[u]!]!.input, (key, value) => {
-      let byValue = putters.get(key);
-      if (byValue === undefined) putters.set(key, (byValue = new Map()));
+      let byValue = puts.get(key);
+      if (byValue === undefined) puts.set(key, (byValue = new Map()));
       const list = byValue.get(value);
       if (list === undefined) byValue.set(value, [u]);
       else if (list[list.length - 1] !== u) list.push(u);
     });
   }
-  return putters;
+  return puts;
 }
 
 export function eachPut(request: KvRequest, visit: (key: string, value: string) => void): void {
@@ -351,14 +350,15 @@ export function eachPut(request: KvRequest, visit: (key: string, value: string) 
 }
 
 // The writes that put every value seen; undefined if no value was seen.
-function makersOf(evidence: readonly Evidence[], putters: Putters): number[] | undefined {
-  let makers: number[] | undefined;
+function candidateWriters(evidence: readonly Evidence[], puts: PutIndex): number[] | undefined {
+  let writersOfHole: number[] | undefined;
   for (const { key, value } of evidence) {
     if (typeof value !== 'string') continue;
-    const list = putters.get(key)?.get(value) ?? [];
-    makers = makers === undefined ? list : makers.filter(u => list.includes(u));
+    const list = puts.get(key)?.get(value) ?? [];
+    writersOfHole =
+      writersOfHole === undefined ? list : writersOfHole.filter(u => list.includes(u));
   }
-  return makers;
+  return writersOfHole;
 }
 
 function failedPut(history: readonly KvOperation[], key: string, value: string): number {

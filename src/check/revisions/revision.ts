@@ -1,15 +1,14 @@
-// Linearizability of a whole store whose answers carry revisions, in O(n log n).
+// Checks the linearizability of a whole store whose responses carry revisions, in O(n log n).
 //
-// A revision is taken as a claim: "this is my place in the order". Writes stand in the order of
-// their revisions, reads between them. Three things then make the history linearizable, and each
-// is checked: real time allows that order; every revision was made by exactly one write; every
-// answer is what the replayed store gives. So a legal verdict is sound whatever the server
-// claims, and a violation names the one to three operations that contradict each other.
+// The revisions propose an order: writes by their revisions, with the reads between them. The history is linearizable
+// if real time allows that order, every revision was created by exactly one write, and every response matches the
+// replayed store. All three are checked, so a legal verdict is sound whatever the server claims. A violation names the
+// one to three operations that contradict each other.
 //
-// A write of unknown outcome may have made a revision that no answered write claims. Where its
-// values were seen, they say which. Where they were not, every possibility counts: the checker
-// tries them, going back on a contradiction to the latest choice that bears on it. It says
-// illegal only when none is left, and undecided when the budget ends first.
+// A write of unknown outcome may have created a revision that no acknowledged write claims. If its values were
+// observed, they identify it. Otherwise the checker tries every candidate, and after a contradiction backjumps to the
+// latest choice involved. The verdict is illegal only when no candidate is left, and undecided if the budget runs out
+// first.
 
 import { assertHistory } from '../history.ts';
 import {
@@ -18,9 +17,9 @@ import {
   type KvRequest,
   type RevisionEvents,
 } from '../kv-history.ts';
-import { DeadEnds, indistinguishable } from './alike.ts';
 import { allows, Facts } from './facts.ts';
 import { makePlan, type Plan, Role } from './plan.ts';
+import { DeadEnds, indistinguishable } from './pruning.ts';
 import { type KeySpan, type Mismatch, RevisionStore } from './store.ts';
 import {
   definite,
@@ -33,10 +32,12 @@ import { type Cursor, type Level, orderedCandidates, touchedSpans } from './unkn
 
 const JOURNAL_MAX = 100_000;
 const LEVELS_KEPT_MIN = 16;
-/** Up to here, going back is cheaper than remembering and looking ahead; and for each operation. */
-const FAILURES_FREE = 100;
-const FAILURES_FREE_EACH = 0.002;
-/** Stands for the answered revoke at which a level was opened. */
+/**
+ * The failures, in total and per operation, up to which plain backtracking is cheaper than memoization and lookahead.
+ */
+const FAILURES_BEFORE_MEMO = 100;
+const FAILURES_PER_OPERATION = 0.002;
+/** The candidate that represents the acknowledged revoke at which a level was opened. */
 const REVOKE = -1;
 
 /** Throws HistoryError if the history is malformed or asks for what cannot be replayed. */
@@ -66,9 +67,9 @@ class RevisionReplay {
   #facts: Facts | null = null;
   readonly #watched: readonly RevisionEvents[];
   #failures = 0;
-  /** The place in the plan's list of unknown writes, by operation. */
+  /** Maps an operation to its position in the plan's list of unknown writes. */
   readonly #unknownOf = new Map<number, number>();
-  /** Levels below this cannot be gone back to: a failure they bear on proves nothing. */
+  /** Levels below this can't be backtracked to, so a failure that involves them proves nothing. */
   #forgotten = 0;
   #gaveUp = false;
   #deepest: RevisionViolation | undefined;
@@ -84,7 +85,7 @@ class RevisionReplay {
     this.#store = new RevisionStore(this.#plan.keys, initial.kvs, this.#collect);
     this.#stepsMax = options.stepsMax ?? 20_000_000 + 4 * history.length;
     this.#failuresFree =
-      options.failuresFree ?? FAILURES_FREE + FAILURES_FREE_EACH * history.length;
+      options.failuresFree ?? FAILURES_BEFORE_MEMO + FAILURES_PER_OPERATION * history.length;
     this.#usedBy = new Int32Array(this.#plan.unknown.length).fill(-1);
     this.#kinds = indistinguishable(history, this.#plan);
     for (let u = 0; u < this.#plan.unknown.length; u++) {
@@ -112,9 +113,9 @@ class RevisionReplay {
         this.#deepestItem = this.#cursor.item;
         this.#deepest = failure.violation;
       }
-      // Nothing that could have been chosen differently bears on it.
+      // No earlier choice is involved, so the violation is definite.
       if (failure.conflict.size === 0) return this.#result('illegal', failure.violation);
-      if (!this.#goBack(failure.conflict)) {
+      if (!this.#backjump(failure.conflict)) {
         return this.#result(this.#gaveUp ? 'undecided' : 'illegal', this.#deepest);
       }
     }
@@ -126,7 +127,7 @@ class RevisionReplay {
     const { item, revision } = this.#cursor;
     const role = this.#plan.itemRoles[item]!;
     const at = this.#plan.itemRevisions[item]!;
-    if (role === Role.revoke && at === revision + 1) this.#putMakerFirst(item);
+    if (role === Role.revoke && at === revision + 1) this.#moveWriterFirst(item);
     const op = this.#plan.itemOps[item]!;
     const isWrite = role === Role.revoke ? this.#revokes(op) : role === Role.write;
     if (at > (isWrite ? revision + 1 : revision)) return this.#fillHole(revision + 1);
@@ -141,10 +142,10 @@ class RevisionReplay {
   }
 
   /**
-   * Of several revokes that answer with one revision, only one that deletes keys can have made it. Among those of one
-   * lease, the one called first fits wherever a later one does.
+   * Moves the most likely writer to the front of several revokes with the same revision. Only a revoke that deletes
+   * keys can have created it, and among revokes of one lease, the earliest call fits wherever a later one does.
    */
-  #putMakerFirst(first: number): void {
+  #moveWriterFirst(first: number): void {
     const { itemOps: ops, itemRoles: roles, itemRevisions: revisions } = this.#plan;
     const rank = (op: number) => (this.#revokes(op) ? this.#history[op]!.callTime : Infinity);
     for (let i = first + 1; roles[i] === Role.revoke && revisions[i] === revisions[first]; i++) {
@@ -159,20 +160,21 @@ class RevisionReplay {
 
   #write(op: number, revision: number): Failure | undefined {
     const cursor = this.#cursor;
-    if (revision <= cursor.revision) return this.#reused(op, revision);
+    if (revision <= cursor.revision) return this.#reusedRevisionFailure(op, revision);
     const { callTime, returnTime, input, output } = this.#history[op]!;
     if (callTime > cursor.time) {
       cursor.time = callTime;
       cursor.timeBy = op;
     }
-    if (cursor.time > returnTime) return this.#tooEarly(op, revision, cursor.timeBy);
+    if (cursor.time > returnTime) return this.#realTimeFailure(op, revision, cursor.timeBy);
     this.#store.execute(input, output!.response, revision, op);
-    if (this.#store.mismatch !== undefined) return this.#wrong(op, revision, this.#store.mismatch);
-    this.#made(revision, op);
+    if (this.#store.mismatch !== undefined)
+      return this.#wrongAnswerFailure(op, revision, this.#store.mismatch);
+    this.#advanceRevision(revision, op);
     return undefined;
   }
 
-  #made(revision: number, op: number): void {
+  #advanceRevision(revision: number, op: number): void {
     const cursor = this.#cursor;
     cursor.revision = revision;
     cursor.writeTime = cursor.time;
@@ -184,7 +186,8 @@ class RevisionReplay {
   #read(op: number, revision: number, role: number): Failure | undefined {
     const cursor = this.#cursor;
     const { callTime, returnTime, input, output } = this.#history[op]!;
-    if (cursor.writeTime > returnTime) return this.#tooEarly(op, revision, cursor.writeTimeBy);
+    if (cursor.writeTime > returnTime)
+      return this.#realTimeFailure(op, revision, cursor.writeTimeBy);
     const ordered = role !== Role.oldRead && role !== Role.staleRead;
     if (ordered && callTime > cursor.time) {
       cursor.time = callTime;
@@ -193,18 +196,18 @@ class RevisionReplay {
     if (role === Role.timeOnly) return undefined;
     this.#store.execute(input, output!.response, revision, op);
     if (this.#store.mismatch === undefined) return undefined;
-    return this.#wrong(op, revision, this.#store.mismatch);
+    return this.#wrongAnswerFailure(op, revision, this.#store.mismatch);
   }
 
   #fillHole(revision: number, revoke = -1): Failure | undefined {
     this.#forget();
     const conflict = new Set<number>();
-    const situation = this.#situation(revision);
-    if (this.#deadEnds?.has(situation) === true) {
-      this.#bearOnAll(conflict);
-      return this.#nobody(revision, { candidates: [], conflict });
+    const searchState = this.#searchStateKey(revision);
+    if (this.#deadEnds?.has(searchState) === true) {
+      this.#conflictWithAllLevels(conflict);
+      return this.#noWriterFailure(revision, { candidates: [], conflict });
     }
-    const { possible, inputs } = this.#possibleMakers(revision, conflict);
+    const { possible, inputs } = this.#possibleWriters(revision, conflict);
     if (revoke >= 0) inputs.push(this.#history[revoke]!.input);
     const touches = touchedSpans(inputs, this.#store);
     const candidates = orderedCandidates(
@@ -212,8 +215,9 @@ class RevisionReplay {
       u => this.#history[this.#plan.unknown[u]!]!.input,
     );
     if (revoke >= 0) candidates.unshift(REVOKE);
-    // Whether a revoke waiting here could be the maker depends on which keys had its lease.
-    else if (this.#plan.itemRoles[this.#cursor.item] === Role.revoke) this.#bearOnAll(conflict);
+    // Whether a pending revoke could be the writer depends on which keys had its lease.
+    else if (this.#plan.itemRoles[this.#cursor.item] === Role.revoke)
+      this.#conflictWithAllLevels(conflict);
     this.#levels.push({
       revision,
       candidates,
@@ -223,24 +227,24 @@ class RevisionReplay {
       mark: this.#store.mark,
       touches,
       conflict,
-      situation,
+      searchState,
     });
     this.#store.journaling = true;
     if (this.#tryNext()) return undefined;
     const level = this.#levels.pop()!;
-    this.#settle();
-    this.#deadEnds?.add(situation);
-    return this.#nobody(revision, level);
+    this.#updateJournaling();
+    this.#deadEnds?.add(searchState);
+    return this.#noWriterFailure(revision, level);
   }
 
-  /** Writes of unknown outcome that may have made it, by their kinds; `conflict` gets the choices in the way. */
-  #possibleMakers(revision: number, conflict: Set<number>) {
-    const { unknown, reserved, makers } = this.#plan;
+  /** The unknown writes that may have created the revision, one per class. Adds the blocking choices to `conflict`. */
+  #possibleWriters(revision: number, conflict: Set<number>) {
+    const { unknown, reserved, writersOfHole } = this.#plan;
     const bound = this.#plan.earliestReturn[this.#cursor.item]!;
     const possible = new Map<number, number>();
     const used: number[] = [];
     const inputs: KvRequest[] = [];
-    const eligible = makers.get(revision) ?? unknown.keys();
+    const eligible = writersOfHole.get(revision) ?? unknown.keys();
     for (const u of eligible) {
       this.#steps += 1;
       const call = this.#history[unknown[u]!]!.callTime;
@@ -249,29 +253,29 @@ class RevisionReplay {
       if (this.#facts?.forbids(this.#history[unknown[u]!]!.input, revision) === true) continue;
       inputs.push(this.#history[unknown[u]!]!.input);
       if (this.#usedBy[u] !== -1) used.push(u);
-      // Of those alike, the one called first fits wherever a later one does.
+      // Within a class, the earliest call fits wherever a later one does.
       else if (!possible.has(this.#kinds[u]!)) possible.set(this.#kinds[u]!, u);
     }
-    // Those used by earlier choices count: a change of mind there would make them possible here.
-    for (const u of used) if (!this.#hasAlike(u, possible)) conflict.add(this.#usedBy[u]!);
+    // A write used by an earlier choice is a conflict: changing that choice would make the write available here.
+    for (const u of used) if (!this.#hasEquivalent(u, possible)) conflict.add(this.#usedBy[u]!);
     return { possible, inputs };
   }
 
-  #situation(revision: number): string | null {
+  #searchStateKey(revision: number): string | null {
     if (this.#deadEnds === null) return null;
     const { item, time, writeTime } = this.#cursor;
     const usedBy = this.#usedBy;
     return this.#deadEnds.nameOf({ item, revision, time, writeTime, usedBy });
   }
 
-  /** Whether another write that does the same, and no later, is still possible. */
-  #hasAlike(u: number, possible: ReadonlyMap<number, number>): boolean {
+  /** Whether an equivalent write that was called early enough is still available. */
+  #hasEquivalent(u: number, possible: ReadonlyMap<number, number>): boolean {
     const other = possible.get(this.#kinds[u]!);
     if (other === undefined) return false;
     return this.#history[this.#plan.unknown[other]!]!.callTime <= this.#cursor.time;
   }
 
-  /** Makes the top level's revision with its next possible candidate. */
+  /** Tries the top level's remaining candidates until one can create its revision. */
   #tryNext(): boolean {
     const index = this.#levels.length - 1;
     const level = this.#levels[index]!;
@@ -291,7 +295,7 @@ class RevisionReplay {
         const broken = changed ? this.#brokenFact(level.revision) : undefined;
         if (broken !== undefined) spans.push(this.#store.span(broken, undefined));
         this.#store.undo(level.mark);
-        for (const earlier of this.#bearing(spans, false)) {
+        for (const earlier of this.#levelsAffecting(spans, false)) {
           if (earlier !== index) level.conflict.add(earlier);
         }
         continue;
@@ -302,7 +306,7 @@ class RevisionReplay {
         this.#cursor.time = callTime;
         this.#cursor.timeBy = op;
       }
-      this.#made(level.revision, op);
+      this.#advanceRevision(level.revision, op);
       this.#store.uncertainSince = level.revision;
       return true;
     }
@@ -323,11 +327,11 @@ class RevisionReplay {
     return false;
   }
 
-  #bearOnAll(conflict: Set<number>): void {
+  #conflictWithAllLevels(conflict: Set<number>): void {
     for (let index = 0; index < this.#levels.length; index++) conflict.add(index);
   }
 
-  /** Whether the revision just made shows what was seen of it. */
+  /** Whether the revision that was just created matches all observations of it. */
   #agrees(revision: number): boolean {
     for (const { key, value } of this.#plan.evidence.get(revision) ?? []) {
       const kv = this.#store.get(this.#store.keyId(key));
@@ -337,15 +341,15 @@ class RevisionReplay {
     return this.#brokenFact(revision) === undefined;
   }
 
-  /** A key that is now what a later answer says it was not. */
+  /** A key whose current state contradicts a later response, if there is one. */
   #brokenFact(revision: number): string | undefined {
     const facts = this.#facts?.at(revision) ?? [];
     const kv = (key: string) => this.#store.get(this.#store.keyId(key));
     return facts.find(fact => !allows(fact, kv(fact.key), revision))?.key;
   }
 
-  /** Goes back to the latest level that bears on the failure and has another candidate. */
-  #goBack(conflict: Set<number>): boolean {
+  /** Backjumps to the latest level that is involved in the failure and has another candidate. */
+  #backjump(conflict: Set<number>): boolean {
     this.#failures += 1;
     if (this.#deadEnds === null && this.#failures > this.#failuresFree) {
       this.#deadEnds = new DeadEnds(this.#history, this.#plan, this.#store, this.#kinds);
@@ -366,8 +370,8 @@ class RevisionReplay {
       if (this.#tryNext()) return true;
       conflict = level.conflict;
       this.#levels.pop();
-      this.#settle();
-      this.#deadEnds?.add(level.situation);
+      this.#updateJournaling();
+      this.#deadEnds?.add(level.searchState);
     }
     return false;
   }
@@ -383,14 +387,14 @@ class RevisionReplay {
     while ((this.#events.at(-1)?.revision ?? -1) > this.#cursor.revision) this.#events.pop();
   }
 
-  /** Called after a level is gone. */
-  #settle(): void {
+  /** Updates the store's journaling after a level was popped. */
+  #updateJournaling(): void {
     const last = this.#levels.at(-1);
     this.#store.uncertainSince = last?.revision ?? Number.POSITIVE_INFINITY;
     this.#store.journaling = last !== undefined;
   }
 
-  // Bounds the memory of long replays: choices long ago hardly ever bear on what comes now.
+  // Bounds the memory of long replays by forgetting old choices, which are rarely involved in new failures.
   #forget(): void {
     const kept = this.#levels.length - this.#forgotten;
     if (this.#store.journalLength <= JOURNAL_MAX || kept <= LEVELS_KEPT_MIN) return;
@@ -398,21 +402,21 @@ class RevisionReplay {
     this.#store.forgetBefore(this.#levels[this.#forgotten]!.mark);
   }
 
-  /** The levels whose choice can have made these keys what they are. */
-  #bearing(spans: readonly KeySpan[], onlySinceWrite: boolean): Set<number> {
-    const bearing = new Set<number>();
+  /** The levels whose choices may have affected these keys. */
+  #levelsAffecting(spans: readonly KeySpan[], onlySinceWrite: boolean): Set<number> {
+    const levels = new Set<number>();
     const single = spans.length === 1 && spans[0]!.to - spans[0]!.from === 1;
     const since = single ? this.#store.certainUntil(spans[0]!.from, onlySinceWrite) : -1;
     for (let index = this.#levels.length - 1; index >= 0; index--) {
       const level = this.#levels[index]!;
       if (level.revision <= since) break;
       const meets = level.touches.some(t => spans.some(s => t.from < s.to && s.from < t.to));
-      if (meets) bearing.add(index);
+      if (meets) levels.add(index);
     }
-    return bearing;
+    return levels;
   }
 
-  #reused(op: number, revision: number): Failure {
+  #reusedRevisionFailure(op: number, revision: number): Failure {
     const other = revision === this.#cursor.revision ? this.#cursor.lastWriter : -1;
     const operations = other < 0 ? [op] : [other, op];
     const message =
@@ -422,35 +426,35 @@ class RevisionReplay {
     const failure = definite('revisionReused', revision, message, operations);
     // Whether a revoke wrote at all depends on which keys had its lease.
     if (this.#history[op]!.input.kind !== 'revoke') return failure;
-    this.#bearOnAll(failure.conflict);
+    this.#conflictWithAllLevels(failure.conflict);
     return failure;
   }
 
-  #tooEarly(op: number, revision: number, by: number): Failure {
+  #realTimeFailure(op: number, revision: number, by: number): Failure {
     const message =
       `by its revision, the later operation took effect at or before revision ${revision}, ` +
       'but it was called after the other had returned';
     const failure = definite('realTime', revision, message, [op, by]);
     const level = this.#usedBy[this.#unknownOf.get(by) ?? -1] ?? -1;
     if (level >= 0) failure.conflict.add(level);
-    // A revoke stands where it does by choice, too.
+    // A revoke's position in the order is also a choice.
     const isChoice = [op, by].some(i => this.#history[i]!.input.kind === 'revoke');
-    if (isChoice) this.#bearOnAll(failure.conflict);
+    if (isChoice) this.#conflictWithAllLevels(failure.conflict);
     return failure;
   }
 
-  #wrong(op: number, revision: number, mismatch: Mismatch): Failure {
+  #wrongAnswerFailure(op: number, revision: number, mismatch: Mismatch): Failure {
     const { writer } = mismatch;
     const operations = writer < 0 || writer === op ? [op] : [writer, op];
     const said = describeOutput(this.#history[op]!.output!);
     const message = `at revision ${revision}, ${mismatch.message} (the whole answer: ${said})`;
     return {
       violation: { kind: 'wrongAnswer', revision, message, operations },
-      conflict: this.#bearing(mismatch.spans, mismatch.onlySinceWrite),
+      conflict: this.#levelsAffecting(mismatch.spans, mismatch.onlySinceWrite),
     };
   }
 
-  #nobody(revision: number, level: Pick<Level, 'candidates' | 'conflict'>): Failure {
+  #noWriterFailure(revision: number, level: Pick<Level, 'candidates' | 'conflict'>): Failure {
     const item = this.#cursor.item;
     const seenBy = this.#plan.itemOps[item]!;
     const operations = this.#cursor.lastWriter < 0 ? [seenBy] : [this.#cursor.lastWriter, seenBy];

@@ -22,9 +22,11 @@ export interface KeySpan {
 /** The first difference between a response and the state. */
 export interface Mismatch {
   readonly message: string;
-  /** The keys whose state decides; one span unless a comparison failed. */
+  /** The keys on which the response depends; a single span unless a comparison failed. */
   readonly spans: readonly KeySpan[];
-  /** True if a write whose client got an answer fixes what was expected of the one key. */
+  /**
+   * Whether the key's last acknowledged write determines the expected value, so that earlier choices are irrelevant.
+   */
   readonly onlySinceWrite: boolean;
   /** The operation that wrote what was expected instead, -1 if none did. */
   readonly writer: number;
@@ -49,7 +51,7 @@ export class RevisionStore {
   readonly #writers: Int32Array;
   // The revision of the key's last write by an operation that was answered.
   readonly #knownAt: Float64Array;
-  // The revision at which an answer last showed all there is to know of the key.
+  // The last revision at which a response showed the key's complete state.
   readonly #anchors: Float64Array;
   // Counts of present keys, as a Fenwick tree over key numbers.
   readonly #counts: Int32Array;
@@ -58,7 +60,7 @@ export class RevisionStore {
   #forgotten = 0;
   /** While false, changes cannot be undone. */
   journaling = false;
-  /** Anchors older than this are renewed; nothing is uncertain before it. */
+  /** The revision of the latest open choice. Anchors older than this are renewed when a response confirms them. */
   uncertainSince = Number.POSITIVE_INFINITY;
 
   mismatch: Mismatch | undefined;
@@ -83,8 +85,8 @@ export class RevisionStore {
   }
 
   /**
-   * Executes a request as the maker of `revision`, or as a read of it, and compares the response
-   * if there is one. Returns whether anything changed; a difference is left in `mismatch`.
+   * Executes a request as the writer of `revision`, or as a read at it, and compares the response if there is one.
+   * Returns whether the store changed. A difference is recorded in `mismatch`.
    */
   execute(
     request: KvRequest,
@@ -96,14 +98,14 @@ export class RevisionStore {
     this.#changed = false;
     this.#revision = revision;
     this.#operation = operation;
-    // What a revoke deletes is not in its answer but follows from the state, right or wrong.
+    // A revoke's response does not list the deleted keys, so they depend on earlier choices.
     this.#known = response !== undefined && request.kind !== 'revoke';
     if (this.#collect) this.events = [];
     this.#run(request, response, 0);
     return this.#changed;
   }
 
-  /** A point to come back to by `undo`. */
+  /** The current position in the journal, for `undo`. */
   get mark(): number {
     return this.#forgotten + this.#journal.length;
   }
@@ -141,7 +143,7 @@ export class RevisionStore {
     return this.#kvs[id]!;
   }
 
-  /** Before this revision, nothing about the key can be in doubt any more. */
+  /** The revision up to which the key's state is certain, regardless of the choices made until then. */
   certainUntil(id: number, onlySinceWrite: boolean): number {
     const anchor = this.#anchors[id]!;
     return onlySinceWrite ? Math.max(anchor, this.#knownAt[id]!) : anchor;
@@ -161,7 +163,7 @@ export class RevisionStore {
 
   #run(request: KvRequest, response: KvResponse | undefined, depth: number): void {
     if (response !== undefined && response.kind !== request.kind) {
-      this.#differs(`a ${request.kind} was answered as a ${response.kind}`, [], -1);
+      this.#recordMismatch(`a ${request.kind} was answered as a ${response.kind}`, [], -1);
       return;
     }
     switch (request.kind) {
@@ -199,11 +201,15 @@ export class RevisionStore {
       const verdict = response.succeeded ? 'succeeded' : 'did not succeed';
       const message = `the transaction ${verdict}, but its comparisons ${word}: the store held ${held}`;
       const writer = spans.length > 0 && spans[0]!.from < spans[0]!.to ? spans[0]!.from : -1;
-      this.#differs(message, spans, writer);
+      this.#recordMismatch(message, spans, writer);
       return;
     }
     if (response.responses.length !== requests.length) {
-      this.#differs('the transaction has not as many responses as requests', [], -1);
+      this.#recordMismatch(
+        'the number of responses in the transaction differs from the number of requests',
+        [],
+        -1,
+      );
       return;
     }
     for (let i = 0; i < requests.length && this.mismatch === undefined; i++) {
@@ -232,13 +238,13 @@ export class RevisionStore {
       if (response.deleted !== present.length) {
         const held = this.#describeSpan(span);
         const message = `deleted ${response.deleted} keys, but the store held ${held}`;
-        this.#differs(message, [span], present[0] ?? span.from, span.to - span.from === 1);
+        this.#recordMismatch(message, [span], present[0] ?? span.from, span.to - span.from === 1);
         return;
       }
       const shown = response.prevKvs ?? [];
       if (response.prevKvs !== undefined && shown.length !== present.length) {
         const message = `${shown.length} deleted values are shown of ${present.length}`;
-        return this.#differs(message, [span], span.from);
+        return this.#recordMismatch(message, [span], span.from);
       }
       for (let i = 0; i < shown.length; i++) {
         const id = present[i] ?? this.keyId(shown[i]!.key);
@@ -278,7 +284,7 @@ export class RevisionStore {
     if (response.count !== count || (response.more ?? more) !== more || kvs.length > expected) {
       const answer = `${kvs.length} of ${response.count} keys${response.more ? ' and more' : ''}`;
       const message = `the answer is ${answer}, but the store held ${this.#describeSpan(span)}`;
-      this.#differs(message, [span], span.from, single);
+      this.#recordMismatch(message, [span], span.from, single);
       return;
     }
     if (!single) this.#compareList(span, kvs, expected, keysOnly);
@@ -298,7 +304,7 @@ export class RevisionStore {
       if (id > held) this.#compareKey(held, null, keysOnly, 'the answer');
       else if (id >= span.from) this.#compareKey(id, seen, keysOnly, 'the answer');
       if (this.mismatch !== undefined) return;
-      this.#differs(`the answer shows ${seen.key} out of order or out of range`, [], -1);
+      this.#recordMismatch(`the answer shows ${seen.key} out of order or out of range`, [], -1);
       return;
     }
   }
@@ -317,16 +323,16 @@ export class RevisionStore {
       shallow &&
       (blind || (seen.createRevision === held.createRevision && seen.version === held.version));
     if (deep) {
-      // No need to note it while nothing has become uncertain since it was noted last.
+      // The anchor needs no update if no choice was made since it was last set.
       if (id >= 0 && this.#anchors[id]! < this.uncertainSince && this.journaling && !keysOnly) {
-        this.#note(id);
+        this.#journalKey(id);
         this.#anchors[id] = this.#revision;
       }
       return true;
     }
     const key = id < 0 ? (seen?.key ?? '?') : this.keys[id];
     const message = `${what} for key ${key} is ${describeKeyValue(seen)}, but the store held ${describeKeyValue(held)}`;
-    this.#differs(message, id < 0 ? [] : [{ from: id, to: id + 1 }], id, !shallow);
+    this.#recordMismatch(message, id < 0 ? [] : [{ from: id, to: id + 1 }], id, !shallow);
     return false;
   }
 
@@ -355,21 +361,26 @@ export class RevisionStore {
     }
   }
 
-  #differs(message: string, spans: KeySpan[], writerOf: number, onlySinceWrite = false): void {
+  #recordMismatch(
+    message: string,
+    spans: KeySpan[],
+    writerOf: number,
+    onlySinceWrite = false,
+  ): void {
     if (this.mismatch !== undefined) return;
     const writer = writerOf >= 0 && writerOf < this.keys.length ? this.#writers[writerOf]! : -1;
     this.mismatch = { message, spans, onlySinceWrite, writer };
   }
 
   #write(id: number, kv: KeyValue | null): void {
-    if (this.journaling) this.#note(id);
+    if (this.journaling) this.#journalKey(id);
     this.#set(id, kv);
     this.#writers[id] = this.#operation;
     if (this.#known) this.#knownAt[id] = this.#revision;
     this.#changed = true;
   }
 
-  #note(id: number): void {
+  #journalKey(id: number): void {
     this.#journal.push({
       key: id,
       kv: this.#kvs[id]!,

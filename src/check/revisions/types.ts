@@ -1,4 +1,4 @@
-// What the revision checker is asked and what it answers.
+// The options and results of the revision checker.
 
 import type { Verdict } from '../history.ts';
 import type { KeyValue, RevisionEvents } from '../kv-history.ts';
@@ -7,15 +7,15 @@ export interface RevisionOptions {
   /** The store before the history. Default: empty, at revision 1. */
   readonly initial?: { readonly revision: number; readonly kvs: readonly KeyValue[] } | undefined;
   /**
-   * What a watch of every key was told: evidence for writes whose clients learnt nothing. It may
-   * start late, end early and have gaps. Check the watch itself with `checkWatch`.
+   * The events of a watch on all keys, as evidence for writes of unknown outcome. The watch may start late, end early
+   * and have gaps. Check the watch itself with `checkWatch`.
    */
   readonly events?: readonly RevisionEvents[] | undefined;
-  /** Operations that may be replayed, again and again if unknown writes are ambiguous. */
+  /** The budget of replayed operations. Ambiguous unknown writes cause operations to be replayed repeatedly. */
   readonly stepsMax?: number | undefined;
-  /** For tests: wrong choices after which the checker begins to remember them and to look ahead. */
+  /** For tests: the number of wrong choices after which the checker starts memoization and lookahead. */
   readonly failuresFree?: number | undefined;
-  /** Also return the events of each revision, as a watch of every key should have told them. */
+  /** Also return the events of each revision, as a watch on all keys should have delivered them. */
   readonly collectEvents?: boolean | undefined;
 }
 
@@ -45,11 +45,11 @@ export interface RevisionResult {
   readonly steps: number;
   /** Which write of unknown outcome made which revision, in the order found; legal only. */
   readonly unknownWrites: { readonly revision: number; readonly operation: number }[];
-  /** If asked for and legal. */
+  /** The events of each revision; present if `collectEvents` is set and the verdict is legal. */
   readonly events?: RevisionEvents[] | undefined;
 }
 
-/** A contradiction, and the choices among writes of unknown outcome that bear on it. */
+/** A contradiction, and the levels whose choices among writes of unknown outcome are involved in it. */
 export interface Failure {
   readonly violation: RevisionViolation;
   readonly conflict: Set<number>;

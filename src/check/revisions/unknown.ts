@@ -1,23 +1,23 @@
-// Which keys the writes of unknown outcome bear on, and in which order to try them.
+// The backtracking state for writes of unknown outcome: which keys they affect, and in which order to try them.
 
 import type { KvRequest } from '../kv-history.ts';
 import type { KeySpan, RevisionStore } from './store.ts';
 
-/** Where the replay stands; restored when a choice is taken back. */
+/** The position of the replay. It is restored on backtracking. */
 export interface Cursor {
   item: number;
-  /** The revision made last. */
+  /** The last revision created. */
   revision: number;
   /** The earliest time the last write can have taken effect, and the operation that forces it. */
   writeTime: number;
   writeTimeBy: number;
-  /** The same for the next write: the reads of this revision stand before it. */
+  /** The same for the next write, which must follow the reads of this revision. */
   time: number;
   timeBy: number;
   lastWriter: number;
 }
 
-/** One revision whose maker is a choice among writes of unknown outcome. */
+/** One level of the search: a revision whose writer is chosen among the writes of unknown outcome. */
 export interface Level {
   readonly revision: number;
   readonly candidates: readonly number[];
@@ -26,10 +26,10 @@ export interface Level {
   readonly cursor: Cursor;
   readonly mark: number;
   readonly touches: readonly KeySpan[];
-  /** Earlier levels that bear on the failures of this one. */
+  /** The earlier levels that are involved in this level's failures. */
   readonly conflict: Set<number>;
-  /** The situation in which it was opened, once dead ends are remembered. */
-  readonly situation: string | null;
+  /** The memo key of the search state in which this level was opened; null until dead ends are remembered. */
+  readonly searchState: string | null;
 }
 
 /**
@@ -61,9 +61,8 @@ export function touchedSpans(requests: readonly KvRequest[], store: RevisionStor
 }
 
 /**
- * One candidate of each kind first, then the second of each, and so on. Writes of the same keys
- * mostly fail alike, so the first of each kind is where the answer usually is; among those alike,
- * the one called first fits wherever a later one does.
+ * Orders the candidates round robin by kind. Writes to the same keys mostly fail in the same way, so the solution is
+ * usually the first of some kind. Within a kind, the earliest call fits wherever a later one does.
  */
 export function orderedCandidates(
   candidates: readonly number[],

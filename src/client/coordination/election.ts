@@ -43,7 +43,7 @@ export async function elect<T>(
 }
 
 /** The client calls needed to observe an election. */
-export interface Onlooker {
+export interface ElectionReader {
   range(keys: KeyRange, options: RangeOptions): Promise<RangeResponse>;
   watch(keys: KeyRange, options: WatchOptions): Watch;
 }
@@ -53,18 +53,18 @@ export interface Onlooker {
  * response it survives any outage, as a watch does.
  */
 export async function* leaders(
-  client: Onlooker,
+  client: ElectionReader,
   name: string,
   signal: AbortSignal | undefined,
 ): AsyncGenerator<Leader | null, void, undefined> {
-  const line = prefixRange(`${name}/`);
+  const queue = prefixRange(`${name}/`);
   const first = { limit: 1, sortTarget: SortTarget.CREATE, sortOrder: SortOrder.ASCEND };
-  let told: KeyValue | null | undefined;
+  let lastYielded: KeyValue | null | undefined;
   let changes: Watch | null = null;
   try {
     while (signal?.aborted !== true) {
-      const isFirst: boolean = told === undefined;
-      const answer: RangeResponse | null = await client.range(line, first).catch(error => {
+      const isFirst: boolean = lastYielded === undefined;
+      const answer: RangeResponse | null = await client.range(queue, first).catch(error => {
         if (isFirst || !isOutage(error)) throw error;
         return null;
       });
@@ -74,12 +74,12 @@ export async function* leaders(
       }
       const { header, kvs } = answer;
       const [now = null] = kvs;
-      if (told === undefined || now?.modRevision !== told?.modRevision) {
-        told = now;
+      if (lastYielded === undefined || now?.modRevision !== lastYielded?.modRevision) {
+        lastYielded = now;
         yield now === null ? null : leaderOf(now);
       }
       const startRevision = (header?.revision ?? 0) + 1;
-      changes ??= client.watch(line, { startRevision, ...(signal && { signal }) });
+      changes ??= client.watch(queue, { startRevision, ...(signal && { signal }) });
       // An event only triggers a new read. If the watch fails, the next iteration opens a new one.
       const { done } = await changes.next().catch(() => ({ done: true }));
       if (done === true) changes = null;

@@ -85,7 +85,7 @@ export class Leases {
   renew(id: bigint, settings: CallSettings = {}): Promise<number> {
     const wait = new Wait(this.#clock, settings.deadlineMs ?? WAIT_MS, settings.signal);
     const attempt = () => this.#renewals.renew(id, RENEW_MS);
-    return wait.answerTo(attempt).finally(() => wait.end());
+    return wait.retry(attempt).finally(() => wait.end());
   }
 
   /** @internal A lease that is kept alive until it is released. */
@@ -102,7 +102,7 @@ export class Leases {
       const asked = lease.timestamp;
       this.#held.set(id, lease);
       try {
-        await wait.answerTo(settings => this.#grantOnce(id, seconds, settings));
+        await wait.retry(settings => this.#grantOnce(id, seconds, settings));
       } catch (error) {
         // The grant may have succeeded even though its response was lost.
         void lease.release();
@@ -121,7 +121,7 @@ export class Leases {
     try {
       return await this.hold(ttlMs, wait);
     } catch (error) {
-      throw wait.verdict('a lease', error);
+      throw wait.errorForCaller('a lease', error);
     } finally {
       wait.end();
     }
@@ -151,7 +151,7 @@ export class Leases {
   async #revokeWithin(id: bigint, withinMs: number): Promise<void> {
     const wait = new Wait(this.#clock, withinMs);
     try {
-      await wait.answerTo(settings =>
+      await wait.retry(settings =>
         this.#caller.call({ ...calls.revoke, writes: false }, { id }, settings),
       );
     } catch {

@@ -69,22 +69,22 @@ export interface LockHost {
   watch(key: Bytes, options: WatchOptions): Watch;
 }
 
-interface Place {
+interface QueueKey {
   readonly key: string;
   /** The key's create revision, which orders the queue and is the fencing token. */
   readonly token: number;
 }
 
-interface FirstPlace extends Place {
+interface HeldKey extends QueueKey {
   /** A revision at which the key was known to exist. */
   readonly seen: number;
 }
 
 /** The wait queue as one waiter sees it at `revision`: its own key, its predecessor and the holder. */
-interface Line {
+interface QueueState {
   readonly revision: number;
-  readonly isThere: boolean;
-  readonly before: KeyValue | null;
+  readonly exists: boolean;
+  readonly predecessor: KeyValue | null;
   readonly holder: KeyValue | null;
 }
 
@@ -102,26 +102,26 @@ export class Locks {
   }
 
   lock(name: string, options: LockOptions): Promise<Lock> {
-    if (this.#elections.has(name)) return Promise.reject(electionsName(name));
-    return this.#take(name, options);
+    if (this.#elections.has(name)) return Promise.reject(electionNameError(name));
+    return this.#acquire(name, options);
   }
 
   /** Campaigns in an election. `value` is what observers see while this process leads. */
   campaign(name: string, options: LockOptions, value: Bytes | undefined): Promise<Lock> {
     this.#elections.add(name);
-    return this.#take(name, { ...options, sharedWithEtcd3: false }, value);
+    return this.#acquire(name, { ...options, sharedWithEtcd3: false }, value);
   }
 
-  async #take(name: string, options: LockOptions, value: Bytes = thisProcess()): Promise<Lock> {
+  async #acquire(name: string, options: LockOptions, value: Bytes = thisProcess()): Promise<Lock> {
     const { ttlMs = TTL_MS, waitMs = WAIT_MS, signal } = options;
     checked(() => checkLockName(name));
     checkTimes(ttlMs, waitMs);
     const wait = new Wait(this.#host.clock, waitMs, signal);
-    return new Attempt(this.#host, name, wait, options.sharedWithEtcd3).take(ttlMs, value);
+    return new LockAttempt(this.#host, name, wait, options.sharedWithEtcd3).acquire(ttlMs, value);
   }
 }
 
-class Attempt {
+class LockAttempt {
   readonly #host: LockHost;
   readonly #name: string;
   readonly #wait: Wait;
@@ -134,40 +134,43 @@ class Attempt {
     this.#wait = wait;
   }
 
-  async take(ttlMs: number, value: Bytes): Promise<Lock> {
+  async acquire(ttlMs: number, value: Bytes): Promise<Lock> {
     try {
       for (;;) {
         const lost = (why: string) => lostError(this.#name, why);
         const lease = await this.#host.leases.hold(ttlMs, this.#wait, lost);
-        const place = await this.#placeOf(lease, value).catch(error => {
+        const queueKey = await this.#waitUntilFirst(lease, value).catch(error => {
           void lease.release();
           throw error;
         });
-        if (place !== null) return new TakenLock(this.#host, this.#name, place, lease);
+        if (queueKey !== null) return new HeldLock(this.#host, this.#name, queueKey, lease);
         // The lease expired during the wait, so join the queue again with a new lease.
         void lease.release();
       }
     } catch (error) {
-      throw this.#wait.verdict(`the lock ${JSON.stringify(this.#name)}`, error);
+      throw this.#wait.errorForCaller(`the lock ${JSON.stringify(this.#name)}`, error);
     } finally {
       this.#wait.end();
     }
   }
 
   /** Joins the queue and waits until the key is first. Returns null if the key or its lease is lost before that. */
-  async #placeOf(lease: HeldLease, value: Bytes): Promise<FirstPlace | null> {
-    const place = await this.#enter(lease, value);
-    while (place !== null) {
-      const { isThere, before, holder, revision } = await this.#lookAtBoth(place, lease.id);
-      if (!isThere || lease.signal.aborted) return null;
-      if (before === null) return { ...place, seen: revision };
-      if (!this.#wait.isOver) await this.#whenGone(before, revision, lease.signal);
+  async #waitUntilFirst(lease: HeldLease, value: Bytes): Promise<HeldKey | null> {
+    const queueKey = await this.#enqueue(lease, value);
+    while (queueKey !== null) {
+      const { exists, predecessor, holder, revision } = await this.#readQueueAndEtcd3Key(
+        queueKey,
+        lease.id,
+      );
+      if (!exists || lease.signal.aborted) return null;
+      if (predecessor === null) return { ...queueKey, seen: revision };
+      if (!this.#wait.isOver) await this.#waitForDeletion(predecessor, revision, lease.signal);
       if (this.#wait.isOver) throw heldError(this.#name, holder);
     }
     return null;
   }
 
-  async #enter(lease: HeldLease, value: Bytes): Promise<Place | null> {
+  async #enqueue(lease: HeldLease, value: Bytes): Promise<QueueKey | null> {
     const key = `${this.#name}/${lease.id.toString(16)}`;
     try {
       const { header, succeeded, responses } = await this.#txn({
@@ -184,35 +187,35 @@ class Attempt {
   }
 
   /** Reads the queue. The first waiter may still have to wait for a holder that uses npm's etcd3. */
-  async #lookAtBoth(place: Place, lease: bigint): Promise<Line> {
-    const line = await this.#look(place);
-    if (!line.isThere || line.before !== null || this.#isShared === false) return line;
+  async #readQueueAndEtcd3Key(queueKey: QueueKey, lease: bigint): Promise<QueueState> {
+    const queue = await this.#readQueue(queueKey);
+    if (!queue.exists || queue.predecessor !== null || this.#isShared === false) return queue;
     const txn = (request: Partial<TxnRequest>) => this.#txn(request);
-    if (!this.#isShared) return warnOfEtcd3Holder(txn, this.#name).then(() => line);
+    if (!this.#isShared) return warnOfEtcd3Holder(txn, this.#name).then(() => queue);
     try {
       const holder = await etcd3Holder(txn, { name: this.#name, lease });
-      return { ...line, before: holder, holder };
+      return { ...queue, predecessor: holder, holder };
     } catch (error) {
-      if (isRefusal(error, etcdErrors.leaseNotFound.text)) return { ...line, isThere: false };
+      if (isRefusal(error, etcdErrors.leaseNotFound.text)) return { ...queue, exists: false };
       throw error;
     }
   }
 
-  async #look({ key, token }: Place): Promise<Line> {
-    const line = prefixRange(`${this.#name}/`);
+  async #readQueue({ key, token }: QueueKey): Promise<QueueState> {
+    const queue = prefixRange(`${this.#name}/`);
     const first = { limit: 1, sortTarget: SortTarget.CREATE };
-    const before = { sortOrder: SortOrder.DESCEND, maxCreateRevision: token - 1 };
+    const predecessor = { sortOrder: SortOrder.DESCEND, maxCreateRevision: token - 1 };
     const { header, responses } = await this.#txn({
       success: [
         op.get(key),
-        op.get(line, { ...first, ...before }),
-        op.get(line, { ...first, sortOrder: SortOrder.ASCEND }),
+        op.get(queue, { ...first, ...predecessor }),
+        op.get(queue, { ...first, sortOrder: SortOrder.ASCEND }),
       ],
     });
     return {
       revision: header!.revision,
-      isThere: kvAt(responses, 0)?.createRevision === token,
-      before: kvAt(responses, 1),
+      exists: kvAt(responses, 0)?.createRevision === token,
+      predecessor: kvAt(responses, 1),
       holder: kvAt(responses, 2),
     };
   }
@@ -220,8 +223,15 @@ class Attempt {
   /**
    * Waits until the predecessor's key is deleted. Also resolves if the watch fails; the caller then rereads the queue.
    */
-  async #whenGone(before: KeyValue, revision: number, lost: AbortSignal): Promise<void> {
-    const watch = this.#host.watch(before.key, { startRevision: revision + 1, without: 'put' });
+  async #waitForDeletion(
+    predecessor: KeyValue,
+    revision: number,
+    lost: AbortSignal,
+  ): Promise<void> {
+    const watch = this.#host.watch(predecessor.key, {
+      startRevision: revision + 1,
+      without: 'put',
+    });
     const stop = () => void watch.return();
     const signals = [lost, this.#wait.signal];
     for (const signal of signals) signal.addEventListener('abort', stop);
@@ -238,11 +248,11 @@ class Attempt {
   #txn(request: Partial<TxnRequest>): Promise<TxnResponse> {
     const whole = { compare: [], success: [], failure: [], ...request };
     const { caller, txn } = this.#host;
-    return this.#wait.answerTo(settings => caller.call(txn, whole, settings));
+    return this.#wait.retry(settings => caller.call(txn, whole, settings));
   }
 }
 
-class TakenLock implements Lock {
+class HeldLock implements Lock {
   readonly name: string;
   readonly key: string;
   readonly token: number;
@@ -251,7 +261,7 @@ class TakenLock implements Lock {
   /** Ends when the lock is released or lost. */
   readonly #holding: Wait;
 
-  constructor(host: LockHost, name: string, { key, token, seen }: FirstPlace, lease: HeldLease) {
+  constructor(host: LockHost, name: string, { key, token, seen }: HeldKey, lease: HeldLease) {
     this.name = name;
     this.key = key;
     this.token = token;
@@ -259,7 +269,7 @@ class TakenLock implements Lock {
     this.#host = host;
     this.#holding = new Wait(host.clock, Number.POSITIVE_INFINITY, lease.signal);
     // The watch fails if the client is closed or may no longer read the key. The lease still guards the lock.
-    this.#guard(seen).catch(() => {});
+    this.#watchKey(seen).catch(() => {});
   }
 
   get signal(): AbortSignal {
@@ -280,8 +290,8 @@ class TakenLock implements Lock {
   }
 
   /** Watches the lock's key, and marks the lock as lost if someone deletes the key. */
-  async #guard(since: number): Promise<void> {
-    for (let seen: number | null = since; seen !== null; seen = await this.#seenAgain()) {
+  async #watchKey(since: number): Promise<void> {
+    for (let seen: number | null = since; seen !== null; seen = await this.#confirmKey()) {
       if (await this.#isDeletedAfter(seen)) break;
       if (this.#holding.isOver) return;
     }
@@ -305,17 +315,17 @@ class TakenLock implements Lock {
   }
 
   /** Checks that the key still exists. Returns the store's revision, or null if the key is gone. */
-  async #seenAgain(): Promise<number | null> {
+  async #confirmKey(): Promise<number | null> {
     const { caller, txn } = this.#host;
     const read = { compare: [], success: [op.get(this.key)], failure: [] };
-    const { header, responses } = await this.#holding.answerTo(settings =>
+    const { header, responses } = await this.#holding.retry(settings =>
       caller.call(txn, read, settings),
     );
     return kvAt(responses, 0)?.createRevision === this.token ? header!.revision : null;
   }
 }
 
-function electionsName(name: string): LockError {
+function electionNameError(name: string): LockError {
   return invalid(
     `${JSON.stringify(name)} is the name of an election, and a lock would have the same keys. Choose another name for one of them.`,
   );

@@ -39,7 +39,7 @@ export class Renewals {
    * another server.
    */
   async renew(id: bigint, timeoutMs: number): Promise<number> {
-    while (this.#connector.needsSignIn()) await this.#connector.signIn();
+    while (this.#connector.needsAuthentication()) await this.#connector.signIn();
     if (this.#isClosed) return Promise.reject(closedError());
     return new Promise((resolve, reject) => {
       const open = this.#connect();
@@ -92,7 +92,7 @@ export class Renewals {
   #lost(open: OpenStream, code: number, text: string): void {
     if (this.#open !== open) return;
     this.#open = null;
-    open.leave();
+    open.failOver();
     open.stream.cancel();
     const error = new ClientError({ code, text, outcome: 'unknown', endpoint: open.endpoint });
     for (const renewal of this.#waiting.splice(0)) {

@@ -19,10 +19,11 @@ import {
   ScheduleTable,
 } from '../../coordination/schedules/schedule-table.ts';
 import { systemCalendar } from '../../coordination/system-calendar.ts';
-import type { EtcdClient } from '../client.ts';
+import type { KeyValueCalls } from '../key-value-calls.ts';
 import { op, when } from '../operations.ts';
 import { warn } from '../options.ts';
 import { pause } from '../pause.ts';
+import type { ElectOptions } from './election.ts';
 import type { Lock } from './lock.ts';
 import { checked, invalid } from './lock-error.ts';
 
@@ -48,13 +49,19 @@ export interface ScheduleOptions extends Omit<NodeOptions, 'onError'> {
   readonly onError?: (error: unknown, run: ScheduledRun) => void;
 }
 
-export type ScheduleHost = Pick<EtcdClient, 'get' | 'txn' | 'elect'>;
+export interface ScheduleHost extends Pick<KeyValueCalls, 'get' | 'txn'> {
+  elect<T>(
+    name: string,
+    run: (lock: Lock) => Promise<T>,
+    options: ElectOptions,
+  ): Promise<T | undefined>;
+}
 
 type Work = (run: ScheduledRun) => unknown;
 
 const RETRY_MS = 500;
 /** The longest sleep before checking the time again, because the wall clock may be adjusted meanwhile. */
-const LOOK_MS = 10_000;
+const SLEEP_MS_MAX = 10_000;
 /** The name under which ScheduleTable saves its state. That state is the value of the schedule's key. */
 const IMAGE = 'schedules';
 
@@ -70,12 +77,13 @@ export function schedule(
     parseDefinition(name, times, { clock: systemClock, createCalendar: systemCalendar }),
   );
   const ended = new AbortController();
-  const turn = (lock: Lock) => new Turn(host, { name, definition, options, work }, lock).run();
+  const runAsLeader = (lock: Lock) =>
+    new ScheduleRunner(host, { name, definition, options, work }, lock).run();
   const { ttlMs } = options;
   const wait = { signal: ended.signal, ...(ttlMs === undefined ? {} : { ttlMs }) };
   const serving = (async () => {
     while (!ended.signal.aborted) {
-      const elected = host.elect(lockNameOf(encodeURIComponent(name)), turn, wait);
+      const elected = host.elect(lockNameOf(encodeURIComponent(name)), runAsLeader, wait);
       // Undefined means that the schedule was stopped in this process, or the client was closed.
       if ((await elected.catch(() => 'failed')) === undefined) return;
       await pause(RETRY_MS);
@@ -88,7 +96,7 @@ export function schedule(
   return { name, stop, [Symbol.asyncDispose]: stop };
 }
 
-interface Plan {
+interface Registration {
   readonly name: string;
   readonly definition: Definition;
   readonly options: ScheduleOptions;
@@ -96,32 +104,32 @@ interface Plan {
 }
 
 /** Runs a schedule from the election of this process until it loses the lock. */
-class Turn {
+class ScheduleRunner {
   readonly #host: ScheduleHost;
-  readonly #plan: Plan;
+  readonly #registration: Registration;
   readonly #lock: Lock;
   readonly #key: string;
   readonly #calendar: Calendar;
   readonly #table = new ScheduleTable();
   /** Set when a fenced write has failed, so another process may own the schedule. */
-  #isOusted = false;
+  #hasLostLock = false;
 
-  constructor(host: ScheduleHost, plan: Plan, lock: Lock) {
-    const { cron, timeZone } = plan.definition;
+  constructor(host: ScheduleHost, registration: Registration, lock: Lock) {
+    const { cron, timeZone } = registration.definition;
     this.#host = host;
-    this.#plan = plan;
+    this.#registration = registration;
     this.#lock = lock;
-    this.#key = lockNameOf(encodeURIComponent(plan.name));
+    this.#key = lockNameOf(encodeURIComponent(registration.name));
     this.#calendar = systemCalendar(cron, timeZone);
   }
 
   async run(): Promise<'over'> {
-    const { name, definition } = this.#plan;
+    const { name, definition } = this.#registration;
     const kept = await this.#host.get(this.#key);
     if (kept !== null) this.#table.load(new Map([[IMAGE, kept.value]]));
-    this.#order({ do: 'define', name, definition });
-    while (!this.#lock.signal.aborted && !this.#isOusted) {
-      if (this.#lookAtClock() && !(await this.#save())) break;
+    this.#apply({ do: 'define', name, definition });
+    while (!this.#lock.signal.aborted && !this.#hasLostLock) {
+      if (this.#queueDueRuns() && !(await this.#save())) break;
       if (this.#schedule.runs.length === 0) await this.#untilNext();
       else await runNext(this.#runParts(), this.#lock, Number.POSITIVE_INFINITY);
     }
@@ -129,7 +137,7 @@ class Turn {
   }
 
   get #schedule(): Readonly<Schedule> {
-    return this.#table.get(this.#plan.name)!;
+    return this.#table.get(this.#registration.name)!;
   }
 
   /** The next due time; Infinity when none is known. */
@@ -140,18 +148,18 @@ class Turn {
   }
 
   /** Queues the due times that have passed. Returns whether the schedule has changed. */
-  #lookAtClock(): boolean {
+  #queueDueRuns(): boolean {
     const schedule = this.#schedule;
     const now = Date.now();
     if (!isBehind(schedule, this.#next, now)) return false;
-    return this.#order(
-      dueCommand(schedule, { name: this.#plan.name, term: 0, now }, this.#calendar),
+    return this.#apply(
+      dueCommand(schedule, { name: this.#registration.name, term: 0, now }, this.#calendar),
     );
   }
 
   #runParts(): RunParts {
-    const { name, options, work } = this.#plan;
-    const { onError = warnOf } = options;
+    const { name, options, work } = this.#registration;
+    const { onError = warnOfFailure } = options;
     const lock = this.#lock;
     return {
       name,
@@ -162,14 +170,14 @@ class Turn {
       log: () => {},
       work: run => work(Object.assign(run, { lock })),
       failed: (error, run) => onError(error, Object.assign(run, { lock })),
-      propose: order => this.#orderAndSave(order),
+      propose: command => this.#applyAndSave(command),
     };
   }
 
-  async #orderAndSave(order: ScheduleCommand): Promise<boolean> {
-    const counted = this.#order(order);
-    this.#isOusted ||= !(await this.#save());
-    return counted && !this.#isOusted;
+  async #applyAndSave(command: ScheduleCommand): Promise<boolean> {
+    const counted = this.#apply(command);
+    this.#hasLostLock ||= !(await this.#save());
+    return counted && !this.#hasLostLock;
   }
 
   /** Saves the schedule's state under the lock. Returns false if the lock was lost. */
@@ -188,16 +196,16 @@ class Turn {
     }
   }
 
-  #order(order: ScheduleCommand): boolean {
-    return this.#table.apply({ term: 0 }, order, () => true);
+  #apply(command: ScheduleCommand): boolean {
+    return this.#table.apply({ term: 0 }, command, () => true);
   }
 
   async #untilNext(): Promise<void> {
-    const ms = Math.min(Math.max(this.#next - Date.now(), 0), LOOK_MS);
+    const ms = Math.min(Math.max(this.#next - Date.now(), 0), SLEEP_MS_MAX);
     await pause(ms, this.#lock.signal);
   }
 }
 
-function warnOf(error: unknown, { key }: ScheduledRun): void {
+function warnOfFailure(error: unknown, { key }: ScheduledRun): void {
   warn(`the run ${key} failed: ${messageOf(error)}`);
 }

@@ -4,7 +4,7 @@ import type { KeyValue } from '../../api/common.ts';
 import { jsonCodec } from '../../base/json-codec.ts';
 import { systemClock } from '../../base/system-clock.ts';
 import type { MapStore, Stored, StoredEntry } from '../../coordination/maps/shared-map.ts';
-import type { EtcdClient } from '../client.ts';
+import type { KeyValueCalls } from '../key-value-calls.ts';
 import { op, prefixRange, when } from '../operations.ts';
 import { warn } from '../options.ts';
 import type { CallSettings } from '../rpc/caller.ts';
@@ -18,22 +18,17 @@ export interface MapOptions {
   readonly signal?: AbortSignal;
 }
 
-export type MapHost = Pick<
-  EtcdClient,
-  'get' | 'range' | 'getAll' | 'put' | 'delete' | 'txn' | 'watch'
->;
-
 const decoder = new TextDecoder();
 
-export class KeyMap implements MapStore {
+export class PrefixMapStore implements MapStore {
   readonly clock = systemClock;
   readonly invalid = invalid;
   readonly warn = warn;
   readonly encode = jsonCodec.encode;
-  readonly #host: MapHost;
+  readonly #host: KeyValueCalls;
   readonly #prefix: string;
 
-  constructor(host: MapHost, name: string) {
+  constructor(host: KeyValueCalls, name: string) {
     this.#host = host;
     this.#prefix = `maps/${encodeURIComponent(name)}/`;
   }
@@ -61,22 +56,22 @@ export class KeyMap implements MapStore {
     options: MapOptions,
   ): Promise<boolean> {
     const at = this.#prefix + key;
-    const isSo =
+    const condition =
       expected === undefined ? when.createRevision(at, '=', 0) : when.value(at, '=', expected);
     const change = value === undefined ? op.delete(at) : op.put(at, value);
-    const request = { compare: [isSo], success: [change] };
+    const request = { compare: [condition], success: [change] };
     // No blind retry: a second attempt would see the first attempt's value, and return false.
     return (await this.#host.txn(request, { ...settingsOf(options), repeat: 'safe' })).succeeded;
   }
 
   async *watch(signal: AbortSignal | undefined): AsyncGenerator<StoredEntry, void> {
     /** The modification revision of each key that was delivered to the reader. */
-    const told = new Map<string, number>();
+    const delivered = new Map<string, number>();
     while (signal?.aborted !== true) {
       const { header } = await this.#host.range(prefixRange(this.#prefix), { countOnly: true });
-      yield* this.#present(told);
+      yield* this.#currentEntries(delivered);
       try {
-        return yield* this.#changes(told, {
+        return yield* this.#changes(delivered, {
           ...(signal && { signal }),
           startRevision: header!.revision + 1,
         });
@@ -87,35 +82,39 @@ export class KeyMap implements MapStore {
     }
   }
 
-  async *#present(told: Map<string, number>): AsyncGenerator<StoredEntry, void> {
+  async *#currentEntries(delivered: Map<string, number>): AsyncGenerator<StoredEntry, void> {
     const there = await this.#host.getAll(this.#prefix);
-    const gone = new Set(told.keys());
+    const gone = new Set(delivered.keys());
     for (const kv of there) gone.delete(this.#keyOf(kv));
     for (const key of gone) {
-      told.delete(key);
+      delivered.delete(key);
       yield [key, undefined];
     }
-    for (const kv of there) yield* this.#news(told, kv, kv.value);
+    for (const kv of there) yield* this.#unseen(delivered, kv, kv.value);
   }
 
   async *#changes(
-    told: Map<string, number>,
+    delivered: Map<string, number>,
     options: { readonly startRevision: number; readonly signal?: AbortSignal },
   ): AsyncGenerator<StoredEntry, void> {
     for await (const { events } of this.#host.watch(prefixRange(this.#prefix), options)) {
       for (const { type, kv } of events) {
         const isGone = type === 'delete';
-        if (isGone && !told.has(this.#keyOf(kv))) continue;
-        yield* this.#news(told, kv, isGone ? undefined : kv.value);
+        if (isGone && !delivered.has(this.#keyOf(kv))) continue;
+        yield* this.#unseen(delivered, kv, isGone ? undefined : kv.value);
       }
     }
   }
 
   /** Yields a change unless it was already delivered: the initial listing may be newer than the first watch events. */
-  *#news(told: Map<string, number>, kv: KeyValue, value: Stored): Generator<StoredEntry, void> {
+  *#unseen(
+    delivered: Map<string, number>,
+    kv: KeyValue,
+    value: Stored,
+  ): Generator<StoredEntry, void> {
     const key = this.#keyOf(kv);
-    if (kv.modRevision <= (told.get(key) ?? 0)) return;
-    told.set(key, kv.modRevision);
+    if (kv.modRevision <= (delivered.get(key) ?? 0)) return;
+    delivered.set(key, kv.modRevision);
     yield [key, value];
   }
 

@@ -5,7 +5,7 @@ import { onAbort } from '../../base/abort.ts';
 import { type Clock, pause, type Timer } from '../../base/clock.ts';
 import { ClientError } from '../client-error.ts';
 import type { CallSettings } from '../rpc/caller.ts';
-import { CLOSED, isPassing } from '../rpc/failure.ts';
+import { CLOSED, isTransient } from '../rpc/failure.ts';
 import { LockError, stopped } from './lock-error.ts';
 
 const RETRY_MS = 50;
@@ -48,7 +48,7 @@ export class Wait {
   }
 
   /** Retries an idempotent call until it succeeds, fails permanently, or the wait is over. */
-  async answerTo<T>(call: (settings: CallSettings) => Promise<T>): Promise<T> {
+  async retry<T>(call: (settings: CallSettings) => Promise<T>): Promise<T> {
     for (;;) {
       try {
         return await call({ deadlineMs: CALL_MS_MAX, signal: this.signal });
@@ -66,13 +66,13 @@ export class Wait {
   }
 
   /** Converts the error that ended the wait for `what` into the error for the caller. */
-  verdict(what: string, error: unknown): unknown {
+  errorForCaller(what: string, error: unknown): unknown {
     if (this.#outer?.aborted === true) {
       const { reason } = this.#outer;
       return new LockError('ABORTED', `the wait for ${what} was aborted.`, { cause: reason });
     }
-    const isLate = error instanceof ClientError && (isUnanswered(error) || this.signal.aborted);
-    return isLate ? unanswered(error) : error;
+    const isTimeout = error instanceof ClientError && (isUnanswered(error) || this.signal.aborted);
+    return isTimeout ? unanswered(error) : error;
   }
 }
 
@@ -87,5 +87,5 @@ function unanswered(cause: ClientError): LockError {
 }
 
 export function isUnanswered(error: ClientError): boolean {
-  return error.code === Code.DEADLINE_EXCEEDED || isPassing(error);
+  return error.code === Code.DEADLINE_EXCEEDED || isTransient(error);
 }

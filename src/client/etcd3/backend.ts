@@ -37,7 +37,7 @@ export class Backend {
   mock: Mock | null = null;
   readonly #defaults: IOptions['defaultCallOptions'];
   readonly #closing = new AbortController();
-  #callsUnderWay = 0;
+  #callsInFlight = 0;
 
   constructor(options: Partial<IOptions>) {
     this.client = new EtcdClient(clientOptionsOf(options));
@@ -52,7 +52,7 @@ export class Backend {
   /** As in etcd3, calls that are in flight may finish. */
   close(): void {
     this.#closing.abort();
-    if (this.#callsUnderWay === 0) void this.client.close();
+    if (this.#callsInFlight === 0) void this.client.close();
     else setTimeout(() => this.client.close(), CLOSE_MS).unref();
   }
 
@@ -83,7 +83,7 @@ export class Backend {
         ? this.#defaults({ ...call, isStream: false })
         : this.#defaults;
     if (this.closed.aborted) throw new ClientClosedError(CLOSED);
-    this.#callsUnderWay++;
+    this.#callsInFlight++;
     try {
       return await procedure(
         partsOfClients.get(this.client)!,
@@ -93,7 +93,7 @@ export class Backend {
     } catch (error) {
       throw translated(error);
     } finally {
-      if (--this.#callsUnderWay === 0 && this.closed.aborted) void this.client.close();
+      if (--this.#callsInFlight === 0 && this.closed.aborted) void this.client.close();
     }
   }
 }

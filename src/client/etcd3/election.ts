@@ -5,7 +5,7 @@ import { EventEmitter, once } from 'node:events';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { either } from '../../base/abort.ts';
 import type { Leader } from '../coordination/election.ts';
-import { emitApart } from './emit.ts';
+import { emitIsolated } from './emit.ts';
 import { ClientClosedError, NotCampaigningError } from './errors.ts';
 import { Lease } from './lease.ts';
 import type { Namespace } from './namespace.ts';
@@ -14,7 +14,7 @@ import { translated } from './translate-error.ts';
 import { bufferOf } from './wire.ts';
 
 /** The keys of one election, and a stream of its leaders that ends with the signal or the client. */
-interface Line {
+interface ElectionQueue {
   readonly keys: Namespace;
   leaders(signal: AbortSignal): AsyncGenerator<Leader | null>;
 }
@@ -23,37 +23,37 @@ type Encoding = BufferEncoding | 'buffer';
 type Value<E> = (E extends 'buffer' ? Buffer : string) | undefined;
 
 /** A leader gives up after this fraction of its TTL, before its lease can expire and another candidate can lead. */
-const LEADER_PATIENCE = 0.95;
+const LEADER_TTL_FRACTION = 0.95;
 
 export class Election {
   static readonly prefix = 'election';
   readonly name: string;
   readonly #seconds: number;
-  readonly #line: Line;
+  readonly #queue: ElectionQueue;
 
   constructor(parent: Namespace, name: string, seconds = 60) {
     const path = `election/${name}`;
     this.name = name;
     this.#seconds = seconds;
-    this.#line = {
+    this.#queue = {
       keys: parent.namespace(`${path}/`),
       leaders: signal => leadersOf(parent, path, signal),
     };
   }
 
   campaign(value: Key): Campaign {
-    return new Campaign(this.#line, value, this.#seconds);
+    return new Campaign(this.#queue, value, this.#seconds);
   }
 
   /** The leader's value; undefined when nobody leads. */
   async leader<E extends Encoding = 'utf8'>(encoding?: E): Promise<Value<E>> {
-    const { kvs } = await this.#line.keys.getAll().limit(1).sort('Create', 'Ascend').exec();
+    const { kvs } = await this.#queue.keys.getAll().limit(1).sort('Create', 'Ascend').exec();
     return decoded(kvs[0]?.value, encoding);
   }
 
   async observe(): Promise<ElectionObserver> {
     const stop = new AbortController();
-    const leaders = this.#line.leaders(stop.signal);
+    const leaders = this.#queue.leaders(stop.signal);
     const { done, value } = await leaders.next();
     if (done) throw new ClientClosedError('the client is closed');
     return new ElectionObserver(value, leaders, stop);
@@ -73,7 +73,7 @@ export class ElectionObserver extends EventEmitter<{
     super();
     this.#leader = first;
     this.#stop = stop;
-    this.#ended = this.#follow(later).catch(error => emitApart(() => this.emit('error', error)));
+    this.#ended = this.#follow(later).catch(error => emitIsolated(() => this.emit('error', error)));
   }
 
   get hasLeader(): boolean {
@@ -94,7 +94,7 @@ export class ElectionObserver extends EventEmitter<{
     for await (const leader of leaders) {
       const before = this.leader('hex');
       this.#leader = leader;
-      if (this.leader('hex') !== before) emitApart(() => this.emit('change', this.leader()));
+      if (this.leader('hex') !== before) emitIsolated(() => this.emit('change', this.leader()));
     }
   }
 }
@@ -107,33 +107,33 @@ export class Campaign extends EventEmitter<{ elected: []; error: [error: Error] 
   readonly #token: Promise<number>;
   #isElected = false;
 
-  constructor(line: Line, value: Key, seconds: number) {
+  constructor(queue: ElectionQueue, value: Key, seconds: number) {
     super();
     const bytes = bufferOf(value);
-    this.#keys = line.keys;
-    this.#lease = new Lease(line.keys, seconds, {}, LEADER_PATIENCE).on('lost', error =>
+    this.#keys = queue.keys;
+    this.#lease = new Lease(queue.keys, seconds, {}, LEADER_TTL_FRACTION).on('lost', error =>
       this.#fail(error),
     );
-    this.#token = this.#enter(bytes);
-    this.#stand(line).catch(error => this.#fail(error));
+    this.#token = this.#createKey(bytes);
+    this.#awaitElection(queue).catch(error => this.#fail(error));
   }
 
   /** Resolves once this candidate is elected. */
   async wait(): Promise<this> {
-    if (this.#stop.signal.aborted) throw over();
+    if (this.#stop.signal.aborted) throw notCampaigningError();
     if (!this.#isElected) await once(this, 'elected');
     return this;
   }
 
   /** Changes the candidate's value without losing its position in the queue. */
   async proclaim(value: Key): Promise<void> {
-    if (this.#stop.signal.aborted) throw over();
+    if (this.#stop.signal.aborted) throw notCampaigningError();
     const [id, token] = await Promise.all([this.#lease.grant(), this.#token]);
     const { succeeded } = await this.#keys
       .if(id, 'Create', '==', token)
       .then(this.#lease.put(id).value(value))
       .commit();
-    if (!succeeded) throw over();
+    if (!succeeded) throw notCampaigningError();
   }
 
   async getCampaignKey(): Promise<string> {
@@ -146,26 +146,26 @@ export class Campaign extends EventEmitter<{ elected: []; error: [error: Error] 
   }
 
   /** Creates the candidate's key. The key is named after its lease, so a retry keeps the same position. */
-  async #enter(value: Buffer): Promise<number> {
+  async #createKey(value: Buffer): Promise<number> {
     const id = await this.#lease.grant();
     const before = await this.#lease.put(id).value(value).getPrevious();
     return Number(before.create_revision ?? before.header.revision);
   }
 
-  async #stand(line: Line): Promise<void> {
+  async #awaitElection(queue: ElectionQueue): Promise<void> {
     const token = await this.#token;
-    for await (const leader of line.leaders(this.#stop.signal)) {
-      if (leader === null || leader.token > token) throw over();
+    for await (const leader of queue.leaders(this.#stop.signal)) {
+      if (leader === null || leader.token > token) throw notCampaigningError();
       if (leader.token < token || this.#isElected) continue;
       this.#isElected = true;
-      emitApart(() => this.emit('elected'));
+      emitIsolated(() => this.emit('elected'));
     }
   }
 
   #fail(error: Error): void {
     if (this.#stop.signal.aborted || this.#keys.backend.closed.aborted) return;
     this.resign().catch(() => {}); // the lease ends with its time
-    emitApart(() => this.emit('error', error));
+    emitIsolated(() => this.emit('error', error));
   }
 }
 
@@ -194,6 +194,6 @@ function decoded<E extends Encoding>(
   return (encoding === 'buffer' ? bytes : bytes?.toString(encoding as BufferEncoding)) as Value<E>;
 }
 
-function over(): NotCampaigningError {
+function notCampaigningError(): NotCampaigningError {
   return new NotCampaigningError('the campaign is over: it has resigned, or its key is gone');
 }

@@ -2,7 +2,7 @@
  * Calls the user's listeners. An error that they throw becomes an uncaught exception instead of ending the caller's
  * loop.
  */
-export function emitApart(emit: () => void): void {
+export function emitIsolated(emit: () => void): void {
   try {
     emit();
   } catch (error) {

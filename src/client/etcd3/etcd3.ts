@@ -12,7 +12,7 @@ import {
   type MaintenanceClient,
 } from './services.ts';
 import { Role, User } from './users.ts';
-import { told } from './wire.ts';
+import { toEtcd3 } from './wire.ts';
 
 /** The interface of npm's etcd3 over an EtcdClient. */
 export class Etcd3 extends Namespace {
@@ -65,6 +65,6 @@ export class Etcd3 extends Namespace {
   }
 
   async *#snapshot(options: CallOptions | undefined): AsyncGenerator<object> {
-    for await (const part of this.native.snapshot(settingsOf(options))) yield told(part);
+    for await (const part of this.native.snapshot(settingsOf(options))) yield toEtcd3(part);
   }
 }

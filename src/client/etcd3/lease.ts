@@ -7,7 +7,7 @@ import { systemClock } from '../../base/system-clock.ts';
 import { pause } from '../pause.ts';
 import type { CallSettings } from '../rpc/caller.ts';
 import { settingsOf } from './backend.ts';
-import { emitApart } from './emit.ts';
+import { emitIsolated } from './emit.ts';
 import { EtcdLeaseInvalidError } from './errors.ts';
 import type { ILeaseKeepAliveResponse } from './messages.ts';
 import type { Namespace } from './namespace.ts';
@@ -40,7 +40,7 @@ export class Lease extends EventEmitter<LeaseEvents> {
   readonly #space: Namespace;
   readonly #id: Promise<string>;
   readonly #over = new AbortController();
-  readonly #patience: number;
+  readonly #lostAfterTtls: number;
   #isGranted = false;
   #expiry: Timer | null = null;
 
@@ -48,12 +48,12 @@ export class Lease extends EventEmitter<LeaseEvents> {
    * @param lostAfterTtls The number of TTLs without a renewal after which the lease counts as lost. The default exceeds
    * 1 because a new leader restarts every lease's TTL.
    */
-  constructor(space: Namespace, seconds: number, options: ILeaseOptions, patience = 2) {
+  constructor(space: Namespace, seconds: number, options: ILeaseOptions, lostAfterTtls = 2) {
     super();
     if (!(seconds >= 1))
       throw new RangeError(`a lease's TTL must be at least 1 second, not ${seconds}`);
     this.#space = space;
-    this.#patience = patience;
+    this.#lostAfterTtls = lostAfterTtls;
     this.#id = this.#begin(seconds, options);
     this.#id.catch(error => this.#lose(error));
   }
@@ -117,23 +117,23 @@ export class Lease extends EventEmitter<LeaseEvents> {
     const forget = onAbort(this.#space.backend.closed, () => this.release());
     this.#expireAfter(performance.now(), ttlMs);
     for (let worked = false; !this.revoked(); ) {
-      worked = await this.#round(ttlMs, worked);
+      worked = await this.#renewOnce(ttlMs, worked);
       await pause(worked ? ttlMs / 3 : RETRY_MS, this.#over.signal);
     }
     forget();
   }
 
-  async #round(ttlMs: number, workedBefore: boolean): Promise<boolean> {
+  async #renewOnce(ttlMs: number, workedBefore: boolean): Promise<boolean> {
     const askedAt = performance.now();
-    emitApart(() => this.emit('keepaliveFired'));
+    emitIsolated(() => this.emit('keepaliveFired'));
     try {
       const response = await this.#renew({ deadlineMs: 0 });
       this.#expireAfter(askedAt, ttlMs);
-      if (!workedBefore) emitApart(() => this.emit('keepaliveEstablished'));
-      emitApart(() => this.emit('keepaliveSucceeded', response));
+      if (!workedBefore) emitIsolated(() => this.emit('keepaliveEstablished'));
+      emitIsolated(() => this.emit('keepaliveSucceeded', response));
       return true;
     } catch (error) {
-      if (!this.revoked()) emitApart(() => this.emit('keepaliveFailed', error as Error));
+      if (!this.revoked()) emitIsolated(() => this.emit('keepaliveFailed', error as Error));
       return false;
     }
   }
@@ -152,7 +152,7 @@ export class Lease extends EventEmitter<LeaseEvents> {
   #expireAfter(since: number, ttlMs: number): void {
     this.#expiry?.cancel();
     if (this.revoked()) return;
-    const leftMs = Math.max(0, since + ttlMs * this.#patience - performance.now());
+    const leftMs = Math.max(0, since + ttlMs * this.#lostAfterTtls - performance.now());
     const lose = () =>
       this.#lose(new EtcdLeaseInvalidError('no server has renewed the lease in time'));
     this.#expiry = systemClock.after(leftMs, lose);
@@ -162,6 +162,6 @@ export class Lease extends EventEmitter<LeaseEvents> {
     if (this.revoked()) return;
     this.release();
     // Programs react to 'lost' by creating a new lease, which would loop forever on a closed client.
-    if (!this.#space.backend.closed.aborted) emitApart(() => this.emit('lost', error));
+    if (!this.#space.backend.closed.aborted) emitIsolated(() => this.emit('lost', error));
   }
 }

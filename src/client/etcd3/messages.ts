@@ -7,21 +7,27 @@ import { emptyDeleteRangeRequest, emptyPutRequest, emptyRangeRequest } from '../
 import type { LeaseKeepAliveResponse } from '../../api/lease.ts';
 import type { StatusResponse } from '../../api/maintenance.ts';
 import type { WatchResponse } from '../../api/watch.ts';
-import { type Asked, asked, type IResponseHeader, type Told, told } from './wire.ts';
+import {
+  type Etcd3Request,
+  type Etcd3Response,
+  fromEtcd3,
+  type IResponseHeader,
+  toEtcd3,
+} from './wire.ts';
 
-export type IKeyValue = Told<KeyValue>;
-export type IEvent = Told<Event>;
-export type IMember = Told<Member>;
-export type IStatusResponse = Told<StatusResponse>;
-export type IWatchResponse = Told<WatchResponse>;
-export type ILeaseKeepAliveResponse = Omit<Told<LeaseKeepAliveResponse>, 'header'>;
-export type IRangeRequest = Asked<kv.RangeRequest>;
-export type IRangeResponse = Told<kv.RangeResponse>;
-export type IPutRequest = Asked<kv.PutRequest>;
-export type IPutResponse = Told<kv.PutResponse>;
-export type IDeleteRangeRequest = Asked<kv.DeleteRangeRequest>;
-export type IDeleteRangeResponse = Told<kv.DeleteRangeResponse>;
-export type ICompare = Asked<Omit<kv.Compare, 'targetUnion'> & KeyValue>;
+export type IKeyValue = Etcd3Response<KeyValue>;
+export type IEvent = Etcd3Response<Event>;
+export type IMember = Etcd3Response<Member>;
+export type IStatusResponse = Etcd3Response<StatusResponse>;
+export type IWatchResponse = Etcd3Response<WatchResponse>;
+export type ILeaseKeepAliveResponse = Omit<Etcd3Response<LeaseKeepAliveResponse>, 'header'>;
+export type IRangeRequest = Etcd3Request<kv.RangeRequest>;
+export type IRangeResponse = Etcd3Response<kv.RangeResponse>;
+export type IPutRequest = Etcd3Request<kv.PutRequest>;
+export type IPutResponse = Etcd3Response<kv.PutResponse>;
+export type IDeleteRangeRequest = Etcd3Request<kv.DeleteRangeRequest>;
+export type IDeleteRangeResponse = Etcd3Response<kv.DeleteRangeResponse>;
+export type ICompare = Etcd3Request<Omit<kv.Compare, 'targetUnion'> & KeyValue>;
 
 export interface IRequestOp {
   request_range?: IRangeRequest;
@@ -54,43 +60,47 @@ const NONE = new Uint8Array(0);
 /** In the order of CompareTarget. */
 const OPERANDS = { version: 0, createRevision: 0, modRevision: 0, value: NONE, lease: 0n };
 
-export function askedTxn({ compare = [], success = [], failure = [] }: ITxnRequest): kv.TxnRequest {
+export function fromEtcd3Txn({
+  compare = [],
+  success = [],
+  failure = [],
+}: ITxnRequest): kv.TxnRequest {
   return {
-    compare: compare.map(askedCompare),
-    success: success.map(askedOp),
-    failure: failure.map(askedOp),
+    compare: compare.map(fromEtcd3Compare),
+    success: success.map(fromEtcd3Op),
+    failure: failure.map(fromEtcd3Op),
   };
 }
 
-function askedCompare(given: ICompare): kv.Compare {
-  const compare = asked({ result: 0, target: 0, key: NONE, rangeEnd: NONE }, given);
-  const [kind, operand] = Object.entries(asked(OPERANDS, given))[compare.target]!;
+function fromEtcd3Compare(given: ICompare): kv.Compare {
+  const compare = fromEtcd3({ result: 0, target: 0, key: NONE, rangeEnd: NONE }, given);
+  const [kind, operand] = Object.entries(fromEtcd3(OPERANDS, given))[compare.target]!;
   return { ...compare, targetUnion: { kind, [kind]: operand } as kv.CompareTargetUnion };
 }
 
-function askedOp(op: IRequestOp): kv.RequestOp {
+function fromEtcd3Op(op: IRequestOp): kv.RequestOp {
   if (op.request_range)
-    return { kind: 'range', range: asked(emptyRangeRequest(), op.request_range) };
-  if (op.request_put) return { kind: 'put', put: asked(emptyPutRequest(), op.request_put) };
-  if (op.request_txn) return { kind: 'txn', txn: askedTxn(op.request_txn) };
+    return { kind: 'range', range: fromEtcd3(emptyRangeRequest(), op.request_range) };
+  if (op.request_put) return { kind: 'put', put: fromEtcd3(emptyPutRequest(), op.request_put) };
+  if (op.request_txn) return { kind: 'txn', txn: fromEtcd3Txn(op.request_txn) };
   if (!op.request_delete_range)
     throw new TypeError(
       'each operation of a transaction must be a get, put or delete that is not awaited',
     );
   return {
     kind: 'deleteRange',
-    deleteRange: asked(emptyDeleteRangeRequest(), op.request_delete_range),
+    deleteRange: fromEtcd3(emptyDeleteRangeRequest(), op.request_delete_range),
   };
 }
 
-export function toldTxn({ responses, ...rest }: kv.TxnResponse): ITxnResponse {
-  return { ...told(rest), responses: responses.map(one => toldOp(one!) as IResponseOp) };
+export function toEtcd3Txn({ responses, ...rest }: kv.TxnResponse): ITxnResponse {
+  return { ...toEtcd3(rest), responses: responses.map(one => toEtcd3Op(one!) as IResponseOp) };
 }
 
-function toldOp(op: NonNullable<kv.ResponseOp>): object {
+function toEtcd3Op(op: NonNullable<kv.ResponseOp>): object {
   const as = (response: keyof IResponseOp, message: object) => ({ [response]: message, response });
-  if (op.kind === 'range') return as('response_range', told(op.range));
-  if (op.kind === 'put') return as('response_put', told(op.put));
-  if (op.kind === 'txn') return as('response_txn', toldTxn(op.txn));
-  return as('response_delete_range', told(op.deleteRange));
+  if (op.kind === 'range') return as('response_range', toEtcd3(op.range));
+  if (op.kind === 'put') return as('response_put', toEtcd3(op.put));
+  if (op.kind === 'txn') return as('response_txn', toEtcd3Txn(op.txn));
+  return as('response_delete_range', toEtcd3(op.deleteRange));
 }

@@ -4,30 +4,30 @@ import type { EmptyRequest } from '../../api/common.ts';
 import { emptyDeleteRangeRequest, emptyPutRequest, emptyRangeRequest } from '../../api/kv-codec.ts';
 import { type Call, calls } from '../rpc/calls.ts';
 import type { Procedure, Service } from './backend.ts';
-import { askedTxn, type ITxnRequest, type ITxnResponse, toldTxn } from './messages.ts';
-import { type Asked, asked, type Told, told } from './wire.ts';
+import { fromEtcd3Txn, type ITxnRequest, type ITxnResponse, toEtcd3Txn } from './messages.ts';
+import { type Etcd3Request, type Etcd3Response, fromEtcd3, toEtcd3 } from './wire.ts';
 
 /** A call that any member can serve. */
 function plain<Q extends object, A>(
   call: Call<Q, A>,
   empty: NoInfer<Q>,
-): Procedure<Asked<Q>, Told<A>> {
+): Procedure<Etcd3Request<Q>, Etcd3Response<A>> {
   return ({ caller }, request, settings) =>
-    caller.call(call, asked(empty, request as object), settings).then(told);
+    caller.call(call, fromEtcd3(empty, request as object), settings).then(toEtcd3);
 }
 
 /** A write. It takes effect once on Kontiki servers; on etcd it is retried according to the `repeat` option. */
 function write<Q extends object, A>(
   call: Call<Q, A>,
   empty: NoInfer<Q>,
-): Procedure<Asked<Q>, Told<A>> {
+): Procedure<Etcd3Request<Q>, Etcd3Response<A>> {
   return (parts, request, settings) =>
-    parts.write(call, asked(empty, request as object), settings).then(told);
+    parts.write(call, fromEtcd3(empty, request as object), settings).then(toEtcd3);
 }
 
-function bare<A>(call: Call<EmptyRequest, A>): Procedure<undefined, Told<A>> {
-  const procedure: Procedure<undefined, Told<A>> = ({ caller }, _, settings) =>
-    caller.call(call, {}, settings).then(told);
+function bare<A>(call: Call<EmptyRequest, A>): Procedure<undefined, Etcd3Response<A>> {
+  const procedure: Procedure<undefined, Etcd3Response<A>> = ({ caller }, _, settings) =>
+    caller.call(call, {}, settings).then(toEtcd3);
   return Object.assign(procedure, { hasNoRequest: true });
 }
 
@@ -37,7 +37,7 @@ function local<Q, A>(call: Call<Q, A>): Call<Q, A> {
 }
 
 const txn: Procedure<ITxnRequest, ITxnResponse> = (parts, request, settings) =>
-  parts.write(calls.txn, askedTxn(request), settings).then(toldTxn);
+  parts.write(calls.txn, fromEtcd3Txn(request), settings).then(toEtcd3Txn);
 
 const NO_KEYS = { key: new Uint8Array(0), rangeEnd: new Uint8Array(0) };
 const NO_PASSWORD = { name: '', password: '', hashedPassword: '' };

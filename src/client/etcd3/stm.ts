@@ -44,7 +44,7 @@ export interface ISTMOptions {
 export class SoftwareTransaction {
   readonly #store: Target;
   readonly #options: Partial<ISTMOptions>;
-  #draft: Draft | null = null;
+  #attempt: TransactionAttempt | null = null;
 
   constructor(store: Target, options: Partial<ISTMOptions>) {
     this.#store = store;
@@ -57,11 +57,11 @@ export class SoftwareTransaction {
     for (let run = 0; run <= retries; run++) {
       // A new object per attempt keeps concurrent transactions apart. Programs may also use `this` inside `work`.
       const tx = new SoftwareTransaction(this.#store, this.#options);
-      tx.#draft = new Draft(this.#store.kv, this.#options);
-      this.#draft = tx.#draft;
+      tx.#attempt = new TransactionAttempt(this.#store.kv, this.#options);
+      this.#attempt = tx.#attempt;
       await Promise.all(prefetch.map(key => tx.get(key)));
       const result = await work(tx);
-      if (await tx.#draft.commit()) return result;
+      if (await tx.#attempt.commit()) return result;
     }
     throw new STMConflictError(
       `the transaction conflicted with other writes in each of ${retries + 1} attempts`,
@@ -81,14 +81,14 @@ export class SoftwareTransaction {
   }
 
   #target(): Target {
-    if (this.#draft === null)
+    if (this.#attempt === null)
       throw new Error('get(), put() and delete() of stm() work inside transact() only');
-    return { prefix: this.#store.prefix, kv: this.#draft as unknown as KVClient };
+    return { prefix: this.#store.prefix, kv: this.#attempt as unknown as KVClient };
   }
 }
 
 /** The reads and buffered writes of one attempt. The builders use it in place of the KV service. */
-class Draft {
+class TransactionAttempt {
   readonly #kv: KVClient;
   readonly #isolation: Isolation;
   readonly #options: CallOptions | undefined;
@@ -120,12 +120,12 @@ class Draft {
   }
 
   async put(request_put: IPutRequest): Promise<object> {
-    this.#note({ request_put });
+    this.#bufferWrite({ request_put });
     return {};
   }
 
   async deleteRange(request_delete_range: IDeleteRangeRequest): Promise<object> {
-    this.#note({ request_delete_range });
+    this.#bufferWrite({ request_delete_range });
     return { deleted: '1', prev_kvs: [] };
   }
 
@@ -138,7 +138,7 @@ class Draft {
   }
 
   /** A server refuses two writes of one key in a transaction, so the later one replaces the earlier. */
-  #note(op: IRequestOp): void {
+  #bufferWrite(op: IRequestOp): void {
     const keys = keysOf(op);
     if (keys.prev_kv) throw new TypeError('a write inside stm() has no previous value: use get()');
     const stays = ({ key, range_end }: IDeleteRangeRequest) =>

@@ -5,12 +5,12 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { ResponseHeader } from '../../api/common.ts';
 import type { Namespace } from '../namespace.ts';
 import type { Watch, WatchOptions, WatchUpdate } from '../watch/watch.ts';
-import { emitApart } from './emit.ts';
+import { emitIsolated } from './emit.ts';
 import { EtcdError } from './errors.ts';
 import type { IKeyValue, IWatchResponse } from './messages.ts';
 import { type Key, type Rangable, Range } from './range.ts';
 import { translated } from './translate-error.ts';
-import { oneOf, told, wholeNumber } from './wire.ts';
+import { oneOf, toEtcd3, wholeNumber } from './wire.ts';
 
 type Change = 'put' | 'delete';
 
@@ -111,8 +111,8 @@ export class Watcher extends EventEmitter<WatcherEvents> {
     );
     queueMicrotask(() => this.emit('connecting'));
     this.#ended = this.#follow().then(
-      () => emitApart(() => this.emit('end')),
-      error => emitApart(() => this.emit('error', translated(error, EtcdError))),
+      () => emitIsolated(() => this.emit('end')),
+      error => emitIsolated(() => this.emit('error', translated(error, EtcdError))),
     );
   }
 
@@ -148,14 +148,14 @@ export class Watcher extends EventEmitter<WatcherEvents> {
       const response = this.#responseOf(update);
       this.#next = Math.max(this.#next ?? 0, update.revision + 1);
       for (const { type, kv, prev_kv } of response.events) {
-        emitApart(() => this.emit(type === 'Put' ? 'put' : 'delete', kv, prev_kv));
+        emitIsolated(() => this.emit(type === 'Put' ? 'put' : 'delete', kv, prev_kv));
       }
-      emitApart(() => this.emit('data', response));
+      emitIsolated(() => this.emit('data', response));
     }
   }
 
   #responseOf({ revision, events }: WatchUpdate): IWatchResponse {
-    return told({
+    return toEtcd3({
       header: { ...this.#header, revision },
       watchId: this.#number,
       created: false,

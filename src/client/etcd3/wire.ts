@@ -67,24 +67,24 @@ export interface IResponseHeader {
 }
 
 /** A response in etcd3's representation. As in etcd3's types, nullable messages are not marked as such. */
-export type Told<T> = T extends number | bigint
+export type Etcd3Response<T> = T extends number | bigint
   ? string
   : T extends Uint8Array
     ? Buffer
     : T extends readonly (infer Item)[]
-      ? Told<Item>[]
+      ? Etcd3Response<Item>[]
       : T extends object
         ? {
             [K in keyof T as Name<K>]: K extends 'header'
               ? IResponseHeader
               : K extends keyof typeof ENUMS
                 ? EnumName<K>
-                : Told<NonNullable<T[K]>>;
+                : Etcd3Response<NonNullable<T[K]>>;
           }
         : T;
 
 /** A request in etcd3's representation. Every field is optional. */
-export type Asked<T> = T extends number | bigint
+export type Etcd3Request<T> = T extends number | bigint
   ? string | number
   : T extends Uint8Array
     ? Buffer
@@ -94,7 +94,9 @@ export type Asked<T> = T extends number | bigint
         ? {
             [K in keyof T as Name<K>]?:
               | undefined
-              | (K extends keyof typeof ENUMS ? EnumName<K> | number : Asked<NonNullable<T[K]>>);
+              | (K extends keyof typeof ENUMS
+                  ? EnumName<K> | number
+                  : Etcd3Request<NonNullable<T[K]>>);
           }
         : T;
 
@@ -108,42 +110,42 @@ const headerNames: Readonly<Record<string, string>> = {
 };
 const enums: Readonly<Record<string, Readonly<Record<string, number>>>> = ENUMS;
 
-export function told<T>(answer: T): Told<T> {
-  return toldField(answer, '') as Told<T>;
+export function toEtcd3<T>(answer: T): Etcd3Response<T> {
+  return toEtcd3Field(answer, '') as Etcd3Response<T>;
 }
 
-function toldField(value: unknown, field: string): unknown {
+function toEtcd3Field(value: unknown, field: string): unknown {
   if (typeof value === 'number' && field in enums) return Object.keys(enums[field]!)[value];
   if (typeof value === 'number' || typeof value === 'bigint') return String(value);
   if (typeof value !== 'object' || value === null) return value;
   if (isUint8Array(value)) return Buffer.from(value.buffer, value.byteOffset, value.length);
-  if (Array.isArray(value)) return value.map(item => toldField(item, field));
+  if (Array.isArray(value)) return value.map(item => toEtcd3Field(item, field));
   const renamed = field === 'header' ? headerNames : names;
   const message: Fields = {};
   for (const name in value)
-    message[renamed[name] ?? name] = toldField((value as Fields)[name], name);
+    message[renamed[name] ?? name] = toEtcd3Field((value as Fields)[name], name);
   return message;
 }
 
 /** Converts an etcd3 request. `empty` is a request with default values, which gives the type of each field. */
-export function asked<T extends object>(empty: T, given: object | undefined): T {
+export function fromEtcd3<T extends object>(empty: T, given: object | undefined): T {
   const request = { ...empty } as Fields;
   for (const name in request) {
     const value = (given as Fields | undefined)?.[names[name] ?? name];
     if (value !== undefined && value !== null)
-      request[name] = askedField(request[name], value, name);
+      request[name] = fromEtcd3Field(request[name], value, name);
   }
   return request as T;
 }
 
-function askedField(empty: unknown, value: unknown, field: string): unknown {
+function fromEtcd3Field(empty: unknown, value: unknown, field: string): unknown {
   if (field in enums && typeof value === 'string') return oneOf(enums[field]!, value);
   if (typeof empty === 'bigint') return BigInt(value as string);
   if (typeof empty === 'number') return wholeNumber(value, field);
   if (isUint8Array(empty)) return bufferOf(value as Buffer);
   if (typeof empty === 'string') return String(value);
   return typeof empty === 'object' && !Array.isArray(empty)
-    ? asked(empty!, value as object)
+    ? fromEtcd3(empty!, value as object)
     : value;
 }
 

@@ -14,7 +14,7 @@ export interface ClientAuth {
 type Fields = Readonly<Record<string, string>>;
 
 /** The gRPC metadata for one auth token. Calls share these objects, so a connection encodes their headers once. */
-export interface Pass {
+export interface AuthMetadata {
   readonly plain: Fields;
   /** Adds `hasleader`, so that a member without a leader refuses the call at once and another member can be tried. */
   readonly withLeader: Fields;
@@ -23,7 +23,7 @@ export interface Pass {
 /**
  * The errors for an expired token. Without a token, "user name is empty" means that authentication was just enabled.
  */
-const ENDED = [
+const EXPIRED_TOKEN_ERRORS = [
   ': invalid auth token',
   ': user name is empty',
   etcdErrors.authOldRevision.text,
@@ -35,28 +35,28 @@ const ENDED = [
  * prefixes.
  */
 export function isTokenRefusal(text: string): boolean {
-  return ENDED.some(reason => text.endsWith(reason));
+  return EXPIRED_TOKEN_ERRORS.some(reason => text.endsWith(reason));
 }
 
-export class SignIn {
+export class Authenticator {
   /**
    * Metadata without a token, for the Authenticate call: a server refuses even that call if it has an expired token.
    */
-  readonly anonymous: Pass;
+  readonly anonymous: AuthMetadata;
   readonly #fetchToken: ((deadlineMs: number) => Promise<string>) | null;
-  #pass: Pass | null;
+  #authMetadata: AuthMetadata | null;
   #fetching: Promise<void> | null = null;
 
   /** `fetchToken` is null for a client without a user. */
   constructor(metadata: Fields, fetchToken: ((deadlineMs: number) => Promise<string>) | null) {
-    this.anonymous = passOf(metadata);
+    this.anonymous = authMetadataOf(metadata);
     this.#fetchToken = fetchToken;
-    this.#pass = fetchToken === null ? this.anonymous : null;
+    this.#authMetadata = fetchToken === null ? this.anonymous : null;
   }
 
   /** The current metadata; null while the client has to authenticate. */
-  get pass(): Pass | null {
-    return this.#pass;
+  get authMetadata(): AuthMetadata | null {
+    return this.#authMetadata;
   }
 
   /** Fetches a new token. Waiting calls share one request, because checking a password is expensive for the server. */
@@ -68,24 +68,24 @@ export class SignIn {
   }
 
   /** Discards a token that a server has rejected. Returns false if the client can't get another one. */
-  drop(refused: Pass): boolean {
+  drop(refused: AuthMetadata): boolean {
     if (refused === this.anonymous) return false;
-    if (this.#pass === refused) this.#pass = null;
+    if (this.#authMetadata === refused) this.#authMetadata = null;
     return true;
   }
 
   async #fetch(deadlineMs: number): Promise<void> {
     const { plain } = this.anonymous;
     try {
-      this.#pass = passOf({ ...plain, token: await this.#fetchToken!(deadlineMs) });
+      this.#authMetadata = authMetadataOf({ ...plain, token: await this.#fetchToken!(deadlineMs) });
     } catch (error) {
       if (!needsNoToken(error)) throw error;
-      this.#pass = passOf(plain);
+      this.#authMetadata = authMetadataOf(plain);
     }
   }
 }
 
-function passOf(plain: Fields): Pass {
+function authMetadataOf(plain: Fields): AuthMetadata {
   let withLeader: Fields = { hasleader: 'true', ...plain };
   return {
     plain,

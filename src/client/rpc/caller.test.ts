@@ -21,7 +21,12 @@ test.each([
       },
     }),
   };
-  const endpoints = { current: endpoint, all: Array(size).fill(endpoint), leave() {}, close() {} };
+  const endpoints = {
+    current: endpoint,
+    all: Array(size).fill(endpoint),
+    failOver() {},
+    close() {},
+  };
   const caller = new Caller(endpoints as unknown as EndpointList, {
     deadlineMs: 100_000,
     metadata: {},

@@ -6,13 +6,13 @@ import { SESSION_METADATA } from '../../api/store.ts';
 import type { CallOptions, ClientStream } from '../../grpc/calls.ts';
 import { ClientError } from '../client-error.ts';
 import { pause } from '../pause.ts';
-import { REASON_MS, within } from '../within.ts';
+import { ERROR_GRACE_MS, within } from '../within.ts';
 import { Attempts } from './attempts.ts';
-import { type ClientAuth, isTokenRefusal, type Pass, SignIn } from './auth-token.ts';
+import { Authenticator, type AuthMetadata, type ClientAuth, isTokenRefusal } from './auth-token.ts';
 import { type Call, calls } from './calls.ts';
 import type { Endpoint, EndpointList } from './endpoints.ts';
 import { CLOSED, Failure } from './failure.ts';
-import { firstOrSecond } from './hedged-read.ts';
+import { hedge } from './hedged-read.ts';
 import { type Outgoing, send } from './send.ts';
 
 /** The settings of one call. Omitted values default to those of the client. */
@@ -47,14 +47,14 @@ export interface OpenStream {
   readonly stream: ClientStream;
   readonly endpoint: string;
   /** Makes later calls go to another server. */
-  leave(): void;
+  failOver(): void;
   /** Discards the stream's token after the server rejected it. Returns false if the client has no credentials. */
   dropToken(): boolean;
 }
 
 /** Opens streams to the server that is in use. */
 export interface StreamConnector {
-  needsSignIn(): boolean;
+  needsAuthentication(): boolean;
   signIn(): Promise<void>;
   open(): OpenStream;
 }
@@ -74,13 +74,13 @@ export class Caller {
   /** The deadline of calls that set none. */
   readonly deadlineMs: number;
   readonly #endpoints: EndpointList;
-  readonly #signIn: SignIn;
+  readonly #authenticator: Authenticator;
   #closed = false;
 
   constructor(endpoints: EndpointList, { deadlineMs, metadata, auth }: CallerDefaults) {
     this.#endpoints = endpoints;
     this.deadlineMs = deadlineMs;
-    this.#signIn = new SignIn(metadata, auth ? ms => this.#tokenOf(auth, ms) : null);
+    this.#authenticator = new Authenticator(metadata, auth ? ms => this.#tokenOf(auth, ms) : null);
   }
 
   /** Makes a call on the current endpoint, and fails over to the others. */
@@ -90,16 +90,18 @@ export class Caller {
     const attempts = this.#attemptsOf(call.writes, settings);
     const kind = call.isLocal?.(request) ? 'plain' : 'withLeader';
     let endpoint = this.#endpoints.current;
-    const ask = (pass: Pass) => {
+    const ask = (authMetadata: AuthMetadata) => {
       endpoint = this.#endpoints.current;
       const metadata =
-        session === undefined ? pass[kind] : { ...pass[kind], [SESSION_METADATA]: session };
+        session === undefined
+          ? authMetadata[kind]
+          : { ...authMetadata[kind], [SESSION_METADATA]: session };
       return this.#ask(outgoing, endpoint, { deadlineMs: attempts.nextMs, metadata });
     };
     for (;;) {
-      const answer = await this.#signedIn(outgoing, attempts, ask);
+      const answer = await this.#withToken(outgoing, attempts, ask);
       if (!(answer instanceof Failure)) return answer;
-      await this.#beforeNext(attempts, answer, endpoint, signal);
+      await this.#backOff(attempts, answer, endpoint, signal);
     }
   }
 
@@ -113,7 +115,7 @@ export class Caller {
     let endpoint = this.#at(address);
     const outgoing = { call, bytes: toBytes(call.encode, request), signal: settings.signal };
     const attempts = this.#attemptsOf(call.writes, settings);
-    const answer = await this.#signedIn(outgoing, attempts, ({ plain }) => {
+    const answer = await this.#withToken(outgoing, attempts, ({ plain }) => {
       endpoint = this.#at(address);
       return this.#send(outgoing, endpoint, { deadlineMs: attempts.leftMs, metadata: plain });
     });
@@ -128,12 +130,12 @@ export class Caller {
    */
   streams(path: string): StreamConnector {
     return {
-      needsSignIn: () => this.#signIn.pass === null,
-      signIn: () => this.#signIn.renew(this.deadlineMs),
+      needsAuthentication: () => this.#authenticator.authMetadata === null,
+      signIn: () => this.#authenticator.renew(this.deadlineMs),
       open: () => {
-        const pass = this.#signIn.pass!;
-        const metadata = { ...pass.plain, hasleader: 'true' };
-        return this.#open(this.#endpoints.current, path, pass, { metadata });
+        const authMetadata = this.#authenticator.authMetadata!;
+        const metadata = { ...authMetadata.plain, hasleader: 'true' };
+        return this.#open(this.#endpoints.current, path, authMetadata, { metadata });
       },
     };
   }
@@ -145,11 +147,11 @@ export class Caller {
     settings: CallSettings,
   ): Promise<OpenStream> {
     const { deadlineMs = Number.POSITIVE_INFINITY, signal } = settings;
-    const pass = await this.#pass(Math.min(deadlineMs, this.deadlineMs), signal);
+    const authMetadata = await this.#authMetadata(Math.min(deadlineMs, this.deadlineMs), signal);
     const endpoint = this.#at(address);
     if (this.#closed) throw closed().toError(false, endpoint.address);
-    if (pass instanceof Failure) throw pass.toError(false, endpoint.address);
-    return this.#open(endpoint, path, pass, { deadlineMs, metadata: pass.plain });
+    if (authMetadata instanceof Failure) throw authMetadata.toError(false, endpoint.address);
+    return this.#open(endpoint, path, authMetadata, { deadlineMs, metadata: authMetadata.plain });
   }
 
   /** Fails the calls in flight, and all later calls. */
@@ -162,12 +164,17 @@ export class Caller {
     return address === undefined ? this.#endpoints.current : this.#endpoints.get(address);
   }
 
-  #open(endpoint: Endpoint, path: string, pass: Pass, options: CallOptions): OpenStream {
+  #open(
+    endpoint: Endpoint,
+    path: string,
+    authMetadata: AuthMetadata,
+    options: CallOptions,
+  ): OpenStream {
     return {
       stream: endpoint.channel().stream(path, options),
       endpoint: endpoint.address,
-      leave: () => this.#endpoints.leave(endpoint),
-      dropToken: () => this.#signIn.drop(pass),
+      failOver: () => this.#endpoints.failOver(endpoint),
+      dropToken: () => this.#authenticator.drop(authMetadata),
     };
   }
 
@@ -182,50 +189,55 @@ export class Caller {
   }
 
   /** Waits out the backoff before the next attempt, or throws the call's error if there is to be no retry. */
-  async #beforeNext(
+  async #backOff(
     attempts: Attempts,
     failure: Failure,
     endpoint: Endpoint,
     signal?: AbortSignal,
   ): Promise<void> {
-    if (failure.leavesEndpoint) this.#endpoints.leave(endpoint);
+    if (failure.needsFailover) this.#endpoints.failOver(endpoint);
     const goesOn = attempts.failed(failure) && !this.#closed;
     const { pauseMs } = attempts;
     if (goesOn && pauseMs > 0) await pause(pauseMs, signal);
     if (!goesOn || signal?.aborted) throw attempts.errorOf(failure, endpoint.address, signal);
     // A timer may fire slightly early, and an attempt with no time left would only make the outcome unknown.
     if (attempts.leftMs < LAST_ATTEMPT_MS_MIN)
-      throw attempts.errorOf(failure.outOfTime(), endpoint.address);
+      throw attempts.errorOf(failure.asTimeout(), endpoint.address);
   }
 
   /** Makes an attempt with the current token, and repeats it with a new token if the server rejects that one. */
-  async #signedIn<A>(
+  async #withToken<A>(
     { call, signal }: Outgoing<A>,
     attempts: Attempts,
-    ask: (pass: Pass) => Promise<A | Failure>,
+    ask: (authMetadata: AuthMetadata) => Promise<A | Failure>,
   ): Promise<A | Failure> {
-    if (NEED_NO_TOKEN.has(call.path)) return ask(this.#signIn.anonymous);
+    if (NEED_NO_TOKEN.has(call.path)) return ask(this.#authenticator.anonymous);
     for (let signIns = 0; ; signIns++) {
-      const pass = this.#signIn.pass ?? (await this.#pass(attempts.leftMs, signal));
-      if (pass instanceof Failure) return pass;
-      const answer = await ask(pass);
+      const authMetadata =
+        this.#authenticator.authMetadata ?? (await this.#authMetadata(attempts.leftMs, signal));
+      if (authMetadata instanceof Failure) return authMetadata;
+      const answer = await ask(authMetadata);
       const isRefused = answer instanceof Failure && isTokenRefusal(answer.message);
-      if (!isRefused || !this.#signIn.drop(pass) || signIns === SIGN_INS_MAX) return answer;
+      if (!isRefused || !this.#authenticator.drop(authMetadata) || signIns === SIGN_INS_MAX)
+        return answer;
     }
   }
 
   /** Authenticates if necessary. If that fails, the call counts as never sent. */
-  async #pass(leftMs: number, signal: AbortSignal | undefined): Promise<Pass | Failure> {
+  async #authMetadata(
+    leftMs: number,
+    signal: AbortSignal | undefined,
+  ): Promise<AuthMetadata | Failure> {
     try {
-      while (this.#signIn.pass === null) {
+      while (this.#authenticator.authMetadata === null) {
         // Other calls share this authentication, so a call with a short deadline must not cut it short.
         await within(
-          this.#signIn.renew(Math.max(leftMs, this.deadlineMs)),
-          leftMs + REASON_MS,
+          this.#authenticator.renew(Math.max(leftMs, this.deadlineMs)),
+          leftMs + ERROR_GRACE_MS,
           signal,
         );
       }
-      return this.#signIn.pass;
+      return this.#authenticator.authMetadata;
     } catch (error) {
       if (!(error instanceof ClientError)) throw error;
       return new Failure(error.code, error.text, false);
@@ -247,11 +259,7 @@ export class Caller {
     if (outgoing.call.writes || this.#endpoints.all.length === 1) return first;
     const ask = (deadlineMs: number) =>
       this.#send(outgoing, this.#endpoints.after(endpoint), { ...options, deadlineMs });
-    return firstOrSecond(
-      first,
-      { ask, won: () => this.#endpoints.leave(endpoint) },
-      options.deadlineMs,
-    );
+    return hedge(first, { ask, won: () => this.#endpoints.failOver(endpoint) }, options.deadlineMs);
   }
 
   #send<A>(outgoing: Outgoing<A>, endpoint: Endpoint, options: CallOptions): Promise<A | Failure> {

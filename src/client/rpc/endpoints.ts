@@ -104,7 +104,7 @@ export class EndpointList {
   }
 
   /** Fails over to the next endpoint, unless another call that failed on the same endpoint has done so already. */
-  leave(failed: Endpoint): void {
+  failOver(failed: Endpoint): void {
     if (this.current === failed) this.#current = (this.#current + 1) % this.all.length;
   }
 

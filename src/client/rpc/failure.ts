@@ -9,7 +9,7 @@ export const ABORTED = 'the call was aborted';
 export const CLOSED = 'the client is closed';
 
 /** Whether a failure is transient: caused by one server, a proxy or a temporary condition, not by the request. */
-export function isPassing({
+export function isTransient({
   code,
   message,
 }: {
@@ -33,19 +33,19 @@ export class Failure {
     this.sent = sent;
   }
 
-  get isLate(): boolean {
+  get isTimeout(): boolean {
     return this.code === Code.DEADLINE_EXCEEDED;
   }
 
-  get isOfLearner(): boolean {
+  get isLearnerRefusal(): boolean {
     return this.message === etcdErrors.notSupportedForLearner.text;
   }
 
   /**
    * Whether the next call should try another server, because this one is down, unresponsive, leaderless or a learner.
    */
-  get leavesEndpoint(): boolean {
-    return isPassing(this) || this.isLate || this.isOfLearner;
+  get needsFailover(): boolean {
+    return isTransient(this) || this.isTimeout || this.isLearnerRefusal;
   }
 
   toError(writes: boolean, endpoint: string): ClientError {
@@ -65,8 +65,8 @@ export class Failure {
    * The error when the deadline passes after this failure. "Too many requests" keeps its code, so that programs back
    * off.
    */
-  outOfTime(): Failure {
-    if (this.isLate || this.message === etcdErrors.tooManyRequests.text) return this;
+  asTimeout(): Failure {
+    if (this.isTimeout || this.message === etcdErrors.tooManyRequests.text) return this;
     const { code, text } = plainErrors.deadlineExceeded;
     return new Failure(code, `${text} (${this.message})`, this.sent);
   }

@@ -2,7 +2,7 @@
 // hung or newly partitioned. It may also just be slow, so its request is not cancelled.
 
 import { systemClock } from '../../base/system-clock.ts';
-import { Failure, isPassing } from './failure.ts';
+import { Failure, isTransient } from './failure.ts';
 
 const RETRY_MS = 100;
 
@@ -12,7 +12,7 @@ export interface HedgedRead<A> {
   won(): void;
 }
 
-export function firstOrSecond<A>(
+export function hedge<A>(
   first: Promise<A | Failure>,
   second: HedgedRead<A>,
   deadlineMs: number,
@@ -24,9 +24,9 @@ export function firstOrSecond<A>(
       systemClock.after(ms, () => void second.ask(endAt - performance.now()).then(heard, reject));
     const heard = (answer: A | Failure) => {
       if (isAnswered) return;
-      if (answer instanceof Failure && answer.leavesEndpoint) {
+      if (answer instanceof Failure && answer.needsFailover) {
         // If the first server was the leader, the second one fails until there is a new one.
-        if (isPassing(answer)) timer = askAfter(RETRY_MS);
+        if (isTransient(answer)) timer = askAfter(RETRY_MS);
         return;
       }
       second.won();

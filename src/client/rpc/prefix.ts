@@ -17,7 +17,7 @@ interface Keyed {
 
 type Found = readonly (KeyValue | null)[];
 
-export function callsBelow(prefix: Uint8Array): KeyCalls {
+export function callsWithPrefix(prefix: Uint8Array): KeyCalls {
   if (prefix.length === 0) return calls;
   const below = <Q, A>(
     call: Call<Q, A>,

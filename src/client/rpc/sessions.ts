@@ -7,15 +7,15 @@ import { Code, kontikiErrors } from '../../api/errors.ts';
 import { SESSION_WRITES_MAX } from '../../api/store.ts';
 import { SessionNumbers } from '../../base/session-numbers.ts';
 import { ClientError } from '../client-error.ts';
-import { REASON_MS, within } from '../within.ts';
+import { ERROR_GRACE_MS, within } from '../within.ts';
 import type { Caller, CallSettings, RepeatSettings } from './caller.ts';
 import { type Call, calls } from './calls.ts';
 
 const SESSIONS_MAX = 16;
 /** How soon to check again whether the servers support sessions, which they may after an upgrade. */
-const ASK_AGAIN_MS = 60_000;
+const RECHECK_MS = 60_000;
 
-interface Place {
+interface SessionSlot {
   readonly session: SessionNumbers;
   readonly number: number;
 }
@@ -24,24 +24,25 @@ export class Sessions {
   readonly #caller: Caller;
   readonly #sessions: SessionNumbers[] = [];
   #opening: Promise<void> | null = null;
-  #missingUntil = Number.NEGATIVE_INFINITY;
+  #unsupportedUntil = Number.NEGATIVE_INFINITY;
   /** The writes that wait for a free slot in a session, oldest first. */
   readonly #waiting = new Set<() => void>();
 
   constructor(caller: Caller, isUsed: boolean) {
     this.#caller = caller;
-    if (!isUsed) this.#missingUntil = Number.POSITIVE_INFINITY;
+    if (!isUsed) this.#unsupportedUntil = Number.POSITIVE_INFINITY;
   }
 
   /** Makes a write that takes effect at most once. The outcome is unknown only if the call finally fails. */
   async write<Q, A>(call: Call<Q, A>, request: Q, settings: RepeatSettings): Promise<A> {
-    if (performance.now() < this.#missingUntil) return this.#caller.call(call, request, settings);
+    if (performance.now() < this.#unsupportedUntil)
+      return this.#caller.call(call, request, settings);
     const endAt = performance.now() + (settings.deadlineMs ?? this.#caller.deadlineMs);
     for (;;) {
-      const place = await this.#place({ ...settings, deadlineMs: endAt - performance.now() });
+      const slot = await this.#reserveSlot({ ...settings, deadlineMs: endAt - performance.now() });
       const deadlineMs = Math.max(1, endAt - performance.now());
-      if (place === null) return this.#caller.call(call, request, { ...settings, deadlineMs });
-      const { session, number } = place;
+      if (slot === null) return this.#caller.call(call, request, { ...settings, deadlineMs });
+      const { session, number } = slot;
       try {
         const named = { ...settings, deadlineMs, session: `${session.id}/${number}` };
         return await this.#caller.call(call, request, named);
@@ -60,41 +61,41 @@ export class Sessions {
   }
 
   /** Reserves a sequence number in a session. Returns null if the servers do not support sessions. */
-  async #place({ deadlineMs, signal }: CallSettings): Promise<Place | null> {
+  async #reserveSlot({ deadlineMs, signal }: CallSettings): Promise<SessionSlot | null> {
     const endAt = performance.now() + deadlineMs!;
     for (;;) {
-      if (performance.now() < this.#missingUntil) return null;
+      if (performance.now() < this.#unsupportedUntil) return null;
       for (const session of this.#sessions) {
         const number = session.take();
         if (number !== null) return { session, number };
       }
       const leftMs = endAt - performance.now();
-      if (this.#sessions.length >= SESSIONS_MAX) await this.#room(leftMs, signal);
-      else await within(this.#open(Math.max(1, leftMs)), leftMs + REASON_MS, signal);
+      if (this.#sessions.length >= SESSIONS_MAX) await this.#waitForSlot(leftMs, signal);
+      else await within(this.#open(Math.max(1, leftMs)), leftMs + ERROR_GRACE_MS, signal);
     }
   }
 
   /** Opens one session at a time: concurrent callers wait for the same one. */
   #open(deadlineMs: number): Promise<void> {
-    this.#opening ??= this.#ask(deadlineMs).finally(() => {
+    this.#opening ??= this.#requestSession(deadlineMs).finally(() => {
       this.#opening = null;
     });
     return this.#opening;
   }
 
-  async #ask(deadlineMs: number): Promise<void> {
+  async #requestSession(deadlineMs: number): Promise<void> {
     try {
       const { session } = await this.#caller.call(calls.openSession, {}, { deadlineMs });
       this.#sessions.push(new SessionNumbers(session, SESSION_WRITES_MAX));
     } catch (error) {
       if (!(error instanceof ClientError)) throw error;
       if (error.code !== Code.UNIMPLEMENTED) throw error.withOutcome('not-applied');
-      this.#missingUntil = performance.now() + ASK_AGAIN_MS;
+      this.#unsupportedUntil = performance.now() + RECHECK_MS;
     }
   }
 
   /** Resolves when a slot may have become free. */
-  async #room(leftMs: number, signal: AbortSignal | undefined): Promise<void> {
+  async #waitForSlot(leftMs: number, signal: AbortSignal | undefined): Promise<void> {
     let wake = () => {};
     const woken = new Promise<void>(resolve => {
       wake = resolve;

@@ -42,7 +42,7 @@ export class WatchStream {
   readonly #byId = new Map<number, Subscriber>();
   readonly #ids = new Map<Subscriber, number>();
   /** The ids of unanswered create requests, oldest first. */
-  readonly #asked = new Set<number>();
+  readonly #pendingCreates = new Set<number>();
   #nextId = FIRST_ID;
 
   constructor(open: OpenStream, events: StreamEvents) {
@@ -69,7 +69,7 @@ export class WatchStream {
     const watchId = this.#nextId++;
     this.#byId.set(watchId, subscriber);
     this.#ids.set(subscriber, watchId);
-    this.#asked.add(watchId);
+    this.#pendingCreates.add(watchId);
     this.#send({ kind: 'create', create: { ...subscriber.request(), watchId } });
   }
 
@@ -104,9 +104,9 @@ export class WatchStream {
 
   /** Returns the id of the watch that a create response is for. A refusal has no id, but responses arrive in order. */
   #answered({ watchId }: WatchResponse): number {
-    const [oldest = NO_ID] = this.#asked;
+    const [oldest = NO_ID] = this.#pendingCreates;
     const id = watchId === NO_ID ? oldest : watchId;
-    if (!this.#asked.delete(id)) this.#events.ignoresIds();
+    if (!this.#pendingCreates.delete(id)) this.#events.ignoresIds();
     return id;
   }
 

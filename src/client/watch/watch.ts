@@ -58,12 +58,12 @@ export interface WatchHost {
  * A watch is suspended once this many updates and bytes are unread. Its stream is shared, so pausing the stream would
  * block other watches and locks.
  */
-const HELD_UPDATES_MAX = 64;
-const HELD_BYTES_MAX = 1024 * 1024;
+const UNREAD_UPDATES_MAX = 64;
+const UNREAD_BYTES_MAX = 1024 * 1024;
 /** The memory that an event takes in addition to its key and value. */
 const EVENT_BYTES = 200;
 
-type Taker = {
+type Reader = {
   resolve(result: IteratorResult<WatchUpdate, undefined>): void;
   reject(error: unknown): void;
 };
@@ -75,16 +75,16 @@ export class Watch implements AsyncIterableIterator<WatchUpdate>, AsyncDisposabl
   /** The length of the namespace's prefix, which is removed from keys. */
   readonly #prefixBytes: number;
   #forget = () => {};
-  #begun: (error: ClientError | null) => void = () => {};
+  #settleReady: (error: ClientError | null) => void = () => {};
   /** The next revision to receive; 0 until the server has said where the watch starts. */
   #next: number;
-  readonly #held: WatchUpdate[] = [];
-  #heldBytes = 0;
+  readonly #unread: WatchUpdate[] = [];
+  #unreadBytes = 0;
   #isSuspended = false;
   /** Null before the first attempt has ended. */
   #isConnected: boolean | null = null;
-  readonly #takers: Taker[] = [];
-  #parts: Event[] = [];
+  readonly #readers: Reader[] = [];
+  #fragments: Event[] = [];
   /** Null while the watch is active. */
   #end: { readonly error: ClientError | null } | null = null;
   /**
@@ -92,7 +92,7 @@ export class Watch implements AsyncIterableIterator<WatchUpdate>, AsyncDisposabl
    * Rejects if the watch is refused.
    */
   readonly ready = new Promise<void>((resolve, reject) => {
-    this.#begun = error => (error === null ? resolve() : reject(error));
+    this.#settleReady = error => (error === null ? resolve() : reject(error));
   });
 
   constructor(
@@ -113,19 +113,19 @@ export class Watch implements AsyncIterableIterator<WatchUpdate>, AsyncDisposabl
 
   /** Rejects with a ClientError when the watch can't go on: its next revision was compacted, or it is not permitted. */
   next(): Promise<IteratorResult<WatchUpdate, undefined>> {
-    const update = this.#held.shift();
+    const update = this.#unread.shift();
     if (update !== undefined) {
-      this.#heldBytes -= bytesIn(update);
-      if (this.#isSuspended && this.#held.length <= HELD_UPDATES_MAX / 2) this.#resume();
+      this.#unreadBytes -= bytesIn(update);
+      if (this.#isSuspended && this.#unread.length <= UNREAD_UPDATES_MAX / 2) this.#resume();
       return Promise.resolve({ done: false, value: update });
     }
     if (this.#end !== null) return this.#last(this.#end.error);
-    return new Promise((resolve, reject) => this.#takers.push({ resolve, reject }));
+    return new Promise((resolve, reject) => this.#readers.push({ resolve, reject }));
   }
 
   /** Ends the watch, and drops unread updates. */
   return(): Promise<IteratorResult<WatchUpdate, undefined>> {
-    this.#held.length = 0;
+    this.#unread.length = 0;
     this.#finish(null);
     return Promise.resolve({ done: true, value: undefined });
   }
@@ -156,13 +156,13 @@ export class Watch implements AsyncIterableIterator<WatchUpdate>, AsyncDisposabl
   }
 
   #created({ header }: WatchResponse): void {
-    this.#parts = [];
+    this.#fragments = [];
     // Fix the start revision now, so that the watch can resume from it on any server.
     if (this.#next === 0) this.#next = (header?.revision ?? 0) + 1;
     // Deferred, so that a callback that throws can't break the connection.
     if (this.#isConnected !== true) queueMicrotask(() => this.#options.onConnect?.(header));
     this.#isConnected = true;
-    this.#begun(null);
+    this.#settleReady(null);
   }
 
   #interrupted(error: ClientError): void {
@@ -171,22 +171,22 @@ export class Watch implements AsyncIterableIterator<WatchUpdate>, AsyncDisposabl
   }
 
   #changed(response: WatchResponse): void {
-    for (const event of response.events) this.#parts.push(event);
+    for (const event of response.events) this.#fragments.push(event);
     if (response.fragment) return;
-    const events = this.#parts.map(event => eventOf(event, this.#prefixBytes));
-    this.#parts = [];
+    const events = this.#fragments.map(event => eventOf(event, this.#prefixBytes));
+    this.#fragments = [];
     // While a watch catches up, a server's header may be ahead of what it has sent.
     const revision = events.at(-1)?.kv.modRevision ?? response.header?.revision ?? 0;
     this.#next = Math.max(this.#next, revision + 1);
-    if (events.length > 0 || this.#options.progress) this.#hand({ revision, events });
+    if (events.length > 0 || this.#options.progress) this.#deliver({ revision, events });
   }
 
-  #hand(update: WatchUpdate): void {
-    const taker = this.#takers.shift();
-    if (taker !== undefined) return taker.resolve({ done: false, value: update });
-    this.#held.push(update);
-    this.#heldBytes += bytesIn(update);
-    if (this.#held.length < HELD_UPDATES_MAX || this.#heldBytes < HELD_BYTES_MAX) return;
+  #deliver(update: WatchUpdate): void {
+    const reader = this.#readers.shift();
+    if (reader !== undefined) return reader.resolve({ done: false, value: update });
+    this.#unread.push(update);
+    this.#unreadBytes += bytesIn(update);
+    if (this.#unread.length < UNREAD_UPDATES_MAX || this.#unreadBytes < UNREAD_BYTES_MAX) return;
     this.#isSuspended = true;
     this.#host.suspend(this.#subscriber);
   }
@@ -201,11 +201,11 @@ export class Watch implements AsyncIterableIterator<WatchUpdate>, AsyncDisposabl
     this.#end = { error };
     this.#host.remove(this.#subscriber);
     this.#forget();
-    this.#begun(error);
-    const [first, ...others] = this.#takers.splice(0);
+    this.#settleReady(error);
+    const [first, ...others] = this.#readers.splice(0);
     if (first === undefined) return;
     this.#last(error).then(first.resolve, first.reject);
-    for (const taker of others) taker.resolve({ done: true, value: undefined });
+    for (const reader of others) reader.resolve({ done: true, value: undefined });
   }
 }
 

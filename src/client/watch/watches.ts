@@ -6,7 +6,7 @@ import type { WatchResponse } from '../../api/watch.ts';
 import { ClientError } from '../client-error.ts';
 import { isTokenRefusal } from '../rpc/auth-token.ts';
 import type { StreamConnector } from '../rpc/caller.ts';
-import { isPassing } from '../rpc/failure.ts';
+import { isTransient } from '../rpc/failure.ts';
 import { TrialStreams } from './trial-streams.ts';
 import type { WatchHost } from './watch.ts';
 import { type Subscriber, WatchStream } from './watch-stream.ts';
@@ -18,7 +18,7 @@ const SIGN_INS_MAX = 3;
 /**
  * Status codes after which a watch can resume, on another server or later. Proxies end idle streams with all of them.
  */
-const PASSING: ReadonlySet<number> = new Set([
+const TRANSIENT_CODES: ReadonlySet<number> = new Set([
   Code.CANCELED,
   Code.UNKNOWN,
   Code.DEADLINE_EXCEEDED,
@@ -28,7 +28,7 @@ const PASSING: ReadonlySet<number> = new Set([
 export class Watches implements WatchHost {
   readonly #connector: StreamConnector;
   /** The stream of each watch; null for a watch that is waiting or suspended. */
-  readonly #places = new Map<Subscriber, WatchStream | null>();
+  readonly #streams = new Map<Subscriber, WatchStream | null>();
   readonly #waiting = new Set<Subscriber>();
   readonly #signIns = new WeakMap<Subscriber, number>();
   readonly #trials = new TrialStreams(subscriber => this.add(subscriber));
@@ -36,7 +36,7 @@ export class Watches implements WatchHost {
    * Groups of waiting watches that each get their own trial stream. Mixing them with others would restart the
    * bisection.
    */
-  readonly #apart: (readonly Subscriber[])[] = [];
+  readonly #trialGroups: (readonly Subscriber[])[] = [];
   /** The stream for new watches. A stream whose token has expired keeps its watches, but gets no new ones. */
   #current: WatchStream | null = null;
   #sharesStreams = true;
@@ -52,17 +52,17 @@ export class Watches implements WatchHost {
   add(subscriber: Subscriber): void {
     if (this.#isClosed) return subscriber.ended(null);
     this.#enqueue(subscriber);
-    this.#place();
+    this.#assignStreams();
   }
 
   suspend(subscriber: Subscriber): void {
-    this.#places.get(subscriber)?.remove(subscriber);
-    this.#places.set(subscriber, null);
+    this.#streams.get(subscriber)?.remove(subscriber);
+    this.#streams.set(subscriber, null);
   }
 
   remove(subscriber: Subscriber): void {
     this.suspend(subscriber);
-    this.#places.delete(subscriber);
+    this.#streams.delete(subscriber);
     this.#waiting.delete(subscriber);
     if (this.#waiting.size > 0 || this.#retry === null) return;
     clearTimeout(this.#retry);
@@ -71,7 +71,7 @@ export class Watches implements WatchHost {
 
   close(): void {
     this.#isClosed = true;
-    for (const subscriber of [...this.#places.keys()]) subscriber.ended(null);
+    for (const subscriber of [...this.#streams.keys()]) subscriber.ended(null);
   }
 
   #enqueue(subscriber: Subscriber): void {
@@ -80,26 +80,26 @@ export class Watches implements WatchHost {
   }
 
   /** Gives each waiting watch a stream. */
-  #place(): void {
+  #assignStreams(): void {
     if (this.#retry !== null || this.#isSigningIn || this.#waiting.size === 0) return;
-    if (this.#connector.needsSignIn()) return void this.#signIn();
-    for (const group of this.#apart.splice(0)) this.#placeOnTrial(group);
-    this.#placeOnCurrent([...this.#waiting]);
+    if (this.#connector.needsAuthentication()) return void this.#signIn();
+    for (const group of this.#trialGroups.splice(0)) this.#assignToTrial(group);
+    this.#assignToCurrent([...this.#waiting]);
   }
 
-  #placeOnTrial(group: readonly Subscriber[]): void {
+  #assignToTrial(group: readonly Subscriber[]): void {
     const shared = this.#current;
     this.#current = null;
-    this.#placeOnCurrent(group);
+    this.#assignToCurrent(group);
     if (this.#current !== null) this.#trials.add(this.#current);
     this.#current = shared;
   }
 
-  #placeOnCurrent(subscribers: readonly Subscriber[]): void {
+  #assignToCurrent(subscribers: readonly Subscriber[]): void {
     for (const subscriber of subscribers) {
       if (!this.#waiting.delete(subscriber)) continue;
       if (this.#current?.isOver !== false || !this.#sharesStreams) this.#current = this.#open();
-      this.#places.set(subscriber, this.#current);
+      this.#streams.set(subscriber, this.#current);
       this.#current.add(subscriber);
     }
   }
@@ -112,7 +112,7 @@ export class Watches implements WatchHost {
       this.#failed([...this.#waiting], error as ClientError);
     }
     this.#isSigningIn = false;
-    this.#place();
+    this.#assignStreams();
   }
 
   #open(): WatchStream {
@@ -141,8 +141,8 @@ export class Watches implements WatchHost {
       return;
     }
     if (isTooLarge(error) && !stream.isSingle) return this.#split(stream.subscribers);
-    if (this.#trials.has(stream)) this.#apart.push(stream.subscribers);
-    if (mayPass(error)) stream.open.leave();
+    if (this.#trials.has(stream)) this.#trialGroups.push(stream.subscribers);
+    if (isRetryable(error)) stream.open.failOver();
     this.#failed(stream.subscribers, error);
   }
 
@@ -151,13 +151,13 @@ export class Watches implements WatchHost {
    */
   #split(subscribers: readonly Subscriber[]): void {
     const middle = subscribers.length >> 1;
-    this.#apart.push(subscribers.slice(0, middle), subscribers.slice(middle));
+    this.#trialGroups.push(subscribers.slice(0, middle), subscribers.slice(middle));
     for (const subscriber of subscribers) this.#enqueue(subscriber);
-    this.#place();
+    this.#assignStreams();
   }
 
   #failed(subscribers: readonly Subscriber[], error: ClientError): void {
-    if (!mayPass(error)) return endAll(subscribers, error);
+    if (!isRetryable(error)) return endAll(subscribers, error);
     for (const subscriber of subscribers) {
       this.#enqueue(subscriber);
       subscriber.interrupted(error);
@@ -168,7 +168,7 @@ export class Watches implements WatchHost {
   #retryLater(): void {
     this.#retry = setTimeout(() => {
       this.#retry = null;
-      this.#place();
+      this.#assignStreams();
     }, this.#retryMs);
     this.#retryMs = Math.min(2 * this.#retryMs, RETRY_MS_MAX);
   }
@@ -200,8 +200,8 @@ export class Watches implements WatchHost {
   }
 }
 
-function mayPass(error: unknown): boolean {
-  return error instanceof ClientError && (PASSING.has(error.code) || isPassing(error));
+function isRetryable(error: unknown): boolean {
+  return error instanceof ClientError && (TRANSIENT_CODES.has(error.code) || isTransient(error));
 }
 
 function isTooLarge({ code, text }: ClientError): boolean {

@@ -197,7 +197,7 @@ export class Relay {
   #holdUnread(bytes: number): void {
     if (this.#isOver) return;
     this.#unreadBytes += bytes;
-    this.#parts.connection.holdUntold(bytes);
+    this.#parts.connection.holdPending(bytes);
   }
 }
 

@@ -21,7 +21,7 @@ function newsOf(partBytesMax: number, mayCut = true) {
   const sent: { readonly records: number; readonly isLast: boolean }[] = [];
   const news = new LargeBatchSender({
     batch: { revision: 7, events: Array(EVENTS).fill(event), bytes: 10_000, shares: [] },
-    connection: { holdUntold: hold, holdShared: hold } as unknown as CallerConnection,
+    connection: { holdPending: hold, holdShared: hold } as unknown as CallerConnection,
     release: () => (kept -= 1),
     partBytesMax,
     send: (records, isLast) => {

@@ -83,7 +83,7 @@ export class LargeBatchSender {
   }
 
   #hold(bytes: number): void {
-    this.#parts.connection.holdUntold(bytes - this.#heldBytes);
+    this.#parts.connection.holdPending(bytes - this.#heldBytes);
     this.#heldBytes = bytes;
   }
 }

@@ -38,7 +38,7 @@ function streamOf(options: WatchHubOptions = {}) {
         return unsent > 0;
       },
       holdUnsent: (bytes: number) => (unsent += bytes),
-      holdUntold() {},
+      holdPending() {},
       holdShared() {},
     },
     sendHeaders() {},

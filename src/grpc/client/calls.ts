@@ -87,7 +87,8 @@ export abstract class ClientCallStream extends Stream implements ClientCall {
       this.#status = head;
       return this.receiveEnd();
     }
-    if (this.headers !== null) return this.giveUp(Status.INTERNAL, 'headers came twice');
+    if (this.headers !== null)
+      return this.giveUp(Status.INTERNAL, 'received response headers twice');
     this.headers = head.metadata;
     this.encoding = head.encoding;
     this.headersArrived();

@@ -140,14 +140,14 @@ export class GrpcChannel implements ClientHost {
     const keepAlive = new KeepAlive(
       {
         isAwaited: () => connection.streams.size > 0,
-        ask: () => connection.ping(),
+        ping: () => connection.ping(),
         giveUp: () => void socket.destroy(new Error('the server does not answer any more')),
       },
       options.keepAliveMs ?? KEEP_ALIVE_MS,
     );
     const events: LinkEvents = {
       receive: chunk => {
-        keepAlive.heard();
+        keepAlive.dataReceived();
         connection.receive(chunk);
       },
       drained: () => connection.drained(),
@@ -167,7 +167,8 @@ export class GrpcChannel implements ClientHost {
   #describeLoss(error: Error | null, isSecure: boolean): string {
     // OpenSSL's errors have a readable `reason`; their message has file names and line numbers.
     const { code = '', reason } = (error ?? {}) as { code?: string; reason?: string };
-    const what = LOSS_WORDS[code] ?? reason ?? error?.message ?? 'connection closed by the server';
+    const what =
+      CONNECTION_ERROR_TEXTS[code] ?? reason ?? error?.message ?? 'connection closed by the server';
     if (this.#isReady) return 'lost the connection to ' + this.address + ': ' + what;
     // Node's TLS server refuses a client certificate by closing the connection, without an alert.
     const mayBeRefused = error === null && isSecure;
@@ -179,7 +180,7 @@ export class GrpcChannel implements ClientHost {
 const UNTRUSTED_SERVER =
   "the server's certificate is not from a trusted CA, or an intermediate CA of its chain is missing";
 
-const LOSS_WORDS: Readonly<Record<string, string>> = {
+const CONNECTION_ERROR_TEXTS: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'connection refused',
   ECONNRESET: 'connection reset by the server',
   ENOTFOUND: 'no such host',

@@ -99,7 +99,10 @@ export class ClientConnection extends Connection {
     }
     if (this.#pending.size >= this.#host.pendingCallsMax) {
       this.#host.timer.remove(call);
-      return call.refused(Status.RESOURCE_EXHAUSTED, 'too many calls wait for the connection');
+      return call.refused(
+        Status.RESOURCE_EXHAUSTED,
+        'too many calls are waiting for the connection',
+      );
     }
     this.#pending.add(call);
   }
@@ -108,16 +111,16 @@ export class ClientConnection extends Connection {
   forget(call: ClientCallStream): void {
     this.#pending.delete(call);
     if (call.wheelSlot >= 0) this.#host.timer.remove(call);
-    this.#tellIfIdle();
+    this.#reportIfIdle();
   }
 
-  #tellIfIdle(): void {
+  #reportIfIdle(): void {
     if (this.streams.size === 0 && this.#pending.size === 0) this.#host.connectionBusy(false);
   }
 
   #start(call: ClientCallStream): void {
     if (this.#nextId > STREAM_ID_MAX) {
-      this.#stopNew('the connection has used up its stream numbers');
+      this.#stopAcceptingCalls('the connection has used up its stream numbers');
       return this.#refuse(call, 'the connection has used up its stream numbers');
     }
     const id = this.#nextId;
@@ -158,7 +161,7 @@ export class ClientConnection extends Connection {
     this.sendWindow -= size;
     call.sendWindow -= size;
     call.localClosed = true;
-    this.touch();
+    this.scheduleFlush();
     return true;
   }
 
@@ -204,7 +207,7 @@ export class ClientConnection extends Connection {
   protected override goawayReceived(lastStreamId: number, code: number, text: string): void {
     const reason = 'the server is going away' + (text === '' ? '' : ': ' + text);
     const why = code === ErrorCode.NO_ERROR ? reason : reason + ' (HTTP/2 code ' + code + ')';
-    this.#stopNew(why);
+    this.#stopAcceptingCalls(why);
     for (const stream of [...this.streams.values()]) {
       if (stream.id <= lastStreamId) continue;
       this.dropStream(stream);
@@ -213,7 +216,7 @@ export class ClientConnection extends Connection {
     if (this.streams.size === 0) this.finish(why);
   }
 
-  #stopNew(why: string): void {
+  #stopAcceptingCalls(why: string): void {
     if (this.#closing !== null) return;
     this.#closing = why;
     for (const call of [...this.#pending]) this.#refuse(call, why);
@@ -222,7 +225,7 @@ export class ClientConnection extends Connection {
 
   /** Lets running calls end, then closes. */
   closeWhenIdle(why: string): void {
-    this.#stopNew(why);
+    this.#stopAcceptingCalls(why);
     if (this.streams.size === 0) this.finish(why);
   }
 
@@ -230,12 +233,12 @@ export class ClientConnection extends Connection {
     if (stream.wheelSlot >= 0) this.#host.timer.remove(stream);
     if (this.closed) return;
     if (this.#pending.size > 0) this.#startPending();
-    this.#tellIfIdle();
+    this.#reportIfIdle();
     if (this.#closing !== null && this.streams.size === 0) this.finish(this.#closing);
   }
 
   protected override connectionOver(why: string): void {
-    this.#stopNew(why);
+    this.#stopAcceptingCalls(why);
   }
 
   protected override isIdle(id: number): boolean {

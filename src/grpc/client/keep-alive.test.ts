@@ -11,11 +11,11 @@ let keepAlive: KeepAlive;
 beforeEach(() => {
   vi.useFakeTimers();
   [asked, givenUp, isAwaited, isAlive] = [0, 0, true, true];
-  const ask = () => {
+  const ping = () => {
     asked += 1;
-    if (isAlive) keepAlive.heard();
+    if (isAlive) keepAlive.dataReceived();
   };
-  const peer = { isAwaited: () => isAwaited, ask, giveUp: () => void (givenUp += 1) };
+  const peer = { isAwaited: () => isAwaited, ping, giveUp: () => void (givenUp += 1) };
   keepAlive = new KeepAlive(peer, INTERVAL_MS);
 });
 afterEach(() => {

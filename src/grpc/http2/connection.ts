@@ -21,7 +21,7 @@ import {
 import { HeaderBlockBuffer } from './header-block-buffer.ts';
 import type { Link, LinkEvents } from './link.ts';
 import { frameBytes, PartialFrame } from './partial-frame.ts';
-import { PingAnswers } from './ping-answers.ts';
+import { PingPacer } from './ping-pacer.ts';
 import { readSettings, type SettingsChange } from './settings.ts';
 import type { Stream } from './stream.ts';
 import { UnfinishedMessages } from './unfinished-messages.ts';
@@ -49,7 +49,7 @@ export abstract class Connection extends FrameWriter implements LinkEvents {
   /** Bytes of outgoing messages that are being assembled, or are waiting for flow control. */
   unsentBytes = 0;
   /** Bytes of data that streams have not yet turned into messages. */
-  untoldBytes = 0;
+  pendingStreamBytes = 0;
   /** Bytes that this connection's streams share with those of other connections. */
   sharedBytes = 0;
   bytesIn = 0;
@@ -61,9 +61,7 @@ export abstract class Connection extends FrameWriter implements LinkEvents {
   /** The part of `unsentBytes` that is buffered in the socket. */
   #socketBytes = 0;
   readonly #partial = new PartialFrame();
-  readonly #pings = new PingAnswers(payload =>
-    this.writeFrame(FrameType.PING, Flag.ACK, 0, payload),
-  );
+  readonly #pings = new PingPacer(payload => this.writeFrame(FrameType.PING, Flag.ACK, 0, payload));
   #sawSettings = false;
   /** A header block in pieces: until its END_HEADERS no other frame may come (§6.10). */
   #block: HeaderBlockBuffer | null = null;
@@ -110,8 +108,8 @@ export abstract class Connection extends FrameWriter implements LinkEvents {
     this.heldChanged(bytes);
   }
 
-  holdUntold(bytes: number): void {
-    this.untoldBytes += bytes;
+  holdPending(bytes: number): void {
+    this.pendingStreamBytes += bytes;
     this.heldChanged(bytes);
   }
 
@@ -423,19 +421,19 @@ export abstract class Connection extends FrameWriter implements LinkEvents {
     this.#remove(stream);
   }
 
-  protected forgive(id: number): void {
+  protected ignoreLateFrames(id: number): void {
     if (this.#resetIds.size >= RESET_IDS_MAX) {
       this.#resetIds.delete(this.#resetIds.values().next().value!);
     }
     this.#resetIds.add(id);
   }
 
-  protected isForgiven(id: number): boolean {
+  protected ignoresLateFrames(id: number): boolean {
     return this.#resetIds.has(id);
   }
 
   #resetId(id: number, code: ErrorCode): void {
-    this.forgive(id);
+    this.ignoreLateFrames(id);
     this.writeRst(id, code);
   }
 

@@ -26,7 +26,7 @@ export class FloodGuard {
     if (this.#left >= 0) return;
     const now = this.#nowMs();
     if (now - this.#refilledAtMs < this.#refillMs) {
-      throw new ConnectionError(ErrorCode.ENHANCE_YOUR_CALM, 'too many frames without work');
+      throw new ConnectionError(ErrorCode.ENHANCE_YOUR_CALM, 'too many control or empty frames');
     }
     this.#refilledAtMs = now;
     this.#left = this.#max;

@@ -56,7 +56,7 @@ export abstract class FrameWriter {
     const body = writeFrameHeader(this.out.bytes, at, payload.length, type, flags, id);
     this.out.bytes.set(payload, body);
     this.out.commit(body + payload.length);
-    this.touch();
+    this.scheduleFlush();
   }
 
   writeRst(id: number, code: ErrorCode): void {
@@ -94,7 +94,7 @@ export abstract class FrameWriter {
   }
 
   /** Schedules a flush for the end of this turn, or flushes now if there is a lot of output. */
-  touch(): void {
+  scheduleFlush(): void {
     if (this.out.length > FLUSH_BYTES) return this.flush();
     if (this.#dirty) return;
     this.#dirty = true;

@@ -239,7 +239,7 @@ export abstract class Stream implements Timed {
       connection.out.commit(writeMessage(out, body, message));
       connection.sendWindow -= size;
       this.sendWindow -= size;
-      connection.touch();
+      connection.scheduleFlush();
       return true;
     }
     if (this.queuedBytes > connection.limits.sendQueueBytesMax * BACKLOG_FACTOR) {
@@ -339,7 +339,7 @@ export abstract class Stream implements Timed {
     this.sendWindow -= size;
     this.queuedBytes -= size;
     connection.holdUnsent(-size);
-    connection.touch();
+    connection.scheduleFlush();
     if (ends) this.#closeLocal();
   }
 

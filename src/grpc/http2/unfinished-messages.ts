@@ -4,7 +4,7 @@
 import type { Stream } from './stream.ts';
 
 export class UnfinishedMessages {
-  readonly #easyBytes: number;
+  readonly #throttleBytes: number;
   readonly #open: ReadonlyMap<number, Stream>;
   /** The streams whose window updates are delayed until earlier messages complete, in order. */
   readonly #waiting = new Set<Stream>();
@@ -12,21 +12,21 @@ export class UnfinishedMessages {
   wholeBytes = 0;
 
   /** @param throttleBytes No message is delayed while the connection holds fewer bytes than this. */
-  constructor(easyBytes: number, open: ReadonlyMap<number, Stream>) {
-    this.#easyBytes = easyBytes;
+  constructor(throttleBytes: number, open: ReadonlyMap<number, Stream>) {
+    this.#throttleBytes = throttleBytes;
     this.#open = open;
   }
 
   mustWait(stream: Stream, heldBytes: number): boolean {
-    if (heldBytes <= this.#easyBytes) return false;
+    if (heldBytes <= this.#throttleBytes) return false;
     this.#waiting.add(stream);
-    return this.wholeBytes > this.#easyBytes || this.#waiting.values().next().value !== stream;
+    return this.wholeBytes > this.#throttleBytes || this.#waiting.values().next().value !== stream;
   }
 
   /** Gives window to the streams that may go on, now that `heldBytes` are left on the connection. */
   creditNext(heldBytes: number): void {
-    if (this.#waiting.size === 0 || this.wholeBytes > this.#easyBytes) return;
-    const hasRoom = heldBytes <= this.#easyBytes;
+    if (this.#waiting.size === 0 || this.wholeBytes > this.#throttleBytes) return;
+    const hasRoom = heldBytes <= this.#throttleBytes;
     for (const stream of this.#waiting) {
       const isOpen = !stream.remoteClosed && this.#open.has(stream.id);
       if (isOpen) stream.creditNow();

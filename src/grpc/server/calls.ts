@@ -80,16 +80,16 @@ export abstract class ServerStream extends Stream implements ServerCall {
 
   override expire(): void {
     if (this.ended) return this.connection.resetStream(this, ErrorCode.CANCEL);
-    this.breakOff(Status.DEADLINE_EXCEEDED, 'context deadline exceeded');
+    this.abortCall(Status.DEADLINE_EXCEEDED, 'context deadline exceeded');
   }
 
   /** Aborts the call without the handler's involvement: the client gets the status, and the handler gets `onCancel`. */
-  breakOff(code: StatusCode, message: string): void {
+  abortCall(code: StatusCode, message: string): void {
     if (this.ended) return;
     const onCancel = this.onCancel;
     this.cancelled = true;
     this.fail(code, message);
-    this.#tell(onCancel);
+    this.#notifyCancel(onCancel);
   }
 
   override wasReset(_code: number, _byPeer: boolean): void {
@@ -101,7 +101,7 @@ export abstract class ServerStream extends Stream implements ServerCall {
   }
 
   protected override receiveFailed(error: StatusError): void {
-    this.breakOff(error.code, error.message);
+    this.abortCall(error.code, error.message);
   }
 
   protected override drainReached(): void {
@@ -139,10 +139,10 @@ export abstract class ServerStream extends Stream implements ServerCall {
     const onCancel = this.onCancel;
     this.cancelled = true;
     this.markEnded(Status.CANCELLED);
-    this.#tell(onCancel);
+    this.#notifyCancel(onCancel);
   }
 
-  #tell(onCancel: ((call: ServerCall) => void) | null): void {
+  #notifyCancel(onCancel: ((call: ServerCall) => void) | null): void {
     if (onCancel !== null) this.guard(() => onCancel(this));
   }
 }

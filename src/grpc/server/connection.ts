@@ -63,14 +63,14 @@ export class ServerConnection extends Connection {
   readonly #host: ServerHost;
   readonly #heads: HeadCache<RequestHead>;
   /** The timeout for the client's SETTINGS. */
-  readonly #greeting = new Deadline(() => {
-    this.abort(ErrorCode.SETTINGS_TIMEOUT, 'no SETTINGS came');
+  readonly #settingsDeadline = new Deadline(() => {
+    this.abort(ErrorCode.SETTINGS_TIMEOUT, 'timed out waiting for SETTINGS');
   });
   /** The timeout for the end of a header block. */
-  readonly #blockEnd = new Deadline(() => {
+  readonly #headerBlockDeadline = new Deadline(() => {
     // While the socket is congested we don't read, so the end may have arrived unseen.
     if (this.congested) this.blockBegun();
-    else this.abort(ErrorCode.ENHANCE_YOUR_CALM, 'a header block did not end');
+    else this.abort(ErrorCode.ENHANCE_YOUR_CALM, 'timed out waiting for the end of a header block');
   });
   #prefaceBytes = 0;
   #lastId = 0;
@@ -90,13 +90,13 @@ export class ServerConnection extends Connection {
     this.#host = host;
     const decoder = new HpackDecoder(host.limits.headerListBytesMax);
     this.#heads = new HeadCache(decoder, fields => readRequestHead(fields, host.methods));
-    this.#greet();
-    host.timer.add(this.#greeting, host.limits.handshakeMs);
+    this.#sendSettings();
+    host.timer.add(this.#settingsDeadline, host.limits.handshakeMs);
   }
 
   /** The total bytes that the server holds for this client. */
   get keptBytes(): number {
-    return this.heldBytes + this.unsentBytes + this.untoldBytes + this.sharedBytes;
+    return this.heldBytes + this.unsentBytes + this.pendingStreamBytes + this.sharedBytes;
   }
 
   get isHeldUp(): boolean {
@@ -108,12 +108,15 @@ export class ServerConnection extends Connection {
   }
 
   /** Disconnects this client because it holds the most memory while the server is over its limit. */
-  turnOut(): void {
-    this.abort(ErrorCode.ENHANCE_YOUR_CALM, 'this client leaves too much unread or unfinished');
+  evict(): void {
+    this.abort(
+      ErrorCode.ENHANCE_YOUR_CALM,
+      'this client holds too much memory in unread responses or unfinished requests',
+    );
   }
 
   /** Sends SETTINGS without waiting for the client, because Go clients wait for them before their first call. */
-  #greet(): void {
+  #sendSettings(): void {
     const limits = this.#host.limits;
     const settings = settingsPayload([
       [Setting.MAX_CONCURRENT_STREAMS, limits.concurrentStreamsMax],
@@ -152,7 +155,7 @@ export class ServerConnection extends Connection {
     if (known !== undefined) return this.#trailers(known, endStream);
     if ((id & 1) === 0) throw new ConnectionError(ErrorCode.PROTOCOL_ERROR, 'even stream number');
     if (id <= this.#lastId) {
-      if (this.isForgiven(id)) return;
+      if (this.ignoresLateFrames(id)) return;
       throw new ConnectionError(ErrorCode.STREAM_CLOSED, 'HEADERS on a closed stream');
     }
     this.#lastId = id;
@@ -160,11 +163,11 @@ export class ServerConnection extends Connection {
   }
 
   protected override blockBegun(): void {
-    this.#host.timer.add(this.#blockEnd, this.#host.limits.handshakeMs);
+    this.#host.timer.add(this.#headerBlockDeadline, this.#host.limits.handshakeMs);
   }
 
   protected override blockEnded(): void {
-    this.#host.timer.remove(this.#blockEnd);
+    this.#host.timer.remove(this.#headerBlockDeadline);
   }
 
   #trailers(stream: Stream, endStream: boolean): void {
@@ -179,9 +182,9 @@ export class ServerConnection extends Connection {
     // A refused call still costs work, so the connection is charged for it.
     if (isFull) this.chargeIdle(REFUSED_COST);
     if (this.#drain === 'final' || isFull) {
-      return this.#turnAway(id, ErrorCode.REFUSED_STREAM);
+      return this.#resetRequest(id, ErrorCode.REFUSED_STREAM);
     }
-    if (head.malformed) return this.#turnAway(id, ErrorCode.PROTOCOL_ERROR);
+    if (head.malformed) return this.#resetRequest(id, ErrorCode.PROTOCOL_ERROR);
     const openBytes = CALL_BYTES + (blockBytes > SHARED_BLOCK_BYTES_MAX ? 2 * blockBytes : 0);
     const call = this.#callFor(id, head, openBytes);
     if (call === null) return this.#refuse(id, endStream, head);
@@ -206,8 +209,8 @@ export class ServerConnection extends Connection {
     return new HttpCall(this, id, head, http2, openBytes);
   }
 
-  #turnAway(id: number, code: ErrorCode): void {
-    this.forgive(id);
+  #resetRequest(id: number, code: ErrorCode): void {
+    this.ignoreLateFrames(id);
     this.writeRst(id, code);
   }
 
@@ -219,7 +222,7 @@ export class ServerConnection extends Connection {
       head.method.started += 1;
       head.method.handled[refusal.code]! += 1;
     }
-    if (!endStream) this.#turnAway(id, ErrorCode.NO_ERROR);
+    if (!endStream) this.#resetRequest(id, ErrorCode.NO_ERROR);
   }
 
   protected override isIdle(id: number): boolean {
@@ -297,7 +300,7 @@ export class ServerConnection extends Connection {
     this.#warm = true;
     call.localClosed = true;
     this.streamSent(call);
-    this.touch();
+    this.scheduleFlush();
   }
 
   #putHeaders(out: Uint8Array, at: number, id: number): number {
@@ -317,7 +320,7 @@ export class ServerConnection extends Connection {
   }
 
   protected override settingsReceived(change: SettingsChange): void {
-    this.#host.timer.remove(this.#greeting);
+    this.#host.timer.remove(this.#settingsDeadline);
     if (change.headerTableBytes === undefined) return;
     if (change.headerTableBytes >= DEFAULT_TABLE_BYTES || !this.#mayIndex) return;
     this.#mayIndex = false;
@@ -327,7 +330,7 @@ export class ServerConnection extends Connection {
 
   /** The answer was complete before the request: the rest of it is not wanted (RFC 9113 §8.1). */
   protected override sentBeforeEnd(stream: Stream): void {
-    this.#turnAway(stream.id, ErrorCode.NO_ERROR);
+    this.#resetRequest(stream.id, ErrorCode.NO_ERROR);
     this.dropStream(stream);
   }
 
@@ -355,7 +358,7 @@ export class ServerConnection extends Connection {
   shutDown(): void {
     if (this.closed) return;
     for (const stream of [...this.streams.values()]) {
-      (stream as ServerStream).breakOff(Status.UNAVAILABLE, 'server is shutting down');
+      (stream as ServerStream).abortCall(Status.UNAVAILABLE, 'server is shutting down');
     }
     this.writeGoaway(this.#lastId, ErrorCode.NO_ERROR, 'server is shutting down');
     this.finish('server is shutting down');
@@ -376,7 +379,7 @@ export class ServerConnection extends Connection {
   }
 
   protected override connectionOver(_why: string): void {
-    this.#host.timer.remove(this.#greeting);
+    this.#host.timer.remove(this.#settingsDeadline);
     this.#host.connectionClosed(this);
   }
 

@@ -9,21 +9,36 @@
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
-import type { CallerConnection, CallTimes, ServerStats } from '../calls.ts';
+import type { CallerConnection, CallTimes, Handlers, ServerStats } from '../calls.ts';
 import { DeadlineTimer, type Timed } from '../deadline-wheel.ts';
 import { FlushQueue } from '../http2/flush-queue.ts';
 import { HeldBytes } from '../http2/held-bytes.ts';
 import { attachSocket, socketLink } from '../http2/link.ts';
 import { type Protocol, sniffProtocol } from '../http2/sniff.ts';
-import { DEFAULT_LIMITS, type GrpcServerOptions, type ServerLimits } from '../options.ts';
+import { DEFAULT_LIMITS, type ServerLimits } from '../options.ts';
 import { ServerConnection, type ServerHost } from './connection.ts';
 import type { HttpClient, HttpHandler } from './http-call.ts';
 import { MethodTable } from './methods.ts';
 
 const KEEP_ALIVE_MS = 60_000;
-const RELIEF_MS = 50;
+const EVICTION_INTERVAL_MS = 50;
 /** The default memory limit for all clients, unless the `held` option supplies an account. */
 const HELD_BYTES_MAX = 1024 * 1024 * 1024;
+
+export interface GrpcServerOptions {
+  readonly handlers: Handlers;
+  readonly limits?: Partial<ServerLimits>;
+  /** The memory account for all clients. It can be shared with other servers in the process. */
+  readonly held?: HeldBytes;
+  readonly flusher?: FlushQueue;
+  /** Takes sockets that speak HTTP/1.x, their first bytes put back. Without it they are closed. */
+  readonly http1?: (socket: Duplex) => void;
+  /** Takes requests over HTTP/2 that are not gRPC. Without it they are refused. */
+  readonly http2?: HttpHandler;
+  readonly times?: CallTimes;
+  /** Called when a handler throws something other than a StatusError. The client gets INTERNAL. */
+  readonly onHandlerError?: (error: unknown, path: string) => void;
+}
 
 export interface AcceptOptions {
   /** `address:port` for handlers and logs; by default the socket's own. */
@@ -61,7 +76,7 @@ class SocketServer implements GrpcServer, ServerHost {
   /** Sockets whose protocol is not known yet. */
   readonly #undecided = new Set<Sniffer>();
   readonly #held: HeldBytes;
-  #isRelieving = false;
+  #isEvicting = false;
   #connectionsTotal = 0;
   /** The byte counts of closed connections. */
   #bytesIn = 0;
@@ -176,25 +191,25 @@ class SocketServer implements GrpcServer, ServerHost {
 
   heldChanged(bytes: number): void {
     this.#held.add(bytes);
-    if (bytes <= 0 || !this.#held.isExceeded || this.#isRelieving) return;
-    this.#isRelieving = true;
+    if (bytes <= 0 || !this.#held.isExceeded || this.#isEvicting) return;
+    this.#isEvicting = true;
     // Deferred, because the connection may be in the middle of a frame.
-    setImmediate(() => this.#relieve());
+    setImmediate(() => this.#evictLargest());
   }
 
   /** Closes the connection that holds the most bytes, so that the others are served. */
-  #relieve(): void {
-    this.#isRelieving = false;
+  #evictLargest(): void {
+    this.#isEvicting = false;
     if (!this.#held.isExceeded) return;
     let largest: ServerConnection | null = null;
     for (const connection of this.#connections) {
       if (connection.keptBytes > (largest?.keptBytes ?? 0)) largest = connection;
     }
     if (largest === null) return;
-    largest.turnOut();
+    largest.evict();
     // Its pending responses are freed over the next turns. Wait for that before disconnecting another client.
-    this.#isRelieving = true;
-    setTimeout(() => this.#relieve(), RELIEF_MS).unref();
+    this.#isEvicting = true;
+    setTimeout(() => this.#evictLargest(), EVICTION_INTERVAL_MS).unref();
   }
 
   handlerThrew(error: unknown, path: string): void {

@@ -1,12 +1,12 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { PingAnswers } from './ping-answers.ts';
+import { PingPacer } from './ping-pacer.ts';
 
 let answers: number[];
-let pings: PingAnswers;
+let pings: PingPacer;
 beforeEach(() => {
   vi.useFakeTimers();
   answers = [];
-  pings = new PingAnswers(payload => answers.push(payload[0]!));
+  pings = new PingPacer(payload => answers.push(payload[0]!));
 });
 afterEach(() => void vi.useRealTimers());
 

@@ -5,7 +5,7 @@ const PACE_MS = 10;
 /** The number of rapid pings that are answered at once. A new connection uses them to size its window. */
 const PROMPT_PINGS = 16;
 
-export class PingAnswers {
+export class PingPacer {
   readonly #answer: (payload: Uint8Array) => void;
   #held: Uint8Array | null = null;
   #timer: NodeJS.Timeout | undefined;

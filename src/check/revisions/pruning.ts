@@ -1,23 +1,23 @@
-// What keeps the choice among writes of unknown outcome from exploding: writes that nothing tells
-// apart count as one, and a situation that led nowhere is not entered a second time.
+// Prunes the search among writes of unknown outcome: indistinguishable writes are tried only once, and a search state
+// that led to a dead end is not entered again.
 
 import type { KvOperation, KvRequest } from '../kv-history.ts';
 import type { Plan } from './plan.ts';
 import type { RevisionStore } from './store.ts';
 import { touchedSpans } from './unknown.ts';
 
-/** Beyond this, dead ends are not remembered: slower, never wrong. */
+/** The most dead ends that are remembered. Beyond that the search is slower, but still correct. */
 const DEAD_ENDS_MAX = 200_000;
 const KEYS_MAX = 1000;
 
-/** What the future depends on besides the store and the writes used. */
-export interface Situation {
+/** The search state, apart from the store's content. */
+export interface SearchState {
   readonly item: number;
-  /** The revision that wants a maker. */
+  /** The revision for which a writer is being chosen. */
   readonly revision: number;
   readonly time: number;
   readonly writeTime: number;
-  /** By place in the plan: -1 if the write is not used. */
+  /** By position in the plan's unknown writes: the level that uses the write, or -1. */
   readonly usedBy: Int32Array;
 }
 
@@ -26,7 +26,7 @@ export class DeadEnds {
   readonly #store: RevisionStore;
   readonly #kinds: Int32Array;
   readonly #showsValues: boolean;
-  /** The keys that an unknown write may have changed: all others are what the answers say. */
+  /** The keys that a write of unknown outcome may have changed. The responses determine all other keys. */
   readonly #keys: readonly number[];
   readonly #known = new Set<string>();
 
@@ -48,10 +48,10 @@ export class DeadEnds {
     this.#keys = [...ids].sort((a, b) => a - b);
   }
 
-  /** Null when it would cost too much to name the situation. */
-  nameOf(situation: Situation): string | null {
+  /** Returns a memo key for the search state, or null if computing it would cost too much. */
+  nameOf(searchState: SearchState): string | null {
     if (this.#keys.length > KEYS_MAX) return null;
-    const { item, revision, time, writeTime, usedBy } = situation;
+    const { item, revision, time, writeTime, usedBy } = searchState;
     const counts = new Map<number, number>();
     for (let u = 0; u < usedBy.length; u++) {
       if (usedBy[u] !== -1) counts.set(this.#kinds[u]!, (counts.get(this.#kinds[u]!) ?? 0) + 1);
@@ -69,27 +69,25 @@ export class DeadEnds {
     if (name !== null && this.#known.size < DEAD_ENDS_MAX) this.#known.add(name);
   }
 
-  // Where the maker of a revision answered, the revision tells the value; where nobody saw the value,
-  // it makes no difference.
+  // Describes a key's state. The value is omitted if its revision determines it, or if no client observed it.
   #describe(id: number): string {
     const kv = this.#store.get(id);
     if (kv === null) return '';
     const { modRevision, createRevision, version, lease, value } = kv;
-    const shown = this.#showsValues || this.#plan.makers.has(modRevision);
+    const shown = this.#showsValues || this.#plan.writersOfHole.has(modRevision);
     return `${modRevision},${createRevision},${version},${lease ?? 0}${shown ? JSON.stringify(value) : ''}`;
   }
 }
 
 /**
- * A number for each write of unknown outcome, equal for those that no answer tells apart: they do the
- * same but for values, and nobody saw those. Any order that has one of them where another could be
- * has a twin with the two exchanged, so trying one of each is enough.
+ * Assigns each write of unknown outcome a class number. Writes share a class if they differ only in values that no
+ * client observed. Exchanging two such writes turns one valid order into another, so trying one per class is enough.
  */
 export function indistinguishable(history: readonly KvOperation[], plan: Plan): Int32Array {
   const numbers = new Map<string, number>();
   const kinds = new Int32Array(plan.unknown.length);
   if (kinds.length === 0) return kinds;
-  const seen = new Set([...plan.makers.values()].flat());
+  const seen = new Set([...plan.writersOfHole.values()].flat());
   const compared = anyValueCompared(history);
   for (let u = 0; u < kinds.length; u++) {
     const hidden = !compared && !seen.has(u);

@@ -289,7 +289,7 @@ describe('a node', () => {
       [{ clusterId: 'a' }, 'clusterId is "a", but must be a positive integer'],
       [{ join: 'false' }, 'join is "false", but must be true or false'],
       [{ thread: 'yes' }, 'thread is "yes", but must be true, false'],
-      [{ logger: 'console' }, 'logger is "console", but must be console'],
+      [{ logger: 'console' }, 'logger is "console", but must be an object like console'],
     ];
     for (const [options, message] of wrong) {
       const made = createNode({ ...all, ...options } as never);

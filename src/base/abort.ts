@@ -3,7 +3,7 @@
 // from AbortSignal.any() in memory while it has one.
 
 interface Waiters {
-  readonly told: Set<() => void>;
+  readonly callbacks: Set<() => void>;
   readonly listener: () => void;
 }
 
@@ -14,15 +14,15 @@ const waiting = new WeakMap<Signal, Waiters>();
  *
  * @returns a function that removes the callback.
  */
-export function onAbort(signal: Signal | undefined, told: () => void): () => void {
+export function onAbort(signal: Signal | undefined, callback: () => void): () => void {
   if (signal === undefined) return () => {};
-  if (signal.aborted) told();
-  else waitersOf(signal).told.add(told);
-  return () => forget(signal, told);
+  if (signal.aborted) callback();
+  else waitersOf(signal).callbacks.add(callback);
+  return () => forget(signal, callback);
 }
 
 /** A signal that is aborted as soon as one of the two is. */
-export function either(
+export function eitherSignal(
   lost: AbortSignal,
   stopped: Signal | undefined,
 ): { readonly signal: AbortSignal; readonly forget: () => void } {
@@ -39,19 +39,19 @@ export function either(
 function waitersOf(signal: Signal): Waiters {
   const known = waiting.get(signal);
   if (known !== undefined) return known;
-  const told = new Set<() => void>();
+  const callbacks = new Set<() => void>();
   const listener = () => {
-    for (const one of [...told]) one();
+    for (const one of [...callbacks]) one();
   };
   signal.addEventListener('abort', listener);
-  const waiters = { told, listener };
+  const waiters = { callbacks, listener };
   waiting.set(signal, waiters);
   return waiters;
 }
 
-function forget(signal: Signal, told: () => void): void {
+function forget(signal: Signal, callback: () => void): void {
   const waiters = waiting.get(signal);
-  if (waiters?.told.delete(told) !== true || waiters.told.size > 0) return;
+  if (waiters?.callbacks.delete(callback) !== true || waiters.callbacks.size > 0) return;
   waiting.delete(signal);
   signal.removeEventListener('abort', waiters.listener);
 }

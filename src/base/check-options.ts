@@ -31,7 +31,7 @@ export function checkNumber(
   if (!isInRange) throw invalid(`${name} is ${value}, but must be ${wanted}.`);
 }
 
-export function wrong(name: string, value: unknown, wanted: string): KontikiError {
+export function wrongValue(name: string, value: unknown, wanted: string): KontikiError {
   return invalid(`${name} is ${inspected(value)}, but must be ${wanted}.`);
 }
 

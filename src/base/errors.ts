@@ -178,7 +178,7 @@ export function causesOf(error: unknown): Error[] {
 }
 
 /** Transient errors, after which a session retries the command under the same sequence number. */
-export const PASSING: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
+export const TRANSIENT_CODES: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'TIMEOUT',
   'LEADER_CHANGED',
   'RESULT_LOST',

@@ -22,13 +22,13 @@ type Fields = Record<string, unknown>;
  * Release 0.1 stored plain JSON, with users' keys such as `$inc` or `$ref` unescaped. One key that encode() can't have
  * written shows that the whole text is such JSON. So a new tag needs a new entry format.
  */
-const NOT_A_MARK = new TypeError('this is plain JSON');
+const NOT_A_TAG = new TypeError('this is plain JSON');
 
 /** JSON that also preserves Map, Set, Date, BigInt, bytes, `undefined` and NaN. Other values are rejected. */
 export const jsonCodec: Codec<unknown> = {
   encode(value) {
     if (value === undefined) return NO_BYTES;
-    return utf8Of(JSON.stringify(toJson(value, new Walk(Number.POSITIVE_INFINITY))));
+    return utf8Of(JSON.stringify(toJson(value, new EncodeState(Number.POSITIVE_INFINITY))));
   },
   decode(bytes) {
     if (bytes.length === 0) return undefined;
@@ -39,7 +39,7 @@ export const jsonCodec: Codec<unknown> = {
     try {
       return revive(value);
     } catch (error) {
-      if (error !== NOT_A_MARK) throw error;
+      if (error !== NOT_A_TAG) throw error;
       return JSON.parse(text);
     }
   },
@@ -51,13 +51,13 @@ export const jsonCodec: Codec<unknown> = {
  */
 export function packedJsonOf(value: unknown, bytesMax: number): Uint8Array {
   if (value === undefined) return NO_BYTES;
-  return packedUtf8Of(JSON.stringify(toJson(value, new Walk(bytesMax))));
+  return packedUtf8Of(JSON.stringify(toJson(value, new EncodeState(bytesMax))));
 }
 
 export class TooLargeError extends RangeError {}
 
 /** The state of one encoding. */
-class Walk {
+class EncodeState {
   /** The objects that contain the current value. */
   readonly within: object[] = [];
   /** A lower bound of the size of the JSON so far. */
@@ -81,7 +81,7 @@ class Walk {
 }
 
 /** Returns the value itself if JSON preserves it, otherwise a copy with tags. */
-function toJson(value: unknown, walk: Walk): unknown {
+function toJson(value: unknown, walk: EncodeState): unknown {
   switch (typeof value) {
     case 'string':
       walk.count(value.length + 2);
@@ -104,12 +104,12 @@ function toJson(value: unknown, walk: Walk): unknown {
       walk.count(1);
       return value === null ? null : objectToJson(value, walk);
     default:
-      throw refusal(value, walk.within, `a ${typeof value}`);
+      throw unsupportedValue(value, walk.within, `a ${typeof value}`);
   }
 }
 
-function objectToJson(value: object, walk: Walk): unknown {
-  if (walk.within.includes(value)) throw refusal(value, walk.within, 'a part of itself');
+function objectToJson(value: object, walk: EncodeState): unknown {
+  if (walk.within.includes(value)) throw unsupportedValue(value, walk.within, 'a part of itself');
   if (walk.within.length === DEPTH_MAX)
     throw new TypeError(`it is nested more than ${DEPTH_MAX} deep`);
   walk.within.push(value);
@@ -121,7 +121,7 @@ function objectToJson(value: object, walk: Walk): unknown {
   return json;
 }
 
-function listToJson(list: unknown[], walk: Walk): unknown[] {
+function listToJson(list: unknown[], walk: EncodeState): unknown[] {
   walk.count(list.length);
   let copy: unknown[] | null = null;
   for (let i = 0; i < list.length; i++) {
@@ -133,14 +133,14 @@ function listToJson(list: unknown[], walk: Walk): unknown[] {
   return copy ?? list;
 }
 
-function pairsToJson(map: Map<unknown, unknown>, walk: Walk): unknown[] {
+function pairsToJson(map: Map<unknown, unknown>, walk: EncodeState): unknown[] {
   walk.count('[,],'.length * map.size);
   const pairs: unknown[] = [];
   for (const [key, value] of map) pairs.push([toJson(key, walk), toJson(value, walk)]);
   return pairs;
 }
 
-function fieldsToJson(fields: Fields, walk: Walk): Fields {
+function fieldsToJson(fields: Fields, walk: EncodeState): Fields {
   const keys = Object.keys(fields);
   let copy: Fields | null = null;
   for (let i = 0; i < keys.length; i++) {
@@ -154,10 +154,10 @@ function fieldsToJson(fields: Fields, walk: Walk): Fields {
   }
   const json = copy ?? fields;
   // A user's object that looks like a tag is wrapped: `{ $set: ... }` is common in commands.
-  return isMarked(keys) ? { $plain: json } : json;
+  return isTagged(keys) ? { $plain: json } : json;
 }
 
-function kindToJson(value: object, walk: Walk): Fields {
+function kindToJson(value: object, walk: EncodeState): Fields {
   switch (kindOf(value)) {
     case 'Map':
       return { $map: pairsToJson(value as Map<unknown, unknown>, walk) };
@@ -176,7 +176,7 @@ function kindToJson(value: object, walk: Walk): Fields {
       return { $dictionary: fieldsToJson({ ...value }, walk) };
     default:
       walk.within.pop();
-      throw refusal(value, walk.within, `an instance of ${kindOf(value)}`);
+      throw unsupportedValue(value, walk.within, `an instance of ${kindOf(value)}`);
   }
 }
 
@@ -184,23 +184,23 @@ function revive(value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return value;
   if (Array.isArray(value)) return reviveList(value);
   const keys = Object.keys(value);
-  if (!isMarked(keys)) return reviveFields(value as Fields);
+  if (!isTagged(keys)) return reviveFields(value as Fields);
   const content = (value as Fields)[keys[0]!];
-  if (!isMark(keys[0]!, content)) throw NOT_A_MARK;
+  if (!isValidTag(keys[0]!, content)) throw NOT_A_TAG;
   return reviveKind(keys[0]!, content);
 }
 
 /** Whether encode() could have written this tag with this content. */
-function isMark(kind: string, content: unknown): boolean {
+function isValidTag(kind: string, content: unknown): boolean {
   switch (kind) {
     case '$undefined':
       return content === true;
     case '$number':
-      return isText(content, /^(-0|NaN|-?Infinity)$/);
+      return matchesPattern(content, /^(-0|NaN|-?Infinity)$/);
     case '$bigint':
-      return isText(content, /^-?\d+$/);
+      return matchesPattern(content, /^-?\d+$/);
     case '$date':
-      return content === null || isText(content, /^[+-]?\d+-\d\d-\d\dT[\d:]{8}\.\d{3}Z$/);
+      return content === null || matchesPattern(content, /^[+-]?\d+-\d\d-\d\dT[\d:]{8}\.\d{3}Z$/);
     case '$map':
       return (
         Array.isArray(content) && content.every(pair => Array.isArray(pair) && pair.length === 2)
@@ -215,11 +215,11 @@ function isMark(kind: string, content: unknown): boolean {
     case '$dictionary':
       return isFields(content);
     default:
-      return kind === '$plain' && isFields(content) && isMarked(Object.keys(content));
+      return kind === '$plain' && isFields(content) && isTagged(Object.keys(content));
   }
 }
 
-function isText(value: unknown, form: RegExp): boolean {
+function matchesPattern(value: unknown, form: RegExp): boolean {
   return typeof value === 'string' && form.test(value);
 }
 
@@ -278,7 +278,7 @@ function setField(fields: Fields, key: string, value: unknown): void {
   else Object.defineProperty(fields, key, { value, enumerable: true, configurable: true });
 }
 
-function isMarked(keys: readonly string[]): boolean {
+function isTagged(keys: readonly string[]): boolean {
   return keys.length === 1 && keys[0]!.startsWith('$');
 }
 
@@ -299,7 +299,7 @@ function kindOf(value: object): string {
   return isBuiltIn ? name : `the class ${name}`;
 }
 
-function refusal(value: unknown, within: readonly object[], what: string): TypeError {
+function unsupportedValue(value: unknown, within: readonly object[], what: string): TypeError {
   const steps = [...within, value].slice(1);
   const place = steps.map((step, i) => stepTo(within[i]!, step)).join('');
   const text = place === '' ? `it is ${what}` : `${place} is ${what}`;
@@ -317,7 +317,7 @@ function stepTo(parent: object, child: unknown): string {
   return `.${Object.keys(parent).find(key => (parent as Fields)[key] === child)}`;
 }
 
-function toBase64(bytes: Uint8Array, walk: Walk): string {
+function toBase64(bytes: Uint8Array, walk: EncodeState): string {
   walk.count('{"$bytes":""'.length + (bytes.length * 4) / 3);
   let text = '';
   for (let at = 0; at < bytes.length; at += BASE64_BYTES_AT_ONCE) {

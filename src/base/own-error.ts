@@ -3,14 +3,14 @@
 
 import { KontikiError } from './errors.ts';
 
-const told = new WeakSet<KontikiError>();
+const handedOut = new WeakSet<KontikiError>();
 
 /** The error itself for the first call, and a copy for each later one. */
 export function ownError<E>(error: E): E | KontikiError {
   // Other errors come from the caller's own code, and keep their identity.
   if (!(error instanceof KontikiError) || error.constructor !== KontikiError) return error;
-  if (told.has(error)) return copyOf(error);
-  told.add(error);
+  if (handedOut.has(error)) return copyOf(error);
+  handedOut.add(error);
   return error;
 }
 

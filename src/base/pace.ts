@@ -4,31 +4,31 @@
 import type { Clock } from './clock.ts';
 
 const SLICE_MS = 2;
-const PIECES_A_TURN = 8;
+const STEPS_PER_TURN = 8;
 
 type Turns = Pick<Clock, 'now' | 'endOfTurn'>;
 
 export class Pace {
   readonly #clock: Turns;
-  readonly #piecesATurn: number;
-  #pieces = 0;
+  readonly #stepsPerTurn: number;
+  #steps = 0;
   #startedAt: number;
 
-  constructor(clock: Turns, piecesATurn = PIECES_A_TURN) {
-    this.#piecesATurn = piecesATurn;
+  constructor(clock: Turns, stepsPerTurn = STEPS_PER_TURN) {
+    this.#stepsPerTurn = stepsPerTurn;
     this.#clock = clock;
     this.#startedAt = clock.now();
   }
 
   /** Counts one step, and returns whether the caller should await turn() before the next. */
   get isDue(): boolean {
-    this.#pieces += 1;
-    return this.#pieces >= this.#piecesATurn || this.#clock.now() - this.#startedAt >= SLICE_MS;
+    this.#steps += 1;
+    return this.#steps >= this.#stepsPerTurn || this.#clock.now() - this.#startedAt >= SLICE_MS;
   }
 
   async turn(): Promise<void> {
     await new Promise<void>(resolve => this.#clock.endOfTurn(resolve));
-    this.#pieces = 0;
+    this.#steps = 0;
     this.#startedAt = this.#clock.now();
   }
 }
@@ -61,23 +61,23 @@ export async function mapPaced<T, R>(
 /** Limits how many tasks may continue in one event loop turn. Waiting tasks continue in arrival order. */
 export class Turnstile {
   readonly #clock: Turns;
-  readonly #tasksATurn: number;
+  readonly #tasksPerTurn: number;
   readonly #waiting: (() => void)[] = [];
   #passed = 0;
 
-  constructor(clock: Turns, tasksATurn: number) {
+  constructor(clock: Turns, tasksPerTurn: number) {
     this.#clock = clock;
-    this.#tasksATurn = tasksATurn;
+    this.#tasksPerTurn = tasksPerTurn;
   }
 
   async pass(): Promise<void> {
-    if (this.#passed++ < this.#tasksATurn) return;
+    if (this.#passed++ < this.#tasksPerTurn) return;
     if (this.#waiting.length === 0) this.#clock.endOfTurn(() => this.#turn());
     await new Promise<void>(resolve => this.#waiting.push(resolve));
   }
 
   #turn(): void {
-    const next = this.#waiting.splice(0, this.#tasksATurn);
+    const next = this.#waiting.splice(0, this.#tasksPerTurn);
     this.#passed = next.length;
     for (const resolve of next) resolve();
     if (this.#waiting.length > 0) this.#clock.endOfTurn(() => this.#turn());

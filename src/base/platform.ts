@@ -1,7 +1,7 @@
 // The differences between operating systems and processors that matter to stored data. Tests replace
 // `process.platform` and `process.arch`, so each function reads them when it is called.
 
-const NARROW_PROCESSORS = ['arm', 'ia32', 'mips', 'mipsel', 'ppc', 's390'];
+const ARCHS_32_BIT = ['arm', 'ia32', 'mips', 'mipsel', 'ppc', 's390'];
 
 /**
  * Whether a write to a file opened with O_DSYNC survives a power cut. On macOS it may stay in the drive's
@@ -18,5 +18,5 @@ export function canSyncDirectories(): boolean {
 
 /** The size of a pointer. LMDB's page numbers and sizes have it too, so it moves the fields of LMDB's files. */
 export function wordBytes(): 4 | 8 {
-  return NARROW_PROCESSORS.includes(process.arch) ? 4 : 8;
+  return ARCHS_32_BIT.includes(process.arch) ? 4 : 8;
 }

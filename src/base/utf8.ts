@@ -5,7 +5,7 @@
 export const IN_HEAP_BYTES_MAX = 64;
 const SLAB_BYTES = 16 * 1024;
 const SLAB_CHARACTERS_MAX = 1024;
-const BYTES_A_CHARACTER_MAX = 3;
+const BYTES_PER_CHARACTER_MAX = 3;
 const ASCII_MAX = 0x7f;
 
 const encoder = new TextEncoder();
@@ -26,7 +26,7 @@ export function utf8Of(text: string): Uint8Array {
 /** Encodes text as UTF-8, possibly in a shared buffer. For bytes that are freed together, such as log entries. */
 export function packedUtf8Of(text: string): Uint8Array {
   if (text.length > SLAB_CHARACTERS_MAX) return encoder.encode(text);
-  if (free.length < BYTES_A_CHARACTER_MAX * text.length) free = new Uint8Array(SLAB_BYTES);
+  if (free.length < BYTES_PER_CHARACTER_MAX * text.length) free = new Uint8Array(SLAB_BYTES);
   const bytes = free.subarray(0, encoder.encodeInto(text, free).written);
   free = free.subarray(bytes.length);
   return bytes;

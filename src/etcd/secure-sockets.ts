@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import type { TLSSocket } from 'node:tls';
 import { type Credentials, credentialsIn } from '../tls/credentials.ts';
 import { Handshakes } from '../tls/handshakes.ts';
-import { type Reread, TlsFileError } from '../tls/reread.ts';
+import { type Reloadable, TlsFileError } from '../tls/reloadable.ts';
 import { selfSignedFiles } from '../tls/self-signed.ts';
 import {
   ConfigError,
@@ -21,7 +21,7 @@ import type { Logger } from './config/logger.ts';
 const HANDSHAKE_MS = 10_000;
 
 export class SecureSockets {
-  readonly #credentials: Reread<Credentials>;
+  readonly #credentials: Reloadable<Credentials>;
   readonly #asksForCertificate: boolean;
   readonly #logger: Logger;
   readonly #handshakes: Handshakes[] = [];
@@ -57,12 +57,12 @@ export class SecureSockets {
         offers.find(offer => protocols.includes(offer)),
     };
     const handshakes = new Handshakes(options, this.#credentials, {
-      agreed: accept,
+      secured: accept,
       failed: (why, remote) =>
         this.#logger.warn('a client was refused: the TLS handshake failed', { remote, why }),
     });
     this.#handshakes.push(handshakes);
-    return socket => handshakes.take(socket);
+    return socket => handshakes.accept(socket);
   }
 
   /** Closes the connections whose handshake has not completed. */

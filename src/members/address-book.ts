@@ -4,14 +4,14 @@
 
 import { isMember, membersOf } from '../raft/quorum.ts';
 import type { Configuration, Entry, LogIndex, NodeId } from '../raft/types.ts';
-import { givenBirth, givenCluster } from '../wire/given-identity.ts';
+import { derivedBirth, derivedCluster } from '../wire/derived-identity.ts';
 import type { KnownMember, Origin } from '../wire/introduction.ts';
-import { FORMATS_UNSAID } from '../wire/message.ts';
+import { FORMATS_DEFAULT } from '../wire/message.ts';
 
 export type ConfigEntry = Pick<Entry, 'index' | 'config' | 'data'>;
 
 /** A member's record in the address book. */
-export interface Residence {
+export interface MemberRecord {
   readonly address: string;
   /** The replica id, created with the member's data directory; 0 until the member has joined. */
   readonly birth: number;
@@ -22,21 +22,21 @@ export interface Residence {
 /**
  * A pending member: a node that the leader is to add. With a birth of 0, the first empty node with this id is accepted.
  */
-export interface Wish extends Residence {
+export interface PendingMember extends MemberRecord {
   /** Whether the node votes as soon as it has caught up. */
   readonly votes: boolean;
 }
 
 /** One version of the membership: a Raft configuration, its log index, and the record of each member. */
-export interface Page {
+export interface MembershipVersion {
   readonly index: LogIndex;
   readonly config: Configuration;
   /** The identity of the cluster; 0 before it is known. */
   readonly cluster: number;
-  readonly members: ReadonlyMap<NodeId, Residence>;
-  readonly wishes: ReadonlyMap<NodeId, Wish>;
+  readonly members: ReadonlyMap<NodeId, MemberRecord>;
+  readonly wishes: ReadonlyMap<NodeId, PendingMember>;
   /** Instances that do not replicate the log, and forward their calls to the leader. */
-  readonly guests: ReadonlyMap<NodeId, Residence>;
+  readonly guests: ReadonlyMap<NodeId, MemberRecord>;
   /** The replica from which this cluster was recovered; null for a cluster that was bootstrapped. */
   readonly origin: Origin | null;
   /** The cluster format version: the newest that members may write. All members can read it. */
@@ -45,28 +45,36 @@ export interface Page {
   readonly isGiven: boolean;
 }
 
-type Written = Pick<Page, 'cluster' | 'members' | 'wishes' | 'guests' | 'origin' | 'formats'>;
+type StoredBook = Pick<
+  MembershipVersion,
+  'cluster' | 'members' | 'wishes' | 'guests' | 'origin' | 'formats'
+>;
 type Changes<T> = ReadonlyMap<NodeId, T | null>;
 
-export const NOBODY: Configuration = { voters: [], outgoing: [], learners: [], learnersNext: [] };
+export const EMPTY_CONFIG: Configuration = {
+  voters: [],
+  outgoing: [],
+  learners: [],
+  learnersNext: [],
+};
 const NONE: ReadonlyMap<NodeId, never> = new Map<NodeId, never>();
-const BLANK: Page = {
+const BLANK: MembershipVersion = {
   index: 0,
-  config: NOBODY,
+  config: EMPTY_CONFIG,
   cluster: 0,
 
   members: NONE,
   wishes: NONE,
   guests: NONE,
   origin: null,
-  formats: FORMATS_UNSAID,
+  formats: FORMATS_DEFAULT,
   isGiven: false,
 };
 
 /** The membership versions that may still matter: the newest committed one and all after it. */
 export class AddressBook {
   readonly #clusterId: number;
-  #pages: Page[] = [BLANK];
+  #versions: MembershipVersion[] = [BLANK];
   #committedIndex: LogIndex = 0;
 
   /** @param clusterId from the settings, or 0. A cluster of the first release derives its identity from it. */
@@ -75,47 +83,48 @@ export class AddressBook {
   }
 
   /** The membership in effect: a configuration applies as soon as it is in the log (§4.1). */
-  get newest(): Page {
-    return this.#pages.at(-1)!;
+  get newest(): MembershipVersion {
+    return this.#versions.at(-1)!;
   }
 
   /** The newest membership version that no leader can overwrite. */
-  get committed(): Page {
-    let committed = this.#pages[0]!;
-    for (const page of this.#pages) if (page.index <= this.#committedIndex) committed = page;
+  get committed(): MembershipVersion {
+    let committed = this.#versions[0]!;
+    for (const membership of this.#versions)
+      if (membership.index <= this.#committedIndex) committed = membership;
     return committed;
   }
 
   /** Whether every retained membership version lists this replica. */
-  alwaysLists(id: NodeId, birth: number): boolean {
-    return this.#pages.every(page => lists(page, id, birth));
+  allVersionsList(id: NodeId, birth: number): boolean {
+    return this.#versions.every(membership => listsReplica(membership, id, birth));
   }
 
   /** Records a configuration entry appended to the log, which may overwrite uncommitted ones. */
   append({ index, config, data }: ConfigEntry): void {
-    if (config === null || index <= this.#pages[0]!.index) return;
-    while (this.#pages.length > 1 && this.newest.index >= index) this.#pages.pop();
-    this.#pages.push(nextPage(this.newest, { index, config, data }, this.#clusterId));
+    if (config === null || index <= this.#versions[0]!.index) return;
+    while (this.#versions.length > 1 && this.newest.index >= index) this.#versions.pop();
+    this.#versions.push(nextVersion(this.newest, { index, config, data }, this.#clusterId));
   }
 
   commitTo(index: LogIndex): void {
     this.#committedIndex = Math.max(this.#committedIndex, index);
-    while (this.#pages.length > 1 && this.#pages[1]!.index <= index) this.#pages.shift();
+    while (this.#versions.length > 1 && this.#versions[1]!.index <= index) this.#versions.shift();
   }
 
   /** Drops the versions after `index`: uncommitted configuration entries may have been truncated from the log. */
   truncateAfter(index: LogIndex): void {
-    while (this.#pages.length > 1 && this.newest.index > index) this.#pages.pop();
+    while (this.#versions.length > 1 && this.newest.index > index) this.#versions.pop();
   }
 
   /**
    * Replaces all versions up to this one, which comes from a snapshot or from disk. Later versions are kept: entries
    * after a snapshot may have arrived while the state was still being read.
    */
-  restore(page: ConfigEntry): void {
-    const later = this.#pages.filter(({ index }) => index > page.index);
-    this.#pages = [nextPage(BLANK, page, this.#clusterId), ...later];
-    this.#committedIndex = page.index;
+  restore(membership: ConfigEntry): void {
+    const later = this.#versions.filter(({ index }) => index > membership.index);
+    this.#versions = [nextVersion(BLANK, membership, this.#clusterId), ...later];
+    this.#committedIndex = membership.index;
   }
 }
 
@@ -124,20 +133,25 @@ export class AddressBook {
  * restores a joint configuration has to know both halves, or it would tell voters that still count that they were
  * removed.
  */
-export function bookData(
-  page: Pick<Page, 'cluster' | 'members'> & Partial<Page>,
-  members: Changes<Residence> = NONE,
-  wishes: Changes<Wish> = NONE,
+export function encodeAddressBook(
+  membership: Pick<MembershipVersion, 'cluster' | 'members'> & Partial<MembershipVersion>,
+  members: Changes<MemberRecord> = NONE,
+  wishes: Changes<PendingMember> = NONE,
 ): Uint8Array {
-  const stay = [...members].filter(([, residence]) => residence !== null);
+  const stay = [...members].filter(([, record]) => record !== null);
   const book = {
-    cluster: page.cluster,
-    members: merged(page.members, new Map(stay)).map(residenceData),
-    wishes: merged(page.wishes ?? NONE, wishes).map(([id, w]) => [id, w.address, w.birth, w.votes]),
+    cluster: membership.cluster,
+    members: merged(membership.members, new Map(stay)).map(encodeRecord),
+    wishes: merged(membership.wishes ?? NONE, wishes).map(([id, w]) => [
+      id,
+      w.address,
+      w.birth,
+      w.votes,
+    ]),
     // Initial members that run different releases have to write the same bytes.
-    ...(page.guests?.size ? { guests: [...page.guests].map(residenceData) } : {}),
-    ...(page.origin ? { origin: [page.origin.birth, page.origin.index] } : {}),
-    ...((page.formats ?? 0) > FORMATS_UNSAID ? { formats: page.formats } : {}),
+    ...(membership.guests?.size ? { guests: [...membership.guests].map(encodeRecord) } : {}),
+    ...(membership.origin ? { origin: [membership.origin.birth, membership.origin.index] } : {}),
+    ...((membership.formats ?? 0) > FORMATS_DEFAULT ? { formats: membership.formats } : {}),
   };
   return new TextEncoder().encode(JSON.stringify(book));
 }
@@ -150,48 +164,52 @@ function merged<T>(before: ReadonlyMap<NodeId, T>, changes: Changes<T>): [NodeId
 }
 
 /** The members, plus the pending members with a birth of 0. A new server looks up its id here by its address. */
-export function knownMembers({ members, wishes }: Page): KnownMember[] {
+export function knownMembers({ members, wishes }: MembershipVersion): KnownMember[] {
   const known = [...members].map(([id, { address, birth }]) => ({ id, address, birth }));
   const awaited = [...wishes].filter(([id, { address }]) => !members.has(id) && address !== '');
   return [...known, ...awaited.map(([id, { address }]) => ({ id, address, birth: 0 }))];
 }
 
-function nextPage(before: Page, entry: ConfigEntry, clusterId: number): Page {
+function nextVersion(
+  before: MembershipVersion,
+  entry: ConfigEntry,
+  clusterId: number,
+): MembershipVersion {
   const { index, data } = entry;
-  const config = entry.config ?? NOBODY;
+  const config = entry.config ?? EMPTY_CONFIG;
   const read = data.length === 0 ? null : parse(data);
   const isGiven = read === null && config.voters.length > 0 && (before.isGiven || isBlank(before));
-  const written = isGiven ? givenBook(before, config, data, clusterId) : read;
-  const members = new Map<NodeId, Residence>();
-  for (const id of everybodyIn(config)) {
-    const residence = written?.members.get(id) ?? before.members.get(id);
-    if (residence !== undefined) members.set(id, residence);
+  const stored = isGiven ? derivedBook(before, config, data, clusterId) : read;
+  const members = new Map<NodeId, MemberRecord>();
+  for (const id of allIdsIn(config)) {
+    const record = stored?.members.get(id) ?? before.members.get(id);
+    if (record !== undefined) members.set(id, record);
   }
-  const { cluster, wishes, guests, origin, formats } = written ?? before;
+  const { cluster, wishes, guests, origin, formats } = stored ?? before;
   return { index, config, cluster, members, wishes, guests, origin, formats, isGiven };
 }
 
-function isBlank({ cluster }: Page): boolean {
+function isBlank({ cluster }: MembershipVersion): boolean {
   return cluster === 0;
 }
 
-function everybodyIn(config: Configuration): NodeId[] {
+function allIdsIn(config: Configuration): NodeId[] {
   return [...membersOf(config), ...config.learnersNext];
 }
 
 /** Derives the book for an entry of the first release, which stored addresses but no cluster or replica ids. */
-function givenBook(
-  before: Page,
+function derivedBook(
+  before: MembershipVersion,
   config: Configuration,
   data: Uint8Array,
   clusterId: number,
-): Written {
+): StoredBook {
   const addresses = parseAddresses(data);
-  const members = everybodyIn(config).map((id): [NodeId, Residence] => {
+  const members = allIdsIn(config).map((id): [NodeId, MemberRecord] => {
     const address = addresses.get(id) ?? before.members.get(id)?.address ?? '';
-    return [id, { address, birth: givenBirth(clusterId, id) }];
+    return [id, { address, birth: derivedBirth(clusterId, id) }];
   });
-  const cluster = givenCluster(clusterId);
+  const cluster = derivedCluster(clusterId);
   return { ...before, cluster, members: new Map(members) };
 }
 
@@ -209,30 +227,30 @@ function parseAddresses(data: Uint8Array): Map<NodeId, string> {
  * Whether the state machine belongs to a different cluster than the log. `own` is the state machine's configuration;
  * `later` are the configurations in the log, applied or not.
  */
-export function isForeign(
+export function isStateOfOtherCluster(
   [own, ...later]: readonly ConfigEntry[],
   appliedIndex: LogIndex,
 ): boolean {
   const book = own === undefined ? null : parse(own.data);
   if (book === null) return false;
   const applied = later.filter(({ index }) => index <= appliedIndex).map(({ data }) => parse(data));
-  const written = applied.findLast(page => page !== null);
-  if (written) return written.cluster !== book.cluster;
+  const stored = applied.findLast(membership => membership !== null);
+  if (stored) return stored.cluster !== book.cluster;
   const voters = own?.config?.voters ?? [];
   return voters.length > 0 && !voters.some(id => book.members.has(id));
 }
 
 /** Null for data that is no address book. */
-function parse(data: Uint8Array): Written | null {
+function parse(data: Uint8Array): StoredBook | null {
   try {
     const book = JSON.parse(new TextDecoder().decode(data));
-    const { cluster, members, wishes, origin, formats = FORMATS_UNSAID } = book;
+    const { cluster, members, wishes, origin, formats = FORMATS_DEFAULT } = book;
     if (!isId(cluster) || cluster === 0 || !isId(formats)) return null;
-    const residences = (members as unknown[]).map(parseMember);
+    const records = (members as unknown[]).map(parseMember);
     return {
       cluster,
-      members: new Map(residences),
-      wishes: new Map(wishes.map(parseWish)),
+      members: new Map(records),
+      wishes: new Map(wishes.map(parsePendingMember)),
       guests: new Map((book.guests ?? []).map(parseMember)),
       origin: origin === undefined ? null : parseOrigin(origin),
       formats,
@@ -242,13 +260,13 @@ function parse(data: Uint8Array): Written | null {
   }
 }
 
-function parseResidence(value: unknown): [NodeId, Residence] {
+function parseRecord(value: unknown): [NodeId, MemberRecord] {
   const [id, address, birth] = value as unknown[];
   if (!isId(id) || typeof address !== 'string' || !isId(birth)) throw new TypeError('no member');
   return [id, { address, birth }];
 }
 
-function residenceData([id, { address, birth, instance }]: [NodeId, Residence]): unknown[] {
+function encodeRecord([id, { address, birth, instance }]: [NodeId, MemberRecord]): unknown[] {
   return [
     id,
     address,
@@ -257,11 +275,11 @@ function residenceData([id, { address, birth, instance }]: [NodeId, Residence]):
   ];
 }
 
-function parseMember(value: unknown): [NodeId, Residence] {
-  const [id, residence] = parseResidence(value);
+function parseMember(value: unknown): [NodeId, MemberRecord] {
+  const [id, record] = parseRecord(value);
   const [zone, since, version] = (value as unknown[]).slice(3);
   const isInstance = typeof zone === 'string' && isId(since) && isId(version);
-  return [id, isInstance ? { ...residence, instance: { zone, since, version } } : residence];
+  return [id, isInstance ? { ...record, instance: { zone, since, version } } : record];
 }
 
 function parseOrigin(value: unknown): Origin {
@@ -270,20 +288,23 @@ function parseOrigin(value: unknown): Origin {
   return { birth, index };
 }
 
-function parseWish(value: unknown): [NodeId, Wish] {
-  const [id, residence] = parseResidence(value);
-  return [id, { ...residence, votes: (value as unknown[])[3] === true }];
+function parsePendingMember(value: unknown): [NodeId, PendingMember] {
+  const [id, record] = parseRecord(value);
+  return [id, { ...record, votes: (value as unknown[])[3] === true }];
 }
 
 function isId(value: unknown): value is number {
   return Number.isSafeInteger(value) && (value as number) >= 0;
 }
 
-export function everybodyOn({ members, guests }: Page): Map<NodeId, Residence> {
+export function membersAndGuests({
+  members,
+  guests,
+}: MembershipVersion): Map<NodeId, MemberRecord> {
   return new Map([...members, ...guests]);
 }
 
 /** Whether this exact replica, by id and birth, belongs to the configuration. */
-export function lists(page: Page, id: NodeId, birth: number): boolean {
-  return isMember(page.config, id) && page.members.get(id)?.birth === birth;
+export function listsReplica(membership: MembershipVersion, id: NodeId, birth: number): boolean {
+  return isMember(membership.config, id) && membership.members.get(id)?.birth === birth;
 }

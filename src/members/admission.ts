@@ -6,134 +6,137 @@
 import type { NodeId } from '../raft/types.ts';
 import type { Introduction, KnownMember } from '../wire/introduction.ts';
 import { type Context, idsOf } from './context.ts';
-import type { Goal, SilentPeer, Wait } from './notices.ts';
+import type { Goal, SilentPeer, WaitReason } from './notices.ts';
 
 /** Probes are frequent at first, because all initial members start at about the same time. */
-const ASK_FIRST_MS = 25;
-const ASK_MS_MAX = 1000;
+const PROBE_FIRST_MS = 25;
+const PROBE_MS_MAX = 1000;
 
 export class Admission {
-  tickMs = ASK_FIRST_MS;
+  tickMs = PROBE_FIRST_MS;
   /** The first answer from a member of some cluster. */
   firstSeen: Introduction | null = null;
   readonly #node: Context;
   readonly #goal: Goal;
-  readonly #heard = new Map<NodeId, Introduction>();
+  readonly #answers = new Map<NodeId, Introduction>();
   readonly #problems = new Map<NodeId, Pick<SilentPeer, 'problem' | 'isOtherCluster'>>();
 
   /** @param lacksState The node has its log and has voted, so it must not bootstrap. */
   constructor(node: Context, lacksState: boolean) {
     this.#node = node;
     if (lacksState) this.#goal = 'regainState';
-    else this.#goal = node.settings.join ? 'join' : 'found';
+    else this.#goal = node.settings.join ? 'join' : 'bootstrap';
   }
 
   /** The initial members; empty for a node that never bootstraps. */
-  get founders(): KnownMember[] {
+  get initialMembers(): KnownMember[] {
     const { peers } = this.#node.settings;
-    return this.#goal === 'found' ? peers.map(peer => ({ ...peer, birth: 0 })) : [];
+    return this.#goal === 'bootstrap' ? peers.map(peer => ({ ...peer, birth: 0 })) : [];
   }
 
   /** The answers of nodes that belong to a cluster, the newest configuration first. */
   get members(): Introduction[] {
-    const members = [...this.#heard.values()].filter(({ cluster }) => cluster !== 0);
+    const members = [...this.#answers.values()].filter(({ cluster }) => cluster !== 0);
     return members.sort((a, b) => b.index - a.index);
   }
 
   tick(): void {
-    for (const peer of this.#node.settings.peers) this.#node.ask(peer);
-    this.tickMs = Math.min(1.5 * this.tickMs, ASK_MS_MAX);
+    for (const peer of this.#node.settings.peers) this.#node.probe(peer);
+    this.tickMs = Math.min(1.5 * this.tickMs, PROBE_MS_MAX);
   }
 
-  heard(peer: NodeId, theirs: Introduction): void {
+  recordAnswer(peer: NodeId, theirs: Introduction): void {
     if (peer === this.#node.settings.id) return;
     if (theirs.cluster !== 0) this.firstSeen ??= theirs;
-    this.#heard.set(peer, theirs);
+    this.#answers.set(peer, theirs);
     this.#problems.delete(peer);
   }
 
   /** The peer does not answer at its address. Its earlier answer no longer counts: it may have data by now. */
-  silent(peer: NodeId, problem: string | NodeId, isOtherCluster = false): void {
-    this.#heard.delete(peer);
+  recordFailure(peer: NodeId, problem: string | NodeId, isOtherCluster = false): void {
+    this.#answers.delete(peer);
     this.#problems.set(peer, { problem, ...(isOtherCluster && { isOtherCluster }) });
   }
 
   /** The other initial members, once this node should bootstrap with them; otherwise null. */
-  cofounders(): (Introduction & KnownMember)[] | null {
+  bootstrapPeers(): (Introduction & KnownMember)[] | null {
     const { id: self } = this.#node.settings;
-    const others = idsOf(this.founders).filter(id => id !== self);
-    if (this.#lowestFounder !== self || !others.every(id => this.#agrees(id))) return null;
-    return others.map(id => ({ id, ...this.#heard.get(id)! }));
+    const others = idsOf(this.initialMembers).filter(id => id !== self);
+    if (this.#lowestInitialId !== self || !others.every(id => this.#agrees(id))) return null;
+    return others.map(id => ({ id, ...this.#answers.get(id)! }));
   }
 
-  get #lowestFounder(): NodeId {
-    return Math.min(...idsOf(this.founders));
+  get #lowestInitialId(): NodeId {
+    return Math.min(...idsOf(this.initialMembers));
   }
 
   #agrees(founder: NodeId): boolean {
-    const theirs = this.#heard.get(founder);
+    const theirs = this.#answers.get(founder);
     return theirs !== undefined && theirs.cluster === 0 && this.#isSameList(theirs);
   }
 
   #isSameList({ members }: Introduction): boolean {
-    const founders = idsOf(this.founders);
-    return members.length === founders.length && members.every(({ id }) => founders.includes(id));
+    const initialMembers = idsOf(this.initialMembers);
+    return (
+      members.length === initialMembers.length &&
+      members.every(({ id }) => initialMembers.includes(id))
+    );
   }
 
   // -------------------------------------------------------------------------- why the node waits
 
-  get wait(): Wait {
+  get wait(): WaitReason {
     return this.#waitForCluster() ?? this.#waitForAnswers() ?? this.#waitAmongEmptyNodes();
   }
 
-  #waitForCluster(): Wait | null {
+  #waitForCluster(): WaitReason | null {
     const { returns } = this.#node.settings;
     // A node that has just joined knows no members yet.
     const member = this.members.find(({ members }) => members.length > 0);
     if (member === undefined) return null;
     const members = idsOf(member.members);
     if (this.#isExpectedBy(member)) return { code: 'expected', members };
-    if (!this.#hadPlaceIn(member)) return { code: 'notAdded', members };
+    if (!this.#wasMemberOf(member)) return { code: 'notAdded', members };
     if (!returns && this.#hasQuorumAnswered(member)) return { code: 'notReplaced', members };
     return { code: 'dataGone', members, returns };
   }
 
   /** A node that asks to rejoin is also recognised by its address. */
-  #returnsTo({ address }: KnownMember): boolean {
+  #rejoinsAs({ address }: KnownMember): boolean {
     const { id, peers, returns } = this.#node.settings;
     return returns && peers.some(peer => peer.id === id && peer.address === address);
   }
 
   #isExpectedBy({ members }: Introduction): boolean {
     const { id } = this.#node.settings;
-    return members.some(known => known.birth === 0 && (known.id === id || this.#returnsTo(known)));
+    return members.some(known => known.birth === 0 && (known.id === id || this.#rejoinsAs(known)));
   }
 
-  #hadPlaceIn({ members }: Introduction): boolean {
+  #wasMemberOf({ members }: Introduction): boolean {
     if (idsOf(members).includes(this.#node.settings.id)) return true;
-    return this.#goal === 'found' && members.some(known => this.#returnsTo(known));
+    return this.#goal === 'bootstrap' && members.some(known => this.#rejoinsAs(known));
   }
 
   #hasQuorumAnswered({ cluster, members }: Introduction): boolean {
     return 2 * this.members.filter(other => other.cluster === cluster).length > members.length;
   }
 
-  #waitForAnswers(): Wait | null {
+  #waitForAnswers(): WaitReason | null {
     const { settings } = this.#node;
     const peers = settings.peers
-      .filter(({ id }) => id !== settings.id && !this.#heard.has(id))
+      .filter(({ id }) => id !== settings.id && !this.#answers.has(id))
       .map(peer => ({ ...peer, problem: null, ...this.#problems.get(peer.id) }));
     return peers.length === 0 ? null : { code: 'noAnswer', peers, goal: this.#goal };
   }
 
-  #waitAmongEmptyNodes(): Wait {
+  #waitAmongEmptyNodes(): WaitReason {
     if (this.#goal === 'regainState') return { code: 'allStatesLost' };
     if (this.#goal === 'join') return { code: 'noCluster' };
-    const own = idsOf(this.founders);
-    for (const [peer, theirs] of this.#heard) {
+    const own = idsOf(this.initialMembers);
+    for (const [peer, theirs] of this.#answers) {
       if (!own.includes(peer) || this.#isSameList(theirs)) continue;
-      return { code: 'otherFounders', peer, theirs: idsOf(theirs.members), own };
+      return { code: 'differentInitialMembers', peer, theirs: idsOf(theirs.members), own };
     }
-    return { code: 'founding', founder: this.#lowestFounder };
+    return { code: 'awaitingBootstrap', founder: this.#lowestInitialId };
   }
 }

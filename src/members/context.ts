@@ -2,7 +2,7 @@
 
 import { NO_NODE, type NodeId } from '../raft/types.ts';
 import type { Introduction, PeerAddress } from '../wire/introduction.ts';
-import { AddressBook, lists, type Page } from './address-book.ts';
+import { AddressBook, listsReplica, type MembershipVersion } from './address-book.ts';
 import type { Effect, Facts, Link, MembersSettings } from './io.ts';
 import type { Notice } from './notices.ts';
 
@@ -12,7 +12,7 @@ export class Context {
   readonly effects: Effect[] = [];
   facts: Facts = { now: 0, leader: NO_NODE, isLeader: false, links: [] };
   /** Addresses with a probe in flight. */
-  readonly #asked = new Set<string>();
+  readonly #probing = new Set<string>();
 
   constructor(settings: MembersSettings) {
     this.settings = settings;
@@ -29,14 +29,14 @@ export class Context {
    * could claim another node's address.
    */
   addressesOf(peer: NodeId): string[] {
-    const { members, wishes } = this.book.newest;
+    const { members, wishes: pendingMembers } = this.book.newest;
     const setting = this.settings.peers.find(({ id }) => id === peer);
-    const places = [members.get(peer), wishes.get(peer), setting];
-    return places.map(place => place?.address ?? '').filter(address => address !== '');
+    const records = [members.get(peer), pendingMembers.get(peer), setting];
+    return records.map(record => record?.address ?? '').filter(address => address !== '');
   }
 
-  isListedIn(page: Page): boolean {
-    return lists(page, this.settings.id, this.settings.birth);
+  isListedIn(membership: MembershipVersion): boolean {
+    return listsReplica(membership, this.settings.id, this.settings.birth);
   }
 
   isListedBy({ members }: Introduction): boolean {
@@ -52,8 +52,8 @@ export class Context {
     this.effects.push(effect);
   }
 
-  tell(notice: Notice): void {
-    this.emit({ kind: 'tell', notice });
+  notify(notice: Notice): void {
+    this.emit({ kind: 'notify', notice });
   }
 
   /**
@@ -74,14 +74,14 @@ export class Context {
   }
 
   /** Probes a peer, with at most one probe in flight per address: probing a dead machine takes seconds to fail. */
-  ask({ id, address }: PeerAddress): void {
-    if (id === this.settings.id || this.#asked.has(address)) return;
-    this.#asked.add(address);
-    this.emit({ kind: 'ask', peer: { id, address } });
+  probe({ id, address }: PeerAddress): void {
+    if (id === this.settings.id || this.#probing.has(address)) return;
+    this.#probing.add(address);
+    this.emit({ kind: 'probe', peer: { id, address } });
   }
 
-  answered({ address }: PeerAddress): void {
-    this.#asked.delete(address);
+  probeEnded({ address }: PeerAddress): void {
+    this.#probing.delete(address);
   }
 }
 

@@ -11,38 +11,38 @@ import { type LogIndex, NO_NODE, type NodeId } from '../raft/types.ts';
 import type { HelloRefusal } from '../wire/handshake.ts';
 import type { Introduction, PeerAddress } from '../wire/introduction.ts';
 import { WIRE_VERSION } from '../wire/message.ts';
-import { type AddressBook, isForeign } from './address-book.ts';
+import { type AddressBook, isStateOfOtherCluster } from './address-book.ts';
 import { Admission } from './admission.ts';
+import { tryBootstrap, tryJoin } from './bootstrap.ts';
 import { Context } from './context.ts';
-import { askedFormats, type UpgradeState, upgradeState } from './formats.ts';
-import { enter, found } from './founding.ts';
-import type { Answer, Effect, Facts, Input, Link, MembersSettings, Stored } from './io.ts';
+import { requiredFormats, type UpgradeState, upgradeState } from './formats.ts';
+import type { Answer, Effect, Facts, Input, Link, MembersSettings, StoredState } from './io.ts';
 import { Member } from './member.ts';
-import type { Wait } from './notices.ts';
-import { Reminder } from './reminder.ts';
+import type { WaitReason } from './notices.ts';
+import { WaitLogger } from './wait-logger.ts';
 
 type State =
   /**
    * The transport may be listening, but the disk is not read yet: the node must not look like an empty initial member.
    */
   | { readonly kind: 'starting'; readonly met: Map<NodeId, Introduction> }
-  | { readonly kind: 'asking'; readonly admission: Admission }
+  | { readonly kind: 'probing'; readonly admission: Admission }
   | { readonly kind: 'member'; readonly member: Member }
   /** Fenced: another process with the same data is connected to the cluster. */
-  | { readonly kind: 'aside'; readonly member: Member; readonly until: number }
+  | { readonly kind: 'fenced'; readonly member: Member; readonly until: number }
   /** Accepts no more inputs. Queries are answered from the last state. */
   | { readonly kind: 'stopped'; readonly last: State };
 
 /** A process stays fenced for one to two times this long, at random, so that two copies do not return together. */
-const ASIDE_MS = 2500;
+const FENCED_MS = 2500;
 /** Handshakes that are kept until the disk is read. Further peers are heard when they dial again. */
-const MET_EARLY_MAX = 64;
+const EARLY_HANDSHAKES_MAX = 64;
 
 export class MembersCore {
   /** A random id for each start, which distinguishes two processes with the same data. */
   readonly run: number;
   readonly #node: Context;
-  readonly #reminder = new Reminder();
+  readonly #waitLogger = new WaitLogger();
   #state: State = { kind: 'starting', met: new Map() };
   #isEligible = false;
 
@@ -60,11 +60,11 @@ export class MembersCore {
         return this.#start(input.stored);
       case 'timer':
         return input.timer === 'tick' ? this.#tick() : this.#member?.decideRemoval();
-      case 'met':
-        if (input.refusal === null) this.#member?.removal.visited(input.theirs);
-        return this.#met(input.peer, input.theirs, input.refusal);
+      case 'handshake':
+        if (input.refusal === null) this.#member?.removal.recordContact(input.theirs);
+        return this.#onHandshake(input.peer, input.theirs, input.refusal);
       case 'answered':
-        return this.#answered(input.asked, input.answer);
+        return this.#onProbeResult(input.asked, input.answer);
       case 'appended':
         book.append(input.entry);
         return this.#bookChanged();
@@ -117,7 +117,7 @@ export class MembersCore {
     const { cluster, index, members, origin } = this.#member?.introduction ?? {
       cluster: 0,
       index: 0,
-      members: this.#admission?.founders ?? [],
+      members: this.#admission?.initialMembers ?? [],
       origin: null,
     };
     return {
@@ -130,7 +130,7 @@ export class MembersCore {
       returns,
       run: this.run,
       isLed: leader !== NO_NODE,
-      formats: askedFormats(book.newest),
+      formats: requiredFormats(book.newest),
       reads: WIRE_VERSION,
     };
   }
@@ -139,7 +139,7 @@ export class MembersCore {
   refusal(peer: NodeId, theirs: Introduction): HelloRefusal | null {
     const member = this.#member;
     if (member === null || theirs.cluster === 0) return 'undecided';
-    return this.#lastState.kind === 'aside' ? 'aside' : member.refusal(peer, theirs);
+    return this.#lastState.kind === 'fenced' ? 'aside' : member.refusal(peer, theirs);
   }
 
   addressesOf(peer: NodeId): readonly string[] {
@@ -147,7 +147,7 @@ export class MembersCore {
   }
 
   /** The reason why this node waits; null if membership does not keep it from working. */
-  waitsFor(leader: NodeId, now: number): Wait | null {
+  waitsFor(leader: NodeId, now: number): WaitReason | null {
     return this.#admission?.wait ?? this.#member?.waitsFor(leader, now) ?? null;
   }
 
@@ -166,32 +166,38 @@ export class MembersCore {
 
   get #member(): Member | null {
     const state = this.#lastState;
-    return state.kind === 'member' || state.kind === 'aside' ? state.member : null;
+    return state.kind === 'member' || state.kind === 'fenced' ? state.member : null;
   }
 
   get #admission(): Admission | null {
     const state = this.#lastState;
-    return state.kind === 'asking' ? state.admission : null;
+    return state.kind === 'probing' ? state.admission : null;
   }
 
   // -------------------------------------------------------------------------- the disk and the log
 
-  #start(stored: Stored): void {
+  #start(stored: StoredState): void {
     const node = this.#node;
-    if (isForeign(stored.configs, stored.appliedIndex)) return node.emit({ kind: 'foreignState' });
+    if (isStateOfOtherCluster(stored.configs, stored.appliedIndex))
+      return node.emit({ kind: 'foreignState' });
     const metEarly = this.#state.kind === 'starting' ? this.#state.met : [];
     this.#readBook(stored);
     // The address book was lost with the state, but this log may be the only one that can win an election.
     if (stored.lacksState && node.book.newest.cluster === 0) this.#becomeEligible();
-    this.#state = { kind: 'asking', admission: new Admission(node, stored.lacksState) };
+    this.#state = { kind: 'probing', admission: new Admission(node, stored.lacksState) };
     this.#bookChanged();
-    this.#decide();
-    if (stored.recovery?.of === this.cluster) this.#member?.recovered.recall(stored.recovery);
-    for (const [peer, theirs] of metEarly) this.#met(peer, theirs, null);
+    this.#tryToEnter();
+    if (stored.recovery?.of === this.cluster) this.#member?.recovered.restore(stored.recovery);
+    for (const [peer, theirs] of metEarly) this.#onHandshake(peer, theirs, null);
     this.#tick();
   }
 
-  #readBook({ configs: [ofState, ...inLog], lacksState, appliedIndex, commitIndex }: Stored): void {
+  #readBook({
+    configs: [ofState, ...inLog],
+    lacksState,
+    appliedIndex,
+    commitIndex,
+  }: StoredState): void {
     const { book } = this.#node;
     if (ofState !== undefined && !lacksState) book.restore(ofState);
     for (const entry of inLog) book.append(entry);
@@ -200,7 +206,7 @@ export class MembersCore {
 
   #bookChanged(): void {
     const { cluster } = this.#node.book.newest;
-    if (this.#state.kind === 'asking') {
+    if (this.#state.kind === 'probing') {
       if (cluster === 0) return this.#node.dial([]);
       this.#state = { kind: 'member', member: new Member(this.#node, cluster) };
     }
@@ -238,39 +244,39 @@ export class MembersCore {
 
   // -------------------------------------------------------------------------- peers
 
-  #met(peer: NodeId, theirs: Introduction, refusal: HelloRefusal | null): void {
+  #onHandshake(peer: NodeId, theirs: Introduction, refusal: HelloRefusal | null): void {
     const state = this.#state;
     // A fenced peer may be a duplicate process, whose address must not be mistaken for the member's.
     if (refusal === 'aside') return;
     if (state.kind === 'starting') {
-      if (state.met.size < MET_EARLY_MAX) state.met.set(peer, theirs);
-    } else if (state.kind === 'asking') {
-      state.admission.heard(peer, theirs);
-      this.#decide();
+      if (state.met.size < EARLY_HANDSHAKES_MAX) state.met.set(peer, theirs);
+    } else if (state.kind === 'probing') {
+      state.admission.recordAnswer(peer, theirs);
+      this.#tryToEnter();
     } else if (state.kind === 'member') {
-      if (refusal === 'twin' && theirs.cluster === this.cluster) this.#stepAside(state.member);
-      else state.member.met(peer, theirs, refusal);
+      if (refusal === 'twin' && theirs.cluster === this.cluster) this.#fence(state.member);
+      else state.member.onHandshake(peer, theirs, refusal);
     }
   }
 
-  #answered(asked: PeerAddress, answer: Answer): void {
-    this.#node.answered(asked);
+  #onProbeResult(asked: PeerAddress, answer: Answer): void {
+    this.#node.probeEnded(asked);
     if (answer.problem !== null) {
-      return this.#admission?.silent(asked.id, answer.problem, answer.isOtherCluster);
+      return this.#admission?.recordFailure(asked.id, answer.problem, answer.isOtherCluster);
     }
     // A node at the address that the settings give for it needs no other proof of its id.
     const isExpected = answer.node === asked.id;
     if (isExpected || !answer.doubt) {
-      this.#met(answer.node, answer.introduction, null);
-      this.#member?.answered(answer.introduction);
+      this.#onHandshake(answer.node, answer.introduction, null);
+      this.#member?.onProbeAnswer(answer.introduction);
     }
-    if (!isExpected) this.#admission?.silent(asked.id, answer.node);
+    if (!isExpected) this.#admission?.recordFailure(asked.id, answer.node);
   }
 
-  #decide(): void {
+  #tryToEnter(): void {
     const admission = this.#admission;
     if (admission === null) return;
-    const member = enter(this.#node, admission) ?? found(this.#node, admission);
+    const member = tryJoin(this.#node, admission) ?? tryBootstrap(this.#node, admission);
     if (member !== null) this.#state = { kind: 'member', member };
     this.#checkEligibility();
   }
@@ -279,11 +285,11 @@ export class MembersCore {
    * Fences this process. If two processes with the same data were each connected to some members, both would vote. So a
    * process that any member rejects as a duplicate closes all its links, and retries later.
    */
-  #stepAside(member: Member): void {
+  #fence(member: Member): void {
     const node = this.#node;
-    const until = node.facts.now + ASIDE_MS * (1 + node.settings.random());
-    this.#state = { kind: 'aside', member, until };
-    node.tell({ code: 'runsTwice' });
+    const until = node.facts.now + FENCED_MS * (1 + node.settings.random());
+    this.#state = { kind: 'fenced', member, until };
+    node.notify({ code: 'duplicateProcess' });
     node.dial([]);
   }
 
@@ -291,14 +297,14 @@ export class MembersCore {
 
   #tick(): void {
     const { now, leader } = this.#node.facts;
-    if (this.#state.kind === 'aside' && now >= this.#state.until) {
+    if (this.#state.kind === 'fenced' && now >= this.#state.until) {
       this.#state = { kind: 'member', member: this.#state.member };
       this.#state.member.dial();
     }
     const part = this.#admission ?? this.#member;
     if (part === null) return;
-    if (this.#state.kind !== 'aside') part.tick();
-    this.#reminder.consider(this.#node, this.waitsFor(leader, now));
+    if (this.#state.kind !== 'fenced') part.tick();
+    this.#waitLogger.update(this.#node, this.waitsFor(leader, now));
     this.#tickAfter(part.tickMs);
   }
 

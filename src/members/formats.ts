@@ -3,8 +3,8 @@
 
 import type { NodeId } from '../raft/types.ts';
 import type { Introduction } from '../wire/introduction.ts';
-import { FORMATS_UNSAID, WIRE_VERSION, WIRE_VERSION_MIN } from '../wire/message.ts';
-import type { Page } from './address-book.ts';
+import { FORMATS_DEFAULT, WIRE_VERSION, WIRE_VERSION_MIN } from '../wire/message.ts';
+import type { MembershipVersion } from './address-book.ts';
 import { type Context, isConnected } from './context.ts';
 import type { Link } from './io.ts';
 
@@ -24,21 +24,21 @@ export function upgradeState(
   links: readonly Link[],
   formatsRead: ReadonlyMap<NodeId, number>,
 ): UpgradeState {
-  const { formats, members, wishes } = book.newest;
+  const { formats, members, wishes: pendingMembers } = book.newest;
   const isUpdated = (id: NodeId): boolean =>
     isConnected(links, id) && (formatsRead.get(id) ?? 0) >= WIRE_VERSION;
-  const all = new Set([...members.keys(), ...wishes.keys()]);
+  const all = new Set([...members.keys(), ...pendingMembers.keys()]);
   const behind = [...all].filter(id => id !== settings.id && !isUpdated(id));
   return { formats, newest: WIRE_VERSION, behind };
 }
 
 /** The format version of a new cluster: the highest that all its initial members can read. */
-export function foundingFormats(others: readonly Introduction[]): number {
+export function bootstrapFormats(others: readonly Introduction[]): number {
   const reads = others.map(other => other.reads);
-  return Math.max(FORMATS_UNSAID, Math.min(WIRE_VERSION, ...reads));
+  return Math.max(FORMATS_DEFAULT, Math.min(WIRE_VERSION, ...reads));
 }
 
 /** The format version that a peer must be able to read to be accepted. */
-export function askedFormats({ formats }: Page): number {
-  return formats === FORMATS_UNSAID ? WIRE_VERSION_MIN : formats;
+export function requiredFormats({ formats }: MembershipVersion): number {
+  return formats === FORMATS_DEFAULT ? WIRE_VERSION_MIN : formats;
 }

@@ -52,18 +52,18 @@ export interface Link extends PeerAddress {
 }
 
 /** The persistent state at startup. */
-export interface Stored {
+export interface StoredState {
   /** The configuration of the state machine, then those of the log. Empty in a new directory. */
   readonly configs: readonly ConfigEntry[];
   readonly appliedIndex: LogIndex;
   readonly commitIndex: LogIndex;
   /** The state is lost, and with it the address book of the first configuration (docs/adr/0020). */
   readonly lacksState: boolean;
-  readonly recovery: RecoveryNote | null;
+  readonly recovery: RecoveryRecord | null;
 }
 
 /** A recovered cluster has replaced the cluster `of`. */
-export interface RecoveryNote extends Origin {
+export interface RecoveryRecord extends Origin {
   readonly of: number;
 }
 
@@ -81,11 +81,11 @@ export type Answer =
 export type TimerName = 'tick' | 'removal';
 
 export type Input =
-  | { readonly kind: 'started'; readonly stored: Stored }
+  | { readonly kind: 'started'; readonly stored: StoredState }
   | { readonly kind: 'timer'; readonly timer: TimerName }
   /** A handshake took place; `refusal` is why the peer rejects this node. */
   | {
-      readonly kind: 'met';
+      readonly kind: 'handshake';
       readonly peer: NodeId;
       readonly theirs: Introduction;
       readonly refusal: HelloRefusal | null;
@@ -105,9 +105,9 @@ export type Effect =
   /** Keep links to these peers and to no others. */
   | { readonly kind: 'dial'; readonly peers: readonly PeerAddress[] }
   /** Probe the peer's address to learn which node listens there. */
-  | { readonly kind: 'ask'; readonly peer: PeerAddress }
+  | { readonly kind: 'probe'; readonly peer: PeerAddress }
   /** Bootstrap the cluster: write the first entry of the log. */
-  | { readonly kind: 'found'; readonly config: Configuration; readonly data: Uint8Array }
+  | { readonly kind: 'bootstrap'; readonly config: Configuration; readonly data: Uint8Array }
   /** From now on the node may start elections. A sole voter starts one at once. */
   | { readonly kind: 'becomeEligible' }
   | { readonly kind: 'campaign' }
@@ -117,8 +117,8 @@ export type Effect =
   /** Wait, as a linearizable read does, until all that is committed is applied. Comes back as `barrierEnded`. */
   | { readonly kind: 'barrier' }
   /** Persist the recovery record for the next start; null deletes it. */
-  | { readonly kind: 'keep'; readonly recovery: RecoveryNote | null }
-  | { readonly kind: 'tell'; readonly notice: Notice }
+  | { readonly kind: 'persistRecovery'; readonly recovery: RecoveryRecord | null }
+  | { readonly kind: 'notify'; readonly notice: Notice }
   /** The node is removed, but does not stop yet: answer the calls that requested its removal. */
   | { readonly kind: 'endDelayed' }
   /** Stop the node: its own log, or a peer, says that it is no longer a member. */

@@ -6,23 +6,29 @@ import { isVoter, majority } from '../raft/quorum.ts';
 import { NO_NODE, type NodeId } from '../raft/types.ts';
 import type { HelloRefusal } from '../wire/handshake.ts';
 import type { Introduction } from '../wire/introduction.ts';
-import { type AddressBook, bookData, knownMembers, lists, type Residence } from './address-book.ts';
+import {
+  type AddressBook,
+  encodeAddressBook,
+  knownMembers,
+  listsReplica,
+  type MemberRecord,
+} from './address-book.ts';
 import { type Context, idsOf } from './context.ts';
+import { ExclusionCheck } from './exclusion-check.ts';
 import { upgradeState } from './formats.ts';
 import { LastAddresses } from './last-addresses.ts';
-import { LeftOut } from './left-out.ts';
 import { Newcomers } from './newcomers.ts';
 import { type LeaderView, nextChange } from './next-change.ts';
-import type { Wait } from './notices.ts';
+import type { WaitReason } from './notices.ts';
 import { formerMembers, RecoveredCluster } from './recovered-cluster.ts';
 import { Removal } from './removal.ts';
-import { Reports } from './reports.ts';
+import { ReportedConfigs } from './reported-configs.ts';
 
 const TICK_MS = 250;
 /** After this long without a link, a member may be replaced by an empty node that asks to rejoin. */
 const GONE_MS = 2000;
 /** A removed node on the previous release has this long to learn of its removal: a finished upgrade locks it out. */
-const FAREWELL_MS = 5000;
+const REMOVAL_GRACE_MS = 5000;
 
 export class Member {
   /** The identity of the cluster. */
@@ -32,32 +38,32 @@ export class Member {
   readonly formatsRead = new Map<NodeId, number>();
   readonly recovered: RecoveredCluster;
   readonly removal: Removal;
-  readonly reports: Reports;
+  readonly reports: ReportedConfigs;
   readonly #node: Context;
   readonly #addresses: LastAddresses;
-  readonly #leftOut: LeftOut;
+  readonly #exclusion: ExclusionCheck;
   /** The newest handshake from a peer that does not list this replica. */
   #unknownTo: Introduction | null = null;
   /** Set if the cluster that this node joined was replaced by a recovered one before the node had caught up. */
-  #leftBehind: Wait | null = null;
+  #replacedWait: WaitReason | null = null;
   /** The bootstrapping node's tick interval until it starts the first election. Null afterwards, and on other nodes. */
-  #founderTickMs: number | null;
+  #bootstrapTickMs: number | null;
   /** When this node last saw a removal in progress. */
   #removalAt = Number.NEGATIVE_INFINITY;
 
-  constructor(node: Context, cluster: number, founderTickMs: number | null = null) {
+  constructor(node: Context, cluster: number, bootstrapTickMs: number | null = null) {
     this.#node = node;
     this.cluster = cluster;
-    this.#founderTickMs = founderTickMs;
+    this.#bootstrapTickMs = bootstrapTickMs;
     this.#addresses = new LastAddresses(node);
-    this.#leftOut = new LeftOut(node);
+    this.#exclusion = new ExclusionCheck(node);
     this.recovered = new RecoveredCluster(node);
     this.removal = new Removal(node);
-    this.reports = new Reports(node);
+    this.reports = new ReportedConfigs(node);
   }
 
   get tickMs(): number {
-    return this.#founderTickMs ?? TICK_MS;
+    return this.#bootstrapTickMs ?? TICK_MS;
   }
 
   get introduction(): Pick<Introduction, 'cluster' | 'index' | 'members' | 'origin'> {
@@ -69,12 +75,13 @@ export class Member {
 
   refusal(peer: NodeId, theirs: Introduction): HelloRefusal | null {
     const { newest, committed } = this.#node.book;
-    if (lists(newest, peer, theirs.birth) || lists(committed, peer, theirs.birth)) return null;
+    if (listsReplica(newest, peer, theirs.birth) || listsReplica(committed, peer, theirs.birth))
+      return null;
     const listed = theirs.members.find(({ id, birth }) => id === peer && birth !== 0);
     const wasMember = listed?.birth === theirs.birth;
     // A wiped peer that is still replaying the log would vote on behalf of its previous replica.
     if (listed !== undefined && !wasMember) return 'unknownPeer';
-    if (this.reports.isDead(theirs)) return 'removed';
+    if (this.reports.isNeverCommitted(theirs)) return 'removed';
     // The peer may have been added while this node was away.
     if (theirs.index > newest.index) return null;
     // Of two configurations at one index, the committed one wins. The initial configuration removes no member.
@@ -82,10 +89,10 @@ export class Member {
     return wasMember && (committed.index > theirs.index || isOverruled) ? 'removed' : 'unknownPeer';
   }
 
-  waitsFor(leader: NodeId, now: number): Wait | null {
+  waitsFor(leader: NodeId, now: number): WaitReason | null {
     const { wait } = this.recovered;
     if (wait !== null || leader !== NO_NODE) return wait;
-    if (this.#leftBehind !== null && !this.removal.wasListed) return this.#leftBehind;
+    if (this.#replacedWait !== null && !this.removal.wasListed) return this.#replacedWait;
     return (
       this.#waitToBeAdded() ??
       this.#waitAsRemoved() ??
@@ -94,13 +101,13 @@ export class Member {
     );
   }
 
-  #waitAsRemoved(): Wait | null {
-    const isOut = this.removal.stays ? this.#leftOut.isSo : this.removal.isUnconfirmed;
-    return isOut ? { code: 'leftOut' } : null;
+  #waitAsRemoved(): WaitReason | null {
+    const isOut = this.removal.stays ? this.#exclusion.isExcluded : this.removal.isUnconfirmed;
+    return isOut ? { code: 'excluded' } : null;
   }
 
   /** A removed node whose own log does not list it is never notified of its removal: its peers treat it as unknown. */
-  #waitToBeAdded(): Wait | null {
+  #waitToBeAdded(): WaitReason | null {
     if (!this.removal.stays) return null;
     const theirs = this.#unknownTo;
     const { newest } = this.#node.book;
@@ -111,10 +118,10 @@ export class Member {
   }
 
   /** Uses the membership from the peer's handshake until the local log catches up. */
-  enter(by: Introduction): void {
+  joinVia(by: Introduction): void {
     this.cluster = by.cluster;
     this.reports.newest = by;
-    this.#node.tell({ code: 'entered', members: idsOf(by.members) });
+    this.#node.notify({ code: 'joined', members: idsOf(by.members) });
   }
 
   bookChanged(): void {
@@ -137,40 +144,40 @@ export class Member {
     this.removal.decide(this.reports.newest);
   }
 
-  met(peer: NodeId, theirs: Introduction, refusal: HelloRefusal | null): void {
+  onHandshake(peer: NodeId, theirs: Introduction, refusal: HelloRefusal | null): void {
     const { book, facts } = this.#node;
-    if (theirs.cluster === 0) this.newcomers.heard(peer, theirs, facts.now);
-    else if (theirs.cluster !== this.cluster) this.#metOtherCluster(peer, theirs);
+    if (theirs.cluster === 0) this.newcomers.recordProbe(peer, theirs, facts.now);
+    else if (theirs.cluster !== this.cluster) this.#onOtherClusterHandshake(peer, theirs);
     else if (refusal === 'removed' && theirs.index > book.committed.index)
-      this.removal.heard(theirs.index);
-    else this.#metMember(peer, theirs);
+      this.removal.reportedByPeer(theirs.index);
+    else this.#onMemberHandshake(peer, theirs);
   }
 
-  answered(theirs: Introduction): void {
+  onProbeAnswer(theirs: Introduction): void {
     if (theirs.cluster !== this.cluster) return;
-    this.removal.poll.answered(theirs);
-    this.#leftOut.poll.answered(theirs);
+    this.removal.poll.recordAnswer(theirs);
+    this.#exclusion.poll.recordAnswer(theirs);
   }
 
-  #metMember(peer: NodeId, theirs: Introduction): void {
+  #onMemberHandshake(peer: NodeId, theirs: Introduction): void {
     this.formatsRead.set(peer, theirs.reads);
     if (theirs.index > (this.#unknownTo?.index ?? 0) && !this.#node.isListedBy(theirs))
       this.#unknownTo = theirs;
-    this.recovered.metMember(peer, theirs);
+    this.recovered.onMemberHandshake(peer, theirs);
     this.recovered.decide(this.cluster);
-    this.reports.heard(theirs);
-    this.#addresses.heard(peer, theirs, this.reports.newest);
+    this.reports.recordHandshake(theirs);
+    this.#addresses.recordHandshake(peer, theirs, this.reports.newest);
     this.dial();
   }
 
-  #metOtherCluster(peer: NodeId, theirs: Introduction): void {
+  #onOtherClusterHandshake(peer: NodeId, theirs: Introduction): void {
     if (this.#wasCatchingUpWith(theirs)) {
-      this.enter(theirs);
+      this.joinVia(theirs);
       return this.dial();
     }
     if (this.#isSourceOfRecovery(theirs))
-      this.#leftBehind = { code: 'replaced', source: peer, toldBy: peer, isOnDisk: true };
-    this.recovered.metOtherCluster(peer, theirs);
+      this.#replacedWait = { code: 'replaced', source: peer, toldBy: peer, isOnDisk: true };
+    this.recovered.onOtherClusterHandshake(peer, theirs);
     this.recovered.decide(this.cluster);
   }
 
@@ -190,7 +197,7 @@ export class Member {
   /** Dials every node that may be a member: a link to a former member does no harm. */
   dial(): void {
     const { book, settings } = this.#node;
-    const all = new Map<NodeId, Residence>([...book.committed.members, ...book.newest.members]);
+    const all = new Map<NodeId, MemberRecord>([...book.committed.members, ...book.newest.members]);
     for (const id of idleInstances(book, settings.id)) all.delete(id);
     const arrived = this.reports.newest?.members.filter(({ birth }) => birth !== 0) ?? [];
     for (const member of arrived) all.set(member.id, member);
@@ -204,23 +211,23 @@ export class Member {
 
   tick(): void {
     const node = this.#node;
-    if (this.#founderTickMs !== null) this.#callFirstElection();
+    if (this.#bootstrapTickMs !== null) this.#startFirstElection();
     this.recovered.decide(this.cluster);
     if (this.#addresses.acceptClaims()) this.dial();
-    this.#addresses.seekMissing();
+    this.#addresses.searchForMissing();
     this.reports.tick();
-    if (node.settings.confirmsRemoval) this.#leftOut.tick();
-    for (const peer of formerMembers(node.book.newest)) node.ask(peer);
+    if (node.settings.confirmsRemoval) this.#exclusion.tick();
+    for (const peer of formerMembers(node.book.newest)) node.probe(peer);
     if (node.facts.isLeader) this.#proposeNextChange();
   }
 
   /** A new cluster has no leader to disrupt, so the bootstrapping node campaigns as soon as it reaches a majority. */
-  #callFirstElection(): void {
+  #startFirstElection(): void {
     const node = this.#node;
     const { voters } = node.book.newest.config;
     const reached = voters.filter(id => id === node.settings.id || node.isConnected(id));
     if (reached.length < majority(voters.length)) return;
-    this.#founderTickMs = null;
+    this.#bootstrapTickMs = null;
     if (node.facts.leader === NO_NODE && voters.length > 1) node.emit({ kind: 'campaign' });
   }
 
@@ -230,15 +237,15 @@ export class Member {
     if (newest !== committed || newest.config.outgoing.length > 0) return;
     const next = nextChange(newest, this.#leaderView());
     if (next === null) return;
-    const { changes, members, wishes, formats = newest.formats } = next;
-    const data = bookData({ ...newest, formats }, members, wishes);
+    const { changes, members, pendingMembers, formats = newest.formats } = next;
+    const data = encodeAddressBook({ ...newest, formats }, members, pendingMembers);
     this.#node.emit({ kind: 'propose', changes, data, expectedConfigIndex: newest.index });
   }
 
   #leaderView(): LeaderView {
     const node = this.#node;
     return {
-      residenceOf: (id, known) => this.#addresses.of(id, known),
+      currentRecord: (id, known) => this.#addresses.currentRecord(id, known),
       newcomers: this.newcomers.present(node.facts.now),
       isConnected: id => node.isConnected(id),
       isGone: id => this.#isGone(id),
@@ -249,7 +256,7 @@ export class Member {
   #formatsToUse(): number {
     const node = this.#node;
     const { formats, newest, behind } = upgradeState(node, node.facts.links, this.formatsRead);
-    const isDue = behind.length === 0 && node.facts.now - this.#removalAt >= FAREWELL_MS;
+    const isDue = behind.length === 0 && node.facts.now - this.#removalAt >= REMOVAL_GRACE_MS;
     return node.settings.finishesUpgrades && isDue ? newest : formats;
   }
 

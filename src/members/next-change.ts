@@ -9,12 +9,12 @@
 import { isMember } from '../raft/quorum.ts';
 import type { ConfigChange, NodeId } from '../raft/types.ts';
 import type { Introduction } from '../wire/introduction.ts';
-import type { Page, Residence, Wish } from './address-book.ts';
+import type { MemberRecord, MembershipVersion, PendingMember } from './address-book.ts';
 
 export interface Change {
   readonly changes: readonly ConfigChange[];
-  readonly members: ReadonlyMap<NodeId, Residence | null>;
-  readonly wishes: ReadonlyMap<NodeId, Wish | null>;
+  readonly members: ReadonlyMap<NodeId, MemberRecord | null>;
+  readonly pendingMembers: ReadonlyMap<NodeId, PendingMember | null>;
   /** The new cluster format version; unchanged if omitted. */
   readonly formats?: number;
 }
@@ -22,7 +22,7 @@ export interface Change {
 /** The leader's view of the other nodes. */
 export interface LeaderView {
   /** The address that a member currently reports. */
-  residenceOf(id: NodeId, known: Residence): Residence;
+  currentRecord(id: NodeId, known: MemberRecord): MemberRecord;
   /** Empty nodes that have probed recently. */
   readonly newcomers: ReadonlyMap<NodeId, Introduction>;
   isConnected(id: NodeId): boolean;
@@ -33,43 +33,45 @@ export interface LeaderView {
 }
 
 /** The next membership change to propose; null when there is nothing to do. */
-export function nextChange(page: Page, view: LeaderView): Change | null {
+export function nextChange(membership: MembershipVersion, view: LeaderView): Change | null {
   return (
-    recordAddresses(page, view) ??
-    takeBackReturning(page, view) ??
-    matchWishByAddress(page, view) ??
-    fulfilWishes(page, view) ??
-    finishUpgrade(page, view)
+    recordAddresses(membership, view) ??
+    readmitRejoining(membership, view) ??
+    matchPendingByAddress(membership, view) ??
+    addPendingMembers(membership, view) ??
+    finishUpgrade(membership, view)
   );
 }
 
-function recordAddresses({ members, isGiven }: Page, view: LeaderView): Change | null {
-  const moved = new Map<NodeId, Residence>();
+function recordAddresses({ members, isGiven }: MembershipVersion, view: LeaderView): Change | null {
+  const moved = new Map<NodeId, MemberRecord>();
   for (const [id, known] of members) {
-    const residence = view.residenceOf(id, known);
-    if (residence.address !== known.address) moved.set(id, residence);
+    const record = view.currentRecord(id, known);
+    if (record.address !== known.address) moved.set(id, record);
   }
-  return moved.size === 0 && !isGiven ? null : { changes: [], members: moved, wishes: new Map() };
+  return moved.size === 0 && !isGiven
+    ? null
+    : { changes: [], members: moved, pendingMembers: new Map() };
 }
 
 /**
  * Handles an empty node that asks to rejoin, or that matches a pending member. While the member with that id is still
  * connected, the empty node has its id by mistake and is ignored.
  */
-function takeBackReturning(page: Page, view: LeaderView): Change | null {
+function readmitRejoining(membership: MembershipVersion, view: LeaderView): Change | null {
   for (const [id, newcomer] of view.newcomers) {
     const { birth, address } = newcomer;
-    const wish = page.wishes.get(id);
-    const place = wish === undefined ? placeOf(page, id, newcomer) : id;
-    const known = page.members.get(place);
-    const expected = wish ?? (newcomer.returns ? known : undefined);
+    const pending = membership.wishes.get(id);
+    const memberId = pending === undefined ? replacedId(membership, id, newcomer) : id;
+    const known = membership.members.get(memberId);
+    const expected = pending ?? (newcomer.returns ? known : undefined);
     if (expected === undefined || expected.birth === birth) continue;
-    if (known !== undefined && !view.isGone(place)) continue;
-    const votes = wish?.votes ?? page.config.voters.includes(place);
-    const wishes = new Map([[id, { address, birth, votes }]]);
+    if (known !== undefined && !view.isGone(memberId)) continue;
+    const votes = pending?.votes ?? membership.config.voters.includes(memberId);
+    const pendingMembers = new Map([[id, { address, birth, votes }]]);
     return known === undefined
-      ? { changes: [], members: new Map(), wishes }
-      : remove(place, wishes);
+      ? { changes: [], members: new Map(), pendingMembers }
+      : remove(memberId, pendingMembers);
   }
   return null;
 }
@@ -79,9 +81,13 @@ function takeBackReturning(page: Page, view: LeaderView): Change | null {
  * and then lost its disk has a new id, and is recognised by its address. Joining nodes (which name no initial members)
  * never replace another member.
  */
-function placeOf(page: Page, id: NodeId, { address, members }: Introduction): NodeId {
-  if (page.members.has(id) || address === '' || members.length === 0) return id;
-  const atAddress = [...page.members].find(([, known]) => known.address === address);
+function replacedId(
+  membership: MembershipVersion,
+  id: NodeId,
+  { address, members }: Introduction,
+): NodeId {
+  if (membership.members.has(id) || address === '' || members.length === 0) return id;
+  const atAddress = [...membership.members].find(([, known]) => known.address === address);
   return atAddress?.[0] ?? id;
 }
 
@@ -89,54 +95,57 @@ function placeOf(page: Page, id: NodeId, { address, members }: Introduction): No
  * A server that was started before it was added has derived its own id, while the pending member has another. The
  * pending member is meant for that address, so it is moved to the server's id.
  */
-function matchWishByAddress({ members, wishes }: Page, view: LeaderView): Change | null {
+function matchPendingByAddress(
+  { members, wishes: pendingMembers }: MembershipVersion,
+  view: LeaderView,
+): Change | null {
   for (const [id, { address, birth, returns }] of view.newcomers) {
-    if (!returns || address === '' || members.has(id) || wishes.has(id)) continue;
-    for (const [wished, wish] of wishes) {
-      if (wish.birth !== 0 || wish.address !== address) continue;
+    if (!returns || address === '' || members.has(id) || pendingMembers.has(id)) continue;
+    for (const [pendingId, pending] of pendingMembers) {
+      if (pending.birth !== 0 || pending.address !== address) continue;
       const moved = new Map([
-        [wished, null],
-        [id, { ...wish, birth }],
+        [pendingId, null],
+        [id, { ...pending, birth }],
       ]);
-      return { changes: [], members: new Map(), wishes: moved };
+      return { changes: [], members: new Map(), pendingMembers: moved };
     }
   }
   return null;
 }
 
-function fulfilWishes(page: Page, view: LeaderView): Change | null {
-  const { config, members } = page;
-  for (const [id, { address, birth, votes }] of page.wishes) {
+function addPendingMembers(membership: MembershipVersion, view: LeaderView): Change | null {
+  const { config, members } = membership;
+  for (const [id, { address, birth, votes }] of membership.wishes) {
     // The node has not arrived yet.
     if (birth === 0) continue;
     if (!isMember(config, id)) {
       return single({ kind: 'addLearner', node: id }, new Map([[id, { address, birth }]]));
     }
     if (members.get(id)?.birth !== birth) return remove(id);
-    const fulfilled = new Map([[id, null]]);
+    const done = new Map([[id, null]]);
     if (!votes || config.voters.includes(id)) {
-      return { changes: [], members: new Map(), wishes: fulfilled };
+      return { changes: [], members: new Map(), pendingMembers: done };
     }
     // Raft refuses the promotion while the learner lacks too many entries.
-    if (view.isConnected(id)) return single({ kind: 'addVoter', node: id }, new Map(), fulfilled);
+    if (view.isConnected(id)) return single({ kind: 'addVoter', node: id }, new Map(), done);
   }
   return null;
 }
 
 /** The last step of an upgrade. */
-function finishUpgrade({ formats }: Page, view: LeaderView): Change | null {
+function finishUpgrade({ formats }: MembershipVersion, view: LeaderView): Change | null {
   if (view.formats <= formats) return null;
-  return { changes: [], members: new Map(), wishes: new Map(), formats: view.formats };
+  return { changes: [], members: new Map(), pendingMembers: new Map(), formats: view.formats };
 }
 
-function remove(id: NodeId, wishes: Change['wishes'] = new Map()): Change {
-  return single({ kind: 'remove', node: id }, new Map([[id, null]]), wishes);
+function remove(id: NodeId, pendingMembers: Change['pendingMembers'] = new Map()): Change {
+  return single({ kind: 'remove', node: id }, new Map([[id, null]]), pendingMembers);
 }
 
 function single(
   change: ConfigChange,
   members: Change['members'],
-  wishes: Change['wishes'] = new Map(),
+  pendingMembers: Change['pendingMembers'] = new Map(),
 ): Change {
-  return { changes: [change], members, wishes };
+  return { changes: [change], members, pendingMembers };
 }

@@ -6,12 +6,12 @@ import type { PeerAddress } from '../wire/introduction.ts';
 type Ids = readonly NodeId[];
 
 /** The reason why a node is not part of a working cluster. */
-export type Wait =
+export type WaitReason =
   /** This node is a pending member, and the cluster needs a leader to add it. */
   | { readonly code: 'expected'; readonly members: Ids }
   | { readonly code: 'notAdded'; readonly members: Ids }
   /** This node seems to have been removed, but that is not certain enough for it to stop. */
-  | { readonly code: 'leftOut' }
+  | { readonly code: 'excluded' }
   /** This node was a member and has lost its data; the operator has to replace it. */
   | { readonly code: 'notReplaced'; readonly members: Ids }
   /** The data is lost too, but either a majority has to run first, or the leader re-adds the node automatically. */
@@ -21,12 +21,12 @@ export type Wait =
   | { readonly code: 'noCluster' }
   /** `theirs` is empty when the peer was started to join. */
   | {
-      readonly code: 'otherFounders';
+      readonly code: 'differentInitialMembers';
       readonly peer: NodeId;
       readonly theirs: Ids;
       readonly own: Ids;
     }
-  | { readonly code: 'founding'; readonly founder: NodeId }
+  | { readonly code: 'awaitingBootstrap'; readonly founder: NodeId }
   | { readonly code: 'quorumWiped'; readonly wiped: Ids }
   /** `peer` is a member of a recovered cluster, which expects this node to rejoin without data. */
   | { readonly code: 'awaitedElsewhere'; readonly peer: NodeId }
@@ -39,7 +39,7 @@ export type Wait =
     };
 
 /** The reason why a node without an address book probes its peers. */
-export type Goal = 'found' | 'join' | 'regainState';
+export type Goal = 'bootstrap' | 'join' | 'regainState';
 
 export interface SilentPeer extends PeerAddress {
   /** The error of the transport, or the other node that answers there. Null before the first answer. */
@@ -49,15 +49,15 @@ export interface SilentPeer extends PeerAddress {
 }
 
 export type Notice =
-  | { readonly code: 'founds' | 'entered'; readonly members: Ids }
+  | { readonly code: 'bootstrapping' | 'joined'; readonly members: Ids }
   /** A new cluster is bootstrapped although this node has seen another one, with these members. */
   | { readonly code: 'clusterLost'; readonly members: Ids }
-  | { readonly code: 'waits'; readonly wait: Wait }
-  | { readonly code: 'runsTwice' }
-  | SplitNotice;
+  | { readonly code: 'waiting'; readonly wait: WaitReason }
+  | { readonly code: 'duplicateProcess' }
+  | SplitBrainNotice;
 
 /** Split brain: two clusters with a common history both accept writes. */
-export type SplitNotice =
+export type SplitBrainNotice =
   | { readonly code: 'recoveredClusterRuns'; readonly source: NodeId }
   | { readonly code: 'oldClusterRuns'; readonly source: NodeId; readonly peer: NodeId }
   /** The cluster of this former member does not list the source: it is an old one, or an unrelated one. */

@@ -4,7 +4,7 @@
 import type { Introduction } from '../wire/introduction.ts';
 import type { Context } from './context.ts';
 
-export class Poll {
+export class MembershipPoll {
   /** The answer with the highest index since the last round of probes. */
   newest: Introduction | null = null;
   readonly #node: Context;
@@ -13,14 +13,14 @@ export class Poll {
     this.#node = node;
   }
 
-  ask(): void {
+  start(): void {
     this.newest = null;
     // Wait for the handshake: it fences a duplicate of a member before peers learn the duplicate's address.
     for (const link of this.#node.facts.links)
-      if (link.state !== 'connecting') this.#node.ask(link);
+      if (link.state !== 'connecting') this.#node.probe(link);
   }
 
-  answered(theirs: Introduction): void {
+  recordAnswer(theirs: Introduction): void {
     // A peer that has just joined has index 0, and knows no members yet.
     if (theirs.isLed && theirs.index > (this.newest?.index ?? 0)) this.newest = theirs;
   }

@@ -7,12 +7,12 @@
 
 import { NO_NODE, type NodeId } from '../raft/types.ts';
 import type { Introduction, Origin, PeerAddress } from '../wire/introduction.ts';
-import type { Page } from './address-book.ts';
+import type { MembershipVersion } from './address-book.ts';
 import type { Context } from './context.ts';
-import type { SplitNotice, Wait } from './notices.ts';
+import type { SplitBrainNotice, WaitReason } from './notices.ts';
 
 /** What this node has heard of a recovered cluster. */
-interface News {
+interface KnownRecovery {
   readonly origin: Origin;
   /** The member from whose data it was recovered. */
   readonly source: NodeId;
@@ -26,7 +26,7 @@ const NEVER = Number.NEGATIVE_INFINITY;
 
 export class RecoveredCluster {
   readonly #node: Context;
-  #news: News | null = null;
+  #recovery: KnownRecovery | null = null;
   #abstains = false;
   #isOnDisk = false;
   #leaderSeenAt = NEVER;
@@ -41,37 +41,37 @@ export class RecoveredCluster {
 
   /** The origin of the recovered cluster that has replaced this node's cluster; null if none has. */
   get replacedBy(): Origin | null {
-    return this.#abstains ? (this.#news?.origin ?? null) : null;
+    return this.#abstains ? (this.#recovery?.origin ?? null) : null;
   }
 
-  get wait(): Wait | null {
-    if (this.#news === null || !this.#abstains) return null;
-    const { source, toldBy } = this.#news;
+  get wait(): WaitReason | null {
+    if (this.#recovery === null || !this.#abstains) return null;
+    const { source, toldBy } = this.#recovery;
     return { code: 'replaced', source, toldBy, isOnDisk: this.#isOnDisk };
   }
 
   /** Set if a recovered cluster expects this node but its source is unknown here, which is not enough to abstain. */
-  awaitedElsewhere(now: number): Wait | null {
+  awaitedElsewhere(now: number): WaitReason | null {
     const { peer, at } = this.#awaited;
     return now - at < AWAITED_MS ? { code: 'awaitedElsewhere', peer } : null;
   }
 
   /** Restores the recovery record from disk: the recovered cluster may be unreachable after this restart. */
-  recall(origin: Origin): void {
-    this.#learn(origin, null);
+  restore(origin: Origin): void {
+    this.#recordRecovery(origin, null);
     this.#isOnDisk = true;
   }
 
-  metOtherCluster(peer: NodeId, theirs: Introduction): void {
+  onOtherClusterHandshake(peer: NodeId, theirs: Introduction): void {
     const { origin, isLed } = theirs;
-    const page = this.#node.book.newest;
-    const replacesThis = origin !== null && this.#learn(origin, peer);
+    const membership = this.#node.book.newest;
+    const replacesThis = origin !== null && this.#recordRecovery(origin, peer);
     if (!replacesThis && this.#isAwaitedBy(theirs))
       this.#awaited = { peer, at: this.#node.facts.now };
-    const source = theirs.members.find(({ birth }) => birth === page.origin?.birth);
+    const source = theirs.members.find(({ birth }) => birth === membership.origin?.birth);
     const isOld = isLed && source !== undefined;
     // This recovered cluster expects the peer to come back empty, but the peer works in another cluster.
-    const isSecond = !replacesThis && isLed && isFormerMember(peer, page);
+    const isSecond = !replacesThis && isLed && isFormerMember(peer, membership);
     if (replacesThis || isOld || isSecond) this.#otherSeenAt = this.#node.facts.now;
     if (isOld) this.#warn({ code: 'oldClusterRuns', source: source.id, peer });
     else if (isSecond)
@@ -84,9 +84,9 @@ export class RecoveredCluster {
   }
 
   /** Accepts a report of the recovery from a member of the local cluster, unless this node has seen a leader. */
-  metMember(peer: NodeId, { origin }: Introduction): void {
-    const isNews = this.#news === null && this.#leaderSeenAt === NEVER;
-    if (origin !== null && isNews) this.#learn(origin, peer);
+  onMemberHandshake(peer: NodeId, { origin }: Introduction): void {
+    const isNews = this.#recovery === null && this.#leaderSeenAt === NEVER;
+    if (origin !== null && isNews) this.#recordRecovery(origin, peer);
   }
 
   /** Decides whether this node abstains, and whether to persist the recovery record. */
@@ -99,46 +99,49 @@ export class RecoveredCluster {
     const isCertain = abstains && this.#leaderSeenAt === NEVER;
     if (isCertain === this.#isOnDisk) return;
     this.#isOnDisk = isCertain;
-    const recovery = isCertain ? { ...this.#news!.origin, of: cluster } : null;
-    this.#node.emit({ kind: 'keep', recovery });
+    const recovery = isCertain ? { ...this.#recovery!.origin, of: cluster } : null;
+    this.#node.emit({ kind: 'persistRecovery', recovery });
   }
 
   #sawLeader(): void {
     this.#leaderSeenAt = this.#node.facts.now;
     // A second-hand report is dropped once the local cluster works.
-    if (this.#otherSeenAt === NEVER) this.#news = null;
-    if (this.#news !== null)
-      this.#warn({ code: 'recoveredClusterRuns', source: this.#news.source });
+    if (this.#otherSeenAt === NEVER) this.#recovery = null;
+    if (this.#recovery !== null)
+      this.#warn({ code: 'recoveredClusterRuns', source: this.#recovery.source });
   }
 
   /** While the source is connected as a member of the local cluster, only a copy of its data was recovered. */
   #isReplaced(): boolean {
     const { facts, settings } = this.#node;
-    if (this.#news === null || this.#node.isConnected(this.#news.source)) return false;
+    if (this.#recovery === null || this.#node.isConnected(this.#recovery.source)) return false;
     return facts.now - this.#leaderSeenAt >= settings.requestTimeoutMs;
   }
 
   /** Records the recovery, but only if its source is another replica in the local address book. */
-  #learn(origin: Origin, toldBy: NodeId | null): boolean {
-    const page = this.#node.book.newest;
-    if (!isNewer(origin, page.origin)) return false;
-    const source = [...page.members].find(([, { birth }]) => birth === origin.birth)?.[0];
+  #recordRecovery(origin: Origin, toldBy: NodeId | null): boolean {
+    const membership = this.#node.book.newest;
+    if (!isNewer(origin, membership.origin)) return false;
+    const source = [...membership.members].find(([, { birth }]) => birth === origin.birth)?.[0];
     if (source === undefined || source === this.#node.settings.id) return false;
-    this.#news = { origin, source, toldBy: toldBy ?? source };
+    this.#recovery = { origin, source, toldBy: toldBy ?? source };
     return true;
   }
 
   /** Logs the warning at most once a minute, and only while the other cluster is still being met. */
-  #warn(notice: SplitNotice): void {
+  #warn(notice: SplitBrainNotice): void {
     const { now } = this.#node.facts;
     if (this.#otherSeenAt <= this.#warnedAt || now - this.#warnedAt < WARN_EVERY_MS) return;
     this.#warnedAt = now;
-    this.#node.tell(notice);
+    this.#node.notify(notice);
   }
 }
 
-function isFormerMember(id: NodeId, { origin, wishes }: Page): boolean {
-  return origin !== null && wishes.get(id)?.birth === 0;
+function isFormerMember(
+  id: NodeId,
+  { origin, wishes: pendingMembers }: MembershipVersion,
+): boolean {
+  return origin !== null && pendingMembers.get(id)?.birth === 0;
 }
 
 /** The same replica may be recovered more than once; the recovery at the higher index is the later one. */
@@ -150,8 +153,13 @@ export function isNewer(theirs: Origin, own: Origin | null): boolean {
  * The members of the old cluster that have not rejoined. A recovered cluster keeps probing them: it may have moved, and
  * they could elect a leader before they find it.
  */
-export function formerMembers({ origin, wishes }: Page): PeerAddress[] {
+export function formerMembers({
+  origin,
+  wishes: pendingMembers,
+}: MembershipVersion): PeerAddress[] {
   if (origin === null) return [];
-  const awaited = [...wishes].filter(([, { address, birth }]) => birth === 0 && address !== '');
+  const awaited = [...pendingMembers].filter(
+    ([, { address, birth }]) => birth === 0 && address !== '',
+  );
   return awaited.map(([id, { address }]) => ({ id, address }));
 }

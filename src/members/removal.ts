@@ -6,26 +6,26 @@
 import { type LogIndex, NO_NODE, type NodeId } from '../raft/types.ts';
 import type { Introduction } from '../wire/introduction.ts';
 import type { Context } from './context.ts';
-import { Poll } from './poll.ts';
+import { MembershipPoll } from './poll.ts';
 
 /** A leader that has applied its own removal also needs this time, to tell its followers of the commit. */
-const LISTEN_MS = { log: 300, peer: 250 };
+const GRACE_MS = { log: 300, peer: 250 };
 /** How long to wait for the answers to a poll. The first wait is short, because the answers usually confirm. */
 const POLL_MS = { first: 50, later: 250 };
 /**
  * add() first probes a node for its birth. Its log entry follows within this time, unless the cluster is in trouble.
  */
-const VISIT_MS = 1000;
+const PROBE_TO_ADD_MS = 1000;
 /**
  * The most times that a hint of being re-added delays the stop. Hints can mislead: a probe may have another reason, and
  * a pending member may be another replica.
  */
 const DELAYS_MAX = 8;
 
-type Source = keyof typeof LISTEN_MS;
+type Source = keyof typeof GRACE_MS;
 
-interface Listening {
-  readonly kind: 'listens';
+interface PendingRemoval {
+  readonly kind: 'pending';
   /** The index of a configuration that does not list this replica. */
   readonly index: LogIndex;
   readonly by: Source;
@@ -33,38 +33,37 @@ interface Listening {
   delays: number;
 }
 
-type State = { readonly kind: 'stays' } | Listening | { readonly kind: 'removed' };
+type State = { readonly kind: 'listed' } | PendingRemoval | { readonly kind: 'removed' };
 
 export class Removal {
   /** The local log has listed this replica. Until then it replays configurations from before it was added. */
   wasListed = false;
-  readonly poll: Poll;
+  readonly poll: MembershipPoll;
   readonly #node: Context;
-  #state: State = { kind: 'stays' };
+  #state: State = { kind: 'listed' };
   /** The last leader under which the address book changed. */
   #leader: NodeId = NO_NODE;
-  #visitedAt = Number.NEGATIVE_INFINITY;
+  #probedAt = Number.NEGATIVE_INFINITY;
 
   constructor(node: Context) {
     this.#node = node;
-    this.poll = new Poll(node);
+    this.poll = new MembershipPoll(node);
   }
 
   get stays(): boolean {
-    return this.#state.kind === 'stays';
+    return this.#state.kind === 'listed';
   }
 
   /** The first poll has not confirmed the removal. */
   get isUnconfirmed(): boolean {
-    return this.#state.kind === 'listens' && this.#state.polls > 1;
+    return this.#state.kind === 'pending' && this.#state.polls > 1;
   }
 
   /** A member that does not list this replica, and contacts it all the same, may be about to add it. */
-  visited(by: Introduction): void {
+  recordContact(by: Introduction): void {
     const node = this.#node;
     // A peer with a lower index dials this node because of the configuration that this node reports.
-    if (by.index >= node.book.newest.index && !node.isListedBy(by))
-      this.#visitedAt = node.facts.now;
+    if (by.index >= node.book.newest.index && !node.isListedBy(by)) this.#probedAt = node.facts.now;
   }
 
   bookChanged(): void {
@@ -78,29 +77,29 @@ export class Removal {
     const node = this.#node;
     if (this.#leader !== node.settings.id) return;
     const isListed = node.isListedIn(node.book.committed) || node.isListedIn(node.book.newest);
-    if (this.wasListed && !isListed) this.#listen(node.book.committed.index, 'log');
+    if (this.wasListed && !isListed) this.#startGracePeriod(node.book.committed.index, 'log');
   }
 
-  heard(index: LogIndex): void {
-    if (this.stays || this.#isSecondRemoval(index)) this.#listen(index, 'peer');
+  reportedByPeer(index: LogIndex): void {
+    if (this.stays || this.#isSecondRemoval(index)) this.#startGracePeriod(index, 'peer');
   }
 
   /** Whether the local log has re-added this replica during the wait, and the removal at `index` is later still. */
   #isSecondRemoval(index: LogIndex): boolean {
-    if (this.#state.kind !== 'listens') return false;
+    if (this.#state.kind !== 'pending') return false;
     return index > this.#node.book.newest.index && this.#isAddedAfter(this.#state.index, null);
   }
 
   /** Called when the wait is over. `reported` is the newest configuration of a peer, if the local log lacks it. */
   decide(reported: Introduction | null): void {
     const state = this.#state;
-    if (state.kind !== 'listens') return;
-    if (this.#isAddedAfter(state.index, reported)) this.#state = { kind: 'stays' };
+    if (state.kind !== 'pending') return;
+    if (this.#isAddedAfter(state.index, reported)) this.#state = { kind: 'listed' };
     else if (this.#node.settings.confirmsRemoval) this.#confirm(state);
     else this.#end(state);
   }
 
-  #confirm(state: Listening): void {
+  #confirm(state: PendingRemoval): void {
     const answer = state.polls === 0 ? null : this.poll.newest;
     if (answer !== null && answer.index >= state.index && !this.#node.isListedBy(answer)) {
       if (!this.#mayBeAdded(answer) || state.delays === DELAYS_MAX) return this.#end(state);
@@ -109,17 +108,17 @@ export class Removal {
     if (state.polls === 1) this.#node.emit({ kind: 'endDelayed' });
     const ms = state.polls === 0 ? POLL_MS.first : POLL_MS.later;
     state.polls += 1;
-    this.poll.ask();
+    this.poll.start();
     this.#node.emit({ kind: 'setTimer', timer: 'removal', ms });
   }
 
   #mayBeAdded({ members }: Introduction): boolean {
     const { facts, settings } = this.#node;
     const isExpected = members.some(({ id, birth }) => id === settings.id && birth === 0);
-    return isExpected || facts.now - this.#visitedAt < VISIT_MS;
+    return isExpected || facts.now - this.#probedAt < PROBE_TO_ADD_MS;
   }
 
-  #end({ by }: Listening): void {
+  #end({ by }: PendingRemoval): void {
     this.#state = { kind: 'removed' };
     this.#node.emit({ kind: 'removed', by });
   }
@@ -139,13 +138,15 @@ export class Removal {
     const { book, facts, settings } = this.#node;
     const follows = facts.leader !== NO_NODE && !facts.isLeader;
     return (
-      !follows && book.committed.index < removal && book.alwaysLists(settings.id, settings.birth)
+      !follows &&
+      book.committed.index < removal &&
+      book.allVersionsList(settings.id, settings.birth)
     );
   }
 
-  #listen(index: LogIndex, by: Source): void {
+  #startGracePeriod(index: LogIndex, by: Source): void {
     if (this.#state.kind === 'removed') return;
-    this.#state = { kind: 'listens', index, by, polls: 0, delays: 0 };
-    this.#node.emit({ kind: 'setTimer', timer: 'removal', ms: LISTEN_MS[by] });
+    this.#state = { kind: 'pending', index, by, polls: 0, delays: 0 };
+    this.#node.emit({ kind: 'setTimer', timer: 'removal', ms: GRACE_MS[by] });
   }
 }

@@ -1,6 +1,6 @@
 // Checks the options of createNode() and the methods of a state machine.
 
-import { checkNames, invalid, wrong } from '../base/check-options.ts';
+import { checkNames, invalid, wrongValue } from '../base/check-options.ts';
 
 /** The required options, each with the hint for its error. */
 const REQUIRED = {
@@ -28,14 +28,15 @@ export function checkNodeOptions(options: object, known: readonly string[]): voi
   for (const [name, method] of Object.entries(METHODS)) {
     if (!known.includes(name)) continue;
     const isMade = typeof (values[name] as Record<string, unknown>)[method] === 'function';
-    if (!isMade) throw wrong(name, values[name], REQUIRED[name as keyof typeof METHODS]);
+    if (!isMade) throw wrongValue(name, values[name], REQUIRED[name as keyof typeof METHODS]);
   }
   for (const name of SWITCHES) {
     const value = values[name] ?? false;
-    if (typeof value !== 'boolean') throw wrong(name, value, 'true or false');
+    if (typeof value !== 'boolean') throw wrongValue(name, value, 'true or false');
   }
   const { logger } = values;
-  if (typeof (logger ?? {}) !== 'object') throw wrong('logger', logger, 'an object like console');
+  if (typeof (logger ?? {}) !== 'object')
+    throw wrongValue('logger', logger, 'an object like console');
 }
 
 export function checkMachine(machine: object): void {

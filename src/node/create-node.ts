@@ -1,7 +1,7 @@
 // createNode(): opens one node of a cluster in this process, on the system clock.
 
 import { checkSignal } from '../base/call.ts';
-import { checkNames, wrong } from '../base/check-options.ts';
+import { checkNames, wrongValue } from '../base/check-options.ts';
 import type { InstanceOptions } from './instances/options.ts';
 import { type NoMachine, noMachine } from './machine/no-machine.ts';
 import type { AnyStateMachine } from './machine/state-machine.ts';
@@ -71,7 +71,7 @@ async function openNamed(given: NamedNodeOptions): Promise<KontikiNode<AnyStateM
   checkNames(given, [...OPEN_OPTIONS, 'signal', 'thread', 'instances']);
   const { signal: _, thread = false, ...rest } = given;
   if (typeof thread !== 'boolean' && !(thread instanceof URL)) {
-    throw wrong('thread', thread, 'true, false, or the URL of the bundled kontiki/thread');
+    throw wrongValue('thread', thread, 'true, false, or the URL of the bundled kontiki/thread');
   }
   const options: OpenOptions<AnyStateMachine> = { machine: noMachine(), ...rest };
   if (thread === false) return openNode(options, systemSurroundings);

@@ -25,7 +25,7 @@ import type { DriverEvents } from '../replica/driver/driver-types.ts';
 import { handOver } from '../replica/hand-over.ts';
 import type { MemberChange } from '../replica/members/changes.ts';
 import type { MemberCalls } from '../replica/members/members.ts';
-import { explained } from '../replica/members/membership.ts';
+import { withWaitReason } from '../replica/members/membership.ts';
 import type {
   InstanceInfo,
   NodeDriver,
@@ -225,7 +225,7 @@ export class KontikiNode<M extends AnyStateMachine> {
       const watched = this.#meter.watched(sink, trace);
       this.commands.propose(tracedData(bound, trace), watched, timeoutMs);
     });
-    return explained(this.#replica.membership, answer);
+    return withWaitReason(this.#replica.membership, answer);
   }
 
   /**
@@ -304,7 +304,7 @@ export class KontikiNode<M extends AnyStateMachine> {
       };
       reader.read({ ready, failed: error => sink.failed(error) }, options.timeoutMs);
     });
-    return explained(this.#replica.membership, answer);
+    return withWaitReason(this.#replica.membership, answer);
   }
 
   /**

@@ -1,7 +1,7 @@
 // Opens a node's storage and transport, recovers, and starts the node. The caller supplies the clock and the random
 // source, so that the simulator starts its nodes exactly as createNode() does.
 
-import { checkNumber, wrong } from '../base/check-options.ts';
+import { checkNumber, wrongValue } from '../base/check-options.ts';
 import { type Clock, type Random, randomId } from '../base/clock.ts';
 import { type Log, logTo } from '../base/log.ts';
 import type { CreateCalendar } from '../coordination/schedules/calendar.ts';
@@ -9,7 +9,7 @@ import type { LogIndex, NodeId } from '../raft/types.ts';
 import type { CreateCore, ReplyCodec } from '../replica/driver/driver-types.ts';
 import { startError } from '../replica/driver/errors.ts';
 import type { StorageKind, TransportKind } from '../replica/kinds.ts';
-import { API_WORDS } from '../replica/members/texts.ts';
+import { LIBRARY_WORDING } from '../replica/members/texts.ts';
 import { Replica, type ReplicaParts } from '../replica/replica.ts';
 import {
   COMPARE_MS,
@@ -152,7 +152,7 @@ export async function openReplica(
   checkNumber('lockWaitMs', lockWaitMs, lockWaitMs >= 0, '0 or more');
   const peers = peerList(options.peers, id);
   const isCluster = Number.isSafeInteger(clusterId) && clusterId > 0;
-  if (!isCluster) throw wrong('clusterId', clusterId, 'a positive integer');
+  if (!isCluster) throw wrongValue('clusterId', clusterId, 'a positive integer');
   const settings = driverSettings(options, { id, voters: [], random });
   const driver = { ...settings, replies: REPLIES, ...(createCore && { createCore }) };
   const address = peers.find(peer => peer.id === id)!.address;
@@ -162,7 +162,7 @@ export async function openReplica(
   return closingOnError(store, () => {
     const unlogged = options.logger?.warn === undefined && warn !== undefined && { warn };
     const transport = options.transport.create({ ...store.identity, address, log, ...unlogged });
-    const place = { peers, address, join, returns, words: API_WORDS, finishesUpgrades: true };
+    const place = { peers, address, join, returns, words: LIBRARY_WORDING, finishesUpgrades: true };
     const system = { clock, random, store, transport, log };
     return adaptToTransport({ ...place, ...system, driver, requestTimeoutMs });
   });

@@ -4,7 +4,7 @@
 import type { NodeId } from '../raft/types.ts';
 import type { ReplicaParts } from '../replica/replica.ts';
 import type { GuardedTransport } from '../transport/transport.ts';
-import { givenBirth } from '../wire/given-identity.ts';
+import { derivedBirth } from '../wire/derived-identity.ts';
 
 const WARNING =
   'this transport has no guard() and ask(), so a node that lost its data is not recognised and could vote twice. ' +
@@ -16,7 +16,7 @@ export function adaptToTransport(parts: ReplicaParts): ReplicaParts {
   if (typeof transport.guard === 'function') return parts;
   log('warn', WARNING);
   const initialConfig = { ...driver.initialConfig, voters: join ? [] : peers.map(({ id }) => id) };
-  const birthOf = (node: NodeId): number => givenBirth(store.identity.clusterId, node);
+  const birthOf = (node: NodeId): number => derivedBirth(store.identity.clusterId, node);
   return {
     ...parts,
     driver: { ...driver, initialConfig },

@@ -2,11 +2,11 @@
 
 import { randomId } from '../base/clock.ts';
 import { logTo } from '../base/log.ts';
-import type { Page } from '../members/address-book.ts';
+import type { MembershipVersion } from '../members/address-book.ts';
 import { startError } from '../replica/driver/errors.ts';
-import { type Accept, goOnAlone, newestPage } from '../replica/lost-quorum.ts';
+import { type AcceptLoss, forceNewCluster, newestVersion } from '../replica/lost-quorum.ts';
 import { configsIn } from '../replica/members/stored-configs.ts';
-import { API_WORDS } from '../replica/members/texts.ts';
+import { LIBRARY_WORDING } from '../replica/members/texts.ts';
 import { peerList } from '../replica/settings.ts';
 import type { LogStore } from '../storage/log-store.ts';
 import { readImage, takeNames } from './machine/machine-image.ts';
@@ -28,7 +28,10 @@ export interface RecoverOptions
  * Afterwards, start the node as usual. Former members rejoin when they start with empty directories, and are rejected
  * if they start with their old data.
  */
-export async function recoverCluster(options: RecoverOptions, accept: Accept): Promise<boolean> {
+export async function recoverCluster(
+  options: RecoverOptions,
+  accept: AcceptLoss,
+): Promise<boolean> {
   const { id, peers, storage, transport, logger, acceptSecondCluster = false } = options;
   const settings = new Map(peerList(peers, id).map(peer => [peer.id, peer.address]));
   const log = logTo(logger);
@@ -43,20 +46,23 @@ export async function recoverCluster(options: RecoverOptions, accept: Accept): P
   });
   const identity = { ...store.identity, address: settings.get(id)!, log };
   const links = transport.create(identity);
-  const words = { nameOf: API_WORDS.nameOf, force: '`acceptSecondCluster: true`' };
+  const words = { nameOf: LIBRARY_WORDING.nameOf, force: '`acceptSecondCluster: true`' };
   const choices = { acceptSecondCluster, random: Math.random };
-  return goOnAlone({ store, transport: links, page, settings, ...choices, ...words }, accept);
+  return forceNewCluster(
+    { store, transport: links, membership: page, settings, ...choices, ...words },
+    accept,
+  );
 }
 
 /** Reads the membership from the member's data. The `peers` option may be out of date, or list only this node. */
-async function storedPage(store: LogStore): Promise<Page> {
+async function storedPage(store: LogStore): Promise<MembershipVersion> {
   const { newestSnapshot: meta } = store;
   const reader = meta === null ? null : await store.openSnapshot(meta);
-  if (reader === null) return newestPage(store, configsIn(store, { bookkeeping: () => [] }));
+  if (reader === null) return newestVersion(store, configsIn(store, { bookkeeping: () => [] }));
   try {
     const { names } = await takeNames(readImage(reader.content()));
     const bookkeeping = (name: string) => [...names].filter(([known]) => known === name);
-    return newestPage(store, configsIn(store, { bookkeeping }));
+    return newestVersion(store, configsIn(store, { bookkeeping }));
   } finally {
     await reader.close();
   }

@@ -4,7 +4,7 @@ import { randomInt } from 'node:crypto';
 import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import path from 'node:path';
-import { wrong } from '../base/check-options.ts';
+import { wrongValue } from '../base/check-options.ts';
 import type { InstanceSource } from './instances/options.ts';
 
 const HOST = '127.0.0.1';
@@ -20,7 +20,7 @@ const CLOSED_MS_MAX = 5000;
  * free port.
  */
 export function localInstances(dir: string): InstanceSource {
-  if (typeof dir !== 'string' || dir === '') throw wrong('dir', dir, "a directory's path");
+  if (typeof dir !== 'string' || dir === '') throw wrongValue('dir', dir, "a directory's path");
   const directory = new Directory(path.resolve(dir));
   const register = {
     places: () => Array.from({ length: PORTS_TRIED }, () => `${HOST}:${randomInt(...PORTS)}`),
@@ -42,7 +42,7 @@ class Directory {
 
   async enter(address: string): Promise<void> {
     if (!address.startsWith(`${HOST}:`) || !FILE.test(fileOf(address)))
-      throw wrong('address', address, 'omitted: localInstances() chooses a free port');
+      throw wrongValue('address', address, 'omitted: localInstances() chooses a free port');
     await this.#write(fileOf(address));
     this.#own.add(fileOf(address));
   }

@@ -24,7 +24,7 @@ import { NO_NODE } from './types.ts';
 
 const NONE: readonly never[] = [];
 /** A replica that has lost its state waits this many election timeouts, so that one with state campaigns first. */
-const LACKING_PATIENCE = 4;
+const LOST_STATE_TIMEOUTS = 4;
 
 /** A read that waits for a quorum to confirm the leadership (§6.4). */
 export interface PendingRead {
@@ -59,11 +59,11 @@ export interface LeaderRole {
   earlyReads: EarlyRead[];
   heartbeatElapsed: number;
   /** The last log index, sampled once per election timeout: the latest sample, and the one before it. */
-  latelyLast: LogIndex;
-  formerLast: LogIndex;
+  sampledLast: LogIndex;
+  previousSampledLast: LogIndex;
   uncommittedBytes: number;
   /** The commit index up to which all followers are to be notified at once. */
-  commitToTell: LogIndex;
+  commitToAnnounce: LogIndex;
   /** NO_NODE unless leadership is being handed over. */
   transferTarget: NodeId;
   transferElapsed: number;
@@ -263,7 +263,7 @@ export class Core {
 
   resetElectionTimer(): void {
     const { electionTicks, random } = this.config;
-    const patience = this.log.lacksState ? LACKING_PATIENCE : 1;
+    const patience = this.log.lacksState ? LOST_STATE_TIMEOUTS : 1;
     this.ticksSinceContact = 0;
     this.electionTimeoutTicks = patience * electionTicks + Math.floor(random() * electionTicks);
   }
@@ -272,7 +272,7 @@ export class Core {
    * Forgets the leader after it has answered that it does not lead. Otherwise this node would keep forwarding to it,
    * and take that traffic as a sign of life. If the answer predates its election, its next append restores it.
    */
-  leadsNoMore(peer: NodeId, term: Term): void {
+  forgetLeader(peer: NodeId, term: Term): void {
     if (this.role.kind !== 'follower' || this.role.leader !== peer) return;
     if (term === this.currentTerm) this.role.leader = NO_NODE;
   }

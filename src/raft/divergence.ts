@@ -17,7 +17,7 @@ type FromLeader = AppendRequest | SnapshotRequest;
 export function divergenceOf(core: Core, m: FromLeader): Divergence | null {
   const { log } = core;
   const theirs = m.marks ?? NO_MARKS;
-  if (endAlike(log, theirs, m.term)) return null;
+  if (hasSendersMark(log, theirs, m.term)) return null;
   const index = firstDifference(log, theirs, m.term);
   const settled = settledIndex(core, m);
   const isLedTwice = m.term >= core.currentTerm && hasTermLedTwice(log.marks.all, theirs);
@@ -29,7 +29,7 @@ export function divergenceOf(core: Core, m: FromLeader): Divergence | null {
 }
 
 /** The usual case: this log has the sender's current mark, and therefore everything before it. */
-function endAlike({ marks: { newest } }: Log, theirs: readonly Mark[], term: Term): boolean {
+function hasSendersMark({ marks: { newest } }: Log, theirs: readonly Mark[], term: Term): boolean {
   return newest?.term === term && theirs.length > 0 && isSameMark(newest, theirs.at(-1)!);
 }
 

@@ -22,12 +22,12 @@ export function campaign(core: Core): void {
     core.resetElectionTimer();
     return;
   }
-  if (core.config.preVote) askFirst(core);
-  else runForLeader(core, false);
+  if (core.config.preVote) startPreVote(core);
+  else startElection(core, false);
 }
 
 /** Called when the link to the leader breaks: shortens the election timeout to the low end of its range. */
-export function hurry(core: Core): void {
+export function shortenElectionTimeout(core: Core): void {
   const { hurriesWithoutLink, preVote, electionTicks, heartbeatTicks } = core.config;
   if (!hurriesWithoutLink || !preVote || core.log.lacksState) return;
   // Add one tick, because a voter whose ticks lag would still ignore the pre-vote (§4.2.3).
@@ -38,7 +38,7 @@ export function hurry(core: Core): void {
 
 /** §3.10: campaigns without a pre-vote, because the leader asked for it. A node that has lost its state declines. */
 export function campaignForTransfer(core: Core): void {
-  if (mayCampaign(core) && !core.log.lacksState) runForLeader(core, true);
+  if (mayCampaign(core) && !core.log.lacksState) startElection(core, true);
 }
 
 function mayCampaign(core: Core): boolean {
@@ -51,7 +51,7 @@ function mayCampaign(core: Core): boolean {
 }
 
 /** §9.6: starts a pre-vote, so that only a node that could win raises the term. */
-function askFirst(core: Core): void {
+function startPreVote(core: Core): void {
   core.cite('§9.6', `would they vote in term ${core.currentTerm + 1}?`);
   core.role = { kind: 'preCandidate', votes: new Map([[core.id, true]]) };
   core.resetElectionTimer();
@@ -59,7 +59,7 @@ function askFirst(core: Core): void {
   maybeWin(core);
 }
 
-function runForLeader(core: Core, transfer: boolean): void {
+function startElection(core: Core, transfer: boolean): void {
   // Cand1: on conversion to candidate, start an election: increment currentTerm, vote for self,
   // reset the election timer, send RequestVote to all others (§5.2).
   core.cite('Cand1', `term ${core.currentTerm + 1}`);
@@ -118,7 +118,7 @@ function maybeWin(core: Core): void {
     // A majority has rejected this node, so the election is lost.
     core.becomeFollower(core.currentTerm, NO_NODE);
   } else if (role.kind === 'preCandidate') {
-    runForLeader(core, false);
+    startElection(core, false);
   } else {
     becomeLeader(core);
   }
@@ -175,10 +175,10 @@ function newLeaderRole(
     pendingReads: [],
     earlyReads: [],
     heartbeatElapsed: 0,
-    latelyLast: Number.POSITIVE_INFINITY,
-    formerLast: Number.POSITIVE_INFINITY,
+    sampledLast: Number.POSITIVE_INFINITY,
+    previousSampledLast: Number.POSITIVE_INFINITY,
     uncommittedBytes: uncommittedBytes(core),
-    commitToTell: 0,
+    commitToAnnounce: 0,
     transferTarget: NO_NODE,
     transferElapsed: 0,
     handedOver: false,
@@ -194,13 +194,13 @@ export function handleVoteRequest(core: Core, m: VoteRequest): void {
     core.cite('RV1', `term ${m.term} is older than ${core.currentTerm}`);
     return replyVote(core, m, false);
   }
-  const free = isFree(core, m);
+  const free = canVoteFor(core, m);
   const upToDate = core.log.isUpToDate(m.last);
-  if (m.preVote && upToDate) maybeStepBack(core, m);
+  if (m.preVote && upToDate) maybeWithdraw(core, m);
   // RV2: if votedFor is null or candidateId, and the candidate's log is at least as up to date as
   // the receiver's, grant the vote (§5.2, §5.4).
   core.cite('RV2', free && upToDate ? 'granted' : whyNot(core, m, upToDate));
-  if (free && upToDate && m.preVote) leaveTimeToAsker(core);
+  if (free && upToDate && m.preVote) delayOwnCampaign(core);
   if (free && upToDate && !m.preVote) {
     core.votedFor = m.from;
     // Fol2: granting a vote restarts the election timer.
@@ -213,7 +213,7 @@ export function handleVoteRequest(core: Core, m: VoteRequest): void {
  * §9.6: two nodes that pre-vote at the same moment would both succeed, campaign in the same term and split the vote,
  * which costs another election timeout. So the one with the shorter log, or else the lower id, withdraws.
  */
-function maybeStepBack(core: Core, m: VoteRequest): void {
+function maybeWithdraw(core: Core, m: VoteRequest): void {
   if (core.role.kind !== 'preCandidate') return;
   const isEqual = m.last.term === core.log.lastTerm && m.last.index === core.log.lastIndex;
   if (isEqual && m.from < core.id) return;
@@ -222,13 +222,13 @@ function maybeStepBack(core: Core, m: VoteRequest): void {
 }
 
 /** §9.6: a node that granted a pre-vote delays its own campaign, or the two would split the votes. */
-function leaveTimeToAsker(core: Core): void {
+function delayOwnCampaign(core: Core): void {
   const soonest = core.ticksSinceContact + core.config.heartbeatTicks;
   core.electionTimeoutTicks = Math.max(core.electionTimeoutTicks, soonest);
 }
 
 /** Whether the node may still vote for this candidate: always in a future term, and once in the current one. */
-function isFree(core: Core, m: VoteRequest): boolean {
+function canVoteFor(core: Core, m: VoteRequest): boolean {
   if (m.preVote && m.term > core.currentTerm) return true;
   return core.votedFor === NO_NODE || core.votedFor === m.from;
 }

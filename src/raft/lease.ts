@@ -9,7 +9,7 @@ import { NO_NODE } from './types.ts';
 const LONG_AGO = Number.NEGATIVE_INFINITY;
 
 /** Records when the current round started. Only the newest round of each tick is kept, however many reads there are. */
-export function noteRound(core: Core, role: LeaderRole): void {
+export function recordRound(core: Core, role: LeaderRole): void {
   const { roundTicks } = role;
   const last = roundTicks[roundTicks.length - 1];
   if (last?.tick === core.tick) last.round = role.round;

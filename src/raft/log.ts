@@ -188,7 +188,7 @@ export class Log {
       assert(entry.index === this.lastIndex + 1, 'entries are appended in order');
       assert(entry.term >= this.lastTerm, 'terms never decrease along the log');
       this.#entries.push(entry);
-      if (entry.kind === 'noop') this.#marks.note(entry);
+      if (entry.kind === 'noop') this.#marks.record(entry);
       if (entry.config !== null) this.#configs.push({ index: entry.index, config: entry.config });
     }
   }

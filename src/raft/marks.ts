@@ -45,7 +45,7 @@ export class Marks {
 
   constructor({ snapshot, entries }: Pick<PersistentState, 'snapshot' | 'entries'>) {
     this.#set(snapshot.marks ?? NO_MARKS);
-    for (const entry of entries) if (entry.index > snapshot.last.index) this.note(entry);
+    for (const entry of entries) if (entry.index > snapshot.last.index) this.record(entry);
   }
 
   get all(): readonly Mark[] {
@@ -68,7 +68,7 @@ export class Marks {
   }
 
   /** Records the mark of the log's next entry, if it has one. */
-  note(entry: Entry): void {
+  record(entry: Entry): void {
     const mark = markOf(entry);
     if (mark !== null) this.#set([...this.#all, mark]);
   }

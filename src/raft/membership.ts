@@ -26,7 +26,7 @@ export const ANY_CONFIG = -1;
  * Writes the first entry of a cluster. It is the same in every initial member's log, so no leader has to replicate it.
  * Its term is 1, which can have no leader: before this entry no replica is a voter, so none may campaign.
  */
-export function found(core: Core, config: Configuration, data: Uint8Array): void {
+export function bootstrap(core: Core, config: Configuration, data: Uint8Array): void {
   // A leader has already sent its log, which begins with the same entry.
   if (core.log.lastIndex > 0) return;
   core.cite('§4.1', 'founds the cluster');
@@ -77,7 +77,10 @@ function promotesLaggard(core: Core, role: LeaderRole, changes: readonly ConfigC
     const silent =
       (role.progress.get(change.node)?.ticksSinceContact ?? Number.POSITIVE_INFINITY) >
       core.config.electionTicks;
-    const enough = Math.min(core.log.lastIndex - core.config.promoteLagMax, role.formerLast);
+    const enough = Math.min(
+      core.log.lastIndex - core.config.promoteLagMax,
+      role.previousSampledLast,
+    );
     // A learner that was just added has not been silent for long, but may never answer, so require a match.
     return match === 0 || silent || match < enough;
   });

@@ -62,7 +62,7 @@ function answerForward(
 export function handleForwardReceipt(core: Core, m: ForwardReceipt): void {
   const first = m.first.index === 0 ? null : m.first;
   core.outbox.receipts.push({ batch: m.batch, first, refusal: m.refusal });
-  if (m.refusal === 'notLeader') core.leadsNoMore(m.from, m.term);
+  if (m.refusal === 'notLeader') core.forgetLeader(m.from, m.term);
 }
 
 /** Fol1 and Lead2: appends the proposals and returns their position, or refuses them. */

@@ -11,15 +11,15 @@ import {
   handleVoteReply,
   handleVoteRequest,
   hearsLeader,
-  hurry,
   ignoresCandidate,
   recordOwnVote,
+  shortenElectionTimeout,
   useMark,
 } from './election.ts';
 import { halts } from './evidence.ts';
 import type { Halt, Input, Ready } from './io.ts';
 import { forgetRounds, isConfirmed } from './lease.ts';
-import { found, isRemoved, maybeLeaveJoint } from './membership.ts';
+import { bootstrap, isRemoved, maybeLeaveJoint } from './membership.ts';
 import type { AppendRequest, Message, SnapshotRequest } from './messages.ts';
 import {
   handleForward,
@@ -259,7 +259,7 @@ export class Raft {
       case 'changeMembership':
         return proposeChange(core, input);
       case 'found':
-        return found(core, input.config, input.data);
+        return bootstrap(core, input.config, input.data);
       case 'useMark':
         return useMark(core, input.value);
       case 'eligible':
@@ -274,7 +274,7 @@ export class Raft {
         // A lease counts on no node campaigning while it hears the leader, this one included.
         return core.config.leaseReads && hearsLeader(core) ? undefined : campaign(core);
       case 'tellCommit':
-        if (core.role.kind === 'leader') core.role.commitToTell = input.index;
+        if (core.role.kind === 'leader') core.role.commitToAnnounce = input.index;
         return;
       case 'persisted':
         return this.#persisted(input.ready);
@@ -302,7 +302,7 @@ export class Raft {
     const { role } = core;
     if (maybeCommit(core, role)) {
       admitEarlyReads(core, role);
-      if (isRemoved(core)) return this.#leaveOffice(role);
+      if (isRemoved(core)) return this.#stepDownAfterRemoval(role);
       maybeLeaveJoint(core, role);
     }
     releaseReads(core, role);
@@ -310,13 +310,13 @@ export class Raft {
     if (target !== undefined) maybeHandOver(core, role, target);
   }
 
-  #leaveOffice(role: LeaderRole): void {
+  #stepDownAfterRemoval(role: LeaderRole): void {
     const core = this.#core;
     core.cite('§4.2.2', 'not in the committed configuration');
     releaseReads(core, role);
     handOverToBest(core, role);
     // The others must learn of the commit, or they would wait for this node's next term.
-    role.commitToTell = core.log.commitIndex;
+    role.commitToAnnounce = core.log.commitIndex;
     flushAppends(core, role);
     core.becomeFollower(core.currentTerm, NO_NODE);
   }
@@ -446,7 +446,7 @@ export class Raft {
 
   #unreachable(peer: NodeId): void {
     const { role } = this.#core;
-    if (role.kind === 'follower' && role.leader === peer) hurry(this.#core);
+    if (role.kind === 'follower' && role.leader === peer) shortenElectionTimeout(this.#core);
     if (role.kind !== 'leader') return;
     const progress = role.progress.get(peer);
     // What was in flight is probably lost: find out where the follower is with the next append.

@@ -29,7 +29,7 @@ export function handleReadIndex(core: Core, m: ReadIndexRequest): void {
 
 export function handleReadIndexReply(core: Core, m: ReadIndexReply): void {
   core.outbox.reads.push({ read: m.read, index: m.index === UNKNOWN ? null : m.index });
-  if (m.index === UNKNOWN) core.leadsNoMore(m.from, m.term);
+  if (m.index === UNKNOWN) core.forgetLeader(m.from, m.term);
 }
 
 function admitRead(core: Core, role: LeaderRole, from: NodeId, read: number): void {

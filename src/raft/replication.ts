@@ -2,7 +2,7 @@
 
 import { assert } from './assert.ts';
 import type { Core, LeaderRole } from './core.ts';
-import { noteRound } from './lease.ts';
+import { recordRound } from './lease.ts';
 import { entryBytes } from './log.ts';
 import { withMarks } from './marks.ts';
 import type { AppendAccepted, AppendRejected, AppendRequest } from './messages.ts';
@@ -87,7 +87,7 @@ function wantsCommit(core: Core, role: LeaderRole, progress: Progress): boolean 
   const { state, sentCommit, awaitedCommit } = progress;
   if (state !== 'replicate' || sentCommit >= core.log.commitIndex) return false;
   if (!core.config.commitsTravelAlong) return true;
-  return sentCommit < Math.max(role.commitToTell, awaitedCommit);
+  return sentCommit < Math.max(role.commitToAnnounce, awaitedCommit);
 }
 
 /** Whether some follower has not been sent the current commit index. */
@@ -129,7 +129,7 @@ function isCompactedAway(core: Core, progress: Progress): boolean {
 /** Lead1: repeated during idle periods, so that followers don't time out (§5.2). */
 export function beginRound(core: Core, role: LeaderRole): number {
   role.round += 1;
-  noteRound(core, role);
+  recordRound(core, role);
   return role.round;
 }
 

@@ -5,7 +5,7 @@ import { campaign } from './election.ts';
 import { quorumHolds } from './quorum.ts';
 import { beginRound } from './replication.ts';
 import { tickTransfer } from './snapshot.ts';
-import { makeWayForState, tickTransferOfLeadership } from './transfer.ts';
+import { tickTransferOfLeadership, transferIfStateLost } from './transfer.ts';
 import { NO_NODE } from './types.ts';
 
 export function tick(core: Core): void {
@@ -36,10 +36,10 @@ function tickLeader(core: Core, role: LeaderRole): void {
     return stepDown(core, 'no quorum answers');
   }
   tickTransferOfLeadership(core, role);
-  makeWayForState(core, role);
+  transferIfStateLost(core, role);
   if (core.tick % core.config.electionTicks === 0) {
-    role.formerLast = role.latelyLast;
-    role.latelyLast = core.log.lastIndex;
+    role.previousSampledLast = role.sampledLast;
+    role.sampledLast = core.log.lastIndex;
   }
   role.heartbeatElapsed += 1;
   if (role.heartbeatElapsed < core.config.heartbeatTicks) return;

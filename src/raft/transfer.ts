@@ -41,7 +41,7 @@ export function handOverToBest(core: Core, role: LeaderRole): void {
  * A leader that has lost its state was elected only because no other node had all committed entries. It transfers
  * leadership to a voter that has state, which replicates those entries first.
  */
-export function makeWayForState(core: Core, role: LeaderRole): void {
+export function transferIfStateLost(core: Core, role: LeaderRole): void {
   if (!core.log.lacksState || role.transferTarget !== NO_NODE) return;
   const best = bestSuccessor(core, role);
   if (best !== null) transferLeadership(core, role, best.id);

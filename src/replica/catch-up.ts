@@ -14,9 +14,9 @@ export class CatchUp {
   #leader: NodeId = NO_NODE;
   #isBehind = true;
   /** Incremented whenever a leader is found again: a read started before that says nothing about the time since. */
-  #visit = 0;
+  #epoch = 0;
   #retry: Timer | null = null;
-  #isOver = false;
+  #isStopped = false;
 
   constructor(clock: Clock, driver: Pick<Driver, 'id' | 'read'>) {
     this.#clock = clock;
@@ -34,29 +34,29 @@ export class CatchUp {
     if (leader === this.#driver.id) this.#isBehind = false;
     else if (isFound) {
       this.#isBehind = true;
-      this.#visit += 1;
-      this.#ask(this.#visit);
+      this.#epoch += 1;
+      this.#read(this.#epoch);
     }
   }
 
   /** A linearizable read completes once the node has applied the leader's commit index. */
-  #ask(visit: number): void {
-    if (this.#isOver || !this.#isBehind || visit !== this.#visit) return;
+  #read(epoch: number): void {
+    if (this.#isStopped || !this.#isBehind || epoch !== this.#epoch) return;
     this.#driver.read({
       ready: () => {
-        if (visit === this.#visit) this.#isBehind = false;
+        if (epoch === this.#epoch) this.#isBehind = false;
       },
       failed: () => {
-        if (visit !== this.#visit) return;
+        if (epoch !== this.#epoch) return;
         this.#retry?.cancel();
-        this.#retry = this.#clock.after(RETRY_MS, () => this.#ask(visit));
+        this.#retry = this.#clock.after(RETRY_MS, () => this.#read(epoch));
       },
     });
   }
 
   end(): void {
-    this.#isOver = true;
+    this.#isStopped = true;
     this.#retry?.cancel();
-    this.#visit += 1;
+    this.#epoch += 1;
   }
 }

@@ -4,7 +4,12 @@
 
 import { type Random, randomId } from '../base/clock.ts';
 import { KontikiError } from '../base/errors.ts';
-import { AddressBook, bookData, type Page, type Wish } from '../members/address-book.ts';
+import {
+  AddressBook,
+  encodeAddressBook,
+  type MembershipVersion,
+  type PendingMember,
+} from '../members/address-book.ts';
 import { isNewer } from '../members/recovered-cluster.ts';
 import { isVoter, majority } from '../raft/quorum.ts';
 import type { Entry, HardState, LogId, NodeId, PersistentState } from '../raft/types.ts';
@@ -36,24 +41,24 @@ export interface Loss {
 }
 
 /** Called with the possible loss. The recovery proceeds only if it returns true. */
-export type Accept = (loss: Loss) => boolean | Promise<boolean>;
+export type AcceptLoss = (loss: Loss) => boolean | Promise<boolean>;
 
-export function newestPage(
+export function newestVersion(
   { identity }: Pick<LogStore, 'identity'>,
   [first, ...later]: ReturnType<typeof configsIn>,
-): Page {
+): MembershipVersion {
   const book = new AddressBook(identity.clusterId);
   if (first !== undefined) book.restore(first);
   for (const entry of later) book.append(entry);
   return book.newest;
 }
 
-export interface AloneParts {
+export interface RecoveryParts {
   readonly store: LogStore;
   /** Used to probe the others; it is not started. */
   readonly transport: GuardedTransport;
   /** The newest address book in this member's data. */
-  readonly page: Page;
+  readonly membership: MembershipVersion;
   /** More addresses at which to look for running members. In the new cluster they replace those of the address book. */
   readonly settings?: ReadonlyMap<NodeId, string>;
   readonly acceptSecondCluster: boolean;
@@ -65,20 +70,20 @@ export interface AloneParts {
 }
 
 /** Closes the store and the transport in any case. */
-export async function goOnAlone(parts: AloneParts, accept: Accept): Promise<boolean> {
+export async function forceNewCluster(parts: RecoveryParts, accept: AcceptLoss): Promise<boolean> {
   const { store, transport } = parts;
   try {
     const state = memberState(store);
-    const loss = await survey(parts, state);
+    const loss = await assessLoss(parts, state);
     // Members that abstain because of a recovered cluster count for no quorum, although they have data.
     const isOver = standsAside(parts);
     const alive = 1 + loss.others.filter(other => other.hasData && !other.standsAside).length;
     // A member whose history has diverged counts towards no quorum either.
     const isDiverged = store.notes?.diverged !== undefined;
     const isQuorum = !isOver && !isDiverged && alive >= majority(loss.voters.length);
-    if (isQuorum) throw quorumLives(alive, loss.voters.length);
+    if (isQuorum) throw quorumNotLostError(alive, loss.voters.length);
     if (!(await accept(loss))) return false;
-    if (!parts.acceptSecondCluster) checkNobodyRuns(loss, parts);
+    if (!parts.acceptSecondCluster) checkNoOtherMemberRuns(loss, parts);
     await write(parts, state);
     if (isOver) await store.keepHeir(null);
     if (isDiverged) await store.keepNote?.('diverged', null);
@@ -105,20 +110,20 @@ function lastOf({ snapshot, entries }: PersistentState): LogId {
   return entry === undefined || entry.index < snapshot.last.index ? snapshot.last : entry;
 }
 
-async function survey(parts: AloneParts, state: PersistentState): Promise<Loss> {
-  const { store, transport, page } = parts;
+async function assessLoss(parts: RecoveryParts, state: PersistentState): Promise<Loss> {
+  const { store, transport, membership } = parts;
   const { voters, outgoing } = configOf(state);
   const ask = (address: string) =>
     new Promise<Answer>((resolve, reject) => {
       transport.ask(address, answer => {
-        if (isWithout(store.identity, answer)) reject(wentOn(address));
+        if (excludesThisReplica(store.identity, answer)) reject(supersededError(address));
         else resolve(answer);
       });
     });
   const lookFor = async (id: NodeId): Promise<Loss['others'][number]> => {
-    const places = placesOf(id, parts);
+    const addresses = addressesOf(id, parts);
     const found = await Promise.all(
-      places.map(async address => describe(id, address, await ask(address), page)),
+      addresses.map(async address => describe(id, address, await ask(address), membership)),
     );
     const unknown = { ...NOTHING, id, problem: 'its address is not known', runsAt: null };
     return found.find(({ hasData }) => hasData) ?? found.find(isThere) ?? found[0] ?? unknown;
@@ -136,8 +141,8 @@ async function survey(parts: AloneParts, state: PersistentState): Promise<Loss> 
   };
 }
 
-function standsAside({ store, page }: AloneParts): boolean {
-  return store.identity.heir?.of === page.cluster;
+function standsAside({ store, membership }: RecoveryParts): boolean {
+  return store.identity.heir?.of === membership.cluster;
 }
 
 function isThere({ runsAt }: Loss['others'][number]): boolean {
@@ -145,20 +150,25 @@ function isThere({ runsAt }: Loss['others'][number]): boolean {
 }
 
 /** The addresses of a member. The first goes into the new address book. */
-function placesOf(id: NodeId, { page, settings }: AloneParts): string[] {
-  const places = [settings?.get(id) ?? '', page.members.get(id)?.address ?? ''];
-  return [...new Set(places)].filter(address => address !== '');
+function addressesOf(id: NodeId, { membership, settings }: RecoveryParts): string[] {
+  const addresses = [settings?.get(id) ?? '', membership.members.get(id)?.address ?? ''];
+  return [...new Set(addresses)].filter(address => address !== '');
 }
 
 /** Whether the answering node belongs to a cluster that does not list this replica. */
-function isWithout({ nodeId, birth }: LogStore['identity'], answer: Answer): boolean {
+function excludesThisReplica({ nodeId, birth }: LogStore['identity'], answer: Answer): boolean {
   if (answer.problem !== null || answer.introduction.cluster === 0) return false;
   return !answer.introduction.members.some(known => known.id === nodeId && known.birth === birth);
 }
 
 const NOTHING = { hasData: false, standsAside: false };
 
-function describe(id: NodeId, address: string, answer: Answer, page: Page): Loss['others'][number] {
+function describe(
+  id: NodeId,
+  address: string,
+  answer: Answer,
+  membership: MembershipVersion,
+): Loss['others'][number] {
   if (answer.problem !== null) {
     const { problem, isThere } = answer;
     return { ...NOTHING, id, problem, runsAt: isThere === true ? address : null };
@@ -168,7 +178,7 @@ function describe(id: NodeId, address: string, answer: Answer, page: Page): Loss
   }
   const { cluster, origin } = answer.introduction;
   const hasData = cluster !== 0;
-  const standsAside = origin !== null && isNewer(origin, page.origin);
+  const standsAside = origin !== null && isNewer(origin, membership.origin);
   return { id, hasData, standsAside, problem: null, runsAt: hasData ? address : null };
 }
 
@@ -176,7 +186,7 @@ function describe(id: NodeId, address: string, answer: Answer, page: Page): Loss
  * Throws if anything listens at another member's address: with the wrong secret or certificates, a running member would
  * look lost.
  */
-function checkNobodyRuns({ others }: Loss, { nameOf, force }: AloneParts): void {
+function checkNoOtherMemberRuns({ others }: Loss, { nameOf, force }: RecoveryParts): void {
   const running = others.filter(isThere);
   if (running.length === 0) return;
   const names = running.map(({ id, runsAt, problem }) => {
@@ -191,21 +201,21 @@ function checkNobodyRuns({ others }: Loss, { nameOf, force }: AloneParts): void 
 }
 
 /** Appends a configuration with this replica as its only voter, in a new term. */
-function write(parts: AloneParts, state: PersistentState): Promise<void> {
+function write(parts: RecoveryParts, state: PersistentState): Promise<void> {
   const { store, random } = parts;
   const { nodeId: id, birth = 0 } = store.identity;
   const { voters, outgoing, learners } = configOf(state);
-  const { formats } = parts.page;
+  const { formats } = parts.membership;
   const last = lastOf(state);
   const term = Math.max(state.hardState.currentTerm, last.term) + 1;
   // A member that comes back with an empty directory is re-added in its former role.
-  const wishes = stillAwaited(parts);
+  const pendingMembers = pendingAfterRecovery(parts);
   for (const other of new Set([...voters, ...outgoing, ...learners])) {
-    const votes = !learners.includes(other) || wishes.get(other)?.votes === true;
-    const [address = ''] = placesOf(other, parts);
-    if (other !== id) wishes.set(other, { address, birth: 0, votes });
+    const votes = !learners.includes(other) || pendingMembers.get(other)?.votes === true;
+    const [address = ''] = addressesOf(other, parts);
+    if (other !== id) pendingMembers.set(other, { address, birth: 0, votes });
   }
-  const [own = ''] = placesOf(id, parts);
+  const [own = ''] = addressesOf(id, parts);
   const members = new Map([[id, { address: own, birth }]]);
   // The origin tells members that come back with old data to abstain.
   const origin = { birth, index: last.index + 1 };
@@ -215,7 +225,11 @@ function write(parts: AloneParts, state: PersistentState): Promise<void> {
     kind: 'config',
     session: 0,
     sequence: 0,
-    data: bookData({ cluster: randomId(random), members, origin, formats }, undefined, wishes),
+    data: encodeAddressBook(
+      { cluster: randomId(random), members, origin, formats },
+      undefined,
+      pendingMembers,
+    ),
     config: { voters: [id], outgoing: [], learners: [], learnersNext: [] },
   };
   const { commitIndex } = state.hardState;
@@ -233,23 +247,27 @@ function write(parts: AloneParts, state: PersistentState): Promise<void> {
  * Pending members, including those that an earlier recovery left behind. The new cluster keeps them pending and probes
  * them; otherwise it would not notice if they formed a cluster of their own.
  */
-function stillAwaited({ page, settings, store }: AloneParts): Map<NodeId, Wish> {
-  const awaited = new Map<NodeId, Wish>();
-  for (const [id, wish] of page.wishes) {
+function pendingAfterRecovery({
+  membership,
+  settings,
+  store,
+}: RecoveryParts): Map<NodeId, PendingMember> {
+  const awaited = new Map<NodeId, PendingMember>();
+  for (const [id, pending] of membership.wishes) {
     if (id !== store.identity.nodeId)
-      awaited.set(id, { ...wish, address: settings?.get(id) ?? wish.address, birth: 0 });
+      awaited.set(id, { ...pending, address: settings?.get(id) ?? pending.address, birth: 0 });
   }
   return awaited;
 }
 
-function wentOn(address: string): KontikiError {
+function supersededError(address: string): KontikiError {
   const text =
     `the member at ${address} runs in a cluster that goes on without this data. To take part there, ` +
     'empty this directory and start the node. If this data shall go on instead, stop that member first.';
   return new KontikiError('MEMBERSHIP_INVALID', 'not-applied', text);
 }
 
-function quorumLives(alive: number, voters: number): KontikiError {
+function quorumNotLostError(alive: number, voters: number): KontikiError {
   const others =
     alive === voters ? '' : ', and replace those that have lost their data, one by one';
   const text =

@@ -2,7 +2,7 @@
 // server and simulator all run this class, each with its own state machine.
 
 import type { KontikiError } from '../base/errors.ts';
-import { lists, type Page } from '../members/address-book.ts';
+import { listsReplica, type MembershipVersion } from '../members/address-book.ts';
 import { supports } from '../members/features.ts';
 import type { Configuration, Entry, LogIndex, NodeId, SnapshotMeta, Term } from '../raft/types.ts';
 import { CatchUp } from './catch-up.ts';
@@ -87,7 +87,7 @@ export interface GuestAccess {
 }
 
 /** A replica, wherever it runs. */
-export interface NodeReplica extends AnswersFile {
+export interface NodeReplica extends ChecksumFile {
   readonly driver: NodeDriver;
   readonly membership: NodeMembership;
   /** Set only on an instance, which may be a guest without the state. */
@@ -138,7 +138,7 @@ export class Replica implements NodeReplica {
   readonly membership: Membership;
   readonly barrier: ReadBarrier;
   readonly #parts: ReplicaParts;
-  readonly #isListedIn: (page: Page) => boolean;
+  readonly #isListedIn: (membership: MembershipVersion) => boolean;
   readonly #events: Events;
   readonly #catchUp: CatchUp;
   #hasEnded = false;
@@ -153,9 +153,9 @@ export class Replica implements NodeReplica {
     const self = { id: driver.id, birth: parts.birthOf?.(driver.id) ?? birth, clusterId };
     this.driver = driver;
     this.membership = new Membership({ ...parts, ...self, driver }, machine);
-    this.#isListedIn = page => lists(page, self.id, self.birth);
+    this.#isListedIn = membership => listsReplica(membership, self.id, self.birth);
     const hasJoined = () =>
-      this.#isListedIn(this.membership.page()) && (parts.hasRunBefore?.() ?? true);
+      this.#isListedIn(this.membership.committedVersion()) && (parts.hasRunBefore?.() ?? true);
     this.barrier = new ReadBarrier({ driver, machine, hasJoined });
     this.#catchUp = new CatchUp(clock, { id: driver.id, read: sink => this.barrier.read(sink) });
   }
@@ -165,7 +165,7 @@ export class Replica implements NodeReplica {
     this.membership.started();
     const { commitIndex, lacksState } = this.driver.report().raft;
     const isRestart = this.#parts.store.recovered !== null && !lacksState;
-    if (isRestart && this.#isListedIn(this.membership.newestPage()))
+    if (isRestart && this.#isListedIn(this.membership.newestVersion()))
       this.barrier.recovered(commitIndex);
   }
 
@@ -235,7 +235,7 @@ export class Replica implements NodeReplica {
 }
 
 /** The file that keeps a node's result checksums, for the divergence check, across a restart. */
-export interface AnswersFile {
+export interface ChecksumFile {
   /** The content of the file at startup; empty if there was none. */
   readonly keptAnswers: string;
   keepAnswers(text: string): void;

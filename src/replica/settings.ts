@@ -41,7 +41,7 @@ export interface Settings extends Timing {
 type DriverPart = Pick<DriverOptions, 'raft' | 'tickMs' | 'limits' | 'initialConfig'>;
 
 /** Election timeouts are randomized in ticks; several ticks per heartbeat make two nodes unlikely to pick the same. */
-const TICKS_A_HEARTBEAT = 5;
+const TICKS_PER_HEARTBEAT = 5;
 const HEARTBEAT_MS = 100;
 export const ELECTION_MS = 1000;
 export const REQUEST_TIMEOUT_MS = 5000;
@@ -64,13 +64,13 @@ export function driverSettings(
   checkPositive('requestTimeoutMs', limits.requestTimeoutMs!);
   checkPositive('snapshotCount', limits.snapshotCount ?? 1);
   checkPositive('compareMs', settings.compareMs ?? COMPARE_MS);
-  const tickMs = heartbeatMs / TICKS_A_HEARTBEAT;
+  const tickMs = heartbeatMs / TICKS_PER_HEARTBEAT;
   const raft: RaftConfig = {
     ...DEFAULTS,
     id: identity.id,
     random: identity.random,
     commitsTravelAlong: true,
-    heartbeatTicks: TICKS_A_HEARTBEAT,
+    heartbeatTicks: TICKS_PER_HEARTBEAT,
     electionTicks: Math.ceil(electionMs / tickMs),
     leaseReads: settings.leaseReads ?? false,
     trailingEntries: settings.trailingEntries ?? DEFAULTS.trailingEntries,

@@ -1,7 +1,7 @@
 // Addresses from DNS, for instances and for the server's --discovery-srv.
 
 import dns, { lookup } from 'node:dns/promises';
-import { checkNames, checkNumber, wrong } from '../base/check-options.ts';
+import { checkNames, checkNumber, wrongValue } from '../base/check-options.ts';
 import { formatAddress } from '../transport/address.ts';
 
 export interface DnsOptions {
@@ -22,7 +22,7 @@ export function dnsInstances(
   port?: number,
   options: DnsOptions = {},
 ): () => Promise<string[]> {
-  if (typeof name !== 'string' || name === '') throw wrong('name', name, 'a name in DNS');
+  if (typeof name !== 'string' || name === '') throw wrongValue('name', name, 'a name in DNS');
   checkNames(options, ['servers']);
   const resolver = resolverOf(options);
   if (port === undefined) {
@@ -43,7 +43,7 @@ function resolverOf({ servers }: DnsOptions): Resolver {
     resolver.setServers(servers);
     return resolver;
   } catch {
-    throw wrong('servers', servers, "a list like ['10.0.0.2:53']");
+    throw wrongValue('servers', servers, "a list like ['10.0.0.2:53']");
   }
 }
 

@@ -1,7 +1,7 @@
 // The storage options of a node: files in a directory, or memory.
 
 import { setTimeout as pause } from 'node:timers/promises';
-import { wrong } from '../base/check-options.ts';
+import { wrongValue } from '../base/check-options.ts';
 import type { Disk } from '../storage/disk.ts';
 import { type Identity, StorageError } from '../storage/log-store.ts';
 import { MemoryDisk } from '../storage/memory/disk.ts';
@@ -9,11 +9,11 @@ import { type FileLogStore, type LogStoreOptions, openLogStore } from '../storag
 import { NodeDisk } from '../storage/system/disk.ts';
 import type { StorageKind, StorageRequest } from './kinds.ts';
 
-export { givenCluster } from '../wire/given-identity.ts';
+export { derivedCluster as givenCluster } from '../wire/derived-identity.ts';
 
 /** Stores the node's data in a directory of its own, which is created if absent and locked while the node runs. */
 export function fileStorage(dir: string): StorageKind {
-  if (typeof dir !== 'string' || dir === '') throw wrong('dir', dir, "a directory's path");
+  if (typeof dir !== 'string' || dir === '') throw wrongValue('dir', dir, "a directory's path");
   const open: StorageKind['open'] = (identity, request) =>
     whenUnlocked(() => openOn(new NodeDisk(dir), identity, request), dir, request);
   return { open, recipe: dir };

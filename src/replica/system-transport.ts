@@ -3,7 +3,7 @@
 import { checkNames, invalid } from '../base/check-options.ts';
 import type { Log, LogLevel } from '../base/log.ts';
 import { credentialsIn, type TlsFiles, type TlsLimits } from '../tls/credentials.ts';
-import { TlsFileError } from '../tls/reread.ts';
+import { TlsFileError } from '../tls/reloadable.ts';
 import { parseSecrets, secretsIn } from '../tls/secrets.ts';
 import { hostOf, isLoopback } from '../transport/address.ts';
 import type { MemoryNetwork } from '../transport/memory.ts';
@@ -65,19 +65,19 @@ export function tcpTransport(options: TcpTransportOptions = {}): TransportKind {
 export function tcpLinks(options: TcpTransportOptions, more: Partial<TcpOptions>): TransportKind {
   // A misspelled `secret` would leave the links unprotected.
   checkNames(options, ['listen', 'allowInsecurePeers', 'tls', 'secret']);
-  checkProof(options);
+  checkSecurityOptions(options);
   // The files are read before there is a log.
   const startWarnings: string[] = [];
-  let tell = (problem: string) => void startWarnings.push(problem);
-  const sockets = socketsFor(options, problem => tell(problem));
+  let warnOf = (problem: string) => void startWarnings.push(problem);
+  const sockets = socketsFor(options, problem => warnOf(problem));
   return {
     recipe: options,
     create({ clusterId, nodeId, address, log, pingMs, nameOf = String, warn, peerLogLevel }) {
-      tell = problem => void log('warn', problem);
-      const alert = warn ?? tell;
+      warnOf = problem => void log('warn', problem);
+      const alert = warn ?? warnOf;
       for (const problem of startWarnings.splice(0)) alert(problem);
       const listen = options.listen ?? address;
-      if (isOpen(options) && !isLoopback(hostOf(listen))) alert(openText(listen));
+      if (isUnprotected(options) && !isLoopback(hostOf(listen))) alert(unprotectedWarning(listen));
       return new TcpTransport({
         clusterId,
         nodeId,
@@ -93,7 +93,7 @@ export function tcpLinks(options: TcpTransportOptions, more: Partial<TcpOptions>
 }
 
 /** A `secret` from an unset environment variable would leave the links unprotected. */
-function checkProof(options: TcpTransportOptions): void {
+function checkSecurityOptions(options: TcpTransportOptions): void {
   if ((options.secret ?? options.tls ?? null) !== null) return;
   for (const name of ['secret', 'tls'] as const) {
     if (!Object.hasOwn(options, name)) continue;
@@ -104,35 +104,35 @@ function checkProof(options: TcpTransportOptions): void {
   }
 }
 
-function isOpen({ tls, secret, allowInsecurePeers = false }: TcpTransportOptions): boolean {
+function isUnprotected({ tls, secret, allowInsecurePeers = false }: TcpTransportOptions): boolean {
   return tls === undefined && secret === undefined && !allowInsecurePeers;
 }
 
-function openText(address: string): string {
+function unprotectedWarning(address: string): string {
   return `whoever reaches ${address} can read and change all state of the cluster. Give all nodes the same secret or certificates, or set allowInsecurePeers if only they can reach that port.`;
 }
 
-function socketsFor({ tls, secret }: MemberProof, tell: (problem: string) => void): SocketLayer {
+function socketsFor({ tls, secret }: MemberProof, warnOf: (problem: string) => void): SocketLayer {
   if (tls !== undefined && secret !== undefined) {
     throw invalid('members know each other by `tls` or by `secret`, not by both.');
   }
   try {
-    if (tls !== undefined) return certifiedSockets(credentialsOf(tls, tell), tell);
+    if (tls !== undefined) return certifiedSockets(credentialsOf(tls, warnOf), warnOf);
     if (secret === undefined) return plainSockets;
     if (typeof secret !== 'string') {
       if (!secret?.file) throw invalid('`secret` is neither a text nor { file }, which names one.');
-      const keys = secretsIn(secret.file, tell);
-      return secretSockets(() => keys.current, tell);
+      const keys = secretsIn(secret.file, warnOf);
+      return secretSockets(() => keys.current, warnOf);
     }
-    const keys = parseSecrets(Buffer.from(secret), '`secret`', tell);
-    return secretSockets(() => keys, tell);
+    const keys = parseSecrets(Buffer.from(secret), '`secret`', warnOf);
+    return secretSockets(() => keys, warnOf);
   } catch (error) {
     if (!(error instanceof TlsFileError)) throw error;
     throw invalid(`links between members: ${error.message}.`);
   }
 }
 
-function credentialsOf(tls: MemberTls, tell: (problem: string) => void) {
+function credentialsOf(tls: MemberTls, warnOf: (problem: string) => void) {
   // A misspelled `crlFile` would let revoked certificates in.
   const optional = ['crlFile', 'ciphers', 'minVersion', 'maxVersion', ...ALLOWED_NAMES];
   checkNames(tls, [...Object.keys(TLS_FILES), ...optional]);
@@ -149,7 +149,7 @@ function credentialsOf(tls: MemberTls, tell: (problem: string) => void) {
     }
   }
   const files = { certFile, keyFile, caFile, crlFile, allowedCommonNames, allowedHostnames };
-  return credentialsIn(files, limits, tell);
+  return credentialsIn(files, limits, warnOf);
 }
 
 function isListOfNames(names: unknown): boolean {

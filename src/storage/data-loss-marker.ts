@@ -12,7 +12,7 @@ const NO_REASON =
   'this node was removed, or its data is unfit; the log of its last run says which.';
 
 /** Writes the marker file durably. */
-export async function condemn(disk: Disk, reason: string): Promise<void> {
+export async function writeDataLossMarker(disk: Disk, reason: string): Promise<void> {
   const file = await disk.open(FILE, 'ifMissing');
   await file.write(0, new TextEncoder().encode(reason));
   await file.sync();
@@ -21,7 +21,7 @@ export async function condemn(disk: Disk, reason: string): Promise<void> {
 }
 
 /** Rejects with a StorageError `LOST` if the marker exists. `names` lists the data directory. */
-export async function checkNotCondemned(disk: Disk, names: readonly string[]): Promise<void> {
+export async function checkNoDataLossMarker(disk: Disk, names: readonly string[]): Promise<void> {
   if (!names.includes(FILE)) return;
   const file = await disk.open(FILE, 'never');
   const reason = new TextDecoder().decode(await file.read(0, REASON_BYTES_MAX));

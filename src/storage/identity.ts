@@ -4,7 +4,7 @@
 // directory of the same node.
 
 import { crc32c } from '../wire/crc32c.ts';
-import { givenBirth } from '../wire/given-identity.ts';
+import { derivedBirth } from '../wire/derived-identity.ts';
 import { WIRE_VERSION } from '../wire/message.ts';
 import type { Disk } from './disk.ts';
 import { type Identity, StorageError } from './log-store.ts';
@@ -73,7 +73,7 @@ export async function writeIdentity(disk: Disk, identity: StoredIdentity): Promi
   const { clusterId, nodeId, birth, begun, formats = FIRST_FORMAT } = identity;
   // Omit a derived replica id: the first release rejects a file with a `birth` line as damaged, and advises the
   // operator to empty the directory.
-  const isImplied = birth === undefined || birth === givenBirth(clusterId, nodeId);
+  const isImplied = birth === undefined || birth === derivedBirth(clusterId, nodeId);
   const lines =
     `kontiki data directory\nformat ${formats}\ncluster ${clusterId}\nnode ${nodeId}\n` +
     `${isImplied ? '' : `birth ${birth}\n`}state ${begun ? 'begun' : 'new'}\n`;

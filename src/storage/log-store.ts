@@ -22,11 +22,11 @@ export interface Identity {
   /** The format version that may be written; 0 or omitted means one that every release reads (wire/message.ts). */
   readonly formats?: number;
   /** Set if this node has learned that a recovered cluster has replaced its own; otherwise null. */
-  readonly heir?: Heir | null;
+  readonly heir?: RecoveryRecord | null;
 }
 
 /** A recovery record: the replica from whose data a new cluster was recovered, and at which index. */
-export interface Heir extends Origin {
+export interface RecoveryRecord extends Origin {
   /** The identity of the cluster that was replaced. */
   readonly of: number;
 }
@@ -89,7 +89,7 @@ export interface LogStore {
   condemn(reason: string): Promise<void>;
 
   /** Persists the recovery record (`identity.heir`) for the next start; null deletes it. */
-  keepHeir(heir: Heir | null): Promise<void>;
+  keepHeir(heir: RecoveryRecord | null): Promise<void>;
 
   /** Durably records the directory's format version. Releases that can't read that version will refuse to open it. */
   useFormats?(formats: number): Promise<void>;

@@ -1,7 +1,7 @@
 // Opens a data directory: takes its lock, checks its identity, recovers the log, and lists the snapshots.
 //
 //   identity       cluster id, node id, replica id, whether the node has had a log
-//   followed       the recovered cluster that has replaced this node's, if any (recovery-note.ts)
+//   followed       the recovered cluster that has replaced this node's, if any (recovery-record.ts)
 //   condemned      why this data must never be used again, if so (data-loss-marker.ts)
 //   diverged       why this node's history conflicts with its cluster's, if so (notes.ts)
 //   answers        checksums of the state machine's recent results (notes.ts)
@@ -11,8 +11,8 @@
 
 import type { Stopwatch } from '../base/stopwatch.ts';
 import type { LogId, LogIndex, NodeId, PersistentState, SnapshotMeta } from '../raft/types.ts';
-import { givenBirth } from '../wire/given-identity.ts';
-import { checkNotCondemned, condemn } from './data-loss-marker.ts';
+import { derivedBirth } from '../wire/derived-identity.ts';
+import { checkNoDataLossMarker, writeDataLossMarker } from './data-loss-marker.ts';
 import type { Disk, DiskLock, Done } from './disk.ts';
 import {
   type Adopts,
@@ -26,19 +26,19 @@ import { type RecoveredLog, recoverLog } from './log/recovery.ts';
 import { ALIGN_BYTES_MAX, LOG_DIR } from './log/segment.ts';
 import { Wal, type WalOptions } from './log/wal.ts';
 import {
-  type Heir,
   type Identity,
   isFull,
   type LogBatch,
   type LogStore,
   type NoteName,
   type Notes,
+  type RecoveryRecord,
   type SnapshotReader,
   type SnapshotWriter,
   StorageError,
 } from './log-store.ts';
 import { readNotes, writeNote } from './notes.ts';
-import { readHeir, writeHeir } from './recovery-note.ts';
+import { readRecoveryRecord, writeRecoveryRecord } from './recovery-record.ts';
 import { removeReceivedParts, SNAPSHOT_DIR, SnapshotFiles } from './snapshots/files.ts';
 
 export interface LogStoreOptions {
@@ -83,7 +83,7 @@ export async function openLogStore(request: OpenLogStore): Promise<FileLogStore>
   const lock = await disk.lock(LOCK);
   try {
     const names = await disk.list('');
-    await checkNotCondemned(disk, names);
+    await checkNoDataLossMarker(disk, names);
     const notes = await readNotes(disk, names);
     const stored = await claimDirectory(request);
     const { begun: _, ...identity } = stored;
@@ -109,8 +109,8 @@ async function recoverFiles(
   const snapshots = new SnapshotFiles(disk, identity.clusterId);
   await snapshots.open();
   const recovered = await recoverLog(disk, identity, options.trailingEntries);
-  await checkBegun(disk, stored, recovered);
-  for (const note of [...snapshots.notes, ...recovered.notes]) log?.(note);
+  await checkLogExists(disk, stored, recovered);
+  for (const note of [...snapshots.warnings, ...recovered.warnings]) log?.(note);
   const wal = new Wal(disk, identity, options, recovered);
   await wal.start();
   return { snapshots, wal, recovered: recovered.state };
@@ -144,7 +144,8 @@ async function claimDirectory({
   const names = await disk.list('');
   const known = await ownerOf(disk, names);
   if (known !== null) checkIdentity(disk, known, identity, adopts);
-  const stored = known === null ? null : { ...withBirth(known), heir: await readHeir(disk, names) };
+  const stored =
+    known === null ? null : { ...withBirth(known), heir: await readRecoveryRecord(disk, names) };
   // Once a log exists, the identity file and the subdirectories are durable. Before that, a killed process may have
   // left them unsynced.
   const isWhole = names.includes(LOG_DIR) && names.includes(SNAPSHOT_DIR);
@@ -181,10 +182,10 @@ async function hasLog(disk: Disk): Promise<boolean> {
 }
 
 function withBirth(known: StoredIdentity): StoredIdentity {
-  return { ...known, birth: known.birth ?? givenBirth(known.clusterId, known.nodeId) };
+  return { ...known, birth: known.birth ?? derivedBirth(known.clusterId, known.nodeId) };
 }
 
-async function checkBegun(
+async function checkLogExists(
   disk: Disk,
   stored: StoredIdentity,
   recovered: RecoveredLog,
@@ -223,7 +224,7 @@ export class FileLogStore implements LogStore {
   readonly #unwritten = new Map<NoteName, string | null>();
   #closed: Promise<void> | null = null;
   /** Serializes the writes of small files: resolves when the latest one has finished. */
-  #noted: Promise<void> = Promise.resolve();
+  #lastSmallWrite: Promise<void> = Promise.resolve();
 
   constructor({ disk, identity, lock, notes, snapshots, wal, recovered }: Parts) {
     this.notes = notes;
@@ -247,8 +248,8 @@ export class FileLogStore implements LogStore {
     return this.#wal.onFailure;
   }
 
-  set onFailure(tell: ((error: Error) => void) | null) {
-    this.#wal.onFailure = tell;
+  set onFailure(callback: ((error: Error) => void) | null) {
+    this.#wal.onFailure = callback;
   }
 
   get newestSnapshot(): SnapshotMeta | null {
@@ -303,19 +304,19 @@ export class FileLogStore implements LogStore {
   }
 
   condemn(reason: string): Promise<void> {
-    return condemn(this.#disk, reason);
+    return writeDataLossMarker(this.#disk, reason);
   }
 
-  keepHeir(heir: Heir | null): Promise<void> {
-    return this.#note(() => writeHeir(this.#disk, heir));
+  keepHeir(heir: RecoveryRecord | null): Promise<void> {
+    return this.#queueSmallWrite(() => writeRecoveryRecord(this.#disk, heir));
   }
 
   keepNote(name: NoteName, text: string | null): Promise<void> {
     // Coalesce queued writes: if the disk stalls, only the newest text is written.
     const isWaiting = this.#unwritten.has(name);
     this.#unwritten.set(name, text);
-    if (isWaiting) return this.#noted;
-    return this.#note(() => {
+    if (isWaiting) return this.#lastSmallWrite;
+    return this.#queueSmallWrite(() => {
       const newest = this.#unwritten.get(name) ?? null;
       this.#unwritten.delete(name);
       return writeNote(this.#disk, name, newest);
@@ -324,12 +325,14 @@ export class FileLogStore implements LogStore {
 
   useFormats(formats: number): Promise<void> {
     this.#identity = { ...this.#identity, formats };
-    return this.#note(() => writeIdentity(this.#disk, { ...this.#identity, begun: true }));
+    return this.#queueSmallWrite(() =>
+      writeIdentity(this.#disk, { ...this.#identity, begun: true }),
+    );
   }
 
-  #note(write: () => Promise<void>): Promise<void> {
-    const written = this.#noted.then(write);
-    this.#noted = written.catch(() => {});
+  #queueSmallWrite(write: () => Promise<void>): Promise<void> {
+    const written = this.#lastSmallWrite.then(write);
+    this.#lastSmallWrite = written.catch(() => {});
     return written;
   }
 
@@ -340,7 +343,7 @@ export class FileLogStore implements LogStore {
 
   async #close(): Promise<void> {
     try {
-      await this.#noted;
+      await this.#lastSmallWrite;
       await this.#wal.close();
       await this.#snapshots.close();
     } finally {

@@ -10,7 +10,7 @@ import {
 import { type AllowedNames, nameRefusal } from './allowed-names.ts';
 import { normalizePem } from './pem.ts';
 import { presentedCertificates } from './presented.ts';
-import { Reread, TlsFileError } from './reread.ts';
+import { Reloadable, TlsFileError } from './reloadable.ts';
 import { parseRevocationLists } from './revocation-list.ts';
 import { CHAIN_LENGTH_MAX, oneLine, Revocations } from './revocations.ts';
 import { certificatesIn, isValidNow, nextValidityChangeMs, trustedAuthorities } from './trust.ts';
@@ -41,7 +41,11 @@ export interface Credentials {
 type Warn = (problem: string) => void;
 
 /** `warn` gets the problems that an operator should fix. Throws a TlsFileError. */
-export function credentialsIn(files: TlsFiles, limits: TlsLimits, warn: Warn): Reread<Credentials> {
+export function credentialsIn(
+  files: TlsFiles,
+  limits: TlsLimits,
+  warn: Warn,
+): Reloadable<Credentials> {
   const { certFile, keyFile, caFile, crlFile } = files;
   const make = (content: readonly Buffer[]): Credentials => {
     const [cert, key, ca] = content.slice(0, 3).map(normalizePem) as [string, string, string];
@@ -68,7 +72,7 @@ export function credentialsIn(files: TlsFiles, limits: TlsLimits, warn: Warn): R
     return { options, context, staleAtMs: nextValidityChangeMs(authorities), refusal };
   };
   const isStale = ({ staleAtMs }: Credentials) => Date.now() >= staleAtMs;
-  return new Reread([certFile, keyFile, caFile, crlFile], make, warn, isStale);
+  return new Reloadable([certFile, keyFile, caFile, crlFile], make, warn, isStale);
 }
 
 function refusalOf(socket: TLSSocket, allowed: AllowedNames, revocations: Revocations | null) {

@@ -5,10 +5,10 @@ import type { Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket, type TlsOptions } from 'node:tls';
 import type { Credentials } from './credentials.ts';
 import { tlsProblem } from './problems.ts';
-import type { Reread } from './reread.ts';
+import type { Reloadable } from './reloadable.ts';
 
 export interface HandshakeEvents {
-  agreed(socket: TLSSocket): void;
+  secured(socket: TLSSocket): void;
   /** Called at most once in five seconds, because anyone can cause a failure. The socket is already closed. */
   failed(why: string, remote: string | undefined): void;
 }
@@ -17,7 +17,7 @@ const FAILURES_EVERY_MS = 5000;
 
 export class Handshakes {
   readonly #server: Server;
-  readonly #credentials: Reread<Credentials> | null;
+  readonly #credentials: Reloadable<Credentials> | null;
   readonly #pendingMax: number;
   #used: Credentials | null;
   readonly #pending = new Map<string, Socket>();
@@ -27,7 +27,7 @@ export class Handshakes {
   /** @param pendingMax With this many handshakes in progress, the oldest is closed to make room for a new one. */
   constructor(
     options: TlsOptions,
-    credentials: Reread<Credentials> | null,
+    credentials: Reloadable<Credentials> | null,
     events: HandshakeEvents,
     pendingMax = Number.POSITIVE_INFINITY,
   ) {
@@ -39,7 +39,7 @@ export class Handshakes {
     this.#server.on('secureConnection', socket => {
       this.#pending.delete(nameOf(socket));
       const refusal = this.#used?.refusal(socket) ?? null;
-      if (refusal === null) return events.agreed(socket);
+      if (refusal === null) return events.secured(socket);
       const remote = socket.remoteAddress;
       socket.destroy();
       this.#failed(refusal, remote);
@@ -55,7 +55,7 @@ export class Handshakes {
     });
   }
 
-  take(socket: Socket): void {
+  accept(socket: Socket): void {
     this.#useNewest();
     if (this.#pending.size >= this.#pendingMax) {
       const [oldest] = this.#pending.values();

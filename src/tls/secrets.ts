@@ -3,7 +3,7 @@
 
 import { createHash, scryptSync } from 'node:crypto';
 import { decodeText } from './pem.ts';
-import { Reread, TlsFileError } from './reread.ts';
+import { Reloadable, TlsFileError } from './reloadable.ts';
 
 export interface SharedKey {
   /** The PSK identity, which tells the peer which secret is used. Too short to reveal anything to an eavesdropper. */
@@ -26,8 +26,8 @@ const KEY_BYTES = 32;
 const IDENTITY_CHARS = 4;
 
 /** One secret a line; lines that begin with `#` are comments. Throws a TlsFileError. */
-export function secretsIn(file: string, warn: Warn): Reread<Secrets> {
-  return new Reread([file], ([content]) => parseSecrets(content!, file, warn), warn);
+export function secretsIn(file: string, warn: Warn): Reloadable<Secrets> {
+  return new Reloadable([file], ([content]) => parseSecrets(content!, file, warn), warn);
 }
 
 /** `where` names the source in messages, which never contain a secret. Throws a TlsFileError. */

@@ -8,8 +8,8 @@ import { encodeMessages } from '../wire/message.ts';
 import { formatAddress, parseAddress } from './address.ts';
 import { Backoff } from './backoff.ts';
 import { EventLimiter } from './event-limiter.ts';
+import { LinkEventQueue } from './link-event-queue.ts';
 import { messageBytes } from './message-size.ts';
-import { Notices } from './notices.ts';
 import { formatProblem, socketProblem } from './tcp/problems.ts';
 import type { LinkEvent } from './transport.ts';
 
@@ -92,7 +92,7 @@ describe('Notices', () => {
       connected: (peer: number) => told.push(`up ${peer}`),
       unreachable: (peer: number) => told.push(`down ${peer}`),
     };
-    const notices = new Notices(
+    const notices = new LinkEventQueue(
       run => runs.push(run),
       () => events,
     );

@@ -7,9 +7,9 @@ import { FRAME_HEADER_BYTES } from '../wire/frame.ts';
 import type { HelloRefusal, LinkPurpose } from '../wire/handshake.ts';
 import type { PeerAddress } from '../wire/introduction.ts';
 import { decodeMessages, encodeMessages } from '../wire/message.ts';
+import { LinkEventQueue } from './link-event-queue.ts';
 import type { MemoryNetwork, MemoryTransportOptions } from './memory.ts';
-import { Notices } from './notices.ts';
-import { isSameClusterId, refusalInWords, sameIdAdvice } from './refusals.ts';
+import { isSameClusterId, refusalMessage, sameIdAdvice } from './refusals.ts';
 import {
   type Answer,
   type Doorkeeper,
@@ -57,7 +57,7 @@ export class MemoryTransport implements GuardedTransport {
   readonly #links = new Map<NodeId, MemoryLink>();
   #events: TransportEvents | null = null;
   #closed = false;
-  readonly #notices: Notices;
+  readonly #eventQueue: LinkEventQueue;
   #deliveryScheduled = false;
   doorkeeper: Doorkeeper | null = null;
 
@@ -67,7 +67,7 @@ export class MemoryTransport implements GuardedTransport {
     this.clusterId = options.clusterId;
     this.address = address;
     this.#log = options.log;
-    this.#notices = new Notices(network.options.schedule, () => this.#events);
+    this.#eventQueue = new LinkEventQueue(network.options.schedule, () => this.#events);
   }
 
   guard(doorkeeper: Doorkeeper): void {
@@ -76,7 +76,7 @@ export class MemoryTransport implements GuardedTransport {
 
   ask(address: string, answered: (answer: Answer) => void): void {
     this.#network.options.schedule(() => {
-      if (!this.#closed) answered(this.#question(address));
+      if (!this.#closed) answered(this.#probe(address));
     });
   }
 
@@ -96,7 +96,7 @@ export class MemoryTransport implements GuardedTransport {
     const wanted = new Map(peers.map(peer => [peer.id, peer]));
     for (const [id, link] of this.#links) {
       if (wanted.get(id)?.address === link.peer.address) continue;
-      if (link.state === 'connected') this.#notices.add('unreachable', id);
+      if (link.state === 'connected') this.#eventQueue.add('unreachable', id);
       link.discard();
       this.#links.delete(id);
     }
@@ -150,15 +150,16 @@ export class MemoryTransport implements GuardedTransport {
       if (state === link.state && problem === link.problem) continue;
       const was = link.state;
       link.problem = problem;
-      if (state !== 'connecting') this.#introduce(this.#network.at(link.peer.address));
+      if (state !== 'connecting') this.#exchangeHandshakes(this.#network.at(link.peer.address));
       if (state === was) continue;
       link.state = state;
       link.since = this.#network.options.now();
-      if (state === 'connected') this.#notices.add('connected', link.peer.id);
+      if (state === 'connected') this.#eventQueue.add('connected', link.peer.id);
       else this.#linkDown(link, was);
       // Do not log the refusal `undecided`: a node without data logs what it is waiting for itself.
-      const isNews = problem !== refusalInWords('undecided', link.peer.id, this.nodeId);
-      if (state === 'refused' && isNews) this.#report('PEER_REFUSED', link.peer.id, problem ?? '');
+      const shouldLog = problem !== refusalMessage('undecided', link.peer.id, this.nodeId);
+      if (state === 'refused' && shouldLog)
+        this.#report('PEER_REFUSED', link.peer.id, problem ?? '');
     }
   }
 
@@ -170,7 +171,7 @@ export class MemoryTransport implements GuardedTransport {
 
   #linkDown(link: MemoryLink, was: PeerState): void {
     link.discard();
-    if (was === 'connected') this.#notices.add('unreachable', link.peer.id);
+    if (was === 'connected') this.#eventQueue.add('unreachable', link.peer.id);
   }
 
   /** Simulates the handshake, with the same checks in the same order as on a TCP link. */
@@ -180,29 +181,29 @@ export class MemoryTransport implements GuardedTransport {
     if (other === undefined) return ['connecting', `nobody listens at ${address}`];
     if (this.#network.isCut(this.nodeId, id)) return ['connecting', 'the link is cut'];
     if (other === this) return ['refused', `${address} is this node itself`];
-    const foreign = this.#foreign(other);
+    const foreign = this.#otherClusterProblem(other);
     if (foreign !== null) return ['refused', foreign];
     if (other.nodeId !== id)
       return ['refused', `${address} is node ${other.nodeId}, not node ${id}`];
     const refusal = other.refusalOf(this) ?? this.#ownRefusal(other);
     if (refusal === null) return ['connected', null];
-    return ['refused', refusalInWords(refusal, id, this.nodeId)];
+    return ['refused', refusalMessage(refusal, id, this.nodeId)];
   }
 
   /** The reason why this node, as the accepting side, refuses the dialer; null if it accepts it. */
   refusalOf(dialer: MemoryTransport): HelloRefusal | null {
     if (this.doorkeeper !== null && dialer.doorkeeper !== null) {
       const refusal = this.doorkeeper.refusal(dialer.nodeId, dialer.doorkeeper.introduction);
-      return refusal ?? (this.#hasTwin(dialer) ? 'twin' : null);
+      return refusal ?? (this.#hasDuplicate(dialer) ? 'twin' : null);
     }
     return this.linkTo(dialer.nodeId) === undefined ? 'unknownPeer' : null;
   }
 
   /** Another process with the same id is connected. */
-  #hasTwin(dialer: MemoryTransport): boolean {
+  #hasDuplicate(dialer: MemoryTransport): boolean {
     for (const other of this.#network.started()) {
-      const isTwin = other !== dialer && other.nodeId === dialer.nodeId;
-      if (isTwin && other.linkTo(this.nodeId)?.state === 'connected') return true;
+      const isDuplicate = other !== dialer && other.nodeId === dialer.nodeId;
+      if (isDuplicate && other.linkTo(this.nodeId)?.state === 'connected') return true;
     }
     return false;
   }
@@ -213,7 +214,7 @@ export class MemoryTransport implements GuardedTransport {
   }
 
   /** A message if the other node belongs to another cluster; null if it belongs to this one. */
-  #foreign(other: MemoryTransport): string | null {
+  #otherClusterProblem(other: MemoryTransport): string | null {
     const mine = this.doorkeeper?.introduction.cluster ?? 0;
     const theirs = other.doorkeeper?.introduction.cluster ?? 0;
     const isSame =
@@ -226,16 +227,16 @@ export class MemoryTransport implements GuardedTransport {
   }
 
   /** Whether to pass on the other node's handshake. Two existing clusters do: one may be recovered from the other. */
-  #mayHearOf(other: MemoryTransport): boolean {
+  #mayExchangeHandshakes(other: MemoryTransport): boolean {
     const areFounded = [this, other].every(({ doorkeeper }) => {
       return (doorkeeper?.introduction.cluster ?? 0) !== 0;
     });
-    return areFounded || this.#foreign(other) === null;
+    return areFounded || this.#otherClusterProblem(other) === null;
   }
 
   /** Delivers each side's handshake to the other, whether or not the link is accepted. */
-  #introduce(other: MemoryTransport | undefined): void {
-    if (other === undefined || other === this || !this.#mayHearOf(other)) return;
+  #exchangeHandshakes(other: MemoryTransport | undefined): void {
+    if (other === undefined || other === this || !this.#mayExchangeHandshakes(other)) return;
     this.#network.options.schedule(() => {
       if (this.#closed || other.#closed) return;
       if (this.doorkeeper === null || other.doorkeeper === null) return;
@@ -248,19 +249,19 @@ export class MemoryTransport implements GuardedTransport {
     });
   }
 
-  #question(address: string): Answer {
+  #probe(address: string): Answer {
     const other = this.#network.at(address);
     if (other === undefined) return { problem: `nobody listens at ${address}` };
     const isCut =
       this.#network.isCut(this.nodeId, other.nodeId) ||
       this.#network.isCut(other.nodeId, this.nodeId);
     if (isCut) return { problem: 'the link is cut' };
-    const foreign = this.#foreign(other);
-    if (other !== this && this.doorkeeper !== null && this.#mayHearOf(other)) {
+    const foreign = this.#otherClusterProblem(other);
+    if (other !== this && this.doorkeeper !== null && this.#mayExchangeHandshakes(other)) {
       other.doorkeeper?.met(this.nodeId, this.doorkeeper.introduction, null);
     }
     if (foreign !== null) {
-      if (this.#mayHearOf(other)) this.#hearOf(other);
+      if (this.#mayExchangeHandshakes(other)) this.#reportOtherCluster(other);
       return { problem: foreign, isThere: true, isOtherCluster: true };
     }
     if (other.doorkeeper === null) return { problem: 'it does not say who it is', isThere: true };
@@ -268,7 +269,7 @@ export class MemoryTransport implements GuardedTransport {
     return { node: other.nodeId, clusterId: other.clusterId, introduction, problem: null };
   }
 
-  #hearOf({ nodeId, doorkeeper }: MemoryTransport): void {
+  #reportOtherCluster({ nodeId, doorkeeper }: MemoryTransport): void {
     if (doorkeeper !== null) this.doorkeeper?.met(nodeId, doorkeeper.introduction, 'cluster');
   }
 
@@ -306,7 +307,7 @@ export class MemoryTransport implements GuardedTransport {
 
   #drop(link: MemoryLink): void {
     link.droppedMessages += 1;
-    this.#notices.add('unreachable', link.peer.id);
+    this.#eventQueue.add('unreachable', link.peer.id);
   }
 
   #deliver(): void {
@@ -337,8 +338,8 @@ export class MemoryTransport implements GuardedTransport {
   #reset(link: MemoryLink, lost: number): void {
     link.droppedMessages += lost;
     link.discard();
-    this.#notices.add('unreachable', link.peer.id);
-    this.#notices.add('connected', link.peer.id);
+    this.#eventQueue.add('unreachable', link.peer.id);
+    this.#eventQueue.add('connected', link.peer.id);
   }
 
   #report(code: LinkEventCode, peer: NodeId, message: string): void {

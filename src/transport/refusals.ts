@@ -3,7 +3,7 @@
 import type { NodeId } from '../raft/types.ts';
 import type { HelloRefusal } from '../wire/handshake.ts';
 
-export function refusalInWords(refusal: HelloRefusal, peer: NodeId, self: NodeId): string {
+export function refusalMessage(refusal: HelloRefusal, peer: NodeId, self: NodeId): string {
   switch (refusal) {
     case 'unknownPeer':
       return `node ${peer} does not know node ${self} as a member of its cluster`;

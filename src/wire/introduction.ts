@@ -28,7 +28,7 @@ export interface Introduction {
    */
   readonly formats: number;
   readonly reads: number;
-  /** The instance's status as JSON; set only by interchangeable instances (members/instances/card.ts). */
+  /** The instance's status as JSON; set only by interchangeable instances (members/instances/status.ts). */
   readonly card?: string;
 }
 

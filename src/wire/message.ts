@@ -27,7 +27,7 @@ import { beginFrame, endFrame } from './frame.ts';
  */
 export const WIRE_VERSION = 4;
 /** The format version of a cluster that does not record one. */
-export const FORMATS_UNSAID = 3;
+export const FORMATS_DEFAULT = 3;
 /** The oldest version that this release can still talk to (ADR 16). */
 export const WIRE_VERSION_MIN = 2;
 export const MESSAGES_PER_FRAME_MAX = 16_384;

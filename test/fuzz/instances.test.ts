@@ -2,8 +2,13 @@
 
 import { expect, test } from 'vitest';
 import { KontikiError } from '../../src/base/errors.ts';
-import { everybodyOn, NOBODY } from '../../src/members/address-book.ts';
-import { type Card, parseCard, pledgedBond, votersOf } from '../../src/members/instances/card.ts';
+import { EMPTY_CONFIG, membersAndGuests } from '../../src/members/address-book.ts';
+import {
+  type InstanceStatus,
+  parseStatus,
+  promisedVoterSet,
+  votersOf,
+} from '../../src/members/instances/status.ts';
 import {
   decodeGuestMessage,
   encodeGuestMessage,
@@ -15,7 +20,7 @@ import { NO_DATA } from '../../src/raft/types.ts';
 import { fuzz } from './fuzz.ts';
 
 const CLUSTER = 7;
-const CARD: Card = {
+const CARD: InstanceStatus = {
   ...{ name: 'shop', id: 1, birth: 2, serial: 3, address: 'a:1', zone: '', since: 4, version: 1 },
   ...{
     isLeaving: false,
@@ -37,8 +42,8 @@ fuzz('status of an instance', {
       ? mutator.text(JSON.stringify(CARD))
       : String(JSON.stringify(mutator.value(CARD))),
   parse(text) {
-    const card = parseCard(text);
-    return card && votersOf(pledgedBond(card)).map(({ address }) => address.length);
+    const card = parseStatus(text);
+    return card && votersOf(promisedVoterSet(card)).map(({ address }) => address.length);
   },
 });
 
@@ -57,7 +62,7 @@ const LETTERS: readonly GuestMessage[] = [
     notes: [{ index: 2, term: 1, note: { kind: 'lock', order: { do: 'lift', above: 1 } } }],
     page: {
       ...{ index: 1, cluster: CLUSTER, origin: null, formats: 1, isGiven: false },
-      ...{ config: { ...NOBODY, voters: [1] }, members: MEMBERS, guests: MEMBERS },
+      ...{ config: { ...EMPTY_CONFIG, voters: [1] }, members: MEMBERS, guests: MEMBERS },
       wishes: new Map(),
     },
   },
@@ -78,7 +83,7 @@ function receive(letter: GuestMessage): unknown {
   }
   if (letter.kind !== 'news') return letter;
   const { page, notes } = letter;
-  const members = page === null ? [] : [...everybodyOn(page)];
+  const members = page === null ? [] : [...membersAndGuests(page)];
   return [
     notes.map(({ note }) => note.kind),
     members.map(([id, { address }]) => [isVoter(page!.config, id), address.length]),

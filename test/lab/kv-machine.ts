@@ -3,7 +3,7 @@
 
 import type { Entry, LogId } from '../../src/raft/types.ts';
 import { ORIGIN } from '../../src/raft/types.ts';
-import type { Machine, NameChanges } from '../../src/replica/driver/machine.ts';
+import type { BookkeepingChanges, Machine } from '../../src/replica/driver/machine.ts';
 import type { Process } from '../../src/sim/time/process.ts';
 import { ByteReader, ByteWriter } from '../../src/wire/bytes.ts';
 import { pieces } from './log-machine.ts';
@@ -53,7 +53,7 @@ export class KvMachine implements Machine {
     return commands.map(() => null);
   }
 
-  commit(last: LogId, names: NameChanges): void {
+  commit(last: LogId, names: BookkeepingChanges): void {
     for (const [name, value] of names) {
       if (value === null) this.#names.delete(name);
       else this.#names.set(name, value);

@@ -16,7 +16,7 @@ export const HISTORY_MUTANTS: readonly Mutant[] = [
     'histories-not-compared',
     'a member appends the other history behind its own',
     'raft/divergence.ts',
-    'if (endAlike(log, theirs, m.term)) return null;',
+    'if (hasSendersMark(log, theirs, m.term)) return null;',
     'return null;',
   ),
   silence(

@@ -21,8 +21,8 @@ export const IDENTITY_MUTANTS: readonly IdentityMutant[] = [
       },
       {
         file: 'src/members/address-book.ts',
-        find: 'page.members.get(id)?.birth === birth',
-        replace: 'page.members.has(id)',
+        find: 'membership.members.get(id)?.birth === birth',
+        replace: 'membership.members.has(id)',
       },
     ],
   },
@@ -43,7 +43,7 @@ export const IDENTITY_MUTANTS: readonly IdentityMutant[] = [
     edits: [
       {
         file: 'src/members/last-addresses.ts',
-        find: 'places.set(member, { birth, address });',
+        find: 'target.set(member, { birth, address });',
         replace: 'return;',
       },
     ],
@@ -54,9 +54,9 @@ export const IDENTITY_MUTANTS: readonly IdentityMutant[] = [
     edits: [
       {
         file: 'src/members/address-book.ts',
-        find: '  const { cluster, wishes, guests, origin, formats } = written ?? before;',
+        find: '  const { cluster, wishes, guests, origin, formats } = stored ?? before;',
         replace:
-          '  const { cluster, guests, origin, formats } = written ?? before;\n  const wishes = NONE;',
+          '  const { cluster, guests, origin, formats } = stored ?? before;\n  const wishes = NONE;',
       },
     ],
   },

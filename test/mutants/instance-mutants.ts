@@ -8,8 +8,8 @@ export const INSTANCE_MUTANTS: readonly DirectedMutant[] = [
     trap: 'founding, rule 1: an instance that has heard of a cluster founds another',
     edits: [
       {
-        file: 'src/members/instances/outsider.ts',
-        find: 'if (host !== undefined) return this.#enter(host);',
+        file: 'src/members/instances/joiner.ts',
+        find: 'if (host !== undefined) return this.#join(host);',
         replace: '',
       },
     ],
@@ -20,7 +20,7 @@ export const INSTANCE_MUTANTS: readonly DirectedMutant[] = [
     trap: 'founding, rule 2: the first instances to be listed found by themselves',
     edits: [
       {
-        file: 'src/members/instances/outsider.ts',
+        file: 'src/members/instances/joiner.ts',
         find: 'list.length < settings.foundersMin',
         replace: 'false',
       },
@@ -32,8 +32,8 @@ export const INSTANCE_MUTANTS: readonly DirectedMutant[] = [
     trap: 'founding, rule 3: an instance that sees more than the founder promises',
     edits: [
       {
-        file: 'src/members/instances/outsider.ts',
-        find: ' || !this.#hasSameList(founder)',
+        file: 'src/members/instances/joiner.ts',
+        find: ' || !this.#hasSameList(proposer)',
         replace: '',
       },
     ],
@@ -44,8 +44,8 @@ export const INSTANCE_MUTANTS: readonly DirectedMutant[] = [
     trap: 'founding, rule 4: the founder does not wait for all promises',
     edits: [
       {
-        file: 'src/members/instances/outsider.ts',
-        find: 'stage.founders.every(',
+        file: 'src/members/instances/joiner.ts',
+        find: 'stage.participants.every(',
         replace: 'stage.voters.every(',
       },
     ],
@@ -55,7 +55,7 @@ export const INSTANCE_MUTANTS: readonly DirectedMutant[] = [
     name: 'promise-times-out',
     trap: 'founding, rule 5: silence frees an instance',
     edits: [
-      { file: 'src/members/instances/outsider.ts', find: ' && self.isLost(bond)', replace: '' },
+      { file: 'src/members/instances/joiner.ts', find: ' && self.isLost(voterSet)', replace: '' },
     ],
     scene: ['src/members/instances/core.test.ts', 'no promise times out'],
   },
@@ -64,8 +64,8 @@ export const INSTANCE_MUTANTS: readonly DirectedMutant[] = [
     trap: 'a working cluster ends for one that a paused process remembers',
     edits: [
       {
-        file: 'src/members/instances/rivals.ts',
-        find: '!rival.outlives.includes(this.#self.pledge)',
+        file: 'src/members/instances/split-brain.ts',
+        find: '!rival.outlives.includes(this.#self.promisedCluster)',
         replace: 'false',
       },
     ],
@@ -76,7 +76,7 @@ export const INSTANCE_MUTANTS: readonly DirectedMutant[] = [
     trap: 'resources that saw a younger cluster refuse the holders of the older',
     edits: [
       {
-        file: 'src/members/instances/entry.ts',
+        file: 'src/members/instances/admit.ts',
         find: 'token > facts.copy.token',
         replace: 'false',
       },

@@ -46,7 +46,7 @@ export const LOSS_MUTANTS: readonly Mutant[] = [
     'condemned-opened',
     'a supervisor starts the node again, and it votes',
     'storage/open.ts',
-    '    await checkNotCondemned(disk, names);\n',
+    '    await checkNoDataLossMarker(disk, names);\n',
     '',
   ),
   loss(
@@ -67,7 +67,7 @@ export const LOSS_MUTANTS: readonly Mutant[] = [
     'lost-state-refused',
     'a node whose snapshot is damaged refuses to start, though the others have the state',
     'replica/driver/recovery.ts',
-    'if (!isLost || !hasOthers(store.identity.nodeId, recovered)) throw error;',
+    'if (!isLost || !hasOtherVoters(store.identity.nodeId, recovered)) throw error;',
     'throw error;',
   ),
 ];

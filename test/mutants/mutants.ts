@@ -27,7 +27,7 @@ const FORGETS_NO_WRITES: Edit = {
 /** Two nodes that ask at the same moment run in the same term. */
 export const STEPS_NOT_BACK: Edit = {
   file: 'src/raft/election.ts',
-  find: '  if (m.preVote && upToDate) maybeStepBack(core, m);\n',
+  find: '  if (m.preVote && upToDate) maybeWithdraw(core, m);\n',
   replace: '',
 };
 
@@ -428,8 +428,8 @@ export const MUTANTS: readonly Mutant[] = [
     'learner-never-votes',
     'trap 6: a learner whose promotion it has not heard of refuses its vote',
     'election.ts',
-    '  const free = isFree(core, m);\n',
-    '  const free = isFree(core, m) && core.isVoter;\n',
+    '  const free = canVoteFor(core, m);\n',
+    '  const free = canVoteFor(core, m) && core.isVoter;\n',
   ),
   // ---- snapshots
   raft(

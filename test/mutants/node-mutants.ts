@@ -132,7 +132,7 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'src/members/last-addresses.ts',
-        find: 'places.set(member, { birth, address });',
+        find: 'target.set(member, { birth, address });',
         replace: 'return;',
       },
     ],

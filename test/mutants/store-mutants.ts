@@ -37,7 +37,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
       },
       {
         file: 'src/replica/replica.ts',
-        find: 'isRestart && this.#isListedIn(this.membership.newestPage())',
+        find: 'isRestart && this.#isListedIn(this.membership.newestVersion())',
         replace: 'isRestart',
       },
     ],

@@ -14,8 +14,8 @@ import { readRecord } from '../../src/etcd/access/records.ts';
 import type { CheckCommand } from '../../src/etcd/corruption/store-check.ts';
 import { encodeMember } from '../../src/etcd/member/members.ts';
 import { MemoryBackend } from '../../src/kv/backend/memory.ts';
-import { bookData, type Page } from '../../src/members/address-book.ts';
-import type { Card } from '../../src/members/instances/card.ts';
+import { encodeAddressBook, type MembershipVersion } from '../../src/members/address-book.ts';
+import type { InstanceStatus } from '../../src/members/instances/status.ts';
 import { encodeChecksumFile } from '../../src/node/consistency/result-checksums.ts';
 import type { GuestMessage } from '../../src/node/instances/guests/messages.ts';
 import {
@@ -69,7 +69,7 @@ const INTERNAL_COMMANDS: InternalCommand[] = [
 ];
 
 const member = { address: 'a:1', birth: 5, instance: { zone: 'z', since: 6, version: 1 } };
-const MEMBERSHIP: Page = {
+const MEMBERSHIP: MembershipVersion = {
   index: 1,
   config: { voters: [1], outgoing: [2], learners: [3], learnersNext: [4] },
   cluster: 7,
@@ -107,7 +107,7 @@ const GUEST_MESSAGES: GuestMessage[] = [
   { kind: 'tooLarge' },
 ];
 
-const INSTANCE_STATUS: Card = {
+const INSTANCE_STATUS: InstanceStatus = {
   name: 'n',
   id: 1,
   birth: 2,
@@ -177,7 +177,7 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
   'refusal in a session': [refusalReply(Object.assign(new Error('m'), { code: 'C' }))],
   'snapshot record': [lockImage(), scheduleImage(), mapImage()],
   'result checksums': [encodeChecksumFile([{ version: 1, since: 2, indexes: [3], hashes: [4] }])],
-  'configuration entry': [bookData(MEMBERSHIP)],
+  'configuration entry': [encodeAddressBook(MEMBERSHIP)],
   'guest message': GUEST_MESSAGES.map(message => jsonCodec.encode(message)),
   'instance status': [JSON.stringify(INSTANCE_STATUS)],
   'server member': [

@@ -3,7 +3,11 @@
 
 import type { Entry, LogId } from '../../src/raft/types.ts';
 import { ORIGIN } from '../../src/raft/types.ts';
-import type { AwaitedResults, Machine, NameChanges } from '../../src/replica/driver/machine.ts';
+import type {
+  AwaitedResults,
+  BookkeepingChanges,
+  Machine,
+} from '../../src/replica/driver/machine.ts';
 
 interface State {
   applied: LogId;
@@ -55,7 +59,7 @@ export class JournalMachine implements Machine {
     return results;
   }
 
-  commit(last: LogId, names: NameChanges): void {
+  commit(last: LogId, names: BookkeepingChanges): void {
     for (const [name, value] of names) {
       if (value === null) this.#names.delete(name);
       else this.#names.set(name, value);

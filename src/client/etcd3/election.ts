@@ -3,7 +3,7 @@
 
 import { EventEmitter, once } from 'node:events';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { either } from '../../base/abort.ts';
+import { eitherSignal } from '../../base/abort.ts';
 import type { Leader } from '../coordination/election.ts';
 import { emitIsolated } from './emit.ts';
 import { ClientClosedError, NotCampaigningError } from './errors.ts';
@@ -174,7 +174,7 @@ async function* leadersOf(
   path: string,
   stop: AbortSignal,
 ): AsyncGenerator<Leader | null> {
-  const { signal, forget } = either(stop, backend.closed);
+  const { signal, forget } = eitherSignal(stop, backend.closed);
   try {
     for await (const leader of backend.client.namespace(prefix).leaders(path, { signal })) {
       if (!signal.aborted) yield leader;

@@ -1,6 +1,6 @@
 // Leader election on top of a lock: one process at a time runs the work, for as long as it holds the lock.
 
-import { either, type Signal } from '../../base/abort.ts';
+import { eitherSignal, type Signal } from '../../base/abort.ts';
 import type { Lock } from './lock.ts';
 
 export interface ElectOptions {
@@ -41,7 +41,7 @@ export async function withLock<L extends Lock, T>(
   stop: Signal | undefined,
   work: (held: L) => Promise<T>,
 ): Promise<T> {
-  const ended = either(lock.signal, stop);
+  const ended = eitherSignal(lock.signal, stop);
   try {
     return await work(withSignal(lock, ended.signal));
   } finally {

@@ -1,7 +1,7 @@
 // One request for a lock, on the requesting node: it joins the lock's replicated wait queue and renews its position.
 
 import { type Clock, pause } from '../../base/clock.ts';
-import { KontikiError, PASSING } from '../../base/errors.ts';
+import { KontikiError, TRANSIENT_CODES } from '../../base/errors.ts';
 import { lockLostMessage } from './lock.ts';
 import type { LockCommand, LockTable } from './lock-table.ts';
 import { type Grantor, RENEWALS_PER_TTL, RETRY_MS, RenewedGrant } from './renewed-grant.ts';
@@ -122,7 +122,7 @@ export class LockRequest {
 }
 
 function isTransient(error: unknown): boolean {
-  return error instanceof KontikiError && PASSING.has(error.code);
+  return error instanceof KontikiError && TRANSIENT_CODES.has(error.code);
 }
 
 function timeoutError(cause?: unknown): KontikiError {

@@ -10,9 +10,9 @@ import { KvMachine } from '../../kv/kv-machine.ts';
 import { openDatabase } from '../../kv/lmdb/open.ts';
 import { REVISION_MAX } from '../../kv/mvcc/record.ts';
 import { StoreImport } from '../../kv/mvcc/store-import.ts';
-import { bookData, NOBODY } from '../../members/address-book.ts';
-import { foundingFormats } from '../../members/formats.ts';
-import { CONFIG_DATA } from '../../replica/driver/apply/slice.ts';
+import { EMPTY_CONFIG, encodeAddressBook } from '../../members/address-book.ts';
+import { bootstrapFormats } from '../../members/formats.ts';
+import { CONFIG_DATA } from '../../replica/driver/apply/apply-batch.ts';
 import { fileStorage } from '../../replica/system-storage.ts';
 import { ConfigError, type InitialCluster, peerAddress } from '../config/config.ts';
 import { tokenId } from '../config/identity.ts';
@@ -97,12 +97,12 @@ async function writeMember(directory: string, restoration: RestoreJob): Promise<
       hardState: { currentTerm: RESTORED_AT.term, votedFor: 0, commitIndex: RESTORED_AT.index },
       snapshot: {
         last: RESTORED_AT,
-        config: { ...NOBODY, voters },
+        config: { ...EMPTY_CONFIG, voters },
         configIndex: RESTORED_AT.index,
       },
       entries: [],
     });
-    await store.useFormats?.(foundingFormats([]));
+    await store.useFormats?.(bootstrapFormats([]));
   } finally {
     await store.close();
   }
@@ -127,7 +127,11 @@ function bootstrapState({ summary, cluster, dropPermissions }: RestoreJob): {
   const members = new Map(
     places.map(({ id, address }) => [id, { address, birth: tokenId(seed + id) }]),
   );
-  const book = bookData({ cluster: tokenId(seed), members, formats: foundingFormats([]) });
+  const book = encodeAddressBook({
+    cluster: tokenId(seed),
+    members,
+    formats: bootstrapFormats([]),
+  });
   return { book, birth: members.get(cluster.self.id)!.birth };
 }
 

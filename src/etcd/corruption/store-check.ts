@@ -10,7 +10,7 @@ import type { KvMachine } from '../../kv/kv-machine.ts';
 import { HashJob } from '../../kv/mvcc/hash.ts';
 import type { Configuration, Entry, LogIndex } from '../../raft/types.ts';
 import type { Driver } from '../../replica/driver/driver.ts';
-import { NOBODY } from '../../replica/driver/driver-types.ts';
+import { IGNORING_SINK } from '../../replica/driver/driver-types.ts';
 import { internalError } from '../../replica/driver/errors.ts';
 import { COMPARE_MS } from '../../replica/settings.ts';
 import { StateHash } from './state-hash.ts';
@@ -211,7 +211,7 @@ export class StoreCheck {
 
   #propose(check: CheckCommand): void {
     const json = new TextEncoder().encode(JSON.stringify(check));
-    this.#driver?.propose(Uint8Array.of(CHECK_TAG, ...json), NOBODY);
+    this.#driver?.propose(Uint8Array.of(CHECK_TAG, ...json), IGNORING_SINK);
   }
 }
 

@@ -36,7 +36,7 @@ export class Alarms {
   /** Lists the alarms raised by operators and by members that exceed their quota. */
   raised(): AlarmMember[] {
     const { gate, members, membership, id } = this.#member;
-    const others = [...membership.page().members.keys()]
+    const others = [...membership.committedVersion().members.keys()]
       .filter(other => other !== id)
       .map(other => String(members.shownId(other)));
     const stored = gate.alarms.all

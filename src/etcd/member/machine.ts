@@ -4,7 +4,7 @@
 import type { Stopwatch } from '../../base/stopwatch.ts';
 import type { KvMachine } from '../../kv/kv-machine.ts';
 import type { Entry, LogId } from '../../raft/types.ts';
-import type { AwaitedResults, Machine, NameChanges } from '../../replica/driver/machine.ts';
+import type { AwaitedResults, BookkeepingChanges, Machine } from '../../replica/driver/machine.ts';
 
 import { Gate } from '../access/gate.ts';
 import type { AuditLog } from '../audit/audit-log.ts';
@@ -68,7 +68,7 @@ export class ServerMachine implements Machine {
     return this.#withMembers(this.kv.resume());
   }
 
-  commit(last: LogId, names: NameChanges): void {
+  commit(last: LogId, names: BookkeepingChanges): void {
     this.stopwatch?.stop();
     if (this.#batchMembers === null) return this.kv.commit(last, names);
     const members = this.#withIdFormat(this.#batchMembers.filter(member => member != null));

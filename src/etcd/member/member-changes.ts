@@ -29,7 +29,7 @@ export class MemberChanges {
   /** Lists the members from local state. */
   list(): ListedMember[] {
     const { members, membership } = this.#member;
-    return members.list(membership.page());
+    return members.list(membership.committedVersion());
   }
 
   /** Resolves to the new member; it has still to be started. */
@@ -47,7 +47,7 @@ export class MemberChanges {
     await this.#publish({ id, name: '', peerUrls, clientUrls: [] });
     await this.#edit(() => {
       check();
-      return { wishes: new Map([[id, { address, birth: 0, votes: !isLearner }]]) };
+      return { pendingMembers: new Map([[id, { address, birth: 0, votes: !isLearner }]]) };
     });
     return { id: this.#member.members.shownId(id), name: '', peerUrls, clientUrls: [], isLearner };
   }
@@ -64,7 +64,7 @@ export class MemberChanges {
   promote(id: bigint): Promise<void> {
     return this.#edit(() => {
       checkPromotion(this.#clusterView(), id);
-      const { config } = this.#member.membership.page();
+      const { config } = this.#member.membership.committedVersion();
       // The learner was added but has not joined yet.
       if (!config.learners.includes(innerId(id))) refuse(etcdErrors.learnerNotReady);
       return { promote: innerId(id) };
@@ -83,11 +83,11 @@ export class MemberChanges {
   }
 
   #moved(id: number, address: string): MembersChange {
-    const { members, wishes } = this.#member.membership.page();
+    const { members, wishes } = this.#member.membership.committedVersion();
     const known = members.get(id);
     if (known !== undefined) return { members: new Map([[id, { ...known, address }]]) };
     const wish = wishes.get(id) ?? refuse(etcdErrors.memberNotFound);
-    return { wishes: new Map([[id, { ...wish, address }]]) };
+    return { pendingMembers: new Map([[id, { ...wish, address }]]) };
   }
 
   #clusterView(): ClusterView {

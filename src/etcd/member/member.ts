@@ -144,6 +144,6 @@ export class Member {
 
   /** Whether the committed cluster format version allows the feature. */
   supports(feature: Feature): boolean {
-    return supports(this.membership.page().formats, feature);
+    return supports(this.membership.committedVersion().formats, feature);
   }
 }

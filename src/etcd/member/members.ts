@@ -2,7 +2,7 @@
 // state, kept in the machine's bookkeeping, so that every member answers the same after a restart.
 
 import type { Member } from '../../api/cluster.ts';
-import type { Page } from '../../members/address-book.ts';
+import type { MembershipVersion } from '../../members/address-book.ts';
 import type { InitialMember } from '../config/config.ts';
 import { hexId, wideId } from '../config/identity.ts';
 
@@ -136,7 +136,11 @@ export class MemberTable {
   }
 
   /** Lists the members sorted by id, as etcd does. Before the cluster is bootstrapped, lists the initial members. */
-  list({ config, members, wishes }: Pick<Page, 'config' | 'members' | 'wishes'>): Member[] {
+  list({
+    config,
+    members,
+    wishes,
+  }: Pick<MembershipVersion, 'config' | 'members' | 'wishes'>): Member[] {
     const founders = () => new Map([...this.#members.keys()].map(id => [id, { address: '' }]));
     // Clients see an added member even before it has joined.
     return [...(members.size > 0 ? new Map([...wishes, ...members]) : founders())]

@@ -11,7 +11,8 @@ export class LeaseKeeper {
   readonly #timer: NodeJS.Timeout;
 
   constructor({ kv, driver, membership }: Member) {
-    const endsPromptly = (): boolean => supports(membership.page().formats, 'promptLeaseExpiry');
+    const endsPromptly = (): boolean =>
+      supports(membership.committedVersion().formats, 'promptLeaseExpiry');
     const time = new LeaseTime({ kv, driver, endsPromptly, now: () => performance.now() });
     this.#timer = setInterval(() => time.tick(), TICK_MS).unref();
   }

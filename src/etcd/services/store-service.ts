@@ -38,7 +38,7 @@ export class StoreService {
   /** Fails the call if a member runs an older release, which could not apply the command. */
   #failIfUnsupported(call: UnaryCall): boolean {
     const { membership, members } = this.#member;
-    if (members.areUpdated(membership.page().members.keys())) return false;
+    if (members.areUpdated(membership.committedVersion().members.keys())) return false;
     refuse(call, kontikiErrors.notAllUpdated);
     return true;
   }

@@ -7,7 +7,7 @@ import { KvMachine } from '../../kv/kv-machine.ts';
 import { openDatabase } from '../../kv/lmdb/open.ts';
 import type { NodeId, PersistentState, SnapshotMeta } from '../../raft/types.ts';
 import { diskProblemOf } from '../../replica/driver/errors.ts';
-import { hasOthers } from '../../replica/driver/recovery.ts';
+import { hasOtherVoters } from '../../replica/driver/recovery.ts';
 import type { Logger } from '../config/logger.ts';
 
 /** The member's Raft state, which is stored outside the database. */
@@ -41,5 +41,5 @@ function isReplaceable({ identity, recovered, newestSnapshot }: RaftState): bool
   if (recovered === null) return false;
   const { index } = recovered.snapshot.last;
   const hasAll = index === 0 || (newestSnapshot !== null && newestSnapshot.last.index >= index);
-  return hasAll || hasOthers(identity.nodeId, recovered);
+  return hasAll || hasOtherVoters(identity.nodeId, recovered);
 }

@@ -10,7 +10,7 @@ import { supports } from '../../members/features.ts';
 import type { DriverEvents } from '../../replica/driver/driver-types.ts';
 import { startError } from '../../replica/driver/errors.ts';
 import type { Membership } from '../../replica/members/membership.ts';
-import type { Words } from '../../replica/members/texts.ts';
+import type { Wording } from '../../replica/members/texts.ts';
 import { Replica, type ReplicaParts } from '../../replica/replica.ts';
 import { driverSettings, LOCK_WAIT_MS } from '../../replica/settings.ts';
 import { fileStorage, givenCluster } from '../../replica/system-storage.ts';
@@ -132,7 +132,7 @@ export async function openMember(
 function replicaSettings(
   config: ServerConfig,
   id: number,
-  words: Words,
+  words: Wording,
 ): Omit<ReplicaParts, 'address' | 'peers' | 'store' | 'transport' | 'log' | 'clock'> {
   const settings = driverSettings(timing(config), { id, voters: [], random: Math.random });
   return {
@@ -231,7 +231,7 @@ const AUTO_TLS_WORDS = {
   ifExpected: `If it was a member before, its key for --peer-auto-tls is new, and is refused: ${NEW_KEY}`,
 };
 
-function wordsFor(config: ServerConfig, nameOf: (member: number) => string): Words {
+function wordsFor(config: ServerConfig, nameOf: (member: number) => string): Wording {
   return {
     ...(config.peerAutoTls !== null && AUTO_TLS_WORDS),
     nameOf,

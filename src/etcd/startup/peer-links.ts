@@ -39,7 +39,9 @@ export function peerLinks(config: ServerConfig, parts: LinkParts): TransportKind
 }
 
 function addressesOfMemberAt(address: string, { members, membership }: LinkParts): string[] {
-  const all = members.list(membership().page()).map(({ peerUrls }) => addressesIn(peerUrls));
+  const all = members
+    .list(membership().committedVersion())
+    .map(({ peerUrls }) => addressesIn(peerUrls));
   return all.find(addresses => addresses.includes(address)) ?? [];
 }
 
@@ -53,5 +55,5 @@ function isExpected(
   { members, membership }: LinkParts,
 ): boolean {
   if (membership().cluster === 0) return isDialed || members.isInitial(nodeId);
-  return isPeer || membership().page().wishes.has(nodeId);
+  return isPeer || membership().committedVersion().wishes.has(nodeId);
 }

@@ -5,7 +5,7 @@ import { escapeControls } from '../../base/escape.ts';
 import { KvMachine } from '../../kv/kv-machine.ts';
 import { openDatabase } from '../../kv/lmdb/open.ts';
 import { startError } from '../../replica/driver/errors.ts';
-import { goOnAlone, type Loss, newestPage } from '../../replica/lost-quorum.ts';
+import { forceNewCluster, type Loss, newestVersion } from '../../replica/lost-quorum.ts';
 import { configsIn } from '../../replica/members/stored-configs.ts';
 import { fileStorage } from '../../replica/system-storage.ts';
 import { type MemberProof, tcpLinks } from '../../replica/system-transport.ts';
@@ -43,7 +43,7 @@ export async function recoverData(
     .open({ clusterId: 0, nodeId: 0 }, request)
     .catch(error => Promise.reject(startError(error)));
   const kv = new KvMachine(await openDatabase(join(dir, 'db'), log));
-  const page = newestPage(store, configsIn(store, kv));
+  const page = newestVersion(store, configsIn(store, kv));
   const names = new Map<number, string>();
   for (const [, value] of kv.bookkeeping(MEMBER_PREFIX)) {
     const member = decodeMember(value);
@@ -59,6 +59,6 @@ export async function recoverData(
   const transport = links.create(identity);
   const words = { nameOf, force: '--accept-second-cluster' };
   const choices = { acceptSecondCluster, random: Math.random };
-  const parts = { store, transport, page, ...choices, ...words };
-  return goOnAlone(parts, loss => accept({ ...loss, nameOf }));
+  const parts = { store, transport, membership: page, ...choices, ...words };
+  return forceNewCluster(parts, loss => accept({ ...loss, nameOf }));
 }

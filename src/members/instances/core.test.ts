@@ -2,12 +2,12 @@
 
 import { expect, test } from 'vitest';
 import { AddressBook } from '../address-book.ts';
-import { NO_COPY, parseCard } from './card.ts';
 import { InstanceCore } from './core.ts';
 import type { Effect, Facts } from './io.ts';
+import { NO_COPY, parseStatus } from './status.ts';
 
 const SETTINGS = { zone: '', since: 0, version: 1, votersMax: 3, foundersMin: 3 };
-const TIMES = { quietMs: 0, patienceMs: 4000, silentMs: 5000, lostAfterMs: 30_000 };
+const TIMES = { quietMs: 0, leaderWaitMs: 4000, silentMs: 5000, lostAfterMs: 30_000 };
 const WALL = 1_800_000_000_000;
 
 class Actor {
@@ -16,9 +16,9 @@ class Actor {
   facts: Facts = {
     now: 0,
     wall: WALL,
-    page: new AddressBook().newest,
-    founded: 0,
-    isLed: false,
+    membership: new AddressBook().newest,
+    firstIndex: 0,
+    hasLeader: false,
     copy: NO_COPY,
     followers: null,
   };
@@ -31,11 +31,11 @@ class Actor {
   }
 
   get card() {
-    return this.core.card;
+    return this.core.status;
   }
 
   get founding() {
-    return this.effects.find(effect => effect.kind === 'found')?.founding;
+    return this.effects.find(effect => effect.kind === 'bootstrap')?.founding;
   }
 
   sees(list: string): void {
@@ -44,7 +44,7 @@ class Actor {
   }
 
   hears(...others: Pick<Actor, 'card'>[]): void {
-    for (const { card } of others) this.core.step({ kind: 'heard', card });
+    for (const { card } of others) this.core.step({ kind: 'status', status: card });
     this.pass(1);
   }
 
@@ -183,12 +183,12 @@ test('a member yields only to a cluster that has proved its leader', () => {
   const [a] = all;
   talk(all);
   const { cluster, index, voters: members } = a.founding!;
-  const config = { ...a.facts.page.config, voters: [...members.keys()] };
+  const config = { ...a.facts.membership.config, voters: [...members.keys()] };
   a.facts = {
     ...a.facts,
-    founded: index,
-    isLed: true,
-    page: { ...a.facts.page, cluster, members, config },
+    firstIndex: index,
+    hasLeader: true,
+    membership: { ...a.facts.membership, cluster, members, config },
   };
   const bonds = [{ cluster: 7, halves: [[{ id: 1, birth: 1, address: 'z' }]] }];
   const card = { ...new Actor('z', '').card, pledge: 7, founded: index - 1, bonds };
@@ -201,8 +201,10 @@ test('a member yields only to a cluster that has proved its leader', () => {
 
 test('a card is read back, with fields of later releases, and broken ones are dropped', () => {
   const { card } = proposed()[0];
-  const changed = (more: object) => parseCard(JSON.stringify({ ...card, ...more }));
+  const changed = (more: object) => parseStatus(JSON.stringify({ ...card, ...more }));
   expect(changed({ later: 1 })).toMatchObject(card);
   const broken = [{ bonds: [] }, { bonds: [{}] }, { id: -1 }, { list: 'a' }, { copy: null }];
-  expect([...broken.map(changed), ...['', 'null', '{'].map(parseCard)].filter(Boolean)).toEqual([]);
+  expect([...broken.map(changed), ...['', 'null', '{'].map(parseStatus)].filter(Boolean)).toEqual(
+    [],
+  );
 });

@@ -8,18 +8,18 @@
 
 import type { Random } from '../../base/clock.ts';
 import type { LogIndex, NodeId } from '../../raft/types.ts';
-import type { Page, Residence } from '../address-book.ts';
+import type { MemberRecord, MembershipVersion } from '../address-book.ts';
 import type { Proposal } from '../io.ts';
-import type { Card, Copy } from './card.ts';
+import type { InstanceStatus, StateCopy } from './status.ts';
 
 export interface InstanceSettings
-  extends Pick<Card, 'name' | 'id' | 'address' | 'zone' | 'since' | 'version'> {
+  extends Pick<InstanceStatus, 'name' | 'id' | 'address' | 'zone' | 'since' | 'version'> {
   readonly votersMax: number;
   readonly foundersMin: number;
   /** Initial members must agree this long before bootstrap, so that a running but unlisted cluster can find them. */
   readonly quietMs: number;
   /** After this long without a leader, the instance no longer assumes that an election is in progress. */
-  readonly patienceMs: number;
+  readonly leaderWaitMs: number;
   /** A voter that is silent for this long is replaced. */
   readonly silentMs: number;
   /** A voter that is silent and absent from the discovery list for this long counts as dead. */
@@ -34,11 +34,11 @@ export interface Facts {
   /** Milliseconds since 1970. */
   readonly wall: number;
   /** The newest membership in the log or, on a guest, the last one that it received. */
-  readonly page: Page;
+  readonly membership: MembershipVersion;
   /** The first index of the replica's cluster; 0 until it has that cluster's state, or is its guest. */
-  readonly founded: LogIndex;
-  readonly isLed: boolean;
-  readonly copy: Copy;
+  readonly firstIndex: LogIndex;
+  readonly hasLeader: boolean;
+  readonly copy: StateCopy;
   /** Includes the guests. Null unless this replica leads and no membership change is in progress. */
   readonly followers: readonly Follower[] | null;
 }
@@ -57,7 +57,7 @@ export type Input =
   | { readonly kind: 'tick'; readonly facts: Facts }
   /** The result of a discovery lookup; empty if the lookup failed. */
   | { readonly kind: 'listed'; readonly addresses: readonly string[] }
-  | { readonly kind: 'heard'; readonly card: Card }
+  | { readonly kind: 'status'; readonly status: InstanceStatus }
   | { readonly kind: 'answered'; readonly address: string; readonly problem: string | null }
   | { readonly kind: 'confirmed'; readonly rival: number }
   /** The cluster has removed the replica. */
@@ -66,36 +66,36 @@ export type Input =
   | { readonly kind: 'needsState' }
   | { readonly kind: 'leave' };
 
-export interface Founding {
+export interface BootstrapPlan {
   readonly cluster: number;
   /** The first log index: higher than every index and fencing token of earlier clusters. */
   readonly index: LogIndex;
-  readonly voters: ReadonlyMap<NodeId, Residence>;
+  readonly voters: ReadonlyMap<NodeId, MemberRecord>;
 }
 
 export type RestartReason = 'refused' | 'removed' | 'lost' | 'yielded';
 
 export type Effect =
   | { readonly kind: 'tickWithin'; readonly ms: number }
-  | { readonly kind: 'look' }
-  | { readonly kind: 'ask'; readonly address: string }
+  | { readonly kind: 'lookUp' }
+  | { readonly kind: 'probe'; readonly address: string }
   /** Stop the replica at once, notify lock holders, and start an empty replica. */
   | { readonly kind: 'restart'; readonly reason: RestartReason }
   /** Bootstrap a cluster: restart the replica with the instance's state as the first snapshot. */
-  | { readonly kind: 'found'; readonly founding: Founding; readonly hasLostState: boolean }
+  | { readonly kind: 'bootstrap'; readonly founding: BootstrapPlan; readonly hasLostState: boolean }
   | Proposal
   | { readonly kind: 'transfer'; readonly to: NodeId }
   /** Let the current locks expire, and issue only fencing tokens above this one. */
-  | { readonly kind: 'lift'; readonly above: number }
+  | { readonly kind: 'raiseTokens'; readonly above: number }
   /** Have a majority confirm the leader. */
   | { readonly kind: 'confirm'; readonly rival: number }
   /** Alert the operator that another cluster of this service is running. */
-  | { readonly kind: 'alarm'; readonly rival: Card; readonly isOlder: boolean }
+  | { readonly kind: 'alarm'; readonly rival: InstanceStatus; readonly isOlder: boolean }
   /** The instance may shut down. */
   | { readonly kind: 'left' };
 
 /** The reason why an instance is not part of a working cluster. */
-export type Wait =
+export type WaitReason =
   | { readonly code: 'entering' | 'founding' }
   | {
       readonly code: 'unlisted' | 'tooFew' | 'disagree' | 'voters';

@@ -1,17 +1,17 @@
 // A leader's next step. Node 1 leads, 1 to 3 vote, 4 is the spare and 5 a guest.
 
 import { expect, test } from 'vitest';
-import { AddressBook, NOBODY } from '../address-book.ts';
-import { type Card, NO_COPY } from './card.ts';
+import { AddressBook, EMPTY_CONFIG } from '../address-book.ts';
 import { InstanceCore } from './core.ts';
 import type { Follower, InstanceSettings } from './io.ts';
-import { Self } from './self.ts';
+import { LocalInstance } from './local-instance.ts';
+import { type InstanceStatus, NO_COPY } from './status.ts';
 import { nextStep } from './votes.ts';
 
 function settingsOf(id: number): InstanceSettings {
   const times = {
     quietMs: 0,
-    patienceMs: 4000,
+    leaderWaitMs: 4000,
     silentMs: 5000,
     lostAfterMs: 30_000,
     since: 0,
@@ -32,14 +32,14 @@ function settingsOf(id: number): InstanceSettings {
 /** @param ms since the cards were first heard. */
 function changesFor(
   seen: Record<number, Partial<Follower>>,
-  cards: Record<number, Partial<Card>> = {},
+  cards: Record<number, Partial<InstanceStatus>> = {},
   ms = 0,
 ) {
-  const self = new Self(settingsOf(1));
+  const self = new LocalInstance(settingsOf(1));
   for (const passedMs of [ms, 0]) {
     for (const [id, more] of Object.entries(cards))
-      self.others.heard({ ...new InstanceCore(settingsOf(Number(id))).card, ...more });
-    self.others.pass(passedMs, new Set());
+      self.peers.recordStatus({ ...new InstanceCore(settingsOf(Number(id))).status, ...more });
+    self.peers.advanceTime(passedMs, new Set());
   }
   const followers = [2, 3, 4, 5].map(id => ({
     id,
@@ -48,7 +48,15 @@ function changesFor(
     isCaughtUp: id < 5,
     ...seen[id],
   }));
-  const facts = { now: 0, wall: ms, page: PAGE, founded: 1, isLed: true, copy: NO_COPY, followers };
+  const facts = {
+    now: 0,
+    wall: ms,
+    membership: PAGE,
+    firstIndex: 1,
+    hasLeader: true,
+    copy: NO_COPY,
+    followers,
+  };
   const step = nextStep(self, facts, followers);
   return step?.kind === 'propose' ? step.changes.map(({ kind, node }) => `${kind} ${node}`) : step;
 }
@@ -57,7 +65,7 @@ const residences = (...ids: number[]) =>
   new Map(ids.map(id => [id, { address: `${id}:1`, birth: 1 }]));
 const PAGE = {
   ...new AddressBook().newest,
-  config: { ...NOBODY, voters: [1, 2, 3], learners: [4] },
+  config: { ...EMPTY_CONFIG, voters: [1, 2, 3], learners: [4] },
   members: residences(1, 2, 3, 4),
   guests: residences(5),
 };

@@ -6,12 +6,12 @@
 
 import { checkNames, checkPositive } from '../../base/check-options.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
-import { KontikiError, PASSING } from '../../base/errors.ts';
+import { KontikiError, TRANSIENT_CODES } from '../../base/errors.ts';
 import { ownError } from '../../base/own-error.ts';
 import { SessionNumbers } from '../../base/session-numbers.ts';
 import type { SessionId } from '../../raft/types.ts';
 import { SESSION_WINDOW } from '../../replica/driver/apply/sessions.ts';
-import { NOBODY, type ProposalSink } from '../../replica/driver/driver-types.ts';
+import { IGNORING_SINK, type ProposalSink } from '../../replica/driver/driver-types.ts';
 import { type TraceContext, tracedData } from '../machine/envelope.ts';
 import { PendingBytes, pendingLimitError } from './pending-bytes.ts';
 import { SessionCall } from './session-call.ts';
@@ -147,7 +147,7 @@ export class SessionClient<Command, Result> {
     error: KontikiError,
     { numbers, sequence }: { numbers: SessionNumbers; sequence: number },
   ): void {
-    if (PASSING.has(error.code) && this.#calls.has(call)) {
+    if (TRANSIENT_CODES.has(error.code) && this.#calls.has(call)) {
       this.#clock.after(RETRY_MS, () => {
         if (this.#calls.has(call)) this.#attempt(call, numbers, sequence);
         else this.#release(numbers, sequence);
@@ -175,7 +175,7 @@ export class SessionClient<Command, Result> {
     this.#target.openSession({
       applied: id => {
         this.#isOpening = false;
-        if (this.#isClosed) return this.#target.closeSession(id as SessionId, NOBODY);
+        if (this.#isClosed) return this.#target.closeSession(id as SessionId, IGNORING_SINK);
         this.#numbers = new SessionNumbers(id as SessionId, SESSION_WINDOW);
         this.#sendWaiting();
       },
@@ -186,7 +186,7 @@ export class SessionClient<Command, Result> {
   /** Handles a failure to open the session. The waiting commands were never proposed, so they are 'not-applied'. */
   #openFailed(error: KontikiError): void {
     const definite = error.withOutcome('not-applied');
-    if (!PASSING.has(error.code)) {
+    if (!TRANSIENT_CODES.has(error.code)) {
       this.#isOpening = false;
       for (const call of this.#waiting.splice(0)) this.#reject(call, definite);
       return;

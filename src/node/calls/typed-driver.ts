@@ -10,7 +10,7 @@ import { DEFAULTS } from '../../raft/config.ts';
 import type { LogIndex, SessionId, Term } from '../../raft/types.ts';
 import type { Driver } from '../../replica/driver/driver.ts';
 import type { ProposalSink } from '../../replica/driver/driver-types.ts';
-import { NOBODY } from '../../replica/driver/driver-types.ts';
+import { IGNORING_SINK } from '../../replica/driver/driver-types.ts';
 import { internalCommandData, wrapInternalCommand } from '../machine/envelope.ts';
 import { readReply } from '../machine/reply.ts';
 import { jsonCodec } from '../machine/state-machine.ts';
@@ -81,7 +81,7 @@ export function leaderProposer(driver: LeaderDriver): LeaderProposer {
     get term() {
       return driver.term;
     },
-    propose: command => driver.propose(internalCommandData(command), NOBODY),
+    propose: command => driver.propose(internalCommandData(command), IGNORING_SINK),
   };
 }
 

@@ -6,8 +6,8 @@ import { KontikiError } from '../../base/errors.ts';
 import type { LogIndex, NodeId } from '../../raft/types.ts';
 import { NO_NODE } from '../../raft/types.ts';
 import type { Driver } from '../../replica/driver/driver.ts';
-import { type DriverEvents, NOBODY } from '../../replica/driver/driver-types.ts';
-import type { AnswersFile, NodeReplica } from '../../replica/replica.ts';
+import { type DriverEvents, IGNORING_SINK } from '../../replica/driver/driver-types.ts';
+import type { ChecksumFile, NodeReplica } from '../../replica/replica.ts';
 import { contentOf, type InternalCommand, internalCommandData } from '../machine/envelope.ts';
 import type { AnyStateMachine } from '../machine/state-machine.ts';
 import type { TypedMachine } from '../machine/typed-machine.ts';
@@ -38,7 +38,7 @@ export interface AnnouncerParts {
 
 type AnnouncerDriver = Pick<Driver, 'leader' | 'isLeader' | 'report' | 'entryAt' | 'propose'>;
 
-type AnnouncerReplica = AnswersFile & Pick<NodeReplica, 'versions'>;
+type AnnouncerReplica = ChecksumFile & Pick<NodeReplica, 'versions'>;
 
 export class Announcer {
   readonly divergenceCheck: DivergenceCheck;
@@ -157,7 +157,7 @@ export class Announcer {
     const failed = () => {
       this.#retries = [...this.#retries, note].slice(-RETRIES_MAX);
     };
-    this.#driver?.propose(internalCommandData(note), { ...NOBODY, failed });
+    this.#driver?.propose(internalCommandData(note), { ...IGNORING_SINK, failed });
   }
 
   #announceVersion(): void {
@@ -176,7 +176,7 @@ export class Announcer {
   }
 
   #announce(note: InternalCommand): void {
-    this.#driver?.propose(internalCommandData(note), NOBODY);
+    this.#driver?.propose(internalCommandData(note), IGNORING_SINK);
   }
 
   #describe(index: LogIndex): string {

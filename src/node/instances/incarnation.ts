@@ -2,8 +2,8 @@
 
 import { wallOf } from '../../base/clock.ts';
 import type { Log } from '../../base/log.ts';
-import { type Card, parseCard } from '../../members/instances/card.ts';
-import type { Facts, Follower, Founding } from '../../members/instances/io.ts';
+import type { BootstrapPlan, Facts, Follower } from '../../members/instances/io.ts';
+import { type InstanceStatus, parseStatus } from '../../members/instances/status.ts';
 import { isJoint } from '../../raft/quorum.ts';
 import { NO_NODE } from '../../raft/types.ts';
 import type { StorageKind, TransportKind } from '../../replica/kinds.ts';
@@ -24,7 +24,7 @@ export interface IncarnationParts {
 }
 
 interface IncarnationHost extends RouterHost {
-  heard(card: Card): void;
+  heard(card: InstanceStatus): void;
   removed(): void;
 }
 
@@ -46,7 +46,7 @@ export class Incarnation {
   static async open(
     { options, surroundings, machine, log }: IncarnationParts,
     host: IncarnationHost,
-    founding: Founding | null,
+    founding: BootstrapPlan | null,
   ): Promise<Incarnation> {
     const { id, birth, address } = host.card();
     const member = {
@@ -61,7 +61,10 @@ export class Incarnation {
         options.transport.create({ ...request, pingMs: PING_MS, peerLogLevel: 'debug' }),
     };
     const parts = await openReplica({ ...options, ...member, transport }, surroundings, log, birth);
-    const owner = { door: (keeper: Doorkeeper) => withCards(keeper, host), removed: host.removed };
+    const owner = {
+      wrapValidator: (keeper: Doorkeeper) => withCards(keeper, host),
+      removed: host.removed,
+    };
     return new Incarnation({ ...parts, owner }, machine, host);
   }
 
@@ -70,9 +73,9 @@ export class Incarnation {
     this.#host = host;
     this.#state = state;
     // A non-voting instance starts no election, so its ticks need not be on time.
-    const dozes = () =>
+    const batchesTicks = () =>
       this.router.isGuest || this.router.page.config.learners.includes(parts.driver.raft.id);
-    this.router = new Router({ ...parts, driver: { ...parts.driver, dozes } }, state, host);
+    this.router = new Router({ ...parts, driver: { ...parts.driver, batchesTicks } }, state, host);
     this.replica = this.router.replica;
   }
 
@@ -84,9 +87,9 @@ export class Incarnation {
     return {
       now: clock.now(),
       wall: wallOf(clock),
-      page,
-      founded,
-      isLed: isLeader || (leader !== NO_NODE && transport.isUp(leader)),
+      membership: page,
+      firstIndex: founded,
+      hasLeader: isLeader || (leader !== NO_NODE && transport.isUp(leader)),
       copy: { index, token: this.#state.locks.tokenAt(Math.max(index, this.#state.sharedIndex)) },
       followers: isLeader ? this.#followers() : null,
     };
@@ -103,7 +106,7 @@ export class Incarnation {
       if (answer.problem !== null) return answered(answer.problem);
       if (answer.doubt) return answered(answer.doubt);
       // A member that was away for long may know none of the present members.
-      this.replica.membership.met(answer.node, answer.introduction);
+      this.replica.membership.onProbeAnswer(answer.node, answer.introduction);
       const card = receiveStatus(this.#host, answer.node, answer.introduction);
       if (card === null) return answered('the node there is not an instance');
       answered(card.address === address ? null : `it advertises the address ${card.address}`);
@@ -144,7 +147,7 @@ export class Incarnation {
   }
 }
 
-function storageFor(state: KeptState, founding: Founding | null): StorageKind {
+function storageFor(state: KeptState, founding: BootstrapPlan | null): StorageKind {
   return {
     async open(identity, { trailingEntries }) {
       const parts = {
@@ -174,16 +177,20 @@ function withCards(keeper: Doorkeeper, host: IncarnationHost): Doorkeeper {
   };
 }
 
-const texts = new WeakMap<Card, string>();
+const texts = new WeakMap<InstanceStatus, string>();
 
-function cardText(card: Card): string {
+function cardText(card: InstanceStatus): string {
   if (!texts.has(card)) texts.set(card, JSON.stringify(card));
   return texts.get(card)!;
 }
 
 /** A certificate vouches for the id and the address in the handshake, so the card has to name the same. */
-function receiveStatus(host: IncarnationHost, peer: number, theirs: Introduction): Card | null {
-  const card = parseCard(theirs.card ?? '');
+function receiveStatus(
+  host: IncarnationHost,
+  peer: number,
+  theirs: Introduction,
+): InstanceStatus | null {
+  const card = parseStatus(theirs.card ?? '');
   if (card?.id !== peer || card.address !== theirs.address) return null;
   host.heard(card);
   return card;

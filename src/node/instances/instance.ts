@@ -2,18 +2,18 @@
 
 import type { Clock, Timer } from '../../base/clock.ts';
 import { KontikiError, stoppedError } from '../../base/errors.ts';
-import { everybodyOn } from '../../members/address-book.ts';
+import { membersAndGuests } from '../../members/address-book.ts';
 import { InstanceCore } from '../../members/instances/core.ts';
 import type {
+  BootstrapPlan,
   Effect,
-  Founding,
   Input,
   InstanceSettings,
   RestartReason,
 } from '../../members/instances/io.ts';
 import { unreachable } from '../../raft/assert.ts';
 import { type LogIndex, NO_NODE, type NodeId } from '../../raft/types.ts';
-import { type DriverEvents, NOBODY } from '../../replica/driver/driver-types.ts';
+import { type DriverEvents, IGNORING_SINK } from '../../replica/driver/driver-types.ts';
 import { startError } from '../../replica/driver/errors.ts';
 import type {
   GuestAccess,
@@ -101,7 +101,7 @@ export class Instance implements NodeReplica {
   async start(): Promise<void> {
     try {
       await this.#listen(this.#parts.places);
-      await this.#parts.source.register?.enter(this.#core.card.address);
+      await this.#parts.source.register?.enter(this.#core.status.address);
     } catch (error) {
       await this.#incarnation?.replica.driver.stop();
       throw error;
@@ -120,7 +120,7 @@ export class Instance implements NodeReplica {
 
   versions(): ReadonlyMap<NodeId, number> | null {
     const { newestPage, founded } = this.#incarnation.router;
-    const all = everybodyOn(newestPage);
+    const all = membersAndGuests(newestPage);
     if (founded === 0 || this.#switching !== null || !all.has(this.driver.id)) return null;
     return new Map([...all].map(([id, { instance }]) => [id, instance?.version ?? 1]));
   }
@@ -169,7 +169,7 @@ export class Instance implements NodeReplica {
   }
 
   #fetchState(): boolean {
-    if (this.#core.card.state === 'unwanted') this.#step({ kind: 'needsState' });
+    if (this.#core.status.state === 'unwanted') this.#step({ kind: 'needsState' });
     return this.#lacksState;
   }
 
@@ -195,7 +195,7 @@ export class Instance implements NodeReplica {
   }
 
   get #waitsFor(): string | null {
-    const { wait, card } = this.#core;
+    const { wait, status: card } = this.#core;
     const { source, settings } = this.#parts;
     if (wait === null) return null;
     return source.problem ?? waitText(wait, { ...settings, address: card.address });
@@ -213,17 +213,17 @@ export class Instance implements NodeReplica {
     if (effect.kind === 'tickWithin') return this.#tickWithin(effect.ms);
     const { driver } = this.#incarnation.replica;
     switch (effect.kind) {
-      case 'look':
+      case 'lookUp':
         return void this.#parts.source
           .list()
           .then(addresses => this.#step({ kind: 'listed', addresses }));
-      case 'ask':
+      case 'probe':
         return this.#incarnation.ask(effect.address, problem =>
           this.#step({ ...effect, kind: 'answered', problem }),
         );
       case 'restart':
         return this.#restart(effect.reason);
-      case 'found':
+      case 'bootstrap':
         if (effect.hasLostState) this.#parts.alarm(STATE_LOST);
         else if (this.#lacksState && this.#parts.machine.applied.index !== 0)
           this.#parts.alarm(STATE_PARTIAL);
@@ -233,12 +233,12 @@ export class Instance implements NodeReplica {
           effect.changes,
           effect.data,
           effect.expectedConfigIndex,
-          NOBODY,
+          IGNORING_SINK,
         );
       case 'transfer':
         return driver.transferLeadership(effect.to, IGNORE_RESULT);
-      case 'lift':
-        return driver.tell(
+      case 'raiseTokens':
+        return driver.proposeAsLeader(
           internalCommandData({ kind: 'lock', order: { do: 'lift', above: effect.above } }),
         );
       case 'confirm':
@@ -271,7 +271,7 @@ export class Instance implements NodeReplica {
     this.#step({ kind: 'tick', facts: this.#incarnation.facts });
     const { members, guests } = this.#incarnation.router.page;
     const isListed = members.has(this.driver.id) || guests.has(this.driver.id);
-    if (this.#core.card.founded !== 0 && isListed) this.#settleReady.resolve();
+    if (this.#core.status.founded !== 0 && isListed) this.#settleReady.resolve();
     this.#warnIfWaiting();
     if (isListed) this.#logRole();
   }
@@ -302,19 +302,19 @@ export class Instance implements NodeReplica {
     }
   }
 
-  async #startIncarnation(founding: Founding | null): Promise<void> {
+  async #startIncarnation(founding: BootstrapPlan | null): Promise<void> {
     const incarnation = await Incarnation.open(
       this.#parts,
       {
         events: this.#driverEvents(),
-        card: () => this.#core.card,
+        card: () => this.#core.status,
         leaderChanged: (leader, term) => {
           this.#tickWithin(0);
           this.#parts.events.leaderChanged(leader, term);
         },
         pageChanged: () => this.#tickWithin(0),
         needsState: () => this.#fetchState(),
-        heard: card => this.#step({ kind: 'heard', card }),
+        heard: card => this.#step({ kind: 'status', status: card }),
         removed: () => this.#step({ kind: 'removed' }),
       },
       founding,
@@ -338,7 +338,7 @@ export class Instance implements NodeReplica {
     };
   }
 
-  #bootstrap(founding: Founding): void {
+  #bootstrap(founding: BootstrapPlan): void {
     const voters = [...founding.voters.values()].map(({ address }) => address);
     this.#parts.log('info', `bootstrapping a cluster with these voters: ${voters.join(', ')}`);
     this.#switchIncarnation(founding);
@@ -362,7 +362,7 @@ export class Instance implements NodeReplica {
   /**
    * Replaces the replica. The old one is silent before this returns, because the card already says that it has ended.
    */
-  #switchIncarnation(founding: Founding | null): void {
+  #switchIncarnation(founding: BootstrapPlan | null): void {
     const { driver } = this.#incarnation.replica;
     this.#switching = driver.closed
       .then(() => {
@@ -403,7 +403,7 @@ export class Instance implements NodeReplica {
     if (this.#switching !== null) await this.#switching;
     await this.#incarnation.replica.driver.stop();
     // A failure is harmless: the others drop the registration of a process that has exited.
-    await source.register?.leave(this.#core.card.address).catch(() => {});
+    await source.register?.leave(this.#core.status.address).catch(() => {});
     this.#closed(error);
   }
 

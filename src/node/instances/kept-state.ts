@@ -2,10 +2,10 @@
 // replica always receives one. Until then the replica sees an empty machine, and the old state is kept in case it is
 // needed to bootstrap a cluster.
 
-import { bookData, NOBODY } from '../../members/address-book.ts';
-import type { Founding } from '../../members/instances/io.ts';
+import { EMPTY_CONFIG, encodeAddressBook } from '../../members/address-book.ts';
+import type { BootstrapPlan } from '../../members/instances/io.ts';
 import { type LogIndex, NO_NODE, ORIGIN } from '../../raft/types.ts';
-import { CONFIG_DATA } from '../../replica/driver/apply/slice.ts';
+import { CONFIG_DATA } from '../../replica/driver/apply/apply-batch.ts';
 import { STATE_MARK } from '../../replica/driver/apply/state-mark.ts';
 import type { Machine } from '../../replica/driver/machine.ts';
 import type { LogStore } from '../../storage/log-store.ts';
@@ -50,10 +50,10 @@ export function viewOf(state: KeptState): StateView {
 export async function writeBootstrapSnapshot(
   store: LogStore,
   state: KeptState,
-  founding: Founding,
+  founding: BootstrapPlan,
 ): Promise<void> {
   const { index, voters } = founding;
-  const config = { ...NOBODY, voters: [...voters.keys()].sort((a, b) => a - b) };
+  const config = { ...EMPTY_CONFIG, voters: [...voters.keys()].sort((a, b) => a - b) };
   const snapshot = { last: { term: 1, index }, config, configIndex: index };
   state.locks.lift({ index, above: index });
   state.commit(snapshot.last, initialBookkeeping(founding));
@@ -64,9 +64,13 @@ export async function writeBootstrapSnapshot(
   await store.bootstrap({ hardState, snapshot, entries: [] });
 }
 
-function initialBookkeeping({ cluster, index, voters }: Founding): Map<string, Uint8Array | null> {
+function initialBookkeeping({
+  cluster,
+  index,
+  voters,
+}: BootstrapPlan): Map<string, Uint8Array | null> {
   return new Map([
-    [CONFIG_DATA, bookData({ cluster, members: voters, formats: WIRE_VERSION })],
+    [CONFIG_DATA, encodeAddressBook({ cluster, members: voters, formats: WIRE_VERSION })],
     [FOUNDED, new TextEncoder().encode(String(index))],
     [STATE_MARK, null],
   ]);

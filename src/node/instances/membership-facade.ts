@@ -1,7 +1,7 @@
 // A stable view of the membership for the user of an instance, which delegates to whichever replica is running.
 
 import { KontikiError } from '../../base/errors.ts';
-import { everybodyOn, type Page } from '../../members/address-book.ts';
+import { type MembershipVersion, membersAndGuests } from '../../members/address-book.ts';
 import type { MemberInfo } from '../../replica/members/members.ts';
 import type { InstanceInfo, NodeMembership } from '../../replica/replica.ts';
 import { WIRE_VERSION } from '../../wire/message.ts';
@@ -43,7 +43,7 @@ async function refuse(): Promise<never> {
   throw new KontikiError('MEMBERSHIP_INVALID', 'not-applied', text);
 }
 
-function membersIn(page: Page): MemberInfo[] {
+function membersIn(page: MembershipVersion): MemberInfo[] {
   const all = instancesIn(page).map(({ id, address, votes }) => ({
     id,
     address,
@@ -53,8 +53,8 @@ function membersIn(page: Page): MemberInfo[] {
   return all.sort((a, b) => a.id - b.id);
 }
 
-function instancesIn(page: Page): InstanceInfo[] {
-  const all = [...everybodyOn(page)].map(([id, { address, instance }]) => {
+function instancesIn(page: MembershipVersion): InstanceInfo[] {
+  const all = [...membersAndGuests(page)].map(([id, { address, instance }]) => {
     const { zone = '', since = 0 } = instance ?? {};
     return {
       id,

@@ -91,7 +91,7 @@ function settingsOf<M extends AnyStateMachine>(
     foundersMin,
     lostAfterMs,
     quietMs: usual.quietMs,
-    patienceMs: 4 * electionMs,
+    leaderWaitMs: 4 * electionMs,
     silentMs: 5 * electionMs,
   };
 }

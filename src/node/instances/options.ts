@@ -1,6 +1,6 @@
 // The options of an interchangeable instance.
 
-import { checkNumber, invalid, wrong } from '../../base/check-options.ts';
+import { checkNumber, invalid, wrongValue } from '../../base/check-options.ts';
 import { hostOf } from '../../transport/address.ts';
 import { checkNodeOptions } from '../check-node-options.ts';
 import type { AnyStateMachine } from '../machine/state-machine.ts';
@@ -76,7 +76,7 @@ export function checkInstanceOptions<M extends AnyStateMachine>(options: Instanc
   checkNumbers(options);
   checkVersion(options.machine);
   const { onYield = () => {} } = options;
-  if (typeof onYield !== 'function') throw wrong('onYield', onYield, 'a function');
+  if (typeof onYield !== 'function') throw wrongValue('onYield', onYield, 'a function');
 }
 
 export function isAddressList(list: unknown): list is readonly string[] {
@@ -93,17 +93,17 @@ function checkAddressOptions<M extends AnyStateMachine>({
   zone = '',
 }: InstanceOptions<M>): void {
   if (typeof instances !== 'function' && !isAddressList(instances)) {
-    throw wrong(
+    throw wrongValue(
       'instances',
       instances,
       "dnsInstances(), localInstances(), a list of 'host:port', or a function that returns one",
     );
   }
   if (address !== undefined && !isAddressList([address]))
-    throw wrong('address', address, "'host:port'");
+    throw wrongValue('address', address, "'host:port'");
   for (const [name, text] of Object.entries({ cluster, zone })) {
     if (typeof text !== 'string' || text.length > NAME_LENGTH_MAX)
-      throw wrong(name, text, `a string of at most ${NAME_LENGTH_MAX} characters`);
+      throw wrongValue(name, text, `a string of at most ${NAME_LENGTH_MAX} characters`);
   }
 }
 

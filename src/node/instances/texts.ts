@@ -1,8 +1,8 @@
 // An instance's messages for the operator.
 
-import type { Page } from '../../members/address-book.ts';
-import type { Card } from '../../members/instances/card.ts';
-import type { InstanceSettings, RestartReason, Wait } from '../../members/instances/io.ts';
+import type { MembershipVersion } from '../../members/address-book.ts';
+import type { InstanceSettings, RestartReason, WaitReason } from '../../members/instances/io.ts';
+import type { InstanceStatus } from '../../members/instances/status.ts';
 import { unreachable } from '../../raft/assert.ts';
 
 export const RESTART_REASONS: Readonly<Record<RestartReason, string>> = {
@@ -21,7 +21,7 @@ export const STATE_PARTIAL =
   'The new cluster starts with an old or empty state machine and maps: all writes may be lost.';
 
 export function roleText(
-  { cluster, members, guests, config: { voters } }: Page,
+  { cluster, members, guests, config: { voters } }: MembershipVersion,
   id: number,
 ): string {
   const without = guests.has(id) ? 'is a guest' : 'does not vote';
@@ -29,11 +29,11 @@ export function roleText(
   return `cluster ${cluster}: ${voters.length} of ${members.size + guests.size} instances vote; this one, node ${id}, ${role}.`;
 }
 
-export function splitBrainText({ address }: Card): string {
+export function splitBrainText({ address }: InstanceStatus): string {
   return `two clusters of this service are running (split brain), and a lock may have a holder in each: ${address} is in the other cluster`;
 }
 
-export function alarmText(rival: Card, isOlder: boolean): string {
+export function alarmText(rival: InstanceStatus, isOlder: boolean): string {
   const next = isOlder
     ? 'That cluster is older, so this one merges into it.'
     : 'That cluster is newer, so it merges into this one.';
@@ -41,7 +41,7 @@ export function alarmText(rival: Card, isOlder: boolean): string {
 }
 
 export function waitText(
-  wait: Wait,
+  wait: WaitReason,
   own: Pick<InstanceSettings, 'address' | 'foundersMin' | 'lostAfterMs'>,
 ): string {
   const names = 'addresses' in wait ? wait.addresses.join(', ') || 'none' : '';

@@ -12,7 +12,7 @@ import type { Entry, LogId, LogIndex, NodeId } from '../../raft/types.ts';
 import { ORIGIN } from '../../raft/types.ts';
 import type { DriverEvents } from '../../replica/driver/driver-types.ts';
 import { HalfAppliedError } from '../../replica/driver/errors.ts';
-import type { Machine, NameChanges } from '../../replica/driver/machine.ts';
+import type { BookkeepingChanges, Machine } from '../../replica/driver/machine.ts';
 import type { DivergenceCheck } from '../consistency/divergence-check.ts';
 import { DevChecks, type DevChecksParts } from './dev-checks.ts';
 import { type Content, contentOf, type InternalCommand, type UserCommand } from './envelope.ts';
@@ -153,7 +153,7 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     return replies;
   }
 
-  commit(last: LogId, names: NameChanges): void {
+  commit(last: LogId, names: BookkeepingChanges): void {
     for (const [name, value] of names) {
       if (value === null) this.#names.delete(name);
       else this.#names.set(name, value);

@@ -4,7 +4,7 @@
 import type { KontikiError } from '../../base/errors.ts';
 import type { LogLevel } from '../../base/log.ts';
 import type { Entry, LogId, LogIndex, NodeId, SnapshotMeta, Term } from '../../raft/types.ts';
-import type { NameChanges } from '../../replica/driver/machine.ts';
+import type { BookkeepingChanges } from '../../replica/driver/machine.ts';
 import type { MemberInfo } from '../../replica/members/members.ts';
 import type { NodeReport } from '../../replica/replica.ts';
 import type { ForwardedCalls } from './forwarded.ts';
@@ -15,7 +15,7 @@ export type Names = ReadonlyMap<string, Uint8Array>;
 export interface MachineCalls extends StreamCalls {
   /** Returns the replies. */
   apply(commands: readonly Entry[]): Promise<readonly Uint8Array[]>;
-  commit(last: LogId, names: NameChanges): void;
+  commit(last: LogId, names: BookkeepingChanges): void;
   /** Returns the bookkeeping of the new state. */
   restore(last: LogId, content: number): Promise<Names>;
   reset(): Promise<Names>;

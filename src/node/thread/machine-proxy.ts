@@ -3,7 +3,7 @@
 
 import type { Entry, LogId } from '../../raft/types.ts';
 import { ORIGIN } from '../../raft/types.ts';
-import type { Machine, NameChanges } from '../../replica/driver/machine.ts';
+import type { BookkeepingChanges, Machine } from '../../replica/driver/machine.ts';
 import type { MachineCalls, Names } from './calls.ts';
 import { ownBytes, type RpcChannel } from './rpc.ts';
 import { readRemoteStream, type SnapshotStreams } from './snapshot-stream.ts';
@@ -66,7 +66,7 @@ export class MachineProxy implements Machine {
     return [...outcome.replies];
   }
 
-  commit(last: LogId, names: NameChanges): void {
+  commit(last: LogId, names: BookkeepingChanges): void {
     for (const [name, value] of names) {
       if (value === null) this.#names.delete(name);
       else this.#names.set(name, value);

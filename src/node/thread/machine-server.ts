@@ -2,7 +2,7 @@
 
 import type { Clock } from '../../base/clock.ts';
 import type { Entry, LogId } from '../../raft/types.ts';
-import type { Machine, NameChanges } from '../../replica/driver/machine.ts';
+import type { BookkeepingChanges, Machine } from '../../replica/driver/machine.ts';
 import type { MachineCalls, Names, ReplicaCalls } from './calls.ts';
 import type { RpcChannel } from './rpc.ts';
 import { readRemoteStream, SnapshotStreams } from './snapshot-stream.ts';
@@ -48,7 +48,7 @@ export class MachineServer extends SnapshotStreams implements MachineCalls {
     return this.#replies;
   }
 
-  commit(last: LogId, names: NameChanges): void {
+  commit(last: LogId, names: BookkeepingChanges): void {
     this.#machine.commit(last, names);
     const [commands, replies] = [this.#commands, this.#replies];
     this.#commands = [];

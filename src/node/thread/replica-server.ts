@@ -78,7 +78,7 @@ export class ReplicaServer extends SnapshotStreams implements LifecycleCalls {
       get term() {
         return driver.term;
       },
-      propose: data => driver.tell(data),
+      propose: data => driver.proposeAsLeader(data),
     };
     this.#committedTables.begin(leader);
     this.#keepPublishing();

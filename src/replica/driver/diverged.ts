@@ -7,16 +7,16 @@ import type { Divergence, Writer } from '../../raft/io.ts';
 import type { AppendRejected, Message } from '../../raft/messages.ts';
 import { isMember } from '../../raft/quorum.ts';
 import { type Configuration, type LogIndex, type NodeId, ORIGIN } from '../../raft/types.ts';
-import type { DriverOptions, DriverWords } from './driver-types.ts';
+import type { DriverOptions, DriverWording } from './driver-types.ts';
 
 /**
  * The farewell is repeated: a node notices the divergence right after its start, while its links may still be
  * connecting.
  */
-const FAREWELLS = 10;
-const FAREWELL_PAUSE_MS = 100;
+const ANNOUNCEMENTS = 10;
+const ANNOUNCEMENT_PAUSE_MS = 100;
 
-const PLAIN_WORDS: DriverWords = {
+const LIBRARY_WORDING: DriverWording = {
   nameOf: id => `node ${id}`,
   recovery: 'recoverCluster()',
   rejoining: 'start it with `rejoin: true`',
@@ -25,14 +25,17 @@ const PLAIN_WORDS: DriverWords = {
 export class DivergedError extends KontikiError {
   readonly index: LogIndex;
 
-  constructor(divergence: Divergence, words = PLAIN_WORDS) {
-    const text = `${whatDiffers(divergence, words)} ${whatIsMissing(divergence)} ${waysOut(words)}`;
+  constructor(divergence: Divergence, words = LIBRARY_WORDING) {
+    const text = `${whatDiffers(divergence, words)} ${whatIsMissing(divergence)} ${recoveryAdvice(words)}`;
     super('HISTORY_DIVERGED', 'unknown', text);
     this.index = divergence.index;
   }
 }
 
-function whatDiffers({ index, own, theirs, leader }: Divergence, { nameOf }: DriverWords): string {
+function whatDiffers(
+  { index, own, theirs, leader }: Divergence,
+  { nameOf }: DriverWording,
+): string {
   return (
     `this member and its leader, ${nameOf(leader)}, have different histories: entry ${index} is of ` +
     `${writerText(own)} here, and of ${writerText(theirs)} there. An old copy of a member's data was put ` +
@@ -50,7 +53,7 @@ function whatIsMissing({ index, commitIndex, last }: Divergence): string {
     : `The leader may be missing acknowledged writes: it lacks entries ${index} to ${last.index}.`;
 }
 
-function waysOut({ recovery, rejoining }: DriverWords): string {
+function recoveryAdvice({ recovery, rejoining }: DriverWording): string {
   return (
     "This member has stopped and keeps its data. To keep the leader's history, move this data directory " +
     `away and ${rejoining}. To keep this history, stop all members, run ${recovery} on this one, and ` +
@@ -59,16 +62,16 @@ function waysOut({ recovery, rejoining }: DriverWords): string {
 }
 
 /** Notifies every member, because any of them may lead next or be asked for its status. */
-export async function sayFarewell(
+export async function announceDivergence(
   { transport, clock, raft }: DriverOptions,
   divergedAt: LogIndex,
 ): Promise<void> {
   // With term 0, the core of every release ignores the message as stale.
   const rejection = { from: raft.id, term: 0, rejected: 0, hint: ORIGIN, round: 0, divergedAt };
   const to = (id: NodeId): AppendRejected => ({ kind: 'appendRejected', to: id, ...rejection });
-  for (let i = 0; i < FAREWELLS; i++) {
+  for (let i = 0; i < ANNOUNCEMENTS; i++) {
     transport.send(transport.links().map(({ id }) => to(id)));
-    await pause(clock, FAREWELL_PAUSE_MS);
+    await pause(clock, ANNOUNCEMENT_PAUSE_MS);
   }
 }
 
@@ -85,7 +88,7 @@ export class DivergedPeers {
     return [...this.#alarms.values()];
   }
 
-  heard(message: Message): void {
+  onMessage(message: Message): void {
     const index = message.kind === 'appendRejected' ? message.divergedAt : undefined;
     if (index !== undefined) this.#add(message.from, index);
     else if (this.#alarms.size > 0) this.#alarms.delete(message.from);
@@ -93,7 +96,7 @@ export class DivergedPeers {
 
   #add(peer: NodeId, index: LogIndex): void {
     if (this.#alarms.has(peer)) return;
-    const { words = PLAIN_WORDS, events } = this.#options;
+    const { words = LIBRARY_WORDING, events } = this.#options;
     const text =
       `${words.nameOf(peer)} has stopped: from entry ${index} on it has another history than the leader, and ` +
       'writes that were acknowledged there are missing in the cluster. Keep its data; its log names the two ways out';

@@ -27,7 +27,7 @@ export interface ProposalSink {
 }
 
 /** A sink for proposals whose outcome is not needed. */
-export const NOBODY: ProposalSink = { applied() {}, failed() {} };
+export const IGNORING_SINK: ProposalSink = { applied() {}, failed() {} };
 
 /** Receives the outcome of a read: exactly one call, once. */
 export interface ReadSink {
@@ -127,7 +127,7 @@ export interface DriverEvents {
 }
 
 /** The wording that differs between the messages of the library and of the server. */
-export interface DriverWords {
+export interface DriverWording {
   nameOf(id: NodeId): string;
   /** The call or command that makes one member's data a new cluster. */
   readonly recovery: string;
@@ -139,7 +139,7 @@ export interface DriverOptions {
   readonly raft: RaftConfig;
   readonly tickMs: number;
   /** While this is true the node wakes for every third tick only, and steps the three together. */
-  readonly dozes?: () => boolean;
+  readonly batchesTicks?: () => boolean;
   readonly clock: Clock;
   readonly store: LogStore;
   readonly transport: Transport;
@@ -153,7 +153,7 @@ export interface DriverOptions {
   readonly events?: DriverEvents;
   readonly createCore?: CreateCore;
   /** The wording of messages. Default: the library's. */
-  readonly words?: DriverWords;
+  readonly words?: DriverWording;
 }
 
 export type DriverState = 'new' | 'running' | 'stopped' | 'failed';

@@ -25,7 +25,7 @@ import type {
 } from '../../raft/types.ts';
 import { NO_DATA, NO_NODE } from '../../raft/types.ts';
 import type { TransportEvents } from '../../transport/transport.ts';
-import { DivergedError, sayFarewell } from './diverged.ts';
+import { announceDivergence, DivergedError } from './diverged.ts';
 import {
   type DriverEvents,
   type DriverOptions,
@@ -42,7 +42,7 @@ import { recover } from './recovery.ts';
 /** No batch of proposals has this number. */
 const NO_BATCH = 0;
 /** Errors after which this node's data must not be used again. */
-const UNFIT: ReadonlySet<ErrorCode> = new Set([
+const DATA_UNUSABLE_CODES: ReadonlySet<ErrorCode> = new Set([
   'STORAGE_LOST',
   'REMOVED',
   'NON_DETERMINISTIC_APPLY',
@@ -143,7 +143,7 @@ export class Driver {
    * Proposes a command of the leader itself. It has no caller to answer, so a backlog of the state machine does not
    * refuse it.
    */
-  tell(data: Uint8Array): void {
+  proposeAsLeader(data: Uint8Array): void {
     const proposal: Proposal = { kind: 'command', data, session: 0, sequence: 0 };
     this.#running?.step({ kind: 'propose', batch: NO_BATCH, proposals: [proposal] });
   }
@@ -196,7 +196,7 @@ export class Driver {
   }
 
   /** Bootstraps a cluster on this node, whose store is empty. Every initial member is given the same arguments. */
-  found(config: Configuration, data: Uint8Array): void {
+  bootstrap(config: Configuration, data: Uint8Array): void {
     this.#running?.step({ kind: 'found', config, data });
   }
 
@@ -304,36 +304,36 @@ export class Driver {
 
   async #release(flush: boolean): Promise<void> {
     const { transport, machine, store } = this.#options;
-    if (this.#error instanceof DivergedError) await this.#standAside(this.#error);
-    await this.#quietly('transport', transport.close());
+    if (this.#error instanceof DivergedError) await this.#recordDivergence(this.#error);
+    await this.#logFailureOf('transport', transport.close());
     await this.#loop?.close();
     // A machine in the middle of a batch is not flushed: the batch will never be finished.
-    const isWhole = this.#loop?.isMidway !== true;
-    if (flush && isWhole) await this.#quietly('state machine', machine.flush());
-    if (flush) await this.#quietly('storage', this.#keepCommitIndex());
-    await this.#quietly('state machine', machine.close());
+    const isWhole = this.#loop?.isMidBatch !== true;
+    if (flush && isWhole) await this.#logFailureOf('state machine', machine.flush());
+    if (flush) await this.#logFailureOf('storage', this.#persistCommitIndex());
+    await this.#logFailureOf('state machine', machine.close());
     const error = this.#error;
     // If restarted, the node would vote although it has lost data, or answer from a state that no other node has.
-    const isHalted = error !== null && UNFIT.has(error.code) && this.#loop !== null;
-    if (isHalted) await this.#quietly('storage', store.condemn(error.text));
-    await this.#quietly('storage', store.close());
+    const isHalted = error !== null && DATA_UNUSABLE_CODES.has(error.code) && this.#loop !== null;
+    if (isHalted) await this.#logFailureOf('storage', store.condemn(error.text));
+    await this.#logFailureOf('storage', store.close());
   }
 
   /**
    * Records the divergence and notifies the peers. If a supervisor restarted the node, it could otherwise win an
    * election and stop the healthy members.
    */
-  async #standAside({ text, index }: DivergedError): Promise<void> {
+  async #recordDivergence({ text, index }: DivergedError): Promise<void> {
     const kept = this.#options.store.keepNote?.('diverged', text);
-    if (kept !== undefined) await this.#quietly('storage', kept);
-    await this.#quietly('transport', sayFarewell(this.#options, index));
+    if (kept !== undefined) await this.#logFailureOf('storage', kept);
+    await this.#logFailureOf('transport', announceDivergence(this.#options, index));
   }
 
   /**
    * Persists the commit index, which otherwise reaches the log only with the next write, so that the next start applies
    * up to it at once.
    */
-  #keepCommitIndex(): Promise<void> {
+  #persistCommitIndex(): Promise<void> {
     if (this.#loop === null) return Promise.resolve();
     const { currentTerm, votedFor, ...raft } = this.#loop.core.report();
     const commitIndex = Math.min(raft.commitIndex, raft.stableIndex);
@@ -344,7 +344,7 @@ export class Driver {
     });
   }
 
-  async #quietly(what: string, work: Promise<unknown>): Promise<void> {
+  async #logFailureOf(what: string, work: Promise<unknown>): Promise<void> {
     try {
       await work;
     } catch (error) {

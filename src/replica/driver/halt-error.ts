@@ -3,10 +3,10 @@
 import { KontikiError } from '../../base/errors.ts';
 import type { Halt } from '../../raft/io.ts';
 import { DivergedError } from './diverged.ts';
-import type { DriverWords } from './driver-types.ts';
+import type { DriverWording } from './driver-types.ts';
 
 /** The outcome is 'unknown': any pending call may take effect, because the others continue without this node. */
-export function haltError(halt: Halt, words?: DriverWords): KontikiError {
+export function haltError(halt: Halt, words?: DriverWording): KontikiError {
   if (halt.kind === 'diverged') return new DivergedError(halt, words);
   if (halt.kind === 'twoLeaders')
     return new KontikiError('TWO_LEADERS', 'unknown', twoLeaders(halt));

@@ -7,13 +7,13 @@ import type { Input } from '../../raft/io.ts';
 import type { ConfigChange, LogIndex, NodeId, Proposal } from '../../raft/types.ts';
 import { NO_NODE } from '../../raft/types.ts';
 import type { ProposalSink, RaftCore } from './driver-types.ts';
+import { OverloadRejections } from './overload-rejections.ts';
 import {
   createBatch,
   type Payload,
   type ProposalBatch,
   type ProposalTracker,
 } from './proposals.ts';
-import { Refusals } from './refusals.ts';
 
 /** One batch is forwarded as one message. */
 const BATCH_PROPOSALS_MAX = 4096;
@@ -25,7 +25,7 @@ export class Intake {
   readonly #core: RaftCore;
   readonly #tracker: ProposalTracker;
   readonly #clock: Clock;
-  readonly #refusals: Refusals;
+  readonly #refusals: OverloadRejections;
   readonly #entryBytesMax: number;
   readonly #requestTimeoutMs: number;
   readonly #isLate: () => boolean;
@@ -36,7 +36,7 @@ export class Intake {
   /** The timeout of the proposals being collected; a batch times out as a whole. */
   #timeoutMs = 0;
   /** Full batches of this turn, and membership changes, in order. */
-  #handIns: ProposalBatch[] = [];
+  #toSubmit: ProposalBatch[] = [];
   #nextBatch: number;
   /** Peers that could not be reached lately and have not been heard since. */
   readonly #down = new Set<NodeId>();
@@ -59,7 +59,7 @@ export class Intake {
     this.#core = parts.core;
     this.#tracker = parts.tracker;
     this.#clock = parts.clock;
-    this.#refusals = new Refusals(parts.clock);
+    this.#refusals = new OverloadRejections(parts.clock);
     this.#entryBytesMax = parts.entryBytesMax;
     this.#requestTimeoutMs = parts.requestTimeoutMs;
     this.#isLate = parts.isLate;
@@ -70,13 +70,13 @@ export class Intake {
   propose(proposal: Proposal, sink: ProposalSink, timeoutMs = this.#requestTimeoutMs): void {
     const { length } = proposal.data;
     if (!this.#admit(length, sink)) return;
-    if (timeoutMs !== this.#timeoutMs) this.#cutBatch();
+    if (timeoutMs !== this.#timeoutMs) this.#closeBatch();
     this.#timeoutMs = timeoutMs;
     this.#proposals.push(proposal);
     this.#sinks.push(sink);
     this.#bytes += length;
     const full = this.#proposals.length === BATCH_PROPOSALS_MAX;
-    if (full || this.#bytes >= BATCH_BYTES_MAX) this.#cutBatch();
+    if (full || this.#bytes >= BATCH_BYTES_MAX) this.#closeBatch();
   }
 
   changeMembership(
@@ -86,20 +86,20 @@ export class Intake {
     sink: ProposalSink,
   ): void {
     if (!this.#admit(data.length, sink)) return;
-    this.#cutBatch();
+    this.#closeBatch();
     const change = { changes, data, expectedConfigIndex };
     this.#timeoutMs = this.#requestTimeoutMs;
     this.#add({ kind: 'changeMembership', ...change }, [sink], data.length);
   }
 
   /** Called at the end of a turn: submits the collected batches to the core. */
-  handIn(): void {
-    this.#cutBatch();
+  submit(): void {
+    this.#closeBatch();
     if (this.#retryParked) this.#takeParked();
-    if (this.#handIns.length === 0) return;
+    if (this.#toSubmit.length === 0) return;
     const { leader } = this.#core;
     // One by one, so that if the core fails, failAll() still finds those that were not submitted.
-    for (let batch = this.#handIns.shift(); batch !== undefined; batch = this.#handIns.shift()) {
+    for (let batch = this.#toSubmit.shift(); batch !== undefined; batch = this.#toSubmit.shift()) {
       // A batch sent to a leader that is out of reach would be lost, with an unknown outcome.
       if (this.#isOutOfReach(leader)) {
         this.#tracker.park(batch);
@@ -117,7 +117,7 @@ export class Intake {
 
   /** Whether there is something to submit at the end of the turn. */
   get hasWork(): boolean {
-    return this.#retryParked || this.#proposals.length > 0 || this.#handIns.length > 0;
+    return this.#retryParked || this.#proposals.length > 0 || this.#toSubmit.length > 0;
   }
 
   linkDown(peer: NodeId): void {
@@ -126,19 +126,19 @@ export class Intake {
   }
 
   linkUp(peer: NodeId): void {
-    this.heard(peer);
+    this.heardFrom(peer);
     this.#retryParked = this.#tracker.hasParked;
   }
 
-  heard(peer: NodeId): void {
+  heardFrom(peer: NodeId): void {
     if (this.#down.size > 0) this.#down.delete(peer);
   }
 
   failAll(error: KontikiError): void {
-    this.#cutBatch();
-    const handIns = this.#handIns;
-    this.#handIns = [];
-    for (const batch of handIns) this.#tracker.failRest(batch, error);
+    this.#closeBatch();
+    const toSubmit = this.#toSubmit;
+    this.#toSubmit = [];
+    for (const batch of toSubmit) this.#tracker.failRest(batch, error);
   }
 
   #admit(bytes: number, sink: ProposalSink): boolean {
@@ -167,12 +167,12 @@ export class Intake {
     if (leader === NO_NODE || this.#isOutOfReach(leader)) return;
     for (const batch of this.#tracker.takeParked()) {
       batch.number = this.#nextBatch++;
-      this.#handIns.push(batch);
+      this.#toSubmit.push(batch);
     }
   }
 
   /** Turns the collected proposals into a batch, which gets one receipt. */
-  #cutBatch(): void {
+  #closeBatch(): void {
     if (this.#proposals.length === 0) return;
     this.#add({ kind: 'propose', proposals: this.#proposals }, this.#sinks, this.#bytes);
     this.#proposals = [];
@@ -182,7 +182,7 @@ export class Intake {
 
   #add(payload: Payload, sinks: ProposalSink[], bytes: number): void {
     const expiresAt = this.#clock.now() + this.#timeoutMs;
-    this.#handIns.push(createBatch(this.#nextBatch++, expiresAt, payload, sinks, bytes));
+    this.#toSubmit.push(createBatch(this.#nextBatch++, expiresAt, payload, sinks, bytes));
   }
 }
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { PeerLink, PeerState } from '../../transport/transport.ts';
-import { leaderProblem, noWayError } from './leader-link.ts';
+import { leaderProblem, leaderUnreachableError } from './leader-link.ts';
 
 const link = (id: number, state: PeerState, problem: string | null) =>
   ({ id, address: `h:${id}`, state, problem }) as PeerLink;
@@ -11,7 +11,7 @@ test('a node without a leader names those it does not reach, and why', () => {
     link(3, 'refused', 'it belongs to cluster 7, this node to cluster 8'),
     link(4, 'connected', null),
   ];
-  const { code, message } = noWayError(1, 0, links)!;
+  const { code, message } = leaderUnreachableError(1, 0, links)!;
   expect(code).toBe('NO_LEADER');
   expect(message).toContain('node 2 (it has another secret)');
   expect(message).toContain('node 3 (it belongs to cluster 7, this node to cluster 8)');

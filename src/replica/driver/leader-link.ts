@@ -10,7 +10,7 @@ export function leaderProblem(
   leader: NodeId,
   links: readonly PeerLink[],
 ): string | null {
-  if (leader === NO_NODE) return `no leader is known${outOfReach(links)}`;
+  if (leader === NO_NODE) return `no leader is known${unreachablePeers(links)}`;
   if (leader === self) return null;
   const link = links.find(({ id }) => id === leader);
   if (link?.state === 'connected') return null;
@@ -19,14 +19,14 @@ export function leaderProblem(
 }
 
 /** Lists the peers that have no link. One of them may be the leader, for example if the secrets differ. */
-function outOfReach(links: readonly PeerLink[]): string {
+function unreachablePeers(links: readonly PeerLink[]): string {
   const down = links.filter(({ state, problem }) => state !== 'connected' && problem !== null);
   if (down.length === 0) return '';
   return `, and no way from here to ${down.map(({ id, problem }) => `node ${id} (${problem})`).join(', ')}`;
 }
 
 /** The error for a call that could not reach a leader in time; null if the leader is reachable. */
-export function noWayError(
+export function leaderUnreachableError(
   self: NodeId,
   leader: NodeId,
   links: readonly PeerLink[],

@@ -25,8 +25,8 @@ import type {
 import { NO_NODE } from '../../raft/types.ts';
 import type { TransportEvents } from '../../transport/transport.ts';
 import { Applier } from './apply/applier.ts';
-import { CommitNews } from './commit-news.ts';
-import { Congestion } from './congestion.ts';
+import { Backpressure } from './backpressure.ts';
+import { CommitNotifier } from './commit-notifier.ts';
 import { DivergedPeers } from './diverged.ts';
 import type {
   DriverReport,
@@ -36,21 +36,21 @@ import type {
   ReadSink,
 } from './driver-types.ts';
 import { internalError, storageError } from './errors.ts';
-import { FarTerms } from './far-terms.ts';
 import { haltError } from './halt-error.ts';
 import { Intake, overloaded, randomStart } from './intake.ts';
-import { noWayError } from './leader-link.ts';
+import { leaderUnreachableError } from './leader-link.ts';
 import { Outgoing } from './outgoing.ts';
+import { OverloadRejections } from './overload-rejections.ts';
 import { Persister } from './persister.ts';
 import { ProposalTracker } from './proposals.ts';
 import { ReadRounds } from './reads.ts';
-import { Refusals } from './refusals.ts';
 import { Snapshots } from './snapshots/snapshots.ts';
+import { TermJumpFilter } from './term-jump-filter.ts';
 import { Ticks } from './ticks.ts';
 import { Transfer } from './transfer.ts';
 
 /** Work beyond this many rounds continues in the next turn. */
-const ROUNDS_A_TURN_MAX = 64;
+const ROUNDS_PER_TURN_MAX = 64;
 const SWEEP_MS = 50;
 
 export class Loop implements TransportEvents {
@@ -61,16 +61,20 @@ export class Loop implements TransportEvents {
   readonly #tracker: ProposalTracker;
   readonly #intake: Intake;
   readonly #reads: ReadRounds;
-  readonly #refusedReads: Refusals;
+  readonly #refusedReads: OverloadRejections;
   readonly #applier: Applier;
   readonly #snapshots: Snapshots;
   readonly #transfer: Transfer;
   readonly #ticks: Ticks;
-  readonly #news: CommitNews;
+  readonly #commitNotifier: CommitNotifier;
   readonly #runTurn = () => this.#turn();
   readonly #runTick = () => this.#tick();
-  readonly #noWay = () =>
-    noWayError(this.#options.raft.id, this.core.leader, this.#options.transport.links());
+  readonly #leaderError = () =>
+    leaderUnreachableError(
+      this.#options.raft.id,
+      this.core.leader,
+      this.#options.transport.links(),
+    );
 
   #halted = false;
   #appliedIndex: LogIndex;
@@ -84,9 +88,9 @@ export class Loop implements TransportEvents {
   #sweptAt = 0;
   /** The state machine is so far behind that results would come after their callers have timed out. */
   #isLate = false;
-  readonly #congestion = new Congestion();
+  readonly #backpressure = new Backpressure();
   readonly #outgoing: Outgoing;
-  readonly #farTerms: FarTerms;
+  readonly #termJumps: TermJumpFilter;
   readonly #diverged: DivergedPeers;
   #hasJoined = false;
 
@@ -114,7 +118,7 @@ export class Loop implements TransportEvents {
       },
       randomStart(raft.random),
     );
-    this.#refusedReads = new Refusals(options.clock);
+    this.#refusedReads = new OverloadRejections(options.clock);
     this.#reads = new ReadRounds({
       requestTimeoutMs: limits.requestTimeoutMs,
       pendingMax: limits.pendingMax,
@@ -132,7 +136,7 @@ export class Loop implements TransportEvents {
         applied: index => this.#applied(index),
         restored: meta => this.#restored(meta),
         entryAt: index => core.entryAt(index),
-        logBegins: () => {
+        logBase: () => {
           const { snapshotIndex: index, compacted } = core.report();
           return { index, term: core.entryAt(index)?.term ?? compacted.term };
         },
@@ -150,16 +154,16 @@ export class Loop implements TransportEvents {
       fail,
       compactedIndex: () => core.report().compacted.index,
     });
-    this.#outgoing = new Outgoing(options.transport, this.#congestion);
+    this.#outgoing = new Outgoing(options.transport, this.#backpressure);
     this.#transfer = new Transfer(core, 2 * electionMs);
-    this.#farTerms = new FarTerms(text => events.log?.('error', text));
+    this.#termJumps = new TermJumpFilter(text => events.log?.('error', text));
     this.#diverged = new DivergedPeers(options);
     this.#ticks = new Ticks(core, clock, {
       tickMs,
       electionMs,
       heartbeatTicks: raft.heartbeatTicks,
     });
-    this.#news = new CommitNews(core, clock, () => {
+    this.#commitNotifier = new CommitNotifier(core, clock, () => {
       if (this.#hasWork()) this.#schedule();
     });
   }
@@ -185,7 +189,7 @@ export class Loop implements TransportEvents {
   halt(reason: (outcome: Outcome) => KontikiError): void {
     this.#halted = true;
     this.#tickTimer?.cancel();
-    this.#news.stop();
+    this.#commitNotifier.stop();
     this.#outgoing.drop();
     this.#persister.stop();
     this.#applier.stop();
@@ -220,8 +224,8 @@ export class Loop implements TransportEvents {
   }
 
   /** Whether the state machine is in the middle of a batch. */
-  get isMidway(): boolean {
-    return this.#applier.isMidway;
+  get isMidBatch(): boolean {
+    return this.#applier.isMidBatch;
   }
 
   report(): Omit<DriverReport, 'state' | 'error'> {
@@ -278,7 +282,7 @@ export class Loop implements TransportEvents {
     try {
       this.#transfer.begin(to, sink, this.#options.clock.now());
     } catch (error) {
-      this.#broke(error);
+      this.#failInternally(error);
     }
     this.#schedule();
   }
@@ -289,7 +293,7 @@ export class Loop implements TransportEvents {
     try {
       this.core.step(input);
     } catch (error) {
-      this.#broke(error);
+      this.#failInternally(error);
     }
     this.#schedule();
   }
@@ -317,16 +321,16 @@ export class Loop implements TransportEvents {
       if (this.#options.raft.leaseReads) this.#catchUpFor(messages);
       for (let i = 0; i < messages.length; i++) {
         const message = messages[i]!;
-        if (this.#farTerms.has(message, this.core.currentTerm)) continue;
+        if (this.#termJumps.rejects(message, this.core.currentTerm)) continue;
         if (!this.#hasJoined) this.#join(message);
-        this.#diverged.heard(message);
-        this.#intake.heard(message.from);
-        const refusal = this.#congestion.refusal(message, this.core.currentTerm);
+        this.#diverged.onMessage(message);
+        this.#intake.heardFrom(message.from);
+        const refusal = this.#backpressure.refusal(message, this.core.currentTerm);
         if (refusal === null) this.core.step({ kind: 'receive', message });
         else this.#outgoing.add([refusal]);
       }
     } catch (error) {
-      this.#broke(error);
+      this.#failInternally(error);
     }
     if (this.#hasWork()) this.#schedule();
   }
@@ -363,13 +367,13 @@ export class Loop implements TransportEvents {
     const now = clock.now();
     try {
       this.#ticks.catchUp(now);
-      const dozes = this.#options.dozes?.() ?? false;
-      this.#tickTimer = clock.after(this.#ticks.untilNext(now, dozes), this.#runTick);
+      const batchesTicks = this.#options.batchesTicks?.() ?? false;
+      this.#tickTimer = clock.after(this.#ticks.untilNext(now, batchesTicks), this.#runTick);
       this.#intake.tick();
       if (now - this.#sweptAt >= SWEEP_MS) this.#sweep(now);
       if (this.#hasWork()) this.#schedule();
     } catch (error) {
-      this.#broke(error);
+      this.#failInternally(error);
     }
   }
 
@@ -381,8 +385,8 @@ export class Loop implements TransportEvents {
 
   #sweep(now: number): void {
     this.#sweptAt = now;
-    this.#tracker.expire(now, this.#noWay);
-    this.#reads.expire(now, this.#noWay);
+    this.#tracker.expire(now, this.#leaderError);
+    this.#reads.expire(now, this.#leaderError);
     this.#transfer.check(now);
     this.#snapshots.sweep(now);
   }
@@ -408,31 +412,31 @@ export class Loop implements TransportEvents {
     if (this.#halted) return;
     this.#inTurn = true;
     this.#again = false;
-    let goesOn = false;
+    let hasMore = false;
     try {
-      goesOn = this.#runRounds();
+      hasMore = this.#runRounds();
       this.#options.store.flush();
     } catch (error) {
-      this.#broke(error);
+      this.#failInternally(error);
     }
     this.#inTurn = false;
-    this.#news.watch();
-    if (goesOn || this.#again) this.#schedule();
+    this.#commitNotifier.watch();
+    if (hasMore || this.#again) this.#schedule();
   }
 
   /** Processes Readys and applies entries. Returns true if work is left for the next turn. */
   #runRounds(): boolean {
     const now = this.#options.clock.now();
-    this.#observe();
-    this.#intake.handIn();
-    this.#askRead(now);
-    for (let round = 0; round < ROUNDS_A_TURN_MAX; round++) {
+    this.#checkLeaderChange();
+    this.#intake.submit();
+    this.#requestReadIndex(now);
+    for (let round = 0; round < ROUNDS_PER_TURN_MAX; round++) {
       const worked = this.#drain(now);
       if (!this.#halted) this.#outgoing.send();
       // The disk writes while the state machine applies.
       if (!this.#halted) this.#options.store.flush();
       const more = this.#applier.run(this.#persister.persistedReady);
-      this.#measure(now);
+      this.#measureLag(now);
       if (!this.#applier.isRebuilding) this.#reads.appliedTo(this.#appliedIndex);
       if (more) return true;
       if (!worked || this.#halted) return false;
@@ -441,7 +445,7 @@ export class Loop implements TransportEvents {
   }
 
   /** Measures how far the state machine lags behind the commits. */
-  #measure(now: number): void {
+  #measureLag(now: number): void {
     const { limits, raft } = this.#options;
     // Refuse early: entries that arrived while the backlog was growing wait longer still, and should be answered in
     // time.
@@ -449,11 +453,11 @@ export class Loop implements TransportEvents {
     this.#isLate = !isElsewhere && this.#applier.lagMs(now) > limits.requestTimeoutMs / 4;
     const bytesMax = Math.min(limits.applyBacklogBytesMax, raft.heldBytesMax);
     const { backlogBytes } = this.#applier;
-    this.#congestion.measure(backlogBytes, bytesMax, () => this.core.report().last.index);
+    this.#backpressure.measure(backlogBytes, bytesMax, () => this.core.report().last.index);
   }
 
   /** Reports a leader change to the proposal tracker, the transfer and the event handler. */
-  #observe(): void {
+  #checkLeaderChange(): void {
     if (this.#halted) return;
     const { leader, isLeader } = this.core;
     if (leader === this.#seenLeader && isLeader === this.#seenLeading) return;
@@ -467,8 +471,8 @@ export class Loop implements TransportEvents {
     events.leaderChanged(leader, currentTerm, role);
   }
 
-  #askRead(now: number): void {
-    const read = this.#reads.ask(now);
+  #requestReadIndex(now: number): void {
+    const read = this.#reads.nextRequest(now);
     if (read === 0) return;
     if (this.#options.raft.leaseReads) this.#ticks.catchUpForRead();
     this.core.step({ kind: 'readIndex', read });
@@ -478,15 +482,15 @@ export class Loop implements TransportEvents {
   #drain(now: number): boolean {
     let ready = this.core.ready();
     if (ready === null) return false;
-    for (let i = 0; ready !== null && i < ROUNDS_A_TURN_MAX; i++) {
-      this.#take(ready, now);
+    for (let i = 0; ready !== null && i < ROUNDS_PER_TURN_MAX; i++) {
+      this.#processReady(ready, now);
       ready = this.#halted ? null : this.core.ready();
     }
-    if (ready !== null) this.#take(ready, now);
+    if (ready !== null) this.#processReady(ready, now);
     return true;
   }
 
-  #take(ready: Ready, now: number): void {
+  #processReady(ready: Ready, now: number): void {
     if (ready.halt !== null) return this.#fail(haltError(ready.halt, this.#options.words));
     const { receipts, reads, messages, snapshotReads, snapshotWrites } = ready;
     const { sender, receiver } = this.#snapshots;
@@ -500,7 +504,7 @@ export class Loop implements TransportEvents {
     for (let i = 0; i < snapshotReads.length; i++) sender.read(snapshotReads[i]!);
     for (let i = 0; i < snapshotWrites.length; i++) receiver.write(snapshotWrites[i]!);
     for (let i = 0; i < reads.length; i++) {
-      if (this.#reads.answer(reads[i]!, now)) this.#askRead(now);
+      if (this.#reads.answer(reads[i]!, now)) this.#requestReadIndex(now);
     }
   }
 
@@ -523,7 +527,7 @@ export class Loop implements TransportEvents {
   }
 
   /** Stops the node after an exception, which means a violated invariant or a faulty state machine. */
-  #broke(error: unknown): void {
+  #failInternally(error: unknown): void {
     this.#fail(internalError(error));
   }
 }

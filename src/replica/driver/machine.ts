@@ -8,7 +8,7 @@ import type { Entry, LogId } from '../../raft/types.ts';
  * The driver's own replicated bookkeeping, kept inside the machine's state and snapshots: names to
  * bytes; null removes a name.
  */
-export type NameChanges = ReadonlyMap<string, Uint8Array | null>;
+export type BookkeepingChanges = ReadonlyMap<string, Uint8Array | null>;
 
 /**
  * The commands whose results this node needs: those with a waiting caller here, and those of sessions. Asked in log
@@ -55,7 +55,7 @@ export interface Machine {
    * everything up to `last`. The commands' changes, the names and the index reach the machine's disk
    * together or not at all.
    */
-  commit(last: LogId, names: NameChanges): void;
+  commit(last: LogId, names: BookkeepingChanges): void;
   /** Makes all that is applied durable; resolves to the last durable entry. */
   flush(): Promise<LogId>;
   /** The bookkeeping names that start with `prefix`, in order. */

@@ -3,18 +3,18 @@
 import type { Message } from '../../raft/messages.ts';
 import type { NodeId } from '../../raft/types.ts';
 import type { Transport } from '../../transport/transport.ts';
-import type { Congestion } from './congestion.ts';
+import type { Backpressure } from './backpressure.ts';
 import { SentReceipts } from './sent-receipts.ts';
 
 export class Outgoing {
   readonly #transport: Transport;
-  readonly #congestion: Congestion;
+  readonly #backpressure: Backpressure;
   readonly #receipts = new SentReceipts();
   #messages: Message[] = [];
 
-  constructor(transport: Transport, congestion: Congestion) {
+  constructor(transport: Transport, backpressure: Backpressure) {
     this.#transport = transport;
-    this.#congestion = congestion;
+    this.#backpressure = backpressure;
   }
 
   get isEmpty(): boolean {
@@ -23,16 +23,16 @@ export class Outgoing {
 
   add(messages: readonly Message[]): void {
     if (messages.length === 0) return;
-    this.#receipts.note(messages);
-    const congestion = this.#congestion;
-    if (congestion.lasts) this.#messages.push(...messages.map(m => congestion.limited(m)));
+    this.#receipts.record(messages);
+    const backpressure = this.#backpressure;
+    if (backpressure.isActive) this.#messages.push(...messages.map(m => backpressure.capAck(m)));
     else if (this.#messages.length === 0) this.#messages = messages.slice();
     else for (let i = 0; i < messages.length; i++) this.#messages.push(messages[i]!);
   }
 
   /** Repeats the latest receipts to a peer whose link has come back: it may have lost them. */
   repeatReceipts(peer: NodeId): void {
-    this.#messages.push(...this.#receipts.to(peer));
+    this.#messages.push(...this.#receipts.latestFor(peer));
   }
 
   send(): void {

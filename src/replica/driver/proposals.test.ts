@@ -56,7 +56,7 @@ describe('a proposal', () => {
 
   test('whose place is told while its entry is being applied has lost its result', () => {
     const { tracker, outcome } = setup();
-    tracker.beginTo(5);
+    tracker.applyingTo(5);
     place(tracker, 1, 5, 3);
     expect(verdict(outcome)).toBe('RESULT_LOST unknown');
   });

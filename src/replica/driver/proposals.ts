@@ -47,7 +47,7 @@ export interface TrackerLimits {
 }
 
 /** Refusals that end once a leader is established. */
-const PASSING: ReadonlySet<RefusalReason> = new Set<RefusalReason>([
+const TRANSIENT_REFUSALS: ReadonlySet<RefusalReason> = new Set<RefusalReason>([
   'noLeader',
   'notLeader',
   'notReady',
@@ -66,7 +66,7 @@ export class ProposalTracker {
   /** Applying has started for the entries up to this index, so it is too late to ask for their results. */
   #begunIndex: LogIndex;
   /** Where awaits() found the last batch, at or after `#head`. */
-  #askedAt = 0;
+  #searchCursor = 0;
   #count = 0;
   #bytes = 0;
 
@@ -113,14 +113,14 @@ export class ProposalTracker {
     if (!this.#ascending) {
       return this.#placed.slice(this.#head).some(batch => isIn(batch, index, term));
     }
-    let at = Math.max(this.#askedAt, this.#head);
+    let at = Math.max(this.#searchCursor, this.#head);
     while (at < this.#placed.length && lastOf(this.#placed[at]!) < index) at += 1;
-    this.#askedAt = at;
+    this.#searchCursor = at;
     return at < this.#placed.length && isIn(this.#placed[at]!, index, term);
   }
 
   /** Entries up to here are being applied: a receipt that arrives from now on is too late for their results. */
-  beginTo(index: LogIndex): void {
+  applyingTo(index: LogIndex): void {
     this.#begunIndex = index;
   }
 
@@ -180,8 +180,8 @@ export class ProposalTracker {
     }
   }
 
-  /** @param noWay Returns the reason why no leader is reachable now, or null if one is. */
-  expire(now: number, noWay: () => KontikiError | null = () => null): void {
+  /** @param leaderError Returns the reason why no leader is reachable now, or null if one is. */
+  expire(now: number, leaderError: () => KontikiError | null = () => null): void {
     if (this.count === 0) return;
     for (const batch of this.#unplaced.values()) {
       if (batch.expiresAt <= now) this.#giveUp(batch, timedOut);
@@ -196,7 +196,7 @@ export class ProposalTracker {
       this.#parked = parked.filter(batch => batch.expiresAt > now);
       for (const batch of parked) {
         if (batch.expiresAt > now) continue;
-        this.failRest(batch, noWay() ?? refusalError(batch.refusal));
+        this.failRest(batch, leaderError() ?? refusalError(batch.refusal));
       }
     }
   }
@@ -226,7 +226,7 @@ export class ProposalTracker {
   #refused(batch: ProposalBatch, receipt: Receipt): void {
     const reason = receipt.refusal ?? 'notLeader';
     batch.refusal = reason;
-    if (PASSING.has(reason)) this.#parked.push(batch);
+    if (TRANSIENT_REFUSALS.has(reason)) this.#parked.push(batch);
     else this.failRest(batch, refusalError(reason));
   }
 
@@ -308,12 +308,12 @@ export class ProposalTracker {
     if (this.#head === this.#placed.length) {
       this.#placed = [];
       this.#head = 0;
-      this.#askedAt = 0;
+      this.#searchCursor = 0;
       this.#ascending = true;
     } else if (this.#head > 1024) {
       this.#placed = this.#placed.slice(this.#head);
       this.#head = 0;
-      this.#askedAt = 0;
+      this.#searchCursor = 0;
     }
   }
 }

@@ -16,8 +16,8 @@ describe('ReadRounds', () => {
     const reads = new ReadRounds(limits);
     const read = new ReadOutcome();
     reads.add(read, 0);
-    const first = reads.ask(0);
-    const second = reads.ask(500);
+    const first = reads.nextRequest(0);
+    const second = reads.nextRequest(500);
     assert.ok(second > first);
     reads.answer({ read: first, index: 1 }, 510);
     reads.appliedTo(1);
@@ -29,9 +29,9 @@ describe('ReadRounds', () => {
     const reads = new ReadRounds(limits);
     const [early, late] = [new ReadOutcome(), new ReadOutcome()];
     reads.add(early, 0);
-    const first = reads.ask(0);
+    const first = reads.nextRequest(0);
     reads.add(late, 100);
-    const second = reads.ask(500);
+    const second = reads.nextRequest(500);
     reads.answer({ read: first, index: 1 }, 510);
     reads.appliedTo(9);
     assert.deepEqual([early.done, late.done], [true, false]);
@@ -44,7 +44,7 @@ describe('ReadRounds', () => {
     const reads = new ReadRounds(limits);
     const read = new ReadOutcome();
     reads.add(read, 0);
-    const first = reads.ask(0);
+    const first = reads.nextRequest(0);
     reads.answer({ read: first, index: null }, 10);
     reads.answer({ read: first, index: 1 }, 20);
     reads.appliedTo(1);

@@ -76,7 +76,7 @@ export class ReadRounds {
   }
 
   /** The number of a ReadIndex request to step into the core now; 0 if none is needed. */
-  ask(now: number): number {
+  nextRequest(now: number): number {
     const overdue = this.#number !== 0 && now - this.#askedAt >= this.#limits.retryMs;
     if (this.#number !== 0 && !overdue) return 0;
     if (this.#waiting.length === 0 && this.#asked.length === 0) return 0;
@@ -122,11 +122,11 @@ export class ReadRounds {
     }
   }
 
-  expire(now: number, noWay: () => KontikiError | null): void {
+  expire(now: number, leaderError: () => KontikiError | null): void {
     if (this.#count === 0) return;
-    this.#waiting = this.#expireIn(this.#waiting, now, noWay);
-    this.#asked = this.#expireIn(this.#asked, now, noWay);
-    this.#untilApplied = this.#expireIn(this.#untilApplied, now, noWay);
+    this.#waiting = this.#expireIn(this.#waiting, now, leaderError);
+    this.#asked = this.#expireIn(this.#asked, now, leaderError);
+    this.#untilApplied = this.#expireIn(this.#untilApplied, now, leaderError);
     this.#forgetOpen();
   }
 
@@ -146,11 +146,11 @@ export class ReadRounds {
     this.#open.clear();
   }
 
-  #expireIn(groups: Group[], now: number, noWay: () => KontikiError | null): Group[] {
+  #expireIn(groups: Group[], now: number, leaderError: () => KontikiError | null): Group[] {
     const isOver = ({ createdAt, timeoutMs }: Group) => createdAt + timeoutMs <= now;
     if (!groups.some(isOver)) return groups;
     for (const group of groups) {
-      if (isOver(group)) this.#fail(group, readTimeout(group, noWay()));
+      if (isOver(group)) this.#fail(group, readTimeout(group, leaderError()));
     }
     return groups.filter(group => !isOver(group));
   }
@@ -161,11 +161,11 @@ export class ReadRounds {
   }
 }
 
-function readTimeout(group: Group, noWay: KontikiError | null): KontikiError {
+function readTimeout(group: Group, leaderError: KontikiError | null): KontikiError {
   if (group.index >= 0) {
     const text = `this node has not applied index ${group.index} in time. Ask another node.`;
     return new KontikiError('TIMEOUT', 'not-applied', text);
   }
   const text = 'the leader did not confirm that it still leads. Try again, or ask another node.';
-  return noWay ?? new KontikiError('TIMEOUT', 'not-applied', text);
+  return leaderError ?? new KontikiError('TIMEOUT', 'not-applied', text);
 }

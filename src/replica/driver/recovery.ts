@@ -38,17 +38,17 @@ export async function recover(
   if (diverged !== undefined) throw new KontikiError('HISTORY_DIVERGED', 'not-applied', diverged);
   const recovered = store.recovered;
   if (recovered === null) return bootstrap(store, machine, initialConfig);
-  await bringUp(machine, store, recovered, clock, events);
+  await restoreState(machine, store, recovered, clock, events);
   checkAgainstLog(machine.applied, recovered);
   if (isOfOtherHistory(machine, recovered)) {
     throw new MixedHistoriesError('STORAGE_MISMATCH', 'not-applied', OTHER_HISTORY);
   }
-  tellOfLaterSnapshot(store, recovered, events);
+  warnOfLaterSnapshot(store, recovered, events);
   return recovered;
 }
 
 /** Only warns: a crash during the installation of a leader's snapshot leaves the same files. */
-function tellOfLaterSnapshot(store: LogStore, state: PersistentState, { log }: DriverEvents): void {
+function warnOfLaterSnapshot(store: LogStore, state: PersistentState, { log }: DriverEvents): void {
   const inFile = store.newestSnapshot?.last.index ?? 0;
   const inLog = lastIndexOf(state);
   if (inFile <= inLog) return;
@@ -64,7 +64,7 @@ function lastIndexOf({ snapshot, entries }: PersistentState): LogIndex {
  * Whether another member could send a lost state. This node's log holds all that it acknowledged, so it may vote and
  * store until the leader's snapshot arrives (docs/adr/0020).
  */
-export function hasOthers(own: NodeId, { snapshot, entries }: PersistentState): boolean {
+export function hasOtherVoters(own: NodeId, { snapshot, entries }: PersistentState): boolean {
   const changed = entries.findLast(({ config }) => config !== null);
   const { voters } = changed?.config ?? snapshot.config;
   // A new node may have been sent entries, and not yet the one that names the members.
@@ -75,7 +75,7 @@ export function hasOthers(own: NodeId, { snapshot, entries }: PersistentState): 
  * Brings the machine to a state from which the log can be replayed. Leaves the machine as it is if that state is lost
  * and other members can send it.
  */
-async function bringUp(
+async function restoreState(
   machine: Machine,
   store: LogStore,
   recovered: PersistentState,
@@ -84,11 +84,11 @@ async function bringUp(
 ): Promise<void> {
   const { snapshot } = recovered;
   const ahead = snapshotAhead(store, machine, recovered);
-  const isDamaged = ahead !== null && !(await isRestored(machine, store, ahead, clock));
+  const isDamaged = ahead !== null && !(await tryRestore(machine, store, ahead, clock));
   if (machine.applied.index < snapshot.last.index) {
     await restoreMachine(machine, store, snapshot, clock).catch(error => {
       const isLost = storageError(error).code === 'STORAGE_CORRUPT';
-      if (!isLost || !hasOthers(store.identity.nodeId, recovered)) throw error;
+      if (!isLost || !hasOtherVoters(store.identity.nodeId, recovered)) throw error;
       const what = `the state up to index ${snapshot.last.index} is lost`;
       log?.(
         'warn',
@@ -140,7 +140,7 @@ function snapshotAhead(
 }
 
 /** Restores the snapshot. Returns false, with the machine unchanged, if the file is damaged. */
-async function isRestored(
+async function tryRestore(
   machine: Machine,
   store: LogStore,
   meta: SnapshotMeta,

@@ -12,7 +12,7 @@ export class SentReceipts {
   readonly #kept: ForwardReceipt[] = [];
   #next = 0;
 
-  note(messages: readonly Message[]): void {
+  record(messages: readonly Message[]): void {
     for (let i = 0; i < messages.length; i++) {
       const message = messages[i]!;
       if (message.kind !== 'forwardReceipt') continue;
@@ -22,7 +22,7 @@ export class SentReceipts {
   }
 
   /** The latest receipts for this peer, the oldest first. */
-  to(peer: NodeId): ForwardReceipt[] {
+  latestFor(peer: NodeId): ForwardReceipt[] {
     const inOrder = [...this.#kept.slice(this.#next), ...this.#kept.slice(0, this.#next)];
     return inOrder.filter(receipt => receipt.to === peer);
   }

@@ -3,12 +3,12 @@
 
 import type { Clock } from '../../base/clock.ts';
 
-export class Suspension {
+export class SuspensionDetector {
   readonly #clock: Clock;
   /** The two clocks may drift apart by this much in `windowMs`, because NTP adjusts the wall clock. */
   readonly #toleranceMs: number;
   readonly #windowMs: number;
-  #apartMs = 0;
+  #offsetMs = 0;
   #since = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Clock, toleranceMs: number, windowMs: number) {
@@ -20,7 +20,7 @@ export class Suspension {
 
   /** Whether the clocks have drifted apart; always false without a wall clock. */
   get isLikely(): boolean {
-    return Math.abs(this.#readApart() - this.#apartMs) > this.#toleranceMs;
+    return Math.abs(this.#readOffset() - this.#offsetMs) > this.#toleranceMs;
   }
 
   /** Like `isLikely`, but true only once for each suspension. */
@@ -29,11 +29,11 @@ export class Suspension {
     const now = this.#clock.now();
     if (!isLikely && now - this.#since < this.#windowMs) return false;
     this.#since = now;
-    this.#apartMs = this.#readApart();
+    this.#offsetMs = this.#readOffset();
     return isLikely;
   }
 
-  #readApart(): number {
+  #readOffset(): number {
     const now = this.#clock.now();
     return (this.#clock.wall?.() ?? now) - now;
   }

@@ -4,7 +4,7 @@
 import type { Clock } from '../../base/clock.ts';
 import type { Input } from '../../raft/io.ts';
 import type { RaftCore } from './driver-types.ts';
-import { Suspension } from './suspension.ts';
+import { SuspensionDetector } from './suspension.ts';
 
 /** After a pause of the event loop, more ticks at once would start elections on stale information. */
 const TICKS_AT_ONCE_MAX = 3;
@@ -16,7 +16,7 @@ export class Ticks {
   readonly #clock: Clock;
   readonly #tickMs: number;
   readonly #heartbeatTicks: number;
-  readonly #suspension: Suspension;
+  readonly #suspension: SuspensionDetector;
   #tickedAt: number;
   #skipped = 0;
   #lateHeartbeats = 0;
@@ -34,7 +34,7 @@ export class Ticks {
     this.#clock = clock;
     this.#tickMs = times.tickMs;
     this.#heartbeatTicks = times.heartbeatTicks;
-    this.#suspension = new Suspension(clock, times.tickMs, times.electionMs);
+    this.#suspension = new SuspensionDetector(clock, times.tickMs, times.electionMs);
     this.#tickedAt = clock.now();
   }
 
@@ -63,8 +63,8 @@ export class Ticks {
     return this.#lateHeartbeats;
   }
 
-  untilNext(now: number, dozes = false): number {
-    const ticks = dozes ? TICKS_AT_ONCE_MAX : 1;
+  untilNext(now: number, batchesTicks = false): number {
+    const ticks = batchesTicks ? TICKS_AT_ONCE_MAX : 1;
     return Math.max(this.#tickedAt + ticks * this.#tickMs - now, 0);
   }
 

@@ -5,7 +5,11 @@ import { onAbort, type Signal } from '../../base/abort.ts';
 import { checkId, invalid } from '../../base/check-options.ts';
 import { type Clock, pause } from '../../base/clock.ts';
 import { endedError, KontikiError, stoppedError } from '../../base/errors.ts';
-import { bookData, type Page, type Residence } from '../../members/address-book.ts';
+import {
+  encodeAddressBook,
+  type MemberRecord,
+  type MembershipVersion,
+} from '../../members/address-book.ts';
 import { isJoint, isMember } from '../../raft/quorum.ts';
 import { type ConfigChange, type Configuration, NO_NODE, type NodeId } from '../../raft/types.ts';
 import type { Answer } from '../../transport/transport.ts';
@@ -22,8 +26,8 @@ export type MemberChange =
 
 /** A change of the address book, and of the Raft configuration unless `configChanges` is empty. */
 interface Write {
-  readonly page: Page;
-  readonly wishes: readonly ConfigChange[];
+  readonly membership: MembershipVersion;
+  readonly configChanges: readonly ConfigChange[];
   readonly data: Uint8Array;
 }
 
@@ -34,7 +38,7 @@ interface Waiter<T> {
 
 /** Waits for a committed configuration. */
 interface Watcher extends Waiter<void> {
-  readonly isSo: (page: Page) => boolean;
+  readonly holds: (membership: MembershipVersion) => boolean;
 }
 
 export class Changes implements MembersHost {
@@ -45,7 +49,7 @@ export class Changes implements MembersHost {
   /** Calls by which this node asked for its own removal. */
   readonly #leaving = new Set<Waiter<Configuration>>();
   /** The reject functions of calls that are probing a new member. */
-  readonly #visitors = new Set<(error: KontikiError) => void>();
+  readonly #probeRejecters = new Set<(error: KontikiError) => void>();
   /** The error for calls after the node has ended. */
   #end: KontikiError | null = null;
 
@@ -61,13 +65,13 @@ export class Changes implements MembersHost {
    */
   async change(changes: readonly MemberChange[]): Promise<Configuration> {
     for (const { node } of changes) checkId('node', node);
-    const { config } = this.#newestPage();
+    const { config } = this.#newestVersion();
     const until = this.clock.now() + this.#parts.requestTimeoutMs;
     for (;;) {
       try {
         return await this.#tryChange(changes);
       } catch (error) {
-        if (!isOvertaken(error) || !this.#hasMembersOf(config)) throw error;
+        if (!isConcurrentChange(error) || !this.#hasMembersOf(config)) throw error;
         await pause(this.clock, RETRY_MS);
         if (!this.#hasMembersOf(config) || this.clock.now() >= until) throw error;
       }
@@ -76,23 +80,27 @@ export class Changes implements MembersHost {
 
   /** Whether the members are those of `config`, and no change of them is in progress. */
   #hasMembersOf(config: Configuration): boolean {
-    const isSame = ({ config: other }: Page): boolean =>
+    const isSame = ({ config: other }: MembershipVersion): boolean =>
       !isJoint(other) &&
       `${other.voters}/${other.learners}` === `${config.voters}/${config.learners}`;
-    return isSame(this.page()) && isSame(this.#newestPage());
+    return isSame(this.committedVersion()) && isSame(this.#newestVersion());
   }
 
   async #tryChange(changes: readonly MemberChange[]): Promise<Configuration> {
-    const page = this.#newestPage();
-    const residences = await this.#residences(page, changes);
-    checkAdditions(page, residences);
-    const wishes = changes
-      .filter(change => !isMove(page, change))
+    const membership = this.#newestVersion();
+    const records = await this.#recordsFor(membership, changes);
+    checkAdditions(membership, records);
+    const configChanges = changes
+      .filter(change => !isMove(membership, change))
       .map(({ kind, node }): ConfigChange => ({ kind, node }));
-    return this.#write({ page, wishes, data: bookData(page, residences, goneIn(changes)) });
+    return this.#write({
+      membership,
+      configChanges,
+      data: encodeAddressBook(membership, records, removalsIn(changes)),
+    });
   }
 
-  page(): Page {
+  committedVersion(): MembershipVersion {
     return this.#host.core.book.committed;
   }
 
@@ -107,37 +115,52 @@ export class Changes implements MembersHost {
   }
 
   async write(asked: MembersChange): Promise<Configuration> {
-    const { remove, promote, members, wishes, formats } = asked;
-    const page = this.#newestPage();
+    const { remove, promote, members, pendingMembers, formats } = asked;
+    const membership = this.#newestVersion();
     // The caller based its decision on the committed membership.
-    if (page !== this.page()) throw refusalError('changeInProgress');
+    if (membership !== this.committedVersion()) throw refusalError('changeInProgress');
     if (promote !== undefined) {
       const change = { kind: 'addVoter', node: promote } as const;
-      return this.#write({ page, wishes: [change], data: bookData(page) });
+      return this.#write({
+        membership,
+        configChanges: [change],
+        data: encodeAddressBook(membership),
+      });
     }
     if (remove === undefined) {
-      checkAdditions(page, [...(members ?? []), ...(wishes ?? [])]);
-      const next = formats === undefined ? page : { ...page, formats };
-      return this.#write({ page, wishes: [], data: bookData(next, members, wishes) });
+      checkAdditions(membership, [...(members ?? []), ...(pendingMembers ?? [])]);
+      const next = formats === undefined ? membership : { ...membership, formats };
+      return this.#write({
+        membership,
+        configChanges: [],
+        data: encodeAddressBook(next, members, pendingMembers),
+      });
     }
     // A node that has not connected is not in the configuration yet, so only its record as a pending member is removed.
-    const isIn = isMember(page.config, remove);
+    const isIn = isMember(membership.config, remove);
     const change = { kind: 'remove', node: remove } as const;
     const gone = new Map([[remove, null]]);
-    return this.#write({ page, wishes: isIn ? [change] : [], data: bookData(page, gone, gone) });
+    return this.#write({
+      membership,
+      configChanges: isIn ? [change] : [],
+      data: encodeAddressBook(membership, gone, gone),
+    });
   }
 
-  until(isSo: (page: Page) => boolean, signal?: Signal): Promise<void> {
-    const { done, giveUp } = this.#watch(isSo);
+  until(holds: (membership: MembershipVersion) => boolean, signal?: Signal): Promise<void> {
+    const { done, giveUp } = this.#watch(holds);
     return done.finally(onAbort(signal, () => giveUp(signal?.reason)));
   }
 
-  #watch(isSo: (page: Page) => boolean): { done: Promise<void>; giveUp: (why: unknown) => void } {
+  #watch(holds: (membership: MembershipVersion) => boolean): {
+    done: Promise<void>;
+    giveUp: (why: unknown) => void;
+  } {
     let giveUp = (_: unknown): void => {};
     const done = new Promise<void>((resolve, reject) => {
-      if (isSo(this.page())) return resolve();
+      if (holds(this.committedVersion())) return resolve();
       if (this.#end !== null) return reject(this.#end.withOutcome('unknown'));
-      const watcher = { isSo, resolve, reject };
+      const watcher = { holds, resolve, reject };
       this.#watchers.add(watcher);
       giveUp = why => void (this.#watchers.delete(watcher) && reject(why));
     });
@@ -147,7 +170,7 @@ export class Changes implements MembersHost {
   /** A configuration was committed. */
   committed(): void {
     for (const watcher of [...this.#watchers]) {
-      if (!watcher.isSo(this.page())) continue;
+      if (!watcher.holds(this.committedVersion())) continue;
       this.#watchers.delete(watcher);
       watcher.resolve();
     }
@@ -165,48 +188,51 @@ export class Changes implements MembersHost {
     const reason = error ?? stoppedError('unknown');
     for (const waiter of [...this.#watchers, ...this.#leaving]) waiter.reject(reason);
     this.#end = endedError(error, 'not-applied');
-    for (const reject of this.#visitors) reject(this.#end);
+    for (const reject of this.#probeRejecters) reject(this.#end);
   }
 
   /** The configuration that a change replaces. */
-  #newestPage(): Page {
+  #newestVersion(): MembershipVersion {
     if (this.#end !== null) throw this.#end;
     this.#host.followTruncation();
     return this.#host.core.book.newest;
   }
 
-  async #write({ page, wishes, data }: Write): Promise<Configuration> {
+  async #write({ membership, configChanges, data }: Write): Promise<Configuration> {
     const config = await new Promise<Configuration>((resolve, reject) => {
       const applied = (result: unknown) => resolve(result as Configuration);
       const isOwnRemoval = ({ kind, node }: ConfigChange) =>
         kind === 'remove' && node === this.#parts.id;
-      if (wishes.some(isOwnRemoval)) this.#leaving.add({ resolve, reject });
-      this.#parts.driver.changeMembership(wishes, data, page.index, { applied, failed: reject });
+      if (configChanges.some(isOwnRemoval)) this.#leaving.add({ resolve, reject });
+      this.#parts.driver.changeMembership(configChanges, data, membership.index, {
+        applied,
+        failed: reject,
+      });
     });
     return isJoint(config) ? this.#leaveJoint() : config;
   }
 
   /** The address and birth of each new member; null for members that are removed. */
-  async #residences(
-    page: Page,
+  async #recordsFor(
+    membership: MembershipVersion,
     changes: readonly MemberChange[],
-  ): Promise<Map<NodeId, Residence | null>> {
-    const residences = new Map<NodeId, Residence | null>();
+  ): Promise<Map<NodeId, MemberRecord | null>> {
+    const records = new Map<NodeId, MemberRecord | null>();
     for (const change of changes) {
       const { node } = change;
-      const known = page.members.get(node);
-      if (change.kind === 'remove') residences.set(node, null);
-      else if (known === undefined || !isMember(page.config, node)) {
-        residences.set(node, await this.visit(node, change.address));
+      const known = membership.members.get(node);
+      if (change.kind === 'remove') records.set(node, null);
+      else if (known === undefined || !isMember(membership.config, node)) {
+        records.set(node, await this.probe(node, change.address));
       } else if (change.address !== undefined) {
-        residences.set(node, { ...known, address: change.address });
+        records.set(node, { ...known, address: change.address });
       }
     }
-    return residences;
+    return records;
   }
 
   /** Probes a new member for its birth before it is added: an unreachable voter could stall the cluster permanently. */
-  async visit(node: NodeId, given: string | undefined): Promise<Residence> {
+  async probe(node: NodeId, given: string | undefined): Promise<MemberRecord> {
     if (this.#end !== null) throw this.#end;
     const address = given ?? this.#host.core.newcomers?.get(node)?.address;
     if (address === undefined) {
@@ -217,18 +243,18 @@ export class Changes implements MembersHost {
     checkAddress(node, address);
     if (node === this.#parts.id) return { address, birth: this.#parts.birth };
     if (this.#parts.birthOf !== undefined) return { address, birth: this.#parts.birthOf(node) };
-    const answer = await this.#ask(address);
+    const answer = await this.#probe(address);
     if (answer.problem !== null) throw notFound(node, address, answer.problem);
     if (answer.node !== node) throw notFound(node, address, `node ${answer.node} lives there`);
     return { address, birth: answer.introduction.birth };
   }
 
   /** Probes an address. Rejects if the node stops first, because a closed transport never answers. */
-  #ask(address: string): Promise<Answer> {
+  #probe(address: string): Promise<Answer> {
     return new Promise((resolve, reject) => {
-      this.#visitors.add(reject);
+      this.#probeRejecters.add(reject);
       this.#parts.transport.ask(address, answer => {
-        this.#visitors.delete(reject);
+        this.#probeRejecters.delete(reject);
         resolve(answer);
       });
     });
@@ -243,23 +269,23 @@ export class Changes implements MembersHost {
       giveUp(new KontikiError('TIMEOUT', 'unknown', `${text} by itself: see report().`));
     });
     await done.finally(() => timer.cancel());
-    return this.page().config;
+    return this.committedVersion().config;
   }
 }
 
 /** The leader refused the change because another configuration entry came first. */
-function isOvertaken(error: unknown): boolean {
+function isConcurrentChange(error: unknown): boolean {
   const code = error instanceof KontikiError ? error.code : null;
   return code === 'MEMBERSHIP_IN_PROGRESS' || code === 'MEMBERSHIP_CONFLICT';
 }
 
 /** Removing a node also removes it from the pending members. */
-function goneIn(changes: readonly MemberChange[]): Map<NodeId, null> {
+function removalsIn(changes: readonly MemberChange[]): Map<NodeId, null> {
   return new Map(changes.filter(({ kind }) => kind === 'remove').map(({ node }) => [node, null]));
 }
 
 /** Whether the change only gives a member another address. */
-function isMove({ config }: Page, change: MemberChange): boolean {
+function isMove({ config }: MembershipVersion, change: MemberChange): boolean {
   if (change.kind === 'remove' || change.address === undefined) return false;
   const list = change.kind === 'addVoter' ? config.voters : config.learners;
   return list.includes(change.node);

@@ -10,7 +10,7 @@ import type {
   Input,
   MembersSettings,
   Proposal,
-  RecoveryNote,
+  RecoveryRecord,
   TimerName,
 } from '../../members/io.ts';
 import { unreachable } from '../../raft/assert.ts';
@@ -20,19 +20,19 @@ import type { Doorkeeper, GuardedTransport } from '../../transport/transport.ts'
 import type { HelloRefusal } from '../../wire/handshake.ts';
 import type { Introduction, PeerAddress } from '../../wire/introduction.ts';
 import type { Driver } from '../driver/driver.ts';
-import { noticeText, type Words } from './texts.ts';
+import { noticeText, type Wording } from './texts.ts';
 
 export interface MembershipParts extends Omit<MembersSettings, 'confirmsRemoval'> {
   readonly driver: Driver;
   readonly store: LogStore;
   readonly transport: GuardedTransport;
   readonly clock: Clock;
-  readonly words: Words;
+  readonly words: Wording;
   readonly log: Log;
   /** Derives a node's birth (replica id) from its id, for transports that can't probe a node. */
   readonly birthOf?: (node: NodeId) => number;
   /** Set by an instance, which extends its replica's handshakes, stops it after a removal, and does its own logging. */
-  readonly owner?: { door(keeper: Doorkeeper): Doorkeeper; removed(): void };
+  readonly owner?: { wrapValidator(validator: Doorkeeper): Doorkeeper; removed(): void };
 }
 
 const FOREIGN_STATE =
@@ -50,7 +50,7 @@ export class CoreHost implements Doorkeeper {
     this.#onRemoved = onRemoved;
     const confirmsRemoval = parts.birthOf === undefined && parts.owner === undefined;
     this.core = new MembersCore({ ...parts, confirmsRemoval });
-    parts.transport.guard(parts.owner?.door(this) ?? this);
+    parts.transport.guard(parts.owner?.wrapValidator(this) ?? this);
   }
 
   step(input: Input): void {
@@ -86,7 +86,7 @@ export class CoreHost implements Doorkeeper {
   }
 
   met(peer: NodeId, theirs: Introduction, refusal: HelloRefusal | null): void {
-    this.step({ kind: 'met', peer, theirs, refusal });
+    this.step({ kind: 'handshake', peer, theirs, refusal });
   }
 
   #perform(effect: Effect): void {
@@ -96,10 +96,10 @@ export class CoreHost implements Doorkeeper {
         return this.#setTimer(effect.timer, effect.ms);
       case 'dial':
         return transport.setPeers(effect.peers);
-      case 'ask':
-        return this.#ask(effect.peer);
-      case 'found':
-        return driver.found(effect.config, effect.data);
+      case 'probe':
+        return this.#probe(effect.peer);
+      case 'bootstrap':
+        return driver.bootstrap(effect.config, effect.data);
       case 'becomeEligible':
         return driver.becomeEligible();
       case 'campaign':
@@ -111,9 +111,9 @@ export class CoreHost implements Doorkeeper {
         return this.#propose(effect);
       case 'barrier':
         return this.#barrier();
-      case 'keep':
-        return this.#keep(effect.recovery);
-      case 'tell':
+      case 'persistRecovery':
+        return this.#persistRecovery(effect.recovery);
+      case 'notify':
         if (owner !== undefined) return;
         return log(...noticeText(effect.notice, id, words));
       case 'endDelayed':
@@ -138,7 +138,7 @@ export class CoreHost implements Doorkeeper {
     this.#timers.set(timer, this.#parts.clock.after(ms, fire));
   }
 
-  #ask(asked: PeerAddress): void {
+  #probe(asked: PeerAddress): void {
     const { transport } = this.#parts;
     transport.ask(asked.address, answer => this.step({ kind: 'answered', asked, answer }));
   }
@@ -157,7 +157,7 @@ export class CoreHost implements Doorkeeper {
     this.#parts.driver.read({ ready: () => ended(true), failed: () => ended(false) });
   }
 
-  #keep(recovery: RecoveryNote | null): void {
+  #persistRecovery(recovery: RecoveryRecord | null): void {
     const { store, log } = this.#parts;
     const text = 'could not write down that another cluster has followed this one';
     store.keepHeir(recovery).catch((error: Error) => log('error', `${text}: ${error.message}`));

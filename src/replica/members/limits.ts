@@ -1,7 +1,7 @@
 // Limits of the membership. Each handshake carries all members, so the log must accept none that a handshake can't.
 
 import { invalid } from '../../base/check-options.ts';
-import { knownMembers, type Page } from '../../members/address-book.ts';
+import { knownMembers, type MembershipVersion } from '../../members/address-book.ts';
 import type { NodeId } from '../../raft/types.ts';
 import { ADDRESS_BYTES_MAX, isAddressTooLong, membersThatFit } from '../../wire/introduction.ts';
 
@@ -15,10 +15,10 @@ export function checkAddress(id: NodeId, address: unknown): void {
 
 /** Throws INVALID_OPTION if the new addresses, or the members that they add, exceed a limit. Removals always pass. */
 export function checkAdditions(
-  page: Page,
+  membership: MembershipVersion,
   changes: Iterable<readonly [NodeId, { readonly address: string } | null]>,
 ): void {
-  const all = knownMembers(page);
+  const all = knownMembers(membership);
   const count = all.length;
   for (const [id, member] of changes) {
     if (member === null) continue;

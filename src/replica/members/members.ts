@@ -5,7 +5,12 @@ import type { Signal } from '../../base/abort.ts';
 import { checkId, checkNames, invalid } from '../../base/check-options.ts';
 import { type Clock, pause } from '../../base/clock.ts';
 import { type ErrorCode, KontikiError } from '../../base/errors.ts';
-import { lists, type Page, type Residence, type Wish } from '../../members/address-book.ts';
+import {
+  listsReplica,
+  type MemberRecord,
+  type MembershipVersion,
+  type PendingMember,
+} from '../../members/address-book.ts';
 import { isMember } from '../../raft/quorum.ts';
 import { type Configuration, NO_NODE, type NodeId } from '../../raft/types.ts';
 
@@ -34,8 +39,8 @@ export interface MembersChange {
   readonly remove?: NodeId;
   /** A learner to promote to voter. */
   readonly promote?: NodeId;
-  readonly members?: ReadonlyMap<NodeId, Residence>;
-  readonly wishes?: ReadonlyMap<NodeId, Wish>;
+  readonly members?: ReadonlyMap<NodeId, MemberRecord>;
+  readonly pendingMembers?: ReadonlyMap<NodeId, PendingMember>;
   /** The new cluster format version (formats.ts). */
   readonly formats?: number;
 }
@@ -44,18 +49,18 @@ export interface MembersChange {
 export interface MembersHost {
   readonly clock: Clock;
   /** The newest committed configuration. */
-  page(): Page;
-  /** Resolves to whether page() has all that was committed before this call; false without a leader, or once aborted. */
+  committedVersion(): MembershipVersion;
+  /** Resolves to whether committedVersion() has all that was committed before this call; false without a leader, or once aborted. */
   catchUp(signal?: Signal): Promise<boolean>;
   /** Probes the node for its birth (replica id), at the given address or at the one that it has reported. */
-  visit(id: NodeId, address: string | undefined): Promise<Residence>;
+  probe(id: NodeId, address: string | undefined): Promise<MemberRecord>;
   write(change: MembersChange): Promise<Configuration>;
   /** Resolves once `predicate` holds for the newest committed configuration. */
-  until(isSo: (page: Page) => boolean, signal?: Signal): Promise<void>;
+  until(holds: (membership: MembershipVersion) => boolean, signal?: Signal): Promise<void>;
 }
 
 /** Transient errors: the cluster is busy with another change, or has just elected its leader. */
-const PASSING: readonly ErrorCode[] = [
+const TRANSIENT_CODES: readonly ErrorCode[] = [
   'MEMBERSHIP_IN_PROGRESS',
   'MEMBERSHIP_NOT_READY',
   'MEMBERSHIP_CONFLICT',
@@ -72,14 +77,14 @@ interface Self {
   readonly birth: number;
 }
 
-export function listOf(page: Page, self: Self): MemberInfo[] {
-  const { config, members, wishes } = page;
+export function listOf(membership: MembershipVersion, self: Self): MemberInfo[] {
+  const { config, members, wishes: pendingMembers } = membership;
   // A wiped node replays configurations in which its id refers to its previous replica.
-  const isOnItsWay = !lists(page, self.id, self.birth);
-  return [...new Map([...wishes, ...members])]
+  const isJoining = !listsReplica(membership, self.id, self.birth);
+  return [...new Map([...pendingMembers, ...members])]
     .map(([id, { address }]) => {
-      if (id === self.id && isOnItsWay) return { id, address, votes: false, isComing: true };
-      return { id, address, votes: config.voters.includes(id), isComing: wishes.has(id) };
+      if (id === self.id && isJoining) return { id, address, votes: false, isComing: true };
+      return { id, address, votes: config.voters.includes(id), isComing: pendingMembers.has(id) };
     })
     .sort((a, b) => a.id - b.id);
 }
@@ -95,7 +100,7 @@ export class Members {
 
   /** The members as this node knows them. */
   list(): MemberInfo[] {
-    return listOf(this.#host.page(), this.#self);
+    return listOf(this.#host.committedVersion(), this.#self);
   }
 
   /** Adds the node as a learner, and promotes it to voter once it has caught up. Also promotes an existing learner. */
@@ -104,21 +109,21 @@ export class Members {
     checkNames(options, ['address', 'votes', 'force', 'signal']);
     if (options.force && options.address === undefined)
       throw invalid('with `force`, add() needs the address.');
-    await this.#byCurrentMembers(() => this.#wishToAdd(id, options), options.signal);
-    await this.#fulfilled(id, options.signal);
+    await this.#retryAfterCatchUp(() => this.#requestAdd(id, options), options.signal);
+    await this.#awaitAdded(id, options.signal);
   }
 
-  async #wishToAdd(id: NodeId, { address, votes = true, force }: AddOptions): Promise<void> {
-    const { config, members } = this.#host.page();
+  async #requestAdd(id: NodeId, { address, votes = true, force }: AddOptions): Promise<void> {
+    const { config, members } = this.#host.committedVersion();
     const learner = votes && config.learners.includes(id) ? members.get(id) : undefined;
-    const residence = force
+    const record = force
       ? { address: address!, birth: 0 }
-      : await this.#host.visit(id, address ?? learner?.address);
+      : await this.#host.probe(id, address ?? learner?.address);
     await this.edit(() => {
-      if (isMember(this.#host.page().config, id) && learner?.birth !== residence.birth) {
+      if (isMember(this.#host.committedVersion().config, id) && learner?.birth !== record.birth) {
         throw invalid(`node ${id} is a member already. If it has lost its data: replace(${id}).`);
       }
-      return { wishes: new Map([[id, { ...residence, votes }]]) };
+      return { pendingMembers: new Map([[id, { ...record, votes }]]) };
     });
   }
 
@@ -126,20 +131,20 @@ export class Members {
   async replace(id: NodeId, options: Pick<AddOptions, 'address' | 'signal'> = {}): Promise<void> {
     checkId('id', id);
     checkNames(options, ['address', 'signal']);
-    await this.#byCurrentMembers(() => this.#wishToReplace(id, options.address), options.signal);
-    await this.#fulfilled(id, options.signal);
+    await this.#retryAfterCatchUp(() => this.#requestReplace(id, options.address), options.signal);
+    await this.#awaitAdded(id, options.signal);
   }
 
-  async #wishToReplace(id: NodeId, address: string | undefined): Promise<void> {
-    const known = this.#host.page().members.get(id);
-    const residence = await this.#host.visit(id, address ?? known?.address);
+  async #requestReplace(id: NodeId, address: string | undefined): Promise<void> {
+    const known = this.#host.committedVersion().members.get(id);
+    const record = await this.#host.probe(id, address ?? known?.address);
     await this.edit(() => {
-      const { config, members } = this.#host.page();
-      if (members.get(id)?.birth === residence.birth) {
+      const { config, members } = this.#host.committedVersion();
+      if (members.get(id)?.birth === record.birth) {
         throw invalid(`node ${id} has its data and is a member: there is nothing to replace.`);
       }
       const votes = !config.learners.includes(id);
-      return { wishes: new Map([[id, { ...residence, votes }]]) };
+      return { pendingMembers: new Map([[id, { ...record, votes }]]) };
     });
   }
 
@@ -155,13 +160,13 @@ export class Members {
    */
   async move(id: NodeId, address: string): Promise<void> {
     checkId('id', id);
-    await this.#byCurrentMembers(() => this.#move(id, address));
+    await this.#retryAfterCatchUp(() => this.#move(id, address));
   }
 
   async #move(id: NodeId, address: string): Promise<void> {
-    const { birth } = await this.#host.visit(id, address);
+    const { birth } = await this.#host.probe(id, address);
     await this.edit(() => {
-      if (this.#host.page().members.get(id)?.birth !== birth) {
+      if (this.#host.committedVersion().members.get(id)?.birth !== birth) {
         throw invalid(`the node at ${address} is not the member ${id}, but a new one of that id.`);
       }
       return { members: new Map([[id, { address, birth }]]) };
@@ -178,8 +183,8 @@ export class Members {
         await this.#host.write(change());
         return;
       } catch (error) {
-        const isPassing = error instanceof KontikiError && PASSING.includes(error.code);
-        if (!isPassing || tries === TRIES_MAX) throw error;
+        const isTransient = error instanceof KontikiError && TRANSIENT_CODES.includes(error.code);
+        if (!isTransient || tries === TRIES_MAX) throw error;
         await pause(this.#host.clock, RETRY_MS);
       }
     }
@@ -188,7 +193,7 @@ export class Members {
   /**
    * Retries a refused call once after catching up: the refusal may rest on a membership that another node has changed.
    */
-  async #byCurrentMembers(call: () => Promise<void>, signal?: Signal): Promise<void> {
+  async #retryAfterCatchUp(call: () => Promise<void>, signal?: Signal): Promise<void> {
     try {
       await call();
     } catch (error) {
@@ -198,9 +203,9 @@ export class Members {
     }
   }
 
-  async #fulfilled(id: NodeId, signal: Signal | undefined): Promise<void> {
-    await this.#host.until(page => !page.wishes.has(id), signal);
-    if (isMember(this.#host.page().config, id)) return;
+  async #awaitAdded(id: NodeId, signal: Signal | undefined): Promise<void> {
+    await this.#host.until(membership => !membership.wishes.has(id), signal);
+    if (isMember(this.#host.committedVersion().config, id)) return;
     const text = `node ${id} was removed while it was on its way into the cluster.`;
     throw new KontikiError('MEMBERSHIP_CONFLICT', 'not-applied', text);
   }

@@ -1,7 +1,7 @@
 // A replica's membership, as library and server use it. It passes the driver's events on to the members' core.
 
 import { type ErrorCode, KontikiError, stoppedError } from '../../base/errors.ts';
-import { lists, type Page } from '../../members/address-book.ts';
+import { listsReplica, type MembershipVersion } from '../../members/address-book.ts';
 import { supports } from '../../members/features.ts';
 import type { UpgradeState } from '../../members/formats.ts';
 import {
@@ -13,14 +13,14 @@ import {
   type SnapshotMeta,
 } from '../../raft/types.ts';
 import type { Introduction } from '../../wire/introduction.ts';
-import { FORMATS_UNSAID } from '../../wire/message.ts';
+import { FORMATS_DEFAULT } from '../../wire/message.ts';
 import { startError } from '../driver/errors.ts';
 import type { Machine } from '../driver/machine.ts';
 import { Changes, type MemberChange } from './changes.ts';
 import { CoreHost, type MembershipParts } from './core-host.ts';
 import { Members } from './members.ts';
 import { configsIn, storedBook } from './stored-configs.ts';
-import { type Words, waitText } from './texts.ts';
+import { type Wording, waitText } from './texts.ts';
 
 export class Membership {
   /** Resolves once this node is a member of a cluster that has a leader, and has its state; rejects if it ends before. */
@@ -47,12 +47,12 @@ export class Membership {
   }
 
   /** The newest committed configuration. */
-  page(): Page {
+  committedVersion(): MembershipVersion {
     return this.#host.core.book.committed;
   }
 
   /** The newest configuration in the log, committed or not. */
-  newestPage(): Page {
+  newestVersion(): MembershipVersion {
     this.#host.followTruncation();
     return this.#host.core.book.newest;
   }
@@ -73,20 +73,20 @@ export class Membership {
   get isComing(): boolean {
     const { newest } = this.#host.core.book;
     const { id, birth } = this.#parts;
-    return this.cluster !== 0 && (!lists(newest, id, birth) || newest.wishes.has(id));
+    return this.cluster !== 0 && (!listsReplica(newest, id, birth) || newest.wishes.has(id));
   }
 
   /** The id of an empty node that probes from this address and is not in the address book. */
   waitingAt(address: string): NodeId | undefined {
     const { book, newcomers } = this.#host.core;
-    const { members, wishes } = book.newest;
+    const { members, wishes: pendingMembers } = book.newest;
     const present = newcomers?.present(this.#parts.clock.now()) ?? [];
     const there = [...present].filter(([, theirs]) => theirs.address === address);
-    return there.map(([id]) => id).findLast(id => !members.has(id) && !wishes.has(id));
+    return there.map(([id]) => id).findLast(id => !members.has(id) && !pendingMembers.has(id));
   }
 
   /** Records a node's answer to a probe that the replica's owner sent. */
-  met(peer: NodeId, theirs: Introduction): void {
+  onProbeAnswer(peer: NodeId, theirs: Introduction): void {
     this.#host.met(peer, theirs, null);
   }
 
@@ -105,7 +105,7 @@ export class Membership {
    * committed. Rejects while a member is unreachable or on an older release, unless the upgrade is already finished.
    */
   async finishUpgrade(): Promise<void> {
-    if (this.page().formats >= this.upgrade.newest) return;
+    if (this.committedVersion().formats >= this.upgrade.newest) return;
     await this.members.edit(() => {
       const { newest, behind } = this.upgrade;
       if (behind.length > 0) throw behindError(behind, this.#parts.words);
@@ -124,9 +124,9 @@ export class Membership {
   /** A committed upgrade is final, so from then on the disk may hold data that the previous release can't read. */
   #useFormats(): void {
     const { store, driver } = this.#parts;
-    const { formats } = this.page();
+    const { formats } = this.committedVersion();
     this.#useMark();
-    if (formats <= (store.identity.formats ?? FORMATS_UNSAID)) return;
+    if (formats <= (store.identity.formats ?? FORMATS_DEFAULT)) return;
     store.useFormats?.(formats).catch(error => driver.fail(startError(error)));
   }
 
@@ -154,7 +154,7 @@ export class Membership {
   leaderChanged(leader: NodeId): void {
     const { id, birth, driver } = this.#parts;
     if (leader === NO_NODE || driver.lacksState) return;
-    if (lists(this.page(), id, birth)) this.#settleReady.resolve();
+    if (listsReplica(this.committedVersion(), id, birth)) this.#settleReady.resolve();
   }
 
   configAppended(entry: Entry): void {
@@ -194,21 +194,26 @@ export class Membership {
 }
 
 /** The error codes that a call gets because the node has not joined a cluster yet. */
-const FOR_WANT_OF_A_PLACE: ReadonlySet<ErrorCode> = new Set(['NO_LEADER', 'NOT_LEADER', 'TIMEOUT']);
+const NOT_JOINED_CODES: ReadonlySet<ErrorCode> = new Set(['NO_LEADER', 'NOT_LEADER', 'TIMEOUT']);
 
 /** Adds the reason why the node is waiting to such an error. */
-export function explained<T>(place: Pick<Membership, 'waitsFor'>, answer: Promise<T>): Promise<T> {
-  return place.waitsFor === null ? answer : answer.catch(error => explain(place, error));
+export function withWaitReason<T>(
+  membership: Pick<Membership, 'waitsFor'>,
+  answer: Promise<T>,
+): Promise<T> {
+  return membership.waitsFor === null
+    ? answer
+    : answer.catch(error => addWaitReason(membership, error));
 }
 
-function explain({ waitsFor }: Pick<Membership, 'waitsFor'>, error: unknown): never {
+function addWaitReason({ waitsFor }: Pick<Membership, 'waitsFor'>, error: unknown): never {
   const isDue = error instanceof KontikiError && error.outcome === 'not-applied';
-  if (waitsFor === null || !isDue || !FOR_WANT_OF_A_PLACE.has(error.code)) throw error;
+  if (waitsFor === null || !isDue || !NOT_JOINED_CODES.has(error.code)) throw error;
   const text = `this node waits for its place in a cluster: ${waitsFor}.`;
   throw new KontikiError('NO_LEADER', 'not-applied', text, { cause: error });
 }
 
-function behindError(behind: readonly NodeId[], { nameOf }: Words): KontikiError {
+function behindError(behind: readonly NodeId[], { nameOf }: Wording): KontikiError {
   const text =
     `the upgrade can't be finished: ${behind.map(nameOf).join(', ')} run an older release, or are out of reach. ` +
     'Start all members with this release, or remove those that are gone.';

@@ -3,7 +3,7 @@
 import type { ConfigEntry } from '../../members/address-book.ts';
 import { NO_DATA } from '../../raft/types.ts';
 import type { LogStore } from '../../storage/log-store.ts';
-import { CONFIG_DATA } from '../driver/apply/slice.ts';
+import { CONFIG_DATA } from '../driver/apply/apply-batch.ts';
 import type { Machine } from '../driver/machine.ts';
 
 /** The stored configurations, oldest first: the one at the log's snapshot, then those in later entries. */

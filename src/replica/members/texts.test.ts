@@ -1,15 +1,15 @@
 import { expect, test } from 'vitest';
 import type { Goal } from '../../members/notices.ts';
-import { API_WORDS, waitText } from './texts.ts';
+import { LIBRARY_WORDING, waitText } from './texts.ts';
 
 const FOREIGN = 'it belongs to cluster 7/a1, this node to cluster 8';
 
 test.each<[Goal, string, boolean]>([
-  ['found', FOREIGN, true],
-  ['found', 'nothing listens there', false],
+  ['bootstrap', FOREIGN, true],
+  ['bootstrap', 'nothing listens there', false],
   ['regainState', FOREIGN, false],
 ])('advice on the cluster id, with the goal %s and "%s": %s', (goal, problem, isGiven) => {
-  const words = { ...API_WORDS, otherClusterId: 'Empty it' };
+  const words = { ...LIBRARY_WORDING, otherClusterId: 'Empty it' };
   const peer = { id: 2, address: 'two', problem, isOtherCluster: problem === FOREIGN };
   const wait = { code: 'noAnswer', goal, peers: [peer] } as const;
   expect(waitText(wait, 1, words).endsWith('Empty it')).toBe(isGiven);

@@ -1,12 +1,18 @@
 // The operator's messages for the notices of the members' core. `Words` adapts them to options or to flags.
 
 import type { LogLevel } from '../../base/log.ts';
-import type { Goal, Notice, SilentPeer, SplitNotice, Wait } from '../../members/notices.ts';
+import type {
+  Goal,
+  Notice,
+  SilentPeer,
+  SplitBrainNotice,
+  WaitReason,
+} from '../../members/notices.ts';
 import { unreachable } from '../../raft/assert.ts';
 import type { NodeId } from '../../raft/types.ts';
 
 /** The wording that differs between the messages of the library and of the server. */
-export interface Words {
+export interface Wording {
   nameOf(id: NodeId): string;
   /** The setting that lists the initial members. */
   readonly list: string;
@@ -27,7 +33,7 @@ export interface Words {
 }
 
 /** Words for applications that embed a node. */
-export const API_WORDS: Words = {
+export const LIBRARY_WORDING: Wording = {
   nameOf: id => `node ${id}`,
   list: '`peers`',
   add: id => `Add it with members.add(${id}) on one of them`,
@@ -37,15 +43,15 @@ export const API_WORDS: Words = {
   recovery: 'recoverCluster()',
 };
 
-export function noticeText(notice: Notice, self: NodeId, words: Words): [LogLevel, string] {
+export function noticeText(notice: Notice, self: NodeId, words: Wording): [LogLevel, string] {
   switch (notice.code) {
-    case 'founds':
+    case 'bootstrapping':
       return ['info', `founds a cluster: ${names(notice.members, words)}`];
-    case 'entered':
+    case 'joined':
       return ['info', `this node has its place in a cluster: ${names(notice.members, words)}`];
-    case 'waits':
+    case 'waiting':
       return ['warn', `waits for its place in a cluster: ${waitText(notice.wait, self, words)}.`];
-    case 'runsTwice':
+    case 'duplicateProcess':
       return [
         'error',
         `two processes claim to be ${words.nameOf(self)}. This one steps aside: stop one of them.`,
@@ -64,28 +70,28 @@ export function noticeText(notice: Notice, self: NodeId, words: Words): [LogLeve
 }
 
 /** What the node waits for and what the operator can do, without a full stop. */
-export function waitText(wait: Wait, self: NodeId, words: Words): string {
+export function waitText(wait: WaitReason, self: NodeId, words: Wording): string {
   const name = words.nameOf(self);
   switch (wait.code) {
     case 'expected':
       return expected(name, wait.members, words);
     case 'notAdded':
       return `there is a cluster of ${names(wait.members, words)}, and ${name} is not in it. ${words.add(self)}`;
-    case 'leftOut':
+    case 'excluded':
       return `${name} is no member any more, by the last word of its cluster. Stop it if the others have a leader and do not list it`;
     case 'notReplaced':
       return `${dataGone(name, wait.members, words)}. ${words.replace(self)}`;
     case 'dataGone':
-      return `${dataGone(name, wait.members, words)}. ${wayBack(wait.returns, words)}`;
+      return `${dataGone(name, wait.members, words)}. ${rejoinAdvice(wait.returns, words)}`;
     case 'noAnswer':
-      return `no answer from ${wait.peers.map(peer => silent(peer, words)).join(', ')}. ${clusterIdAdvice(wait, words) ?? advice(wait.goal, words)}`;
+      return `no answer from ${wait.peers.map(peer => describeSilentPeer(peer, words)).join(', ')}. ${clusterIdAdvice(wait, words) ?? advice(wait.goal, words)}`;
     case 'allStatesLost':
       return ALL_LACK_STATE;
     case 'noCluster':
       return 'there is no cluster yet that this node could join. Start its founders first';
-    case 'otherFounders':
-      return otherFounders(wait, words);
-    case 'founding':
+    case 'differentInitialMembers':
+      return differentInitialMembers(wait, words);
+    case 'awaitingBootstrap':
       return `${words.nameOf(wait.founder)} is about to found the cluster`;
     case 'quorumWiped':
       return quorumWiped(wait.wiped, words);
@@ -102,21 +108,21 @@ const ALL_LACK_STATE =
   'all members have lost their states: there is nobody who could send one. What is left of the data is where ' +
   'it was. Begin a new cluster from a backup, or put back the newest whole copy of what one of them has lost';
 
-function names(ids: readonly NodeId[], words: Words): string {
+function names(ids: readonly NodeId[], words: Wording): string {
   return ids.map(id => words.nameOf(id)).join(', ');
 }
 
-function expected(name: string, members: readonly NodeId[], words: Words): string {
+function expected(name: string, members: readonly NodeId[], words: Wording): string {
   const text = `${name} is expected by its cluster (${names(members, words)}), which lets it in once a majority runs`;
   return words.ifExpected === undefined ? text : `${text}. ${words.ifExpected}`;
 }
 
-function dataGone(name: string, members: readonly NodeId[], words: Words): string {
+function dataGone(name: string, members: readonly NodeId[], words: Wording): string {
   const cluster = names(members, words);
   return `${name} is a member of its cluster (${cluster}), but its data is gone, and with it what it has promised`;
 }
 
-function wayBack(returns: boolean, { recovery, takeBack }: Words): string {
+function rejoinAdvice(returns: boolean, { recovery, takeBack }: Wording): string {
   const back =
     takeBack ?? (returns ? 'The others take it back as a new replica' : 'It can be replaced');
   return (
@@ -125,20 +131,20 @@ function wayBack(returns: boolean, { recovery, takeBack }: Words): string {
   );
 }
 
-function silent({ id, address, problem }: SilentPeer, { nameOf }: Words): string {
+function describeSilentPeer({ id, address, problem }: SilentPeer, { nameOf }: Wording): string {
   const why = typeof problem === 'number' ? `node ${problem} lives there` : problem;
   return `${nameOf(id)} at ${address} (${why ?? 'not asked yet'})`;
 }
 
 function clusterIdAdvice(
-  { goal, peers }: Wait & { code: 'noAnswer' },
-  words: Words,
+  { goal, peers }: WaitReason & { code: 'noAnswer' },
+  words: Wording,
 ): string | undefined {
   const isForeign = peers.some(peer => peer.isOtherCluster);
-  return goal === 'found' && isForeign ? words.otherClusterId : undefined;
+  return goal === 'bootstrap' && isForeign ? words.otherClusterId : undefined;
 }
 
-function advice(goal: Goal, { list }: Words): string {
+function advice(goal: Goal, { list }: Wording): string {
   if (goal === 'regainState') return 'The state of this node is lost: start a member that has it';
   if (goal === 'join') return 'This node joins a cluster: start one of its members';
   return (
@@ -147,9 +153,9 @@ function advice(goal: Goal, { list }: Words): string {
   );
 }
 
-function otherFounders(
-  { peer, theirs, own }: Wait & { code: 'otherFounders' },
-  words: Words,
+function differentInitialMembers(
+  { peer, theirs, own }: WaitReason & { code: 'differentInitialMembers' },
+  words: Wording,
 ): string {
   const how = theirs.length === 0 ? 'to join a cluster' : `with ${names(theirs, words)}`;
   return (
@@ -158,14 +164,14 @@ function otherFounders(
   );
 }
 
-function quorumWiped(wiped: readonly NodeId[], words: Words): string {
+function quorumWiped(wiped: readonly NodeId[], words: Wording): string {
   return (
     `${names(wiped, words)} came back without data, and nobody can lead without them. Look for their ` +
     `disks. If those are lost for good, go on from one member that has the data: ${words.recovery}`
   );
 }
 
-function awaitedElsewhere(peer: NodeId, name: string, { nameOf, recovery }: Words): string {
+function awaitedElsewhere(peer: NodeId, name: string, { nameOf, recovery }: Wording): string {
   return (
     `${name} has no leader, and ${nameOf(peer)} works in another cluster, made by ${recovery}, which expects ` +
     `${name} without data. If that one has replaced this one, stop this node, empty its data directory, and start ` +
@@ -174,9 +180,9 @@ function awaitedElsewhere(peer: NodeId, name: string, { nameOf, recovery }: Word
 }
 
 function replaced(
-  wait: Wait & { code: 'replaced' },
+  wait: WaitReason & { code: 'replaced' },
   name: string,
-  { nameOf, recovery }: Words,
+  { nameOf, recovery }: Wording,
 ): string {
   const by = wait.toldBy === wait.source ? '' : ` (${nameOf(wait.toldBy)} says so)`;
   const back = wait.isOnDisk
@@ -190,7 +196,7 @@ function replaced(
   );
 }
 
-function clusterLost(members: readonly NodeId[], words: Words): string {
+function clusterLost(members: readonly NodeId[], words: Wording): string {
   return (
     `the data of the cluster of ${names(members, words)} is lost: one member after the other came back with an ` +
     'empty disk, the next one before the last one had caught up. This is a new cluster, and it is empty. Restart a ' +
@@ -198,7 +204,7 @@ function clusterLost(members: readonly NodeId[], words: Words): string {
   );
 }
 
-function worksElsewhere(peer: string, { recovery }: Words): string {
+function worksElsewhere(peer: string, { recovery }: Wording): string {
   return (
     `there are two clusters, and both accept writes: this one, made by ${recovery}, expects ${peer} back, which ` +
     'works in the other. If that is the old cluster, decide for one of them, stop all members of the other, and let ' +
@@ -206,16 +212,16 @@ function worksElsewhere(peer: string, { recovery }: Words): string {
   );
 }
 
-type KnownSplit = Exclude<SplitNotice, { code: 'worksElsewhere' }>;
+type KnownSplit = Exclude<SplitBrainNotice, { code: 'worksElsewhere' }>;
 
-function twoClusters(notice: KnownSplit, words: Words): string {
+function twoClusters(notice: KnownSplit, words: Wording): string {
   return (
-    `there are two clusters with the same past, and both accept writes: ${howSplit(notice, words)}. Decide for ` +
+    `there are two clusters with the same past, and both accept writes: ${describeSplit(notice, words)}. Decide for ` +
     'one of them, stop all members of the other, and let them come back with empty data directories.'
   );
 }
 
-function howSplit(notice: KnownSplit, { nameOf, recovery }: Words): string {
+function describeSplit(notice: KnownSplit, { nameOf, recovery }: Wording): string {
   if (notice.code === 'recoveredTwice') {
     return `${recovery} made both, and ${nameOf(notice.peer)} is in the other one`;
   }

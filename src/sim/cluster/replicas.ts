@@ -2,10 +2,10 @@
 // address book, connect by address and replica id, and let a member that lost its disk rejoin.
 
 import { randomId } from '../../base/clock.ts';
-import { NOBODY } from '../../members/address-book.ts';
+import { EMPTY_CONFIG } from '../../members/address-book.ts';
 import type { ConfigChange, NodeId } from '../../raft/types.ts';
 import type { ProposalSink, ReadSink } from '../../replica/driver/driver-types.ts';
-import { API_WORDS } from '../../replica/members/texts.ts';
+import { LIBRARY_WORDING } from '../../replica/members/texts.ts';
 import { Replica, type ReplicaParts } from '../../replica/replica.ts';
 import { peerList } from '../../replica/settings.ts';
 import { AddressWires } from '../environment/address-wires.ts';
@@ -64,7 +64,7 @@ export class Replicas implements OperatorHands {
     return {
       store: await launch.openStore({ ...identity, birth: randomId(raft.random) }),
       transport: this.#wires.endOf(incarnation.process, { ...identity, address }),
-      driver: { ...driverOptionsOf(launch), initialConfig: NOBODY },
+      driver: { ...driverOptionsOf(launch), initialConfig: EMPTY_CONFIG },
 
       peers: peerList(peers, member.id),
       address,
@@ -74,7 +74,7 @@ export class Replicas implements OperatorHands {
       clock: incarnation.clock,
       random: raft.random,
       log: () => {},
-      words: API_WORDS,
+      words: LIBRARY_WORDING,
       requestTimeoutMs: plan.requestTimeoutMs,
     };
   }

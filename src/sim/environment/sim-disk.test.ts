@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { Disk, DiskFile } from '../../storage/disk.ts';
-import { MemoryNames } from '../../storage/memory/names.ts';
+import { MemoryTree } from '../../storage/memory/tree.ts';
 import { Prng } from '../time/prng.ts';
 import { Process } from '../time/process.ts';
 import { World } from '../time/world.ts';
@@ -271,7 +271,7 @@ describe('SimDisk', () => {
 });
 
 test('a slow sync of a directory takes back nothing that a later one has settled', () => {
-  const names = new MemoryNames();
+  const names = new MemoryTree();
   names.create('a');
   names.beginSync('')();
   names.remove('a');

@@ -5,7 +5,7 @@
 import type { Disk, DiskFile, DiskLock, Done, Path } from '../../storage/disk.ts';
 import { StorageError } from '../../storage/log-store.ts';
 import { type Loss, type MemoryInode, SECTOR_BYTES } from '../../storage/memory/inode.ts';
-import { type CrashTraces, MemoryNames } from '../../storage/memory/names.ts';
+import { type CrashTraces, MemoryTree } from '../../storage/memory/tree.ts';
 import { mix32, type Prng } from '../time/prng.ts';
 import type { Process } from '../time/process.ts';
 import { OPERATION_US, OpenFile } from './open-file.ts';
@@ -57,7 +57,7 @@ export class SimDisk implements Disk {
   readonly #name: string;
   readonly #chance: Prng;
   #process: Process | null = null;
-  #names = new MemoryNames();
+  #names = new MemoryTree();
   #locks = new Set<Path>();
   #halted = false;
   #latent: LatentDamage | null = null;
@@ -95,12 +95,12 @@ export class SimDisk implements Disk {
   }
 
   /** All that is durable now, to put back later. */
-  durableNames(): MemoryNames {
+  durableNames(): MemoryTree {
     return this.#names.cloneDurable();
   }
 
   /** Rolls the closed disk back to an earlier image: all files, or those under this prefix. */
-  putBack(image: MemoryNames, prefix: string): void {
+  putBack(image: MemoryTree, prefix: string): void {
     this.#names.putBack(image, prefix);
   }
 

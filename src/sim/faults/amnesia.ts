@@ -12,7 +12,7 @@
 // others has the lost entries.
 
 import { type Configuration, type LogIndex, NO_NODE, type NodeId } from '../../raft/types.ts';
-import { MemoryNames } from '../../storage/memory/names.ts';
+import { MemoryTree } from '../../storage/memory/tree.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { Member } from '../cluster/member.ts';
 import type { DurablePast } from '../oracles/crash-states.ts';
@@ -33,7 +33,7 @@ export interface AmnesiaParts {
 /** What a node had durable at some moment. */
 interface Image {
   readonly takenAt: number;
-  readonly disk: MemoryNames;
+  readonly disk: MemoryTree;
   readonly cell: Uint8Array | null;
   readonly past: DurablePast;
   /** Entries were being written, so the image may contain some that `past` does not list. */
@@ -71,7 +71,7 @@ export class Amnesia {
     const isBorne = hasBirths ? this.#isHeldByOthers(member) : this.#mayForgetAll(member);
     if (!isBorne) return false;
     this.#parts.cluster.kill(member, 'lost');
-    member.disk.putBack(new MemoryNames(), '');
+    member.disk.putBack(new MemoryTree(), '');
     if (member.cell !== null) member.cell.bytes = null;
     member.shadow.forgetAll();
     return true;

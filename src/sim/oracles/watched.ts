@@ -19,10 +19,10 @@ import type {
 import type { RaftCore } from '../../replica/driver/driver-types.ts';
 import type { Done } from '../../storage/disk.ts';
 import type {
-  Heir,
   Identity,
   LogBatch,
   LogStore,
+  RecoveryRecord,
   SnapshotReader,
   SnapshotWriter,
 } from '../../storage/log-store.ts';
@@ -252,7 +252,7 @@ export class WatchedStore implements LogStore {
     return this.#tracked(this.#store.useFormats?.(formats) ?? Promise.resolve());
   }
 
-  keepHeir(heir: Heir | null): Promise<void> {
+  keepHeir(heir: RecoveryRecord | null): Promise<void> {
     return this.#tracked(this.#store.keepHeir(heir));
   }
 

@@ -1,14 +1,14 @@
 // Nightly copies of the disks, and the mistakes that an operator can make when restoring them.
 
 import { majority } from '../../raft/quorum.ts';
-import type { MemoryNames } from '../../storage/memory/names.ts';
+import type { MemoryTree } from '../../storage/memory/tree.ts';
 import type { Prng } from '../time/prng.ts';
 import type { PastFaultClass } from '../types.ts';
 import type { Host } from './host.ts';
 
 interface Copy {
   readonly night: number;
-  readonly files: MemoryNames;
+  readonly files: MemoryTree;
   readonly state: Uint8Array | null;
 }
 

@@ -7,7 +7,7 @@ import { Raft } from '../../raft/raft.ts';
 import type { TraceEvent } from '../../raft/trace.ts';
 import type { NodeId } from '../../raft/types.ts';
 import { Driver } from '../../replica/driver/driver.ts';
-import { type DriverEvents, NOBODY } from '../../replica/driver/driver-types.ts';
+import { type DriverEvents, IGNORING_SINK } from '../../replica/driver/driver-types.ts';
 import { startError } from '../../replica/driver/errors.ts';
 import { openLogStore } from '../../storage/open.ts';
 import type { Transport } from '../../transport/transport.ts';
@@ -87,7 +87,7 @@ export class Host {
 
   write(operation: number): void {
     const command = { kind: APPEND, operation, key: KEY, value: operation, from: 0 } as const;
-    const sink = { ...NOBODY, applied: () => void (this.#parts.counts.acknowledged += 1) };
+    const sink = { ...IGNORING_SINK, applied: () => void (this.#parts.counts.acknowledged += 1) };
     this.#process?.enter(() => this.#node?.driver.propose(encodeRegisterCommand(command), sink));
   }
 

@@ -4,7 +4,11 @@
 
 import type { KontikiError } from '../../base/errors.ts';
 import type { LogIndex } from '../../raft/types.ts';
-import { NOBODY, type ProposalSink, type ReadSink } from '../../replica/driver/driver-types.ts';
+import {
+  IGNORING_SINK,
+  type ProposalSink,
+  type ReadSink,
+} from '../../replica/driver/driver-types.ts';
 import type { AppliedTable } from '../cluster/applied.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { Member } from '../cluster/member.ts';
@@ -103,7 +107,7 @@ export function flood(
     const operation = workload.next(crowd.takeNumber(), 0, chance);
     if (operation.isRead) continue;
     workload.unknown(workload.called(-operation.number, operation));
-    incarnation!.process.enter(() => driver.propose(operation.data, NOBODY));
+    incarnation!.process.enter(() => driver.propose(operation.data, IGNORING_SINK));
   }
 }
 

@@ -8,7 +8,7 @@ import { KvMachine } from '../../kv/kv-machine.ts';
 import { isRefusal } from '../../kv/mvcc/store.ts';
 import { WatchHub } from '../../kv/watch/hub.ts';
 import type { Entry, LogId } from '../../raft/types.ts';
-import type { AwaitedResults, Machine, NameChanges } from '../../replica/driver/machine.ts';
+import type { AwaitedResults, BookkeepingChanges, Machine } from '../../replica/driver/machine.ts';
 import { hashBytes, hashText, mix32 } from '../time/prng.ts';
 import type { Process } from '../time/process.ts';
 import { toBytes } from './kv-protocol.ts';
@@ -101,7 +101,7 @@ export class HeardKvMachine implements Machine {
     return this.#answered(this.#machine.resume());
   }
 
-  commit(last: LogId, names: NameChanges): void {
+  commit(last: LogId, names: BookkeepingChanges): void {
     this.#machine.commit(last, names);
     for (let i = 0; i < this.#results.length; i++) {
       const result = this.#results[i] as CommandResult;

@@ -4,7 +4,7 @@ import { EMPTY } from '../../kv/bytes.ts';
 import { encodeRenewal } from '../../kv/commands/lease-commands.ts';
 import { LeaseTime } from '../../kv/lease-time.ts';
 import { clockOf, leasesFrom } from '../../kv/mvcc/lease-table.ts';
-import { NOBODY } from '../../replica/driver/driver-types.ts';
+import { IGNORING_SINK } from '../../replica/driver/driver-types.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { Incarnation } from '../cluster/member.ts';
 import { Prng } from '../time/prng.ts';
@@ -42,7 +42,7 @@ export class LeaseKeepers {
     if (!driver!.isLeader || !this.#chance.chance(0.5)) return;
     const { view } = machine as HeardKvMachine;
     const { ids } = leasesFrom(view, EMPTY, 1, clockOf(view) + LOOK_US / 1000);
-    if (ids.length > 0) driver!.propose(encodeRenewal(ids), NOBODY);
+    if (ids.length > 0) driver!.propose(encodeRenewal(ids), IGNORING_SINK);
   }
 
   #of(incarnation: Incarnation): LeaseTime {

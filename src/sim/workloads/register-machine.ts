@@ -5,7 +5,7 @@
 import type { Entry, LogId } from '../../raft/types.ts';
 import { ORIGIN } from '../../raft/types.ts';
 import type { ReplyCodec } from '../../replica/driver/driver-types.ts';
-import type { Machine, NameChanges } from '../../replica/driver/machine.ts';
+import type { BookkeepingChanges, Machine } from '../../replica/driver/machine.ts';
 import type { AppliedTable } from '../cluster/applied.ts';
 import { hashText, mix32 } from '../time/prng.ts';
 import type { Process } from '../time/process.ts';
@@ -94,7 +94,7 @@ export class RegisterMachine implements Machine {
     return results;
   }
 
-  commit(last: LogId, names: NameChanges): void {
+  commit(last: LogId, names: BookkeepingChanges): void {
     for (const [name, value] of names) {
       if (value === null) this.#names.delete(name);
       else this.#names.set(name, value);

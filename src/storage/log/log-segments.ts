@@ -11,7 +11,7 @@ import { type Disk, type DiskFile, writeAndSync } from '../disk.ts';
 import { type Identity, StorageError } from '../log-store.ts';
 import { type BatchLink, beginBatch, sealBatch } from './batch.ts';
 import { type Checkpoint, writeCheckpointRecord } from './record.ts';
-import type { SegmentFacts } from './recovery.ts';
+import type { SegmentSummary } from './recovery.ts';
 import { encodeSegmentHeader, LOG_DIR, segmentPath } from './segment.ts';
 
 const FIRST_BYTES_MAX = 1024 * 1024;
@@ -57,7 +57,7 @@ export class LogSegments {
   readonly #identity: Identity;
   readonly #options: SegmentOptions;
   readonly #onBackgroundError: (error: StorageError) => void;
-  #complete: SegmentFacts[];
+  #complete: SegmentSummary[];
   /** Chains all removals, so that they run one at a time. */
   #removal: Promise<void> = Promise.resolve();
   #nextNumber: number;
@@ -72,7 +72,7 @@ export class LogSegments {
     disk: Disk,
     identity: Identity,
     options: SegmentOptions,
-    complete: readonly SegmentFacts[],
+    complete: readonly SegmentSummary[],
     nextNumber: number,
     onBackgroundError: (error: StorageError) => void,
   ) {

@@ -46,7 +46,7 @@ const FIRST_SEGMENT = 1;
 const FIRST_SEQUENCE = 1;
 
 /** A segment that is complete. */
-export interface SegmentFacts {
+export interface SegmentSummary {
   readonly number: number;
   readonly usedBytes: number;
   /** The highest index of an entry in it; 0 when nothing in it is needed any more. */
@@ -57,12 +57,12 @@ export interface RecoveredLog {
   /** Null when the log is empty: bootstrap() has not completed. */
   readonly state: PersistentState | null;
   readonly shape: LogShape | null;
-  readonly segments: readonly SegmentFacts[];
+  readonly segments: readonly SegmentSummary[];
   readonly nextNumber: number;
   readonly nextSequence: number;
   readonly previousCrc: number;
   /** Messages for the operator about what recovery found and did; empty after a clean close. */
-  readonly notes: readonly string[];
+  readonly warnings: readonly string[];
 }
 
 interface OpenSegment {
@@ -87,8 +87,8 @@ class Recovery {
   readonly #disk: Disk;
   readonly #identity: Identity;
   readonly #replay: Replay;
-  readonly #segments: SegmentFacts[] = [];
-  readonly #notes: string[] = [];
+  readonly #segments: SegmentSummary[] = [];
+  readonly #warnings: string[] = [];
   readonly #files = new Set<DiskFile>();
   readonly #slab = new PayloadSlab();
   /** The number of the batch that is expected next. */
@@ -212,7 +212,7 @@ class Recovery {
     const { header } = segment.head!;
     if (this.#sequence === header.firstSequence) {
       // The header was written and its checkpoint was torn: the roll never happened.
-      this.#notes.push(`${segment.name} was begun but not completed; removed`);
+      this.#warnings.push(`${segment.name} was begun but not completed; removed`);
       await this.#discard(segment);
       return;
     }
@@ -225,7 +225,7 @@ class Recovery {
   }
 
   #addSegment(number: number, usedBytes: number): void {
-    const { maxIndex, droppedAll } = this.#replay.takeSegmentFacts();
+    const { maxIndex, droppedAll } = this.#replay.takeSegmentSummary();
     if (droppedAll) {
       for (let i = 0; i < this.#segments.length; i++) {
         this.#segments[i] = { ...this.#segments[i]!, maxIndex: 0 };
@@ -301,7 +301,7 @@ class Recovery {
     const later = await this.#findLater(segment, at + SECTOR_BYTES, crc);
     if (later !== null) throw damaged(segment.name, `${batch} is not readable, but ${later}`, at);
     if (sector.some(byte => byte !== 0)) {
-      this.#notes.push(
+      this.#warnings.push(
         `${segment.name}: ${batch} at offset ${at} was cut short by a crash before it was ` +
           'acknowledged; removed',
       );
@@ -343,7 +343,7 @@ class Recovery {
       nextNumber: (this.#segments.at(-1)?.number ?? FIRST_SEGMENT - 1) + 1,
       nextSequence: this.#sequence,
       previousCrc: this.#previousCrc,
-      notes: this.#notes,
+      warnings: this.#warnings,
     };
   }
 }

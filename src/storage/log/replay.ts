@@ -31,7 +31,7 @@ export class Replay {
   }
 
   /** Returns and resets the summary of the segment that was just replayed. */
-  takeSegmentFacts(): { maxIndex: LogIndex; droppedAll: boolean } {
+  takeSegmentSummary(): { maxIndex: LogIndex; droppedAll: boolean } {
     const facts = { maxIndex: this.#maxIndex, droppedAll: this.#droppedAll };
     this.#maxIndex = 0;
     this.#droppedAll = false;

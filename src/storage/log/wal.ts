@@ -44,7 +44,7 @@ const SETTLED = Promise.resolve();
 /** A batch being filled, waiting or being written. */
 interface Pending {
   readonly writer: ByteWriter;
-  dones: Done[];
+  callbacks: Done[];
   /** The log's state once this batch is durable; set when the batch is closed. */
   after: Checkpoint | null;
   /** The highest entry index in the batch, after its last snapshot install if it has one. */
@@ -55,7 +55,7 @@ interface Pending {
 
 function newPending(writer: ByteWriter): Pending {
   beginBatch(writer);
-  return { writer, dones: [], after: null, maxIndex: 0, dropsAll: false };
+  return { writer, callbacks: [], after: null, maxIndex: 0, dropsAll: false };
 }
 
 export class Wal {
@@ -152,7 +152,7 @@ export class Wal {
     // two batches of the rewrite would truncate them.
     const held = batch.snapshot === null ? 0 : this.#shape!.countHeld(batch.entries);
     this.#appendEntries(batch.entries, held);
-    this.#filling.dones.push(done);
+    this.#filling.callbacks.push(done);
     this.#scheduleFlush();
   }
 
@@ -200,7 +200,7 @@ export class Wal {
     if (problem !== null) return Promise.reject(problem);
     return new Promise((resolve, reject) => {
       write(this.#filling.writer);
-      this.#filling.dones.push(error => (error === null ? resolve() : reject(error)));
+      this.#filling.callbacks.push(error => (error === null ? resolve() : reject(error)));
       this.#scheduleFlush();
     });
   }
@@ -215,7 +215,7 @@ export class Wal {
 
   /** A rejected append fails the whole log, which would otherwise lack entries that the core believes it has. */
   #refuse(error: StorageError, done: Done): void {
-    this.#filling.dones.push(done);
+    this.#filling.callbacks.push(done);
     this.#fail(error);
   }
 
@@ -279,7 +279,7 @@ export class Wal {
     this.#flushScheduled = false;
     if (this.#inFlight !== null || this.#failure !== null) return;
     if (this.#queue.length === 0) {
-      if (this.#filling.dones.length === 0) return;
+      if (this.#filling.callbacks.length === 0) return;
       this.#closeFilling();
     }
     const pending = this.#queue.shift()!;
@@ -338,8 +338,8 @@ export class Wal {
     if (pending.writer.capacity <= SPARE_BYTES_MAX) this.#spare = pending.writer;
     // Start the next write before calling this batch's callbacks, to keep the disk busy.
     this.flush();
-    const { dones } = pending;
-    for (let i = 0; i < dones.length; i++) dones[i]!(null);
+    const { callbacks } = pending;
+    for (let i = 0; i < callbacks.length; i++) callbacks[i]!(null);
   };
 
   #fail(error: StorageError): void {
@@ -350,14 +350,14 @@ export class Wal {
     this.#queuedBytes = 0;
     this.#filling = newPending(new ByteWriter());
     const failure = this.#failure;
-    const tell = this.onFailure;
+    const onFailure = this.onFailure;
     this.onFailure = null;
     // Call back asynchronously: a caller of append() may not expect its callback before the call returns.
     void Promise.resolve().then(() => {
       for (const pending of waiting) {
-        if (pending !== null) for (const done of pending.dones) done(failure);
+        if (pending !== null) for (const done of pending.callbacks) done(failure);
       }
-      tell?.(failure);
+      onFailure?.(failure);
     });
   }
 }

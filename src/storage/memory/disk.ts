@@ -11,7 +11,7 @@ import type { Disk, DiskFile, DiskLock, Path } from '../disk.ts';
 import { StorageError } from '../log-store.ts';
 import { MemoryFile } from './file.ts';
 import type { Chance, MemoryInode } from './inode.ts';
-import { MemoryNames } from './names.ts';
+import { MemoryTree } from './tree.ts';
 
 export type DiskOpKind =
   | 'open'
@@ -77,7 +77,7 @@ export class MemoryDisk implements Disk {
   schedule: (complete: () => void, op: DiskOp) => void;
   fault: ((op: DiskOp) => Verdict | null) | null;
   readonly #name: string;
-  #names = new MemoryNames();
+  #names = new MemoryTree();
   #locks = new Set<Path>();
   #operations = 0;
   /** Incremented by each crash. Files opened in an earlier generation belong to a dead process. */

@@ -108,7 +108,7 @@ export class MemoryInode {
   #settled = 0;
   #size = 0;
   /** The visible content, cached between reads while changes are pending. */
-  #seen: Image | null = null;
+  #visible: Image | null = null;
 
   get size(): number {
     return this.#size;
@@ -117,24 +117,24 @@ export class MemoryInode {
   read(offset: number, length: number): Uint8Array {
     const base = this.#cached ?? this.#durable;
     if (this.#pending.length === 0) return base.read(offset, length);
-    if (this.#seen === null) {
-      this.#seen = base.clone();
-      for (const change of this.#pending) this.#seen.apply(change);
+    if (this.#visible === null) {
+      this.#visible = base.clone();
+      for (const change of this.#pending) this.#visible.apply(change);
     }
-    return this.#seen.read(offset, length);
+    return this.#visible.read(offset, length);
   }
 
   /** Adds a pending write. The caller must not change the bytes until they are durable. */
   write(offset: number, bytes: Uint8Array): void {
     this.#pending.push({ offset, bytes });
     this.#size = Math.max(this.#size, offset + bytes.length);
-    this.#seen = null;
+    this.#visible = null;
   }
 
   resize(size: number): void {
     this.#pending.push(size);
     this.#size = size;
-    this.#seen = null;
+    this.#visible = null;
   }
 
   /** Returns a position after all changes so far, for settle() or fail(). */
@@ -166,7 +166,7 @@ export class MemoryInode {
     if (count === this.#pending.length) this.#pending = [];
     else this.#pending.splice(0, count);
     this.#settled += count;
-    this.#seen = null;
+    this.#visible = null;
   }
 
   /** Simulates a power loss. Returns how much of the unsynced writes survived, for the loss model `torn`. */
@@ -181,7 +181,7 @@ export class MemoryInode {
     this.#settled += this.#pending.length;
     this.#pending = [];
     this.#cached = null;
-    this.#seen = null;
+    this.#visible = null;
     this.#size = this.#durable.size;
     return kept;
   }
@@ -197,7 +197,7 @@ export class MemoryInode {
   poke(offset: number, bytes: Uint8Array): void {
     this.#durable.write(offset, bytes);
     this.#cached?.write(offset, bytes);
-    this.#seen = null;
+    this.#visible = null;
   }
 
   /** The offsets of the non-zero durable bytes, as targets for injected damage. */

@@ -7,7 +7,7 @@ import { WireError } from '../../wire/bytes.ts';
 import type { Disk, DiskFile, Path } from '../disk.ts';
 import { type SnapshotReader, type SnapshotWriter, StorageError } from '../log-store.ts';
 import { END_BYTES, NewerSnapshot, SnapshotParser } from './format.ts';
-import { OwnSnapshotWriter, ReceivedSnapshotWriter, type SnapshotPlace } from './writers.ts';
+import { OwnSnapshotWriter, ReceivedSnapshotWriter, type SnapshotTarget } from './writers.ts';
 
 export const SNAPSHOT_DIR: Path = 'snapshots';
 const COMPLETE = /^(\d{16})-(\d{1,16})\.snap$/;
@@ -18,7 +18,7 @@ const HEAD_BYTES = 512;
 export class SnapshotFiles {
   readonly #disk: Disk;
   readonly #clusterId: number;
-  readonly #notes: string[] = [];
+  readonly #warnings: string[] = [];
   /** Complete files, by name. */
   readonly #complete = new Map<string, SnapshotMeta>();
   /** Names of the files being written. */
@@ -34,8 +34,8 @@ export class SnapshotFiles {
   }
 
   /** Warnings for the operator about the files that open() ignored. */
-  get notes(): readonly string[] {
-    return this.#notes;
+  get warnings(): readonly string[] {
+    return this.#warnings;
   }
 
   get newest(): SnapshotMeta | null {
@@ -61,23 +61,23 @@ export class SnapshotFiles {
     const name = `own-${nameOf(meta.last)}.tmp`;
     const file = await this.#begin(name);
     await file.truncate(0);
-    return new OwnSnapshotWriter(file, this.#place(name, meta), this.#clusterId, meta);
+    return new OwnSnapshotWriter(file, this.#target(name, meta), this.#clusterId, meta);
   }
 
   async receive(from: NodeId, meta: SnapshotMeta): Promise<SnapshotWriter> {
     await this.#receiving?.close();
     this.#receiving = null;
     const name = `from-${from}-${nameOf(meta.last)}.part`;
-    await this.#inTurn(() => this.#removeParts(name));
+    await this.#serialized(() => this.#removeParts(name));
     const file = await this.#begin(name);
-    const { parser, offset } = await this.#takeUp(file, meta);
-    const place = this.#place(name, meta);
-    this.#receiving = new ReceivedSnapshotWriter({ file, parser, meta, offset, place });
+    const { parser, offset } = await this.#resume(file, meta);
+    const place = this.#target(name, meta);
+    this.#receiving = new ReceivedSnapshotWriter({ file, parser, meta, offset, target: place });
     return this.#receiving;
   }
 
   #begin(name: string): Promise<DiskFile> {
-    return this.#inTurn(async () => {
+    return this.#serialized(async () => {
       const file = await this.#disk.open(pathOf(name), 'ifMissing');
       this.#unfinished.add(name);
       return file;
@@ -87,14 +87,14 @@ export class SnapshotFiles {
   /**
    * Runs directory operations one at a time, so that no removal races with the creation, rename or opening of a file.
    */
-  #inTurn<T>(change: () => Promise<T>): Promise<T> {
+  #serialized<T>(change: () => Promise<T>): Promise<T> {
     const changed = this.#changes.then(change);
     this.#changes = changed.catch(() => {});
     return changed;
   }
 
   /** Truncates a partial file to its intact blocks, so that the peer can resume after them. */
-  async #takeUp(file: DiskFile, meta: SnapshotMeta) {
+  async #resume(file: DiskFile, meta: SnapshotMeta) {
     const found = new SnapshotParser(this.#clusterId);
     await parseFile(file, found);
     const same = found.meta !== null && sameMeta(found.meta, meta);
@@ -106,7 +106,7 @@ export class SnapshotFiles {
   }
 
   openReader(meta: SnapshotMeta): Promise<SnapshotReader | null> {
-    return this.#inTurn(() => this.#openReader(meta));
+    return this.#serialized(() => this.#openReader(meta));
   }
 
   async #openReader(meta: SnapshotMeta): Promise<SnapshotReader | null> {
@@ -119,7 +119,7 @@ export class SnapshotFiles {
   }
 
   removeExcept(keep: LogId | null): Promise<void> {
-    return this.#inTurn(() => this.#removeExcept(keep));
+    return this.#serialized(() => this.#removeExcept(keep));
   }
 
   async #removeExcept(keep: LogId | null): Promise<void> {
@@ -146,12 +146,12 @@ export class SnapshotFiles {
     }
   }
 
-  #place(name: string, meta: SnapshotMeta): SnapshotPlace {
+  #target(name: string, meta: SnapshotMeta): SnapshotTarget {
     return {
       describe: this.#disk.describe(pathOf(name)),
       spareBytes: () => this.#disk.spareBytes(),
-      finish: () => this.#inTurn(() => this.#finish(name, meta)),
-      remove: () => this.#inTurn(() => this.#remove(name)),
+      finish: () => this.#serialized(() => this.#finish(name, meta)),
+      remove: () => this.#serialized(() => this.#remove(name)),
     };
   }
 
@@ -184,10 +184,11 @@ export class SnapshotFiles {
       if (nameOf(meta.last) !== name) throw new WireError('the file has the name of another');
       this.#complete.set(name, meta);
     } catch (error) {
-      if (error instanceof NewerSnapshot) throw error.called(this.#disk.describe(pathOf(name)));
+      if (error instanceof NewerSnapshot)
+        throw error.toStorageError(this.#disk.describe(pathOf(name)));
       if (!(error instanceof WireError)) throw error;
       // The file is kept for inspection, and so that a damaged snapshot is not mistaken for a missing one.
-      this.#notes.push(
+      this.#warnings.push(
         `${this.#disk.describe(pathOf(name))} is damaged: ${error.message}; ignored`,
       );
     } finally {
@@ -244,7 +245,7 @@ class FileReader implements SnapshotReader {
     try {
       parser.push(bytes);
     } catch (error) {
-      if (error instanceof NewerSnapshot) throw error.called(this.#name);
+      if (error instanceof NewerSnapshot) throw error.toStorageError(this.#name);
       if (!(error instanceof WireError)) throw error;
       throw this.#damaged(error.message);
     }

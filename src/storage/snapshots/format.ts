@@ -80,7 +80,7 @@ export class NewerSnapshot extends WireError {
     this.#rest = rest;
   }
 
-  called(name: string): StorageError {
+  toStorageError(name: string): StorageError {
     const text = newerFormat(name, { found: this.#found, known: VERSION }, this.#rest);
     return new StorageError('UNSUPPORTED_VERSION', text);
   }

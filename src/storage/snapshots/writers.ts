@@ -17,10 +17,10 @@ import {
 } from './format.ts';
 
 const SYNC_EVERY_BYTES = 8 * 1024 * 1024;
-const LOOK_EVERY_BYTES = 1024 * 1024;
+const CHECK_SPACE_EVERY_BYTES = 1024 * 1024;
 
 /** The temporary file that a snapshot is written to, and the operations that finish or remove it. */
-export interface SnapshotPlace {
+export interface SnapshotTarget {
   readonly describe: string;
   /** The disk's free space, as in Disk.spareBytes(). */
   spareBytes(): Promise<number>;
@@ -31,17 +31,17 @@ export interface SnapshotPlace {
 
 class SyncedFile {
   readonly #file: DiskFile;
-  readonly #place: SnapshotPlace;
+  readonly #target: SnapshotTarget;
   #offset: number;
   #unsynced = 0;
   /** The bytes written since the last check of the disk's free space. */
-  #unseen = LOOK_EVERY_BYTES;
+  #sinceSpaceCheck = CHECK_SPACE_EVERY_BYTES;
   #closed = false;
 
-  constructor(file: DiskFile, offset: number, place: SnapshotPlace) {
+  constructor(file: DiskFile, offset: number, target: SnapshotTarget) {
     this.#file = file;
     this.#offset = offset;
-    this.#place = place;
+    this.#target = target;
   }
 
   get offset(): number {
@@ -50,8 +50,8 @@ class SyncedFile {
 
   async append(bytes: Uint8Array): Promise<void> {
     if (this.#closed) throw new StorageError('IO', 'the snapshot file is closed');
-    if (this.#unseen >= LOOK_EVERY_BYTES) await this.#checkRoom(bytes.length);
-    this.#unseen += bytes.length;
+    if (this.#sinceSpaceCheck >= CHECK_SPACE_EVERY_BYTES) await this.#checkRoom(bytes.length);
+    this.#sinceSpaceCheck += bytes.length;
     await this.#file.write(this.#offset, bytes);
     this.#offset += bytes.length;
     this.#unsynced += bytes.length;
@@ -62,9 +62,9 @@ class SyncedFile {
 
   /** Throws FULL if the write would use the space that is reserved for the log. */
   async #checkRoom(bytes: number): Promise<void> {
-    this.#unseen = 0;
-    if ((await this.#place.spareBytes()) >= bytes) return;
-    const path = this.#place.describe;
+    this.#sinceSpaceCheck = 0;
+    if ((await this.#target.spareBytes()) >= bytes) return;
+    const path = this.#target.describe;
     throw new StorageError('FULL', `${path}: the space left is for the log`, { path });
   }
 
@@ -82,7 +82,7 @@ class SyncedFile {
 /** Takes the state machine's content in pieces of any size and cuts it into checked blocks. */
 export class OwnSnapshotWriter implements SnapshotWriter {
   readonly #file: SyncedFile;
-  readonly #place: SnapshotPlace;
+  readonly #target: SnapshotTarget;
   /** The output buffer. It grows on demand, because many states are smaller than a block. */
   readonly #out = new ByteWriter();
   /** The offset of the current block in the buffer; null if no block is open. */
@@ -90,9 +90,9 @@ export class OwnSnapshotWriter implements SnapshotWriter {
   #contentBytes = 0;
   #crc: number;
 
-  constructor(file: DiskFile, place: SnapshotPlace, clusterId: number, meta: SnapshotMeta) {
-    this.#file = new SyncedFile(file, 0, place);
-    this.#place = place;
+  constructor(file: DiskFile, target: SnapshotTarget, clusterId: number, meta: SnapshotMeta) {
+    this.#file = new SyncedFile(file, 0, target);
+    this.#target = target;
     this.#crc = writeSnapshotHeader(this.#out, clusterId, meta);
   }
 
@@ -119,12 +119,12 @@ export class OwnSnapshotWriter implements SnapshotWriter {
     await this.#file.append(this.#out.view());
     await this.#file.sync();
     await this.#file.close();
-    await this.#place.finish();
+    await this.#target.finish();
   }
 
   async abort(): Promise<void> {
     await this.#file.close();
-    await this.#place.remove();
+    await this.#target.remove();
   }
 
   async #flushBlock(start: number): Promise<void> {
@@ -135,13 +135,13 @@ export class OwnSnapshotWriter implements SnapshotWriter {
   }
 }
 
-interface GuestServer {
+interface ReceivedFile {
   readonly file: DiskFile;
   /** A parser that has already been fed the file's first `offset` bytes. */
   readonly parser: SnapshotParser;
   readonly meta: SnapshotMeta;
   readonly offset: number;
-  readonly place: SnapshotPlace;
+  readonly target: SnapshotTarget;
 }
 
 /** Writes a peer's snapshot file from raw bytes, and throws as soon as they fail validation. */
@@ -149,13 +149,13 @@ export class ReceivedSnapshotWriter implements SnapshotWriter {
   readonly #file: SyncedFile;
   readonly #parser: SnapshotParser;
   readonly #meta: SnapshotMeta;
-  readonly #place: SnapshotPlace;
+  readonly #target: SnapshotTarget;
 
-  constructor({ file, parser, meta, offset, place }: GuestServer) {
-    this.#file = new SyncedFile(file, offset, place);
+  constructor({ file, parser, meta, offset, target }: ReceivedFile) {
+    this.#file = new SyncedFile(file, offset, target);
     this.#parser = parser;
     this.#meta = meta;
-    this.#place = place;
+    this.#target = target;
   }
 
   get offset(): number {
@@ -168,7 +168,7 @@ export class ReceivedSnapshotWriter implements SnapshotWriter {
       this.#checkMeta();
     } catch (error) {
       if (error instanceof NewerSnapshot)
-        throw error.called(`${this.#place.describe}, received from a peer,`);
+        throw error.toStorageError(`${this.#target.describe}, received from a peer,`);
       if (error instanceof WireError) throw this.#damaged(error.message);
       throw error;
     }
@@ -179,12 +179,12 @@ export class ReceivedSnapshotWriter implements SnapshotWriter {
     if (!this.#parser.done) throw this.#damaged('it is not complete');
     await this.#file.sync();
     await this.#file.close();
-    await this.#place.finish();
+    await this.#target.finish();
   }
 
   async abort(): Promise<void> {
     await this.#file.close();
-    await this.#place.remove();
+    await this.#target.remove();
   }
 
   /** Closes the partial file and keeps it, so that the transfer can be resumed. */
@@ -201,7 +201,7 @@ export class ReceivedSnapshotWriter implements SnapshotWriter {
   }
 
   #damaged(what: string): StorageError {
-    const message = `${this.#place.describe}, received from a peer, is damaged: ${what}`;
+    const message = `${this.#target.describe}, received from a peer, is damaged: ${what}`;
     return new StorageError('CORRUPT', message);
   }
 }

@@ -43,7 +43,7 @@ export class DirectFile {
    * block of zeros, because a failed write of the log is never retried.
    */
   static async open(name: string, size: number): Promise<DirectFile | null> {
-    const system = size > 0 && isWhole(size) ? await suitableSystem(name) : null;
+    const system = size > 0 && isAligned(size) ? await suitableSystem(name) : null;
     if (system === null) return null;
     const { O_RDWR, O_DSYNC, O_DIRECT } = fs.constants;
     let fd: number | undefined;
@@ -58,14 +58,14 @@ export class DirectFile {
     }
   }
 
-  takes(from: number, to: number): boolean {
-    return isWhole(from) && isWhole(to);
+  accepts(from: number, to: number): boolean {
+    return isAligned(from) && isAligned(to);
   }
 
   /** Copies the bytes into an aligned buffer, valid until the next call; null if they can't be written directly. */
   staged(offset: number, bytes: Uint8Array): Uint8Array | null {
     const { length } = bytes;
-    if (length > STAGE_BYTES || !this.takes(offset, offset + length)) return null;
+    if (length > STAGE_BYTES || !this.accepts(offset, offset + length)) return null;
     this.#stage ??= takeStage();
     this.#stage.set(bytes);
     return this.#stage.subarray(0, length);
@@ -78,7 +78,7 @@ export class DirectFile {
   }
 }
 
-function isWhole(bytes: number): boolean {
+function isAligned(bytes: number): boolean {
   return bytes % BLOCK_BYTES === 0;
 }
 

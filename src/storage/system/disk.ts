@@ -190,7 +190,7 @@ class NodeFile implements DiskFile {
       if (at === 0 && expectsLargeWrites && this.#direct?.hasPlentyOfRoom)
         return ftruncate(this.#fd, size);
       while (at < size) {
-        const fd = this.#direct?.takes(at, size) ? this.#direct.fd : this.#fd;
+        const fd = this.#direct?.accepts(at, size) ? this.#direct.fd : this.#fd;
         const written = await writev(fd, zeros(size - at), at);
         if (written === 0) throw noProgress(this.#name);
         at += written;

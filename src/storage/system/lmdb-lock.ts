@@ -24,8 +24,8 @@ const NO_SUBDIRECTORY = 0x4000;
 const NO_SYNC = 0x10000;
 const READ_ONLY = 0x20000;
 /** LMDB's magic number. The database is two system pages, each with this number at the same offset. */
-const MARK = 0xbeefc0de;
-const MARK_BYTES = 4;
+const MAGIC = 0xbeefc0de;
+const MAGIC_BYTES = 4;
 /** LMDB's error if the last user closed the database while this process was opening it. Opening is then retried. */
 const EINVAL = 22;
 /** A row of the table: process, thread, transaction. */
@@ -46,11 +46,11 @@ interface Environment {
 export async function lockByLmdb(name: string): Promise<Attempt> {
   const native = await loadNative();
   if (native === null) return lookForHolder(`${name}.mdb-lock`);
-  mend(native, `${name}.mdb`);
+  repairIfDamaged(native, `${name}.mdb`);
   for (let tries = 1; tries <= TRIES; tries++) {
     const attempt = tryLock(native, `${name}.mdb`);
     if (typeof attempt === 'object') return { kind: 'taken', ...attempt };
-    if (attempt !== RIVAL) return { kind: 'held', holder: attempt };
+    if (attempt !== CONTENDED) return { kind: 'held', holder: attempt };
     await sleep(Math.random() * tries * TRY_AGAIN_MS);
   }
   return { kind: 'held' };
@@ -68,13 +68,13 @@ async function loadNative(): Promise<Native | null> {
 }
 
 /** What tryLock() returns when another process tries to get the lock at the same moment. */
-const RIVAL = '';
+const CONTENDED = '';
 
 /**
  * Recreates a damaged database file: LMDB maps it without validation, and would crash this process. The file is
  * overwritten in place, because another process may hold the lock.
  */
-function mend(native: Native, file: string): void {
+function repairIfDamaged(native: Native, file: string): void {
   if (isWhole(file)) return;
   const fresh = `${file}.new`;
   open(native, fresh).close();
@@ -91,10 +91,10 @@ export function isWhole(file: string): boolean {
   }
   if (content.length === 0) return true;
   const pageBytes = content.length >>> 1;
-  const isMarked = (at: number) => content.readUInt32LE(at) === MARK;
+  const hasMagic = (at: number) => content.readUInt32LE(at) === MAGIC;
   // The head of a page: its number, its transaction, and eight bytes of flags and bounds.
-  const markAt = 2 * wordBytes() + 8;
-  return pageBytes >= markAt + MARK_BYTES && isMarked(markAt) && isMarked(pageBytes + markAt);
+  const magicAt = 2 * wordBytes() + 8;
+  return pageBytes >= magicAt + MAGIC_BYTES && hasMagic(magicAt) && hasMagic(pageBytes + magicAt);
 }
 
 function open({ Env }: Native, file: string): Environment {
@@ -121,10 +121,10 @@ function tryLock(native: Native, file: string): DiskLock | string {
     };
     if (readers(table).length === 1) return { release: async () => release() };
     release();
-    return RIVAL;
+    return CONTENDED;
   } catch (error) {
     table.close();
-    if ((error as { code?: unknown }).code === EINVAL) return RIVAL;
+    if ((error as { code?: unknown }).code === EINVAL) return CONTENDED;
     throw error;
   }
 }

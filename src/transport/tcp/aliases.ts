@@ -3,7 +3,7 @@
 
 import type { LookupAddress } from 'node:dns';
 import { hostOf, parseAddress } from '../address.ts';
-import { names } from './sockets.ts';
+import { resolver } from './sockets.ts';
 
 /** The cache is cleared when it reaches this size. */
 const HOSTS_MAX = 256;
@@ -20,7 +20,7 @@ export class Aliases {
 
   /** Returns the cached addresses of the host, and starts a lookup that refreshes them. */
   #addressesOf(host: string): readonly string[] {
-    names.lookup(host, { all: true }, (_, all) => {
+    resolver.lookup(host, { all: true }, (_, all) => {
       if (this.#found.size >= HOSTS_MAX) this.#found.clear();
       this.#found.set(
         host,

@@ -14,7 +14,7 @@ import {
   WIRE_VERSION_MIN,
 } from '../../wire/handshake.ts';
 import type { Introduction } from '../../wire/introduction.ts';
-import { isSameClusterId, refusalInWords, sameIdAdvice } from '../refusals.ts';
+import { isSameClusterId, refusalMessage, sameIdAdvice } from '../refusals.ts';
 import type { Doorkeeper } from '../transport.ts';
 
 export interface Self {
@@ -115,7 +115,7 @@ export function problemOf(theirs: Hello, self: Self, peer: NodeId): string | nul
   }
   if (theirs.nodeId !== peer) return `that address is node ${theirs.nodeId}, not node ${peer}`;
   const refusal = theirs.refusal ?? ownRefusal(theirs, self);
-  return refusal === null ? null : refusalInWords(refusal, peer, self.nodeId);
+  return refusal === null ? null : refusalMessage(refusal, peer, self.nodeId);
 }
 
 function ownRefusal({ nodeId, introduction }: Hello, { doorkeeper }: Self): HelloRefusal | null {

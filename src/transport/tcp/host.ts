@@ -24,7 +24,7 @@ export interface TcpLimits extends SendLimits {
   /** A peer that dials us is dialed back at once, but not more often than this. */
   readonly redialMinMs: number;
   /** The maximum number of connections without a completed handshake. A further one evicts the oldest. */
-  readonly strangersMax: number;
+  readonly unidentifiedMax: number;
   /** The interval at which the receiver of a large message signals progress to the sender. */
   readonly progressIntervalMs: number;
   /** At most one log line per peer and event code is written in this interval. */
@@ -40,7 +40,7 @@ export const TCP_LIMITS: TcpLimits = {
   snapshotIdleIntervals: 10,
   backoff: { minMs: 10, maxMs: 1000 },
   redialMinMs: 50,
-  strangersMax: 256,
+  unidentifiedMax: 256,
   progressIntervalMs: 100,
   logIntervalMs: 5000,
 };
@@ -59,13 +59,13 @@ export interface LinkHost {
   /** The reason to refuse a peer that dialed this node; null to accept it. */
   refusalOf(theirs: Hello): HelloRefusal | null;
   /** The reason why the peer's certificate does not prove the id that it claims; null if there is none. */
-  doubt(socket: Socket, theirs: Hello): string | null;
+  certificateProblem(socket: Socket, theirs: Hello): string | null;
   /** The reason why the peer's key does not prove its id, or null. Nothing from a peer with a wrong key is used. */
-  keyDoubt(socket: Socket, theirs: Hello, side: 'dialed' | 'accepted'): string | null;
+  keyProblem(socket: Socket, theirs: Hello, side: 'dialed' | 'accepted'): string | null;
   /** Passes a peer's hello on to the membership. */
-  met(theirs: Hello): void;
+  onHello(theirs: Hello): void;
   /** Records that the peer's hello shows it to run the first release. */
-  metFirstRelease(peer: NodeId): void;
+  onFirstReleaseHello(peer: NodeId): void;
   /** Keeps the socket in the set that close() waits for. */
   track(socket: Socket): void;
   receive(messages: readonly Message[]): void;

@@ -43,7 +43,7 @@ export class InboundLink {
   #deadline: { cancel(): void } | null;
   #phase: 'hello' | 'open' | 'ended' = 'hello';
   #missedPings = 0;
-  #shownAtMs = Number.NEGATIVE_INFINITY;
+  #progressSentAtMs = Number.NEGATIVE_INFINITY;
   /** The messages decoded from the current chunk, which are delivered together. */
   #arrived: Message[] = [];
   readonly #onFrame = (body: Uint8Array): void => this.#frame(body);
@@ -93,48 +93,49 @@ export class InboundLink {
     this.#missedPings = 0;
     try {
       if (this.#phase === 'open') this.#splitter.push(chunk, this.#onFrame);
-      else this.#greet(chunk);
+      else this.#readHello(chunk);
     } catch (error) {
       if (!(error instanceof WireError)) throw error;
       this.#report('WIRE_ERROR', error.message);
       // Messages that were complete and valid before the bad bytes are still delivered.
-      this.#handUp();
+      this.#deliver();
       this.#end();
       return;
     }
-    this.#handUp();
-    if (this.#splitter.heldBytes > 0) this.#showProgress();
+    this.#deliver();
+    if (this.#splitter.heldBytes > 0) this.#sendProgress();
   }
 
   /** Sends unsolicited pongs. Otherwise the sender would hear nothing until its whole message has arrived. */
-  #showProgress(): void {
+  #sendProgress(): void {
     const { clock, limits } = this.#host;
-    if (this.#phase !== 'open' || clock.now() - this.#shownAtMs < limits.progressIntervalMs) return;
-    this.#shownAtMs = clock.now();
+    if (this.#phase !== 'open' || clock.now() - this.#progressSentAtMs < limits.progressIntervalMs)
+      return;
+    this.#progressSentAtMs = clock.now();
     if (this.#socket.writableLength < UNREAD_PONG_BYTES_MAX) this.#socket.write(PROGRESS);
     this.#host.moving(this.peer);
   }
 
-  #handUp(): void {
+  #deliver(): void {
     if (this.#arrived.length === 0) return;
     const messages = this.#arrived;
     this.#arrived = [];
     this.#host.receive(messages);
   }
 
-  #greet(chunk: Uint8Array): void {
+  #readHello(chunk: Uint8Array): void {
     const read = this.#hello.push(chunk);
     const { nodeOfFirstRelease } = this.#hello;
-    if (nodeOfFirstRelease !== null) return this.#turnAway(nodeOfFirstRelease);
+    if (nodeOfFirstRelease !== null) return this.#refuseFirstRelease(nodeOfFirstRelease);
     if (read === null) return;
     const theirs = decodeHello(read.hello);
     const doubt = this.#identityProblem(theirs);
-    if (doubt !== null) return this.#unmask(doubt);
+    if (doubt !== null) return this.#rejectUnproven(doubt);
     const refusal = this.#host.refusalOf(theirs);
     this.#socket.write(this.#answer(theirs, refusal));
     if (refusal !== null) this.#refuse(theirs, refusal);
     // Ignore the handshake of a duplicate process: its address must not be mistaken for the member's.
-    if (refusal !== 'twin') this.#host.met(theirs);
+    if (refusal !== 'twin') this.#host.onHello(theirs);
     if (refusal !== null) return;
     if (theirs.purpose === 'question') return this.#hangUp();
     this.#deadline?.cancel();
@@ -154,13 +155,13 @@ export class InboundLink {
   #identityProblem(theirs: Hello): string | null {
     if (theirs.purpose === 'question' && theirs.introduction === null) return null;
     return (
-      this.#host.keyDoubt(this.#socket, theirs, 'accepted') ??
-      this.#host.doubt(this.#socket, theirs)
+      this.#host.keyProblem(this.#socket, theirs, 'accepted') ??
+      this.#host.certificateProblem(this.#socket, theirs)
     );
   }
 
-  #turnAway(peer: NodeId): void {
-    this.#host.metFirstRelease(peer);
+  #refuseFirstRelease(peer: NodeId): void {
+    this.#host.onFirstReleaseHello(peer);
     const answer = { expected: peer, purpose: 'messages', refusal: 'version' } as const;
     this.#socket.write(refuseFirstRelease(hello(this.#host.self, answer)));
     this.#host.log.emit('PEER_REFUSED', NO_NODE, `${this.#remote}: ${FIRST_RELEASE}`);
@@ -168,7 +169,7 @@ export class InboundLink {
   }
 
   /** A peer that can't prove its identity gets no answer. */
-  #unmask(doubt: string): void {
+  #rejectUnproven(doubt: string): void {
     this.#host.log.emit('PEER_REFUSED', NO_NODE, `${this.#remote}: ${doubt}`);
     this.#end();
   }

@@ -7,7 +7,7 @@ const LOOPBACK = ['127.0.0.1', '::1'];
 /** The error codes on a machine that lacks one of the two address families. */
 const ABSENT = ['EADDRNOTAVAIL', 'EAFNOSUPPORT'];
 
-export interface ListenPlace {
+export interface ListenAddress {
   readonly host: string;
   /** With 0, the system picks a free port. */
   readonly port: number;
@@ -16,17 +16,17 @@ export interface ListenPlace {
 }
 
 /** Listens with one server, or one per family for `localhost`. On failure, closes all of them and rejects. */
-export async function listenAt(create: () => Server, place: ListenPlace): Promise<Server[]> {
-  if (place.host !== 'localhost') return [await listening(create(), place)];
+export async function listenAt(create: () => Server, address: ListenAddress): Promise<Server[]> {
+  if (address.host !== 'localhost') return [await listening(create(), address)];
   const servers: Server[] = [];
   let absence: unknown = null;
   for (const host of LOOPBACK) {
-    const port = servers[0] === undefined ? place.port : portOf(servers[0]);
+    const port = servers[0] === undefined ? address.port : portOf(servers[0]);
     try {
-      servers.push(await listening(create(), { ...place, host, port }));
+      servers.push(await listening(create(), { ...address, host, port }));
     } catch (error) {
       // A free port of one family may be taken in the other.
-      const isSpare = place.port === 0 && servers.length > 0;
+      const isSpare = address.port === 0 && servers.length > 0;
       if (!isSpare && !ABSENT.includes((error as NodeJS.ErrnoException).code ?? '')) {
         for (const server of servers) server.close();
         throw error;
@@ -41,11 +41,11 @@ export async function listenAt(create: () => Server, place: ListenPlace): Promis
 /** Listens at all addresses. If one fails, closes all servers and rejects. */
 export async function listenAtAll(
   create: () => Server,
-  places: readonly ListenPlace[],
+  addresses: readonly ListenAddress[],
 ): Promise<Server[]> {
   const servers: Server[] = [];
   try {
-    for (const place of places) servers.push(...(await listenAt(create, place)));
+    for (const address of addresses) servers.push(...(await listenAt(create, address)));
     return servers;
   } catch (error) {
     for (const server of servers) server.close();
@@ -57,11 +57,11 @@ export function portOf(server: Server): number {
   return (server.address() as AddressInfo).port;
 }
 
-function listening(server: Server, place: ListenPlace): Promise<Server> {
+function listening(server: Server, address: ListenAddress): Promise<Server> {
   return new Promise((resolve, reject) => {
     server.once('error', reject);
     // Workers of node:cluster would share a port, and each get some of the others' connections.
-    server.listen({ ...place, exclusive: true }, () => {
+    server.listen({ ...address, exclusive: true }, () => {
       server.off('error', reject);
       resolve(server);
     });

@@ -139,7 +139,7 @@ export class OutboundLink {
     this.#dialAfter(Math.max(0, this.#dialedAtMs + limits.redialMinMs - clock.now()));
   }
 
-  metFirstRelease(): void {
+  markAsFirstRelease(): void {
     this.#isOfFirstRelease = true;
   }
 
@@ -238,10 +238,10 @@ export class OutboundLink {
     const read = reader.push(chunk);
     if (read === null) return;
     const theirs = decodeHello(read.hello);
-    const doubt = this.#host.keyDoubt(socket, theirs, 'dialed');
+    const doubt = this.#host.keyProblem(socket, theirs, 'dialed');
     if (doubt !== null) return this.#fail(doubt, 'refused');
     const problem = problemOf(theirs, this.#host.self, this.peer);
-    this.#host.met(theirs);
+    this.#host.onHello(theirs);
     if (problem !== null) {
       // Do not log the refusal `undecided`: a node without data logs what it is waiting for itself.
       this.#fail(problem, 'refused', theirs.refusal !== 'undecided');
@@ -289,7 +289,7 @@ export class OutboundLink {
     this.#setState('connecting');
   }
 
-  #fail(why: Problem | string, state: PeerState = 'connecting', isNews = true): void {
+  #fail(why: Problem | string, state: PeerState = 'connecting', shouldLog = true): void {
     const problem = typeof why === 'string' ? { code: null, text: why } : why;
     const wasOpen = this.#phase === 'open';
     const socket = this.#socket;
@@ -302,9 +302,9 @@ export class OutboundLink {
     this.#phase = 'waiting';
     this.#dialAfter(this.#backoff.next());
     if (wasOpen) this.#report('PEER_LOST', problem);
-    else if (isNews)
+    else if (shouldLog)
       this.#report(state === 'refused' ? 'PEER_REFUSED' : 'PEER_UNREACHABLE', problem);
-    if (!wasOpen && isNews) this.#takeNextRoute();
+    if (!wasOpen && shouldLog) this.#takeNextRoute();
     if (wasOpen || lost > 0) this.#events.down(this);
   }
 

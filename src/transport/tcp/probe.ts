@@ -12,21 +12,21 @@ import type { LinkHost } from './host.ts';
 import { formatProblem, HUNG_UP, socketProblem } from './problems.ts';
 
 /** Calls `answered` exactly once, and never before this function returns. */
-export function askWho(host: LinkHost, address: string, answered: (answer: Answer) => void): void {
+export function probe(host: LinkHost, address: string, answered: (answer: Answer) => void): void {
   const routes = host.routesTo(address);
   const answers: Answer[] = [];
   let isAnswered = false;
-  const hear = (answer: Answer) => {
+  const onAnswer = (answer: Answer) => {
     answers.push(answer);
     if (isAnswered || (answer.problem !== null && answers.length < routes.length)) return;
     isAnswered = true;
     answered(answers.findLast(one => one.problem === null || one.isThere) ?? answer);
   };
   // Probe all routes at once: on a network that drops packets, each attempt takes a whole timeout.
-  for (const route of routes) askAt(host, route, hear);
+  for (const route of routes) probeRoute(host, route, onAnswer);
 }
 
-function askAt(host: LinkHost, address: string, answered: (answer: Answer) => void): void {
+function probeRoute(host: LinkHost, address: string, answered: (answer: Answer) => void): void {
   let target: ReturnType<typeof parseAddress>;
   try {
     target = parseAddress(address);
@@ -73,12 +73,18 @@ function askAt(host: LinkHost, address: string, answered: (answer: Answer) => vo
 function answerOf(host: LinkHost, socket: Socket, bytes: Uint8Array): Answer {
   const theirs = decodeHello(bytes);
   const { nodeId: node, clusterId, introduction, refusal } = theirs;
-  const keyProblem = host.keyDoubt(socket, theirs, 'dialed');
+  const keyProblem = host.keyProblem(socket, theirs, 'dialed');
   if (keyProblem !== null) return { problem: keyProblem };
-  if (refusal === 'cluster') host.met(theirs);
+  if (refusal === 'cluster') host.onHello(theirs);
   if (refusal !== null || introduction === null) {
     const problem = problemOf(theirs, host.self, node) ?? 'it does not say who it is';
     return { problem, ...(isOtherCluster(theirs, host.self) && { isOtherCluster: true }) };
   }
-  return { node, clusterId, introduction, problem: null, doubt: host.doubt(socket, theirs) };
+  return {
+    node,
+    clusterId,
+    introduction,
+    problem: null,
+    doubt: host.certificateProblem(socket, theirs),
+  };
 }

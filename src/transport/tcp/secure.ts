@@ -13,7 +13,7 @@ import type { Credentials, TlsLimits } from '../../tls/credentials.ts';
 import { Handshakes } from '../../tls/handshakes.ts';
 import { presentedCertificates } from '../../tls/presented.ts';
 import { TlsRefusal } from '../../tls/problems.ts';
-import type { Reread } from '../../tls/reread.ts';
+import type { Reloadable } from '../../tls/reloadable.ts';
 import type { Secrets } from '../../tls/secrets.ts';
 import { formatAddress } from '../address.ts';
 import { LegacySecrets, SKIPS_COMMENTS } from './legacy-secrets.ts';
@@ -21,7 +21,7 @@ import {
   type DialTarget,
   KEEP_ALIVE_MS,
   type KeyClaim,
-  names,
+  resolver,
   type SocketLayer,
 } from './sockets.ts';
 
@@ -30,10 +30,10 @@ const HANDSHAKE_MS = 3000;
 /** The maximum number of TLS handshakes in flight. A member's handshake takes a few milliseconds. */
 const HANDSHAKES_MAX = 64;
 
-export type TellProblem = (problem: string) => void;
+export type Warn = (problem: string) => void;
 
 /** Mutual TLS with certificates from a common CA. Each certificate names the host of its member's address. */
-export function certifiedSockets(credentials: Reread<Credentials>, tell: TellProblem): SocketLayer {
+export function certifiedSockets(credentials: Reloadable<Credentials>, warn: Warn): SocketLayer {
   const answering = { requestCert: true, rejectUnauthorized: true };
   const dialing = ({ host }: DialTarget) => ({
     secureContext: credentials.current.context,
@@ -41,7 +41,7 @@ export function certifiedSockets(credentials: Reread<Credentials>, tell: TellPro
     rejectUnauthorized: true,
     ...(isIP(host) === 0 ? { servername: host } : {}),
   });
-  const layer = secureSockets(dialing, answering, credentials, tell);
+  const layer = secureSockets(dialing, answering, credentials, warn);
   return { ...layer, isFrom: (socket, host) => isNamed(socket as TLSSocket, host) };
 }
 
@@ -49,12 +49,12 @@ export function certifiedSockets(credentials: Reread<Credentials>, tell: TellPro
 export function keyedSockets(
   { pem, limits }: { readonly pem: string; readonly limits: TlsLimits },
   doubt: (claim: KeyClaim) => string | null,
-  tell: TellProblem,
+  warn: Warn,
 ): SocketLayer {
   const common = { ...limits, key: pem, cert: pem, rejectUnauthorized: false };
   return {
-    ...secureSockets(() => common, { ...common, requestCert: true }, null, tell),
-    keyDoubt(socket, claim) {
+    ...secureSockets(() => common, { ...common, requestCert: true }, null, warn),
+    keyProblem(socket, claim) {
       const key = (socket as TLSSocket).getPeerCertificate()?.fingerprint256;
       return key ? doubt({ ...claim, key }) : 'shows no key';
     },
@@ -62,7 +62,7 @@ export function keyedSockets(
 }
 
 /** A peer that knows one of the secrets is a member. */
-export function secretSockets(secrets: () => Secrets, tell: TellProblem): SocketLayer {
+export function secretSockets(secrets: () => Secrets, warn: Warn): SocketLayer {
   // Allow only this PSK suite: with any other, an impostor could answer with a certificate.
   const common = {
     ciphers: 'ECDHE-PSK-CHACHA20-POLY1305',
@@ -72,7 +72,7 @@ export function secretSockets(secrets: () => Secrets, tell: TellProblem): Socket
   } as const;
   // One context for all dials, without the public CAs, which take memory and must not be trusted here.
   const secureContext = createSecureContext(common);
-  const legacy = new LegacySecrets(secrets, tell);
+  const legacy = new LegacySecrets(secrets, warn);
   const dialing = ({ host, port, hasCluster = false }: DialTarget) => {
     const { keyFor, watch } = legacy.dial(formatAddress({ host, port }), hasCluster);
     const pskCallback = (hint: string | null) => {
@@ -87,20 +87,20 @@ export function secretSockets(secrets: () => Secrets, tell: TellProblem): Socket
     pskCallback: (_: TLSSocket, identity: string) =>
       legacy.accepted().find(key => key.identity === identity)?.key ?? null,
   };
-  return secureSockets(dialing, answering, null, tell);
+  return secureSockets(dialing, answering, null, warn);
 }
 
 function secureSockets(
   dialing: (target: DialTarget) => ConnectionOptions & { watch?: (socket: TLSSocket) => void },
   answering: TlsOptions,
-  credentials: Reread<Credentials> | null,
-  tell: TellProblem,
+  credentials: Reloadable<Credentials> | null,
+  warn: Warn,
 ): SocketLayer {
   return {
     dial(target, ready) {
       const { watch, ...options } = dialing(target);
       const { host, port } = target;
-      const socket = connect({ host, port, lookup: names.lookup, ...options });
+      const socket = connect({ host, port, lookup: resolver.lookup, ...options });
       watch?.(socket);
       socket.once('connect', () => {
         socket.setNoDelay(true);
@@ -113,11 +113,11 @@ function secureSockets(
       });
       return socket;
     },
-    createServer(agreed) {
+    createServer(secured) {
       const failed = (why: string, remote = 'somebody') =>
-        tell(`${remote} came to the port for members without being one: ${why}`);
+        warn(`${remote} came to the port for members without being one: ${why}`);
       const options = { ...answering, handshakeTimeout: HANDSHAKE_MS };
-      const events = { agreed, failed };
+      const events = { secured, failed };
       return new SecureServer(new Handshakes(options, credentials, events, HANDSHAKES_MAX));
     },
   };
@@ -128,7 +128,7 @@ class SecureServer extends Server {
 
   constructor(handshakes: Handshakes) {
     const options = { noDelay: true, keepAlive: true, keepAliveInitialDelay: KEEP_ALIVE_MS };
-    super(options, socket => handshakes.take(socket));
+    super(options, socket => handshakes.accept(socket));
     this.#handshakes = handshakes;
   }
 

@@ -47,8 +47,8 @@ export class SendBuffer {
   #fillingMessages = 0;
   #spare = new ByteWriter();
   /** The bytes being written, a view of #spare; null once the socket has accepted all of them. */
-  #flying: Uint8Array | null = null;
-  #flyingMessages = 0;
+  #inFlight: Uint8Array | null = null;
+  #inFlightMessages = 0;
   /** The number of in-flight bytes that were passed to the socket so far. */
   #offset = 0;
   /** True while the socket holds bytes that the kernel could not accept at once. */
@@ -63,14 +63,14 @@ export class SendBuffer {
   }
 
   get queuedBytes(): number {
-    const flying = this.#flying === null ? 0 : this.#flying.length - this.#offset;
+    const inFlight = this.#inFlight === null ? 0 : this.#inFlight.length - this.#offset;
     const written = this.#socket?.writableLength ?? 0;
-    return flying + written + this.#filling.length + this.#turnBytes;
+    return inFlight + written + this.#filling.length + this.#turnBytes;
   }
 
   /** Nothing waits here; the kernel may still hold what was written. */
   get idle(): boolean {
-    return this.#flying === null && this.#filling.length === 0 && this.#turn.length === 0;
+    return this.#inFlight === null && this.#filling.length === 0 && this.#turn.length === 0;
   }
 
   /**
@@ -85,7 +85,7 @@ export class SendBuffer {
 
   /** Takes the message for the next flush(); false when the queue is full. */
   add(message: Message): boolean {
-    const waiting = this.#turn.length + this.#fillingMessages + this.#flyingMessages;
+    const waiting = this.#turn.length + this.#fillingMessages + this.#inFlightMessages;
     if (waiting >= this.#limits.queueMessagesMax) return false;
     const bytes = messageBytes(message);
     const queued = this.queuedBytes;
@@ -116,15 +116,15 @@ export class SendBuffer {
 
   /** The connection is gone. Returns how many messages went with it, as far as known here. */
   detach(): number {
-    const lost = this.#turn.length + this.#fillingMessages + this.#flyingMessages;
+    const lost = this.#turn.length + this.#fillingMessages + this.#inFlightMessages;
     // A socket that is being destroyed may still read the in-flight bytes, so their buffer is not reused.
-    if (this.#flying !== null) this.#spare = new ByteWriter();
+    if (this.#inFlight !== null) this.#spare = new ByteWriter();
     this.#turn.length = 0;
     this.#turnBytes = 0;
     this.#filling = recycled(this.#filling);
     this.#fillingMessages = 0;
-    this.#flying = null;
-    this.#flyingMessages = 0;
+    this.#inFlight = null;
+    this.#inFlightMessages = 0;
     this.#blocked = false;
     this.#socket = null;
     return lost;
@@ -160,15 +160,15 @@ export class SendBuffer {
   }
 
   #write(): void {
-    while (this.#flying === null && this.#socket !== null && this.#filling.length > 0) {
+    while (this.#inFlight === null && this.#socket !== null && this.#filling.length > 0) {
       const writer = this.#filling;
-      this.#flying = writer.view();
-      this.#flyingMessages = this.#fillingMessages;
+      this.#inFlight = writer.view();
+      this.#inFlightMessages = this.#fillingMessages;
       this.#offset = 0;
       this.#filling = this.#spare;
       this.#fillingMessages = 0;
       this.#spare = writer;
-      this.#pump(this.#socket, this.#flying);
+      this.#pump(this.#socket, this.#inFlight);
     }
   }
 
@@ -184,9 +184,9 @@ export class SendBuffer {
         return;
       }
     }
-    this.sentMessages += this.#flyingMessages;
-    this.#flyingMessages = 0;
-    this.#flying = null;
+    this.sentMessages += this.#inFlightMessages;
+    this.#inFlightMessages = 0;
+    this.#inFlight = null;
     this.#spare = recycled(this.#spare);
   }
 
@@ -199,7 +199,7 @@ export class SendBuffer {
     if (!this.#blocked || socket === null || socket.writableLength > 0) return;
     this.#blocked = false;
     this.#observer.progress();
-    if (this.#flying !== null) this.#pump(socket, this.#flying);
+    if (this.#inFlight !== null) this.#pump(socket, this.#inFlight);
     this.#write();
   }
 }

@@ -4,7 +4,7 @@
 import net from 'node:net';
 import type { NodeId } from '../../raft/types.ts';
 import type { HelloPurpose } from '../../wire/handshake.ts';
-import { Names } from './names.ts';
+import { CachingResolver } from './resolver.ts';
 
 export interface DialTarget {
   readonly host: string;
@@ -35,21 +35,21 @@ export interface SocketLayer {
   /**
    * The reason why the peer's key does not belong to the claimed node, or null. Omitted by layers without node keys.
    */
-  keyDoubt?(socket: net.Socket, claim: Omit<KeyClaim, 'key'>): string | null;
+  keyProblem?(socket: net.Socket, claim: Omit<KeyClaim, 'key'>): string | null;
 }
 
 /** The idle time before TCP keep-alive probes, which detect dead hosts even while this process is paused. */
 export const KEEP_ALIVE_MS = 10_000;
 
 /** One resolver for all nodes in the process, because they share its few lookup threads. */
-export const names = new Names();
+export const resolver = new CachingResolver();
 
 export const plainSockets: SocketLayer = {
   dial({ host, port }, ready) {
     const socket = net.connect({
       host,
       port,
-      lookup: names.lookup,
+      lookup: resolver.lookup,
       noDelay: true,
       keepAlive: true,
       keepAliveInitialDelay: KEEP_ALIVE_MS,

@@ -220,7 +220,7 @@ describe('strangers', () => {
   });
 
   test('silent strangers do not take the places of members', async () => {
-    const node = await start({ limits: { strangersMax: 2 } });
+    const node = await start({ limits: { unidentifiedMax: 2 } });
     const strangers: RawEnd[] = [];
     // More than there are places, with those of the one peer.
     node.transport.setPeers([{ id: 2, address: '127.0.0.1:1' }]);
@@ -307,7 +307,7 @@ describe('an accepted connection', () => {
   });
 
   test('no mutation of one byte brings the process down or passes unseen', async () => {
-    const node = await start({ limits: { strangersMax: 1000 } });
+    const node = await start({ limits: { unidentifiedMax: 1000 } });
     const whole = frames(append(2, 1, 1, [command(1, 20)]));
     for (let i = 0; i < whole.length; i++) {
       // Not the upper length bytes: a longer frame is only waited for, as it must be.

@@ -9,7 +9,7 @@ import type { Hello, HelloRefusal } from '../../wire/handshake.ts';
 import type { PeerAddress } from '../../wire/introduction.ts';
 import { formatAddress, type HostPort, hostOf, parseAddress } from '../address.ts';
 import { EventLimiter } from '../event-limiter.ts';
-import { Notices } from '../notices.ts';
+import { LinkEventQueue } from '../link-event-queue.ts';
 import {
   type Answer,
   type Doorkeeper,
@@ -26,7 +26,7 @@ import { type LinkHost, TCP_LIMITS, type TcpLimits } from './host.ts';
 import { InboundLink } from './inbound.ts';
 import { listenAtAll } from './listen.ts';
 import { OutboundLink } from './outbound.ts';
-import { askWho } from './probe.ts';
+import { probe } from './probe.ts';
 import { formatProblemOf, listenError, socketProblem } from './problems.ts';
 import { plainSockets, type SocketLayer } from './sockets.ts';
 
@@ -77,10 +77,10 @@ export class TcpTransport implements GuardedTransport {
   /** Every socket that is not closed yet; close() waits for all of them. */
   readonly #sockets = new Set<Socket>();
   readonly #aliases = new Aliases();
-  readonly #notices: Notices;
+  readonly #eventQueue: LinkEventQueue;
   readonly #outboundEvents = {
     up: (link: OutboundLink) => this.#linkUp(link),
-    down: (link: OutboundLink) => this.#notices.add('unreachable', link.peer),
+    down: (link: OutboundLink) => this.#eventQueue.add('unreachable', link.peer),
   };
   readonly #inboundEvents = {
     accepted: (link: InboundLink) => this.#accepted(link),
@@ -106,7 +106,7 @@ export class TcpTransport implements GuardedTransport {
       now: () => clock.now(),
       intervalMs: this.#limits.logIntervalMs,
     });
-    this.#notices = new Notices(queueMicrotask, () => this.#events);
+    this.#eventQueue = new LinkEventQueue(queueMicrotask, () => this.#events);
     const nameOf = options.nameOf ?? String;
     this.#host = {
       self: this.#self,
@@ -118,11 +118,11 @@ export class TcpTransport implements GuardedTransport {
       describe: id => `${nameOf(id)} ${this.#peers.get(id)?.address ?? ''}`.trimEnd(),
       routesTo: address => [...new Set([address, ...(options.addressesBeside?.(address) ?? [])])],
       refusalOf: theirs => this.#refusalOf(theirs),
-      doubt: (socket, theirs) =>
-        this.#doubt(socket, theirs, options.announcedAddresses?.(theirs.nodeId) ?? []),
-      keyDoubt: (socket, theirs, side) => this.#keyDoubt(socket, theirs, side === 'dialed'),
-      met: theirs => this.#met(theirs),
-      metFirstRelease: peer => this.#peers.get(peer)?.messages.metFirstRelease(),
+      certificateProblem: (socket, theirs) =>
+        this.#certificateProblem(socket, theirs, options.announcedAddresses?.(theirs.nodeId) ?? []),
+      keyProblem: (socket, theirs, side) => this.#keyProblem(socket, theirs, side === 'dialed'),
+      onHello: theirs => this.#onHello(theirs),
+      onFirstReleaseHello: peer => this.#peers.get(peer)?.messages.markAsFirstRelease(),
       track: socket => this.#track(socket),
       receive: messages => this.#events?.receive(messages),
       moving: peer => this.#events?.moving?.(peer),
@@ -139,7 +139,7 @@ export class TcpTransport implements GuardedTransport {
   }
 
   ask(address: string, answered: (answer: Answer) => void): void {
-    askWho(this.#host, address, answer => {
+    probe(this.#host, address, answer => {
       if (this.#closing === null) answered(answer);
     });
   }
@@ -193,11 +193,11 @@ export class TcpTransport implements GuardedTransport {
       // The recipient is not a peer, any more or yet, so there is no link to report as unreachable.
       if (peer === undefined) continue;
       const link = message.kind === 'snapshot' ? peer.snapshot : peer.messages;
-      if (!link.add(message)) this.#notices.add('unreachable', message.to);
+      if (!link.add(message)) this.#eventQueue.add('unreachable', message.to);
     }
     for (const [id, peer] of this.#peers) {
-      if (!peer.messages.flush()) this.#notices.add('unreachable', id);
-      if (!peer.snapshot.flush()) this.#notices.add('unreachable', id);
+      if (!peer.messages.flush()) this.#eventQueue.add('unreachable', id);
+      if (!peer.snapshot.flush()) this.#eventQueue.add('unreachable', id);
     }
   }
 
@@ -246,7 +246,7 @@ export class TcpTransport implements GuardedTransport {
   }
 
   #removePeer(id: NodeId, peer: Peer, moved: boolean): void {
-    if (peer.messages.state === 'connected') this.#notices.add('unreachable', id);
+    if (peer.messages.state === 'connected') this.#eventQueue.add('unreachable', id);
     peer.messages.close();
     peer.snapshot.close();
     this.#peers.delete(id);
@@ -257,8 +257,8 @@ export class TcpTransport implements GuardedTransport {
 
   #accept(socket: Socket): void {
     // A peer accounts for four connections, and for as many again while dead ones linger.
-    const socketsMax = this.#limits.strangersMax + 8 * this.#peers.size;
-    const isFull = this.#sockets.size >= socketsMax && !this.#makePlace();
+    const socketsMax = this.#limits.unidentifiedMax + 8 * this.#peers.size;
+    const isFull = this.#sockets.size >= socketsMax && !this.#evictUnidentified();
     if (this.#closing !== null || isFull) {
       socket.on('error', () => {});
       this.#track(socket);
@@ -272,7 +272,7 @@ export class TcpTransport implements GuardedTransport {
    * Closes the oldest connection that has not completed its handshake, so that silent connections can't lock members
    * out. A member sends its hello at once. Returns false if there is no such connection.
    */
-  #makePlace(): boolean {
+  #evictUnidentified(): boolean {
     for (const link of this.#inbound) {
       if (link.peer !== NO_NODE) continue;
       const text = `too many connections to ${this.#address} don't say who they are`;
@@ -290,14 +290,14 @@ export class TcpTransport implements GuardedTransport {
 
   #refusalOf(theirs: Hello): HelloRefusal | null {
     const refusal = refusalOf(theirs, this.#self, id => this.#peers.has(id));
-    return refusal ?? (this.#hasTwin(theirs) ? 'twin' : null);
+    return refusal ?? (this.#hasDuplicate(theirs) ? 'twin' : null);
   }
 
   /**
    * Whether another process with the same data has a live connection. A node that merely restarted has lost its old
    * connection, or will within two ping intervals.
    */
-  #hasTwin({ nodeId, purpose, introduction }: Hello): boolean {
+  #hasDuplicate({ nodeId, purpose, introduction }: Hello): boolean {
     if (introduction === null || purpose === 'question') return false;
     for (const link of this.#inbound) {
       if (link.peer === nodeId && link.isAlive && link.run !== introduction.run) return true;
@@ -309,7 +309,7 @@ export class TcpTransport implements GuardedTransport {
    * Checks that the peer's certificate names one of the claimed node's addresses, so that one member's certificate
    * can't be used to impersonate another. Returns the problem, or null.
    */
-  #doubt(
+  #certificateProblem(
     socket: Socket,
     { nodeId, introduction }: Hello,
     announced: readonly string[],
@@ -320,21 +320,21 @@ export class TcpTransport implements GuardedTransport {
     const own = this.#peers.get(nodeId)?.address;
     const known = doorkeeper?.addressesOf(nodeId) ?? (own === undefined ? [] : [own]);
     const claimed = introduction?.address ?? '';
-    const places = known.length > 0 ? [...known, ...announced] : [claimed];
+    const addresses = known.length > 0 ? [...known, ...announced] : [claimed];
     const isNamed = (address: string): boolean => isFrom(socket, hostOf(address));
-    if (places.some(isNamed)) return null;
-    if (isNamed(claimed) && places.some(place => this.#aliases.areSame(place, claimed)))
+    if (addresses.some(isNamed)) return null;
+    if (isNamed(claimed) && addresses.some(place => this.#aliases.areSame(place, claimed)))
       return null;
-    const where = [...new Set(places)].join(' or ') || 'no known address';
+    const where = [...new Set(addresses)].join(' or ') || 'no known address';
     return `claims to be node ${nodeId} at ${where}, but its certificate does not name that host`;
   }
 
-  #keyDoubt(socket: Socket, { nodeId }: Hello, isDialed: boolean): string | null {
+  #keyProblem(socket: Socket, { nodeId }: Hello, isDialed: boolean): string | null {
     const claim = { nodeId, isDialed, isPeer: this.#peers.has(nodeId) };
-    return this.#host.sockets.keyDoubt?.(socket, claim) ?? null;
+    return this.#host.sockets.keyProblem?.(socket, claim) ?? null;
   }
 
-  #met(theirs: Hello): void {
+  #onHello(theirs: Hello): void {
     const { doorkeeper } = this.#self;
     const { nodeId, introduction, refusal } = theirs;
     if (introduction === null || doorkeeper === null || this.#events === null) return;
@@ -363,7 +363,7 @@ export class TcpTransport implements GuardedTransport {
   #linkUp(link: OutboundLink): void {
     if (link.purpose === 'snapshot') return;
     this.#log.emit('PEER_CONNECTED', link.peer, link.description);
-    this.#notices.add('connected', link.peer);
+    this.#eventQueue.add('connected', link.peer);
   }
 
   #schedulePings(): void {

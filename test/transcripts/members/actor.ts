@@ -7,7 +7,7 @@ import type {
   Input,
   MembersSettings,
   Proposal,
-  RecoveryNote,
+  RecoveryRecord,
   TimerName,
 } from '../../../src/members/io.ts';
 import { nextConfiguration } from '../../../src/raft/membership.ts';
@@ -25,7 +25,7 @@ export interface Disk {
   state?: 'lost' | ConfigEntry;
   /** The committed entries are gone from the log: only the state has their address book. */
   isCompacted?: boolean;
-  recovery: RecoveryNote | null;
+  recovery: RecoveryRecord | null;
 }
 
 const NO_ENTRY: ConfigEntry = { index: 0, config: null, data: new Uint8Array() };
@@ -66,7 +66,7 @@ export class Actor {
       },
       addressesOf: peer => this.core.addressesOf(peer),
       refusal: (peer, theirs) => this.core.refusal(peer, theirs),
-      met: (peer, theirs, refusal) => this.step({ kind: 'met', peer, theirs, refusal }),
+      met: (peer, theirs, refusal) => this.step({ kind: 'handshake', peer, theirs, refusal }),
     });
     void this.transport.start({ receive() {}, unreachable() {} });
   }
@@ -140,11 +140,11 @@ export class Actor {
         return void this.#timers.set(effect.timer, this.#stage.now + effect.ms);
       case 'dial':
         return this.transport.setPeers(effect.peers);
-      case 'ask':
+      case 'probe':
         return this.transport.ask(effect.peer.address, answer =>
           this.step({ kind: 'answered', asked: effect.peer, answer }),
         );
-      case 'found':
+      case 'bootstrap':
         return this.append({ index: 1, config: effect.config, data: effect.data });
       case 'becomeEligible':
         this.isEligible = true;
@@ -158,14 +158,14 @@ export class Actor {
       case 'abstain':
         this.abstains = effect.abstains;
         return;
-      case 'keep':
+      case 'persistRecovery':
         this.disk.recovery = effect.recovery;
         return;
       case 'removed':
       case 'foreignState':
         return this.#stage.stop(this.name);
       case 'endDelayed':
-      case 'tell':
+      case 'notify':
         return;
     }
   }

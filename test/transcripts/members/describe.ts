@@ -1,8 +1,8 @@
 // The lines of a transcript.
 
-import type { Page } from '../../../src/members/address-book.ts';
+import type { MembershipVersion } from '../../../src/members/address-book.ts';
 import type { Effect } from '../../../src/members/io.ts';
-import type { Notice, Wait } from '../../../src/members/notices.ts';
+import type { Notice, WaitReason } from '../../../src/members/notices.ts';
 import type { PeerAddress } from '../../../src/wire/introduction.ts';
 
 export function homeOf(id: number): string {
@@ -14,14 +14,14 @@ export function describeEffect(effect: Effect): string | null {
   switch (effect.kind) {
     case 'dial':
       return `dials ${effect.peers.map(describePeer).join(' ') || 'no peer'}`;
-    case 'found':
+    case 'bootstrap':
       return 'writes the first entry';
     case 'abstain':
       return effect.abstains ? 'abstains from elections' : 'votes again';
-    case 'keep':
+    case 'persistRecovery':
       return effect.recovery === null ? 'removes its note' : 'notes the recovery on its disk';
-    case 'tell':
-      return effect.notice.code === 'waits' ? null : `logs: ${describeFacts(effect.notice)}`;
+    case 'notify':
+      return effect.notice.code === 'waiting' ? null : `logs: ${describeFacts(effect.notice)}`;
     case 'endDelayed':
       return 'is removed, and does not end yet';
     case 'removed':
@@ -33,7 +33,7 @@ export function describeEffect(effect: Effect): string | null {
   }
 }
 
-export function describeFacts({ code, ...facts }: Notice | Wait): string {
+export function describeFacts({ code, ...facts }: Notice | WaitReason): string {
   const shown = (value: unknown) =>
     Array.isArray(value) ? value.map(item => item.id ?? item).join(' ') || 'none' : value;
   return [code, ...Object.entries(facts).map(([name, value]) => `${name} ${shown(value)}`)].join(
@@ -41,7 +41,7 @@ export function describeFacts({ code, ...facts }: Notice | Wait): string {
   );
 }
 
-export function describePage({ index, config, members, wishes }: Page): string {
+export function describePage({ index, config, members, wishes }: MembershipVersion): string {
   const peer = (id: number) => describePeer({ id, ...(members.get(id) ?? wishes.get(id))! });
   const lists: [string, readonly number[]][] = Object.entries({
     ...config,

@@ -1,7 +1,7 @@
 // Plays a transcript of the members' core. Lines that begin with `>` are commands, several separated by `;`. Three
 // seconds pass after each line, and below it stands what each node did. `>>` sets the scene without showing that.
 
-import { bookData } from '../../../src/members/address-book.ts';
+import { encodeAddressBook } from '../../../src/members/address-book.ts';
 import { listOf } from '../../../src/replica/members/members.ts';
 import type { Actor } from './actor.ts';
 import { describePage, homeOf } from './describe.ts';
@@ -61,14 +61,18 @@ const COMMANDS: Readonly<Record<string, Command>> = {
       votes: true,
     };
     const actor = stage.actor(leader!);
-    const data = bookData(actor.core.book.newest, undefined, new Map([[Number(name), wish]]));
+    const data = encodeAddressBook(
+      actor.core.book.newest,
+      undefined,
+      new Map([[Number(name), wish]]),
+    );
     actor.propose({ changes: [], data });
   },
   'add-learner': (stage, [leader, name]) => {
     const node = Number(name);
     const residence = { address: homeOf(node), birth: stage.disk(name!).birth };
     const actor = stage.actor(leader!);
-    const data = bookData(actor.core.book.newest, new Map([[node, residence]]));
+    const data = encodeAddressBook(actor.core.book.newest, new Map([[node, residence]]));
     actor.propose({ changes: [{ kind: 'addLearner', node }], data });
   },
   remove: (stage, [leader, ...names]) => {
@@ -77,7 +81,7 @@ const COMMANDS: Readonly<Record<string, Command>> = {
     const gone = new Map(changes.map(({ node }) => [node, null]));
     const { newest } = actor.core.book;
     const ofMembers = changes.filter(({ node }) => newest.members.has(node));
-    actor.propose({ changes: ofMembers, data: bookData(newest, gone, gone) });
+    actor.propose({ changes: ofMembers, data: encodeAddressBook(newest, gone, gone) });
   },
 };
 

@@ -1,10 +1,10 @@
 // `kontiki recover` in a transcript: the real procedure, on the disk of a stopped machine.
 
 import type { KontikiError } from '../../../src/base/errors.ts';
-import { NOBODY } from '../../../src/members/address-book.ts';
+import { EMPTY_CONFIG } from '../../../src/members/address-book.ts';
 import { type Entry, ORIGIN } from '../../../src/raft/types.ts';
-import { goOnAlone, newestPage } from '../../../src/replica/lost-quorum.ts';
-import { API_WORDS } from '../../../src/replica/members/texts.ts';
+import { forceNewCluster, newestVersion } from '../../../src/replica/lost-quorum.ts';
+import { LIBRARY_WORDING } from '../../../src/replica/members/texts.ts';
 import type { LogStore } from '../../../src/storage/log-store.ts';
 import type { Disk } from './actor.ts';
 import { describePage } from './describe.ts';
@@ -13,10 +13,15 @@ import type { Stage } from './stage.ts';
 export async function recover(stage: Stage, name: string): Promise<void> {
   const disk = stage.disk(name);
   const store = storeOn(disk, Number.parseInt(name, 10));
-  const page = () => newestPage(store, disk.log);
-  const parts = { store, transport: stage.network.transport(store.identity), page: page() };
-  const choices = { ...API_WORDS, acceptSecondCluster: false, force: '', random: stage.random };
-  const outcome = goOnAlone({ ...parts, ...choices }, () => true).then(
+  const page = () => newestVersion(store, disk.log);
+  const parts = { store, transport: stage.network.transport(store.identity), membership: page() };
+  const choices = {
+    ...LIBRARY_WORDING,
+    acceptSecondCluster: false,
+    force: '',
+    random: stage.random,
+  };
+  const outcome = forceNewCluster({ ...parts, ...choices }, () => true).then(
     () => `is recovered with ${describePage(page())}`,
     ({ text }: KontikiError) => `is not recovered: ${text.split('. ')[0]}`,
   );
@@ -29,7 +34,7 @@ function storeOn(disk: Disk, nodeId: number): LogStore {
     identity: { clusterId: 1, nodeId, birth: disk.birth, heir: disk.recovery },
     recovered: {
       hardState: { currentTerm: 1, votedFor: 0, commitIndex: disk.commitIndex },
-      snapshot: { last: ORIGIN, config: NOBODY, configIndex: 0 },
+      snapshot: { last: ORIGIN, config: EMPTY_CONFIG, configIndex: 0 },
       entries: disk.log.map(entry => ({ ...entry, term: 1 }) as Entry),
     },
     append({ entries }, done) {

@@ -2,7 +2,7 @@
 
 import type { Clock } from '../../../base/clock.ts';
 import { KontikiError } from '../../../base/errors.ts';
-import type { Page } from '../../../members/address-book.ts';
+import type { MembershipVersion } from '../../../members/address-book.ts';
 import type { LogIndex, NodeId, Term } from '../../../raft/types.ts';
 import type { Driver } from '../../../replica/driver/driver.ts';
 import type { ProposalSink } from '../../../replica/driver/driver-types.ts';
@@ -21,7 +21,7 @@ export interface GuestServerParts {
   readonly links: GuestLinks;
   readonly state: KeptState;
   readonly driver: Driver;
-  page(): Page;
+  page(): MembershipVersion;
   /** The first log index of the cluster; 0 until the replica has its state. */
   founded(): LogIndex;
 }

@@ -2,7 +2,7 @@
 // committed, so a deposed leader's updates can be stale but not wrong.
 
 import type { Clock } from '../../../base/clock.ts';
-import type { Page } from '../../../members/address-book.ts';
+import type { MembershipVersion } from '../../../members/address-book.ts';
 import { type LogIndex, NO_NODE, type NodeId, type Term } from '../../../raft/types.ts';
 import type { Driver } from '../../../replica/driver/driver.ts';
 import type { KeptState } from '../kept-state.ts';
@@ -21,7 +21,7 @@ export interface GuestParts {
 const NEVER = Number.NEGATIVE_INFINITY;
 
 export class Guest {
-  page: Page | null = null;
+  page: MembershipVersion | null = null;
   founded: LogIndex = 0;
   term: Term = 0;
   /** The tables include this cluster's lock and schedule commands up to this index; 0 before the first full copy. */
@@ -85,7 +85,7 @@ export class Guest {
     return this.#hasGap && this.#parts.clock.now() - this.#askedAt >= this.#parts.silentMs;
   }
 
-  #updateMembership(page: Page): void {
+  #updateMembership(page: MembershipVersion): void {
     if (page.index <= (this.page?.index ?? 0)) return;
     this.page = page;
     this.#parts.pageChanged();

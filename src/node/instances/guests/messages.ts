@@ -3,7 +3,7 @@
 
 import type { ErrorCode, Outcome } from '../../../base/errors.ts';
 import { jsonCodec } from '../../../base/json-codec.ts';
-import type { Page } from '../../../members/address-book.ts';
+import type { MembershipVersion } from '../../../members/address-book.ts';
 import type { ForwardProposals, Message } from '../../../raft/messages.ts';
 import { type LogIndex, NO_DATA, type NodeId, type Term } from '../../../raft/types.ts';
 import type { GuestCommand } from '../../machine/typed-machine.ts';
@@ -44,7 +44,7 @@ export interface LeaderUpdate {
   readonly after: LogIndex;
   readonly notes: readonly GuestCommand[];
   /** The membership; null if the guest already has it. */
-  readonly page: Page | null;
+  readonly page: MembershipVersion | null;
 }
 
 /** A full copy of the lock and schedule tables at `index`, carried in the message's data. */

@@ -1,7 +1,7 @@
 // Routes calls to the leader while the instance is a guest, and to its own replica otherwise. Both share one transport.
 
-import { lists, type Page } from '../../../members/address-book.ts';
-import type { Card } from '../../../members/instances/card.ts';
+import { listsReplica, type MembershipVersion } from '../../../members/address-book.ts';
+import type { InstanceStatus } from '../../../members/instances/status.ts';
 import { type LogIndex, NO_NODE, type NodeId, type Term } from '../../../raft/types.ts';
 import type { DriverEvents } from '../../../replica/driver/driver-types.ts';
 import { type NodeReport, Replica, type ReplicaParts } from '../../../replica/replica.ts';
@@ -16,7 +16,7 @@ import { SharedLinks } from './shared-links.ts';
 
 export interface RouterHost {
   readonly events: DriverEvents;
-  card(): Card;
+  card(): InstanceStatus;
   leaderChanged(leader: NodeId, term: Term): void;
   pageChanged(): void;
   needsState(): void;
@@ -26,7 +26,7 @@ export class Router {
   readonly replica: Replica;
   readonly guestServer: GuestServer;
   readonly #host: RouterHost;
-  readonly #own: Pick<Card, 'id' | 'birth'>;
+  readonly #own: Pick<InstanceStatus, 'id' | 'birth'>;
   readonly #view: StateView;
   readonly #links: SharedLinks;
   readonly #guest: Guest;
@@ -80,8 +80,8 @@ export class Router {
   /** The index at which this replica was added; earlier entries are replayed history. 0 until that entry is applied. */
   get admission(): LogIndex {
     if (this.#admission !== 0) return this.#admission;
-    const page = this.replica.membership.page();
-    return lists(page, this.#own.id, this.#own.birth) ? page.index : 0;
+    const page = this.replica.membership.committedVersion();
+    return listsReplica(page, this.#own.id, this.#own.birth) ? page.index : 0;
   }
 
   /** Whether the replica's first snapshot has replaced the state that the instance had. */
@@ -117,12 +117,12 @@ export class Router {
   }
 
   /** The newest committed configuration. */
-  get page(): Page {
-    return this.#newerOf(this.replica.membership.page());
+  get page(): MembershipVersion {
+    return this.#newerOf(this.replica.membership.committedVersion());
   }
 
-  get newestPage(): Page {
-    return this.#newerOf(this.replica.membership.newestPage());
+  get newestPage(): MembershipVersion {
+    return this.#newerOf(this.replica.membership.newestVersion());
   }
 
   /** Guests count as learners: any of them may become one. */
@@ -150,7 +150,7 @@ export class Router {
   }
 
   /** While it catches up, a former guest knows a newer membership than its log has. */
-  #newerOf(own: Page): Page {
+  #newerOf(own: MembershipVersion): MembershipVersion {
     const heard = this.#guest.page;
     return heard !== null && heard.index > own.index ? heard : own;
   }

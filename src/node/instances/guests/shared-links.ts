@@ -1,8 +1,8 @@
 // The transport of an instance. It carries the replica's links and messages, and those between guests and voters.
 
 import type { Clock } from '../../../base/clock.ts';
-import { everybodyOn, type Page } from '../../../members/address-book.ts';
-import type { Card } from '../../../members/instances/card.ts';
+import { type MembershipVersion, membersAndGuests } from '../../../members/address-book.ts';
+import type { InstanceStatus } from '../../../members/instances/status.ts';
 import type { Message } from '../../../raft/messages.ts';
 import { isVoter } from '../../../raft/quorum.ts';
 import type { NodeId } from '../../../raft/types.ts';
@@ -24,9 +24,9 @@ import {
 
 export interface LinksOwner {
   readonly clock: Clock;
-  card(): Card;
+  card(): InstanceStatus;
   /** The newest committed configuration that the instance knows. */
-  page(): Page;
+  page(): MembershipVersion;
   hasState(): boolean;
   received(from: NodeId, guestMessage: GuestMessage, data: Uint8Array): void;
   connected(peer: NodeId): void;
@@ -130,7 +130,7 @@ export class SharedLinks implements GuardedTransport, GuestLinks {
   }
 
   #addressOf(peer: NodeId): string[] {
-    const known = everybodyOn(this.#owner.page()).get(peer);
+    const known = membersAndGuests(this.#owner.page()).get(peer);
     return known === undefined ? [] : [known.address];
   }
 

@@ -10,12 +10,12 @@ import type { DriverEvents, DriverLimits, ReplyCodec } from '../driver-types.ts'
 import { HalfAppliedError, machineError, storageError } from '../errors.ts';
 import type { AwaitedResults, Machine } from '../machine.ts';
 import type { ProposalTracker } from '../proposals.ts';
+import { ApplyBatch, resultOf, sessionError } from './apply-batch.ts';
 import { ApplyQueue } from './apply-queue.ts';
 import { BatchSize } from './batch-size.ts';
 import { ConfigHistory } from './config-history.ts';
-import { applyAgain, restoreMachine } from './rebuild.ts';
+import { replayEntries, restoreMachine } from './rebuild.ts';
 import { SESSION_PREFIX, SessionTable } from './sessions.ts';
-import { resultOf, Slice, sessionError } from './slice.ts';
 
 /** The part of the driver that the applier needs. */
 export interface ApplierHost {
@@ -26,7 +26,7 @@ export interface ApplierHost {
   /** The log entry at this index; undefined if it has been compacted. */
   entryAt(index: LogIndex): Entry | undefined;
   /** The snapshot from which the log continues; ORIGIN before the first snapshot. */
-  logBegins(): LogId;
+  logBase(): LogId;
   /** Schedules a turn, because run() has work again. */
   wake(): void;
   /**
@@ -38,31 +38,31 @@ export interface ApplierHost {
 }
 
 /** A batch that the state machine has started and not finished. */
-interface Underway {
+interface UnfinishedBatch {
   readonly entries: readonly Entry[];
-  readonly slice: Slice;
+  readonly slice: ApplyBatch;
 }
 
-/** The applier's current activity. Each phase begins and ends at `idle`; `resting` interrupts `midway`. */
+/** The applier's current activity. Each phase begins and ends at `idle`; `paused` interrupts `midBatch`. */
 type Phase =
   /** The applier takes the next batch from the queue. */
   | { readonly kind: 'idle' }
   /** The machine needs more turns for a batch. */
-  | { readonly kind: 'midway'; readonly batch: Underway }
+  | { readonly kind: 'midBatch'; readonly batch: UnfinishedBatch }
   /** The unfinished batch is paused until the machine's disk or thread has caught up. */
-  | { readonly kind: 'resting'; readonly batch: Underway }
+  | { readonly kind: 'paused'; readonly batch: UnfinishedBatch }
   /** Applying is paused between two batches while the machine flushes to disk. */
   | { readonly kind: 'flushing' }
   /** The state is being replaced, by a snapshot or by applying the log again. */
   | { readonly kind: 'restoring' };
 
 /** The condition of the machine's state. Only a completed `restoring` makes it `whole` again. */
-type Content = 'whole' | 'lost' | 'halfApplied';
+type StateCondition = 'whole' | 'lost' | 'halfApplied';
 
 const IDLE: Phase = { kind: 'idle' };
 /** A command that takes many turns is paused while more than this many bytes wait for the machine's disk. */
 const COMMAND_BACKLOG_BYTES_MAX = 64 * 1024 * 1024;
-const REST_MS = 5;
+const DISK_POLL_MS = 5;
 
 export class Applier {
   readonly #machine: Machine;
@@ -80,7 +80,7 @@ export class Applier {
   #probe: { readonly index: LogIndex; readonly from: number } | null = null;
   #lagMs = 0;
   #phase: Phase = IDLE;
-  #content: Content;
+  #condition: StateCondition;
   #whenSettled: ((isSettled: boolean) => void)[] = [];
   #stopped = false;
   readonly #awaited: AwaitedResults = {
@@ -117,7 +117,7 @@ export class Applier {
     this.#configs = new ConfigHistory(parts.state, parts.machine.applied.index);
     this.#marks = new Marks(parts.state);
     this.#marks.truncate(parts.machine.applied.index + 1);
-    this.#content =
+    this.#condition =
       parts.machine.applied.index < parts.state.snapshot.last.index ? 'lost' : 'whole';
   }
 
@@ -132,7 +132,7 @@ export class Applier {
 
   /** The time between the commit of a command and its application. */
   lagMs(now: number): number {
-    if (this.#queue.backlog === 0 && !this.isMidway) return 0;
+    if (this.#queue.backlog === 0 && !this.isMidBatch) return 0;
     return Math.max(this.#lagMs, this.#probe === null ? 0 : now - this.#probe.from);
   }
 
@@ -146,17 +146,17 @@ export class Applier {
 
   /** The machine's state is older than the start of the log, until a leader's snapshot arrives (docs/adr/0020). */
   get lacksState(): boolean {
-    return this.#content === 'lost';
+    return this.#condition === 'lost';
   }
 
   /** Whether the state is being rebuilt and has not reached its former index. No read may see it meanwhile. */
   get isRebuilding(): boolean {
-    return this.#content === 'halfApplied';
+    return this.#condition === 'halfApplied';
   }
 
   /** Whether the machine is in the middle of a batch. */
-  get isMidway(): boolean {
-    return this.#phase.kind === 'midway' || this.#phase.kind === 'resting';
+  get isMidBatch(): boolean {
+    return this.#phase.kind === 'midBatch' || this.#phase.kind === 'paused';
   }
 
   /**
@@ -165,7 +165,7 @@ export class Applier {
    */
   settled(): Promise<boolean> {
     return new Promise(resolve => {
-      if (!this.isMidway || this.#stopped) resolve(!this.isMidway);
+      if (!this.isMidBatch || this.#stopped) resolve(!this.isMidBatch);
       else this.#whenSettled.push(resolve);
     });
   }
@@ -198,9 +198,9 @@ export class Applier {
    */
   run(persistedReady: number): boolean {
     const phase = this.#phase;
-    if (this.#stopped || phase.kind === 'resting') return false;
-    if (phase.kind === 'midway') {
-      if (this.#beginsRest(phase.batch)) return false;
+    if (this.#stopped || phase.kind === 'paused') return false;
+    if (phase.kind === 'midBatch') {
+      if (this.#pauseIfBacklogged(phase.batch)) return false;
       if (!this.#resume(phase.batch)) return true;
     }
     if (this.#queue.isEmpty || this.#waitsForDisk()) return false;
@@ -246,16 +246,16 @@ export class Applier {
    * Pauses a batch until the machine's thread has answered or its disk has caught up. The disk's progress has no
    * event, so it is polled.
    */
-  #beginsRest(batch: Underway): boolean {
+  #pauseIfBacklogged(batch: UnfinishedBatch): boolean {
     const { backlogBytes = 0, working = null } = this.#machine;
     const isLong = backlogBytes > COMMAND_BACKLOG_BYTES_MAX;
     if (working === null && !isLong) return false;
-    this.#phase = { kind: 'resting', batch };
+    this.#phase = { kind: 'paused', batch };
     const goOn = () => {
-      this.#phase = { kind: 'midway', batch };
+      this.#phase = { kind: 'midBatch', batch };
       if (!this.#stopped) this.#host.wake();
     };
-    if (working === null) this.#clock.after(REST_MS, goOn);
+    if (working === null) this.#clock.after(DISK_POLL_MS, goOn);
     else void working.then(goOn);
     return true;
   }
@@ -268,19 +268,19 @@ export class Applier {
 
   /** Applies one batch. Returns false if the machine needs more turns for it. */
   #applyBatch(entries: readonly Entry[]): boolean {
-    const slice = new Slice(this.#sessions, this.#replies);
+    const slice = new ApplyBatch(this.#sessions, this.#replies);
     slice.admit(entries);
-    this.#tracker.beginTo(entries[entries.length - 1]!.index);
+    this.#tracker.applyingTo(entries[entries.length - 1]!.index);
     let results: readonly unknown[] | null;
     const from = this.#clock.now();
     try {
       results = this.#callMachine(slice.commands);
-      this.#batchSize.took(slice.commands.length, this.#clock.now() - from);
+      this.#batchSize.recordDuration(slice.commands.length, this.#clock.now() - from);
     } catch (error) {
       this.#rebuildAfter(error, entries);
       return true;
     }
-    if (results === null) this.#phase = { kind: 'midway', batch: { entries, slice } };
+    if (results === null) this.#phase = { kind: 'midBatch', batch: { entries, slice } };
     else this.#finishBatch(entries, slice, results);
     return results !== null;
   }
@@ -290,13 +290,13 @@ export class Applier {
     if (!(error instanceof HalfAppliedError)) throw error;
     this.#queue.putBack(entries);
     this.#phase = IDLE;
-    this.#content = 'halfApplied';
+    this.#condition = 'halfApplied';
     if (this.#skipToSnapshot()) return;
     this.#phase = { kind: 'restoring' };
-    this.#buildAnew(this.#machine.applied).then(
+    this.#rebuild(this.#machine.applied).then(
       () => {
         this.#phase = IDLE;
-        this.#content = 'whole';
+        this.#condition = 'whole';
         if (this.#stopped) return;
         this.#sessions.load(this.#machine.bookkeeping(SESSION_PREFIX));
         this.#host.rebuilt();
@@ -316,7 +316,7 @@ export class Applier {
     return true;
   }
 
-  async #buildAnew(last: LogId): Promise<void> {
+  async #rebuild(last: LogId): Promise<void> {
     const machine = this.#machine;
     const { sessionsMax } = this.#limits;
     const parts = { machine, clock: this.#clock, replies: this.#replies };
@@ -324,7 +324,7 @@ export class Applier {
     const again = { ...parts, sessionsMax, entryAt, isStopped: () => this.#stopped };
     let from = -1;
     do {
-      const base = this.#host.logBegins();
+      const base = this.#host.logBase();
       if (base.index === from || base.index > last.index) {
         const text = `the state can't be built anew: the log begins at index ${base.index}.`;
         throw new KontikiError('MACHINE_FAILED', 'unknown', text);
@@ -332,10 +332,10 @@ export class Applier {
       from = base.index;
       if (from > 0) await restoreMachine(machine, this.#store, this.metaAt(base), this.#clock);
       else await machine.reset!();
-    } while (!(await applyAgain(again, last)));
+    } while (!(await replayEntries(again, last)));
   }
 
-  #resume({ entries, slice }: Underway): boolean {
+  #resume({ entries, slice }: UnfinishedBatch): boolean {
     let results: readonly unknown[] | null;
     try {
       results = this.#callMachine(null);
@@ -349,7 +349,7 @@ export class Applier {
     return true;
   }
 
-  #finishBatch(entries: readonly Entry[], slice: Slice, results: readonly unknown[]): void {
+  #finishBatch(entries: readonly Entry[], slice: ApplyBatch, results: readonly unknown[]): void {
     const { commands } = slice;
     if (results.length !== commands.length) {
       const counts = `${results.length} results for ${commands.length} commands`;
@@ -361,7 +361,7 @@ export class Applier {
       this.#probe = null;
     }
     this.#commit({ term, index }, slice, results);
-    this.#noteConfigsAndMarks(entries);
+    this.#recordConfigsAndMarks(entries);
     if (commands.length > 0) this.#events.applied?.(commands, results);
     this.#answer(entries, slice, results);
     this.#tracker.appliedTo(index);
@@ -380,7 +380,7 @@ export class Applier {
   }
 
   /** Commits the commands and their session records to the state atomically. */
-  #commit(last: LogId, slice: Slice, results: readonly unknown[]): void {
+  #commit(last: LogId, slice: ApplyBatch, results: readonly unknown[]): void {
     try {
       this.#machine.commit(last, slice.settle(results));
     } catch (error) {
@@ -391,20 +391,20 @@ export class Applier {
   #settle(): void {
     const waiting = this.#whenSettled;
     this.#whenSettled = [];
-    for (const resolve of waiting) resolve(!this.isMidway);
+    for (const resolve of waiting) resolve(!this.isMidBatch);
   }
 
-  #noteConfigsAndMarks(entries: readonly Entry[]): void {
+  #recordConfigsAndMarks(entries: readonly Entry[]): void {
     for (let i = 0; i < entries.length; i++) {
       const entry = entries[i]!;
-      if (entry.kind === 'noop') this.#marks.note(entry);
+      if (entry.kind === 'noop') this.#marks.record(entry);
       if (entry.kind !== 'config' || entry.config === null) continue;
       this.#configs.add(entry.index, entry.config);
       this.#events.configApplied?.(entry);
     }
   }
 
-  #answer(entries: readonly Entry[], slice: Slice, results: readonly unknown[]): void {
+  #answer(entries: readonly Entry[], slice: ApplyBatch, results: readonly unknown[]): void {
     if (this.#tracker.count === 0) return;
     let next = 0;
     for (let i = 0; i < entries.length; i++) {
@@ -434,7 +434,7 @@ export class Applier {
     restored.then(loadSessions).then(
       () => {
         this.#phase = IDLE;
-        this.#content = 'whole';
+        this.#condition = 'whole';
         if (this.#stopped) return;
         const { last, config, configIndex } = meta;
         this.#probe = null;

@@ -4,7 +4,7 @@
 import type { DriverEvents, DriverLimits } from '../driver-types.ts';
 
 /** A batch that blocks the event loop for longer than this delays clients and peers noticeably. */
-const HELD_MS = 10;
+const BLOCKING_MS_MAX = 10;
 /** The first batch is small, because the cost of the commands is not known yet. */
 const FIRST_BATCH = 16;
 
@@ -21,15 +21,15 @@ export class BatchSize {
     this.max = Math.min(FIRST_BATCH, limits.applyEntriesMax);
   }
 
-  took(commands: number, ms: number): void {
+  recordDuration(commands: number, ms: number): void {
     if (commands === 0) return;
     const { applyEntriesMax, applySliceMs } = this.#limits;
-    if (ms <= HELD_MS) {
+    if (ms <= BLOCKING_MS_MAX) {
       this.max = Math.min(2 * this.max, applyEntriesMax);
       return;
     }
     this.max = Math.max(1, Math.floor((commands * applySliceMs) / ms));
-    if (ms > HELD_MS * commands) this.#warn(ms / commands);
+    if (ms > BLOCKING_MS_MAX * commands) this.#warn(ms / commands);
   }
 
   #warn(ms: number): void {

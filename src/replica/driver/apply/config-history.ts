@@ -7,11 +7,11 @@ import type {
   SnapshotMeta,
 } from '../../../raft/types.ts';
 
-type Placed = Pick<SnapshotMeta, 'config' | 'configIndex'>;
+type IndexedConfig = Pick<SnapshotMeta, 'config' | 'configIndex'>;
 
 export class ConfigHistory {
   /** Each configuration is in force from its index on; the oldest first, never empty. */
-  #configs: Placed[];
+  #configs: IndexedConfig[];
 
   /** Loads the recovered configurations up to the machine's applied index. */
   constructor({ snapshot, entries }: PersistentState, applied: LogIndex) {
@@ -31,7 +31,7 @@ export class ConfigHistory {
     this.#configs = [{ config, configIndex }];
   }
 
-  at(index: LogIndex): Placed {
+  at(index: LogIndex): IndexedConfig {
     return this.#configs.findLast(({ configIndex }) => configIndex <= index) ?? this.#configs[0]!;
   }
 

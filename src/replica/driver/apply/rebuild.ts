@@ -8,8 +8,8 @@ import type { Entry, LogId, LogIndex, SnapshotMeta } from '../../../raft/types.t
 import type { LogStore } from '../../../storage/log-store.ts';
 import type { ReplyCodec } from '../driver-types.ts';
 import type { Machine } from '../machine.ts';
+import { ApplyBatch } from './apply-batch.ts';
 import { SESSION_PREFIX, SessionTable } from './sessions.ts';
-import { Slice } from './slice.ts';
 
 const ENTRIES_AT_ONCE = 128;
 
@@ -26,7 +26,7 @@ export interface RebuildParts {
  * Applies the entries after the machine's state, up to `last`. False when the log was compacted meanwhile: the rebuild
  * has to begin again from the new snapshot.
  */
-export async function applyAgain(parts: RebuildParts, last: LogId): Promise<boolean> {
+export async function replayEntries(parts: RebuildParts, last: LogId): Promise<boolean> {
   const { machine, clock, replies } = parts;
   const sessions = new SessionTable(parts.sessionsMax);
   sessions.load(machine.bookkeeping(SESSION_PREFIX));
@@ -34,7 +34,7 @@ export async function applyAgain(parts: RebuildParts, last: LogId): Promise<bool
   while (machine.applied.index < last.index && !parts.isStopped()) {
     const entries = entriesAfter(parts, machine.applied.index, last.index);
     if (entries.length === 0) return false;
-    const slice = new Slice(sessions, replies);
+    const slice = new ApplyBatch(sessions, replies);
     slice.admit(entries);
     let results = machine.apply(slice.commands, EVERY_RESULT);
     while (results === null) {

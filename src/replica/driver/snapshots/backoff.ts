@@ -21,22 +21,22 @@ export class SnapshotBackoff {
     this.#events = events;
   }
 
-  get lasts(): boolean {
+  get isActive(): boolean {
     return this.#clock.now() < this.#until;
   }
 
-  noRoomFor(what: string): void {
+  diskFull(what: string): void {
     this.#begin('warn', `the disk has no room for ${what}. Free some space on it.`);
   }
 
   /** Starts a pause because the state can't be encoded. `reason` is a full sentence. */
-  noState(reason: string): void {
+  encodingFailed(reason: string): void {
     const next = 'The node goes on, and its log grows until it can make a snapshot.';
     this.#begin('error', `${reason} ${next}`);
   }
 
   /** Resets the backoff after a snapshot was written. */
-  over(): void {
+  reset(): void {
     this.#since = null;
   }
 

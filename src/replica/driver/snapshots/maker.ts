@@ -39,7 +39,7 @@ export class SnapshotMaker {
   readonly #events: DriverEvents;
   readonly #applier: Applier;
   readonly #host: MakerHost;
-  readonly #pause: SnapshotBackoff;
+  readonly #backoff: SnapshotBackoff;
   #lastIndex: LogIndex;
   /** The size of the log after its last compaction. */
   #compactedBytes = 0;
@@ -73,13 +73,13 @@ export class SnapshotMaker {
     this.#applier = parts.applier;
     this.#lastIndex = parts.lastIndex;
     this.#host = host;
-    this.#pause = new SnapshotBackoff(parts.clock, parts.events);
+    this.#backoff = new SnapshotBackoff(parts.clock, parts.events);
   }
 
   appliedTo(index: LogIndex): void {
     if (this.#taking || !this.#isDue(index)) return;
     if (this.#stopped || this.#applier.restoring) return;
-    if (!this.#pause.lasts && this.#machine.isReadyForSnapshot?.() === false) return;
+    if (!this.#backoff.isActive && this.#machine.isReadyForSnapshot?.() === false) return;
     this.#taking = true;
     this.#take().catch(error => this.#failed(error));
   }
@@ -103,7 +103,7 @@ export class SnapshotMaker {
   }
 
   /** Records that a follower found the snapshot at this index damaged, so that it is not sent again. */
-  distrust(index: LogIndex): void {
+  markDamaged(index: LogIndex): void {
     this.#damagedIndex = index;
   }
 
@@ -142,7 +142,7 @@ export class SnapshotMaker {
     await this.#removeOld();
     const meta = await this.#writeFile();
     if (meta === null || this.#stopped) return null;
-    if (this.#standsOnFile) await this.#compact(meta);
+    if (this.#logDependsOnFile) await this.#compact(meta);
     return meta;
   }
 
@@ -177,7 +177,7 @@ export class SnapshotMaker {
   }
 
   /** Whether the log depends on a snapshot file, as it does for an in-memory machine. */
-  get #standsOnFile(): boolean {
+  get #logDependsOnFile(): boolean {
     return this.#machine.durable.index === 0;
   }
 
@@ -188,9 +188,9 @@ export class SnapshotMaker {
     if (this.#host.compactedIndex() > this.#machine.applied.index) return;
     const newest = this.#store.newestSnapshot;
     // A received file may be newer than the one that the log depends on.
-    if (this.#standsOnFile && newest?.last.index !== this.#lastIndex) return;
-    if (this.#standsOnFile && this.#isOfOtherHistory(newest!)) return;
-    const stays = newest !== null && (this.#standsOnFile || this.#isWorthKeeping(newest));
+    if (this.#logDependsOnFile && newest?.last.index !== this.#lastIndex) return;
+    if (this.#logDependsOnFile && this.#isOfOtherHistory(newest!)) return;
+    const stays = newest !== null && (this.#logDependsOnFile || this.#isWorthKeeping(newest));
     await this.#store.removeSnapshotsExcept(stays ? newest.last : null);
   }
 
@@ -203,7 +203,7 @@ export class SnapshotMaker {
   }
 
   async #writeNewFile(): Promise<SnapshotMeta | null> {
-    while (this.#applier.isMidway) {
+    while (this.#applier.isMidBatch) {
       if (!(await this.#applier.settled())) throw new Error('stopped before a snapshot was made');
     }
     const { index } = this.#machine.applied;
@@ -211,19 +211,19 @@ export class SnapshotMaker {
     // Check this before snapshot() is called, which holds resources until its content is read.
     const isThere = newest?.last.index === index && !this.#isOfOtherHistory(newest);
     if (isThere && index !== this.#damagedIndex) return newest;
-    if (this.#applier.restoring || this.#pause.lasts) return null;
+    if (this.#applier.restoring || this.#backoff.isActive) return null;
     let meta: SnapshotMeta;
     try {
       const image = this.#machine.snapshot();
       meta = this.#applier.metaAt(image.last);
       await this.#writeImage(meta, image.content());
     } catch (error) {
-      if (isFull(error)) this.#pause.noRoomFor(`a snapshot of the state at index ${index}`);
-      else if (isUnkept(error)) this.#pause.noState(error.message);
+      if (isFull(error)) this.#backoff.diskFull(`a snapshot of the state at index ${index}`);
+      else if (isEncodingError(error)) this.#backoff.encodingFailed(error.message);
       else throw error;
       return null;
     }
-    this.#pause.over();
+    this.#backoff.reset();
     if (index === this.#damagedIndex) this.#damagedIndex = 0;
     return meta;
   }
@@ -248,7 +248,7 @@ export class SnapshotMaker {
     } catch (error) {
       const tidied = writer?.abort();
       // A failure that stops the node must do so at once (rule 5), without waiting for the file's removal.
-      if (isFull(error) || isUnkept(error)) await tidied;
+      if (isFull(error) || isEncodingError(error)) await tidied;
       else tidied?.catch(() => {});
       throw error;
     }
@@ -260,6 +260,6 @@ export class SnapshotMaker {
 }
 
 /** Whether the user's state machine could not encode its state. The disk is not at fault. */
-function isUnkept(error: unknown): error is KontikiError {
+function isEncodingError(error: unknown): error is KontikiError {
   return error instanceof KontikiError && error.code === 'INVALID_STATE';
 }

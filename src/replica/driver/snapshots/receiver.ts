@@ -34,7 +34,7 @@ export class SnapshotReceiver {
   readonly #store: LogStore;
   readonly #clock: Clock;
   readonly #host: ReceiverHost;
-  readonly #pause: SnapshotBackoff;
+  readonly #backoff: SnapshotBackoff;
   /** The core has one chunk in flight per transfer, so this stays short. */
   #queue: SnapshotWrite[] = [];
   #current: Current | null = null;
@@ -45,7 +45,7 @@ export class SnapshotReceiver {
     this.#store = store;
     this.#clock = clock;
     this.#host = host;
-    this.#pause = new SnapshotBackoff(clock, events);
+    this.#backoff = new SnapshotBackoff(clock, events);
   }
 
   get isReceiving(): boolean {
@@ -82,7 +82,7 @@ export class SnapshotReceiver {
     await left?.abort();
     for (let write = this.#queue.shift(); write !== undefined; write = this.#queue.shift()) {
       // The leader repeats a chunk that gets no answer.
-      if (this.#pause.lasts) continue;
+      if (this.#backoff.isActive) continue;
       const written = await this.#writeChunk(write).catch(error => this.#giveUp(write, error));
       if (this.#stopped) return;
       const { from, meta } = write;
@@ -100,7 +100,7 @@ export class SnapshotReceiver {
     if (done) {
       await writer.finish();
       this.#current = null;
-      this.#pause.over();
+      this.#backoff.reset();
     }
     return { next: offset + data.length, done, ok: true };
   }
@@ -112,7 +112,7 @@ export class SnapshotReceiver {
     const current = this.#current;
     this.#current = null;
     await current?.writer.abort();
-    if (!isDamaged) this.#pause.noRoomFor(`the leader's snapshot at index ${meta.last.index}`);
+    if (!isDamaged) this.#backoff.diskFull(`the leader's snapshot at index ${meta.last.index}`);
     return { next: 0, done: false, ok: !isDamaged };
   }
 

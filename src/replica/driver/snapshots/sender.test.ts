@@ -87,7 +87,7 @@ class Leader {
     const { store, clock } = this;
     const applier = {
       restoring: false,
-      isMidway: false,
+      isMidBatch: false,
       metaAt: ({ index }: LogId): SnapshotMeta => snapshotAt(index, 1),
       forgetBefore() {},
     };

@@ -55,7 +55,7 @@ export class SnapshotSender {
   }
 
   read(request: SnapshotRead): void {
-    if (request.afresh) this.#maker.distrust(request.meta?.last.index ?? 0);
+    if (request.afresh) this.#maker.markDamaged(request.meta?.last.index ?? 0);
     this.#requests.set(request.to, request);
     if (this.#serving) return;
     this.#serving = true;

@@ -6,29 +6,29 @@ import type { LogIndex } from '../../raft/types.ts';
 import type { RaftCore } from './driver-types.ts';
 
 /** A follower learns of a commit after this long to twice as long, plus the delay of the network. */
-const NEWS_MS = 2;
+const DELAY_MS = 2;
 
-export class CommitNews {
+export class CommitNotifier {
   readonly #core: RaftCore;
   readonly #clock: Clock;
   /** Called when the core may have something to send. */
-  readonly #told: () => void;
-  readonly #tell = () => this.#tellNow();
+  readonly #onSent: () => void;
+  readonly #onTimer = () => this.#sendCommit();
   #timer: Timer | null = null;
-  #untold: LogIndex = 0;
+  #unsentCommit: LogIndex = 0;
   #isStopped = false;
 
-  constructor(core: RaftCore, clock: Clock, told: () => void) {
+  constructor(core: RaftCore, clock: Clock, onSent: () => void) {
     this.#core = core;
     this.#clock = clock;
-    this.#told = told;
+    this.#onSent = onSent;
   }
 
   /** Starts the timer if a follower has not been sent the commit index. Called after each turn. */
   watch(): void {
     if (this.#timer !== null || this.#isStopped) return;
-    this.#untold = this.#core.untoldCommit;
-    if (this.#untold > 0) this.#timer = this.#clock.after(NEWS_MS, this.#tell);
+    this.#unsentCommit = this.#core.untoldCommit;
+    if (this.#unsentCommit > 0) this.#timer = this.#clock.after(DELAY_MS, this.#onTimer);
   }
 
   /** A node may fail in the middle of a turn. Its commit index is then never sent, so watch() would wait forever. */
@@ -37,10 +37,10 @@ export class CommitNews {
     this.#timer?.cancel();
   }
 
-  #tellNow(): void {
+  #sendCommit(): void {
     this.#timer = null;
-    this.#core.step({ kind: 'tellCommit', index: this.#untold });
+    this.#core.step({ kind: 'tellCommit', index: this.#unsentCommit });
     this.watch();
-    this.#told();
+    this.#onSent();
   }
 }

@@ -8,19 +8,19 @@ import type { KnownMember } from '../../wire/introduction.ts';
  * The voter set of a cluster that exists or may come to exist. A quorum is a majority of each half; a joint
  * configuration has two halves.
  */
-export interface Bond {
+export interface VoterSet {
   readonly cluster: number;
   readonly halves: readonly (readonly KnownMember[])[];
 }
 
 /** The log index of the state that an instance holds, and the highest fencing token that it knows. */
-export interface Copy {
+export interface StateCopy {
   readonly index: LogIndex;
   readonly token: number;
 }
 
 /** An instance's status, sent in every handshake. */
-export interface Card {
+export interface InstanceStatus {
   /** The name of the service. */
   readonly name: string;
   readonly id: NodeId;
@@ -37,7 +37,7 @@ export interface Card {
   readonly isLeaving: boolean;
   /** The promised cluster: the only one that this incarnation may take part in; 0 for none yet. */
   readonly pledge: number;
-  readonly bonds: readonly Bond[];
+  readonly bonds: readonly VoterSet[];
   /**
    * The addresses with which the instance would bootstrap. Empty if it knows of a cluster and proposes no bootstrap.
    */
@@ -47,56 +47,60 @@ export interface Card {
   /** Whether the instance holds or wants the replicated state. An instance that does neither may be a guest. */
   readonly state: 'held' | 'wanted' | 'unwanted';
   /** The state that the instance kept from an earlier cluster; zeros on a member. */
-  readonly copy: Copy;
+  readonly copy: StateCopy;
   /** The first index of its cluster, which is the time of bootstrap; 0 unless the instance hears from a leader. */
   readonly founded: LogIndex;
   /** Other clusters that the instance heard of before a majority confirmed its leader. */
   readonly outlives: readonly number[];
 }
 
-export const NO_COPY: Copy = { index: 0, token: 0 };
+export const NO_COPY: StateCopy = { index: 0, token: 0 };
 
-export function pledgedBond({ bonds, pledge }: Card): Bond | undefined {
+export function promisedVoterSet({ bonds, pledge }: InstanceStatus): VoterSet | undefined {
   return bonds.find(({ cluster }) => cluster === pledge);
 }
 
-export function votersOf(bond: Bond | undefined): KnownMember[] {
-  return bond?.halves.flat() ?? [];
+export function votersOf(voterSet: VoterSet | undefined): KnownMember[] {
+  return voterSet?.halves.flat() ?? [];
 }
 
 /** Returns null if the text is not a valid card. Fields added by later releases are ignored. */
-export function parseCard(text: string): Card | null {
+export function parseStatus(text: string): InstanceStatus | null {
   try {
-    const card = JSON.parse(text) as Card;
-    return isCard(card) ? card : null;
+    const status = JSON.parse(text) as InstanceStatus;
+    return isStatus(status) ? status : null;
   } catch {
     return null;
   }
 }
 
-function isCard(card: Card): boolean {
-  const { id, birth, serial, since, pledge, founded, copy, outlives, list, bonds } = card;
-  const needsBond = card.proposes || founded !== 0;
+function isStatus(status: InstanceStatus): boolean {
+  const { id, birth, serial, since, pledge, founded, copy, outlives, list, bonds } = status;
+  const needsVoterSet = status.proposes || founded !== 0;
   return (
-    [id, birth, serial, since, card.version, pledge, founded, copy.index, copy.token].every(
-      isWhole,
+    [id, birth, serial, since, status.version, pledge, founded, copy.index, copy.token].every(
+      isNonNegativeInteger,
     ) &&
-    [card.name, card.address, card.zone, card.state].every(isText) &&
-    outlives.every(isWhole) &&
-    list.every(isText) &&
-    bonds.every(bond => isWhole(bond.cluster) && bond.halves.every(half => half.every(isVoter))) &&
-    (!needsBond || votersOf(pledgedBond(card)).length > 0)
+    [status.name, status.address, status.zone, status.state].every(isString) &&
+    outlives.every(isNonNegativeInteger) &&
+    list.every(isString) &&
+    bonds.every(
+      voterSet =>
+        isNonNegativeInteger(voterSet.cluster) &&
+        voterSet.halves.every(half => half.every(isVoter)),
+    ) &&
+    (!needsVoterSet || votersOf(promisedVoterSet(status)).length > 0)
   );
 }
 
 function isVoter({ id, birth, address }: KnownMember): boolean {
-  return isWhole(id) && isWhole(birth) && isText(address);
+  return isNonNegativeInteger(id) && isNonNegativeInteger(birth) && isString(address);
 }
 
-function isWhole(value: number): boolean {
+function isNonNegativeInteger(value: number): boolean {
   return Number.isSafeInteger(value) && value >= 0;
 }
 
-function isText(value: unknown): boolean {
+function isString(value: unknown): boolean {
   return typeof value === 'string';
 }

@@ -3,20 +3,20 @@
 
 import { randomId } from '../base/clock.ts';
 import type { Introduction } from '../wire/introduction.ts';
-import { bookData, NOBODY } from './address-book.ts';
+import { EMPTY_CONFIG, encodeAddressBook } from './address-book.ts';
 import type { Admission } from './admission.ts';
 import { type Context, idsOf } from './context.ts';
-import { foundingFormats } from './formats.ts';
+import { bootstrapFormats } from './formats.ts';
 import { Member } from './member.ts';
 
-type Founding = Pick<Introduction, 'cluster' | 'members' | 'formats'>;
+type NewCluster = Pick<Introduction, 'cluster' | 'members' | 'formats'>;
 
 /** Joins the cluster of a member that lists this replica, by id and birth. */
-export function enter(node: Context, admission: Admission): Member | null {
+export function tryJoin(node: Context, admission: Admission): Member | null {
   const by = admission.members.find(member => node.isListedBy(member));
   if (by === undefined) return null;
   const member = new Member(node, by.cluster);
-  member.enter(by);
+  member.joinVia(by);
   // A cluster that has only its first entry may need this node's vote for its first leader.
   if (by.index === 1) writeFirstEntry(node, admission, by);
   member.dial();
@@ -24,30 +24,30 @@ export function enter(node: Context, admission: Admission): Member | null {
 }
 
 /** Bootstraps a cluster, if all initial members are empty and this node has the lowest id. */
-export function found(node: Context, admission: Admission): Member | null {
-  const others = admission.cofounders();
+export function tryBootstrap(node: Context, admission: Admission): Member | null {
+  const others = admission.bootstrapPeers();
   if (others === null) return null;
   const { id, birth, address, random } = node.settings;
   const members = [{ id, birth, address }, ...others];
   const cluster = randomId(random);
-  node.tell({ code: 'founds', members: idsOf(members) });
-  writeFirstEntry(node, admission, { cluster, members, formats: foundingFormats(others) });
+  node.notify({ code: 'bootstrapping', members: idsOf(members) });
+  writeFirstEntry(node, admission, { cluster, members, formats: bootstrapFormats(others) });
   const member = new Member(node, cluster, admission.tickMs);
   member.dial();
   // The probe carries this node's handshake, from which the other initial members learn of the cluster.
-  for (const peer of others) node.ask(peer);
+  for (const peer of others) node.probe(peer);
   return member;
 }
 
 /** Every initial member writes the same bytes. */
-function writeFirstEntry(node: Context, { firstSeen }: Admission, founding: Founding): void {
-  const { cluster, members, formats } = founding;
-  const residences = new Map(members.map(({ id, address, birth }) => [id, { address, birth }]));
-  const data = bookData({ cluster, members: residences, formats });
-  const config = { ...NOBODY, voters: [...residences.keys()].sort((a, b) => a - b) };
+function writeFirstEntry(node: Context, { firstSeen }: Admission, newCluster: NewCluster): void {
+  const { cluster, members, formats } = newCluster;
+  const records = new Map(members.map(({ id, address, birth }) => [id, { address, birth }]));
+  const data = encodeAddressBook({ cluster, members: records, formats });
+  const config = { ...EMPTY_CONFIG, voters: [...records.keys()].sort((a, b) => a - b) };
   if (firstSeen !== null && firstSeen.cluster !== cluster) {
-    node.tell({ code: 'clusterLost', members: idsOf(firstSeen.members) });
+    node.notify({ code: 'clusterLost', members: idsOf(firstSeen.members) });
   }
   node.book.append({ index: 1, config, data });
-  node.emit({ kind: 'found', config, data });
+  node.emit({ kind: 'bootstrap', config, data });
 }

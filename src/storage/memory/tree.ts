@@ -66,22 +66,22 @@ class View {
   }
 }
 
-export class MemoryNames {
-  #seen = new View();
+export class MemoryTree {
+  #visible = new View();
   #durable = new View();
   /** Changes of names that no sync has made durable, in order. */
   #pending: Pending[] = [];
 
   get files(): ReadonlyMap<Path, MemoryInode> {
-    return this.#seen.files;
+    return this.#visible.files;
   }
 
   get(path: Path): MemoryInode | undefined {
-    return this.#seen.files.get(path);
+    return this.#visible.files.get(path);
   }
 
   hasParent(path: Path): boolean {
-    return this.#seen.hasParent(path);
+    return this.#visible.hasParent(path);
   }
 
   create(path: Path): MemoryInode {
@@ -91,7 +91,7 @@ export class MemoryNames {
   }
 
   makeDir(path: Path): void {
-    if (path === '' || this.#seen.dirs.has(path)) return;
+    if (path === '' || this.#visible.dirs.has(path)) return;
     this.#change(parentOf(path), { kind: 'makeDir', path });
   }
 
@@ -100,12 +100,12 @@ export class MemoryNames {
   }
 
   removeTree(dir: Path): void {
-    for (const path of [...this.#seen.files.keys()]) {
+    for (const path of [...this.#visible.files.keys()]) {
       if (path.startsWith(`${dir}/`)) this.remove(path);
     }
-    const inside = [...this.#seen.dirs].filter(path => path.startsWith(`${dir}/`));
+    const inside = [...this.#visible.dirs].filter(path => path.startsWith(`${dir}/`));
     for (const path of [...inside.sort().reverse(), dir]) {
-      if (!this.#seen.dirs.has(path)) continue;
+      if (!this.#visible.dirs.has(path)) continue;
       this.#change(parentOf(path), { kind: 'removeDir', path });
     }
   }
@@ -116,7 +116,7 @@ export class MemoryNames {
 
   list(dir: Path): string[] {
     const names: string[] = [];
-    for (const path of [...this.#seen.files.keys(), ...this.#seen.dirs]) {
+    for (const path of [...this.#visible.files.keys(), ...this.#visible.dirs]) {
       if (path !== '' && parentOf(path) === dir) names.push(path.slice(path.lastIndexOf('/') + 1));
     }
     return names.sort();
@@ -156,25 +156,25 @@ export class MemoryNames {
       keptSome ||= some;
       toreSome ||= some && !all;
     }
-    this.#seen.files = new Map(this.#durable.files);
-    this.#seen.dirs = new Set(this.#durable.dirs);
+    this.#visible.files = new Map(this.#durable.files);
+    this.#visible.dirs = new Set(this.#durable.dirs);
     return { renamesLost, keptSome, toreSome };
   }
 
   detach(): void {
-    for (const file of this.#seen.files.values()) file.detach();
+    for (const file of this.#visible.files.values()) file.detach();
   }
 
   /** An independent copy of what is seen and of what is durable. */
-  clone(): MemoryNames {
-    const copy = new MemoryNames();
+  clone(): MemoryTree {
+    const copy = new MemoryTree();
     const files = new Map<MemoryInode, MemoryInode>();
     const of = (file: MemoryInode): MemoryInode => {
       const known = files.get(file) ?? file.clone();
       files.set(file, known);
       return known;
     };
-    copy.#seen = this.#seen.clone(of);
+    copy.#visible = this.#visible.clone(of);
     copy.#durable = this.#durable.clone(of);
     copy.#pending = this.#pending.map(({ dir, change }) => ({
       dir,
@@ -184,23 +184,23 @@ export class MemoryNames {
   }
 
   /** A copy of only the durable state: the result of a power loss that loses everything unsynced. */
-  cloneDurable(): MemoryNames {
-    const copy = new MemoryNames();
+  cloneDurable(): MemoryTree {
+    const copy = new MemoryTree();
     for (const [path, file] of this.#durable.files) {
       if (!this.#durable.hasParent(path)) continue;
       const clone = file.cloneDurable();
-      copy.#seen.files.set(path, clone);
+      copy.#visible.files.set(path, clone);
       copy.#durable.files.set(path, clone);
     }
-    copy.#seen.dirs = new Set(this.#durable.dirs);
+    copy.#visible.dirs = new Set(this.#durable.dirs);
     copy.#durable.dirs = new Set(this.#durable.dirs);
     return copy;
   }
 
   /** Restores all paths with this prefix from `image`: newer files disappear, and removed ones come back. */
-  putBack(image: MemoryNames, prefix: string): void {
+  putBack(image: MemoryTree, prefix: string): void {
     const { files, dirs } = image.cloneDurable().#durable;
-    for (const view of [this.#seen, this.#durable]) {
+    for (const view of [this.#visible, this.#durable]) {
       for (const path of [...view.files.keys()])
         if (path.startsWith(prefix)) view.files.delete(path);
       for (const [path, file] of files) if (path.startsWith(prefix)) view.files.set(path, file);
@@ -209,7 +209,7 @@ export class MemoryNames {
   }
 
   #change(dir: Path, change: NameChange): void {
-    this.#seen.apply(change);
+    this.#visible.apply(change);
     this.#pending.push({ dir, change });
   }
 }

@@ -4,36 +4,36 @@
 import type { NodeId } from '../raft/types.ts';
 import type { TransportEvents } from './transport.ts';
 
-type News = 'connected' | 'unreachable';
+type LinkChange = 'connected' | 'unreachable';
 
-export class Notices {
+export class LinkEventQueue {
   readonly #schedule: (run: () => void) => void;
   readonly #events: () => TransportEvents | null;
   /** The queued events in order. Two consecutive events of one peer always differ. */
-  #waiting: { readonly peer: NodeId; readonly news: News }[] = [];
+  #waiting: { readonly peer: NodeId; readonly change: LinkChange }[] = [];
   /** The last queued event of each peer. */
-  readonly #last = new Map<NodeId, News>();
-  readonly #tell = (): void => this.#tellAll();
+  readonly #last = new Map<NodeId, LinkChange>();
+  readonly #onScheduled = (): void => this.#deliverAll();
 
   constructor(schedule: (run: () => void) => void, events: () => TransportEvents | null) {
     this.#schedule = schedule;
     this.#events = events;
   }
 
-  add(news: News, peer: NodeId): void {
-    if (this.#last.get(peer) === news) return;
-    this.#last.set(peer, news);
-    this.#waiting.push({ peer, news });
-    if (this.#waiting.length === 1) this.#schedule(this.#tell);
+  add(change: LinkChange, peer: NodeId): void {
+    if (this.#last.get(peer) === change) return;
+    this.#last.set(peer, change);
+    this.#waiting.push({ peer, change });
+    if (this.#waiting.length === 1) this.#schedule(this.#onScheduled);
   }
 
-  #tellAll(): void {
+  #deliverAll(): void {
     const waiting = this.#waiting;
     this.#waiting = [];
     this.#last.clear();
-    for (const { peer, news } of waiting) {
+    for (const { peer, change } of waiting) {
       const events = this.#events();
-      if (news === 'connected') events?.connected?.(peer);
+      if (change === 'connected') events?.connected?.(peer);
       else events?.unreachable(peer);
     }
   }

@@ -7,9 +7,9 @@ import type { Term } from '../../raft/types.ts';
 /** More than a node misses in ten days with an election every second. */
 const TERM_JUMP_MAX = 1_000_000;
 
-export class FarTerms {
+export class TermJumpFilter {
   readonly #log: (text: string) => void;
-  #hasTold = false;
+  #hasLogged = false;
 
   /** @param log is called for the first ignored message. */
   constructor(log: (text: string) => void) {
@@ -17,11 +17,11 @@ export class FarTerms {
   }
 
   /** Whether the message's term is too far ahead. A new node, at term 0, accepts any term. */
-  has({ term, from }: Message, currentTerm: Term): boolean {
+  rejects({ term, from }: Message, currentTerm: Term): boolean {
     if (term <= currentTerm + TERM_JUMP_MAX || currentTerm === 0) return false;
     const text = `a message in the name of node ${from} has term ${term}, and this node ${currentTerm}`;
-    if (!this.#hasTold) this.#log(`${text}: it is not believed.`);
-    this.#hasTold = true;
+    if (!this.#hasLogged) this.#log(`${text}: it is not believed.`);
+    this.#hasLogged = true;
     return true;
   }
 }

@@ -1,22 +1,22 @@
 // Logs why a node waits: after five seconds, then at growing intervals. report() gives the reason at any time.
 
 import type { Context } from './context.ts';
-import type { Wait } from './notices.ts';
+import type { WaitReason } from './notices.ts';
 
 const FIRST_MS = 5000;
 const PAUSE_MS_MAX = 600_000;
 
-export class Reminder {
+export class WaitLogger {
   #pauseFrom: number | null = null;
   #pauseMs = FIRST_MS;
 
-  consider(node: Context, wait: Wait | null): void {
+  update(node: Context, wait: WaitReason | null): void {
     const { now } = node.facts;
     this.#pauseFrom ??= now;
     if (wait === null) this.#pauseMs = FIRST_MS;
     if (wait === null || now - this.#pauseFrom < this.#pauseMs) return;
     this.#pauseFrom = now;
     this.#pauseMs = Math.min(2 * this.#pauseMs, PAUSE_MS_MAX);
-    node.tell({ code: 'waits', wait });
+    node.notify({ code: 'waiting', wait });
   }
 }

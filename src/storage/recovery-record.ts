@@ -4,7 +4,7 @@
 
 import type { Disk } from './disk.ts';
 import { checksum } from './identity.ts';
-import { type Heir, StorageError } from './log-store.ts';
+import { type RecoveryRecord, StorageError } from './log-store.ts';
 import { writeNote } from './notes.ts';
 
 const FILE = 'followed';
@@ -13,7 +13,10 @@ const FORMAT =
   /^cluster (\d{1,16})\nfollowed by (\d{1,16}) from (\d{1,16})\nchecksum ([0-9a-f]{8})\n$/;
 
 /** Reads the record; null if there is none. `names` lists the data directory. */
-export async function readHeir(disk: Disk, names: readonly string[]): Promise<Heir | null> {
+export async function readRecoveryRecord(
+  disk: Disk,
+  names: readonly string[],
+): Promise<RecoveryRecord | null> {
   if (!names.includes(FILE)) return null;
   const file = await disk.open(FILE, 'never');
   const text = new TextDecoder().decode(await file.read(0, FILE_BYTES_MAX));
@@ -30,8 +33,11 @@ export async function readHeir(disk: Disk, names: readonly string[]): Promise<He
 }
 
 /** Durably replaces the record; null removes it. */
-export async function writeHeir(disk: Disk, heir: Heir | null): Promise<void> {
-  if (heir === null) return writeNote(disk, FILE, null);
-  const lines = `cluster ${heir.of}\nfollowed by ${heir.birth} from ${heir.index}\n`;
+export async function writeRecoveryRecord(
+  disk: Disk,
+  record: RecoveryRecord | null,
+): Promise<void> {
+  if (record === null) return writeNote(disk, FILE, null);
+  const lines = `cluster ${record.of}\nfollowed by ${record.birth} from ${record.index}\n`;
   return writeNote(disk, FILE, `${lines}checksum ${checksum(lines)}\n`);
 }

@@ -5,20 +5,20 @@ import { KontikiError } from '../../../base/errors.ts';
 import { markOf } from '../../../raft/marks.ts';
 import type { Entry, LogIndex } from '../../../raft/types.ts';
 import type { ReplyCodec } from '../driver-types.ts';
-import type { NameChanges } from '../machine.ts';
+import type { BookkeepingChanges } from '../machine.ts';
 import type { Refusal, SessionTable, Slot } from './sessions.ts';
 import { STATE_MARK, stateMarkData } from './state-mark.ts';
 
 /** Holds the data of the newest configuration entry that has any: the addresses of the nodes. */
 export const CONFIG_DATA = 'config';
 
-export class Slice {
+export class ApplyBatch {
   readonly #sessions: SessionTable;
   readonly #replies: ReplyCodec | null;
   /** The session table's decision on each session command. Null if the batch has none, which is the hot path. */
   verdicts: Map<LogIndex, Slot | Refusal> | null = null;
   commands: readonly Entry[] = [];
-  #names: Map<string, Uint8Array | null> | null = null;
+  #bookkeeping: Map<string, Uint8Array | null> | null = null;
   #sessionsTouched = false;
 
   constructor(sessions: SessionTable, replies: ReplyCodec | null) {
@@ -42,9 +42,9 @@ export class Slice {
         this.#sessionsTouched = true;
         this.#sessions.close(entry.session);
       } else if (entry.kind === 'config' && entry.data.length > 0) {
-        this.#names ??= new Map();
-        this.#names.set(CONFIG_DATA, entry.data);
-      } else this.#noteMark(entry);
+        this.#bookkeeping ??= new Map();
+        this.#bookkeeping.set(CONFIG_DATA, entry.data);
+      } else this.#recordMark(entry);
     }
     this.commands = commands;
   }
@@ -58,20 +58,20 @@ export class Slice {
   }
 
   /** Stores the replies of session commands, and returns the bookkeeping changes to commit with the batch. */
-  settle(results: readonly unknown[]): NameChanges {
+  settle(results: readonly unknown[]): BookkeepingChanges {
     if (this.#sessionsTouched) {
       if (this.verdicts !== null) this.#keepReplies(results, this.verdicts);
-      this.#names ??= new Map();
-      this.#sessions.takeChanges(this.#names);
+      this.#bookkeeping ??= new Map();
+      this.#sessions.takeChanges(this.#bookkeeping);
     }
-    return this.#names ?? NO_NAMES;
+    return this.#bookkeeping ?? NO_CHANGES;
   }
 
-  #noteMark(entry: Entry): void {
+  #recordMark(entry: Entry): void {
     const mark = markOf(entry);
     if (mark === null) return;
-    this.#names ??= new Map();
-    this.#names.set(STATE_MARK, stateMarkData(mark));
+    this.#bookkeeping ??= new Map();
+    this.#bookkeeping.set(STATE_MARK, stateMarkData(mark));
   }
 
   #admitToSession(entry: Entry): boolean {
@@ -96,7 +96,7 @@ export class Slice {
   }
 }
 
-const NO_NAMES: NameChanges = new Map();
+const NO_CHANGES: BookkeepingChanges = new Map();
 
 /** Whether all entries are commands without a session. The machine then gets the core's array without a copy. */
 function isPlain(entries: readonly Entry[]): boolean {

@@ -13,8 +13,8 @@ export type SystemLookup = (
 ) => void;
 
 /** A cached address is used if the lookup takes longer than this. */
-const PATIENCE_MS = 1000;
-const REST_MS_MAX = 30_000;
+const SLOW_LOOKUP_MS = 1000;
+const PAUSE_MS_MAX = 30_000;
 /** Both loopback addresses, whatever the hosts file says: a local server may listen in only one family. */
 const LOCALHOST: readonly LookupAddress[] = [
   { address: '127.0.0.1', family: 4 },
@@ -27,16 +27,16 @@ interface Name {
   /** The addresses that the last answer gave. */
   addresses: readonly LookupAddress[] | null;
   error: Error | null;
-  isAsked: boolean;
+  isInFlight: boolean;
   isSlow: boolean;
-  restsUntil: number;
+  pausedUntil: number;
   waiting: Answer[];
 }
 
-export class Names {
+export class CachingResolver {
   readonly #system: SystemLookup;
   readonly #names = new Map<string, Name>();
-  #isSlowOneAsked = false;
+  #isSlowLookupInFlight = false;
 
   constructor(system: SystemLookup = dns.lookup) {
     this.#system = system;
@@ -65,35 +65,35 @@ export class Names {
     };
     const timer = setTimeout(() => {
       if (name.addresses !== null) once(null, name.addresses);
-    }, PATIENCE_MS).unref();
+    }, SLOW_LOOKUP_MS).unref();
     name.waiting.push(once);
-    if (name.isAsked) return;
-    const mustWait = name.isSlow && this.#isSlowOneAsked;
-    if (mustWait || performance.now() < name.restsUntil) queueMicrotask(() => tell(name));
-    else this.#ask(hostname, name);
+    if (name.isInFlight) return;
+    const mustWait = name.isSlow && this.#isSlowLookupInFlight;
+    if (mustWait || performance.now() < name.pausedUntil) queueMicrotask(() => answerWaiters(name));
+    else this.#lookUp(hostname, name);
   }
 
-  #ask(hostname: string, name: Name): void {
+  #lookUp(hostname: string, name: Name): void {
     const from = performance.now();
     const { isSlow } = name;
-    name.isAsked = true;
-    if (isSlow) this.#isSlowOneAsked = true;
+    name.isInFlight = true;
+    if (isSlow) this.#isSlowLookupInFlight = true;
     this.#system(hostname, { all: true }, (error, addresses) => {
       const now = performance.now();
-      name.isAsked = false;
-      if (isSlow) this.#isSlowOneAsked = false;
-      name.isSlow = now - from >= PATIENCE_MS;
-      name.restsUntil = name.isSlow ? now + Math.min(now - from, REST_MS_MAX) : 0;
+      name.isInFlight = false;
+      if (isSlow) this.#isSlowLookupInFlight = false;
+      name.isSlow = now - from >= SLOW_LOOKUP_MS;
+      name.pausedUntil = name.isSlow ? now + Math.min(now - from, PAUSE_MS_MAX) : 0;
       name.error = error;
       if (error === null) name.addresses = addresses;
-      tell(name);
+      answerWaiters(name);
     });
   }
 
   #nameOf(hostname: string): Name {
     let name = this.#names.get(hostname);
     if (name === undefined) {
-      const rest = { isAsked: false, isSlow: false, restsUntil: 0, waiting: [] };
+      const rest = { isInFlight: false, isSlow: false, pausedUntil: 0, waiting: [] };
       name = { addresses: null, error: null, ...rest };
       this.#names.set(hostname, name);
     }
@@ -101,7 +101,7 @@ export class Names {
   }
 }
 
-function tell(name: Name): void {
+function answerWaiters(name: Name): void {
   const { waiting, addresses, error } = name;
   name.waiting = [];
   for (const answer of waiting) answer(addresses === null ? error : null, addresses ?? []);

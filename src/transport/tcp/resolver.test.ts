@@ -1,14 +1,16 @@
 import assert from 'node:assert/strict';
 import type { LookupAddress } from 'node:dns';
 import { afterEach, beforeEach, describe, test, vi } from 'vitest';
-import { Names } from './names.ts';
+import { CachingResolver } from './resolver.ts';
 
 type Answer = (error: Error | null, addresses: LookupAddress[]) => void;
 
 /** A name server that answers when the test says so. */
 class Server {
   readonly asked: { readonly name: string; readonly answer: Answer }[] = [];
-  readonly names = new Names((name, _options, answer) => this.asked.push({ name, answer }));
+  readonly names = new CachingResolver((name, _options, answer) =>
+    this.asked.push({ name, answer }),
+  );
 
   find(name: string): Promise<string[]> {
     return new Promise((resolve, reject) => {

@@ -8,59 +8,59 @@
 
 import { majority } from '../../raft/quorum.ts';
 import type { KnownMember } from '../../wire/introduction.ts';
-import { type Bond, votersOf } from './card.ts';
 import type { Effect, InstanceSettings, RestartReason } from './io.ts';
-import { Others } from './others.ts';
+import { PeerTable } from './peer-table.ts';
+import { type VoterSet, votersOf } from './status.ts';
 
-export class Self {
+export class LocalInstance {
   readonly settings: InstanceSettings;
-  readonly others: Others;
+  readonly peers: PeerTable;
   readonly effects: Effect[] = [];
-  readonly bonds = new Map<number, Bond>();
+  readonly voterSets = new Map<number, VoterSet>();
   birth = 1;
-  pledge = 0;
+  promisedCluster = 0;
   isLeaving = false;
   /** Time since the pledge, or since the last sign of a leader of the pledged cluster. */
-  unledMs = 0;
+  leaderlessMs = 0;
 
   constructor(settings: InstanceSettings) {
     this.settings = settings;
-    this.others = new Others(settings);
+    this.peers = new PeerTable(settings);
   }
 
-  get isOutOfPatience(): boolean {
-    return this.unledMs >= this.settings.patienceMs;
+  get isLeaderOverdue(): boolean {
+    return this.leaderlessMs >= this.settings.leaderWaitMs;
   }
 
-  get boundVoters(): KnownMember[] {
-    return [...this.bonds.values()].flatMap(votersOf);
+  get knownVoters(): KnownMember[] {
+    return [...this.voterSets.values()].flatMap(votersOf);
   }
 
   emit(effect: Effect): void {
     this.effects.push(effect);
   }
 
-  pledgeTo(bond: Bond): void {
-    this.pledge = bond.cluster;
-    this.unledMs = 0;
-    this.bonds.set(bond.cluster, bond);
+  promise(voterSet: VoterSet): void {
+    this.promisedCluster = voterSet.cluster;
+    this.leaderlessMs = 0;
+    this.voterSets.set(voterSet.cluster, voterSet);
   }
 
   /** Only for a bootstrap that its proposer has cancelled, so that no log lists this incarnation. */
-  takePledgeBack(): void {
-    this.bonds.delete(this.pledge);
-    this.pledge = 0;
+  withdrawPromise(): void {
+    this.voterSets.delete(this.promisedCluster);
+    this.promisedCluster = 0;
   }
 
   /** Starts a new incarnation. The bonds are kept: the other voters may continue without this one. */
   restart(reason: RestartReason): void {
     this.birth += 1;
-    this.pledge = 0;
-    this.others.dropQuestions();
+    this.promisedCluster = 0;
+    this.peers.forgetProbes();
     this.emit({ kind: 'restart', reason });
   }
 
-  isLost({ halves }: Bond): boolean {
+  isLost({ halves }: VoterSet): boolean {
     const left = (half: readonly KnownMember[]) => half.filter(voter => !this.isGone(voter));
     return halves.some(half => left(half).length < majority(half.length));
   }
@@ -68,12 +68,12 @@ export class Self {
   /** A silent voter that is still listed may only be partitioned, so it does not count as gone. */
   isGone(voter: KnownMember): boolean {
     const { address, lostAfterMs } = this.settings;
-    if (voter.address === address) return !this.is(voter);
-    if (this.others.isSucceeded(voter)) return true;
-    return this.unledMs >= lostAfterMs && this.others.isMissing(voter.address);
+    if (voter.address === address) return !this.isSelf(voter);
+    if (this.peers.isSuperseded(voter)) return true;
+    return this.leaderlessMs >= lostAfterMs && this.peers.isMissing(voter.address);
   }
 
-  is({ id, birth }: KnownMember): boolean {
+  isSelf({ id, birth }: KnownMember): boolean {
     return id === this.settings.id && birth === this.birth;
   }
 }

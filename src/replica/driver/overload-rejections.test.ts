@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import type { Clock } from '../../base/clock.ts';
 import { refusalError } from './errors.ts';
-import { Refusals } from './refusals.ts';
+import { OverloadRejections } from './overload-rejections.ts';
 
 test('a flood of refused calls fails over several turns, each call once', () => {
   const turns: (() => void)[] = [];
-  const refusals = new Refusals({ endOfTurn: run => void turns.push(run) } as Clock);
+  const refusals = new OverloadRejections({ endOfTurn: run => void turns.push(run) } as Clock);
   let failed = 0;
   const sink = { failed: () => void failed++ };
   for (let i = 0; i < 10_000; i++) refusals.add(sink, () => refusalError('overloaded'));

@@ -4,38 +4,38 @@
 
 import { NO_NODE } from '../raft/types.ts';
 import type { Context } from './context.ts';
-import { Poll } from './poll.ts';
+import { MembershipPoll } from './poll.ts';
 
-const ASK_EVERY_MS = 1000;
+const POLL_EVERY_MS = 1000;
 
-export class LeftOut {
+export class ExclusionCheck {
   /** Whether, according to the last answers, the cluster works without this replica. */
-  isSo = false;
-  readonly poll: Poll;
+  isExcluded = false;
+  readonly poll: MembershipPoll;
   readonly #node: Context;
-  #askAt: number;
+  #nextPollAt: number;
 
   constructor(node: Context) {
     this.#node = node;
-    this.poll = new Poll(node);
-    this.#askAt = node.facts.now + ASK_EVERY_MS;
+    this.poll = new MembershipPoll(node);
+    this.#nextPollAt = node.facts.now + POLL_EVERY_MS;
   }
 
   tick(): void {
     const { leader, now } = this.#node.facts;
     if (leader !== NO_NODE) return this.#sawLeader();
     const answer = this.poll.newest;
-    if (answer !== null) this.isSo = !this.#node.isListedBy(answer);
-    if (now < this.#askAt) return;
+    if (answer !== null) this.isExcluded = !this.#node.isListedBy(answer);
+    if (now < this.#nextPollAt) return;
     // A cluster that has lost its leader may drop the removal, and need this node's vote.
-    if (answer === null) this.isSo = false;
-    this.#askAt = now + ASK_EVERY_MS;
-    this.poll.ask();
+    if (answer === null) this.isExcluded = false;
+    this.#nextPollAt = now + POLL_EVERY_MS;
+    this.poll.start();
   }
 
   #sawLeader(): void {
-    this.isSo = false;
+    this.isExcluded = false;
     this.poll.newest = null;
-    this.#askAt = this.#node.facts.now + ASK_EVERY_MS;
+    this.#nextPollAt = this.#node.facts.now + POLL_EVERY_MS;
   }
 }

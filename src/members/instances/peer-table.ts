@@ -1,27 +1,27 @@
 // An instance's view of the other instances: the last discovery list, and the last status received from each address.
 
 import type { KnownMember } from '../../wire/introduction.ts';
-import type { Card } from './card.ts';
 import type { InstanceSettings } from './io.ts';
+import type { InstanceStatus } from './status.ts';
 
-const ASK_MS = 1000;
+const PROBE_EVERY_MS = 1000;
 /** An instance that is probed every second and has not answered for this long may be gone. */
 const FRESH_MS = 3000;
 
 class Contact {
-  card: Card | null = null;
+  status: InstanceStatus | null = null;
   problem: string | null = null;
   silentMs = 0;
   /** For how long the address has been both silent and off the list. */
   missingMs = 0;
   leavingMs = 0;
-  unaskedMs = Number.POSITIVE_INFINITY;
-  isAsked = false;
+  sinceProbeMs = Number.POSITIVE_INFINITY;
+  isProbing = false;
   /** The `serial` of the local status that was sent with the last probe. */
-  told = 0;
+  sentSerial = 0;
 }
 
-export class Others {
+export class PeerTable {
   readonly #own: InstanceSettings;
   readonly #contacts = new Map<string, Contact>();
   #listed = new Set<string>();
@@ -38,23 +38,23 @@ export class Others {
   /** The listed addresses, except those at which another service answers. */
   get list(): string[] {
     const { name } = this.#own;
-    return this.listed.filter(address => (this.at(address)?.name ?? name) === name);
+    return this.listed.filter(address => (this.statusAt(address)?.name ?? name) === name);
   }
 
   /** The recently received statuses of this service's instances. */
-  get cards(): Card[] {
-    const all = [...this.#contacts.keys()].flatMap(address => this.at(address) ?? []);
+  get statuses(): InstanceStatus[] {
+    const all = [...this.#contacts.keys()].flatMap(address => this.statusAt(address) ?? []);
     return all.filter(({ name }) => name === this.#own.name);
   }
 
   /** The status of the instance at this address; null unless it was received recently. */
-  at(address: string): Card | null {
+  statusAt(address: string): InstanceStatus | null {
     const contact = this.#contacts.get(address);
-    return contact !== undefined && contact.silentMs < FRESH_MS ? contact.card : null;
+    return contact !== undefined && contact.silentMs < FRESH_MS ? contact.status : null;
   }
 
-  lastAt(address: string): Card | null {
-    return this.#contacts.get(address)?.card ?? null;
+  lastStatusAt(address: string): InstanceStatus | null {
+    return this.#contacts.get(address)?.status ?? null;
   }
 
   leavingMs(address: string): number {
@@ -75,9 +75,9 @@ export class Others {
   }
 
   /** Whether the replica was superseded: its instance has a later incarnation, or another instance has its address. */
-  isSucceeded({ id, birth, address }: KnownMember): boolean {
-    const last = this.lastAt(address);
-    return last?.id === id ? last.birth > birth : this.at(address) !== null;
+  isSuperseded({ id, birth, address }: KnownMember): boolean {
+    const last = this.lastStatusAt(address);
+    return last?.id === id ? last.birth > birth : this.statusAt(address) !== null;
   }
 
   /** Returns whether the list changed. */
@@ -89,38 +89,48 @@ export class Others {
   }
 
   /** Records a status. Returns whether it is newer than the known one. */
-  heard(card: Card): boolean {
-    if (card.address === this.#own.address) return false;
-    const contact = this.#contact(card.address);
-    const known = contact.card?.id === card.id ? contact.card.serial : -1;
-    if (card.serial < known) return false;
-    Object.assign(contact, { card, silentMs: 0, missingMs: 0 });
-    return card.serial > known;
+  recordStatus(status: InstanceStatus): boolean {
+    if (status.address === this.#own.address) return false;
+    const contact = this.#contact(status.address);
+    const known = contact.status?.id === status.id ? contact.status.serial : -1;
+    if (status.serial < known) return false;
+    contact.status = status;
+    contact.silentMs = 0;
+    contact.missingMs = 0;
+    return status.serial > known;
   }
 
   /** Returns whether to probe now: once a second, sooner if the local status changed, and one probe at a time. */
-  beginQuestion(address: string, serial: number): boolean {
+  tryStartProbe(address: string, serial: number): boolean {
     const contact = this.#contact(address);
-    if (contact.isAsked || (contact.told === serial && contact.unaskedMs < ASK_MS)) return false;
-    Object.assign(contact, { isAsked: true, unaskedMs: 0, told: serial });
+    if (
+      contact.isProbing ||
+      (contact.sentSerial === serial && contact.sinceProbeMs < PROBE_EVERY_MS)
+    )
+      return false;
+    contact.isProbing = true;
+    contact.sinceProbeMs = 0;
+    contact.sentSerial = serial;
     return true;
   }
 
-  answered(address: string, problem: string | null): void {
-    Object.assign(this.#contact(address), { isAsked: false, problem });
+  probeEnded(address: string, problem: string | null): void {
+    const contact = this.#contact(address);
+    contact.isProbing = false;
+    contact.problem = problem;
   }
 
   /** Forgets the probes in flight, which a closed transport never answers. */
-  dropQuestions(): void {
-    for (const contact of this.#contacts.values()) contact.isAsked = false;
+  forgetProbes(): void {
+    for (const contact of this.#contacts.values()) contact.isProbing = false;
   }
 
   /** Advances the timers of all contacts by `ms`, and forgets long-silent ones except those in `needed`. */
-  pass(ms: number, needed: ReadonlySet<string>): void {
+  advanceTime(ms: number, needed: ReadonlySet<string>): void {
     for (const [address, contact] of this.#contacts) {
       contact.silentMs += ms;
-      contact.unaskedMs += ms;
-      contact.leavingMs = contact.card?.isLeaving ? contact.leavingMs + ms : 0;
+      contact.sinceProbeMs += ms;
+      contact.leavingMs = contact.status?.isLeaving ? contact.leavingMs + ms : 0;
       if (this.isUnlisted(address)) contact.missingMs += ms;
       const isKept = needed.has(address) || this.#listed.has(address);
       if (!isKept && contact.silentMs > this.#own.lostAfterMs) this.#contacts.delete(address);

@@ -9,9 +9,9 @@ interface Sink {
 }
 
 /** Limits the work per turn: creating the error for a call takes some microseconds. */
-const CALLS_A_TURN_MAX = 4096;
+const CALLS_PER_TURN_MAX = 4096;
 
-export class Refusals {
+export class OverloadRejections {
   readonly #clock: Clock;
   readonly #refused: Sink[] = [];
 
@@ -26,7 +26,7 @@ export class Refusals {
 
   #failAfterTurn(error: KontikiError): void {
     this.#clock.endOfTurn(() => {
-      const refused = this.#refused.splice(0, CALLS_A_TURN_MAX);
+      const refused = this.#refused.splice(0, CALLS_PER_TURN_MAX);
       if (this.#refused.length > 0) this.#failAfterTurn(error);
       for (const one of refused) one.failed(error);
     });

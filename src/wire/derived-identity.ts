@@ -4,12 +4,12 @@
 import { crc32c } from './crc32c.ts';
 
 /** The derived identity of a cluster that was bootstrapped without one. */
-export function givenCluster(clusterId: number): number {
+export function derivedCluster(clusterId: number): number {
   return numberOf(`cluster ${clusterId}`);
 }
 
 /** The derived replica id of a data directory that records none. */
-export function givenBirth(clusterId: number, nodeId: number): number {
+export function derivedBirth(clusterId: number, nodeId: number): number {
   return numberOf(`node ${nodeId} of cluster ${clusterId}`);
 }
 

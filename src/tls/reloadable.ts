@@ -8,9 +8,9 @@ export class TlsFileError extends Error {
 }
 
 /** Reading four small files takes about 0.1 ms, too much to repeat for each of a thousand connections. */
-const READ_AGAIN_MS = 1000;
+const RELOAD_EVERY_MS = 1000;
 
-export class Reread<T> {
+export class Reloadable<T> {
   readonly #files: readonly (string | undefined)[];
   readonly #make: (content: readonly Buffer[]) => T;
   readonly #log: (problem: string) => void;
@@ -42,10 +42,10 @@ export class Reread<T> {
   /** The current value. The files are checked for changes at most once a second. */
   get current(): T {
     const now = performance.now();
-    if (now - this.#readAtMs < READ_AGAIN_MS) return this.#value;
+    if (now - this.#readAtMs < RELOAD_EVERY_MS) return this.#value;
     this.#readAtMs = now;
     try {
-      this.#readAgain();
+      this.#reload();
       this.#problem = '';
     } catch (error) {
       const { message } = error as Error;
@@ -55,7 +55,7 @@ export class Reread<T> {
     return this.#value;
   }
 
-  #readAgain(): void {
+  #reload(): void {
     const content = this.#files.map(contentOf);
     const isSame = content.every((bytes, i) => bytes.equals(this.#content[i]!));
     if (isSame && !this.#isStale(this.#value)) return;

@@ -5,11 +5,11 @@
 import type { Message } from '../../raft/messages.ts';
 import type { LogIndex, Term } from '../../raft/types.ts';
 
-export class Congestion {
+export class Backpressure {
   /** Nothing after this index is acknowledged; null while there is no backpressure. */
   #limit: LogIndex | null = null;
 
-  get lasts(): boolean {
+  get isActive(): boolean {
     return this.#limit !== null;
   }
 
@@ -21,7 +21,7 @@ export class Congestion {
   }
 
   /** Caps an outgoing ack at the backpressure limit. Later entries are acknowledged when the backlog drains. */
-  limited(message: Message): Message {
+  capAck(message: Message): Message {
     const limit = this.#limit;
     if (limit === null || message.kind !== 'appendAccepted' || message.match <= limit) {
       return message;

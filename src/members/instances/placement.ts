@@ -1,26 +1,26 @@
 // The leader's view of the other instances, and the membership changes that it proposes.
 
 import type { ConfigChange, NodeId } from '../../raft/types.ts';
-import { bookData, type Page, type Residence } from '../address-book.ts';
-import type { Card } from './card.ts';
+import { encodeAddressBook, type MemberRecord, type MembershipVersion } from '../address-book.ts';
 import type { Effect, Follower } from './io.ts';
-import type { Self } from './self.ts';
+import type { LocalInstance } from './local-instance.ts';
+import type { InstanceStatus } from './status.ts';
 
-export type Placed = Pick<Card, 'zone' | 'address'>;
+export type Placement = Pick<InstanceStatus, 'zone' | 'address'>;
 
-export interface Seat extends Placed, Follower {
+export interface InstanceView extends Placement, Follower {
   readonly since: number;
   readonly votes: boolean;
   /** The instance is leaving, or has stopped. */
-  readonly goes: boolean;
+  readonly isDeparting: boolean;
 }
 
-export function residenceOf({ address, birth, zone, since, version }: Card): Residence {
+export function recordOf({ address, birth, zone, since, version }: InstanceStatus): MemberRecord {
   return { address, birth, instance: { zone, since, version } };
 }
 
 /** Extends `first` to `count`, preferring the least used zone, then the least used host, then the earlier candidate. */
-export function spread<T extends Placed>(
+export function spreadOverZones<T extends Placement>(
   first: readonly T[],
   candidates: readonly T[],
   count: number,
@@ -36,33 +36,46 @@ export function spread<T extends Placed>(
   return chosen;
 }
 
-export function seatOf({ others, settings }: Self, page: Page, follower: Follower): Seat {
+export function viewOf(
+  { peers, settings }: LocalInstance,
+  membership: MembershipVersion,
+  follower: Follower,
+): InstanceView {
   const { id, silentMs } = follower;
   const {
     address,
     birth,
     instance = { zone: '', since: 0 },
-  } = page.members.get(id) ?? page.guests.get(id)!;
-  const card = others.lastAt(address);
+  } = membership.members.get(id) ?? membership.guests.get(id)!;
+  const status = peers.lastStatusAt(address);
   // An instance that is only busy keeps its membership, and with it its locks.
-  const limitMs = others.isUnlisted(address)
+  const limitMs = peers.isUnlisted(address)
     ? settings.silentMs
     : Math.max(settings.silentMs, settings.lostAfterMs);
-  const hasEnded = silentMs >= limitMs || others.isSucceeded({ id, birth, address });
-  const goes = hasEnded || (card?.id === id && card.isLeaving);
-  return { ...follower, ...instance, address, goes, votes: page.config.voters.includes(id) };
+  const hasEnded = silentMs >= limitMs || peers.isSuperseded({ id, birth, address });
+  const isDeparting = hasEnded || (status?.id === id && status.isLeaving);
+  return {
+    ...follower,
+    ...instance,
+    address,
+    isDeparting,
+    votes: membership.config.voters.includes(id),
+  };
 }
 
 /**
  * Whether an instance is staying and responsive. The limit is half of `silentMs`, which leaves the other half for a
  * successor to catch up before the voter is replaced.
  */
-export function isPresent({ settings }: Self, { goes, silentMs, unlinkedMs }: Seat): boolean {
-  return !goes && Math.max(silentMs, unlinkedMs) < settings.silentMs / 2;
+export function isPresent(
+  { settings }: LocalInstance,
+  { isDeparting, silentMs, unlinkedMs }: InstanceView,
+): boolean {
+  return !isDeparting && Math.max(silentMs, unlinkedMs) < settings.silentMs / 2;
 }
 
 /** Prefers current voters, then caught-up instances, then the youngest, so a rolling update moves each vote once. */
-export function byFitness(a: Seat, b: Seat): number {
+export function byVoterPreference(a: InstanceView, b: InstanceView): number {
   return (
     Number(b.votes) - Number(a.votes) ||
     Number(b.isCaughtUp) - Number(a.isCaughtUp) ||
@@ -71,11 +84,16 @@ export function byFitness(a: Seat, b: Seat): number {
 }
 
 export function proposal(
-  page: Page,
+  membership: MembershipVersion,
   changes: ConfigChange[],
-  added?: ReadonlyMap<NodeId, Residence>,
+  added?: ReadonlyMap<NodeId, MemberRecord>,
 ): Effect {
-  return { kind: 'propose', changes, data: bookData(page, added), expectedConfigIndex: page.index };
+  return {
+    kind: 'propose',
+    changes,
+    data: encodeAddressBook(membership, added),
+    expectedConfigIndex: membership.index,
+  };
 }
 
 function hostOf(address: string): string {

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import { ScriptedCore } from '../../../test/support/scripted-core.ts';
 import { VirtualClock } from '../../../test/support/virtual-clock.ts';
-import { CommitNews } from './commit-news.ts';
+import { CommitNotifier } from './commit-notifier.ts';
 
 function setUp() {
   const [core, clock] = [new ScriptedCore(), new VirtualClock()];
-  const news = new CommitNews(core, clock, () => {});
+  const news = new CommitNotifier(core, clock, () => {});
   const told = () => core.of('tellCommit').map(({ index }) => index);
   return { core, clock, news, told };
 }

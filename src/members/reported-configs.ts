@@ -6,7 +6,7 @@ import { type LogIndex, NO_NODE } from '../raft/types.ts';
 import type { Introduction } from '../wire/introduction.ts';
 import type { Context } from './context.ts';
 
-export class Reports {
+export class ReportedConfigs {
   /** The handshake with the highest index, as long as that is beyond every configuration in this node's log. */
   newest: Introduction | null = null;
   readonly #node: Context;
@@ -15,18 +15,18 @@ export class Reports {
   /**
    * Configurations that this leader knows will never be committed, keyed by the replica id of the peer that has them.
    */
-  readonly #dead = new Map<number, LogIndex>();
+  readonly #neverCommitted = new Map<number, LogIndex>();
 
   constructor(node: Context) {
     this.#node = node;
   }
 
-  isDead({ birth, index }: Introduction): boolean {
-    return this.#dead.get(birth) === index;
+  isNeverCommitted({ birth, index }: Introduction): boolean {
+    return this.#neverCommitted.get(birth) === index;
   }
 
-  heard(theirs: Introduction): void {
-    if (this.isDead(theirs)) return;
+  recordHandshake(theirs: Introduction): void {
+    if (this.isNeverCommitted(theirs)) return;
     if (theirs.index > (this.newest ?? this.#node.book.newest).index) this.newest = theirs;
   }
 
@@ -37,7 +37,7 @@ export class Reports {
 
   tick(): void {
     const { isLeader, leader } = this.#node.facts;
-    if (!isLeader) this.#dead.clear();
+    if (!isLeader) this.#neverCommitted.clear();
     if (this.newest === null || this.#checking !== null) return;
     if (leader === NO_NODE || !this.#isMember) return;
     this.#checking = this.newest;
@@ -53,7 +53,7 @@ export class Reports {
     this.#checking = null;
     if (!passed || report === null || report !== this.newest || !this.#isMember) return;
     this.newest = null;
-    if (this.#node.facts.isLeader) this.#dead.set(report.birth, report.index);
+    if (this.#node.facts.isLeader) this.#neverCommitted.set(report.birth, report.index);
   }
 
   /** A node that is being added needs the report that lists it, committed or not. */

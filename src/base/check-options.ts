@@ -26,7 +26,7 @@ export function checkNumber(
   wanted: string,
 ): void {
   if (typeof value === 'string') {
-    throw invalid(`${name} is the text ${JSON.stringify(value)}, but must be a number.`);
+    throw invalid(`${name} is the string ${JSON.stringify(value)}, but must be a number.`);
   }
   if (!isInRange) throw invalid(`${name} is ${value}, but must be ${wanted}.`);
 }

@@ -304,7 +304,7 @@ function unsupportedValue(value: unknown, within: readonly object[], what: strin
   const place = steps.map((step, i) => stepTo(within[i]!, step)).join('');
   const text = place === '' ? `it is ${what}` : `${place} is ${what}`;
   const next = 'Use plain data, Map, Set, Date, BigInt and Uint8Array, or a codec of your own';
-  return new TypeError(`${text}, which can't be kept. ${next}`);
+  return new TypeError(`${text}, which can't be encoded. ${next}`);
 }
 
 function stepTo(parent: object, child: unknown): string {

@@ -34,6 +34,7 @@ export interface MembershipVersion {
   /** The identity of the cluster; 0 before it is known. */
   readonly cluster: number;
   readonly members: ReadonlyMap<NodeId, MemberRecord>;
+  /** The pending members. The field names of this type are sent to guests as JSON, and must not change. */
   readonly wishes: ReadonlyMap<NodeId, PendingMember>;
   /** Instances that do not replicate the log, and forward their calls to the leader. */
   readonly guests: ReadonlyMap<NodeId, MemberRecord>;
@@ -129,7 +130,7 @@ export class AddressBook {
 }
 
 /**
- * Encodes `page` with these changes as the data of a configuration entry. Leaving members stay in it. A node that
+ * Encodes `membership` with these changes as the data of a configuration entry. Leaving members stay in it. A node that
  * restores a joint configuration has to know both halves, or it would tell voters that still count that they were
  * removed.
  */

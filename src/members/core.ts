@@ -1,7 +1,7 @@
 // The cluster's membership, as one node sees it: a function of its inputs (io.ts).
 //
-//   starting --no address book--> asking --founds, or is listed by a member--> member <--a copy runs--> aside
-//       '------------------------ has an address book --------------------------^
+//   starting --no address book--> probing --bootstraps, or is listed by a member--> member <--a copy runs--> fenced
+//       '------------------------ has an address book -------------------------------^
 //
 // Every state can become `stopped`.
 

@@ -2,7 +2,7 @@
 //
 //   core.step(input, facts); for (const effect of core.ready()) perform(effect);
 //
-// Effects are performed in order. An `ask` comes back as `answered`, a `setTimer` as `timer`, and a `propose` that
+// Effects are performed in order. A `probe` comes back as `answered`, a `setTimer` as `timer`, and a `propose` that
 // succeeds as `appended` and `applied`. The core never calls its host.
 
 import type { Random } from '../base/clock.ts';

@@ -1,10 +1,10 @@
 // The next change that a leader proposes by itself: it records new addresses, and adds the pending members
-// (wishes). These are in the address book and each step follows from the configuration in effect, so a new leader
+// (`wishes`). These are in the address book and each step follows from the configuration in effect, so a new leader
 // continues where the last one stopped.
 //
 //   another replica of this id is a member -> remove it
 //   the node is no member                  -> add it as a learner
-//   it is a learner that has caught up     -> make it a voter, and drop the wish
+//   it is a learner that has caught up     -> make it a voter, and drop it from the pending members
 
 import { isMember } from '../raft/quorum.ts';
 import type { ConfigChange, NodeId } from '../raft/types.ts';

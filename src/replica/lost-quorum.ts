@@ -97,7 +97,7 @@ export async function forceNewCluster(parts: RecoveryParts, accept: AcceptLoss):
 function memberState({ recovered, identity }: LogStore): PersistentState {
   const { nodeId: id } = identity;
   if (recovered !== null && isVoter(configOf(recovered), id)) return recovered;
-  const text = `node ${id} has no data of a cluster in which it votes, so nothing can go on from it.`;
+  const text = `node ${id} has no data of a cluster in which it votes, so no cluster can be recovered from it.`;
   throw new KontikiError('STORAGE_MISMATCH', 'not-applied', text);
 }
 
@@ -174,7 +174,7 @@ function describe(
     return { ...NOTHING, id, problem, runsAt: isThere === true ? address : null };
   }
   if (answer.node !== id) {
-    return { ...NOTHING, id, problem: `node ${answer.node} lives there`, runsAt: null };
+    return { ...NOTHING, id, problem: `node ${answer.node} answers there`, runsAt: null };
   }
   const { cluster, origin } = answer.introduction;
   const hasData = cluster !== 0;
@@ -193,10 +193,10 @@ function checkNoOtherMemberRuns({ others }: Loss, { nameOf, force }: RecoveryPar
     return `${nameOf(id)} at ${runsAt} (${problem ?? 'it has data'})`;
   });
   const text =
-    `somebody listens where the cluster has ${names.join(', ')}. Members that live are not lost: they could go ` +
-    'on as the old cluster, beside the new one, and both would accept writes. Stop them first. If they gave no ' +
+    `somebody listens where the cluster has ${names.join(', ')}. Running members are not lost: they could ` +
+    'continue as the old cluster, beside the new one, and both would accept writes. Stop them first. If they gave no ' +
     'clear answer, ask again with the secret or the certificates that they have. ' +
-    `${force} goes on in spite of that danger.`;
+    `${force} proceeds despite that risk.`;
   throw new KontikiError('MEMBERSHIP_INVALID', 'not-applied', text);
 }
 
@@ -262,8 +262,8 @@ function pendingAfterRecovery({
 
 function supersededError(address: string): KontikiError {
   const text =
-    `the member at ${address} runs in a cluster that goes on without this data. To take part there, ` +
-    'empty this directory and start the node. If this data shall go on instead, stop that member first.';
+    `the member at ${address} runs in a cluster that goes on without this data. To join that cluster, ` +
+    'empty this directory and start the node. To recover from this data instead, stop that member first.';
   return new KontikiError('MEMBERSHIP_INVALID', 'not-applied', text);
 }
 

@@ -183,7 +183,8 @@ export class Replica implements NodeReplica {
   keepAnswers(text: string): void {
     const { store, log } = this.#parts;
     if (!supports(this.membership.formats, 'checksumFile') || this.#hasEnded) return;
-    const failed = (error: Error) => log('warn', `could not keep the answers: ${error.message}`);
+    const failed = (error: Error) =>
+      log('warn', `could not save the result checksums: ${error.message}`);
     store.keepNote?.('answers', text).catch(failed);
   }
 

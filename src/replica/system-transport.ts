@@ -46,8 +46,8 @@ export interface TcpTransportOptions extends MemberProof {
 
 /** The required files. Without `caFile`, Node.js would trust every public authority. */
 const TLS_FILES = {
-  caFile: 'says who vouches for the members',
-  certFile: 'is the certificate by which the others know this node',
+  caFile: 'names the CA that signs the certificates of the members',
+  certFile: 'holds the certificate that identifies this node',
   keyFile: 'holds the key of the certificate',
 };
 
@@ -98,8 +98,8 @@ function checkSecurityOptions(options: TcpTransportOptions): void {
   for (const name of ['secret', 'tls'] as const) {
     if (!Object.hasOwn(options, name)) continue;
     throw invalid(
-      `\`${name}\` is ${options[name]}: is a variable not set? Anybody could speak for a node. ` +
-        'Leave the option out if the links shall be open.',
+      `\`${name}\` is ${options[name]}: is a variable not set? Anyone could impersonate a node. ` +
+        'Leave the option out to run without authentication.',
     );
   }
 }
@@ -114,13 +114,14 @@ function unprotectedWarning(address: string): string {
 
 function socketsFor({ tls, secret }: MemberProof, warnOf: (problem: string) => void): SocketLayer {
   if (tls !== undefined && secret !== undefined) {
-    throw invalid('members know each other by `tls` or by `secret`, not by both.');
+    throw invalid('members authenticate each other by `tls` or by `secret`, not by both.');
   }
   try {
     if (tls !== undefined) return certifiedSockets(credentialsOf(tls, warnOf), warnOf);
     if (secret === undefined) return plainSockets;
     if (typeof secret !== 'string') {
-      if (!secret?.file) throw invalid('`secret` is neither a text nor { file }, which names one.');
+      if (!secret?.file)
+        throw invalid('`secret` must be a string, or { file } with the path of a file.');
       const keys = secretsIn(secret.file, warnOf);
       return secretSockets(() => keys.current, warnOf);
     }

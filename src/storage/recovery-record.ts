@@ -27,8 +27,8 @@ export async function readRecoveryRecord(
   }
   throw new StorageError(
     'CORRUPT',
-    `${disk.describe(FILE)} is damaged. It says that another cluster has taken the place of this node's. ` +
-      'Empty the data directory to take part there, or remove the file if there is no other cluster',
+    `${disk.describe(FILE)} is damaged. It records that a recovered cluster has replaced this node's cluster. ` +
+      'Empty the data directory to join that cluster, or remove the file if there is no other cluster',
   );
 }
 

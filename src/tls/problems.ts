@@ -5,7 +5,8 @@ const OTHER_AUTHORITY = 'its certificate is not of the authority that this side 
 const UNKNOWN_ISSUER =
   'its certificate is not of the authority that this side trusts, or it did not send an intermediate CA of its chain';
 const OTHER_VERSION = 'the two sides have no TLS version in common';
-const NO_CIPHER = 'both know no common cipher. Has one a secret, and the other a certificate?';
+const NO_CIPHER =
+  'the two sides have no common cipher. Does one use a secret, and the other a certificate?';
 
 /** Messages by error code, for problems that this side finds in the peer's certificate. */
 const CODES: Readonly<Record<string, string>> = {
@@ -42,7 +43,7 @@ const MESSAGES: readonly (readonly [said: string, meant: string])[] = [
   ['http request', 'it does not speak TLS'],
   [
     'before secure TLS connection',
-    'it hung up before both had agreed on TLS. Has it neither a secret nor certificates? Its log says why',
+    'it hung up before both had agreed on TLS. Is it running without a secret or certificates? Its log says why',
   ],
   ['packet length too long', 'it does not speak TLS'],
   ['peer did not return a certificate', 'it shows no certificate'],
@@ -51,10 +52,10 @@ const MESSAGES: readonly (readonly [said: string, meant: string])[] = [
   ['no shared cipher', NO_CIPHER],
   ['alert handshake failure', NO_CIPHER],
   ['alert unknown ca', 'it does not trust the authority of the certificate of this side'],
-  ['alert bad certificate', 'it does not take the certificate of this side'],
+  ['alert bad certificate', 'it does not accept the certificate of this side'],
   ['alert certificate expired', 'the certificate of this side has expired'],
   ['alert certificate revoked', 'the certificate of this side is revoked'],
-  ['alert certificate required', 'it wants a certificate of this side'],
+  ['alert certificate required', 'it requires a certificate from this side'],
 ];
 
 /** This side refuses the other one after the handshake. The message says why. */

@@ -49,7 +49,8 @@ export class Reloadable<T> {
       this.#problem = '';
     } catch (error) {
       const { message } = error as Error;
-      if (message !== this.#problem) this.#log(`${message}; what was read before stays in use`);
+      if (message !== this.#problem)
+        this.#log(`${message}; the previously loaded content stays in use`);
       this.#problem = message;
     }
     return this.#value;

@@ -8,9 +8,9 @@ export function refusalMessage(refusal: HelloRefusal, peer: NodeId, self: NodeId
     case 'unknownPeer':
       return `node ${peer} does not know node ${self} as a member of its cluster`;
     case 'aside':
-      return `node ${peer} or this node stands aside: two processes claim to be it. Stop one of them`;
+      return `node ${peer} or this node is fenced: two processes claim to be it. Stop one of them`;
     case 'undecided':
-      return `node ${peer} or this node has no data yet, and waits to learn its place`;
+      return `node ${peer} or this node has no data yet, and is waiting to join a cluster`;
     case 'removed':
       return `node ${self} or node ${peer} was removed from the cluster`;
     case 'twin':
@@ -27,7 +27,7 @@ export function refusalMessage(refusal: HelloRefusal, peer: NodeId, self: NodeId
 export function sameIdAdvice(theirs: number, mine: number): string {
   if (theirs !== mine) return '';
   return (
-    ': two clusters with the same id, founded apart or made by a recovery or from a backup. ' +
+    ': two clusters with the same id, bootstrapped separately or made by a recovery or from a backup. ' +
     'Check the address, and which data each node was started with'
   );
 }

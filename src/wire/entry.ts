@@ -68,7 +68,7 @@ export function encodeEntries(
   let index = first.index;
   for (let i = from; i < to; i++) {
     const entry = entries[i]!;
-    if (entry.index !== index) throw new WireError(`entry ${entry.index} stands at ${index}`);
+    if (entry.index !== index) throw new WireError(`entry ${entry.index} is at position ${index}`);
     encodeEntry(writer, entry, term);
     term = entry.term;
     index += 1;

@@ -87,7 +87,7 @@ test.concurrent('a member without its disk founds nothing while another is down,
   await cluster.kill(2);
   await story.loseDisk(1);
   cluster.spawn(1);
-  await cluster.member(1).waitForOutput('waits for its place in a cluster');
+  await cluster.member(1).waitForOutput('waiting to join a cluster');
   await expect(client.put('lonely', 'v')).rejects.toThrow();
   cluster.spawn(2);
   await cluster.member(2).waitForOutput('LISTENING');
@@ -234,14 +234,17 @@ test.concurrent('the data of one member goes on alone when a person says so, and
   const asked = await runHere(recover);
   expect([asked.code, asked.stdout]).toEqual([1, expect.stringMatching(/Nothing was changed/)]);
   const done = await runHere([...recover, '--accept-data-loss']);
-  expect([done.code, done.stdout]).toEqual([0, expect.stringMatching(/now a single-member cluster/)]);
+  expect([done.code, done.stdout]).toEqual([
+    0,
+    expect.stringMatching(/now a single-member cluster/),
+  ]);
   cluster.spawn(0);
   await cluster.serving(0);
   await story.expectAll();
   // Together they would be a quorum of the old cluster.
   for (const member of [1, 2]) cluster.spawn(member);
   for (const member of [1, 2]) {
-    await cluster.member(member).waitForOutput('went on as a new cluster');
+    await cluster.member(member).waitForOutput('was turned into a new cluster');
   }
   const old = new EtcdClient({ endpoints: [cluster.endpoints[1]!], deadlineMs: 1000 });
   await expect(old.put('old', 'v')).rejects.toThrow();

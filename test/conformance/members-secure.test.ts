@@ -160,8 +160,8 @@ describe('a secret', () => {
     [{ secret: undefined }, /`secret` is undefined: is a variable not set\?/],
     [{ secret: null }, /`secret` is null/],
     [{ tls: undefined }, /`tls` is undefined/],
-    [{ secret: { file: undefined } }, /neither a text nor \{ file \}/],
-    [{ secret: Buffer.from(SECRET) }, /neither a text nor \{ file \}/],
+    [{ secret: { file: undefined } }, /must be a string, or \{ file \}/],
+    [{ secret: Buffer.from(SECRET) }, /must be a string, or \{ file \}/],
   ])('that is not there opens the links to nobody: %o is refused', (proof, message) => {
     expect(() => tcpTransport(proof as never)).toThrow(message);
   });
@@ -293,7 +293,7 @@ describe.skipIf(!hasOpenssl())('certificates', () => {
 
   test('without an authority are refused: all the world could be a member', () => {
     const tls = { ...authority.issue('x'), caFile: '' };
-    expect(() => tcpTransport({ tls })).toThrow(/who vouches for the members/);
+    expect(() => tcpTransport({ tls })).toThrow(/the CA that signs/);
     const mixed = {
       certFile: authority.issue('a').certFile,
       keyFile: authority.issue('b').keyFile,

@@ -498,9 +498,9 @@ export const MUTANTS: readonly Mutant[] = [
   ),
   mutant('leader-change-says-not-applied', 'trap 33: an error is taken for "not committed"', {
     file: 'src/replica/driver/proposals.ts',
-    find: "const text = 'the leader that had the command is gone, and with it the answer.';\n  return new KontikiError('LEADER_CHANGED', 'unknown',",
+    find: "const text = 'the leader changed before it answered the command.';\n  return new KontikiError('LEADER_CHANGED', 'unknown',",
     replace:
-      "const text = 'the leader that had the command is gone, and with it the answer.';\n  return new KontikiError('LEADER_CHANGED', 'not-applied',",
+      "const text = 'the leader changed before it answered the command.';\n  return new KontikiError('LEADER_CHANGED', 'not-applied',",
   }),
   mutant('wrong-client-answered', 'guide 18: the index is reused by another leader', {
     file: 'src/replica/driver/proposals.ts',

@@ -48,8 +48,8 @@ describe('founding', () => {
     cluster.wipe(2, 3);
     for (const id of [2, 3]) await cluster.start(id, { with: [1, 2, 3] });
     const lost = cluster.node(2).propose(100);
-    await expect(cluster.run(lost)).rejects.toThrow(/waits for its place.*no answer from node 1/);
-    const told = () => cluster.log.filter(line => /^2 warn waits for its place/.test(line)).length;
+    await expect(cluster.run(lost)).rejects.toThrow(/waiting to join.*no answer from node 1/);
+    const told = () => cluster.log.filter(line => /^2 warn waiting to join/.test(line)).length;
     await cluster.clock.advance(300_000);
     // After 5 s, 10 s, 20 s, ...
     expect(told()).toBe(5);
@@ -198,7 +198,7 @@ describe('a member that moved and then lost its disk', () => {
     await cluster.start(id, { with: [1, 2, 3], rejoin: true, address });
     await votes(id);
     expect(await add(id)).toBe(1);
-    const steps = cluster.log.filter(line => /members: .* as was wished for/.test(line));
+    const steps = cluster.log.filter(line => /members: .* as requested/.test(line));
     expect(steps.map(line => line.replace(/^.*members: (\w+) .*$/, '$1'))).toEqual([
       'remove',
       'addLearner',
@@ -388,7 +388,7 @@ describe('addresses', () => {
     const typo = leader.changeMembership([{ kind: 'addVoter', node: 4, address: 'typo:1' }]);
     await expect(cluster.run(typo)).rejects.toMatchObject({ code: 'MEMBER_NOT_FOUND' });
     const other = leader.changeMembership([{ kind: 'addVoter', node: 4, address: 'host-1:1' }]);
-    await expect(cluster.run(other)).rejects.toThrow(/node 1 lives there/);
+    await expect(cluster.run(other)).rejects.toThrow(/node 1 answers there/);
     const nowhere = leader.changeMembership([{ kind: 'addVoter', node: 4 }]);
     await expect(cluster.run(nowhere)).rejects.toMatchObject({ code: 'INVALID_OPTION' });
     expect(leader.report().raft.configIndex).toBe(before);
@@ -517,7 +517,7 @@ describe('a quorum that is lost', () => {
     await cluster.clock.advance(60_000);
     expect([2, 3].map(id => cluster.node(id).leader)).toEqual([0, 0]);
     const refused = cluster.run(cluster.node(2).propose(1));
-    await expect(refused).rejects.toThrow(/the data of node 1 went on as a new cluster/);
+    await expect(refused).rejects.toThrow(/the data of node 1 was turned into a new cluster/);
     await expect(refused).rejects.toMatchObject({ outcome: 'not-applied' });
     expect(cluster.log.some(line => /^3 warn .*empty its data directory/.test(line))).toBe(true);
     expect(await add(1)).toBe(6);
@@ -623,7 +623,7 @@ describe('a quorum that is lost', () => {
     const by = (id: number) => warnings.filter(line => line.startsWith(`${id} `));
     expect([1, 2, 3].map(id => by(id).length)).toEqual([3, 3, 3]);
     expect(by(1)[0]).toMatch(
-      /data of node 1 went on as a new one.*node [23] is a member of the old/,
+      /data of node 1 was turned into a new one.*node [23] is a member of the old/,
     );
     expect(by(2)[0]).toMatch(/this one is the old one.*stop all members of the other/);
     // Once one of them is gone, nothing is left to say.

@@ -41,7 +41,7 @@ test('it gets its state from the leader, and answers from then on', async () => 
   await expect(cluster.run(cluster.node(3).read(() => 0))).rejects.toThrow(/NO_LEADER/);
   await cluster.clock.until(() => !lacksState(3));
   expect(await cluster.run(cluster.node(3).propose(1))).toBe(31);
-  expect(cluster.log.join()).toMatch(/asks the leader for it/);
+  expect(cluster.log.join()).toMatch(/requests a snapshot from the leader/);
 });
 
 test('it is not ready before its state is back, though its log names the members', async () => {

@@ -158,7 +158,7 @@ export class MembershipStorm {
     const { state, waitsFor, raft } = node.report();
     const isListed = leader.members.list().some(({ id }) => id === node.id);
     if (state === 'running') {
-      if (!isListed && !/is not in it|is no member/.test(waitsFor ?? ''))
+      if (!isListed && !/is not in it|is no longer a member/.test(waitsFor ?? ''))
         return `node ${node.id} was removed, and neither ends nor says so`;
       if (isListed && waitsFor?.includes('is no member'))
         return `node ${node.id} is listed, and denies it`;

@@ -1,6 +1,6 @@
 // An instance without a name or a disk, as a function of its inputs (io.ts).
 //
-//   outsider --joins/bootstraps (joiner.ts)---> member or guest; a leader admits (admit.ts, votes.ts)
+//   joiner --joins/bootstraps (joiner.ts)---> member or guest; a leader admits (admit.ts, votes.ts)
 //       ^---- removed, its cluster is lost, or an older one is met (split-brain.ts): a new birth ----'
 
 import { unreachable } from '../../raft/assert.ts';

@@ -2,9 +2,9 @@
 //
 //   core.step(input); for (const effect of core.ready()) perform(effect);
 //
-// The core makes decisions only on a `tick`; other inputs are recorded, and request an early tick. A `look` (a
-// discovery lookup) comes back as `listed`, an `ask` (a probe) as `answered`, and a successful `confirm` as
-// `confirmed`. The host sends no tick while it performs `restart` or `found` (bootstrap).
+// The core makes decisions only on a `tick`; other inputs are recorded, and request an early tick. A `lookUp` (a
+// discovery lookup) comes back as `listed`, a `probe` as `answered`, and a successful `confirm` as
+// `confirmed`. The host sends no tick while it performs `restart` or `bootstrap`.
 
 import type { Random } from '../../base/clock.ts';
 import type { LogIndex, NodeId } from '../../raft/types.ts';

@@ -1,9 +1,9 @@
 // The promises that an instance has made. Two rules keep clusters apart:
 //
-// A pledge (promised cluster): each birth (incarnation) takes part in only one cluster. To refuse that cluster
+// The promised cluster: each birth (incarnation) takes part in only one cluster. To refuse that cluster
 // permanently, the instance starts a new incarnation.
 //
-// A bond (known voter set): an instance that knows of a cluster bootstraps no other until the known cluster can no
+// Known voter sets: an instance that knows of a cluster bootstraps no other until the known cluster can no
 // longer have a majority.
 
 import { majority } from '../../raft/quorum.ts';
@@ -20,7 +20,7 @@ export class LocalInstance {
   birth = 1;
   promisedCluster = 0;
   isLeaving = false;
-  /** Time since the pledge, or since the last sign of a leader of the pledged cluster. */
+  /** Time since the promise, or since the last sign of a leader of the promised cluster. */
   leaderlessMs = 0;
 
   constructor(settings: InstanceSettings) {
@@ -52,7 +52,7 @@ export class LocalInstance {
     this.promisedCluster = 0;
   }
 
-  /** Starts a new incarnation. The bonds are kept: the other voters may continue without this one. */
+  /** Starts a new incarnation. The known voter sets are kept: the other voters may continue without this one. */
   restart(reason: RestartReason): void {
     this.birth += 1;
     this.promisedCluster = 0;

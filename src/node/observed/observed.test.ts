@@ -20,7 +20,7 @@ test('a node is ready while it has a leader, and says why when it is not', async
   cluster.network.isolate(1);
   await cluster.clock.until(() => alone.leader === 0);
   const problem =
-    'no leader is known, and no way from here to node 2 (the link is cut), node 3 (the link is cut)';
+    'no leader is known, and this node cannot reach node 2 (the link is cut), node 3 (the link is cut)';
   expect(alone.health()).toEqual({ isLive: true, isReady: false, problem });
   cluster.network.healAll();
   await cluster.stop(1);

@@ -209,7 +209,7 @@ describe('a core that halts', () => {
     expect(error).toMatchObject({ code: 'STORAGE_LOST', outcome: 'unknown' });
     expect(error!.message).toContain('acknowledged entries up to 9 to leader 2 in term 7');
     expect(error!.message).toContain('its log ends at 4');
-    expect(error!.message).toContain('add it anew with an empty data directory');
+    expect(error!.message).toContain('add it again with an empty data directory');
     expect(transport.sent).toEqual([]);
     expect(outcome.error?.code).toBe('STOPPED');
     expect(store.disk.condemned).toBe(error!.text);

@@ -28,7 +28,7 @@ const REFUSALS: Record<RefusalReason, readonly [ErrorCode, string]> = {
   tooLarge: ['TOO_LARGE', 'the command exceeds the largest entry. Split it'],
   changeInProgress: [
     'MEMBERSHIP_IN_PROGRESS',
-    'another membership change is under way. Try again once it is done',
+    'another membership change is in progress. Try again once it is done',
   ],
   notReady: [
     'MEMBERSHIP_NOT_READY',
@@ -36,12 +36,12 @@ const REFUSALS: Record<RefusalReason, readonly [ErrorCode, string]> = {
   ],
   configMismatch: [
     'MEMBERSHIP_CONFLICT',
-    'the configuration changed since you read it. Read report() again and decide anew',
+    'the configuration changed since you read it. Read report() again and retry',
   ],
   invalidChange: [
     'MEMBERSHIP_INVALID',
-    'the change makes no valid configuration: it removes a node that is no member, leaves no voter, or says two ' +
-      'things of one node. report() names the members',
+    'the change makes no valid configuration: it removes a node that is not a member, leaves no voter, or changes ' +
+      'one node twice. report() lists the members',
   ],
   learnerBehind: [
     'MEMBERSHIP_LEARNER_BEHIND',

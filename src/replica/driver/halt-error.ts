@@ -14,8 +14,8 @@ export function haltError(halt: Halt, words?: DriverWording): KontikiError {
     'Its disk or controller confirms writes that it does not keep, or an old copy of its data ' +
     'directory was put back.';
   const next =
-    'It has stopped for good, because its vote could undo what is committed. Remove this member ' +
-    'from the cluster, and add it anew with an empty data directory.';
+    'It has stopped permanently, because its vote could undo what is committed. Remove this member ' +
+    'from the cluster, and add it again with an empty data directory.';
   return new KontikiError('STORAGE_LOST', 'unknown', `${whatIsLost(halt)}. ${cause} ${next}`);
 }
 
@@ -35,6 +35,6 @@ function twoLeaders({ leader, other, term }: Extract<Halt, { kind: 'twoLeaders' 
   return (
     `nodes ${other} and ${leader} both lead term ${term}: a member has voted twice, so its disk ` +
     'has lost a vote, or an old copy of its data directory was put back. This node has stopped ' +
-    'before it takes entries of both; its own data is not to blame.'
+    'before accepting entries from both; its own data is not at fault.'
   );
 }

@@ -22,7 +22,7 @@ export function leaderProblem(
 function unreachablePeers(links: readonly PeerLink[]): string {
   const down = links.filter(({ state, problem }) => state !== 'connected' && problem !== null);
   if (down.length === 0) return '';
-  return `, and no way from here to ${down.map(({ id, problem }) => `node ${id} (${problem})`).join(', ')}`;
+  return `, and this node cannot reach ${down.map(({ id, problem }) => `node ${id} (${problem})`).join(', ')}`;
 }
 
 /** The error for a call that could not reach a leader in time; null if the leader is reachable. */
@@ -36,6 +36,6 @@ export function leaderUnreachableError(
   const next =
     leader === NO_NODE
       ? 'Try again; if it lasts, check that a quorum runs, and that its nodes can connect to each other.'
-      : 'Ask another node, and see that these two can connect to each other.';
+      : 'Ask another node, and check that these two can connect to each other.';
   return new KontikiError('NO_LEADER', 'not-applied', `${problem}. ${next}`);
 }

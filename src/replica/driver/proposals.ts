@@ -339,7 +339,7 @@ function isIn(batch: ProposalBatch, index: LogIndex, term: Term): boolean {
   return (batch.sinks[index - batch.first] ?? null) !== null;
 }
 
-const RETRY_UNKNOWN = 'Read the state before trying again, or use a session, which repeats safely.';
+const RETRY_UNKNOWN = 'Read the state before trying again, or use a session, which retries safely.';
 
 function timedOut(): KontikiError {
   const text = 'the command was not committed in time; it may still be.';
@@ -347,7 +347,7 @@ function timedOut(): KontikiError {
 }
 
 function leaderChanged(): KontikiError {
-  const text = 'the leader that had the command is gone, and with it the answer.';
+  const text = 'the leader changed before it answered the command.';
   return new KontikiError('LEADER_CHANGED', 'unknown', `${text} ${RETRY_UNKNOWN}`);
 }
 
@@ -357,11 +357,12 @@ function linkLost(): KontikiError {
 }
 
 function overwritten(): KontikiError {
-  const text = 'a new leader put another command in its place before it was committed.';
+  const text = 'a new leader overwrote the command before it was committed.';
   return new KontikiError('LEADER_CHANGED', 'not-applied', `${text} Try again.`);
 }
 
 function resultLost(): KontikiError {
-  const text = 'its place in the log was passed without seeing its result (a snapshot came).';
+  const text =
+    'the result of the command is not known, because this node skipped its log entry (a snapshot was installed).';
   return new KontikiError('RESULT_LOST', 'unknown', `${text} ${RETRY_UNKNOWN}`);
 }

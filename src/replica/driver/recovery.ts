@@ -20,12 +20,12 @@ import { MixedHistoriesError, storageError } from './errors.ts';
 import type { Machine } from './machine.ts';
 
 const LOST =
-  'A part of the log is lost, and with it what this node has acknowledged. Remove this member from ' +
-  'the cluster, and add it anew with an empty data directory.';
+  'A part of the log is lost, including entries that this node has acknowledged. Remove this member from ' +
+  'the cluster, and add it again with an empty data directory.';
 
 const OTHER_HISTORY =
   'the state and the log in this directory are of different histories: one is an old copy, or is of another cluster. ' +
-  'Put back both from one copy, or remove the state where other members run: they send theirs.';
+  'Restore both from the same copy, or remove the state if other members run: they will send theirs.';
 
 export async function recover(
   store: LogStore,
@@ -52,7 +52,7 @@ function warnOfLaterSnapshot(store: LogStore, state: PersistentState, { log }: D
   const inFile = store.newestSnapshot?.last.index ?? 0;
   const inLog = lastIndexOf(state);
   if (inFile <= inLog) return;
-  const what = `a snapshot reaches index ${inFile} and is not used, for the log ends at ${inLog}`;
+  const what = `a snapshot reaches index ${inFile} and is not used, because the log ends at ${inLog}`;
   log?.('warn', `${what}. If an old copy of the log was put back, later writes are missing here.`);
 }
 
@@ -92,13 +92,16 @@ async function restoreState(
       const what = `the state up to index ${snapshot.last.index} is lost`;
       log?.(
         'warn',
-        `${what}. The log is whole, so this node takes part and asks the leader for it.`,
+        `${what}. The log is intact, so this node keeps running and requests a snapshot from the leader.`,
       );
     });
   }
   if (!isDamaged) return;
   const what = `the snapshot at index ${ahead.last.index} is damaged`;
-  log?.('warn', `${what}. The log has what it holds, so it is removed and not missed.`);
+  log?.(
+    'warn',
+    `${what}. The log still has all its entries, so the file is removed and nothing is lost.`,
+  );
   // Left in place, the damaged file could be taken for a good one when the state is at that index
   // again.
   await store.removeSnapshotsExcept(snapshot.last);

@@ -20,7 +20,8 @@ export class TermJumpFilter {
   rejects({ term, from }: Message, currentTerm: Term): boolean {
     if (term <= currentTerm + TERM_JUMP_MAX || currentTerm === 0) return false;
     const text = `a message in the name of node ${from} has term ${term}, and this node ${currentTerm}`;
-    if (!this.#hasLogged) this.#log(`${text}: it is not believed.`);
+    if (!this.#hasLogged)
+      this.#log(`${text}: the term is implausibly high, so the message is ignored.`);
     this.#hasLogged = true;
     return true;
   }

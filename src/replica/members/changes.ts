@@ -237,7 +237,7 @@ export class Changes implements MembersHost {
     const address = given ?? this.#host.core.newcomers?.get(node)?.address;
     if (address === undefined) {
       throw invalid(
-        `where is node ${node}? Start it first, or say where: { address: 'host:port' }.`,
+        `the address of node ${node} is not known. Start it first, or pass { address: 'host:port' }.`,
       );
     }
     checkAddress(node, address);
@@ -245,7 +245,7 @@ export class Changes implements MembersHost {
     if (this.#parts.birthOf !== undefined) return { address, birth: this.#parts.birthOf(node) };
     const answer = await this.#probe(address);
     if (answer.problem !== null) throw notFound(node, address, answer.problem);
-    if (answer.node !== node) throw notFound(node, address, `node ${answer.node} lives there`);
+    if (answer.node !== node) throw notFound(node, address, `node ${answer.node} answers there`);
     return { address, birth: answer.introduction.birth };
   }
 
@@ -293,7 +293,7 @@ function isMove({ config }: MembershipVersion, change: MemberChange): boolean {
 
 function notFound(node: NodeId, address: string, why: string): KontikiError {
   const text =
-    `node ${node} can't be added: nobody is known to be it at ${address} (${why}). Start it there, with ` +
+    `node ${node} can't be added: it was not found at ${address} (${why}). Start it there, with ` +
     'an empty data directory and `join: true`, or correct the address.';
   return new KontikiError('MEMBER_NOT_FOUND', 'not-applied', text);
 }

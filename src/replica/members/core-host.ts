@@ -36,8 +36,8 @@ export interface MembershipParts extends Omit<MembersSettings, 'confirmsRemoval'
 }
 
 const FOREIGN_STATE =
-  'the state beside this log is of another cluster. Put back its own, or remove it where other members run: ' +
-  'they send theirs.';
+  'the state beside this log is of another cluster. Restore the matching state, or remove it if other members run: ' +
+  'they will send theirs.';
 
 export class CoreHost implements Doorkeeper {
   readonly core: MembersCore;
@@ -147,7 +147,7 @@ export class CoreHost implements Doorkeeper {
     const { driver, log } = this.#parts;
     const what = changes.map(({ kind, node }) => `${kind} ${node}`).join(', ');
     const applied = (): void => {
-      if (what !== '') log('info', `members: ${what}, as was wished for`);
+      if (what !== '') log('info', `members: ${what}, as requested`);
     };
     driver.changeMembership(changes, data, expectedConfigIndex, { applied, failed() {} });
   }
@@ -159,7 +159,7 @@ export class CoreHost implements Doorkeeper {
 
   #persistRecovery(recovery: RecoveryRecord | null): void {
     const { store, log } = this.#parts;
-    const text = 'could not write down that another cluster has followed this one';
+    const text = 'could not record that a recovered cluster has replaced this one';
     store.keepHeir(recovery).catch((error: Error) => log('error', `${text}: ${error.message}`));
   }
 

@@ -55,7 +55,7 @@ export interface MembersHost {
   /** Probes the node for its birth (replica id), at the given address or at the one that it has reported. */
   probe(id: NodeId, address: string | undefined): Promise<MemberRecord>;
   write(change: MembersChange): Promise<Configuration>;
-  /** Resolves once `predicate` holds for the newest committed configuration. */
+  /** Resolves once `holds` returns true for the newest committed configuration. */
   until(holds: (membership: MembershipVersion) => boolean, signal?: Signal): Promise<void>;
 }
 
@@ -206,7 +206,7 @@ export class Members {
   async #awaitAdded(id: NodeId, signal: Signal | undefined): Promise<void> {
     await this.#host.until(membership => !membership.wishes.has(id), signal);
     if (isMember(this.#host.committedVersion().config, id)) return;
-    const text = `node ${id} was removed while it was on its way into the cluster.`;
+    const text = `node ${id} was removed while it was joining the cluster.`;
     throw new KontikiError('MEMBERSHIP_CONFLICT', 'not-applied', text);
   }
 }

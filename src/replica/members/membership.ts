@@ -181,7 +181,7 @@ export class Membership {
     const { waitsFor } = this;
     this.#host.stop();
     const { code, text } = error ?? stoppedError('unknown');
-    const why = waitsFor === null ? '' : ` It had no place in a cluster yet: ${waitsFor}.`;
+    const why = waitsFor === null ? '' : ` It had not joined a cluster yet: ${waitsFor}.`;
     this.#settleReady.reject(new KontikiError(code, 'not-applied', `${text}${why}`));
     this.#changes.stopped(error);
   }
@@ -209,7 +209,7 @@ export function withWaitReason<T>(
 function addWaitReason({ waitsFor }: Pick<Membership, 'waitsFor'>, error: unknown): never {
   const isDue = error instanceof KontikiError && error.outcome === 'not-applied';
   if (waitsFor === null || !isDue || !NOT_JOINED_CODES.has(error.code)) throw error;
-  const text = `this node waits for its place in a cluster: ${waitsFor}.`;
+  const text = `this node is waiting to join a cluster: ${waitsFor}.`;
   throw new KontikiError('NO_LEADER', 'not-applied', text, { cause: error });
 }
 

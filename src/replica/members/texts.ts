@@ -37,7 +37,7 @@ export const LIBRARY_WORDING: Wording = {
   nameOf: id => `node ${id}`,
   list: '`peers`',
   add: id => `Add it with members.add(${id}) on one of them`,
-  replace: id => `Call members.replace(${id}) on another node: it then takes part as a new replica`,
+  replace: id => `Call members.replace(${id}) on another node: it then rejoins as a new replica`,
   afterRemoval:
     'To bring it back, empty its data directory, start it with `join: true`, and add it.',
   recovery: 'recoverCluster()',
@@ -46,15 +46,15 @@ export const LIBRARY_WORDING: Wording = {
 export function noticeText(notice: Notice, self: NodeId, words: Wording): [LogLevel, string] {
   switch (notice.code) {
     case 'bootstrapping':
-      return ['info', `founds a cluster: ${names(notice.members, words)}`];
+      return ['info', `bootstrapping a new cluster: ${names(notice.members, words)}`];
     case 'joined':
-      return ['info', `this node has its place in a cluster: ${names(notice.members, words)}`];
+      return ['info', `this node has joined a cluster: ${names(notice.members, words)}`];
     case 'waiting':
-      return ['warn', `waits for its place in a cluster: ${waitText(notice.wait, self, words)}.`];
+      return ['warn', `waiting to join a cluster: ${waitText(notice.wait, self, words)}.`];
     case 'duplicateProcess':
       return [
         'error',
-        `two processes claim to be ${words.nameOf(self)}. This one steps aside: stop one of them.`,
+        `two processes claim to be ${words.nameOf(self)}. This one has closed its peer connections: stop one of them.`,
       ];
     case 'clusterLost':
       return ['error', clusterLost(notice.members, words)];
@@ -78,7 +78,7 @@ export function waitText(wait: WaitReason, self: NodeId, words: Wording): string
     case 'notAdded':
       return `there is a cluster of ${names(wait.members, words)}, and ${name} is not in it. ${words.add(self)}`;
     case 'excluded':
-      return `${name} is no member any more, by the last word of its cluster. Stop it if the others have a leader and do not list it`;
+      return `${name} is no longer a member, according to its peers. Stop it if the others have a leader and do not list it`;
     case 'notReplaced':
       return `${dataGone(name, wait.members, words)}. ${words.replace(self)}`;
     case 'dataGone':
@@ -88,11 +88,11 @@ export function waitText(wait: WaitReason, self: NodeId, words: Wording): string
     case 'allStatesLost':
       return ALL_LACK_STATE;
     case 'noCluster':
-      return 'there is no cluster yet that this node could join. Start its founders first';
+      return 'there is no cluster yet that this node could join. Start its initial members first';
     case 'differentInitialMembers':
       return differentInitialMembers(wait, words);
     case 'awaitingBootstrap':
-      return `${words.nameOf(wait.founder)} is about to found the cluster`;
+      return `${words.nameOf(wait.founder)} is about to bootstrap the cluster`;
     case 'quorumWiped':
       return quorumWiped(wait.wiped, words);
     case 'awaitedElsewhere':
@@ -105,34 +105,34 @@ export function waitText(wait: WaitReason, self: NodeId, words: Wording): string
 }
 
 const ALL_LACK_STATE =
-  'all members have lost their states: there is nobody who could send one. What is left of the data is where ' +
-  'it was. Begin a new cluster from a backup, or put back the newest whole copy of what one of them has lost';
+  'all members have lost their states: none of them can send a snapshot. The remaining data is ' +
+  'untouched. Start a new cluster from a backup, or restore the newest complete copy of the state of one member';
 
 function names(ids: readonly NodeId[], words: Wording): string {
   return ids.map(id => words.nameOf(id)).join(', ');
 }
 
 function expected(name: string, members: readonly NodeId[], words: Wording): string {
-  const text = `${name} is expected by its cluster (${names(members, words)}), which lets it in once a majority runs`;
+  const text = `${name} is expected by its cluster (${names(members, words)}), which adds it once a majority runs`;
   return words.ifExpected === undefined ? text : `${text}. ${words.ifExpected}`;
 }
 
 function dataGone(name: string, members: readonly NodeId[], words: Wording): string {
   const cluster = names(members, words);
-  return `${name} is a member of its cluster (${cluster}), but its data is gone, and with it what it has promised`;
+  return `${name} is a member of its cluster (${cluster}), but its data is gone, including its votes and acknowledged entries`;
 }
 
 function rejoinAdvice(returns: boolean, { recovery, takeBack }: Wording): string {
   const back =
     takeBack ?? (returns ? 'The others take it back as a new replica' : 'It can be replaced');
   return (
-    `${back} once a majority runs with its data. If that is lost for good, go on from one ` +
-    `member that has it: ${recovery}`
+    `${back} once a majority runs with its data. If the majority is permanently lost, recover from one ` +
+    `member that has the data: ${recovery}`
   );
 }
 
 function describeSilentPeer({ id, address, problem }: SilentPeer, { nameOf }: Wording): string {
-  const why = typeof problem === 'number' ? `node ${problem} lives there` : problem;
+  const why = typeof problem === 'number' ? `node ${problem} answers there` : problem;
   return `${nameOf(id)} at ${address} (${why ?? 'not asked yet'})`;
 }
 
@@ -148,8 +148,8 @@ function advice(goal: Goal, { list }: Wording): string {
   if (goal === 'regainState') return 'The state of this node is lost: start a member that has it';
   if (goal === 'join') return 'This node joins a cluster: start one of its members';
   return (
-    "It may hold this cluster's data, so nothing is founded without it: start it, or mend what is said here. " +
-    `If this is a new cluster that shall begin without it, leave it out of ${list} on all nodes`
+    "It may hold this cluster's data, so no cluster is bootstrapped without it: start it, or fix this error. " +
+    `If this is a new cluster that should start without it, leave it out of ${list} on all nodes`
   );
 }
 
@@ -160,14 +160,14 @@ function differentInitialMembers(
   const how = theirs.length === 0 ? 'to join a cluster' : `with ${names(theirs, words)}`;
   return (
     `${words.nameOf(peer)} was started ${how}, this one with ${names(own, words)}. ` +
-    `Start all founders with the same ${words.list}`
+    `Start all initial members with the same ${words.list}`
   );
 }
 
 function quorumWiped(wiped: readonly NodeId[], words: Wording): string {
   return (
-    `${names(wiped, words)} came back without data, and nobody can lead without them. Look for their ` +
-    `disks. If those are lost for good, go on from one member that has the data: ${words.recovery}`
+    `${names(wiped, words)} came back without data, and no leader can be elected without them. Look for their ` +
+    `disks. If those are permanently lost, recover from one member that has the data: ${words.recovery}`
   );
 }
 
@@ -189,9 +189,9 @@ function replaced(
     ? `stop all members of both, and use ${recovery} on the old member with the newest data`
     : 'stop all members of the new one first, then start the old ones again';
   return (
-    `the data of ${nameOf(wait.source)} went on as a new cluster, made by ${recovery}${by}, and ` +
-    `${name} still has the data of the old one, which elects no leader any more. To take part in the ` +
-    'new one, stop this node, empty its data directory, and start it again. If the old one shall go on ' +
+    `the data of ${nameOf(wait.source)} was turned into a new cluster by ${recovery}${by}, and ` +
+    `${name} still has the data of the old one, which elects no leader any more. To join the ` +
+    'new one, stop this node, empty its data directory, and start it again. To keep the old one ' +
     `instead, ${back}`
   );
 }
@@ -207,7 +207,7 @@ function clusterLost(members: readonly NodeId[], words: Wording): string {
 function worksElsewhere(peer: string, { recovery }: Wording): string {
   return (
     `there are two clusters, and both accept writes: this one, made by ${recovery}, expects ${peer} back, which ` +
-    'works in the other. If that is the old cluster, decide for one of them, stop all members of the other, and let ' +
+    'works in the other. If that is the old cluster, choose one of them, stop all members of the other, and let ' +
     `them come back with empty data directories. If the two are unrelated, remove ${peer} from this one.`
   );
 }
@@ -216,7 +216,7 @@ type KnownSplit = Exclude<SplitBrainNotice, { code: 'worksElsewhere' }>;
 
 function twoClusters(notice: KnownSplit, words: Wording): string {
   return (
-    `there are two clusters with the same past, and both accept writes: ${describeSplit(notice, words)}. Decide for ` +
+    `there are two clusters with the same past, and both accept writes: ${describeSplit(notice, words)}. Choose ` +
     'one of them, stop all members of the other, and let them come back with empty data directories.'
   );
 }
@@ -228,7 +228,7 @@ function describeSplit(notice: KnownSplit, { nameOf, recovery }: Wording): strin
   const which =
     notice.code === 'oldClusterRuns' ? `${nameOf(notice.peer)} is a member of` : 'this one is';
   return (
-    `the data of ${nameOf(notice.source)} went on as a new one, made by ${recovery}, while the old one has a ` +
+    `the data of ${nameOf(notice.source)} was turned into a new one by ${recovery}, while the old one has a ` +
     `leader (${which} the old one)`
   );
 }

@@ -147,7 +147,7 @@ export class Wal {
     if (batch.snapshot !== null) this.#appendInstall(batch.snapshot);
     const problem = this.#shape!.problemWith(batch.entries) ?? tooLarge(batch.entries);
     if (problem !== null)
-      return this.#refuse(new StorageError('IO', `no append: ${problem}`), done);
+      return this.#refuse(new StorageError('IO', `cannot append: ${problem}`), done);
     // Do not rewrite the entries that survive a snapshot install. They were acknowledged long ago, and a crash between
     // two batches of the rewrite would truncate them.
     const held = batch.snapshot === null ? 0 : this.#shape!.countHeld(batch.entries);

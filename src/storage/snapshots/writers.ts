@@ -65,7 +65,7 @@ class SyncedFile {
     this.#sinceSpaceCheck = 0;
     if ((await this.#target.spareBytes()) >= bytes) return;
     const path = this.#target.describe;
-    throw new StorageError('FULL', `${path}: the space left is for the log`, { path });
+    throw new StorageError('FULL', `${path}: the space left is reserved for the log`, { path });
   }
 
   async sync(): Promise<void> {

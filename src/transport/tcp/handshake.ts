@@ -136,7 +136,7 @@ export function describeRefusal(theirs: Hello, self: Self, refusal: HelloRefusal
     case 'unknownPeer':
       return `${who} is not a known member`;
     case 'aside':
-      return `${who} came while this node stands aside: two processes claim to be it`;
+      return `${who} connected while this node is fenced: two processes claim to be it`;
     case 'undecided':
       return `${who} has no data yet, or this node has none`;
     case 'removed':

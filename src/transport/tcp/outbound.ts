@@ -221,7 +221,7 @@ export class OutboundLink {
       } catch (error) {
         if (!(error instanceof WireError)) throw error;
         this.#report('WIRE_ERROR', error.message);
-        this.#fail(`it answered with bytes that are no answer: ${error.message}`);
+        this.#fail(`it answered with an invalid handshake or frame: ${error.message}`);
       }
     });
     socket.on('error', error => {

@@ -63,7 +63,7 @@ function probeRoute(host: LinkHost, address: string, answered: (answer: Answer) 
       if (read !== null) finish(answerOf(host, socket, read.hello));
     } catch (error) {
       if (!(error instanceof WireError)) throw error;
-      finish({ problem: `it answered with bytes that are no answer: ${error.message}` });
+      finish({ problem: `it answered with an invalid handshake: ${error.message}` });
     }
   });
   socket.on('error', error => finish({ problem: formatProblem(socketProblem(error)) }));

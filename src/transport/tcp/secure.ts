@@ -114,8 +114,8 @@ function secureSockets(
       return socket;
     },
     createServer(secured) {
-      const failed = (why: string, remote = 'somebody') =>
-        warn(`${remote} came to the port for members without being one: ${why}`);
+      const failed = (why: string, remote = 'an unknown address') =>
+        warn(`${remote} connected to the peer port and failed authentication: ${why}`);
       const options = { ...answering, handshakeTimeout: HANDSHAKE_MS };
       const events = { secured, failed };
       return new SecureServer(new Handshakes(options, credentials, events, HANDSHAKES_MAX));

@@ -326,7 +326,7 @@ export class Applier {
     do {
       const base = this.#host.logBase();
       if (base.index === from || base.index > last.index) {
-        const text = `the state can't be built anew: the log begins at index ${base.index}.`;
+        const text = `the state can't be rebuilt: the log begins at index ${base.index}.`;
         throw new KontikiError('MACHINE_FAILED', 'unknown', text);
       }
       from = base.index;

@@ -1,4 +1,4 @@
-// Replaces a machine's state: from a snapshot, or by a rebuild after a command was only half applied. A rebuild replays
+// Replaces a machine's state: from a snapshot, or by a rebuild after a command was half applied. A rebuild replays
 // the log after the last snapshot, without that command. It answers no caller and emits no event a second time.
 
 import type { Clock } from '../../../base/clock.ts';
@@ -70,8 +70,8 @@ export async function restoreMachine(
   const reader = await store.openSnapshot(meta);
   if (reader === null) {
     const text =
-      `the snapshot at index ${meta.last.index} is missing, and the state machine stands at ` +
-      `${machine.applied.index}: what lies between is lost here.`;
+      `the snapshot at index ${meta.last.index} is missing, and the state machine is at index ` +
+      `${machine.applied.index}: the entries in between are lost on this node.`;
     throw new KontikiError('STORAGE_CORRUPT', 'unknown', text);
   }
   try {

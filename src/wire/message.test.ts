@@ -163,5 +163,5 @@ test('a run of entries is bounded, on both sides', () => {
 
 test('entries with a hole between them are not encoded', () => {
   const holey = [command(1, new Uint8Array(1)), command(3, new Uint8Array(1))];
-  expect(() => encodeEntries(new ByteWriter(), holey)).toThrow('entry 3 stands at 2');
+  expect(() => encodeEntries(new ByteWriter(), holey)).toThrow('entry 3 is at position 2');
 });

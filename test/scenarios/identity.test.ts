@@ -567,7 +567,7 @@ describe('a quorum that is lost', () => {
     await cluster.clock.advance(60_000);
     expect([2, 3].map(id => cluster.node(id).leader)).toEqual([0, 0]);
     expect(cluster.node(3).report().waitsFor).toMatch(
-      /data of node 1 went on .*\(node 2 says so\).*stop all members of both, and use recoverCluster/,
+      /data of node 1 was turned into .*\(node 2 says so\).*stop all members of both, and use recoverCluster/,
     );
     // As it says: the old cluster shall go on instead.
     await cluster.stop(3);

@@ -160,7 +160,7 @@ export class MembershipStorm {
     if (state === 'running') {
       if (!isListed && !/is not in it|is no longer a member/.test(waitsFor ?? ''))
         return `node ${node.id} was removed, and neither ends nor says so`;
-      if (isListed && waitsFor?.includes('is no member'))
+      if (isListed && waitsFor?.includes('is no longer a member'))
         return `node ${node.id} is listed, and denies it`;
       const isSilent = waitsFor === null && raft.leader !== leader.id;
       return isSilent ? `node ${node.id} has no leader, and does not say why` : null;

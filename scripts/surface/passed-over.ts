@@ -18,8 +18,16 @@ export const PASSED_OVER: ReadonlySet<string> = new Set([
   // The state machine of bytes below the one that programs have.
   ...['Machine', 'MachineCell'],
   // What a run of the simulator gives to its workload.
-  ...['AppliedTable', 'ClientParts', 'Crowd', 'Judge', 'Launch', 'NodeShadow', 'OperatorHands'],
-  ...['Process', 'Shadow', 'SimDisk', 'SpecWatch', 'Surroundings'],
+  ...[
+    'AppliedTable',
+    'ClientParts',
+    'ClientPool',
+    'Judge',
+    'Launch',
+    'NodeShadow',
+    'OperatorAccess',
+  ],
+  ...['Process', 'Shadow', 'SimDisk', 'SpecChecker', 'Surroundings'],
   // The core within `Raft`.
   'Core',
 ]);

@@ -39,7 +39,7 @@ export async function idleTime(parts: CalmParts): Promise<void> {
   const sent = after.messages - before.messages;
   const most = messagesMax(plan, IDLE_US);
   judge.check('A-50', 0, sent <= most, () => {
-    return `${sent} messages leave in ${IDLE_US / 1e6} idle seconds, ${most} are enough`;
+    return `${sent} messages were sent in ${IDLE_US / 1e6} idle seconds, but the budget is ${most}`;
   });
 }
 

@@ -11,9 +11,9 @@ import { NO_DATA, ORIGIN } from '../raft/types.ts';
 import { checkElections, idleTime, isCalm, messagesMax } from './calm.ts';
 import { drawPlan } from './faults/swarm.ts';
 import { Judge } from './oracles/judge.ts';
-import { quorumsMeet } from './oracles/quorums.ts';
+import { quorumsIntersect } from './oracles/quorums.ts';
 import { recoveryFault } from './oracles/recovery-check.ts';
-import { Matches, outgrown } from './oracles/samples.ts';
+import { exceededBound, Matches } from './oracles/samples.ts';
 import { Shadow } from './oracles/shadow.ts';
 import { chain, ShadowLog } from './oracles/shadow-log.ts';
 import { World } from './time/world.ts';
@@ -286,12 +286,12 @@ describe('A-18, A-20: who counts', () => {
   });
 
   test('quorums meet where one voter changes, and through a joint configuration', () => {
-    expect(quorumsMeet(THREE, voters(1, 2, 3, 4))).toBe(true);
-    expect(quorumsMeet(THREE, voters(1, 2, 4))).toBe(false);
+    expect(quorumsIntersect(THREE, voters(1, 2, 3, 4))).toBe(true);
+    expect(quorumsIntersect(THREE, voters(1, 2, 4))).toBe(false);
     const joint = { ...voters(1, 4, 5), outgoing: [1, 2, 3] };
-    expect(quorumsMeet(THREE, joint)).toBe(true);
-    expect(quorumsMeet(joint, voters(1, 4, 5))).toBe(true);
-    expect(quorumsMeet(THREE, voters(1, 4, 5))).toBe(false);
+    expect(quorumsIntersect(THREE, joint)).toBe(true);
+    expect(quorumsIntersect(joint, voters(1, 4, 5))).toBe(true);
+    expect(quorumsIntersect(THREE, voters(1, 4, 5))).toBe(false);
   });
 
   test('a commit that counts a learner is seen', () => {
@@ -405,11 +405,11 @@ describe('A-49, A-50: how much', () => {
   test('what has grown beyond its bound is seen', () => {
     const f = new Forger([entry(1, 1)]);
     const config = { ...f.config, trailingEntries: 2, heldEntriesMax: 20 };
-    expect(outgrown(f.report(1), config)).toBe(null);
+    expect(exceededBound(f.report(1), config)).toBe(null);
     const held = { snapshotIndex: 100, compacted: { term: 1, index: 79 } };
-    expect(outgrown(f.report(1, held), config)).toMatch(/21 entries are kept/);
+    expect(exceededBound(f.report(1, held), config)).toMatch(/21 entries are kept/);
     const bytes = { uncommittedBytes: 2 ** 40 };
-    expect(outgrown(f.report(1, bytes), config)).toMatch(/not committed/);
+    expect(exceededBound(f.report(1, bytes), config)).toMatch(/not committed/);
     f.shadow.node(1).sample(f.report(1), f.report(1, bytes));
     expect(f.broken).toBe('A-49');
   });
@@ -419,7 +419,7 @@ describe('A-49, A-50: how much', () => {
     const places = { id: 2, state: 'replicate', matchIndex: 0, nextIndex: 1 } as const;
     const bytes = { inflightBytes: 0, ticksSinceContact: 0, learner: false };
     const progress = { ...places, ...bytes, inflightMessages: 257 };
-    expect(outgrown(f.report(1, { progress: [progress] }), f.config)).toMatch(/257 appends/);
+    expect(exceededBound(f.report(1, { progress: [progress] }), f.config)).toMatch(/257 appends/);
   });
 
   test('a second election and chatter in an idle time are seen', async () => {

@@ -5,13 +5,13 @@
  * @module kontiki/sim
  */
 
+export { LONG_SWEEP_SEEDS, neverSeen } from './coverage.ts';
 export { NAMED_PLANS } from './faults/named-plans.ts';
 export { drawPlan } from './faults/swarm.ts';
 export { PROPERTIES, type PropertyId } from './oracles/properties.ts';
 export { failureReport, type ReportOptions } from './report.ts';
 export { simulate, simulateWorkload } from './run.ts';
 export { type ShrinkOptions, type Shrunk, shrink } from './shrink.ts';
-export { LONG_SWEEP_SEEDS, neverSeen } from './sometimes.ts';
 export { summaryText } from './summary.ts';
 export { emptySummary, merge, type SweepOptions, type SweepSummary, sweep } from './sweep.ts';
 export * from './types.ts';

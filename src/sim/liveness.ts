@@ -13,7 +13,7 @@ import type { Shadow } from './oracles/shadow.ts';
 import type { Prng } from './time/prng.ts';
 import type { World } from './time/world.ts';
 import type { Plan } from './types.ts';
-import type { Crowd } from './workloads/clients.ts';
+import type { ClientPool } from './workloads/clients.ts';
 import type { Workload } from './workloads/workload.ts';
 
 export interface LivenessParts {
@@ -25,7 +25,7 @@ export interface LivenessParts {
   readonly shadow: Shadow;
   readonly workload: Workload;
   readonly chance: Prng;
-  readonly clients: Crowd;
+  readonly clients: ClientPool;
   readonly operator: Operator;
 }
 
@@ -35,20 +35,20 @@ export interface LivenessParts {
  */
 const ELECT_TIMEOUTS = 10;
 /** The bound without pre-vote, where candidates that cannot win disrupt the elections of others. */
-const ELECT_UNASKED_TIMEOUTS = 60;
+const ELECT_WITHOUT_PREVOTE_TIMEOUTS = 60;
 /** Generous, since snapshots take their time. */
 const CONVERGE_TIMEOUTS = 60;
 /** A write in flight for longer than this began while the disk still had a fault. */
 const WRITE_MS_MAX = 20;
 const SLACK_US = 20_000_000;
-const LOOK_US = 20_000;
+const POLL_US = 20_000;
 const PROPOSE_US = 500_000;
 /** After this pause, any change that was in flight has reached a log or is lost. */
 const FREEZE_US = 100_000;
 
 export class Liveness implements ProposalSink {
   readonly #parts: LivenessParts;
-  readonly #core = new Set<NodeId>();
+  readonly #quorum = new Set<NodeId>();
   #served = false;
 
   constructor(parts: LivenessParts) {
@@ -65,7 +65,7 @@ export class Liveness implements ProposalSink {
   async run(): Promise<void> {
     const { judge } = this.#parts;
     await this.#freeze();
-    if (!this.#chooseCore()) {
+    if (!this.#chooseQuorum()) {
       judge.mark('noQuorumLeft');
       return;
     }
@@ -96,22 +96,27 @@ export class Liveness implements ProposalSink {
     await this.#until('A-48', convergeUs, () => this.#converged(), 'does not converge');
     await this.#restart(boundUs);
     const tellUs = convergeUs + (this.#parts.workload.catchUpUs?.() ?? 0);
-    await this.#until('A-40', tellUs, () => this.#isTold(), 'leaves its watchers waiting');
+    await this.#until(
+      'A-40',
+      tellUs,
+      () => this.#haveWatchersCaughtUp(),
+      'leaves its watchers waiting',
+    );
   }
 
   /** The longest election timeout in the quorum, since nodes may have different settings. */
   get #electionUs(): number {
     const { cluster, plan } = this.#parts;
-    const ticks = [...this.#core].map(id => cluster.electionTicksOf(id));
+    const ticks = [...this.#quorum].map(id => cluster.electionTicksOf(id));
     return plan.tickMs * Math.max(...ticks) * 1000;
   }
 
   async #elect(electionUs: number, boundUs: number): Promise<void> {
     const { world, plan } = this.#parts;
-    const timeouts = plan.preVoteShare === 1 ? ELECT_TIMEOUTS : ELECT_UNASKED_TIMEOUTS;
+    const timeouts = plan.preVoteShare === 1 ? ELECT_TIMEOUTS : ELECT_WITHOUT_PREVOTE_TIMEOUTS;
     let since = world.now;
     const elects = () => {
-      if (!this.#isAtWork()) since = world.now;
+      if (!this.#isQuorumRunning()) since = world.now;
       return this.#leader() !== null || world.now - since > timeouts * electionUs;
     };
     await this.#until('A-46', boundUs, elects, 'elects no leader');
@@ -121,8 +126,8 @@ export class Liveness implements ProposalSink {
   }
 
   /** Whether all nodes of the quorum run, and their disks write. */
-  #isAtWork(): boolean {
-    return [...this.#core].every(id => {
+  #isQuorumRunning(): boolean {
+    return [...this.#quorum].every(id => {
       const report = this.#parts.cluster.member(id)!.driver?.report();
       // A node that has failed closes its files before it is started again, which a slow disk holds up.
       return report?.state === 'running' && report.persistOldestMs < WRITE_MS_MAX;
@@ -132,7 +137,7 @@ export class Liveness implements ProposalSink {
   /** Lets pending membership changes finish or fail, so that none can invalidate the quorum that is chosen next. */
   async #freeze(): Promise<void> {
     const { cluster, network, world, plan, operator } = this.#parts;
-    network.mood.takesChanges = false;
+    network.behaviour.takesChanges = false;
     for (const member of cluster.members) cluster.pause(member, world.now);
     // A node that was asked keeps trying for as long as any request may take; clocks differ.
     const tries = operator.lastAskedAt + 1100 * plan.requestTimeoutMs;
@@ -144,7 +149,7 @@ export class Liveness implements ProposalSink {
     const { cluster, shadow, judge } = this.#parts;
     if (judge.violation !== null) return;
     const { commitIndex } = shadow;
-    for (const id of this.#core) {
+    for (const id of this.#quorum) {
       const member = cluster.member(id)!;
       cluster.kill(member, 'lost');
       member.restartAt = 0;
@@ -155,23 +160,23 @@ export class Liveness implements ProposalSink {
   }
 
   /** Picks nodes with intact disks at random, until they form a quorum of every configuration that may be in effect. */
-  #chooseCore(): boolean {
+  #chooseQuorum(): boolean {
     const { cluster, shadow, chance, workload } = this.#parts;
     const configs = shadow.liveConfigurations(cluster.founding);
     const usable = cluster.members
       .filter(m => m.isUsable && m.shadow.isWhole && (workload.hasPlace?.(m) ?? true))
       .map(({ id }) => id);
     for (const id of chance.shuffle(usable)) {
-      if (configs.every(config => isQuorum(config, [...this.#core]))) break;
+      if (configs.every(config => isQuorum(config, [...this.#quorum]))) break;
       const counts = configs.some(c => c.voters.includes(id) || c.outgoing.includes(id));
-      if (counts) this.#core.add(id);
+      if (counts) this.#quorum.add(id);
     }
     if (!this.#isQuorum()) return false;
     // A node that lost only its state fetches it from that quorum, unless a node may use the old wire version, which
     // cannot request it.
     if (this.#parts.plan.encode) return true;
     for (const { id, isUsable, shadow: own } of cluster.members) {
-      if (isUsable && own.lacksState && own.hasWholeLog) this.#core.add(id);
+      if (isUsable && own.lacksState && own.hasWholeLog) this.#quorum.add(id);
     }
     return true;
   }
@@ -179,13 +184,13 @@ export class Liveness implements ProposalSink {
   #isQuorum(): boolean {
     const { cluster, shadow } = this.#parts;
     const configs = shadow.liveConfigurations(cluster.founding);
-    return configs.every(config => isQuorum(config, [...this.#core]));
+    return configs.every(config => isQuorum(config, [...this.#quorum]));
   }
 
   #heal(): void {
     const { cluster, network, world, chance } = this.#parts;
     network.healAll();
-    Object.assign(network.mood, {
+    Object.assign(network.behaviour, {
       delayUs: 500,
       bytesPerMs: 0,
       lossRate: 0,
@@ -195,18 +200,18 @@ export class Liveness implements ProposalSink {
       queueMessagesMax: 4096,
     });
     for (const member of cluster.members) {
-      if (this.#core.has(member.id)) continue;
+      if (this.#quorum.has(member.id)) continue;
       // A node outside the quorum is dead, or running but cut off from incoming and perhaps outgoing messages.
       if (chance.chance(0.5)) cluster.kill(member, 'lost');
-      for (const id of this.#core) {
+      for (const id of this.#quorum) {
         network.cut(id, member.id);
         network.cut(member.id, id);
       }
       if (member.isUsable) member.state = member.state === 'down' ? 'gone' : member.state;
     }
-    for (const id of this.#core) {
+    for (const id of this.#quorum) {
       // Delayed messages still in flight would block all later ones.
-      for (const other of this.#core) if (id < other) network.reset(id, other);
+      for (const other of this.#quorum) if (id < other) network.reset(id, other);
       const member = cluster.member(id)!;
       Object.assign(member.disk.mood, { slowness: 1, full: null, failNextSync: false, dieAt: 0 });
       member.applyUs = 0;
@@ -221,19 +226,19 @@ export class Liveness implements ProposalSink {
     while (judge.violation === null && !holds()) {
       if (world.now >= end) {
         const seconds = Math.round(us / 1e6);
-        const text = `the healed quorum {${[...this.#core]}} ${what} within ${seconds} s`;
+        const text = `the healed quorum {${[...this.#quorum]}} ${what} within ${seconds} s`;
         judge.fail(property, 0, `${text}: ${this.#describe()}`);
         return;
       }
       this.#startAll();
-      await world.runUntil(Math.min(end, world.now + LOOK_US));
+      await world.runUntil(Math.min(end, world.now + POLL_US));
     }
     judge.count(property);
   }
 
   #startAll(): void {
     const { cluster, world } = this.#parts;
-    for (const id of this.#core) {
+    for (const id of this.#quorum) {
       const member = cluster.member(id)!;
       if (member.state === 'down' && member.restartAt <= world.now) cluster.start(member);
       // A node that stopped during a fault is killed a moment later.
@@ -244,7 +249,7 @@ export class Liveness implements ProposalSink {
   #leader(): Member | null {
     const { cluster } = this.#parts;
     const leader = cluster.leader();
-    return leader !== null && this.#core.has(leader.id) ? leader : null;
+    return leader !== null && this.#quorum.has(leader.id) ? leader : null;
   }
 
   #propose(): void {
@@ -270,18 +275,18 @@ export class Liveness implements ProposalSink {
   }
 
   /** Whether every watcher on a node of the quorum has received all events. */
-  #isTold(): boolean {
+  #haveWatchersCaughtUp(): boolean {
     const config = this.#leader()?.driver?.report().raft.config;
     if (config === undefined) return false;
     const { voters, learners } = config;
-    const nodes = [...this.#core].filter(id => voters.includes(id) || learners.includes(id));
+    const nodes = [...this.#quorum].filter(id => voters.includes(id) || learners.includes(id));
     return this.#parts.workload.caughtUp?.(new Set(nodes)) ?? true;
   }
 
   #haveApplied(index: LogIndex): boolean {
     const config = this.#leader()?.driver?.report().raft.config;
     if (config === undefined) return false;
-    return [...this.#core].every(id => {
+    return [...this.#quorum].every(id => {
       const member = this.#parts.cluster.member(id)!;
       // A node that was removed in the meantime receives no more entries.
       if (!config.voters.includes(id) && !config.learners.includes(id)) return true;
@@ -290,7 +295,7 @@ export class Liveness implements ProposalSink {
   }
 
   #describe(): string {
-    const nodes = [...this.#core].map(id => {
+    const nodes = [...this.#quorum].map(id => {
       const member = this.#parts.cluster.member(id)!;
       if (member.driver === null) return `node ${id} is ${member.state} (${member.error?.message})`;
       const { role, currentTerm, commitIndex, appliedIndex, last, config } =

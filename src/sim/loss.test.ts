@@ -72,7 +72,7 @@ test('what a disk has lost is back once it is durable again', () => {
   node.durable.push(1, 11);
   const past = node.past();
   node.durable.push(1, 12);
-  node.goBack(past);
+  node.rollBack(past);
   expect([node.durable.lastIndex, node.lostUpTo, node.isWhole]).toEqual([1, 2, false]);
   node.durable.push(2, 99);
   expect(node.isWhole).toBe(false);

@@ -7,7 +7,7 @@ import { AppliedTable } from './cluster/applied.ts';
 import { Cluster } from './cluster/cluster.ts';
 import { SimNetwork } from './environment/sim-network.ts';
 import { Faults } from './faults/faults.ts';
-import { DRIVER_HANDS, Operator } from './faults/operator.ts';
+import { DRIVER_ACCESS, Operator } from './faults/operator.ts';
 import { drawSchedule } from './faults/schedule.ts';
 import { drawPlan } from './faults/swarm.ts';
 import { hasInstanceFaults, InstancesRun } from './instances/instances-run.ts';
@@ -20,7 +20,7 @@ import { Prng } from './time/prng.ts';
 import { World } from './time/world.ts';
 import { TraceRing } from './trace-ring.ts';
 import type { Plan, SimResult, SimStats, SimulateOptions } from './types.ts';
-import { Clients, type Crowd } from './workloads/clients.ts';
+import { type ClientPool, Clients } from './workloads/clients.ts';
 import { workloadFor } from './workloads/stacks.ts';
 import type { CreateWorkload, Workload } from './workloads/workload.ts';
 
@@ -61,7 +61,7 @@ class Simulation {
   readonly #cluster: Cluster;
   readonly #operator: Operator;
   readonly #faults: Faults;
-  readonly #clients: Crowd;
+  readonly #clients: ClientPool;
   readonly #trace: TraceRing;
   readonly #calm: CalmParts;
   readonly #traffic = new Traffic();
@@ -92,7 +92,7 @@ class Simulation {
       onTrace: (event, input) => this.#traced(event, input),
     });
     this.#cluster = cluster;
-    const hands = workload.hands ?? DRIVER_HANDS;
+    const hands = workload.hands ?? DRIVER_ACCESS;
     this.#operator = new Operator({ ...common, cluster, hands });
     this.#faults = new Faults({
       ...common,
@@ -211,7 +211,7 @@ class Simulation {
 
   #traced(event: TraceEvent, input: Input): void {
     this.#trace.push(this.#world.nowMs, event);
-    this.#faults.saw(event);
+    this.#faults.onStep(event);
     const { onTrace } = this.#options;
     if (onTrace === undefined) return;
     const sentAt =

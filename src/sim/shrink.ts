@@ -47,7 +47,7 @@ export async function shrink(start: SimulateOptions, how: ShrinkOptions): Promis
   await shrinker.reduce(REDUCE_RUNS);
   if (!shrinker.isSmall) {
     const so = shrinker.smallest;
-    await shrinker.lookElsewhere();
+    await shrinker.tryOtherSeeds();
     await shrinker.reduce(RUNS_MAX);
     if (shrinker.sizeOf(so.result) < shrinker.sizeOf(shrinker.smallest.result)) {
       shrinker.accept(so.options, so.result);
@@ -97,7 +97,7 @@ class Shrinker {
    * Searches short runs of other seeds for the same violation. Some failures depend on the exact course of a long run,
    * and vanish with any change.
    */
-  async lookElsewhere(): Promise<void> {
+  async tryOtherSeeds(): Promise<void> {
     this.#runsMax = this.#how.runsMax ?? RUNS_MAX;
     const { plan: full, violation } = this.#result;
     for (const durationMs of BRIEF_MS) {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
+import { SEEN_IN_STACK } from '../../src/sim/coverage.ts';
 import { sweep, workloadFor } from '../../src/sim/index.ts';
-import { SEEN_IN_STACK } from '../../src/sim/sometimes.ts';
 
 const SITUATIONS = SEEN_IN_STACK.kv.filter(mark => mark.startsWith('watch'));
 

@@ -48,7 +48,7 @@ export class AppliedTable {
     this.#operations.set(operation, index);
     const refusal = this.#refused.get(operation);
     this.#judge.check('A-25', node, refusal === undefined, () => {
-      return `operation ${operation} is applied at entry ${index}, after its client heard: ${refusal}`;
+      return `operation ${operation} is applied at entry ${index}, after its client got the refusal: ${refusal}`;
     });
   }
 
@@ -62,7 +62,7 @@ export class AppliedTable {
     this.#refused.set(operation, reason);
     const index = this.#operations.get(operation);
     this.#judge.check('A-25', 0, index === undefined, () => {
-      return `operation ${operation} is in entry ${index}, but its client heard: ${reason}`;
+      return `operation ${operation} is in entry ${index}, but its client got the refusal: ${reason}`;
     });
   }
 }

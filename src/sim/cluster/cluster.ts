@@ -15,7 +15,7 @@ import type { SimNetwork } from '../environment/sim-network.ts';
 import type { Judge } from '../oracles/judge.ts';
 import type { Shadow } from '../oracles/shadow.ts';
 import {
-  type CoreWatch,
+  type CoreObserver,
   tracked,
   type WatchableCore,
   WatchedCore,
@@ -28,14 +28,14 @@ import type { World } from '../time/world.ts';
 import type { Plan } from '../types.ts';
 import type { Workload } from '../workloads/workload.ts';
 import type { AppliedTable } from './applied.ts';
-import { excuseOf } from './excuses.ts';
+import { expectedFailureOf } from './expected-failures.ts';
 import { CLUSTER_ID, type Launch, type LaunchEvents, launchDriver } from './launch.ts';
 import { type Incarnation, Member } from './member.ts';
 import { drawApplyUs, drawDrift, drawSlowness, settingsOf } from './traits.ts';
 
 const NO_CONFIG: Configuration = { voters: [], outgoing: [], learners: [], learnersNext: [] };
 /** Delay before the process of a node that stopped itself is killed. */
-const CLEAR_US = 20_000;
+const KILL_DELAY_US = 20_000;
 /** The longest backoff before restarting a node that keeps stopping. */
 const RESTART_US_MAX = 2_000_000;
 /** A node that halts has stopped within this time. */
@@ -140,7 +140,7 @@ export class Cluster {
     process.enter(() => {
       tracked(process, this.#boot(member, incarnation)).catch(error => {
         // A driver that fails to start also reports that through its `stopped` event.
-        if (!process.isDead && incarnation.driver === null) this.#refused(member, error);
+        if (!process.isDead && incarnation.driver === null) this.#handleStop(member, error);
       });
     });
   }
@@ -210,7 +210,7 @@ export class Cluster {
       void tracked(process, opened).then(problem => {
         process.die();
         judge.check('A-28', member.id, problem === null, () => {
-          return `the durable image of node ${member.id} is not what it promised: ${problem}`;
+          return `the durable image of node ${member.id} differs from what it acknowledged: ${problem}`;
         });
       });
     });
@@ -256,7 +256,7 @@ export class Cluster {
   #coreFor(member: Member, { process }: Incarnation): CreateCore {
     const { shadow } = this.#parts;
     return (config, state, appliedIndex) => {
-      const watch: CoreWatch = {
+      const watch: CoreObserver = {
         begins: (settings, found, cursors) => member.shadow.begins(settings, found, cursors),
         step: (event, input, raft) => this.#step(event, input, raft),
         ready: member.shadow.watchReady(shadow),
@@ -291,7 +291,7 @@ export class Cluster {
       },
       stopped: error => {
         if (error === null || process.isDead || member.incarnation?.process !== process) return;
-        this.#refused(member, error);
+        this.#handleStop(member, error);
       },
     };
   }
@@ -304,12 +304,12 @@ export class Cluster {
     world.digest(now.stableIndex ^ (now.votedFor << 24));
     onTrace?.(event, input);
     shadow.step(event, input, core);
-    if (event.halt !== null) this.#mustStop(event.node);
-    if (input.kind === 'applied') this.#holdUp(event);
+    if (event.halt !== null) this.#expectStop(event.node);
+    if (input.kind === 'applied') this.#pauseForSlowApply(event);
   }
 
   /** Simulates slow commands by pausing the process for the time that they took. */
-  #holdUp({ node, was, now }: TraceEvent): void {
+  #pauseForSlowApply({ node, was, now }: TraceEvent): void {
     const { world, judge } = this.#parts;
     const member = this.member(node);
     const process = member?.incarnation?.process;
@@ -322,21 +322,21 @@ export class Cluster {
   // -------------------------------------------------------------------------- stopping
 
   /** Checks that a node whose core has halted stops with an error soon after. */
-  #mustStop(id: NodeId): void {
+  #expectStop(id: NodeId): void {
     const { world, judge } = this.#parts;
     const incarnation = this.member(id)?.incarnation;
     world.after(STOPPED_US, 'check', incarnation?.process ?? null, () => {
       // A node that has stopped by itself may still be closing what it has open.
       if (incarnation?.driver?.report().state === 'failed') return;
-      judge.fail('loss', id, `node ${id} was told of its loss, and has not stopped`);
+      judge.fail('loss', id, `node ${id} detected that it lost data, but has not stopped`);
     });
   }
 
   /** Handles a node that stopped by itself. That is a violation unless an injected fault explains it. */
-  #refused(member: Member, error: unknown): void {
+  #handleStop(member: Member, error: unknown): void {
     const { world, judge } = this.#parts;
     const failure = error instanceof KontikiError ? error : null;
-    const reason = excuseOf(member, error);
+    const reason = expectedFailureOf(member, error);
     member.error = failure;
     if (reason === null) {
       judge.fail('A-53', member.id, `node ${member.id} stopped without cause: ${textOf(error)}`);
@@ -349,12 +349,13 @@ export class Cluster {
     // Let the node's remaining promises run, such as the one that writes its data-loss marker.
     incarnation?.process.stir();
     // Usually, but not always, the node has time to write its data-loss marker before it is killed.
-    const clearUs = reason === 'stoppedByLoss' ? CLEAR_US * (1 + (world.now % 20)) : CLEAR_US;
+    const clearUs =
+      reason === 'stoppedByLoss' ? KILL_DELAY_US * (1 + (world.now % 20)) : KILL_DELAY_US;
     world.after(clearUs, 'fault', null, () => {
       if (member.incarnation !== incarnation) return;
       this.kill(member, reason === 'stoppedBySyncError' ? this.#lossAfterError(member) : 'lost');
-      if (FOR_GOOD.includes(reason)) member.state = 'broken';
-      else member.restartAt = world.now + this.#patience(member);
+      if (PERMANENT_FAILURES.includes(reason)) member.state = 'broken';
+      else member.restartAt = world.now + this.#restartDelayUs(member);
     });
   }
 
@@ -363,16 +364,16 @@ export class Cluster {
     const { voters, outgoing, learners } = newest!;
     const isMember = [...voters, ...outgoing, ...learners].includes(id);
     this.#parts.judge.check('answer', id, !isMember, () => {
-      return `node ${id} says that it was removed, and it is a member`;
+      return `node ${id} reports that it was removed, but is still a member`;
     });
   }
 
   /** The restart delay, with exponential backoff as a process supervisor applies it. */
-  #patience(member: Member): number {
+  #restartDelayUs(member: Member): number {
     const { now } = this.#parts.world;
     const again = now - member.startedAt < RESTART_US_MAX;
     const longer = Math.min(RESTART_US_MAX, 2 * member.restartUs);
-    member.restartUs = again ? Math.max(CLEAR_US, longer) : CLEAR_US;
+    member.restartUs = again ? Math.max(KILL_DELAY_US, longer) : KILL_DELAY_US;
     return member.restartUs;
   }
 
@@ -388,7 +389,7 @@ export class Cluster {
 }
 
 /** Reasons after which a node is never started again. */
-const FOR_GOOD: readonly string[] = [
+const PERMANENT_FAILURES: readonly string[] = [
   'refusedDamage',
   'refusedLoss',
   'refusedCondemned',

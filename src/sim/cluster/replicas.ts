@@ -8,16 +8,16 @@ import type { ProposalSink, ReadSink } from '../../replica/driver/driver-types.t
 import { LIBRARY_WORDING } from '../../replica/members/texts.ts';
 import { Replica, type ReplicaParts } from '../../replica/replica.ts';
 import { peerList } from '../../replica/settings.ts';
-import { AddressWires } from '../environment/address-wires.ts';
+import { AddressedNetwork } from '../environment/addressed-network.ts';
 import type { LocalReads } from '../oracles/local-reads.ts';
-import type { OperatorHands, Surroundings } from '../workloads/workload.ts';
-import { Installations } from './installations.ts';
+import type { OperatorAccess, Surroundings } from '../workloads/workload.ts';
 import { CLUSTER_ID, driverOptionsOf, type Launch } from './launch.ts';
 import type { Incarnation, Member } from './member.ts';
+import { NodeConfigs } from './node-configs.ts';
 
-export class Replicas implements OperatorHands {
-  #wires!: AddressWires;
-  #installations!: Installations;
+export class Replicas implements OperatorAccess {
+  #wires!: AddressedNetwork;
+  #installations!: NodeConfigs;
   readonly #replicas = new WeakMap<Incarnation, Replica>();
   readonly #localReads: LocalReads;
 
@@ -26,8 +26,8 @@ export class Replicas implements OperatorHands {
   }
 
   begin(surroundings: Surroundings): void {
-    this.#wires = new AddressWires(surroundings.world, surroundings.network);
-    this.#installations = new Installations(surroundings);
+    this.#wires = new AddressedNetwork(surroundings.world, surroundings.network);
+    this.#installations = new NodeConfigs(surroundings);
   }
 
   async launch(launch: Launch): Promise<void> {
@@ -63,7 +63,7 @@ export class Replicas implements OperatorHands {
     const identity = { clusterId: CLUSTER_ID, nodeId: member.id };
     return {
       store: await launch.openStore({ ...identity, birth: randomId(raft.random) }),
-      transport: this.#wires.endOf(incarnation.process, { ...identity, address }),
+      transport: this.#wires.transportFor(incarnation.process, { ...identity, address }),
       driver: { ...driverOptionsOf(launch), initialConfig: EMPTY_CONFIG },
 
       peers: peerList(peers, member.id),

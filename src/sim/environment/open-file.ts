@@ -24,11 +24,11 @@ export class OpenFile implements DiskFile {
   }
 
   size(): Promise<number> {
-    return this.#look(() => this.#file.size);
+    return this.#readOnlyOperation(() => this.#file.size);
   }
 
   read(offset: number, length: number): Promise<Uint8Array> {
-    return this.#look(() => this.#file.read(offset, length));
+    return this.#readOnlyOperation(() => this.#file.read(offset, length));
   }
 
   write(offset: number, bytes: Uint8Array): Promise<void> {
@@ -70,8 +70,8 @@ export class OpenFile implements DiskFile {
     return this.#disk.close(this.#owner);
   }
 
-  #look<T>(look: () => T): Promise<T> {
-    return this.#disk.lookFor(this.#owner, () => {
+  #readOnlyOperation<T>(look: () => T): Promise<T> {
+    return this.#disk.readOnlyOperationFor(this.#owner, () => {
       if (this.#closed) throw this.#closedError();
       return look();
     });

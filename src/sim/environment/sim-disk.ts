@@ -11,7 +11,7 @@ import type { Process } from '../time/process.ts';
 import { OPERATION_US, OpenFile } from './open-file.ts';
 
 /** The current behaviour of a disk, which faults change. Times are in microseconds. */
-export interface DiskMood {
+export interface DiskBehaviour {
   /** The mean duration of a sync. */
   syncUs: number;
   /** Everything takes this many times longer. */
@@ -44,7 +44,7 @@ const LAST_BYTES = 100;
 const LOG: Path = 'log/';
 
 export class SimDisk implements Disk {
-  readonly mood: DiskMood;
+  readonly mood: DiskBehaviour;
   /** Called when `dieAt` is reached: the process must be killed at once. */
   onDeath: (() => void) | null = null;
   /** Called when the process is told that a sync failed. */
@@ -132,7 +132,7 @@ export class SimDisk implements Disk {
   open(path: Path, create: 'new' | 'never' | 'ifMissing'): Promise<DiskFile> {
     const known = this.#names.get(path);
     if (known !== undefined || create === 'never') {
-      return this.#look(() => {
+      return this.#readOnlyOperation(() => {
         if (known === undefined) throw this.#error(`${path} does not exist`);
         if (create === 'new') throw this.#error(`${path} exists already`);
         return new OpenFile(this, this.#process!, path, known);
@@ -145,7 +145,7 @@ export class SimDisk implements Disk {
   }
 
   list(dir: Path): Promise<string[]> {
-    return this.#look(() => this.#names.list(dir));
+    return this.#readOnlyOperation(() => this.#names.list(dir));
   }
 
   makeDir(dir: Path): Promise<void> {
@@ -181,7 +181,7 @@ export class SimDisk implements Disk {
   }
 
   lock(path: Path): Promise<DiskLock> {
-    return this.#look(() => {
+    return this.#readOnlyOperation(() => {
       if (this.#locks.has(path)) {
         throw new StorageError('LOCKED', `${this.describe(path)} is locked by another node`);
       }
@@ -212,12 +212,12 @@ export class SimDisk implements Disk {
   /** Closing is not counted as an operation, because a crash there changes nothing. */
   close(owner: Process): Promise<void> {
     if (owner !== this.#process || this.#halted) return new Promise(() => {});
-    this.#stir(owner);
+    this.#recordActivity(owner);
     return Promise.resolve();
   }
 
-  lookFor<T>(owner: Process, look: () => T): Promise<T> {
-    return owner === this.#process ? this.#look(look) : new Promise(() => {});
+  readOnlyOperationFor<T>(owner: Process, look: () => T): Promise<T> {
+    return owner === this.#process ? this.#readOnlyOperation(look) : new Promise(() => {});
   }
 
   sync(owner: Process, file: MemoryInode): Promise<void> {
@@ -240,7 +240,7 @@ export class SimDisk implements Disk {
     if (owner !== this.#process || this.#halted) return;
     const { world } = owner;
     world.digest(digestOf(bytes));
-    const dies = this.#counts();
+    const dies = this.#countAndCheckDeath();
     if (dies && (this.mood.dieBefore ?? this.#chance.chance(0.5))) return;
     const error = this.growthError(LOG, file, offset + bytes.length);
     const before = this.#latent?.file === null ? file.peekDurable(offset, SECTOR_BYTES) : null;
@@ -250,7 +250,7 @@ export class SimDisk implements Disk {
     const mark = file.mark();
     owner.logWrites += 1;
     const fails = error === null && this.#takeSyncFailure();
-    world.after(this.#takes(this.#syncUs()), 'written', owner, () => {
+    world.after(this.#durationUs(this.#syncUs()), 'written', owner, () => {
       owner.logWrites -= 1;
       if (owner.calls > 0) owner.stirred = true;
       if (error !== null || fails) {
@@ -288,10 +288,11 @@ export class SimDisk implements Disk {
    * Runs an operation that changes nothing on disk, so it takes no time and is not an event. The process can still be
    * made to die at it.
    */
-  #look<T>(look: () => T): Promise<T> {
+  #readOnlyOperation<T>(look: () => T): Promise<T> {
     const process = this.#process;
-    if (process === null || this.#halted || this.#counts()) return new Promise(() => {});
-    this.#stir(process);
+    if (process === null || this.#halted || this.#countAndCheckDeath())
+      return new Promise(() => {});
+    this.#recordActivity(process);
     try {
       return Promise.resolve(look());
     } catch (error) {
@@ -299,7 +300,7 @@ export class SimDisk implements Disk {
     }
   }
 
-  #stir(process: Process): void {
+  #recordActivity(process: Process): void {
     process.world.activity += 1;
     process.stirred = true;
     process.touch();
@@ -313,7 +314,7 @@ export class SimDisk implements Disk {
     const process = this.#process;
     if (process === null || this.#halted) return new Promise(() => {});
     process.touch();
-    const dies = this.#counts();
+    const dies = this.#countAndCheckDeath();
     if (dies && (this.mood.dieBefore ?? this.#chance.chance(0.5))) return new Promise(() => {});
     const fails = settle !== undefined && this.#takeSyncFailure();
     return new Promise<T>((resolve, reject) => {
@@ -336,7 +337,7 @@ export class SimDisk implements Disk {
       }
       if (dies) return;
       process.diskOperations += 1;
-      process.world.after(this.#takes(us), 'disk', process, () => {
+      process.world.after(this.#durationUs(us), 'disk', process, () => {
         process.diskOperations -= 1;
         process.stirred = true;
         finish();
@@ -345,7 +346,7 @@ export class SimDisk implements Disk {
   }
 
   /** The duration of an operation, capped however slow the disk is. */
-  #takes(us: number): number {
+  #durationUs(us: number): number {
     return Math.min(us * this.mood.slowness, OPERATION_US_MAX);
   }
 
@@ -354,7 +355,7 @@ export class SimDisk implements Disk {
   }
 
   /** True when the process dies with this operation. */
-  #counts(): boolean {
+  #countAndCheckDeath(): boolean {
     this.operations += 1;
     if (this.mood.dieAt === 0) return false;
     if (--this.mood.dieAt > 0) return false;

@@ -15,7 +15,7 @@ import type { World } from '../time/world.ts';
 import { SimTransport } from './sim-transport.ts';
 
 /** How all links behave now. */
-export interface NetworkMood {
+export interface NetworkBehaviour {
   /** Mean of the one-way delay, with a heavy tail. */
   delayUs: number;
   /** Bandwidth of each lane of a link, in bytes per millisecond; 0 for unlimited. */
@@ -33,7 +33,7 @@ export interface NetworkMood {
   encode: boolean;
 }
 
-export interface NetworkWatch {
+export interface NetworkObserver {
   /** Every message that leaves a node, before anything happens to it. */
   sent(message: Message, process: Process): void;
   happened(what: 'loss' | 'duplicate' | 'reorder' | 'corrupt' | 'held' | 'narrow'): void;
@@ -53,7 +53,7 @@ class Link {
   clogged = false;
   /** Messages that were sent while the link was clogged; they come all at once when it is free again. */
   held: Message[][] = [];
-  underWay = 0;
+  inFlight = 0;
   /** Counts resets: what was sent before the last one does not arrive. */
   connection = 0;
   /** The arrival times of the last message and the last snapshot chunk, which later ones must not precede. */
@@ -68,23 +68,23 @@ class Link {
 }
 
 export class SimNetwork {
-  readonly mood: NetworkMood;
+  readonly behaviour: NetworkBehaviour;
   delivered = 0;
   /** When each message was sent, for drawing it; null unless asked for. */
   departures: WeakMap<Message, number> | null = null;
   readonly #world: World;
   readonly #chance: Prng;
-  readonly #watch: NetworkWatch;
+  readonly #watch: NetworkObserver;
   readonly #transports = new Map<NodeId, SimTransport>();
   readonly #links = new Map<number, Link>();
   readonly #writer = new ByteWriter();
   /** Buffers for encoded frames. Taking a view of a small array would make V8 move that array off its heap first. */
   readonly #slab = new PayloadSlab();
 
-  constructor(world: World, chance: Prng, mood: NetworkMood, watch: NetworkWatch) {
+  constructor(world: World, chance: Prng, behaviour: NetworkBehaviour, watch: NetworkObserver) {
     this.#world = world;
     this.#chance = chance;
-    this.mood = mood;
+    this.behaviour = behaviour;
     this.#watch = watch;
   }
 
@@ -121,7 +121,7 @@ export class SimNetwork {
     const { held } = link;
     link.held = [];
     for (const messages of held) {
-      link.underWay -= messages.length;
+      link.inFlight -= messages.length;
       this.#dispatch(link, messages);
     }
   }
@@ -137,7 +137,7 @@ export class SimNetwork {
       // A new connection waits for nothing that the old one carried.
       Object.assign(link.lastArrival, { messages: 0, snapshot: 0 });
       Object.assign(link.busyUntil, { messages: 0, snapshot: 0 });
-      if (link.underWay > 0) this.#transports.get(from)?.noticeLoss(to, NOTICE_US);
+      if (link.inFlight > 0) this.#transports.get(from)?.noticeLoss(to, NOTICE_US);
     }
   }
 
@@ -172,8 +172,8 @@ export class SimNetwork {
       this.#watch.sent(messages[i]!, process);
       this.#world.digest(digestOf(messages[i]!));
     }
-    const { queueMessagesMax, lossRate } = this.mood;
-    if (link.cut || link.underWay + messages.length > queueMessagesMax) {
+    const { queueMessagesMax, lossRate } = this.behaviour;
+    if (link.cut || link.inFlight + messages.length > queueMessagesMax) {
       sender.noticeLoss(to, NOTICE_US + this.#chance.below(NOTICE_US));
       return;
     }
@@ -187,36 +187,40 @@ export class SimNetwork {
   }
 
   #dispatch(link: Link, messages: Message[]): void {
-    link.underWay += messages.length;
+    link.inFlight += messages.length;
     if (link.clogged) {
       link.held.push(messages);
       return;
     }
-    const { mood } = this;
+    const { behaviour } = this;
     const chance = this.#chance;
     const world = this.#world;
     const lane = messages[0]!.kind === 'snapshot' ? 'snapshot' : 'messages';
-    const leftAt = mood.bytesPerMs === 0 ? world.now : this.#transmit(link, lane, messages);
-    let arrival = leftAt + Math.round(chance.heavyTail(mood.delayUs));
-    if (mood.reorderRate > 0 && chance.chance(mood.reorderRate)) {
+    const leftAt = behaviour.bytesPerMs === 0 ? world.now : this.#transmit(link, lane, messages);
+    let arrival = leftAt + Math.round(chance.heavyTail(behaviour.delayUs));
+    if (behaviour.reorderRate > 0 && chance.chance(behaviour.reorderRate)) {
       this.#watch.happened('reorder');
-      arrival += Math.round(chance.heavyTail(4 * mood.delayUs));
-    } else if (mood.reorderRate === 0) {
+      arrival += Math.round(chance.heavyTail(4 * behaviour.delayUs));
+    } else if (behaviour.reorderRate === 0) {
       arrival = Math.max(arrival, link.lastArrival[lane]);
       link.lastArrival[lane] = arrival;
     }
     const receiver = this.#transports.get(link.to);
-    const received = mood.encode ? this.#throughWire(link, messages) : messages;
+    const received = behaviour.encode ? this.#throughWire(link, messages) : messages;
     if (this.departures !== null) this.#noteDeparture(messages[0]!, received ?? []);
     const { connection } = link;
     world.after(arrival - world.now, 'deliver', null, () => {
-      link.underWay -= messages.length;
+      link.inFlight -= messages.length;
       if (received !== null && link.connection === connection) {
         this.#arrive(link, received, receiver);
       }
     });
-    if (mood.duplicateRate > 0 && received !== null && chance.chance(mood.duplicateRate)) {
-      const later = arrival - world.now + chance.heavyTail(10 * mood.delayUs);
+    if (
+      behaviour.duplicateRate > 0 &&
+      received !== null &&
+      chance.chance(behaviour.duplicateRate)
+    ) {
+      const later = arrival - world.now + chance.heavyTail(10 * behaviour.delayUs);
       const again = received.filter(isRepeatable);
       if (again.length === 0) return;
       this.#watch.happened('duplicate');
@@ -235,7 +239,7 @@ export class SimNetwork {
     const world = this.#world;
     const from = Math.max(world.now, link.busyUntil[lane]);
     const bytes = messages.reduce((sum, message) => sum + messageBytes(message), 0);
-    const end = from + Math.round((1000 * bytes) / this.mood.bytesPerMs);
+    const end = from + Math.round((1000 * bytes) / this.behaviour.bytesPerMs);
     link.busyUntil[lane] = end;
     if (end - from > PROGRESS_US) this.#watch.happened('narrow');
     const { connection } = link;
@@ -253,17 +257,17 @@ export class SimNetwork {
     const receiver = this.#transports.get(link.to);
     if (link.cut || receiver === undefined) return;
     if (receiver !== expected) {
-      if (!this.mood.holdsOverRestart) return;
+      if (!this.behaviour.holdsOverRestart) return;
       this.#watch.happened('held');
     }
     const { process } = receiver;
     this.delivered += messages.length;
-    if (process.admits()) this.#hand(receiver, messages);
-    else process.enter(() => this.#hand(receiver, messages), 'deliver');
+    if (process.admits()) this.#deliver(receiver, messages);
+    else process.enter(() => this.#deliver(receiver, messages), 'deliver');
   }
 
-  #hand(receiver: SimTransport, messages: Message[]): void {
-    const { takesChanges } = this.mood;
+  #deliver(receiver: SimTransport, messages: Message[]): void {
+    const { takesChanges } = this.behaviour;
     receiver.receive(takesChanges ? messages : messages.filter(m => m.kind !== 'forwardChange'));
   }
 
@@ -273,7 +277,8 @@ export class SimNetwork {
     encodeMessages(this.#writer, messages, this.#versionOf(link));
     const bytes = this.#slab.take(this.#writer.length);
     bytes.set(this.#writer.view());
-    const corrupt = this.mood.corruptRate > 0 && this.#chance.chance(this.mood.corruptRate);
+    const corrupt =
+      this.behaviour.corruptRate > 0 && this.#chance.chance(this.behaviour.corruptRate);
     if (corrupt) {
       this.#watch.happened('corrupt');
       const at = this.#chance.below(bytes.length);

@@ -13,13 +13,13 @@ import type { Shadow } from '../oracles/shadow.ts';
 import { Prng } from '../time/prng.ts';
 import type { World } from '../time/world.ts';
 import type { FaultClass, FaultRecord, Plan } from '../types.ts';
-import { type Ambush, Ambushes } from './ambush.ts';
-import { Amnesia } from './amnesia.ts';
+import { DiskRollbacks } from './disk-rollbacks.ts';
 import { allPairs, drawPartition, NetworkFaults } from './network-faults.ts';
 import type { Operator } from './operator.ts';
 import type { ScheduledFault } from './schedule.ts';
-import { Strikes } from './strikes.ts';
-import { drawAmbush } from './themes.ts';
+import { TargetedActions } from './targeted-actions.ts';
+import { type TargetedFault, TargetedFaults } from './targeted-faults.ts';
+import { drawTargetedFault } from './themes.ts';
 
 export interface FaultParts {
   readonly world: World;
@@ -36,9 +36,9 @@ export interface FaultParts {
   readonly flood: (member: Member, count: number, chance: Prng) => void;
 }
 
-const LOOK_US = 100_000;
+const POLL_US = 100_000;
 /** The probability that a snapshot file is damaged after one of its chunks is sent. */
-const COPY_ROT = 0.2;
+const SENT_SNAPSHOT_DAMAGE_RATE = 0.2;
 /** A delay above this counts as an occurrence of the `delay` fault. */
 const SLOW_US = 20_000;
 
@@ -52,10 +52,10 @@ export class Faults {
   readonly #downUs: number;
   readonly #electionUs: number;
   readonly #hasDelay: boolean;
-  readonly #strikes: Strikes;
-  readonly #amnesia: Amnesia;
+  readonly #strikes: TargetedActions;
+  readonly #rollbacks: DiskRollbacks;
   readonly #copies: Prng;
-  readonly #ambushes = new Ambushes((ambush, id) => this.#strike(ambush, id));
+  readonly #targeted = new TargetedFaults((ambush, id) => this.#strike(ambush, id));
 
   constructor(parts: FaultParts) {
     this.#parts = parts;
@@ -66,13 +66,13 @@ export class Faults {
     this.#hasDelay = plan.classes.includes('delay');
     this.#electionUs = plan.tickMs * plan.electionTicks * 1000;
     this.#downUs = this.#electionUs * this.#restarts.logUniform(0.05, 8);
-    this.#amnesia = new Amnesia({ ...parts, electionUs: this.#electionUs });
-    this.#strikes = new Strikes({
+    this.#rollbacks = new DiskRollbacks({ ...parts, electionUs: this.#electionUs });
+    this.#strikes = new TargetedActions({
       ...parts,
       links: this.#network,
       electionUs: this.#electionUs,
       loss: chance => this.#loss(chance),
-      lay: ambush => this.#ambushes.lay(ambush),
+      arm: ambush => this.#targeted.arm(ambush),
     });
   }
 
@@ -83,40 +83,40 @@ export class Faults {
       if (only !== null && !only.has(fault.number)) continue;
       world.after(fault.atUs - world.now, 'fault', null, () => this.#inject(fault));
     }
-    this.#lookAfter();
+    this.#supervise();
   }
 
   /** Stops injecting faults. */
   end(): void {
     this.#ended = true;
     this.#network.ended = true;
-    this.#ambushes.end();
-    this.#amnesia.ended = true;
+    this.#targeted.end();
+    this.#rollbacks.ended = true;
   }
 
   /** Called after every step of every core. */
-  saw(event: TraceEvent): void {
-    this.#ambushes.saw(event);
-    if (event.input === 'snapshotChunk') this.#rotCopy(event.node);
+  onStep(event: TraceEvent): void {
+    this.#targeted.onStep(event);
+    if (event.input === 'snapshotChunk') this.#corruptSentSnapshot(event.node);
   }
 
   /**
    * Damages the snapshot that a durable state machine is sending to a follower. The sender does not depend on that
    * file, so it must keep running and send a new one.
    */
-  #rotCopy(id: NodeId): void {
+  #corruptSentSnapshot(id: NodeId): void {
     const { cluster, judge, plan } = this.#parts;
     const member = cluster.member(id);
     if (this.#ended || member?.cell == null || !plan.classes.includes('bitRot')) return;
     const report = member.driver?.report().raft;
     // Otherwise the file may be a received snapshot that the machine has not restored yet.
     if (report === undefined || report.appliedIndex < report.snapshotIndex) return;
-    if (!this.#copies.chance(COPY_ROT)) return;
+    if (!this.#copies.chance(SENT_SNAPSHOT_DAMAGE_RATE)) return;
     if (member.disk.rot(this.#copies, 'snapshots/') !== null) judge.mark('copyRotted');
   }
 
   /** Restarts crashed nodes after a random delay, and counts slow links. */
-  #lookAfter(): void {
+  #supervise(): void {
     const { world, cluster, network, judge } = this.#parts;
     if (this.#hasDelay && network.isSlow(SLOW_US)) judge.happened('delay');
     for (const member of cluster.members) {
@@ -125,18 +125,18 @@ export class Faults {
         member.restartAt = world.now + this.#restarts.heavyTail(this.#downUs);
       } else if (world.now >= member.restartAt) cluster.start(member);
     }
-    world.after(LOOK_US, 'check', null, () => {
-      if (!this.#ended) this.#lookAfter();
+    world.after(POLL_US, 'check', null, () => {
+      if (!this.#ended) this.#supervise();
     });
   }
 
   #inject(fault: ScheduledFault): void {
     if (this.#ended) return;
     const chance = Prng.stream(this.#parts.seed, 'fault', fault.number);
-    if (fault.class === 'ambush') return this.#layAmbush(fault.number, chance);
+    if (fault.class === 'ambush') return this.#armTargeted(fault.number, chance);
     if (fault.class === 'oldImage' || fault.class === 'fsyncLie') {
       const { number, class: name } = fault;
-      return this.#amnesia.begin(name, chance, what => this.#record(number, name, what));
+      return this.#rollbacks.begin(name, chance, what => this.#record(number, name, what));
     }
     const what = this.#perform(fault.class, chance);
     if (what !== null) this.#record(fault.number, fault.class, what);
@@ -147,15 +147,15 @@ export class Faults {
     this.records.push({ number, timeMs: this.#parts.world.nowMs, class: name, what });
   }
 
-  #layAmbush(number: number, chance: Prng): void {
-    const drawn = drawAmbush(this.#parts.plan.theme, chance);
-    this.#ambushes.lay({ number, ...drawn, chance, skip: chance.below(3) });
+  #armTargeted(number: number, chance: Prng): void {
+    const drawn = drawTargetedFault(this.#parts.plan.theme, chance);
+    this.#targeted.arm({ number, ...drawn, chance, skip: chance.below(3) });
   }
 
-  #strike(ambush: Ambush, id: NodeId): void {
+  #strike(ambush: TargetedFault, id: NodeId): void {
     const what = this.#strikes.strike(ambush, id);
     if (what === null) return;
-    this.#record(ambush.number, 'ambush', `node ${id}, just ${ambush.moment}: ${what}`);
+    this.#record(ambush.number, 'ambush', `node ${id}, just ${ambush.trigger}: ${what}`);
   }
 
   /** Injects one fault. Returns its description, or null if it was not possible. */
@@ -372,7 +372,7 @@ export class Faults {
   #loseDisk(member: Member): string {
     const { cluster, judge, seed, plan } = this.#parts;
     const isReplaced = Prng.stream(seed, 'empty disk', member.id).chance(plan.emptyDiskShare);
-    if (isReplaced && this.#amnesia.replaceDisk(member, this.#parts.hasBirths)) {
+    if (isReplaced && this.#rollbacks.replaceDisk(member, this.#parts.hasBirths)) {
       member.wasWiped = true;
       judge.mark('startedEmpty');
       return `node ${member.id}, which gets an empty one`;

@@ -10,7 +10,7 @@ import type { Shadow } from '../oracles/shadow.ts';
 import type { Prng } from '../time/prng.ts';
 import type { World } from '../time/world.ts';
 import type { FaultClass, Plan } from '../types.ts';
-import type { OperatorHands } from '../workloads/workload.ts';
+import type { OperatorAccess } from '../workloads/workload.ts';
 
 const VOTERS_MAX = 7;
 const MEMBERS_MAX = 40;
@@ -35,11 +35,11 @@ export interface OperatorParts {
   readonly judge: Judge;
   readonly cluster: Cluster;
   readonly shadow: Shadow;
-  readonly hands: OperatorHands;
+  readonly hands: OperatorAccess;
 }
 
 /** Performs the operator's actions directly on a node's driver. */
-export const DRIVER_HANDS: OperatorHands = {
+export const DRIVER_ACCESS: OperatorAccess = {
   changeMembership: ({ driver }, changes, sink) => {
     driver!.changeMembership(changes, NO_DATA, -1, sink);
   },

@@ -20,9 +20,9 @@ const COSTLY: readonly FaultClass[] = ['bitRot', 'staleSector', 'misdirected', '
  * These classes have their own random streams; adding them to the common draw would change the run of every recorded
  * seed.
  */
-const FORGETTING: readonly FaultClass[] = ['oldImage', 'fsyncLie'];
+const ROLLBACKS: readonly FaultClass[] = ['oldImage', 'fsyncLie'];
 const TIMING: readonly FaultClass[] = ['suspend', 'settings', 'slowApply'];
-const LATE: readonly FaultClass[] = [...FORGETTING, ...TIMING, 'lostState'];
+const LATE: readonly FaultClass[] = [...ROLLBACKS, ...TIMING, 'lostState'];
 const DRAWN = FAULT_CLASSES.filter(name => !LATE.includes(name));
 /** The fastest clock then runs 10 % faster than the slowest, which is the most that lease reads allow. */
 const DRIFT_PPM_MAX = 47_000;
@@ -50,7 +50,7 @@ export function drawPlan(options: SimulateOptions): Plan {
   const drawn = themed.classes ?? drawClasses(chance);
   const classes = options.plan?.classes ?? drawMore(options, theme, drawn);
   const has = (name: FaultClass) => classes.includes(name);
-  const beyondAtlas = goesBeyondAtlas(options.seed, classes);
+  const beyondAtlas = mayDamageMajority(options.seed, classes);
   const tickMs = chance.pick([20, 50, 100]);
   const plan: Plan = {
     theme,
@@ -65,7 +65,7 @@ export function drawPlan(options: SimulateOptions): Plan {
     classes,
     beyondAtlas,
     ...drawClients(chance),
-    ...drawSeldom(options, classes),
+    ...drawRareSettings(options, classes),
     probeEveryMs: chance.between(10, 40) * 1000,
     liveness: true,
   };
@@ -104,7 +104,7 @@ function nodePlan(chance: Prng, has: (name: FaultClass) => boolean): Partial<Pla
 }
 
 /** True for a tenth of the runs with damage. In all other runs a quorum of disks stays intact. */
-function goesBeyondAtlas(seed: number, classes: readonly FaultClass[]): boolean {
+function mayDamageMajority(seed: number, classes: readonly FaultClass[]): boolean {
   const damages = classes.some(name => COSTLY.includes(name));
   return damages && Prng.stream(seed, 'atlas').chance(0.1);
 }
@@ -139,19 +139,19 @@ function drawMore(
   theme: Theme | null,
   drawn: readonly FaultClass[],
 ): readonly FaultClass[] {
-  const classes = withLateComers(seed, theme, drawn);
+  const classes = withTimingFaults(seed, theme, drawn);
   if (stack !== 'node' || classes.length === 0) return classes;
   const chance = Prng.stream(seed, 'node classes');
   return [...classes, ...NODE_FAULT_CLASSES.filter(() => chance.chance(0.4))];
 }
 
 /** Adds timing faults, most often in runs with lease reads. */
-function withLateComers(
+function withTimingFaults(
   seed: number,
   theme: Theme | null,
   drawn: readonly FaultClass[],
 ): readonly FaultClass[] {
-  const classes = withLostStates(seed, theme, withForgetting(seed, theme, drawn));
+  const classes = withLostStates(seed, theme, withRollbacks(seed, theme, drawn));
   const chance = Prng.stream(seed, 'timing');
   if (classes.length <= 1) return classes;
   const share = theme === 'lease' ? 0.5 : 0.15;
@@ -170,20 +170,20 @@ function withLostStates(
 }
 
 /** Adds disk rollbacks to one in four runs with faults, sometimes as the only fault. */
-function withForgetting(
+function withRollbacks(
   seed: number,
   theme: Theme | null,
   classes: readonly FaultClass[],
 ): readonly FaultClass[] {
   const chance = Prng.stream(seed, 'forgetting');
   if (classes.length === 0) return classes;
-  if (classes.length === 1) return chance.chance(0.1) ? [chance.pick(FORGETTING)] : classes;
+  if (classes.length === 1) return chance.chance(0.1) ? [chance.pick(ROLLBACKS)] : classes;
   const share = theme === 'damage' ? 0.5 : 0.15;
-  return [...classes, ...FORGETTING.filter(() => chance.chance(share))];
+  return [...classes, ...ROLLBACKS.filter(() => chance.chance(share))];
 }
 
 /** Draws rare settings, each from its own random stream. A plan that lists its fault classes gets none of them. */
-function drawSeldom({ seed, stack, plan }: SimulateOptions, classes: readonly FaultClass[]) {
+function drawRareSettings({ seed, stack, plan }: SimulateOptions, classes: readonly FaultClass[]) {
   const seldom = <T>(name: string, share: number, draw: (chance: Prng) => T, usual: T): T => {
     const chance = Prng.stream(seed, name);
     return plan?.classes === undefined && chance.chance(share) ? draw(chance) : usual;

@@ -4,7 +4,7 @@
 
 import type { Prng } from '../time/prng.ts';
 import type { FaultClass, Plan } from '../types.ts';
-import { BLOWS, type Blow, MOMENTS, type Moment } from './ambush.ts';
+import { ACTIONS, type Action, TRIGGERS, type Trigger } from './targeted-faults.ts';
 
 export const THEMES = [
   'membership',
@@ -30,8 +30,8 @@ interface ThemeData {
   readonly always: readonly FaultClass[];
   /** Each of these classes is included with probability one half; one listed twice gets two chances. */
   readonly maybe: readonly FaultClass[];
-  readonly moments: readonly Moment[];
-  readonly blows: readonly Blow[];
+  readonly triggers: readonly Trigger[];
+  readonly actions: readonly Action[];
   readonly plan: (chance: Prng) => Partial<Plan>;
 }
 
@@ -41,8 +41,8 @@ const DATA: Record<Theme, ThemeData> = {
   membership: {
     always: ['membership', 'ambush'],
     maybe: ['partition', 'crash', 'transfer', 'flap', 'loss', 'duplicate', 'held', 'lostDisk'],
-    moments: ['configured', 'configured', 'elected', 'elected', 'committed', 'truncated'],
-    blows: ['alone', 'few', 'crash', 'crashSoon', 'crashAll', 'change', 'changeAlone'],
+    triggers: ['configured', 'configured', 'elected', 'elected', 'committed', 'truncated'],
+    actions: ['alone', 'few', 'crash', 'crashSoon', 'crashAll', 'change', 'changeAlone'],
     plan: chance => ({
       nodes: chance.pick([2, 3, 3, 4, 4, 4, 5]),
       ...fast(chance),
@@ -53,8 +53,8 @@ const DATA: Record<Theme, ThemeData> = {
   figure8: {
     always: ['ambush'],
     maybe: ['crash', 'transfer', 'slowDisk', 'reorder', 'tornWrites'],
-    moments: ['elected', 'appended', 'appended', 'committed', 'truncated'],
-    blows: ['alone', 'few', 'few', 'few', 'crash', 'crashSoon', 'die', 'pause', 'stall'],
+    triggers: ['elected', 'appended', 'appended', 'committed', 'truncated'],
+    actions: ['alone', 'few', 'few', 'few', 'crash', 'crashSoon', 'die', 'pause', 'stall'],
     plan: chance => ({
       nodes: chance.pick([3, 5, 5, 5]),
       ...fast(chance),
@@ -65,8 +65,8 @@ const DATA: Record<Theme, ThemeData> = {
   lease: {
     always: ['ambush'],
     maybe: ['pause', 'partition', 'transfer', 'crash', 'delay', 'clock', 'campaign'],
-    moments: ['elected', 'appended', 'committed', 'voted', 'handedOver', 'handedOver'],
-    blows: ['alone', 'few', 'deaf', 'deaf', 'pause', 'pause', 'stall'],
+    triggers: ['elected', 'appended', 'committed', 'voted', 'handedOver', 'handedOver'],
+    actions: ['alone', 'few', 'deaf', 'deaf', 'pause', 'pause', 'stall'],
     plan: chance => ({
       nodes: chance.pick([2, 3, 3, 5]),
       ...fast(chance),
@@ -82,8 +82,19 @@ const DATA: Record<Theme, ThemeData> = {
   snapshots: {
     always: ['snapshot', 'ambush'],
     maybe: ['partition', 'flap', 'crash', 'crashAtOperation', 'reset', 'slowDisk', 'slowDisk'],
-    moments: ['elected', 'appended', 'committed', 'truncated', 'installed'],
-    blows: ['alone', 'few', 'few', 'flood', 'flood', 'stall', 'stall', 'crash', 'crashSoon', 'die'],
+    triggers: ['elected', 'appended', 'committed', 'truncated', 'installed'],
+    actions: [
+      'alone',
+      'few',
+      'few',
+      'flood',
+      'flood',
+      'stall',
+      'stall',
+      'crash',
+      'crashSoon',
+      'die',
+    ],
     plan: chance => ({
       nodes: chance.pick([2, 3, 3, 4, 5]),
       ...fast(chance),
@@ -97,8 +108,8 @@ const DATA: Record<Theme, ThemeData> = {
   disks: {
     always: ['slowDisk', 'ambush'],
     maybe: ['crash', 'crashAtOperation', 'fsyncError', 'tornWrites', 'partition', 'fullDisk'],
-    moments: ['elected', 'appended', 'voted', 'truncated'],
-    blows: ['stall', 'stall', 'die', 'crash', 'crashSoon', 'alone', 'flood'],
+    triggers: ['elected', 'appended', 'voted', 'truncated'],
+    actions: ['stall', 'stall', 'die', 'crash', 'crashSoon', 'alone', 'flood'],
     plan: chance => ({
       nodes: chance.pick([1, 3, 3, 5]),
       ...fast(chance),
@@ -109,8 +120,8 @@ const DATA: Record<Theme, ThemeData> = {
   damage: {
     always: ['crash'],
     maybe: ['bitRot', 'staleSector', 'misdirected', 'lostDisk', 'tornWrites', 'crashAtOperation'],
-    moments: MOMENTS,
-    blows: BLOWS,
+    triggers: TRIGGERS,
+    actions: ACTIONS,
     plan: chance => ({
       nodes: chance.pick([3, 5, 5]),
       beyondAtlas: chance.chance(0.3),
@@ -122,8 +133,19 @@ const DATA: Record<Theme, ThemeData> = {
   parts: {
     always: ['snapshot', 'ambush', 'flap', 'transfer', 'campaign'],
     maybe: [],
-    moments: ['elected', 'appended', 'committed', 'truncated', 'installed'],
-    blows: ['alone', 'few', 'few', 'flood', 'flood', 'stall', 'stall', 'crash', 'crashSoon', 'die'],
+    triggers: ['elected', 'appended', 'committed', 'truncated', 'installed'],
+    actions: [
+      'alone',
+      'few',
+      'few',
+      'flood',
+      'flood',
+      'stall',
+      'stall',
+      'crash',
+      'crashSoon',
+      'die',
+    ],
     plan: () => ({
       nodes: 5,
       durationMs: 20_000,
@@ -158,9 +180,13 @@ export function themedPlan(theme: Theme, chance: Prng): Partial<Plan> {
 }
 
 /** Draws the trigger and the action of a targeted fault. */
-export function drawAmbush(theme: Theme | null, chance: Prng): { moment: Moment; blow: Blow } {
-  const { moments, blows } = theme === null ? { moments: MOMENTS, blows: BLOWS } : DATA[theme];
-  return { moment: chance.pick(moments), blow: chance.pick(blows) };
+export function drawTargetedFault(
+  theme: Theme | null,
+  chance: Prng,
+): { trigger: Trigger; action: Action } {
+  const { triggers, actions } =
+    theme === null ? { triggers: TRIGGERS, actions: ACTIONS } : DATA[theme];
+  return { trigger: chance.pick(triggers), action: chance.pick(actions) };
 }
 
 /** Short elections and frequent faults: much happens in a short run. */

@@ -52,9 +52,9 @@ function strike(platform: Platform, chance: Prng): void {
 /** Any number of instances is told to stop at once. */
 async function scale(platform: Platform, chance: Prng): Promise<void> {
   platform.start(Math.max(0, chance.between(4, 9) - platform.pods.length));
-  if (chance.chance(0.5)) await platform.rest();
+  if (chance.chance(0.5)) await platform.settle();
   for (const pod of chance.shuffle(platform.pods).slice(chance.between(1, 5))) pod.stop();
-  await platform.rest();
+  await platform.settle();
   platform.start(Math.max(0, FOUNDERS_MIN - platform.pods.length));
 }
 
@@ -97,7 +97,7 @@ async function cutOff(platform: Platform, chance: Prng): Promise<void> {
 
 async function totalLoss(platform: Platform, chance: Prng): Promise<void> {
   const { watch } = platform.parts;
-  watch.excuse = 'loss';
+  watch.expectedFailure = 'loss';
   // Let the writes so far reach every voter, so that any survivor must preserve them.
   await platform.pass(2000);
   const { pods, voters } = platform;
@@ -111,14 +111,14 @@ async function totalLoss(platform: Platform, chance: Prng): Promise<void> {
 async function splitList(platform: Platform, chance: Prng): Promise<void> {
   const { watch, listing, judge } = platform.parts;
   const older = platform.pods[0]!.node!.cluster;
-  watch.excuse = 'split';
+  watch.expectedFailure = 'split';
   watch.alarmed.clear();
   const fresh = platform.start(FOUNDERS_MIN);
   for (const { address } of fresh) listing.apart.add(address);
   platform.cut(fresh);
   await platform.until('a second cluster', () => fresh.every(({ isReady }) => isReady));
   await platform.pass(chance.below(5000));
-  await platform.rest();
+  await platform.settle();
   judge.check(
     'founding',
     0,
@@ -131,6 +131,6 @@ async function splitList(platform: Platform, chance: Prng): Promise<void> {
     fresh[0]!.node?.cluster === older,
     () => 'the older cluster has yielded',
   );
-  watch.excuse = 'loss';
+  watch.expectedFailure = 'loss';
   await platform.pass(TTL_MS);
 }

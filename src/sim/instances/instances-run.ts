@@ -1,5 +1,5 @@
 // A run of interchangeable instances: a start, then platform events (episodes.ts), each followed by a check of the
-// settled cluster. Replicas are replaced here, so the per-replica oracles do not apply; service-watch.ts has the
+// settled cluster. Replicas are replaced here, so the per-replica oracles do not apply; service-invariants.ts has the
 // invariants.
 
 import { SimNetwork } from '../environment/sim-network.ts';
@@ -15,11 +15,11 @@ import {
   type SimStats,
   type SimulateOptions,
 } from '../types.ts';
+import { BatchedNetwork } from './batched-network.ts';
 import { EPISODES, roughStart } from './episodes.ts';
-import { Listing } from './listing.ts';
 import { Platform } from './platform.ts';
-import { ServiceWatch } from './service-watch.ts';
-import { SlowWires } from './slow-wires.ts';
+import { ServiceInvariants } from './service-invariants.ts';
+import { SimDiscovery } from './sim-discovery.ts';
 
 export function hasInstanceFaults({ classes }: Plan): boolean {
   return INSTANCE_FAULT_CLASSES.some(name => classes.includes(name));
@@ -35,13 +35,13 @@ export class InstancesRun {
     const world = new World();
     const judge = new Judge(world, options.properties ?? null);
     const network = createNetwork(world, seed, plan);
-    const listing = new Listing(world, Prng.stream(seed, 'listing'));
-    const wires = new SlowWires(world, network);
+    const listing = new SimDiscovery(world, Prng.stream(seed, 'listing'));
+    const wires = new BatchedNetwork(world, network);
     // With three voters more instances are guests.
     const voters = Prng.stream(seed, 'voters').pick([3, 5] as const);
     this.#options = options;
     this.#platform = new Platform(
-      { seed, plan, voters, world, judge, listing, wires, watch: new ServiceWatch(judge) },
+      { seed, plan, voters, world, judge, listing, wires, watch: new ServiceInvariants(judge) },
       network,
     );
   }
@@ -71,7 +71,7 @@ export class InstancesRun {
     platform.parts.listing.isWrong = chance.chance(0.5) && this.#strikes(0, 'wrongList');
     if (chance.chance(0.6) && this.#strikes(0, 'roughStart')) await roughStart(platform, chance);
     else platform.start(chance.between(3, 9));
-    await platform.rest();
+    await platform.settle();
     await platform.audit();
   }
 
@@ -80,7 +80,7 @@ export class InstancesRun {
     const name = chance.pick(Object.keys(EPISODES)) as keyof typeof EPISODES;
     platform.parts.listing.isWrong = chance.chance(0.5) && this.#strikes(number, 'wrongList');
     if (this.#strikes(number, name)) await EPISODES[name](platform, chance);
-    await platform.rest();
+    await platform.settle();
     await platform.audit();
   }
 

@@ -4,7 +4,7 @@ import type { SimNetwork } from '../environment/sim-network.ts';
 import { Prng } from '../time/prng.ts';
 import { Pod, type PodParts } from './pod.ts';
 
-const LOOK_MS = 250;
+const POLL_MS = 250;
 const SETTLE_MS_MAX = 90_000;
 /** Few, so that a new instance often gets the address of a dead one. */
 const ADDRESSES = Array.from({ length: 40 }, (_, i) => `10.0.0.${i}:7000`);
@@ -49,8 +49,8 @@ export class Platform {
 
   async pass(ms: number): Promise<void> {
     const { world, watch } = this.parts;
-    for (let left = ms; left > 0; left -= LOOK_MS) {
-      await world.runUntil(world.now + Math.min(left, LOOK_MS) * 1000);
+    for (let left = ms; left > 0; left -= POLL_MS) {
+      await world.runUntil(world.now + Math.min(left, POLL_MS) * 1000);
       watch.led(
         new Set(this.#listed.flatMap(({ node }) => (node?.isLeader ? [node.cluster] : []))),
       );
@@ -60,17 +60,17 @@ export class Platform {
   async until(what: string, isSo: () => boolean): Promise<void> {
     const { world, judge } = this.parts;
     const end = world.nowMs + SETTLE_MS_MAX;
-    while (!world.halted && world.nowMs < end && !isSo()) await this.pass(LOOK_MS);
+    while (!world.halted && world.nowMs < end && !isSo()) await this.pass(POLL_MS);
     judge.check(
       'settles',
       0,
       isSo(),
-      () => `${what} does not come about:\n${this.#listed.map(describe).join('\n')}`,
+      () => `timed out waiting for ${what}:\n${this.#listed.map(describe).join('\n')}`,
     );
   }
 
   /** Ends all faults, and waits until all instances are in one cluster with the right voters. */
-  async rest(): Promise<void> {
+  async settle(): Promise<void> {
     this.network.healAll();
     this.parts.listing.isWrong = false;
     this.parts.listing.apart.clear();

@@ -13,19 +13,19 @@ import { SimClock } from '../time/sim-clock.ts';
 import type { World } from '../time/world.ts';
 import type { Plan } from '../types.ts';
 import { plainCalendar } from '../workloads/plain-calendar.ts';
-import { LAG_MS_MAX, type Listing } from './listing.ts';
-import { DUE_EVERY_MS, type ServiceWatch } from './service-watch.ts';
-import type { SlowWires } from './slow-wires.ts';
+import type { BatchedNetwork } from './batched-network.ts';
+import { DUE_EVERY_MS, type ServiceInvariants } from './service-invariants.ts';
+import { LAG_MS_MAX, type SimDiscovery } from './sim-discovery.ts';
 
 export interface PodParts {
   readonly seed: number;
   readonly plan: Plan;
   readonly voters: 3 | 5;
   readonly world: World;
-  readonly wires: SlowWires;
-  readonly listing: Listing;
+  readonly wires: BatchedNetwork;
+  readonly listing: SimDiscovery;
   readonly judge: Judge;
-  readonly watch: ServiceWatch;
+  readonly watch: ServiceInvariants;
 }
 
 export const LOST_AFTER_MS = LAG_MS_MAX + 1000;
@@ -124,7 +124,11 @@ export class Pod {
   /** Delays answers at random, so that status messages arrive out of order. */
   #connect({ clusterId, nodeId, address }: TransportRequest): GuardedTransport {
     const own = this.process.isDead ? `ended-${this.id}` : address;
-    const transport = this.#parts.wires.endOf(this.process, { clusterId, nodeId, address: own });
+    const transport = this.#parts.wires.transportFor(this.process, {
+      clusterId,
+      nodeId,
+      address: own,
+    });
     const ask = transport.ask.bind(transport);
     const later = (run: () => void) => void this.#clock.after(this.#chance.logUniform(1, 300), run);
     transport.ask = (to, answered) => later(() => ask(to, answer => later(() => answered(answer))));

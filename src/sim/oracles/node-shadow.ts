@@ -26,13 +26,13 @@ import {
   mismatch,
   type Vote,
 } from './crash-states.ts';
-import { describe, quorumsMeet } from './quorums.ts';
+import { describe, quorumsIntersect } from './quorums.ts';
 import { recoveryFault } from './recovery-check.ts';
-import { look, Matches, outgrown } from './samples.ts';
+import { checkSample, exceededBound, Matches } from './samples.ts';
 import type { Shadow } from './shadow.ts';
 import { chain, ShadowLog } from './shadow-log.ts';
 import { checkStep } from './state-check.ts';
-import type { CoreWatch, Cursors } from './watched.ts';
+import type { CoreObserver, Cursors } from './watched.ts';
 
 /** Messages of older terms have long left. */
 const REACHED_TERMS_MAX = 8;
@@ -71,7 +71,7 @@ export class NodeShadow {
   /** The next index that the state machine will be given. */
   nextApplied: LogIndex = 1;
   /** The first entry that a write in flight replaces; Infinity when none does. */
-  firstUnderWay = Infinity;
+  firstInFlight = Infinity;
   #notedCommit: LogIndex = 0;
   /** The newest complete snapshot file of the running store. */
   newestFile: () => SnapshotMeta | null = () => null;
@@ -145,19 +145,19 @@ export class NodeShadow {
   }
 
   /** Rolls the model back with the disk: everything that became durable since then is lost. */
-  goBack({ log, vote }: DurablePast): void {
+  rollBack({ log, vote }: DurablePast): void {
     this.lostUpTo = this.durable.lastIndex;
     this.#lost = this.durable.chainAt(this.lostUpTo)!;
     this.#condemned = false;
     this.durable = log.clone();
     this.vote = vote;
-    this.#dropUnderWay();
+    this.#dropInFlight();
     this.#shadow.spec.lost(this.id, log.lastIndex);
   }
 
   /** Resets the model for an empty disk: the node has no log and no vote. */
   forgetAll(): void {
-    this.goBack({ log: new ShadowLog(), vote: { term: 0, votedFor: NO_NODE } });
+    this.rollBack({ log: new ShadowLog(), vote: { term: 0, votedFor: NO_NODE } });
     this.handed = new ShadowLog();
     this.term = 0;
     this.bootstrapped = false;
@@ -179,7 +179,7 @@ export class NodeShadow {
   }
 
   /** Returns the callback that receives each Ready of the node's core. */
-  watchReady(shadow: Shadow): CoreWatch['ready'] {
+  watchReady(shadow: Shadow): CoreObserver['ready'] {
     return (ready, commit, commitIndex) => {
       this.ready(ready, commitIndex);
       if (commit !== null) shadow.leaderCommitted(this, commit);
@@ -202,7 +202,7 @@ export class NodeShadow {
     if (applied >= state.snapshot.last.index) this.lacksState = false;
     else judge.mark('startedWithoutState');
     const recovery = { state, file: this.newestFile(), applied, mayLack };
-    look(judge, 'A-31', this.id, recoveryFault(recovery, committed));
+    checkSample(judge, 'A-31', this.id, recoveryFault(recovery, committed));
     if (state.entries.length > 0) judge.mark('recoveredLog');
     if (state.snapshot.last.index > 0) judge.mark('recoveredSnapshot');
     spec.begins(config, state, cursors.commitIndex);
@@ -213,11 +213,12 @@ export class NodeShadow {
     const { judge, spec } = this.#shadow;
     checkStep(judge, before, after);
     this.#checkConfig(after);
-    if (this.#config !== null) look(judge, 'A-49', this.id, outgrown(after, this.#config));
-    spec.look(after);
+    if (this.#config !== null)
+      checkSample(judge, 'A-49', this.id, exceededBound(after, this.#config));
+    spec.checkSample(after);
     if (after.role !== 'leader') return;
     const fault = this.#matches.fault(after, this, id => this.#shadow.node(id));
-    look(judge, 'A-17', this.id, fault);
+    checkSample(judge, 'A-17', this.id, fault);
   }
 
   /** Records a batch passed to storage. Call the returned function when storage confirms it as durable. */
@@ -233,7 +234,7 @@ export class NodeShadow {
     };
     const { term } = this;
     this.#pending.push(change);
-    this.#noteUnderWay();
+    this.#updateFirstInFlight();
     this.#shadow.spec.handedOver(this.id, batch);
     return () => {
       if (this.#pending[0] !== change) {
@@ -241,7 +242,7 @@ export class NodeShadow {
         return;
       }
       this.#pending.shift();
-      this.#noteUnderWay();
+      this.#updateFirstInFlight();
       this.#settle(change);
       this.#noteReached(term);
       this.#shadow.spec.durable(this.id);
@@ -266,13 +267,13 @@ export class NodeShadow {
     this.beginsAt = state?.snapshot.last.index ?? 0;
     this.condemnedFor = '';
     judge.check('loss', this.id, !this.#condemned, () => {
-      return `node ${this.id} opens its data again, which it has condemned`;
+      return `node ${this.id} reopens its data despite its data-loss marker`;
     });
     if (state === null) {
       judge.check('A-28', this.id, !this.bootstrapped, () => {
         return `node ${this.id} had a log and recovered none`;
       });
-      this.#dropUnderWay();
+      this.#dropInFlight();
       return;
     }
     const states = this.#crashStates();
@@ -280,7 +281,7 @@ export class NodeShadow {
     judge.check(this.damaged ? 'A-30' : 'A-28', this.id, match !== undefined, () => {
       return `node ${this.id} recovered ${mismatch(state, states)}`;
     });
-    this.#dropUnderWay();
+    this.#dropInFlight();
     if (match === undefined) return;
     this.durable = match.logOf(state);
     this.vote = match.vote;
@@ -319,7 +320,7 @@ export class NodeShadow {
     const { handed } = this;
     if (last.index !== handed.lastIndex || last.term !== handed.lastTerm) return;
     this.#shadow.judge.check('config', this.id, configIndex === this.#configIndex, () => {
-      const text = `node ${this.id} goes by the configuration of entry ${configIndex}`;
+      const text = `node ${this.id} uses the configuration of entry ${configIndex}`;
       return `${text}; the newest one in its log is that of ${this.#configIndex}`;
     });
   }
@@ -328,21 +329,21 @@ export class NodeShadow {
     return this.#configs[this.#configs.length - 1]?.index ?? 0;
   }
 
-  #noteUnderWay(): void {
+  #updateFirstInFlight(): void {
     let first = Infinity;
     for (const change of this.#pending) {
       if (change.terms.length > 0) first = Math.min(first, change.first);
     }
-    this.firstUnderWay = first;
+    this.firstInFlight = first;
   }
 
   #crashStates(): CrashState[] {
     return crashStates({ log: this.durable, vote: this.vote }, this.#pending);
   }
 
-  #dropUnderWay(): void {
+  #dropInFlight(): void {
     this.#pending = [];
-    this.firstUnderWay = Infinity;
+    this.firstInFlight = Infinity;
   }
 
   #append(entries: readonly Entry[]): void {
@@ -385,7 +386,7 @@ export class NodeShadow {
       return `${text}, while the one at ${before} is not committed`;
     });
     if (old === undefined) return;
-    judge.check('A-18', this.id, quorumsMeet(old, entry.config!), () => {
+    judge.check('A-18', this.id, quorumsIntersect(old, entry.config!), () => {
       const text = `leader ${this.id} goes from ${describe(old)} to ${describe(entry.config!)}`;
       return `${text} at entry ${entry.index}: two quorums may decide without each other`;
     });

@@ -22,7 +22,7 @@ export function hasVote({ voters, outgoing }: Configuration, node: NodeId): bool
 }
 
 /** Whether every quorum of `a` intersects every quorum of `b`, checked over all subsets of nodes. */
-export function quorumsMeet(a: Configuration, b: Configuration): boolean {
+export function quorumsIntersect(a: Configuration, b: Configuration): boolean {
   const all = [...new Set([...a.voters, ...a.outgoing, ...b.voters, ...b.outgoing])];
   for (let set = 0; set < 2 ** all.length; set++) {
     const inside = all.filter((_, i) => (set >> i) % 2 === 1);

@@ -47,26 +47,32 @@ export class Matches {
 }
 
 /** A-49: returns the quantity that exceeds its configured bound, or null. */
-export function outgrown(report: RaftReport, config: RaftConfig): string | null {
+export function exceededBound(report: RaftReport, config: RaftConfig): string | null {
   const { uncommittedBytes, progress, snapshotIndex, compacted } = report;
   // One batch is let through when nothing is in flight.
   const uncommittedMax = config.uncommittedBytesMax + config.entryBytesMax;
   if (uncommittedBytes > uncommittedMax) return `${uncommittedBytes} bytes are not committed`;
   const held = snapshotIndex - compacted.index;
   const heldMax = Math.max(config.trailingEntries, config.heldEntriesMax);
-  if (held > heldMax) return `${held} entries are kept behind the snapshot, at most ${heldMax} may`;
+  if (held > heldMax)
+    return `${held} entries are kept before the snapshot, but the limit is ${heldMax}`;
   for (const p of progress) {
     if (p.inflightMessages > config.inflightMessagesMax) {
-      return `${p.inflightMessages} appends are under way to node ${p.id}`;
+      return `${p.inflightMessages} appends are in flight to node ${p.id}`;
     }
     if (p.inflightBytes > config.inflightBytesMax + config.appendBytesMax) {
-      return `${p.inflightBytes} bytes are under way to node ${p.id}`;
+      return `${p.inflightBytes} bytes are in flight to node ${p.id}`;
     }
   }
   return null;
 }
 
 /** Counts a check, and reports `fault` unless it is null. */
-export function look(judge: Judge, property: string, node: NodeId, fault: string | null): void {
+export function checkSample(
+  judge: Judge,
+  property: string,
+  node: NodeId,
+  fault: string | null,
+): void {
   judge.check(property, node, fault === null, () => `node ${node}: ${fault}`);
 }

@@ -11,8 +11,8 @@ import type { Judge } from './judge.ts';
 import { NodeShadow } from './node-shadow.ts';
 import { describe, hasVote, isEnough, isQuorum } from './quorums.ts';
 import { ShadowLog } from './shadow-log.ts';
-import { SpecWatch } from './spec-watch.ts';
-import { VoteWatch } from './vote-watch.ts';
+import { SpecChecker } from './spec-checker.ts';
+import { VoteChecker } from './vote-checker.ts';
 import type { LeaderCommit, WatchableCore } from './watched.ts';
 
 export class Shadow {
@@ -21,8 +21,8 @@ export class Shadow {
   readonly committed = new ShadowLog();
   /** The term that each of its entries was committed in, which may be later than its own. */
   readonly #committedIn: Term[] = [0];
-  readonly spec: SpecWatch;
-  readonly #votes: VoteWatch;
+  readonly spec: SpecChecker;
+  readonly #votes: VoteChecker;
   /** Configurations that were ever in a log. */
   #configs: { index: LogIndex; term: Term; config: Configuration }[] = [];
   elections = 0;
@@ -44,8 +44,8 @@ export class Shadow {
 
   constructor(judge: Judge) {
     this.judge = judge;
-    this.spec = new SpecWatch(judge);
-    this.#votes = new VoteWatch(judge);
+    this.spec = new SpecChecker(judge);
+    this.#votes = new VoteChecker(judge);
   }
 
   node(id: NodeId): NodeShadow {
@@ -142,9 +142,9 @@ export class Shadow {
     }
     if (now.term > was.term) this.#termRose(event);
     if (input.kind === 'found') this.#forgetLostFounding();
-    if (now.stableIndex >= node.firstUnderWay) {
+    if (now.stableIndex >= node.firstInFlight) {
       const text = `node ${id} takes entry ${now.stableIndex} for durable`;
-      judge.fail('A-27', id, `${text}, while ${node.firstUnderWay} and on are being written`);
+      judge.fail('A-27', id, `${text}, while ${node.firstInFlight} and on are being written`);
     }
     node.term = now.term;
     node.commitIndex = now.commitIndex;
@@ -305,7 +305,7 @@ export class Shadow {
       if (isPast) this.voteDurable(m.from, m.term, m.to);
       const durable = this.#durableVotes.get(m.term)?.get(m.from);
       this.judge.check('A-04', m.from, durable === m.to, () => {
-        return `node ${m.from} tells ${m.to} of its vote in term ${m.term} before it is durable`;
+        return `node ${m.from} sends ${m.to} its vote in term ${m.term} before it is durable`;
       });
     } else if (m.kind === 'appendAccepted') {
       const node = this.node(m.from);

@@ -44,11 +44,11 @@ export class Traffic {
     const again = losesAppends(plan) ? plan.inflightMessagesMax * WINDOW_SHARE : 0;
     const appendsMax = base * APPENDS_MAX * (1 + again);
     judge.check('traffic', 0, this.#appends <= appendsMax, () => {
-      return `${this.#appends} appends and answers to them, ${Math.round(appendsMax)} are plenty`;
+      return `${this.#appends} appends and replies exceed the budget of ${Math.round(appendsMax)}`;
     });
     const othersMax = base * OTHERS_MAX;
     judge.check('traffic', 0, this.#others <= othersMax, () => {
-      return `${this.#others} messages beside appends, ${Math.round(othersMax)} are plenty`;
+      return `${this.#others} messages other than appends exceed the budget of ${Math.round(othersMax)}`;
     });
   }
 }

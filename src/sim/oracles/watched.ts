@@ -30,7 +30,7 @@ import type { Process } from '../time/process.ts';
 import type { NodeShadow } from './node-shadow.ts';
 
 /** An observer of a core's steps. */
-export interface CoreWatch {
+export interface CoreObserver {
   begins(config: RaftConfig, state: PersistentState, cursors: Cursors): void;
   step(event: TraceEvent, input: Input, core: WatchableCore): void;
   ready(ready: Ready, commit: LeaderCommit | null, commitIndex: LogIndex): void;
@@ -64,7 +64,7 @@ const SAMPLE_STEPS = 101;
 
 export class WatchedCore implements RaftCore {
   readonly #raft: Raft;
-  readonly #watch: CoreWatch;
+  readonly #watch: CoreObserver;
   readonly #process: Process;
   #input!: Input;
   #leaderCommit: LeaderCommit | null = null;
@@ -74,7 +74,7 @@ export class WatchedCore implements RaftCore {
 
   constructor(
     process: Process,
-    watch: CoreWatch,
+    watch: CoreObserver,
     config: RaftConfig,
     state: PersistentState,
     appliedIndex: LogIndex,

@@ -23,14 +23,14 @@ import type { World } from '../time/world.ts';
 import type { Plan } from '../types.ts';
 import { APPEND, encodeRegisterCommand, RegisterMachine } from '../workloads/register-machine.ts';
 import type { MachineCell } from '../workloads/workload.ts';
-import type { HistoryWatch } from './history-watch.ts';
+import type { DivergenceChecker } from './divergence-checker.ts';
 
 export interface HostParts {
   readonly world: World;
   readonly seed: number;
   readonly plan: Plan;
   readonly network: SimNetwork;
-  readonly watch: HistoryWatch;
+  readonly watch: DivergenceChecker;
   readonly counts: Record<'acknowledged' | 'restarts' | 'snapshotsInstalled', number>;
   readonly onTrace: (event: TraceEvent) => void;
 }
@@ -94,7 +94,7 @@ export class Host {
   read(): void {
     const driver = this.#node?.driver;
     if (driver === undefined) return;
-    const ready = () => this.#parts.watch.read(this.id, driver.term, this.#look());
+    const ready = () => this.#parts.watch.read(this.id, driver.term, this.#readHistory());
     this.#process?.enter(() => driver.read({ ready, failed() {} }));
   }
 
@@ -123,7 +123,7 @@ export class Host {
     driver.useMark(randomId(random));
     this.#node = { driver, machine };
     // A state that is older than the log is never read, and may be of any history.
-    this.#history = driver.lacksState ? '' : this.#look();
+    this.#history = driver.lacksState ? '' : this.#readHistory();
   }
 
   #watched(raft: Raft): Raft {
@@ -141,10 +141,10 @@ export class Host {
   #events(): DriverEvents {
     const { watch, counts } = this.#parts;
     return {
-      applied: () => void this.#look(),
+      applied: () => void this.#readHistory(),
       restored: () => {
         counts.snapshotsInstalled += 1;
-        watch.replaced(this.id, this.#history, this.#look());
+        watch.replaced(this.id, this.#history, this.#readHistory());
       },
       stopped: error => {
         if (error !== null) this.#refuse(error);
@@ -153,7 +153,7 @@ export class Host {
   }
 
   /** The commands in the state, each followed by a comma. */
-  #look(): string {
+  #readHistory(): string {
     const text = this.#node?.machine.text(KEY) ?? '';
     this.#history = text === '' ? '' : `${text},`;
     return this.#history;

@@ -1,5 +1,5 @@
 // A run in which disks are rolled back further than Raft tolerates. Acknowledged writes are lost here, so the usual
-// oracles do not apply; instead, no two nodes may diverge silently (history-watch.ts). Two phases alternate:
+// oracles do not apply; instead, no two nodes may diverge silently (divergence-checker.ts). Two phases alternate:
 // - day: a majority starts, the others start later or not at all, and clients write and read on all nodes;
 // - night: all nodes lose power, and the disks are copied and perhaps tampered with (backups.ts).
 
@@ -20,7 +20,7 @@ import {
   type SimulateOptions,
 } from '../types.ts';
 import { Backups } from './backups.ts';
-import { HistoryWatch } from './history-watch.ts';
+import { DivergenceChecker } from './divergence-checker.ts';
 import { Host } from './host.ts';
 
 /** In election timeouts: enough for an election and some writes. */
@@ -37,7 +37,7 @@ export class PastRun {
   readonly #trace: TraceRing;
   readonly #world = new World();
   readonly #judge: Judge;
-  readonly #watch: HistoryWatch;
+  readonly #watch: DivergenceChecker;
   readonly #network: SimNetwork;
   readonly #hosts: readonly Host[];
   readonly #backups: Backups;
@@ -55,7 +55,7 @@ export class PastRun {
     this.#plan = plan;
     this.#trace = trace;
     this.#judge = new Judge(this.#world, options.properties ?? null);
-    this.#watch = new HistoryWatch(this.#judge);
+    this.#watch = new DivergenceChecker(this.#judge);
     this.#network = this.#createNetwork();
     const shared = { world: this.#world, network: this.#network, watch: this.#watch };
     const onTrace = (event: TraceEvent) => this.#traced(event);

@@ -102,7 +102,7 @@ export class Process {
     if (this.requests > 0) this.stirred = true;
     if (this.#dirty) return;
     this.#dirty = true;
-    this.world.lookAt(this);
+    this.world.markDirty(this);
   }
 
   /** Called by the world after each event and each round of promises. */
@@ -147,7 +147,8 @@ export class Process {
 
   #runTurns(): void {
     for (let turns = 0; this.#turnCount > 0 && !this.#dead; turns++) {
-      if (turns > TURNS_MAX) throw new Error(`node ${this.node} takes turns without end`);
+      if (turns > TURNS_MAX)
+        throw new Error(`node ${this.node} schedules end-of-turn callbacks endlessly`);
       const due = this.#turns;
       const count = this.#turnCount;
       this.#turns = this.#spareTurns;

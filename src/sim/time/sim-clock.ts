@@ -22,7 +22,7 @@ export class SimClock implements Clock {
   readonly #driftPpm: number;
   #stepMs = 0;
   /** The machine is suspended since then, in microseconds, and this clock with it. */
-  #stoodStillAt: number | null = null;
+  #suspendedAt: number | null = null;
 
   constructor(process: Process, driftPpm: number) {
     this.#process = process;
@@ -31,8 +31,8 @@ export class SimClock implements Clock {
 
   now(): number {
     const { now } = this.#process.world;
-    this.#goOn(now);
-    return this.#at(this.#stoodStillAt ?? now);
+    this.#resume(now);
+    return this.#at(this.#suspendedAt ?? now);
   }
 
   /** Wall-clock time, which continues while the machine is suspended. */
@@ -61,16 +61,16 @@ export class SimClock implements Clock {
   /** Stops the clock until the process, which the caller pauses now, resumes. */
   standStill(): void {
     const { now } = this.#process.world;
-    this.#goOn(now);
-    this.#stoodStillAt ??= now;
+    this.#resume(now);
+    this.#suspendedAt ??= now;
   }
 
-  #goOn(now: number): void {
+  #resume(now: number): void {
     const { pausedUntil } = this.#process;
-    if (this.#stoodStillAt === null || pausedUntil > now) return;
+    if (this.#suspendedAt === null || pausedUntil > now) return;
     this.#stepMs -=
-      this.#at(Math.max(pausedUntil, this.#stoodStillAt)) - this.#at(this.#stoodStillAt);
-    this.#stoodStillAt = null;
+      this.#at(Math.max(pausedUntil, this.#suspendedAt)) - this.#at(this.#suspendedAt);
+    this.#suspendedAt = null;
   }
 
   #at(us: number): number {

@@ -72,7 +72,7 @@ export class World {
   }
 
   /** Records that this process runs code in the current event. For Process only. */
-  lookAt(process: Process): void {
+  markDirty(process: Process): void {
     this.#dirty[this.#dirtyCount] = process;
     this.#dirtyCount += 1;
   }
@@ -106,7 +106,7 @@ export class World {
   async settle(): Promise<void> {
     let inVain = 0;
     for (let turns = 0; this.#isUnsettled(); turns++) {
-      if (turns > TURNS_MAX) throw new Error('promises lead to promises without end');
+      if (turns > TURNS_MAX) throw new Error('endless chain of promises');
       const before = this.activity;
       const deep = this.#readiness() === 'deep';
       for (let left = deep ? this.#deepRounds() : SHALLOW_ROUNDS; left > 0; left--) {

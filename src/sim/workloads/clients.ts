@@ -38,7 +38,7 @@ export interface ClientCounts {
 }
 
 /** The interface between a run and its clients, for any workload. */
-export interface Crowd {
+export interface ClientPool {
   readonly counts: ClientCounts;
   /** The numbers of the operations that were called. */
   readonly called: readonly number[];
@@ -54,7 +54,7 @@ const RETRY_US = 50_000;
 const ATTEMPTS_MAX = 40;
 const SWEEP_US = 250_000;
 
-export class Clients implements Crowd {
+export class Clients implements ClientPool {
   readonly counts: ClientCounts = { operations: 0, acknowledged: 0, failed: 0, unknown: 0 };
   /** The numbers of the operations that were called. */
   readonly called: number[] = [];
@@ -97,7 +97,7 @@ export class Clients implements Crowd {
 }
 
 export function flood(
-  crowd: Crowd,
+  crowd: ClientPool,
   workload: Workload,
   { driver, incarnation }: Member,
   count: number,

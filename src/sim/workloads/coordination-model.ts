@@ -63,7 +63,7 @@ export class CoordinationModel {
     const attempts = this.#runs.get(time) ?? new Set();
     this.#runs.set(time, attempts);
     this.#judge.check('due', node, !attempts.has(attempt), () => {
-      return `the run of ${time} ms begins for the ${attempt}. time on node ${node}, and did before`;
+      return `the run of ${time} ms starts attempt ${attempt} on node ${node}, but that attempt has started before`;
     });
     attempts.add(attempt);
   }
@@ -76,7 +76,7 @@ export class CoordinationModel {
 
   counts(node: NodeId, number: number): void {
     this.#judge.check('map', node, !this.#numbers.has(number), () => {
-      return `two were told to have counted ${number}, one of them on node ${node}`;
+      return `two increments returned ${number}, one of them on node ${node}`;
     });
     this.#numbers.add(number);
     this.counted = Math.max(this.counted, number);

@@ -29,7 +29,7 @@ const BLOCK_MS = [500, 3000] as const;
 const FIRST_OPERATION = 2 ** 30;
 
 export class CoordinationWorkload {
-  readonly truth: CoordinationModel;
+  readonly model: CoordinationModel;
   readonly #seed: number;
   readonly #isOn: boolean;
   readonly #missed: 'run-once' | 'skip' | 'run-all';
@@ -46,18 +46,18 @@ export class CoordinationWorkload {
     this.#missed = chance.pick(['run-all', 'run-all', 'run-all', 'run-once', 'skip'] as const);
     this.#crashed = chance.pick(['run-again', 'run-again', 'skip'] as const);
     const plan = { everyMs: JOB_EVERY_MS, missed: this.#missed, crashed: this.#crashed };
-    this.truth = new CoordinationModel(judge, plan);
+    this.model = new CoordinationModel(judge, plan);
   }
 
   /** Starts the background work on a node, for as long as the node runs. */
   attach(node: Node, incarnation: Incarnation, start: number): void {
     if (!this.#isOn) return;
     const hand = (name: string) =>
-      new Hand(node, incarnation, Prng.stream(this.#seed, name, node.id, start));
+      new Task(node, incarnation, Prng.stream(this.#seed, name, node.id, start));
     const [pays, leads, counts, works] = ['pays', 'leads', 'counts', 'works'].map(hand);
-    void pays!.goOn(() => this.#pay(pays!));
-    void leads!.goOn(() => this.#lead(leads!));
-    void counts!.goOn(() => this.#count(counts!));
+    void pays!.repeat(() => this.#pay(pays!));
+    void leads!.repeat(() => this.#lead(leads!));
+    void counts!.repeat(() => this.#count(counts!));
     const options = {
       cron: `every ${JOB_EVERY_MS}`,
       ttlMs: TTL_MS,
@@ -77,10 +77,10 @@ export class CoordinationWorkload {
 
   /** Whether a job has run that was due after the first call of this method. */
   isUpToDate(now: number): boolean {
-    return !this.#isOn || this.truth.hasRunSince(now);
+    return !this.#isOn || this.model.hasRunSince(now);
   }
 
-  async #pay(hand: Hand): Promise<void> {
+  async #pay(hand: Task): Promise<void> {
     const waitMs = hand.chance.pick([0, 500, 5000]);
     const taking = hand.node.lock('till', { ttlMs: TTL_MS, waitMs });
     taking.catch(() => {});
@@ -91,31 +91,31 @@ export class CoordinationWorkload {
     await lock.release();
   }
 
-  async #lead(hand: Hand): Promise<void> {
+  async #lead(hand: Task): Promise<void> {
     await hand.node.elect('boss', leadership => this.#use(hand, leadership), { ttlMs: TTL_MS });
   }
 
-  async #work(hand: Hand, run: ScheduledRun): Promise<void> {
-    this.truth.begins(hand.node.id, run);
+  async #work(hand: Task, run: ScheduledRun): Promise<void> {
+    this.model.begins(hand.node.id, run);
     await this.#use(hand, run);
     if (hand.chance.chance(0.1)) throw new Error('a slip of the user');
   }
 
-  async #count({ node }: Hand): Promise<void> {
+  async #count({ node }: Task): Promise<void> {
     const numbers = node.map<number>('numbers');
-    const { truth } = this;
-    const floor = truth.counted;
+    const { model } = this;
+    const floor = model.counted;
     const number = (await numbers.get('all')) ?? 0;
-    truth.reads(node.id, number, floor);
+    model.reads(node.id, number, floor);
     const isCounted = await numbers.compareAndSet('all', number || undefined, number + 1);
-    if (isCounted) truth.counts(node.id, number + 1);
+    if (isCounted) model.counts(node.id, number + 1);
   }
 
   /**
    * Works under a lock, calling check() before each step as the docs advise. Some steps are commands fenced by the
    * lock, which need no check.
    */
-  async #use(hand: Hand, held: Held): Promise<void> {
+  async #use(hand: Task, held: Held): Promise<void> {
     const { node, chance } = hand;
     for (let steps = chance.below(STEPS_MAX + 1); steps > 0; steps--) {
       await hand.pause(chance.float() * STEP_MS_MAX);
@@ -123,13 +123,13 @@ export class CoordinationWorkload {
       const isBound = chance.chance(0.5);
       if (!isBound || chance.chance(0.5)) {
         held.check();
-        this.truth.holds(node.id, held);
+        this.model.holds(node.id, held);
       }
       if (isBound) await node.propose(this.#command(held), { lock: held });
     }
   }
 
-  async #perhapsBlock(hand: Hand): Promise<void> {
+  async #perhapsBlock(hand: Task): Promise<void> {
     if (!hand.chance.chance(BLOCK_SHARE) || !this.#mayBlock()) return;
     await hand.pause(hand.chance.float() * 20);
     await hand.block(hand.chance.between(...BLOCK_MS));
@@ -142,7 +142,7 @@ export class CoordinationWorkload {
 }
 
 /** A background task in a node's process. */
-class Hand {
+class Task {
   readonly node: Node;
   readonly chance: Prng;
   readonly #incarnation: Incarnation;
@@ -154,7 +154,7 @@ class Hand {
   }
 
   /** Repeats the task until the node stops. */
-  async goOn(duty: () => Promise<void>): Promise<void> {
+  async repeat(duty: () => Promise<void>): Promise<void> {
     const { process } = this.#incarnation;
     process.requests += 1;
     while (this.node.report().state === 'running') {

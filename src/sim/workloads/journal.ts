@@ -21,20 +21,20 @@ export interface JournalCommand {
 }
 
 /** A position in the journal: the number of commands applied, and their hash. */
-export interface Place {
+export interface Position {
   readonly count: number;
   readonly hash: number;
 }
 
-export interface JournalState extends Place {
+export interface JournalState extends Position {
   /** The newest texts, which give snapshots a realistic size. */
   readonly texts: readonly string[];
 }
 
 /** An observer of each replica's journal. */
-export interface JournalWatch {
-  applied(node: NodeId, context: ApplyContext, command: JournalCommand, place: Place): void;
-  restored(node: NodeId, place: Place): void;
+export interface JournalObserver {
+  applied(node: NodeId, context: ApplyContext, command: JournalCommand, place: Position): void;
+  restored(node: NodeId, place: Position): void;
 }
 
 const TEXTS_KEPT = 64;
@@ -43,25 +43,25 @@ const TEXTS_A_PART = 10;
 abstract class JournalBase {
   protected state: JournalState = { count: 0, hash: 0, texts: [] };
   readonly #node: NodeId;
-  readonly #watch: JournalWatch;
+  readonly #watch: JournalObserver;
 
-  constructor(node: NodeId, watch: JournalWatch) {
+  constructor(node: NodeId, watch: JournalObserver) {
     this.#node = node;
     this.#watch = watch;
   }
 
-  get place(): Place {
+  get place(): Position {
     const { count, hash } = this.state;
     return { count, hash };
   }
 
-  apply(command: JournalCommand, context: ApplyContext): Place {
+  apply(command: JournalCommand, context: ApplyContext): Position {
     if (command.slip === 'refuse') throw new Error(`no to operation ${command.operation}`);
     const { count, hash, texts } = this.state;
     const kept = [...texts, command.text].slice(-TEXTS_KEPT);
     this.state = { count: count + 1, hash: mix32(hash, command.operation), texts: kept };
     this.#watch.applied(this.#node, context, command, this.place);
-    if (command.slip === 'odd') return (() => this.place) as unknown as Place;
+    if (command.slip === 'odd') return (() => this.place) as unknown as Position;
     return this.place;
   }
 
@@ -73,7 +73,7 @@ abstract class JournalBase {
 
 export class Journal
   extends JournalBase
-  implements StateMachine<JournalCommand, Place, JournalState>
+  implements StateMachine<JournalCommand, Position, JournalState>
 {
   snapshot(): JournalState {
     return this.state;
@@ -84,11 +84,11 @@ export class Journal
   }
 }
 
-type JournalPart = Place | readonly string[];
+type JournalPart = Position | readonly string[];
 
 export class JournalInParts
   extends JournalBase
-  implements StateMachineInParts<JournalCommand, Place, JournalPart>
+  implements StateMachineInParts<JournalCommand, Position, JournalPart>
 {
   *snapshotParts(): Iterable<JournalPart> {
     const { texts, ...place } = this.state;
@@ -99,7 +99,7 @@ export class JournalInParts
   }
 
   async restoreParts(parts: AsyncIterable<JournalPart>): Promise<void> {
-    let place: Place = { count: 0, hash: 0 };
+    let place: Position = { count: 0, hash: 0 };
     const texts: string[] = [];
     for await (const part of parts) {
       if ('count' in part) place = part;

@@ -6,7 +6,7 @@ import { isRefusal } from '../../kv/mvcc/store.ts';
 import { decodeKeyValue } from './kv-protocol.ts';
 
 export function outputOf(result: CommandResult): KvOutput {
-  if (isRefusal(result)) throw new Error(`the store refuses what it should do: ${result.text}`);
+  if (isRefusal(result)) throw new Error(`the store refused a valid command: ${result.text}`);
   return { revision: result.revision, response: responseOf(result) };
 }
 

@@ -18,13 +18,13 @@ import { hasPlace, Replicas } from '../cluster/replicas.ts';
 import { LocalReads } from '../oracles/local-reads.ts';
 import { Prng } from '../time/prng.ts';
 import type { Process } from '../time/process.ts';
-import { HeardKvMachine } from './heard-kv-machine.ts';
 import { failExplained, UNDECIDED } from './judge-history.ts';
+import { KvModel } from './kv-model.ts';
 import { encodeCompaction, encodeGrant, encodeRequest } from './kv-protocol.ts';
 import { outputOf } from './kv-results.ts';
-import { KvTruth } from './kv-truth.ts';
 import { LeaseKeepers } from './lease-keepers.ts';
-import { LeaseTruth } from './lease-truth.ts';
+import { LeaseModel } from './lease-model.ts';
+import { ObservedKvMachine } from './observed-kv-machine.ts';
 import { drawSettings, WatchClients } from './watch-clients.ts';
 import type { Operation, Surroundings, Workload, WorkloadParts } from './workload.ts';
 
@@ -64,8 +64,8 @@ export class KvWorkload implements Workload {
   readonly #history = new HistoryRecorder<KvRequest, KvOutput>();
   readonly #calls: Call[] = [];
   readonly #hashes = new Map<number, number>();
-  readonly #truth: KvTruth;
-  readonly #leases: LeaseTruth;
+  readonly #model: KvModel;
+  readonly #leases: LeaseModel;
   /** The true time, or null while the nodes' clocks cannot be trusted. */
   #now: () => number | null = () => null;
   #expired = 0;
@@ -80,22 +80,22 @@ export class KvWorkload implements Workload {
   constructor(parts: WorkloadParts) {
     this.#parts = parts;
     this.hands = new Replicas(new LocalReads(parts.judge, parts.applied));
-    this.#leases = new LeaseTruth(parts.judge, () => this.#now());
-    this.#truth = new KvTruth(this.#leases, lease => this.#expires(lease));
+    this.#leases = new LeaseModel(parts.judge, () => this.#now());
+    this.#model = new KvModel(this.#leases, lease => this.#expires(lease));
     this.#watching = drawSettings(parts.seed);
   }
 
   createMachine(process: Process, node: NodeId): Machine {
     const { applied, judge, seed } = this.#parts;
     const sweepPerBatch = Prng.stream(seed, 'sweep', node).pick(SWEEPS);
-    return new HeardKvMachine(
+    return new ObservedKvMachine(
       process,
       { ...this.#watching, sweepPerBatch },
       {
-        willApply: commands => this.#truth.apply(commands),
-        looked: (index, hash, result) => {
+        willApply: commands => this.#model.apply(commands),
+        resultApplied: (index, hash, result) => {
           applied.state(node, index, hash);
-          this.#truth.judge(judge, node, index, result);
+          this.#model.judge(judge, node, index, result);
         },
         hashed: (revision, hash) => {
           const known = this.#hashes.get(revision);
@@ -119,10 +119,10 @@ export class KvWorkload implements Workload {
     this.hands.begin(surroundings);
     const { judge, leaseShare } = this.#parts;
     const { world, plan } = surroundings;
-    this.#watches = new WatchClients({ ...surroundings, judge, truth: this.#truth });
+    this.#watches = new WatchClients({ ...surroundings, judge, model: this.#model });
     this.#watches.start();
     if (plan.driftPpm === 0) this.#now = () => world.nowMs;
-    if (leaseShare > 0) new LeaseKeepers(surroundings).look();
+    if (leaseShare > 0) new LeaseKeepers(surroundings).poll();
   }
 
   caughtUp(nodes: ReadonlySet<NodeId>): boolean {
@@ -150,7 +150,7 @@ export class KvWorkload implements Workload {
   }
 
   read(machine: Machine, operation: Operation): unknown {
-    return (machine as HeardKvMachine).range(operation.input as KvRequest & { kind: 'range' });
+    return (machine as ObservedKvMachine).range(operation.input as KvRequest & { kind: 'range' });
   }
 
   called(process: number, operation: Operation): number {
@@ -186,14 +186,14 @@ export class KvWorkload implements Workload {
     const { judge } = this.#parts;
     const history = this.#history.history();
     // The log tells which writes of unknown outcome took effect: no need to search for them.
-    const events = this.#truth.revisions;
+    const events = this.#model.revisions;
     const result = checkRevisions(history, { events, stepsMax: STEPS_MAX });
     judge.count('A-24');
     if (result.verdict === 'illegal') failExplained(judge, explainRevisions(history, result)!);
     judge.check(UNDECIDED, 0, result.verdict !== 'undecided', () => {
       return `${STEPS_MAX} steps did not tell which writes of unknown outcome took effect`;
     });
-    if (this.#truth.keysRevoked > 0) judge.mark('leaseWithKeysRevoked');
+    if (this.#model.keysRevoked > 0) judge.mark('leaseWithKeysRevoked');
     if (this.#leases.expired > 0) judge.mark('leaseExpired');
     this.#watches?.finish();
   }
@@ -215,7 +215,7 @@ export class KvWorkload implements Workload {
     // A deletion can be watched from the compacted revision, and is easily lost there.
     const revision = chance.chance(0.5) ? this.#deletedAt : some;
     const data = encodeCommand(CommandTag.COMPACT, encodeCompaction(revision));
-    this.#truth.learn(data, { compact: revision }, 'A-33');
+    this.#model.learn(data, { compact: revision }, 'A-33');
     this.#compactedAt = revision;
     return { number, isRead: false, data, input: null };
   }
@@ -226,7 +226,7 @@ export class KvWorkload implements Workload {
     const range: KvRequest = { kind: 'range', key: 'k', rangeEnd: 'l', revision };
     const txn: KvRequest = { kind: 'txn', compare: [], success: [range], failure: [] };
     const data = encodeCommand(CommandTag.TXN, encodeRequest(txn));
-    this.#truth.learn(data, txn, 'A-33');
+    this.#model.learn(data, txn, 'A-33');
     return { number, isRead: false, data, input: null };
   }
 
@@ -247,7 +247,7 @@ export class KvWorkload implements Workload {
   #grant(number: number, lease: number, chance: Prng): Operation {
     const ttl = chance.pick(TTLS_S);
     const data = encodeCommand(CommandTag.LEASE_GRANT, encodeGrant(lease, ttl));
-    this.#truth.learn(data, { grant: lease, ttlMs: ttl * 1000 }, 'A-32');
+    this.#model.learn(data, { grant: lease, ttlMs: ttl * 1000 }, 'A-32');
     return { number, isRead: false, data, input: null };
   }
 
@@ -256,7 +256,7 @@ export class KvWorkload implements Workload {
     if (request.kind === 'range') return { number, isRead: false, data: bytes, input: request };
     const tag = TAGS[request.kind as keyof typeof TAGS];
     const data = encodeCommand(tag, bytes);
-    this.#truth.learn(data, request, 'lease' in request ? 'A-32' : null);
+    this.#model.learn(data, request, 'lease' in request ? 'A-32' : null);
     return { number, isRead: false, data, input: request };
   }
 

@@ -9,9 +9,9 @@ import type { Cluster } from '../cluster/cluster.ts';
 import type { Incarnation } from '../cluster/member.ts';
 import { Prng } from '../time/prng.ts';
 import type { World } from '../time/world.ts';
-import type { HeardKvMachine } from './heard-kv-machine.ts';
+import type { ObservedKvMachine } from './observed-kv-machine.ts';
 
-const LOOK_US = 150_000;
+const POLL_US = 150_000;
 
 export class LeaseKeepers {
   readonly #world: World;
@@ -28,20 +28,20 @@ export class LeaseKeepers {
     this.#cluster = parts.cluster;
   }
 
-  look(): void {
+  poll(): void {
     for (const { incarnation } of this.#cluster.running()) {
-      if (incarnation !== null) incarnation.process.enter(() => this.#lookAt(incarnation));
+      if (incarnation !== null) incarnation.process.enter(() => this.#pollNode(incarnation));
     }
-    this.#world.after(LOOK_US, 'client', null, () => this.look());
+    this.#world.after(POLL_US, 'client', null, () => this.poll());
   }
 
   /** Sometimes renews a lease right after a clock step, when it may be overdue but not yet revoked. */
-  #lookAt(incarnation: Incarnation): void {
+  #pollNode(incarnation: Incarnation): void {
     const { driver, machine } = incarnation;
     this.#of(incarnation).tick();
     if (!driver!.isLeader || !this.#chance.chance(0.5)) return;
-    const { view } = machine as HeardKvMachine;
-    const { ids } = leasesFrom(view, EMPTY, 1, clockOf(view) + LOOK_US / 1000);
+    const { view } = machine as ObservedKvMachine;
+    const { ids } = leasesFrom(view, EMPTY, 1, clockOf(view) + POLL_US / 1000);
     if (ids.length > 0) driver!.propose(encodeRenewal(ids), IGNORING_SINK);
   }
 
@@ -49,7 +49,7 @@ export class LeaseKeepers {
     let keeper = this.#keepers.get(incarnation);
     if (keeper === undefined) {
       const { driver, machine, clock } = incarnation;
-      const kv = machine as HeardKvMachine;
+      const kv = machine as ObservedKvMachine;
       keeper = new LeaseTime({
         kv,
         driver: driver!,

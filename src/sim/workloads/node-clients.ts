@@ -6,14 +6,14 @@ import type { SessionClient } from '../../node/calls/session-client.ts';
 import type { Incarnation, Member } from '../cluster/member.ts';
 import { Prng } from '../time/prng.ts';
 import type { Plan } from '../types.ts';
-import { type ClientCounts, type ClientParts, type Crowd, flood } from './clients.ts';
-import type { JournalCommand, Place } from './journal.ts';
+import { type ClientCounts, type ClientParts, type ClientPool, flood } from './clients.ts';
+import type { JournalCommand, Position } from './journal.ts';
 import type { JournalNode, NodeWorkload } from './node-workload.ts';
 
-type Session = SessionClient<JournalCommand, Place>;
+type Session = SessionClient<JournalCommand, Position>;
 
 /** A call to a node, with its expected outcome. */
-interface Deed {
+interface UserAction {
   readonly kind: 'propose' | 'session' | 'read' | 'peek' | 'mistake';
   run(node: JournalNode): Promise<unknown>;
   /** For a deliberate misuse: whether this is the expected error. */
@@ -29,7 +29,7 @@ const LOOKS = 3;
 const STOPPED_US = 1_000_000;
 const BURST_MAX = 12;
 
-export class NodeClients implements Crowd {
+export class NodeClients implements ClientPool {
   readonly counts: ClientCounts = { operations: 0, acknowledged: 0, failed: 0, unknown: 0 };
   readonly called: number[] = [];
   readonly #parts: ClientParts;
@@ -63,7 +63,7 @@ export class NodeClients implements Crowd {
 
   /** Checks that a closed node has left no call pending. */
   checkClosed(incarnation: Incarnation): void {
-    const isLeft = (call: Call) => call.incarnation === incarnation && call.isUnderWay;
+    const isLeft = (call: Call) => call.incarnation === incarnation && call.isInFlight;
     const left = this.#open.find(isLeft);
     this.#parts.judge.check('intime', left?.member.id ?? 0, left === undefined, () => {
       return `operation ${left!.number} (${left!.what}) waits for a node that has closed`;
@@ -114,10 +114,10 @@ export class NodeClients implements Crowd {
     const node = this.#workload.nodeOf(call.member);
     if (node === null) return call.end();
     const { process } = call.incarnation;
-    const deed = this.#deed(call);
+    const deed = this.#drawAction(call);
     call.hasBegun = true;
     call.what = deed.kind;
-    call.floor = this.#workload.truth.seen;
+    call.floor = this.#workload.model.seen;
     this.#watchTime(call, deed, node);
     process.requests += 1;
     process.stir();
@@ -134,13 +134,13 @@ export class NodeClients implements Crowd {
     );
   }
 
-  #deed({ number, member, incarnation }: Call): Deed {
+  #drawAction({ number, member, incarnation }: Call): UserAction {
     const { plan, seed } = this.#parts;
     const chance = Prng.stream(seed, 'deed', number);
     const command = { operation: number, text: `text ${number}${ballast(plan, seed, number)}` };
     const session = () => this.#session(incarnation, this.#workload.nodeOf(member)!);
     if (chance.chance(plan.readShare)) {
-      const place = (machine: { readonly place: Place }) => machine.place;
+      const place = (machine: { readonly place: Position }) => machine.place;
       if (chance.chance(0.1)) return { kind: 'peek', run: async node => node.localRead(place) };
       return { kind: 'read', run: node => node.read(place) };
     }
@@ -161,17 +161,17 @@ export class NodeClients implements Crowd {
 
   // -------------------------------------------------------------------------- the ends of calls
 
-  #answered({ member: { id }, number, floor }: Call, { kind }: Deed, result: unknown): void {
-    const { truth } = this.#workload;
+  #answered({ member: { id }, number, floor }: Call, { kind }: UserAction, result: unknown): void {
+    const { model } = this.#workload;
     const { judge } = this.#parts;
     this.counts.acknowledged += 1;
-    if (kind === 'mistake') judge.fail('answer', id, `a mistake was answered with ${result}`);
-    else if (kind === 'read') truth.read(id, result as Place, floor);
-    else if (kind === 'peek') truth.peeked(id, result as Place);
-    else truth.wrote(id, number, result as Place, floor);
+    if (kind === 'mistake') judge.fail('answer', id, `an invalid call was answered with ${result}`);
+    else if (kind === 'read') model.read(id, result as Position, floor);
+    else if (kind === 'peek') model.peeked(id, result as Position);
+    else model.wrote(id, number, result as Position, floor);
   }
 
-  #refused(call: Call, deed: Deed, error: unknown): void {
+  #refused(call: Call, deed: UserAction, error: unknown): void {
     const { kind } = deed;
     const { judge, applied } = this.#parts;
     const { id } = call.member;
@@ -187,7 +187,7 @@ export class NodeClients implements Crowd {
   }
 
   /** Checks that the call ends within its timeout by the node's own clock, allowing for pauses of the process. */
-  #watchTime(call: Call, { kind }: Deed, node: JournalNode): void {
+  #watchTime(call: Call, { kind }: UserAction, node: JournalNode): void {
     const { judge, plan } = this.#parts;
     const { clock } = call.incarnation;
     // Some mistakes are made in sessions.
@@ -215,7 +215,7 @@ export class NodeClients implements Crowd {
     world.after(STOPPED_US, 'check', incarnation.process, () => {
       const state = incarnation.driver?.report().state;
       judge.check('stopped', id, state !== 'running', () => {
-        return `node ${id} says that it has stopped, and it runs`;
+        return `node ${id} reports that it has stopped, but still runs`;
       });
     });
   }
@@ -253,7 +253,7 @@ class Call {
     this.#ended = ended;
   }
 
-  get isUnderWay(): boolean {
+  get isInFlight(): boolean {
     return this.hasBegun && !this.hasEnded;
   }
 
@@ -264,22 +264,22 @@ class Call {
   }
 }
 
-const SLIP = new Error('a slip of the user');
+const USER_ERROR = new Error('a slip of the user');
 
 /** Draws a misuse of the API. Only its caller may get an error, and it must be the right one. */
-function drawMistake(command: JournalCommand, chance: Prng, session: () => Session): Deed {
-  const isSlip = (error: unknown) => error === SLIP;
+function drawMistake(command: JournalCommand, chance: Prng, session: () => Session): UserAction {
+  const isSlip = (error: unknown) => error === USER_ERROR;
   const has = (code: ErrorCode) => (error: unknown) => codeOf(error) === code;
   const query = () => {
-    throw SLIP;
+    throw USER_ERROR;
   };
   const unencodable = { ...command, text: query as unknown as string };
   const refused = { ...command, slip: 'refuse' } as const;
   const odd = { ...command, slip: 'odd' } as const;
-  const mistake = (isIt: (error: unknown) => boolean, run: Deed['run']): Deed => {
+  const mistake = (isIt: (error: unknown) => boolean, run: UserAction['run']): UserAction => {
     return { kind: 'mistake', isMistake: isIt, run };
   };
-  return chance.pick<Deed>([
+  return chance.pick<UserAction>([
     mistake(has('INVALID_COMMAND'), node => node.propose(unencodable)),
     mistake(isSlip, node => node.read(query)),
     mistake(isSlip, async node => node.localRead(query)),
@@ -291,7 +291,7 @@ function drawMistake(command: JournalCommand, chance: Prng, session: () => Sessi
 }
 
 function late({ number, what }: Call, limitMs: number): string {
-  return `operation ${number} (${what}) has no end after its ${limitMs} ms`;
+  return `operation ${number} (${what}) has not ended after its timeout of ${limitMs} ms`;
 }
 
 function codeOf(error: unknown): ErrorCode | null {

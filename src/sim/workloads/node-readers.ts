@@ -6,8 +6,8 @@ import type { NodeId } from '../../raft/types.ts';
 import type { Incarnation } from '../cluster/member.ts';
 import type { Judge } from '../oracles/judge.ts';
 import type { Prng } from '../time/prng.ts';
-import type { Place } from './journal.ts';
-import type { JournalTruth } from './journal-truth.ts';
+import type { Position } from './journal.ts';
+import type { JournalModel } from './journal-model.ts';
 import type { JournalNode } from './node-workload.ts';
 
 const READERS = 0.3;
@@ -16,11 +16,11 @@ const PAUSES_MS = [0, 0, 20, 500] as const;
 
 export class NodeReaders {
   readonly #judge: Judge;
-  readonly #truth: JournalTruth;
+  readonly #model: JournalModel;
 
-  constructor(judge: Judge, truth: JournalTruth) {
+  constructor(judge: Judge, model: JournalModel) {
     this.#judge = judge;
-    this.#truth = truth;
+    this.#model = model;
   }
 
   /** Attaches a consumer to some nodes, for as long as they run. */
@@ -53,19 +53,19 @@ export class NodeReaders {
     let last = node.localRead(({ place }) => place.count);
     for await (const { command, result } of changes) {
       // A result that the codec cannot encode is omitted.
-      const count = (result as Place | undefined)?.count ?? last + 1;
-      this.#told(node.id, command.operation, count, last);
+      const count = (result as Position | undefined)?.count ?? last + 1;
+      this.#checkChange(node.id, command.operation, count, last);
       last = count;
       await pause();
     }
   }
 
-  #told(node: NodeId, operation: number, count: number, last: number): void {
+  #checkChange(node: NodeId, operation: number, count: number, last: number): void {
     this.#judge.check('changes', node, count === last + 1, () => {
-      return `node ${node} tells of command ${count} after command ${last}`;
+      return `node ${node} delivers command ${count} after command ${last}`;
     });
-    this.#judge.check('changes', node, this.#truth.countOf(operation) === count, () => {
-      return `node ${node} tells that operation ${operation} is command ${count}, and it is not`;
+    this.#judge.check('changes', node, this.#model.countOf(operation) === count, () => {
+      return `node ${node} wrongly delivers operation ${operation} as command ${count}`;
     });
   }
 }

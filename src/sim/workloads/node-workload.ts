@@ -9,22 +9,22 @@ import type { ConfigChange, NodeId } from '../../raft/types.ts';
 import type { Driver } from '../../replica/driver/driver.ts';
 import type { ProposalSink, ReadSink, ReplyCodec } from '../../replica/driver/driver-types.ts';
 import { isCalm } from '../calm.ts';
-import { Installations } from '../cluster/installations.ts';
 import type { Launch } from '../cluster/launch.ts';
 import type { Incarnation, Member } from '../cluster/member.ts';
+import { NodeConfigs } from '../cluster/node-configs.ts';
 import { hasPlace } from '../cluster/replicas.ts';
-import { AddressWires } from '../environment/address-wires.ts';
+import { AddressedNetwork } from '../environment/addressed-network.ts';
 import { Prng } from '../time/prng.ts';
-import type { ClientParts, Crowd } from './clients.ts';
+import type { ClientParts, ClientPool } from './clients.ts';
 import { CoordinationWorkload } from './coordination.ts';
-import { Journal, JournalInParts, type JournalWatch } from './journal.ts';
-import { JournalTruth } from './journal-truth.ts';
+import { Journal, JournalInParts, type JournalObserver } from './journal.ts';
+import { JournalModel } from './journal-model.ts';
 import { NodeClients } from './node-clients.ts';
 import { NodeReaders } from './node-readers.ts';
 import { plainCalendar } from './plain-calendar.ts';
 import type {
   Operation,
-  OperatorHands,
+  OperatorAccess,
   Surroundings,
   Workload,
   WorkloadParts,
@@ -39,15 +39,15 @@ export class NodeWorkload implements Workload {
   readonly replies = jsonCodec as ReplyCodec;
   readonly hasBirths = true;
   readonly hasPlace = hasPlace;
-  readonly truth: JournalTruth;
-  readonly hands: OperatorHands = {
+  readonly model: JournalModel;
+  readonly hands: OperatorAccess = {
     changeMembership: (member, changes, sink) => this.#changeMembership(member, changes, sink),
     transferLeadership: (member, to, sink) => this.#transferLeadership(member, to, sink),
   };
   readonly #parts: WorkloadParts;
   #surroundings!: Surroundings;
-  #wires!: AddressWires;
-  #installations!: Installations;
+  #wires!: AddressedNetwork;
+  #installations!: NodeConfigs;
   readonly #readers: NodeReaders;
   readonly #coordination: CoordinationWorkload;
   #clients: NodeClients | null = null;
@@ -55,8 +55,8 @@ export class NodeWorkload implements Workload {
 
   constructor(parts: WorkloadParts) {
     this.#parts = parts;
-    this.truth = new JournalTruth(parts.judge, parts.applied);
-    this.#readers = new NodeReaders(parts.judge, this.truth);
+    this.model = new JournalModel(parts.judge, parts.applied);
+    this.#readers = new NodeReaders(parts.judge, this.model);
     this.#coordination = new CoordinationWorkload(parts.seed, parts.judge, () => this.#mayBlock);
   }
 
@@ -67,14 +67,14 @@ export class NodeWorkload implements Workload {
   /** Event loops are never blocked in a fault-free run or in the liveness phase. */
   get #mayBlock(): boolean {
     const { plan, network } = this.#surroundings;
-    return !isCalm(plan) && network.mood.takesChanges;
+    return !isCalm(plan) && network.behaviour.takesChanges;
   }
 
   begin(surroundings: Surroundings): void {
     const { world, network } = surroundings;
     this.#surroundings = surroundings;
-    this.#wires = new AddressWires(world, network);
-    this.#installations = new Installations(surroundings);
+    this.#wires = new AddressedNetwork(world, network);
+    this.#installations = new NodeConfigs(surroundings);
     if (surroundings.plan.classes.includes('founders')) this.#mistakeFounder(surroundings);
   }
 
@@ -82,7 +82,7 @@ export class NodeWorkload implements Workload {
   #mistakeFounder({ world, seed, cluster }: Surroundings): void {
     const chance = Prng.stream(seed, 'founders');
     const member = chance.pick(cluster.members);
-    this.#installations.mistake(member.id);
+    this.#installations.misconfigure(member.id);
     world.after(1000 * chance.between(200, 3000), 'fault', null, () => {
       this.#parts.judge.happened('founders');
       this.#installations.correct();
@@ -110,7 +110,7 @@ export class NodeWorkload implements Workload {
         storage: { open: openStore },
         transport: {
           create: ({ clusterId, nodeId, address }) => {
-            const end = this.#wires.endOf(process, { clusterId, nodeId, address });
+            const end = this.#wires.transportFor(process, { clusterId, nodeId, address });
             incarnation.transport = end;
             return end;
           },
@@ -127,16 +127,16 @@ export class NodeWorkload implements Workload {
     this.#coordination.attach(node, incarnation, member.starts);
   }
 
-  #watch({ incarnation, events }: Launch): JournalWatch {
-    const { truth } = this;
+  #watch({ incarnation, events }: Launch): JournalObserver {
+    const { model } = this;
     return {
       applied: (node, context, command, place) => {
-        truth.applied(node, context, command, place);
+        model.applied(node, context, command, place);
         const { fence } = command;
-        if (fence !== undefined) this.#coordination.truth.applied(node, context.index, fence);
+        if (fence !== undefined) this.#coordination.model.applied(node, context.index, fence);
       },
       restored: (node, place) => {
-        truth.restored(node, place);
+        model.restored(node, place);
         // The restore at start-up is not a snapshot installation.
         if (incarnation.driver !== null) events.restored();
       },
@@ -171,7 +171,7 @@ export class NodeWorkload implements Workload {
     return this.#installations.known(id).requestTimeoutMs!;
   }
 
-  createClients(parts: ClientParts): Crowd {
+  createClients(parts: ClientParts): ClientPool {
     this.#clients = new NodeClients(parts, this);
     return this.#clients;
   }
@@ -214,7 +214,7 @@ export class NodeWorkload implements Workload {
   }
 
   finish(): void {
-    this.#coordination.truth.finish();
+    this.#coordination.model.finish();
   }
 
   #address(id: NodeId): string {

@@ -7,8 +7,8 @@ import type { NodeId } from '../../raft/types.ts';
 import type { Incarnation, Member } from '../cluster/member.ts';
 import type { Judge } from '../oracles/judge.ts';
 import type { World } from '../time/world.ts';
-import type { HeardKvMachine } from './heard-kv-machine.ts';
 import { decodeKeyValue } from './kv-protocol.ts';
+import type { ObservedKvMachine } from './observed-kv-machine.ts';
 
 export interface WatchQuery {
   readonly key: string;
@@ -61,7 +61,7 @@ export class OpenWatch {
     this.query = parts.query;
     this.member = parts.member;
     this.#incarnation = parts.member.incarnation!;
-    this.#hub = (parts.member.machine as HeardKvMachine).hub;
+    this.#hub = (parts.member.machine as ObservedKvMachine).hub;
     this.#world = parts.world;
     this.#judge = parts.judge;
     this.#onReady = parts.onReady;
@@ -150,19 +150,19 @@ export class OpenWatch {
     const watcher = this.#watcher;
     if (watcher === null || this.isEnded) return;
     const batch = this.#hub.take(watcher, eventsMax, BYTES_MAX);
-    if (batch !== null) this.#told(batch);
+    if (batch !== null) this.#recordBatch(batch);
     if (asksProgress) this.#progress(watcher);
     if (watcher.state === 'ended' && watcher.isDrained) this.#end(watcher);
-    this.#note(watcher);
+    this.#recordState(watcher);
   }
 
-  #told(batch: WatchBatch): void {
+  #recordBatch(batch: WatchBatch): void {
     const { revision } = batch;
     const events = batch.events.map(toEvent);
     this.#responses.push({ kind: 'events', revision, events });
     this.reached = revision;
     this.heardAt = this.#world.now;
-    this.#markTold(events);
+    this.#markCoverage(events);
   }
 
   #progress(watcher: Watcher): void {
@@ -183,7 +183,7 @@ export class OpenWatch {
 
   // -------------------------------------------------------------------------- what was seen
 
-  #markTold(events: readonly WatchEvent[]): void {
+  #markCoverage(events: readonly WatchEvent[]): void {
     const { startRevision, lastNode } = this.query;
     const mark = (name: string, holds: boolean) => {
       if (holds) this.#judge.mark(name);
@@ -195,13 +195,13 @@ export class OpenWatch {
     );
     mark('watchSeveralKeys', second > 0 && startRevision > 0 && startRevision <= this.#began);
     const [first] = events;
-    const { compactRevision } = this.member.machine as HeardKvMachine;
+    const { compactRevision } = this.member.machine as ObservedKvMachine;
     const isAtCompact = first?.modRevision === startRevision && startRevision === compactRevision;
     mark('watchAtCompact', isAtCompact);
     mark('watchDeleteAtCompact', isAtCompact && first?.kind === 'delete');
   }
 
-  #note({ state }: Watcher): void {
+  #recordState({ state }: Watcher): void {
     if (state === 'live' && this.#state === 'behind') this.#judge.mark('watchCaughtUp');
     if (state === 'full' || (state === 'behind' && this.#state === 'live')) {
       this.#judge.mark('watchFellBehind');

@@ -81,7 +81,7 @@ class Outcomes {
     this.#judge = judge;
   }
 
-  look(index: LogIndex, outcome: Outcome): void {
+  record(index: LogIndex, outcome: Outcome): void {
     const first = this.#first.get(index);
     if (first === undefined) {
       this.#first.set(index, outcome);
@@ -101,7 +101,7 @@ class Outcomes {
 }
 
 /** Wraps the user's machine, and reports each result and state for comparison. */
-abstract class HeardMachine<M extends AnyStateMachine> {
+abstract class ObservedMachine<M extends AnyStateMachine> {
   protected readonly user: M;
   readonly #node: NodeId;
   readonly #outcomes: Outcomes;
@@ -118,20 +118,20 @@ abstract class HeardMachine<M extends AnyStateMachine> {
     try {
       result = this.user.apply(command, context);
     } catch (error) {
-      this.#look(command, context, `refused: ${error}`);
+      this.#record(command, context, `refused: ${error}`);
       throw error;
     }
-    this.#look(command, context, show(result));
+    this.#record(command, context, show(result));
     return result;
   }
 
-  #look(command: unknown, { index }: ApplyContext, result: string): void {
-    const look = this.#stateBytes <= STATE_BYTES_MAX || index % STATE_EVERY === 0;
-    this.#outcomes.look(index, {
+  #record(command: unknown, { index }: ApplyContext, result: string): void {
+    const record = this.#stateBytes <= STATE_BYTES_MAX || index % STATE_EVERY === 0;
+    this.#outcomes.record(index, {
       node: this.#node,
       command: show(command),
       result,
-      state: look ? this.#hash() : null,
+      state: record ? this.#hash() : null,
     });
   }
 
@@ -148,12 +148,12 @@ abstract class HeardMachine<M extends AnyStateMachine> {
   }
 }
 
-class HeardWhole extends HeardMachine<StateMachine<never, unknown, unknown>> {
+class ObservedWholeMachine extends ObservedMachine<StateMachine<never, unknown, unknown>> {
   readonly #codec: Codec<unknown>;
 
   constructor(
     codec: Codec<unknown>,
-    ...machine: HeardParts<StateMachine<never, unknown, unknown>>
+    ...machine: ObservedArguments<StateMachine<never, unknown, unknown>>
   ) {
     super(...machine);
     this.#codec = codec;
@@ -172,12 +172,12 @@ class HeardWhole extends HeardMachine<StateMachine<never, unknown, unknown>> {
   }
 }
 
-class HeardInParts extends HeardMachine<StateMachineInParts<never, unknown, unknown>> {
+class ObservedMachineInParts extends ObservedMachine<StateMachineInParts<never, unknown, unknown>> {
   readonly #codec: Codec<unknown>;
 
   constructor(
     codec: Codec<unknown>,
-    ...machine: HeardParts<StateMachineInParts<never, unknown, unknown>>
+    ...machine: ObservedArguments<StateMachineInParts<never, unknown, unknown>>
   ) {
     super(...machine);
     this.#codec = codec;
@@ -196,7 +196,7 @@ class HeardInParts extends HeardMachine<StateMachineInParts<never, unknown, unkn
   }
 }
 
-type HeardParts<M> = [user: M, node: NodeId, outcomes: Outcomes];
+type ObservedArguments<M> = [user: M, node: NodeId, outcomes: Outcomes];
 
 class OwnWorkload<M extends AnyStateMachine> implements Workload {
   /** The machine's replies are bytes already. */
@@ -220,8 +220,8 @@ class OwnWorkload<M extends AnyStateMachine> implements Workload {
     const kind = snapshotsInParts(user) ? codecs?.part : codecs?.state;
     const codec = (kind as Codec<unknown> | undefined) ?? jsonCodec;
     const heard = snapshotsInParts(user)
-      ? new HeardInParts(codec, user, node, this.#outcomes)
-      : new HeardWhole(codec, user, node, this.#outcomes);
+      ? new ObservedMachineInParts(codec, user, node, this.#outcomes)
+      : new ObservedWholeMachine(codec, user, node, this.#outcomes);
     return new TypedMachine<AnyStateMachine>(heard, codecs ?? {});
   }
 

@@ -9,14 +9,14 @@ import type { Member } from '../cluster/member.ts';
 import type { Judge } from '../oracles/judge.ts';
 import type { PropertyId } from '../oracles/properties.ts';
 import { Prng } from '../time/prng.ts';
-import type { WatchSettings } from './heard-kv-machine.ts';
-import type { KvTruth } from './kv-truth.ts';
+import type { KvModel } from './kv-model.ts';
+import type { WatchSettings } from './observed-kv-machine.ts';
 import { OpenWatch, type WatchQuery } from './open-watch.ts';
 import type { Surroundings } from './workload.ts';
 
 export interface WatchParts extends Surroundings {
   readonly judge: Judge;
-  readonly truth: KvTruth;
+  readonly model: KvModel;
 }
 
 const PROPERTIES: Record<WatchProperty, PropertyId> = {
@@ -49,16 +49,16 @@ export function drawSettings(seed: number): WatchSettings {
     liveChangesMax: chance.pick([1, 4, 1000, 1000]),
     changesMax: chance.pick([1, 3, 20, 500]),
     stepUs: chance.pick([200, 2000, 20_000]),
-    toldMax: chance.pick([1, 2, 5, 1000]),
+    notifiedMax: chance.pick([1, 2, 5, 1000]),
   };
 }
 
 export class WatchClients {
   readonly #clients: WatchClient[];
-  readonly #truth: KvTruth;
+  readonly #model: KvModel;
 
   constructor(parts: WatchParts) {
-    this.#truth = parts.truth;
+    this.#model = parts.model;
     const count = Prng.stream(parts.seed, 'watches').between(1, 4);
     this.#clients = Array.from({ length: count }, (_, id) => new WatchClient(parts, id + 1));
   }
@@ -73,8 +73,8 @@ export class WatchClients {
   }
 
   /** A restarted node replays every revision to its watchers, and tells only `toldMax` of them in a step. */
-  replayUs({ stepUs, toldMax }: WatchSettings): number {
-    return Math.ceil((this.#truth.revision * (this.#clients.length + 1)) / toldMax) * stepUs;
+  replayUs({ stepUs, notifiedMax: toldMax }: WatchSettings): number {
+    return Math.ceil((this.#model.revision * (this.#clients.length + 1)) / toldMax) * stepUs;
   }
 
   /** Judges the watches that are still open. */
@@ -95,7 +95,7 @@ class WatchClient {
   #watch: OpenWatch | null = null;
   /** The client reads nothing before this time, even if events are waiting. */
   #napsUntil = 0;
-  #looksAt = 0;
+  #pollsAt = 0;
 
   constructor(parts: WatchParts, id: number) {
     this.#parts = parts;
@@ -110,13 +110,14 @@ class WatchClient {
     world.after(us, 'client', null, () => this.tick());
     const watch = this.#watch;
     if (watch === null) return this.#connect(this.#query ?? this.#draw());
-    if (watch.isBroken(world.now)) return this.#moveOn();
-    if (this.#nodes !== null && !this.#nodes.has(watch.member.id)) return this.#moveOn();
+    if (watch.isBroken(world.now)) return this.#resumeElsewhere();
+    if (this.#nodes !== null && !this.#nodes.has(watch.member.id)) return this.#resumeElsewhere();
     const silent = world.now - watch.heardAt > SILENCE_US;
-    if (silent || this.#chance.chance(this.#nodes === null ? 0.04 : 0)) return this.#moveOn();
+    if (silent || this.#chance.chance(this.#nodes === null ? 0.04 : 0))
+      return this.#resumeElsewhere();
     if (this.#nodes === null && this.#chance.chance(0.05)) return this.#forget();
     if (this.#chance.chance(0.05)) this.#napsUntil = world.now + this.#chance.below(NAP_US);
-    this.#look();
+    this.#poll();
   }
 
   /** Whether the client has all events, or waits for a revision that does not exist yet. */
@@ -126,14 +127,14 @@ class WatchClient {
     const watch = this.#watch;
     if (watch === null || !nodes.has(watch.member.id)) return false;
     if (watch.isBroken(this.#parts.world.now)) return false;
-    return watch.isCreated && watch.reached >= this.#parts.truth.revision;
+    return watch.isCreated && watch.reached >= this.#parts.model.revision;
   }
 
   end(): void {
     const watch = this.#watch;
     if (watch === null) return;
     // If the client believes that it has all events, the check requires that it does.
-    const mustReach = watch.reached >= this.#parts.truth.revision ? watch.reached : undefined;
+    const mustReach = watch.reached >= this.#parts.model.revision ? watch.reached : undefined;
     this.#judge(watch, mustReach);
   }
 
@@ -144,7 +145,13 @@ class WatchClient {
     const member = this.#choose();
     if (member === null) return;
     const { world, judge } = this.#parts;
-    const watch = new OpenWatch({ query, member, world, judge, onReady: () => this.#lookLater() });
+    const watch = new OpenWatch({
+      query,
+      member,
+      world,
+      judge,
+      onReady: () => this.#schedulePoll(),
+    });
     this.#watch = watch;
     watch.open();
   }
@@ -157,7 +164,7 @@ class WatchClient {
   }
 
   /** Resumes the watch on another or the same node. */
-  #moveOn(): void {
+  #resumeElsewhere(): void {
     const watch = this.#watch!;
     this.#judge(watch);
     watch.close();
@@ -174,7 +181,7 @@ class WatchClient {
   }
 
   #draw(): WatchQuery {
-    const { plan, truth } = this.#parts;
+    const { plan, model } = this.#parts;
     const chance = this.#chance;
     const key = `k${chance.below(plan.keys)}`;
     const range = chance.pick([
@@ -185,7 +192,7 @@ class WatchClient {
       { key, rangeEnd: '\0' },
       { key: 'k2', rangeEnd: 'k6' },
     ]);
-    const { revision, compactRevision } = truth;
+    const { revision, compactRevision } = model;
     const startRevision = chance.pick([
       0,
       1 + chance.below(revision),
@@ -208,15 +215,15 @@ class WatchClient {
 
   // -------------------------------------------------------------------------- events
 
-  #lookLater(): void {
+  #schedulePoll(): void {
     const { world } = this.#parts;
-    if (this.#looksAt > world.now) return;
+    if (this.#pollsAt > world.now) return;
     const pace = this.#nodes === null ? this.#chance.heavyTail(this.#paceUs) : HURRY_US / 10;
-    this.#looksAt = Math.max(world.now + Math.round(pace), this.#napsUntil);
-    world.after(this.#looksAt - world.now, 'client', null, () => this.#look());
+    this.#pollsAt = Math.max(world.now + Math.round(pace), this.#napsUntil);
+    world.after(this.#pollsAt - world.now, 'client', null, () => this.#poll());
   }
 
-  #look(): void {
+  #poll(): void {
     const watch = this.#watch;
     if (watch === null || this.#napsUntil > this.#parts.world.now) return;
     const eventsMax = this.#nodes === null ? 1 + this.#chance.below(20) : 1000;
@@ -226,7 +233,7 @@ class WatchClient {
 
   #took(watch: OpenWatch): void {
     if (watch !== this.#watch) return;
-    if (watch.hasMore) return this.#lookLater();
+    if (watch.hasMore) return this.#schedulePoll();
     if (!watch.isEnded) return;
     // The missing revisions are compacted, so the client restarts at one that is still available.
     this.#judge(watch);
@@ -237,9 +244,9 @@ class WatchClient {
   }
 
   #judge(watch: OpenWatch, mustReach?: number): void {
-    const { judge, truth } = this.#parts;
+    const { judge, model } = this.#parts;
     for (const property of JUDGED) judge.count(property);
-    const { revisions, compactRevision } = truth;
+    const { revisions, compactRevision } = model;
     const stream: WatchStream = { ...watch.stream(), mustReach };
     const [violation] = checkWatch({ revisions, compactRevision }, stream);
     if (violation === undefined) return;

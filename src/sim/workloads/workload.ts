@@ -14,7 +14,7 @@ import type { Prng } from '../time/prng.ts';
 import type { Process } from '../time/process.ts';
 import type { World } from '../time/world.ts';
 import type { Plan } from '../types.ts';
-import type { ClientParts, Crowd } from './clients.ts';
+import type { ClientParts, ClientPool } from './clients.ts';
 
 /** What survives a crash of a machine that keeps its state on a disk of its own. */
 export interface MachineCell {
@@ -42,7 +42,7 @@ export interface WorkloadParts {
 }
 
 /** The operator's access to a node, through its driver or its public API. Called within the node's process. */
-export interface OperatorHands {
+export interface OperatorAccess {
   changeMembership(member: Member, changes: readonly ConfigChange[], sink: ProposalSink): void;
   transferLeadership(member: Member, to: NodeId, sink: ReadSink): void;
 }
@@ -71,9 +71,9 @@ export interface Workload {
   /** Closes a node gracefully. */
   close?(member: Member): Promise<void>;
   /** The operator's access to nodes. Defaults to their drivers. */
-  readonly hands?: OperatorHands;
+  readonly hands?: OperatorAccess;
   /** The workload's own clients, in place of the common ones. */
-  createClients?(parts: ClientParts): Crowd;
+  createClients?(parts: ClientParts): ClientPool;
   /** The next thing that a client does. */
   next(number: number, client: number, chance: Prng): Operation;
   /** Reads from a machine that is up to date. */

@@ -9,7 +9,7 @@ import type { NodeShadow } from './node-shadow.ts';
 import { hasVote } from './quorums.ts';
 import type { WatchableCore } from './watched.ts';
 
-export class VoteWatch {
+export class VoteChecker {
   readonly #judge: Judge;
 
   constructor(judge: Judge) {

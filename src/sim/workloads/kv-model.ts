@@ -9,7 +9,7 @@ import { isRefusal } from '../../kv/mvcc/store.ts';
 import type { Entry, LogIndex, NodeId } from '../../raft/types.ts';
 import type { Judge } from '../oracles/judge.ts';
 import { outputOf } from './kv-results.ts';
-import type { LeaseTruth } from './lease-truth.ts';
+import type { LeaseModel } from './lease-model.ts';
 
 type KvCommand =
   | KvRequest
@@ -32,7 +32,7 @@ const REFUSALS = {
   leaseExists: 'etcdserver: lease already exists',
 } as const;
 
-export class KvTruth {
+export class KvModel {
   /** Every change, from revision 2 on. */
   readonly revisions: RevisionEvents[] = [];
   /** 0: nothing was ever compacted. */
@@ -42,7 +42,7 @@ export class KvTruth {
   /** The current state, which links to all earlier states for reads of old revisions. */
   #state: KvState = EMPTY_KV;
   #index: LogIndex = 0;
-  readonly #leases: LeaseTruth;
+  readonly #leases: LeaseModel;
   readonly #expires: (lease: number) => void;
   /** By its bytes, since a command comes back from the wire and the disk as another object. */
   readonly #commands = new Map<string, Known>();
@@ -50,7 +50,7 @@ export class KvTruth {
   readonly #expected = new Map<LogIndex, Known & { readonly answer: string }>();
 
   /** `expires` is called for each lease that expires, before any client can observe it. */
-  constructor(leases: LeaseTruth, expires: (lease: number) => void) {
+  constructor(leases: LeaseModel, expires: (lease: number) => void) {
     this.#leases = leases;
     this.#expires = expires;
   }
@@ -71,7 +71,7 @@ export class KvTruth {
       this.#index = index;
       const known = this.#commands.get(nameOf(data));
       if (known === undefined) {
-        this.#tellLeases(data);
+        this.#applyLeaseCommand(data);
         continue;
       }
       const answer = this.#refusal(known.command) ?? this.#apply(known.command);
@@ -93,8 +93,8 @@ export class KvTruth {
   }
 
   /** Applies a lease-time command, which only servers propose. */
-  #tellLeases(command: Uint8Array): void {
-    const lease = this.#leases.tell(command);
+  #applyLeaseCommand(command: Uint8Array): void {
+    const lease = this.#leases.apply(command);
     if (lease === 0) return;
     this.#expires(lease);
     this.#change({ kind: 'revoke', lease });

@@ -9,7 +9,7 @@ import type { Surroundings } from '../workloads/workload.ts';
 import type { Cluster } from './cluster.ts';
 import type { Member } from './member.ts';
 
-export interface Installation extends Settings {
+export interface NodeConfig extends Settings {
   readonly peers: Readonly<Record<number, string>>;
   readonly join: boolean;
   /** A node that lost its disk may rejoin. */
@@ -18,16 +18,16 @@ export interface Installation extends Settings {
 
 const FIRST_PORT = 2380;
 /** An id that no node has. */
-const STRANGER = 999;
+const UNKNOWN_ID = 999;
 
-export class Installations {
+export class NodeConfigs {
   readonly #seed: number;
   readonly #plan: Plan;
   readonly #cluster: Cluster;
-  readonly #of = new Map<NodeId, Installation>();
+  readonly #configs = new Map<NodeId, NodeConfig>();
   readonly #moves = new Map<NodeId, number>();
   /** The initial member whose peer list is wrong; 0 if all lists are equal. */
-  #mistaken: NodeId = 0;
+  #misconfigured: NodeId = 0;
 
   constructor({ seed, plan, cluster }: Surroundings) {
     this.#seed = seed;
@@ -50,25 +50,25 @@ export class Installations {
   move(id: NodeId): string {
     this.#moves.set(id, (this.#moves.get(id) ?? 0) + 1);
     const address = this.addressOf(id);
-    for (const [node, installation] of this.#of) {
+    for (const [node, installation] of this.#configs) {
       if (!(id in installation.peers)) continue;
-      this.#of.set(node, { ...installation, peers: { ...installation.peers, [id]: address } });
+      this.#configs.set(node, { ...installation, peers: { ...installation.peers, [id]: address } });
     }
     return address;
   }
 
   /** Gives this initial member, before its first start, a peer list with one member too few or too many. */
-  mistake(id: NodeId): void {
-    this.#mistaken = id;
+  misconfigure(id: NodeId): void {
+    this.#misconfigured = id;
   }
 
   correct(): void {
-    this.#of.delete(this.#mistaken);
-    this.#mistaken = 0;
+    this.#configs.delete(this.#misconfigured);
+    this.#misconfigured = 0;
   }
 
-  of(member: Member): Installation {
-    const known = this.#of.get(member.id);
+  of(member: Member): NodeConfig {
+    const known = this.#configs.get(member.id);
     if (known !== undefined) return known;
     const ids = member.isFounder ? this.#founders(member.id) : this.#members(member.id);
     const peers = Object.fromEntries(ids.map(id => [id, this.addressOf(id)]));
@@ -78,22 +78,22 @@ export class Installations {
       join: !member.isFounder,
       rejoin: true as const,
     };
-    this.#of.set(member.id, made);
+    this.#configs.set(member.id, made);
     return made;
   }
 
-  known(id: NodeId): Installation {
-    return this.#of.get(id)!;
+  known(id: NodeId): NodeConfig {
+    return this.#configs.get(id)!;
   }
 
   #founders(id: NodeId): readonly NodeId[] {
     const { voters } = this.#cluster.founding;
-    if (id !== this.#mistaken) return voters;
+    if (id !== this.#misconfigured) return voters;
     const others = voters.filter(other => other !== id);
     // A node that lists only itself would correctly bootstrap a cluster of its own.
     return others.length > 1 && this.#seed % 2 === 0
       ? [id, ...others.slice(1)]
-      : [...voters, STRANGER];
+      : [...voters, UNKNOWN_ID];
   }
 
   /** The list that an operator gives a new node: the current members and the node itself. */

@@ -23,7 +23,7 @@ const HANDSHAKE_US = 1000;
 /** The interval for redialling peers and detecting unreachable ones. */
 const DIAL_US = 100_000;
 
-export class AddressWires extends MemoryNetwork {
+export class AddressedNetwork extends MemoryNetwork {
   readonly #wires: SimNetwork;
 
   constructor(world: World, wires: SimNetwork, dialUs: number = DIAL_US) {
@@ -44,7 +44,7 @@ export class AddressWires extends MemoryNetwork {
   }
 
   /** Creates the transport for one incarnation of a node. */
-  endOf(process: Process, options: MemoryTransportOptions): GuardedTransport {
+  transportFor(process: Process, options: MemoryTransportOptions): GuardedTransport {
     return new AddressedTransport(this, this.#wires.transport(process), process, options);
   }
 }
@@ -57,7 +57,7 @@ class AddressedTransport implements GuardedTransport {
   readonly #process: Process;
 
   constructor(
-    network: AddressWires,
+    network: AddressedNetwork,
     wires: Transport,
     process: Process,
     options: MemoryTransportOptions,
@@ -74,19 +74,20 @@ class AddressedTransport implements GuardedTransport {
       },
       addressesOf: peer => doorkeeper.addressesOf(peer),
       refusal: (peer, theirs) => doorkeeper.refusal(peer, theirs),
-      met: (peer, theirs, refusal) => this.#tell(() => doorkeeper.met(peer, theirs, refusal)),
+      met: (peer, theirs, refusal) =>
+        this.#runInProcess(() => doorkeeper.met(peer, theirs, refusal)),
     });
   }
 
   ask(address: string, answered: (answer: Answer) => void): void {
-    this.#directory.ask(address, answer => this.#tell(() => answered(answer)));
+    this.#directory.ask(address, answer => this.#runInProcess(() => answered(answer)));
   }
 
   async start(events: TransportEvents): Promise<void> {
     await this.#directory.start({
       receive() {},
-      unreachable: peer => this.#tell(() => events.unreachable(peer)),
-      connected: peer => this.#tell(() => events.connected?.(peer)),
+      unreachable: peer => this.#runInProcess(() => events.unreachable(peer)),
+      connected: peer => this.#runInProcess(() => events.connected?.(peer)),
     });
     await this.#wires.start(events);
   }
@@ -117,7 +118,7 @@ class AddressedTransport implements GuardedTransport {
   }
 
   /** Runs a callback in the process, or when it resumes if it is paused. */
-  #tell(run: () => void): void {
+  #runInProcess(run: () => void): void {
     this.#process.enter(run, 'notice');
   }
 }

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { neverSeen } from './sometimes.ts';
+import { neverSeen } from './coverage.ts';
 import { FAULT_CLASSES } from './types.ts';
 
 const ALL_FAULTS = Object.fromEntries(FAULT_CLASSES.map(name => [name, 1]));

@@ -10,20 +10,20 @@ import type { Member } from './member.ts';
 const BEGUN_SNAPSHOT = /snapshots\/(own|from)-/;
 
 /** Returns the name of the expected failure, or null if the failure is unexpected. */
-export function excuseOf(member: Member, error: unknown): string | null {
+export function expectedFailureOf(member: Member, error: unknown): string | null {
   const { disk, shadow } = member;
   const code = codeOf(error);
   const corrupt = code === 'CORRUPT' || code === 'STORAGE_CORRUPT' || code === 'STORAGE_MISMATCH';
-  if (corrupt && (shadow.lacksSome || missesDamaged(member))) return 'refusedDamage';
+  if (corrupt && (shadow.lacksSome || needsDamagedFile(member))) return 'refusedDamage';
   if (code === 'STORAGE_LOST' && shadow.lostUpTo > 0) {
     // After a restart the node must detect the loss again by itself.
     return shadow.halted ? 'stoppedByLoss' : 'refusedLoss';
   }
-  const isCondemned = code === 'LOST' || code === 'STORAGE_LOST';
+  const hasLossMarker = code === 'LOST' || code === 'STORAGE_LOST';
   // A removed node's data-loss marker names the removal as its reason, but a crash may have left the marker empty.
-  const isRemoved = isCondemned && (isRemoval(error) || isRemovalReason(shadow.condemnedFor));
+  const isRemoved = hasLossMarker && (isRemoval(error) || isRemovalReason(shadow.condemnedFor));
   if (code === 'REMOVED' || isRemoved) return 'stoppedByRemoval';
-  if (isCondemned && shadow.halted) return 'refusedCondemned';
+  if (hasLossMarker && shadow.halted) return 'refusedCondemned';
   if (disk.syncFailed) return 'stoppedBySyncError';
   const full = code === 'FULL' || code === 'STORAGE_FULL';
   if (full && !causesOf(error).some(concernsBegunSnapshot)) return 'stoppedByFullDisk';
@@ -31,7 +31,7 @@ export function excuseOf(member: Member, error: unknown): string | null {
 }
 
 /** A damaged snapshot file matters only if the state machine has to be restored from it. */
-function missesDamaged({ shadow, incarnation, isRunning }: Member): boolean {
+function needsDamagedFile({ shadow, incarnation, isRunning }: Member): boolean {
   const file = /^snapshots\/(\d+)-/.exec(shadow.damagedAt ?? '');
   if (!shadow.damaged || file === null || isRunning) return shadow.damaged;
   const has = incarnation?.machine?.applied.index ?? 0;

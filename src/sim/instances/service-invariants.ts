@@ -7,9 +7,9 @@ import type { Judge } from '../oracles/judge.ts';
 
 export const DUE_EVERY_MS = 4000;
 
-export class ServiceWatch {
+export class ServiceInvariants {
   /** `loss`: the cluster may begin again. `split`: the source hides instances, so there may be two. */
-  excuse: 'loss' | 'split' | null = 'loss';
+  expectedFailure: 'loss' | 'split' | null = 'loss';
   readonly counts = { operations: 0, acknowledged: 0 };
   /** The clusters that have reported a split brain. */
   readonly alarmed = new Set<number>();
@@ -27,7 +27,7 @@ export class ServiceWatch {
 
   /** @param clusters those that have a leader now. */
   led(clusters: ReadonlySet<number>): void {
-    if (this.excuse === 'split') return;
+    if (this.expectedFailure === 'split') return;
     this.#judge.check(
       'founding',
       0,
@@ -39,7 +39,7 @@ export class ServiceWatch {
   granted(node: NodeId, lock: Lock): void {
     const { token } = lock;
     const other = [...this.#holders].find(([, held]) => isHeld(held));
-    if (this.excuse !== 'split') {
+    if (this.expectedFailure !== 'split') {
       this.#judge.check(
         'holder',
         node,
@@ -70,13 +70,13 @@ export class ServiceWatch {
 
   wrote(operation: number): void {
     this.counts.acknowledged += 1;
-    if (this.excuse === null) this.#acknowledged.push(operation);
+    if (this.expectedFailure === null) this.#acknowledged.push(operation);
   }
 
   ran(node: NodeId, run: ScheduledRun): void {
     const last = this.#lastRun;
-    this.#lastRun = this.excuse === null ? run : null;
-    if (last === null || this.excuse !== null) return;
+    this.#lastRun = this.expectedFailure === null ? run : null;
+    if (last === null || this.expectedFailure !== null) return;
     const stepMs = run.due.getTime() - last.due.getTime();
     const isRight = stepMs === DUE_EVERY_MS || (stepMs === 0 && run.attempt > last.attempt);
     this.#judge.check(
@@ -102,7 +102,7 @@ export class ServiceWatch {
     this.#judge.check(
       'handOver',
       0,
-      this.excuse !== null || cluster === this.#cluster,
+      this.expectedFailure !== null || cluster === this.#cluster,
       () => 'the cluster was lost',
     );
     this.#judge.check(
@@ -117,8 +117,8 @@ export class ServiceWatch {
       new Set(state).size === state.length,
       () => 'a write was applied twice',
     );
-    if (this.excuse !== null) this.#lastRun = null;
+    if (this.expectedFailure !== null) this.#lastRun = null;
     this.#cluster = cluster;
-    this.excuse = null;
+    this.expectedFailure = null;
   }
 }

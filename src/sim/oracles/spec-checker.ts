@@ -14,7 +14,7 @@ import type { WatchableCore } from './watched.ts';
 
 const NONE: readonly Entry[] = [];
 
-export class SpecWatch {
+export class SpecChecker {
   /** Steps that the specification has judged. */
   steps = 0;
   readonly #model: RaftModel;
@@ -57,7 +57,7 @@ export class SpecWatch {
    * Compares a node's configuration and a leader's match indexes with the specification. Called for a sample of the
    * steps.
    */
-  look({ id, config, progress }: RaftReport): void {
+  checkSample({ id, config, progress }: RaftReport): void {
     this.#model.configuration(id, config);
     for (const peer of progress) this.#model.matchIndex(id, peer.id, peer.matchIndex);
   }

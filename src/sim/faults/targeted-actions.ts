@@ -1,20 +1,20 @@
-// The actions of targeted faults (ambush.ts). They start in the middle of a step: links are cut at once, before the
+// The actions of targeted faults (targeted-faults.ts). They start in the middle of a step: links are cut at once, before the
 // step's messages leave, and all other actions wait for the end of the current event.
 
 import type { NodeId } from '../../raft/types.ts';
 import type { Loss } from '../../storage/memory/inode.ts';
 import type { Member } from '../cluster/member.ts';
 import type { Prng } from '../time/prng.ts';
-import type { Ambush } from './ambush.ts';
 import type { FaultParts } from './faults.ts';
 import type { NetworkFaults } from './network-faults.ts';
+import type { TargetedFault } from './targeted-faults.ts';
 
-export interface StrikeParts extends FaultParts {
+export interface TargetedActionParts extends FaultParts {
   readonly links: NetworkFaults;
   readonly electionUs: number;
   readonly loss: (chance: Prng) => Loss | null;
   /** Arms a follow-up under the same fault number. */
-  readonly lay: (ambush: Ambush) => void;
+  readonly arm: (ambush: TargetedFault) => void;
 }
 
 type Way = 'both' | 'in' | 'out';
@@ -22,19 +22,19 @@ type Way = 'both' | 'in' | 'out';
 const DIE_WITHIN = 4;
 const FLOOD_MAX = 40;
 
-export class Strikes {
-  readonly #parts: StrikeParts;
+export class TargetedActions {
+  readonly #parts: TargetedActionParts;
 
-  constructor(parts: StrikeParts) {
+  constructor(parts: TargetedActionParts) {
     this.#parts = parts;
   }
 
   /** Performs the action and returns its description. */
-  strike(ambush: Ambush, id: NodeId): string | null {
-    const { chance, blow } = ambush;
+  strike(ambush: TargetedFault, id: NodeId): string | null {
+    const { chance, action } = ambush;
     const member = this.#parts.cluster.member(id);
     if (member?.incarnation == null) return null;
-    switch (blow) {
+    switch (action) {
       case 'alone':
         return this.#cutOff(member, new Set(), chance);
       case 'deaf':
@@ -44,7 +44,7 @@ export class Strikes {
       case 'crash':
       case 'crashSoon':
       case 'crashAll':
-        return this.#crash(member, blow, chance);
+        return this.#crash(member, action, chance);
       case 'die':
         member.disk.mood.dieAt = chance.between(1, DIE_WITHIN);
         return `dies ${member.disk.mood.dieAt} operations on`;
@@ -104,24 +104,24 @@ export class Strikes {
     return new Set(inOrder.slice(0, count));
   }
 
-  #crash(member: Member, blow: 'crash' | 'crashSoon' | 'crashAll', chance: Prng): string {
+  #crash(member: Member, action: 'crash' | 'crashSoon' | 'crashAll', chance: Prng): string {
     const { world, cluster, plan, loss } = this.#parts;
     const how = loss(chance);
     const waitUs = 1000 * chance.heavyTail(plan.delayMs + plan.syncMs);
     const { incarnation } = member;
-    world.after(blow === 'crash' ? 0 : waitUs, 'fault', null, () => {
+    world.after(action === 'crash' ? 0 : waitUs, 'fault', null, () => {
       if (member.incarnation !== incarnation) return;
-      const victims = blow === 'crashAll' ? [...cluster.members] : [member];
+      const victims = action === 'crashAll' ? [...cluster.members] : [member];
       for (const victim of victims) cluster.kill(victim, how);
     });
-    return `${blow}, ${how ?? 'kill'}`;
+    return `${action}, ${how ?? 'kill'}`;
   }
 
   #pause(member: Member, chance: Prng): string {
     const { world, cluster, electionUs } = this.#parts;
     const us = Math.round(chance.heavyTail(2 * electionUs));
     this.#soon(() => cluster.pause(member, world.now + us));
-    return `stands still for ${Math.round(us / 1000)} ms`;
+    return `pauses for ${Math.round(us / 1000)} ms`;
   }
 
   /** Proposes a burst of commands at this node, and isolates it before they are replicated. */
@@ -134,9 +134,9 @@ export class Strikes {
     return `gets ${count} commands, then alone`;
   }
 
-  #changeAlone(member: Member, { number, chance }: Ambush): string {
-    const { operator, lay } = this.#parts;
-    lay({ number, moment: 'configured', blow: chance.pick(['alone', 'few']), chance, skip: 0 });
+  #changeAlone(member: Member, { number, chance }: TargetedFault): string {
+    const { operator, arm } = this.#parts;
+    arm({ number, trigger: 'configured', action: chance.pick(['alone', 'few']), chance, skip: 0 });
     this.#soon(() => operator.changeAt(member, chance));
     return 'is asked for a change, to be cut off with it';
   }

@@ -10,7 +10,7 @@ const GRACE_MS = 1000;
 const LATE_MS = 10_000;
 const ITEM_BYTES = 8;
 
-interface Life {
+interface LeaseRecord {
   readonly ttlMs: number;
   /** By the log's clock. */
   endsAt: number;
@@ -18,11 +18,11 @@ interface Life {
   renewedAt: number;
 }
 
-export class LeaseTruth {
+export class LeaseModel {
   readonly #judge: Judge;
   /** True time in milliseconds; null where the nodes' clocks are not to be trusted. */
   readonly #now: () => number | null;
-  readonly #lives = new Map<number, Life>();
+  readonly #lives = new Map<number, LeaseRecord>();
   #clock = 0;
   /** Leases that ended because their time was over. */
   expired = 0;
@@ -47,7 +47,7 @@ export class LeaseTruth {
   }
 
   /** Applies a lease-time command. Returns the lease that it expires, or 0. */
-  tell(command: Uint8Array): number {
+  apply(command: Uint8Array): number {
     const items = itemsOf(command);
     switch (command[0]) {
       case CommandTag.LEASE_CLOCK:
@@ -62,11 +62,11 @@ export class LeaseTruth {
       case CommandTag.LEASE_EXPIRE:
         return this.#expire(items[0]!, items[1]);
       default:
-        throw new Error(`nobody has made this command: ${command}`);
+        throw new Error(`unknown lease command: ${command}`);
     }
   }
 
-  #renew(life: Life): void {
+  #renew(life: LeaseRecord): void {
     life.endsAt = this.#clock + life.ttlMs + GRACE_MS;
     life.renewedAt = this.#now() ?? 0;
   }

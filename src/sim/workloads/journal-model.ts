@@ -6,14 +6,14 @@ import type { ApplyContext } from '../../node/machine/state-machine.ts';
 import type { LogIndex, NodeId } from '../../raft/types.ts';
 import type { AppliedTable } from '../cluster/applied.ts';
 import type { Judge } from '../oracles/judge.ts';
-import type { JournalCommand, JournalWatch, Place } from './journal.ts';
+import type { JournalCommand, JournalObserver, Position } from './journal.ts';
 
 interface Written {
   readonly index: LogIndex;
   readonly count: number;
 }
 
-export class JournalTruth implements JournalWatch {
+export class JournalModel implements JournalObserver {
   /** The highest position that any client has seen. */
   seen = 0;
   readonly #judge: Judge;
@@ -31,7 +31,7 @@ export class JournalTruth implements JournalWatch {
     node: NodeId,
     { index }: ApplyContext,
     { operation }: JournalCommand,
-    place: Place,
+    place: Position,
   ): void {
     this.#applied.state(node, index, place.hash);
     this.#applied.command(node, { session: 0, sequence: 0, index }, operation);
@@ -43,37 +43,37 @@ export class JournalTruth implements JournalWatch {
     this.#written.set(operation, { index, count: place.count });
   }
 
-  restored(node: NodeId, place: Place): void {
+  restored(node: NodeId, place: Position): void {
     this.#isPlace('A-13', node, place, 'its state');
   }
 
   /** An answer to a command. */
-  wrote(node: NodeId, operation: number, place: Place, floor: number): void {
+  wrote(node: NodeId, operation: number, place: Position, floor: number): void {
     const written = this.#written.get(operation);
     this.#judge.check('answer', node, written?.count === place.count, () => {
-      const text = `node ${node} says that operation ${operation} has place ${place.count}`;
+      const text = `node ${node} says that operation ${operation} has position ${place.count}`;
       return `${text}; it has ${written?.count ?? 'none'}`;
     });
     this.#isPlace('answer', node, place, `the answer to operation ${operation}`);
     this.#judge.check('A-24', node, place.count > floor, () => {
-      const text = `operation ${operation} is written at place ${place.count}`;
-      return `${text}, although place ${floor} was known before it began`;
+      const text = `operation ${operation} is written at position ${place.count}`;
+      return `${text}, although position ${floor} was known before it began`;
     });
     this.seen = Math.max(this.seen, place.count);
   }
 
   /** The answer to a linearizable read. */
-  read(node: NodeId, place: Place, floor: number): void {
+  read(node: NodeId, place: Position, floor: number): void {
     this.#isPlace('answer', node, place, 'a read');
     this.#judge.check('A-22', node, place.count >= floor, () => {
-      const text = `a read on node ${node} sees place ${place.count}`;
-      return `${text}, although place ${floor} was known before it began`;
+      const text = `a read on node ${node} sees position ${place.count}`;
+      return `${text}, although position ${floor} was known before it began`;
     });
     this.seen = Math.max(this.seen, place.count);
   }
 
   /** Checks a local read, which may be stale but never wrong. */
-  peeked(node: NodeId, place: Place): void {
+  peeked(node: NodeId, place: Position): void {
     this.#isPlace('answer', node, place, 'a local read');
   }
 
@@ -82,7 +82,7 @@ export class JournalTruth implements JournalWatch {
     return this.#written.get(operation)?.count;
   }
 
-  #isPlace(property: string, node: NodeId, { count, hash }: Place, what: string): void {
+  #isPlace(property: string, node: NodeId, { count, hash }: Position, what: string): void {
     const known = this.#hashes[count];
     if (known === undefined) this.#hashes[count] = hash;
     this.#judge.check(property, node, known === undefined || known === hash, () => {

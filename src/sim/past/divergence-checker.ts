@@ -12,7 +12,7 @@ const REFUSALS: readonly string[] = [
   ...['STORAGE_LOST', 'STORAGE_MISMATCH', 'STORAGE_CORRUPT'],
 ];
 
-export class HistoryWatch {
+export class DivergenceChecker {
   readonly #judge: Judge;
   readonly #ledTerms = new Set<Term>();
   readonly #committed = new Map<LogIndex, Term>();
@@ -61,7 +61,7 @@ export class HistoryWatch {
   /** Checks a state that was replaced by a leader's snapshot. */
   replaced(node: NodeId, before: string, now: string): void {
     this.#judge.check('history', node, now.startsWith(before), () => {
-      return `node ${node} has given up writes that it had applied, and has not said so`;
+      return `node ${node} has given up writes that it had applied, without reporting it`;
     });
   }
 
@@ -70,7 +70,7 @@ export class HistoryWatch {
     this.#judge.mark(code);
     this.#judge.check('A-53', node, REFUSALS.includes(code), () => `node ${node}: ${message}`);
     this.#judge.check('loss', node, code !== 'HISTORY_DIVERGED' || this.#isForked, () => {
-      return `there is one history, and node ${node} stops: ${message}`;
+      return `the history has not diverged, but node ${node} stops: ${message}`;
     });
   }
 
@@ -79,7 +79,7 @@ export class HistoryWatch {
     for (const [a, ours] of this.#reads) {
       for (const [b, theirs] of this.#reads) {
         this.#judge.check('history', a, isOneHistory(ours, theirs), () => {
-          return `nodes ${a} and ${b} answer reads from different histories, and neither has said so`;
+          return `nodes ${a} and ${b} answer reads from different histories, and neither has reported it`;
         });
       }
     }

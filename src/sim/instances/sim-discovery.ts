@@ -7,7 +7,7 @@ import type { World } from '../time/world.ts';
 export const LAG_MS_MAX = 9000;
 const USUAL_LAG_MS = 300;
 
-export class Listing {
+export class SimDiscovery {
   isWrong = false;
   /** These instances see only each other, and the others do not see them. Real discovery must never do that. */
   readonly apart = new Set<string>();

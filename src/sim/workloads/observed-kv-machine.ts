@@ -27,7 +27,7 @@ export interface WatchSettings {
   readonly changesMax: number;
   readonly stepUs: number;
   /** The number of watchers notified per step. */
-  readonly toldMax: number;
+  readonly notifiedMax: number;
 }
 
 interface KvSettings extends WatchSettings {
@@ -35,20 +35,20 @@ interface KvSettings extends WatchSettings {
 }
 
 /** An observer of a node's store. */
-export interface KvEar {
+export interface KvObserver {
   willApply(commands: readonly Entry[]): void;
   /** `hash` is that of the result. */
-  looked(index: number, hash: number, result: CommandResult): void;
+  resultApplied(index: number, hash: number, result: CommandResult): void;
   hashed(revision: number, hash: number): void;
   restored(watchers: number): void;
 }
 
 /** A store that reports its commands, results and hashes to an observer. */
-export class HeardKvMachine implements Machine {
+export class ObservedKvMachine implements Machine {
   readonly hub: WatchHub;
   readonly #machine: KvMachine;
   readonly #process: Process;
-  readonly #ear: KvEar;
+  readonly #ear: KvObserver;
   readonly #settings: KvSettings;
   #nextHash = HASH_EVERY;
   /** The commands of the batch that is not committed yet. */
@@ -56,11 +56,11 @@ export class HeardKvMachine implements Machine {
   #results: readonly unknown[] = [];
   #awaited: AwaitedResults | null = null;
 
-  constructor(process: Process, settings: KvSettings, ear: KvEar) {
+  constructor(process: Process, settings: KvSettings, ear: KvObserver) {
     this.#process = process;
     this.#settings = settings;
     this.#ear = ear;
-    const { queueEventsMax, liveChangesMax, toldMax, sweepPerBatch } = settings;
+    const { queueEventsMax, liveChangesMax, notifiedMax, sweepPerBatch } = settings;
     this.#machine = new KvMachine(new MemoryBackend(), {
       sweepPerBatch,
       longKeysATurn: LONG_KEYS_A_TURN,
@@ -68,7 +68,7 @@ export class HeardKvMachine implements Machine {
     this.hub = new WatchHub(this.#machine, {
       queueEventsMax,
       liveChangesMax,
-      deliveriesMax: toldMax,
+      deliveriesMax: notifiedMax,
       work: () => this.#stepLater(),
     });
   }
@@ -105,7 +105,7 @@ export class HeardKvMachine implements Machine {
     this.#machine.commit(last, names);
     for (let i = 0; i < this.#results.length; i++) {
       const result = this.#results[i] as CommandResult;
-      this.#ear.looked(this.#commands[i]!.index, hashValue(1, result), result);
+      this.#ear.resultApplied(this.#commands[i]!.index, hashValue(1, result), result);
     }
     this.#compareHash();
   }

@@ -1,14 +1,14 @@
 // Links whose state changes are applied in delayed batches. With a dozen instances, checking every link after each
 // change would take most of a run's time.
 
-import { AddressWires } from '../environment/address-wires.ts';
+import { AddressedNetwork } from '../environment/addressed-network.ts';
 import type { SimNetwork } from '../environment/sim-network.ts';
 import type { World } from '../time/world.ts';
 
 const HANDSHAKE_US = 40_000;
 const REDIAL_US = 1_000_000;
 
-export class SlowWires extends AddressWires {
+export class BatchedNetwork extends AddressedNetwork {
   readonly #world: World;
   #isDue = false;
 

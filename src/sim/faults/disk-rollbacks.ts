@@ -21,9 +21,9 @@ import type { Shadow } from '../oracles/shadow.ts';
 import type { Prng } from '../time/prng.ts';
 import type { World } from '../time/world.ts';
 
-export type Forgetting = 'oldImage' | 'fsyncLie';
+export type RollbackKind = 'oldImage' | 'fsyncLie';
 
-export interface AmnesiaParts {
+export interface DiskRollbackParts {
   readonly world: World;
   readonly cluster: Cluster;
   readonly shadow: Shadow;
@@ -37,23 +37,23 @@ interface Image {
   readonly cell: Uint8Array | null;
   readonly past: DurablePast;
   /** Entries were being written, so the image may contain some that `past` does not list. */
-  readonly isBlurred: boolean;
+  readonly hasWritesInFlight: boolean;
 }
 
 const LOG_FILES = 'log/';
 const TRIES = 40;
 
-export class Amnesia {
-  readonly #parts: AmnesiaParts;
+export class DiskRollbacks {
+  readonly #parts: DiskRollbackParts;
   /** Once set, no more disks are rolled back. */
   ended = false;
 
-  constructor(parts: AmnesiaParts) {
+  constructor(parts: DiskRollbackParts) {
     this.#parts = parts;
   }
 
   /** Takes an image now, and restores it once that is safe. `did` then receives a description. */
-  begin(what: Forgetting, chance: Prng, did: (text: string) => void): void {
+  begin(what: RollbackKind, chance: Prng, did: (text: string) => void): void {
     const { cluster, electionUs } = this.#parts;
     const victims = cluster.members.filter(m => m.isRunning && m.shadow.isWhole);
     // Prefer followers: no other node would detect a leader's loss.
@@ -68,8 +68,8 @@ export class Amnesia {
 
   /** Replaces the node's disk by an empty one. Returns false if that would violate Raft's assumptions. */
   replaceDisk(member: Member, hasBirths: boolean): boolean {
-    const isBorne = hasBirths ? this.#isHeldByOthers(member) : this.#mayForgetAll(member);
-    if (!isBorne) return false;
+    const isSafe = hasBirths ? this.#isHeldByOthers(member) : this.#mayForgetAll(member);
+    if (!isSafe) return false;
     this.#parts.cluster.kill(member, 'lost');
     member.disk.putBack(new MemoryTree(), '');
     if (member.cell !== null) member.cell.bytes = null;
@@ -80,8 +80,14 @@ export class Amnesia {
   #imageOf({ disk, cell, shadow }: Member): Image {
     const { now: takenAt } = this.#parts.world;
     const past = shadow.past();
-    const isBlurred = shadow.firstUnderWay !== Infinity;
-    return { takenAt, disk: disk.durableNames(), cell: cell?.bytes ?? null, past, isBlurred };
+    const hasWritesInFlight = shadow.firstInFlight !== Infinity;
+    return {
+      takenAt,
+      disk: disk.durableNames(),
+      cell: cell?.bytes ?? null,
+      past,
+      hasWritesInFlight,
+    };
   }
 
   #tryLater(attempt: Attempt): void {
@@ -89,17 +95,17 @@ export class Amnesia {
       if (this.ended || attempt.left === 0) return;
       const { member, image } = attempt;
       if (!member.isUsable) return;
-      const isReady = !image.isBlurred && !isTooSoon(attempt);
-      if (isReady && this.#mayForget(member, image.past)) return this.#goBack(attempt);
+      const isReady = !image.hasWritesInFlight && !isTooSoon(attempt);
+      if (isReady && this.#mayForget(member, image.past)) return this.#rollBack(attempt);
       // While the node starts, the result of its last crash has not been checked yet.
-      const isOfUse = !image.isBlurred && member.shadow.votesAsIn(image.past);
+      const isOfUse = !image.hasWritesInFlight && member.shadow.votesAsIn(image.past);
       const isOld = member.isRunning && !isOfUse;
       const left = attempt.left - 1;
       this.#tryLater({ ...attempt, image: isOld ? this.#imageOf(member) : image, left });
     });
   }
 
-  #goBack({ what, member, image, did }: Attempt): void {
+  #rollBack({ what, member, image, did }: Attempt): void {
     const { shadow, disk, cell } = member;
     const { lastIndex } = shadow.durable;
     this.#parts.cluster.kill(member, 'lost');
@@ -107,7 +113,7 @@ export class Amnesia {
       disk.putBack(image.disk, '');
       if (cell !== null) cell.bytes = image.cell;
     } else disk.putBack(image.disk, LOG_FILES);
-    shadow.goBack(image.past);
+    shadow.rollBack(image.past);
     const ms = Math.round((this.#parts.world.now - image.takenAt) / 1000);
     const lost = `entries ${image.past.log.lastIndex + 1} to ${lastIndex}`;
     did(`node ${member.id} loses ${lost}, the last ${ms} ms`);
@@ -163,7 +169,7 @@ function isTooSoon({ what, member: { cell }, image, left }: Attempt): boolean {
 }
 
 interface Attempt {
-  readonly what: Forgetting;
+  readonly what: RollbackKind;
   readonly member: Member;
   readonly image: Image;
   readonly everyUs: number;

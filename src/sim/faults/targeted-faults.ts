@@ -8,7 +8,7 @@ import type { NodeId } from '../../raft/types.ts';
 import type { Prng } from '../time/prng.ts';
 
 /** The Raft events that can trigger a targeted fault. */
-export const MOMENTS = [
+export const TRIGGERS = [
   'elected',
   'appended',
   'configured',
@@ -18,7 +18,7 @@ export const MOMENTS = [
   'installed',
   'handedOver',
 ] as const;
-export type Moment = (typeof MOMENTS)[number];
+export type Trigger = (typeof TRIGGERS)[number];
 
 /**
  * What happens to the node then.
@@ -28,7 +28,7 @@ export type Moment = (typeof MOMENTS)[number];
  * - `stall`: its disk hangs; `flood`: many commands at once, then cut off;
  * - `change`: it is asked for a membership change at once; `changeAlone`: and then cut off.
  */
-export const BLOWS = [
+export const ACTIONS = [
   'alone',
   'deaf',
   'few',
@@ -42,13 +42,13 @@ export const BLOWS = [
   'change',
   'changeAlone',
 ] as const;
-export type Blow = (typeof BLOWS)[number];
+export type Action = (typeof ACTIONS)[number];
 
-export interface Ambush {
+export interface TargetedFault {
   /** The number of the fault. */
   readonly number: number;
-  readonly moment: Moment;
-  readonly blow: Blow;
+  readonly trigger: Trigger;
+  readonly action: Action;
   readonly chance: Prng;
   /** The number of matching triggers to let pass first. */
   skip: number;
@@ -57,16 +57,16 @@ export interface Ambush {
 /** The most targeted faults that wait at once. With more, every step would trigger one. */
 const ARMED_MAX = 4;
 
-export class Ambushes {
-  #armed: Ambush[] = [];
-  readonly #strike: (ambush: Ambush, node: NodeId) => void;
+export class TargetedFaults {
+  #armed: TargetedFault[] = [];
+  readonly #strike: (ambush: TargetedFault, node: NodeId) => void;
 
-  constructor(strike: (ambush: Ambush, node: NodeId) => void) {
+  constructor(strike: (ambush: TargetedFault, node: NodeId) => void) {
     this.#strike = strike;
   }
 
   /** Arms a targeted fault, dropping the oldest if there are too many. */
-  lay(ambush: Ambush): void {
+  arm(ambush: TargetedFault): void {
     this.#armed.push(ambush);
     if (this.#armed.length > ARMED_MAX) this.#armed.shift();
   }
@@ -76,10 +76,10 @@ export class Ambushes {
   }
 
   /** Called with every step of every core. */
-  saw(event: TraceEvent): void {
+  onStep(event: TraceEvent): void {
     for (let i = 0; i < this.#armed.length; i++) {
       const ambush = this.#armed[i]!;
-      if (!isMoment(ambush.moment, event) || ambush.skip-- > 0) continue;
+      if (!matchesTrigger(ambush.trigger, event) || ambush.skip-- > 0) continue;
       this.#armed.splice(i, 1);
       this.#strike(ambush, event.node);
       // At most one fault per step.
@@ -88,9 +88,9 @@ export class Ambushes {
   }
 }
 
-function isMoment(moment: Moment, { was, now, rules }: TraceEvent): boolean {
+function matchesTrigger(trigger: Trigger, { was, now, rules }: TraceEvent): boolean {
   const leads = now.role === 'leader';
-  switch (moment) {
+  switch (trigger) {
     case 'elected':
       return leads && was.role !== 'leader';
     case 'appended':

@@ -299,12 +299,16 @@ function kindOf(value: object): string {
   return isBuiltIn ? name : `the class ${name}`;
 }
 
+/**
+ * The texts of the encoder's errors must not change. They become part of the reply to a command whose result can't be
+ * encoded, and nodes of different releases compare their replies.
+ */
 function unsupportedValue(value: unknown, within: readonly object[], what: string): TypeError {
   const steps = [...within, value].slice(1);
   const place = steps.map((step, i) => stepTo(within[i]!, step)).join('');
   const text = place === '' ? `it is ${what}` : `${place} is ${what}`;
   const next = 'Use plain data, Map, Set, Date, BigInt and Uint8Array, or a codec of your own';
-  return new TypeError(`${text}, which can't be encoded. ${next}`);
+  return new TypeError(`${text}, which can't be kept. ${next}`);
 }
 
 function stepTo(parent: object, child: unknown): string {

@@ -24,7 +24,7 @@ import {
   internalCommandData,
   tracedData,
 } from '../../src/node/machine/envelope.ts';
-import { refusalReply } from '../../src/node/machine/reply.ts';
+import { refusalReply, resultReply } from '../../src/node/machine/reply.ts';
 
 const bytes = Uint8Array.of(1, 2, 3, 4);
 const definition = {
@@ -158,6 +158,13 @@ function mapImage(): string {
   return [...table.lines()!].join('\n');
 }
 
+function unencodableResults(): unknown[] {
+  const cyclic: unknown[] = [];
+  cyclic.push(cyclic);
+  const deep = Array.from({ length: 501 }).reduce(inner => [inner], []);
+  return [() => {}, { a: new Map([['k', new WeakMap()]]) }, new (class Cart {})(), cyclic, deep];
+}
+
 function accessRecords(): Uint8Array[] {
   const backend = new MemoryBackend();
   new Accounts(backend).set({ isOn: true, revision: 2, secret: 's' });
@@ -175,6 +182,8 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
     }),
   ],
   'refusal in a session': [refusalReply(Object.assign(new Error('m'), { code: 'C' }))],
+  // Nodes compare checksums of their replies, so these texts are a format too.
+  'unencodable result': unencodableResults().map(result => resultReply(result, jsonCodec)),
   'snapshot record': [lockImage(), scheduleImage(), mapImage()],
   'result checksums': [encodeChecksumFile([{ version: 1, since: 2, indexes: [3], hashes: [4] }])],
   'configuration entry': [encodeAddressBook(MEMBERSHIP)],

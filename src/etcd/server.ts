@@ -19,7 +19,7 @@ import type { Member } from './member/member.ts';
 import { grpcMetricsText, socketMetricsText, watchMetricsText } from './metrics/metrics.ts';
 import { SecureSockets } from './secure-sockets.ts';
 import { createServices, type Services } from './services/services.ts';
-import { openMember } from './startup/open-member.ts';
+import { openOrRepair } from './startup/auto-repair.ts';
 import { Publisher } from './startup/publisher.ts';
 
 /** Calls in progress at shutdown get this long. */
@@ -60,12 +60,16 @@ export class EtcdServer {
   }
 
   /** Starts a server. Rejects with a ConfigError or a KontikiError. */
-  static async start(config: ServerConfig, logger: Logger): Promise<EtcdServer> {
+  static async start(
+    config: ServerConfig,
+    logger: Logger,
+    signal?: AbortSignal,
+  ): Promise<EtcdServer> {
     checkConfig(config);
     const { clientTls } = config;
     const secure = clientTls === null ? null : new SecureSockets(config, clientTls, logger);
     const flusher = new FlushQueue();
-    const { member, abandon } = await openMember(config, logger, flushingClock(flusher));
+    const { member, abandon } = await openOrRepair(config, logger, flushingClock(flusher), signal);
     try {
       return new EtcdServer(await serve(member, secure, flusher), abandon);
     } catch (error) {

@@ -10,6 +10,7 @@ import { isMember } from '../raft/quorum.ts';
 import type { ConfigChange, NodeId } from '../raft/types.ts';
 import type { Introduction } from '../wire/introduction.ts';
 import type { MemberRecord, MembershipVersion, PendingMember } from './address-book.ts';
+import { emptyNodeStatusOf } from './empty-node-status.ts';
 
 export interface Change {
   readonly changes: readonly ConfigChange[];
@@ -69,7 +70,9 @@ function readmitRejoining(membership: MembershipVersion, view: LeaderView): Chan
     if (known !== undefined && !view.isGone(memberId)) continue;
     const votes = pending?.votes ?? membership.config.voters.includes(memberId);
     const pendingMembers = new Map([[id, { address, birth, votes }]]);
-    return known === undefined
+    // For a damaged node the request is committed first, by a quorum of the configuration that still includes the old
+    // replica. addPendingMembers() then removes that replica.
+    return known === undefined || emptyNodeStatusOf(newcomer).repair === true
       ? { changes: [], members: new Map(), pendingMembers }
       : remove(memberId, pendingMembers);
   }

@@ -12,7 +12,7 @@ const REQUIRED = {
 };
 
 /** The string 'false' from an environment variable would count as true. */
-const SWITCHES = ['join', 'rejoin', 'leaseReads'];
+const SWITCHES = ['join', 'rejoin', 'autoRepair', 'leaseReads'];
 const METHODS = { storage: 'open', transport: 'create' } as const;
 
 /** Throws INVALID_OPTION for an option that is missing, unknown or of the wrong type. */

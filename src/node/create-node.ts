@@ -69,12 +69,12 @@ function isInstanceOptions(
 
 async function openNamed(given: NamedNodeOptions): Promise<KontikiNode<AnyStateMachine>> {
   checkNames(given, [...OPEN_OPTIONS, 'signal', 'thread', 'instances']);
-  const { signal: _, thread = false, ...rest } = given;
+  const { signal, thread = false, ...rest } = given;
   if (typeof thread !== 'boolean' && !(thread instanceof URL)) {
     throw wrongValue('thread', thread, 'true, false, or the URL of the bundled kontiki/thread');
   }
   const options: OpenOptions<AnyStateMachine> = { machine: noMachine(), ...rest };
-  if (thread === false) return openNode(options, systemSurroundings);
+  if (thread === false) return openNode(options, { ...systemSurroundings, signal });
   // Imported lazily: most nodes use no thread.
   const { openNodeInThread } = await import('./system-thread.ts');
   return openNodeInThread(options, thread === true ? undefined : thread);

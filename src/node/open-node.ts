@@ -1,8 +1,9 @@
 // Opens a node's storage and transport, recovers, and starts the node. The caller supplies the clock and the random
 // source, so that the simulator starts its nodes exactly as createNode() does.
 
-import { checkNumber, wrongValue } from '../base/check-options.ts';
+import { checkNumber, invalid, wrongValue } from '../base/check-options.ts';
 import { type Clock, type Random, randomId } from '../base/clock.ts';
+import { KontikiError } from '../base/errors.ts';
 import { type Log, logTo } from '../base/log.ts';
 import type { CreateCalendar } from '../coordination/schedules/calendar.ts';
 import type { LogIndex, NodeId } from '../raft/types.ts';
@@ -10,6 +11,7 @@ import type { CreateCore, ReplyCodec } from '../replica/driver/driver-types.ts';
 import { startError } from '../replica/driver/errors.ts';
 import type { StorageKind, TransportKind } from '../replica/kinds.ts';
 import { LIBRARY_WORDING } from '../replica/members/texts.ts';
+import { openWithRepair, type RepairParts } from '../replica/repair.ts';
 import { Replica, type ReplicaParts } from '../replica/replica.ts';
 import {
   COMPARE_MS,
@@ -21,6 +23,7 @@ import {
   type Settings,
 } from '../replica/settings.ts';
 import type { LogStore } from '../storage/log-store.ts';
+import type { PeerAddress } from '../wire/introduction.ts';
 import { checkNodeOptions } from './check-node-options.ts';
 import type { DevChecksParts } from './machine/dev-checks.ts';
 import type { AnyStateMachine, Codecs } from './machine/state-machine.ts';
@@ -59,6 +62,11 @@ export interface OpenOptions<M extends AnyStateMachine> extends Settings {
    * Default false: call members.replace() on one of the others.
    */
   readonly rejoin?: boolean;
+  /**
+   * If the data directory is damaged, the node asks the others to replace it, sets its files aside once they have, and
+   * fetches the data again. createNode() waits up to 30 seconds for that. Needs a working majority of the others. Default false.
+   */
+  readonly autoRepair?: boolean;
   /** How long to wait for a data directory that another process holds, as during `pm2 reload`. Default 10,000. */
   readonly lockWaitMs?: number;
 }
@@ -73,6 +81,7 @@ export const OPEN_OPTIONS = Object.keys({
   clusterId: true,
   join: true,
   rejoin: true,
+  autoRepair: true,
   lockWaitMs: true,
   skipCommands: true,
   heartbeatMs: true,
@@ -100,6 +109,8 @@ export interface Surroundings {
   readonly warn?: (text: string) => void;
   /** Lets the simulator see that an instance has detected a second cluster of its service. */
   readonly onSplitBrain?: () => void;
+  /** Ends the wait for an automatic repair. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** The options of the layers below the state machine. They are plain data, except for storage and transport. */
@@ -143,7 +154,8 @@ export async function openReplica(
     random,
     createCore,
     warn,
-  }: Pick<Surroundings, 'clock' | 'random' | 'createCore' | 'warn'>,
+    signal,
+  }: Pick<Surroundings, 'clock' | 'random' | 'createCore' | 'warn' | 'signal'>,
   log: Log,
   birth?: number,
 ): Promise<ReplicaParts> {
@@ -158,7 +170,16 @@ export async function openReplica(
   const address = peers.find(peer => peer.id === id)!.address;
   const { trailingEntries } = driver.raft;
   const identity = { clusterId, nodeId: id, birth: birth ?? randomId(random) };
-  const store = await options.storage.open(identity, { trailingEntries, log, lockWaitMs });
+  const open = () => options.storage.open(identity, { trailingEntries, log, lockWaitMs });
+  const store = await (options.autoRepair === true
+    ? openWithRepair(open, {
+        ...repairAccess(options, peers, log),
+        clock,
+        random,
+        log: logOrWarn(options, log, warn),
+        signal,
+      })
+    : open());
   return closingOnError(store, () => {
     const unlogged = options.logger?.warn === undefined && warn !== undefined && { warn };
     const transport = options.transport.create({ ...store.identity, address, log, ...unlogged });
@@ -166,6 +187,40 @@ export async function openReplica(
     const system = { clock, random, store, transport, log };
     return adaptToTransport({ ...place, ...system, driver, requestTimeoutMs });
   });
+}
+
+function repairAccess(
+  { id, clusterId = 1, storage, transport: kind }: ReplicaOptions,
+  peers: readonly PeerAddress[],
+  log: Log,
+): Pick<RepairParts, 'openDamaged' | 'connect'> {
+  const openDamaged = storage.openDamaged?.bind(storage);
+  if (openDamaged === undefined)
+    throw invalid('autoRepair needs fileStorage() or memoryStorage().');
+  const { address } = peers.find(peer => peer.id === id)!;
+  return {
+    openDamaged,
+    connect(stored) {
+      if (stored !== null && stored.nodeId !== id) {
+        const text = `the data directory belongs to node ${stored.nodeId}, but was opened as node ${id}. Check the id and the directory.`;
+        throw new KontikiError('STORAGE_MISMATCH', 'not-applied', text);
+      }
+      const identity = { clusterId: stored?.clusterId ?? clusterId, nodeId: id };
+      const transport = kind.create({ ...identity, address, log });
+      if (typeof transport.guard !== 'function')
+        throw invalid('autoRepair needs a transport with guard() and ask().');
+      return { identity, transport, address, peers };
+    },
+  };
+}
+
+/** A repair must not go unnoticed, so it becomes a process warning if there is no logger. */
+function logOrWarn(
+  options: Pick<OpenOptions<AnyStateMachine>, 'logger'>,
+  log: Log,
+  warn: Surroundings['warn'],
+): RepairParts['log'] {
+  return options.logger?.warn === undefined && warn !== undefined ? (_, text) => warn(text) : log;
 }
 
 /** @param createReplica Creates the replica that runs the state machine. */

@@ -4,6 +4,7 @@
 import type { LogLevel } from '../base/log.ts';
 import type { NodeId } from '../raft/types.ts';
 import type { Identity, LogStore } from '../storage/log-store.ts';
+import type { DamagedStore } from '../storage/set-aside.ts';
 import type { GuardedTransport } from '../transport/transport.ts';
 
 export interface StorageRequest {
@@ -23,6 +24,8 @@ export interface StorageKind {
   readonly recipe?: unknown;
   /** `identity` is for a new store; a store with data keeps its own cluster id and birth (replica id). */
   open(identity: Identity, request: StorageRequest): Promise<LogStore>;
+  /** Locks a store that `open` refused as damaged. Without this method the storage can't be repaired automatically. */
+  openDamaged?(): Promise<DamagedStore>;
 }
 
 export interface TransportRequest {

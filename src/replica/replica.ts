@@ -152,7 +152,9 @@ export class Replica implements NodeReplica {
     const { birth = 0, clusterId } = store.identity;
     const self = { id: driver.id, birth: parts.birthOf?.(driver.id) ?? birth, clusterId };
     this.driver = driver;
-    this.membership = new Membership({ ...parts, ...self, driver }, machine);
+    // A node that has set its files aside was a member, so it must never bootstrap another cluster.
+    const afterRepair = store.hasSetAside === true && { join: true, returns: true };
+    this.membership = new Membership({ ...parts, ...self, ...afterRepair, driver }, machine);
     this.#isListedIn = membership => listsReplica(membership, self.id, self.birth);
     const hasJoined = () =>
       this.#isListedIn(this.membership.committedVersion()) && (parts.hasRunBefore?.() ?? true);

@@ -6,6 +6,7 @@ import type { Disk } from '../storage/disk.ts';
 import { type Identity, StorageError } from '../storage/log-store.ts';
 import { MemoryDisk } from '../storage/memory/disk.ts';
 import { type FileLogStore, type LogStoreOptions, openLogStore } from '../storage/open.ts';
+import { openDamagedStore } from '../storage/set-aside.ts';
 import { NodeDisk } from '../storage/system/disk.ts';
 import type { StorageKind, StorageRequest } from './kinds.ts';
 
@@ -16,7 +17,7 @@ export function fileStorage(dir: string): StorageKind {
   if (typeof dir !== 'string' || dir === '') throw wrongValue('dir', dir, "a directory's path");
   const open: StorageKind['open'] = (identity, request) =>
     whenUnlocked(() => openOn(new NodeDisk(dir), identity, request), dir, request);
-  return { open, recipe: dir };
+  return { open, openDamaged: () => openDamagedStore(new NodeDisk(dir)), recipe: dir };
 }
 
 /**
@@ -30,7 +31,10 @@ export function memoryStorage(): StorageKind {
 /** Storage on a memory disk that the caller can inspect. For tests. */
 export function storageOn(disk: MemoryDisk): StorageKind {
   const options = { segmentBytes: 1024 * 1024 };
-  return { open: (identity, request) => openOn(disk, identity, request, options) };
+  return {
+    open: (identity, request) => openOn(disk, identity, request, options),
+    openDamaged: () => openDamagedStore(disk),
+  };
 }
 
 const LOCK_RETRY_MS = 200;

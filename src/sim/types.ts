@@ -164,6 +164,8 @@ export interface Plan {
   readonly beyondAtlas: boolean;
   /** The share of lost disks that are replaced by an empty one under the old id, where that is safe. */
   readonly emptyDiskShare: number;
+  /** Nodes of the stacks `kv` and `node` repair damaged data automatically. No seed draws this. */
+  readonly autoRepair?: boolean;
   readonly clients: number;
   /** Operations of all clients together. */
   readonly operationsPerSecond: number;

@@ -5,7 +5,7 @@
 import type { Disk } from './disk.ts';
 import { StorageError } from './log-store.ts';
 
-const FILE = 'condemned';
+export const MARKER_FILE = 'condemned';
 const REASON_BYTES_MAX = 4096;
 /** A crash may come between creating the file and writing the reason. */
 const NO_REASON =
@@ -13,20 +13,25 @@ const NO_REASON =
 
 /** Writes the marker file durably. */
 export async function writeDataLossMarker(disk: Disk, reason: string): Promise<void> {
-  const file = await disk.open(FILE, 'ifMissing');
+  const file = await disk.open(MARKER_FILE, 'ifMissing');
   await file.write(0, new TextEncoder().encode(reason));
   await file.sync();
   await file.close();
   await disk.syncDir('');
 }
 
+export async function removeDataLossMarker(disk: Disk): Promise<void> {
+  await disk.remove(MARKER_FILE);
+  await disk.syncDir('');
+}
+
 /** Rejects with a StorageError `LOST` if the marker exists. `names` lists the data directory. */
 export async function checkNoDataLossMarker(disk: Disk, names: readonly string[]): Promise<void> {
-  if (!names.includes(FILE)) return;
-  const file = await disk.open(FILE, 'never');
+  if (!names.includes(MARKER_FILE)) return;
+  const file = await disk.open(MARKER_FILE, 'never');
   const reason = new TextDecoder().decode(await file.read(0, REASON_BYTES_MAX));
   await file.close();
-  const message = `${disk.describe(FILE)} says: ${reason || NO_REASON}`;
+  const message = `${disk.describe(MARKER_FILE)} says: ${reason || NO_REASON}`;
   throw isRemovalReason(reason)
     ? new RemovedError('LOST', message)
     : new StorageError('LOST', message);

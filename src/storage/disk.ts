@@ -22,6 +22,8 @@ export interface Disk {
   removeTree(dir: Path): Promise<void>;
   /** Replaces the target atomically. */
   rename(from: Path, to: Path): Promise<void>;
+  /** Whether rename() also moves a directory, or a link to one. */
+  readonly renamesDirectories?: boolean;
   syncDir(dir: Path): Promise<void>;
   /** Takes an exclusive lock until release() or process exit. Rejects with a StorageError if it is already held. */
   lock(path: Path): Promise<DiskLock>;

@@ -9,7 +9,7 @@ import { WIRE_VERSION } from '../wire/message.ts';
 import type { Disk } from './disk.ts';
 import { type Identity, StorageError } from './log-store.ts';
 
-const FILE = 'identity';
+export const IDENTITY_FILE = 'identity';
 const FILE_BYTES_MAX = 4096;
 /** The format of a directory whose content the previous release can still read. */
 const FIRST_FORMAT = 1;
@@ -28,8 +28,8 @@ export async function readIdentity(
   disk: Disk,
   names: readonly string[],
 ): Promise<StoredIdentity | null> {
-  if (!names.includes(FILE)) return null;
-  const file = await disk.open(FILE, 'never');
+  if (!names.includes(IDENTITY_FILE)) return null;
+  const file = await disk.open(IDENTITY_FILE, 'never');
   const bytes = await file.read(0, FILE_BYTES_MAX);
   await file.close();
   const text = new TextDecoder().decode(bytes);
@@ -40,7 +40,7 @@ export async function readIdentity(
   if (match === null || checksum(checked) !== match[6]) {
     throw new StorageError(
       'CORRUPT',
-      `${disk.describe(FILE)} is damaged, so it is unknown whose data this is. Restore the file, ` +
+      `${disk.describe(IDENTITY_FILE)} is damaged, so it is unknown whose data this is. Restore the file, ` +
         'or remove this node from the cluster, empty its data directory and add it again',
     );
   }
@@ -77,7 +77,7 @@ export async function writeIdentity(disk: Disk, identity: StoredIdentity): Promi
   const lines =
     `kontiki data directory\nformat ${formats}\ncluster ${clusterId}\nnode ${nodeId}\n` +
     `${isImplied ? '' : `birth ${birth}\n`}state ${begun ? 'begun' : 'new'}\n`;
-  await replaceFile(disk, FILE, `${lines}checksum ${checksum(lines)}\n`);
+  await replaceFile(disk, IDENTITY_FILE, `${lines}checksum ${checksum(lines)}\n`);
 }
 
 /** Replaces a file's content atomically and durably. */

@@ -45,6 +45,8 @@ export interface LogBatch {
 
 export interface LogStore {
   readonly identity: Identity;
+  /** The directory holds the files of a former replica, so this node belongs to a cluster even while it is empty. */
+  readonly hasSetAside?: boolean;
   /** The state recovered when the store was opened; not updated afterwards. Null for a new directory. */
   readonly recovered: PersistentState | null;
   /**

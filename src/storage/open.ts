@@ -5,6 +5,7 @@
 //   condemned      why this data must never be used again, if so (data-loss-marker.ts)
 //   diverged       why this node's history conflicts with its cluster's, if so (notes.ts)
 //   answers        checksums of the state machine's recent results (notes.ts)
+//   damaged-N/     the files of a former replica, after an automatic repair (set-aside.ts)
 //   lock           held while the store is open
 //   log/           segments of the write-ahead log (log/segment.ts, log/recovery.ts)
 //   snapshots/     snapshot files (snapshots/files.ts)
@@ -39,6 +40,7 @@ import {
 } from './log-store.ts';
 import { readNotes, writeNote } from './notes.ts';
 import { readRecoveryRecord, writeRecoveryRecord } from './recovery-record.ts';
+import { hasSetAside } from './set-aside.ts';
 import { removeReceivedParts, SNAPSHOT_DIR, SnapshotFiles } from './snapshots/files.ts';
 
 export interface LogStoreOptions {
@@ -93,7 +95,14 @@ export async function openLogStore(request: OpenLogStore): Promise<FileLogStore>
       if (!isFull(error) || !(await removeReceivedParts(disk))) throw error;
       return recover();
     });
-    return new FileLogStore({ disk, identity, lock, notes, ...files });
+    return new FileLogStore({
+      disk,
+      identity,
+      lock,
+      notes,
+      hasSetAside: hasSetAside(names),
+      ...files,
+    });
   } catch (error) {
     await lock.release();
     throw error;
@@ -204,6 +213,7 @@ async function checkLogExists(
 }
 
 interface Parts {
+  readonly hasSetAside: boolean;
   readonly disk: Disk;
   readonly identity: Identity;
   readonly lock: DiskLock;
@@ -215,6 +225,7 @@ interface Parts {
 
 export class FileLogStore implements LogStore {
   #identity: Identity;
+  readonly hasSetAside: boolean;
   readonly recovered: PersistentState | null;
   readonly notes: Notes;
   readonly #disk: Disk;
@@ -226,7 +237,8 @@ export class FileLogStore implements LogStore {
   /** Serializes the writes of small files: resolves when the latest one has finished. */
   #lastSmallWrite: Promise<void> = Promise.resolve();
 
-  constructor({ disk, identity, lock, notes, snapshots, wal, recovered }: Parts) {
+  constructor({ disk, identity, lock, notes, snapshots, wal, recovered, hasSetAside }: Parts) {
+    this.hasSetAside = hasSetAside;
     this.notes = notes;
     this.#identity = identity;
     this.recovered = recovered;

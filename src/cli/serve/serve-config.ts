@@ -107,6 +107,7 @@ function serverConfig(given: Given): ServerConfig {
     bcryptCost: mapped(given.get('bcrypt-cost'), bcryptCost, defaults.bcryptCost),
     memberProof: memberProof(given),
     peerAutoTls: peerAutoTls(given),
+    autoRepair: mapped(given.get('auto-repair'), booleanOf, false),
     allowInsecurePeers: mapped(given.get('allow-insecure-peers'), booleanOf, false),
     heartbeatIntervalMs: count('heartbeat-interval', defaults.heartbeatIntervalMs),
     electionTimeoutMs: count('election-timeout', defaults.electionTimeoutMs),

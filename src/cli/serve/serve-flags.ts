@@ -163,6 +163,11 @@ export const USED_FLAGS: readonly UsedFlag[] = [
     brief: 'Accept only members with a certificate for one of these hosts',
   },
   {
+    name: 'auto-repair',
+    placeholder: '',
+    brief: 'If the data is damaged, set it aside and fetch it from the other members [false]',
+  },
+  {
     name: 'allow-insecure-peers',
     placeholder: '',
     brief: 'Do not warn about unauthenticated peer URLs [false]',
@@ -263,6 +268,7 @@ export const USED_FLAGS: readonly UsedFlag[] = [
 
 const BOOLEANS = [
   'allow-insecure-peers',
+  'auto-repair',
   'debug',
   'memory-mlock',
   'experimental-enable-distributed-tracing',

@@ -41,7 +41,7 @@ async function run(context: CliContext, settings: ServeSettings): Promise<void> 
   // Node defines this global as a getter. Make it a plain value, because every turn reads the clock several times.
   Object.defineProperty(globalThis, 'performance', { value: performance, writable: true });
   try {
-    const server = await start(settings, logger);
+    const server = await start(settings, logger, signals);
     logger.info('serving clients', { urls: server.clientUrls });
     void server.ready.then(() => {
       notifyReady(context.process.env, logger);
@@ -63,9 +63,19 @@ function logUncaught(logger: Logger): void {
   });
 }
 
-async function start({ config, discovery }: ServeSettings, logger: Logger): Promise<EtcdServer> {
+async function start(
+  { config, discovery }: ServeSettings,
+  logger: Logger,
+  signals: StopSignals,
+): Promise<EtcdServer> {
+  const stopping = new AbortController();
+  void signals.first.then(() => stopping.abort());
   try {
-    return await EtcdServer.start(await discovered(config, discovery, logger), logger);
+    return await EtcdServer.start(
+      await discovered(config, discovery, logger),
+      logger,
+      stopping.signal,
+    );
   } catch (error) {
     // The settings are already validated, so the cause is the environment: ports, files or other servers.
     if (error instanceof ConfigError) {

@@ -76,6 +76,8 @@ export interface ServerConfig {
   readonly memberProof: MemberProof;
   /** If set, peers authenticate with generated keys and the explicit peer credentials are empty. */
   readonly peerAutoTls: TlsLimits | null;
+  /** If the data is damaged, the member has itself replaced and fetches the data again. */
+  readonly autoRepair: boolean;
   /** Suppresses the warning about unauthenticated peers, for networks where only members can reach listenPeerUrls. */
   readonly allowInsecurePeers: boolean;
   /** The common name of a client's certificate is the name of its user. */
@@ -126,6 +128,7 @@ export const CONFIG_DEFAULTS: ServerConfig = {
   clientTls: null,
   memberProof: {},
   peerAutoTls: null,
+  autoRepair: false,
   allowInsecurePeers: false,
   clientCertAuth: false,
   tokens: { jwt: null, ttlMs: 300_000 },

@@ -24,8 +24,15 @@ const PROBE_TIMEOUT_MS = 2000;
 
 type Found = Extract<Answer, { problem: null }>;
 
+/** Determines the member's id and initial cluster from its flags and from the running members. */
+export function findIdentity(config: ServerConfig): Promise<InitialCluster> {
+  return config.initialClusterState === 'existing'
+    ? findOwnMember(config)
+    : findInitialMembers(config);
+}
+
 /** Rejects with a ConfigError when no member of a cluster answers, or none knows of this one. */
-export async function findOwnMember(config: ServerConfig): Promise<InitialCluster> {
+async function findOwnMember(config: ServerConfig): Promise<InitialCluster> {
   const { self, members } = initialCluster(config);
   const others = members.filter(member => member !== self).flatMap(addressesOf);
   if (others.length === 0) {
@@ -57,7 +64,7 @@ export async function findOwnMember(config: ServerConfig): Promise<InitialCluste
  * token, so a member of such a cluster that lost its disk has to take the id from the others. If the cluster runs and
  * lists another id at this member's peer URL, as after `member remove` and `member add`, the member takes that id.
  */
-export async function findInitialMembers(config: ServerConfig): Promise<InitialCluster> {
+async function findInitialMembers(config: ServerConfig): Promise<InitialCluster> {
   const initial = initialCluster(config);
   const others = initial.members.filter(member => member !== initial.self).flatMap(addressesOf);
   // Ids of members are derived from the token: a cluster with another token has none of them.

@@ -34,7 +34,7 @@ import { Member } from '../member/member.ts';
 import { MemberTable } from '../member/members.ts';
 import { Replies } from '../member/replies.ts';
 import { Measures } from '../metrics/measures.ts';
-import { findInitialMembers, findOwnMember } from './bootstrap.ts';
+import { findIdentity } from './bootstrap.ts';
 import { hasMember, isRestored, memberDir } from './data-dir.ts';
 import { openKv } from './open-kv.ts';
 import { PeerKeys } from './peer-keys.ts';
@@ -167,15 +167,11 @@ function shownCluster(membership: Membership, clusterId: number): () => number {
  * Resolves the initial cluster. Returns null if the member has data and the --initial-* flags are invalid, which is
  * harmless.
  */
-async function resolveInitialCluster(
+export async function resolveInitialCluster(
   config: ServerConfig,
   logger: Logger,
 ): Promise<InitialCluster | null> {
-  if (!hasMember(config.dataDir)) {
-    return config.initialClusterState === 'existing'
-      ? findOwnMember(config)
-      : findInitialMembers(config);
-  }
+  if (!hasMember(config.dataDir)) return findIdentity(config);
   try {
     return initialCluster(config);
   } catch (error) {
@@ -249,7 +245,7 @@ function wordsFor(config: ServerConfig, nameOf: (member: number) => string): Wor
 }
 
 /** The advertised peer address. Empty if none is configured, in which case the cluster's recorded address is kept. */
-function ownAddress({ initialAdvertisePeerUrls: [url] }: ServerConfig): string {
+export function ownAddress({ initialAdvertisePeerUrls: [url] }: ServerConfig): string {
   return url === undefined ? '' : peerAddress(url);
 }
 

@@ -31,6 +31,7 @@ import type { AppliedTable } from './applied.ts';
 import { expectedFailureOf } from './expected-failures.ts';
 import { CLUSTER_ID, type Launch, type LaunchEvents, launchDriver } from './launch.ts';
 import { type Incarnation, Member } from './member.ts';
+import { finishRepair, openObservedDamagedStore } from './repairs.ts';
 import { drawApplyUs, drawDrift, drawSlowness, settingsOf } from './traits.ts';
 
 const NO_CONFIG: Configuration = { voters: [], outgoing: [], learners: [], learnersNext: [] };
@@ -230,6 +231,11 @@ export class Cluster {
       initialConfig: member.isFounder ? this.founding : NO_CONFIG,
       events: this.#events(member, incarnation),
       createCore: this.#coreFor(member, incarnation),
+      openDamaged: () =>
+        openObservedDamagedStore(member, incarnation.process, {
+          shadow: this.#parts.shadow,
+          founding: this.founding,
+        }),
       openStore: identity => this.#openStore(member, incarnation, identity),
     };
     await (workload.launch?.(launch) ?? launchDriver(launch));
@@ -247,6 +253,7 @@ export class Cluster {
     const options = this.#storeOptions();
     const store = await openLogStore({ disk: member.disk, identity, options });
     if (process.isDead) return new Promise(() => {});
+    finishRepair(member);
     member.shadow.recovered(store.recovered);
     return new WatchedStore(store, process, member.shadow, () => {
       this.snapshotsTaken += 1;
@@ -354,7 +361,9 @@ export class Cluster {
     world.after(clearUs, 'fault', null, () => {
       if (member.incarnation !== incarnation) return;
       this.kill(member, reason === 'stoppedBySyncError' ? this.#lossAfterError(member) : 'lost');
-      if (PERMANENT_FAILURES.includes(reason)) member.state = 'broken';
+      const isRepairable =
+        this.#parts.plan.autoRepair === true && REPAIRABLE_FAILURES.includes(reason);
+      if (PERMANENT_FAILURES.includes(reason) && !isRepairable) member.state = 'broken';
       else member.restartAt = world.now + this.#restartDelayUs(member);
     });
   }
@@ -395,6 +404,9 @@ const PERMANENT_FAILURES: readonly string[] = [
   'refusedCondemned',
   'stoppedByRemoval',
 ];
+
+/** With automatic repair a node that failed for these reasons tries again at its next start. */
+const REPAIRABLE_FAILURES: readonly string[] = ['refusedDamage', 'refusedCondemned'];
 
 function textOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);

@@ -14,6 +14,7 @@ export function expectedFailureOf(member: Member, error: unknown): string | null
   const { disk, shadow } = member;
   const code = codeOf(error);
   const corrupt = code === 'CORRUPT' || code === 'STORAGE_CORRUPT' || code === 'STORAGE_MISMATCH';
+  if (member.isSettingAside && (corrupt || code === 'STORAGE_LOST')) return 'refusedDamage';
   if (corrupt && (shadow.lacksSome || needsDamagedFile(member))) return 'refusedDamage';
   if (code === 'STORAGE_LOST' && shadow.lostUpTo > 0) {
     // After a restart the node must detect the loss again by itself.

@@ -8,6 +8,7 @@ import { Driver } from '../../replica/driver/driver.ts';
 import type { CreateCore } from '../../replica/driver/driver-types.ts';
 import type { ReplicaParts } from '../../replica/replica.ts';
 import type { Identity, LogStore } from '../../storage/log-store.ts';
+import type { DamagedStore } from '../../storage/set-aside.ts';
 import type { SimNetwork } from '../environment/sim-network.ts';
 import type { Plan } from '../types.ts';
 import type { Workload } from '../workloads/workload.ts';
@@ -34,6 +35,7 @@ export interface Launch {
   readonly createCore: CreateCore;
   /** Opens the log on the node's disk. Never resolves once the process is dead. */
   openStore(identity: Identity): Promise<LogStore>;
+  openDamaged(): Promise<DamagedStore>;
 }
 
 export const CLUSTER_ID = 1;

@@ -45,6 +45,8 @@ export class Member {
   starts = 0;
   /** Its disk was replaced by an empty one at some time. */
   wasWiped?: boolean;
+  /** An automatic repair has begun to move the node's files, and the node has not opened its new store yet. */
+  isSettingAside?: boolean;
   /** When the last start began, in microseconds. */
   startedAt = 0;
   /** The delay before the last restart of a node that had stopped by itself. */

@@ -6,6 +6,7 @@ import { EMPTY_CONFIG } from '../../members/address-book.ts';
 import type { ConfigChange, NodeId } from '../../raft/types.ts';
 import type { ProposalSink, ReadSink } from '../../replica/driver/driver-types.ts';
 import { LIBRARY_WORDING } from '../../replica/members/texts.ts';
+import { openWithRepair, type RepairParts } from '../../replica/repair.ts';
 import { Replica, type ReplicaParts } from '../../replica/replica.ts';
 import { peerList } from '../../replica/settings.ts';
 import { AddressedNetwork } from '../environment/addressed-network.ts';
@@ -61,9 +62,23 @@ export class Replicas implements OperatorAccess {
     const { peers, join } = this.#installations.of(member);
     const address = this.#installations.addressOf(member.id);
     const identity = { clusterId: CLUSTER_ID, nodeId: member.id };
+    const createTransport = () =>
+      this.#wires.transportFor(incarnation.process, { ...identity, address });
+    const open = () => launch.openStore({ ...identity, birth: randomId(raft.random) });
+    const repair: RepairParts = {
+      clock: incarnation.clock,
+      random: raft.random,
+      log() {},
+      openDamaged: launch.openDamaged,
+      connect() {
+        const transport = createTransport();
+        incarnation.transport = transport;
+        return { identity, transport, address, peers: peerList(peers, member.id) };
+      },
+    };
     return {
-      store: await launch.openStore({ ...identity, birth: randomId(raft.random) }),
-      transport: this.#wires.transportFor(incarnation.process, { ...identity, address }),
+      store: await (plan.autoRepair === true ? openWithRepair(open, repair) : open()),
+      transport: createTransport(),
       driver: { ...driverOptionsOf(launch), initialConfig: EMPTY_CONFIG },
 
       peers: peerList(peers, member.id),

@@ -129,6 +129,10 @@ export class SimDisk implements Disk {
     this.#latent = { kind, file: null, offset: 0, before: none, written: none, writesSince: 0 };
   }
 
+  cancelLatentDamage(): void {
+    this.#latent = null;
+  }
+
   open(path: Path, create: 'new' | 'never' | 'ifMissing'): Promise<DiskFile> {
     const known = this.#names.get(path);
     if (known !== undefined || create === 'never') {

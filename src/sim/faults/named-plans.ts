@@ -37,8 +37,29 @@ const INSTANCES: Partial<Plan> = {
   classes: INSTANCE_FAULT_CLASSES,
 };
 
+/** Frequent damage in nodes that repair themselves, so that a run can damage every node in turn. */
+const REPAIR: Partial<Plan> = {
+  autoRepair: true,
+  durationMs: 15_000,
+  faultEveryMs: 700,
+  operationsPerSecond: 8,
+  clients: 3,
+  classes: [
+    'bitRot',
+    'bitRot',
+    'staleSector',
+    'oldImage',
+    'crash',
+    'crashAtOperation',
+    'partition',
+    'tornWrites',
+    'snapshot',
+  ],
+};
+
 export const NAMED_PLANS: Readonly<Record<string, (stack: Stack) => Partial<Plan>>> = {
   usual: stack => ({ ...USUAL, operationsPerSecond: stack === 'kv' ? 50 : 10 }),
   yesterday: () => YESTERDAY,
   instances: () => INSTANCES,
+  repair: () => REPAIR,
 };

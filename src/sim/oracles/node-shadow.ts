@@ -165,6 +165,15 @@ export class NodeShadow {
     this.#shadow.spec.lost(this.id, null);
   }
 
+  /** The damaged files have been set aside. */
+  forgetDamage(): void {
+    this.damaged = false;
+    this.damagedAt = null;
+    this.damagedStates = -1;
+    this.lacksState = false;
+    this.halted = false;
+  }
+
   /** Records a Ready: the core's log now contains its entries and snapshot. */
   ready(ready: Ready, commitIndex: LogIndex): void {
     const { entries, snapshot, committed } = ready;

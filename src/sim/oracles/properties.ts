@@ -57,6 +57,7 @@ export const PROPERTIES = {
     'two nodes never answer reads from different histories unless one of them has reported it',
   caughtUp:
     'a member serves local reads only with all that was acknowledged before its data directory was created',
+  repair: 'a damaged node keeps its files until its removal as a voter is committed',
   echo: 'an answer confirms only rounds that the leader of its term has begun',
   config: 'the configuration in force is the newest one in the log',
   spec: 'every step is one that the specification allows (check/raft-spec/model.ts)',

@@ -175,6 +175,10 @@ export class WatchedStore implements LogStore {
     shadow.newestFile = newestFile;
   }
 
+  get hasSetAside(): boolean {
+    return this.#store.hasSetAside === true;
+  }
+
   get identity(): Identity {
     return this.#store.identity;
   }

@@ -96,7 +96,7 @@ export class NodeWorkload implements Workload {
   }
 
   async launch(launch: Launch): Promise<void> {
-    const { member, incarnation, raft, events, createCore, openStore } = launch;
+    const { member, incarnation, raft, events, createCore, openStore, openDamaged, plan } = launch;
     const { process, clock } = incarnation;
     const { id } = member;
     const Machine = Prng.stream(this.#surroundings.seed, 'parts').chance(0.5)
@@ -107,7 +107,8 @@ export class NodeWorkload implements Workload {
         ...this.#installations.of(member),
         id,
         machine: new Machine(id, this.#watch(launch)),
-        storage: { open: openStore },
+        storage: { open: openStore, openDamaged },
+        autoRepair: plan.autoRepair === true,
         transport: {
           create: ({ clusterId, nodeId, address }) => {
             const end = this.#wires.transportFor(process, { clusterId, nodeId, address });

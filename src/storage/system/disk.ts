@@ -74,6 +74,8 @@ export class NodeDisk implements Disk {
     return guard(full, () => fs.promises.rm(full, { recursive: true, force: true }));
   }
 
+  readonly renamesDirectories = true;
+
   rename(from: Path, to: Path): Promise<void> {
     const full = this.#full(from);
     return guard(full, () => fs.promises.rename(full, this.#full(to)));

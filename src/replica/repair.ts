@@ -1,0 +1,183 @@
+// Automatic repair: a member whose data is damaged rejoins its cluster as a new replica.
+//
+// The member first asks the leader to replace it. Meanwhile it runs no Raft core, so it neither votes nor acknowledges,
+// and its files stay in place. The leader commits the request in the full configuration, then removes the old replica,
+// and only then adds the new one (members/next-change.ts). A member that lists the new replica id therefore proves that
+// a quorum of the others has every committed entry. Only then are the damaged files set aside.
+
+import { type Clock, pause, type Random, randomId } from '../base/clock.ts';
+import { KontikiError } from '../base/errors.ts';
+import { encodeEmptyNodeStatus } from '../members/empty-node-status.ts';
+import type { NodeId } from '../raft/types.ts';
+import type { Identity } from '../storage/log-store.ts';
+import type { DamagedStore } from '../storage/set-aside.ts';
+import type { GuardedTransport } from '../transport/transport.ts';
+import type { Introduction, PeerAddress } from '../wire/introduction.ts';
+import { WIRE_VERSION, WIRE_VERSION_MIN } from '../wire/message.ts';
+import { isRemoval, startError } from './driver/errors.ts';
+
+/** The time to wait for the replacement. After it the start fails, and a supervisor's next start tries again. */
+export const REPAIR_WAIT_MS = 30_000;
+/** A node that knows no peers waits this long for one to connect. Without any, it may be the only member. */
+const FIRST_CONTACT_MS = 5000;
+const PROBE_MS = 250;
+const ADDRESSES_MAX = 64;
+
+/** The node's place in its cluster, from its settings and whatever is left of its identity. */
+export interface RepairLinks {
+  readonly identity: Pick<Identity, 'clusterId' | 'nodeId'>;
+  /** A new transport, which the repair starts and closes. */
+  readonly transport: GuardedTransport;
+  readonly address: string;
+  readonly peers: readonly PeerAddress[];
+}
+
+export interface RepairParts {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: (level: 'info' | 'warn', message: string) => void;
+  /** Ends the wait, for a shutdown. */
+  readonly signal?: AbortSignal | undefined;
+  openDamaged(): Promise<DamagedStore>;
+  connect(stored: Identity | null): RepairLinks | Promise<RepairLinks>;
+}
+
+/**
+ * Calls `open`. If that fails because the data is damaged or lost, repairs the node and calls `open` again. Rejects
+ * with the code of the original error if the cluster does not replace the node in time.
+ */
+export async function openWithRepair<T>(open: () => Promise<T>, parts: RepairParts): Promise<T> {
+  try {
+    return await open();
+  } catch (error) {
+    const failure = startError(error);
+    const isDamage = failure.code === 'STORAGE_CORRUPT' || failure.code === 'STORAGE_LOST';
+    if (!isDamage || isRemoval(failure)) throw error;
+    await repair(failure, parts);
+    return open();
+  }
+}
+
+async function repair(failure: KontikiError, parts: RepairParts): Promise<void> {
+  const store = await parts.openDamaged();
+  try {
+    parts.log(
+      'warn',
+      `the data is damaged, so this node asks its cluster to replace it: ${failure.message}`,
+    );
+    const links = await parts.connect(store.identity);
+    const birth = randomId(parts.random);
+    const obstacle = await new ReplacementRequest(links, birth, parts).wait();
+    if (obstacle !== null) throw notRepaired(failure, obstacle);
+    const { clusterId, nodeId } = links.identity;
+    const kept = await store.setAside({ clusterId, nodeId, birth }, failure.message);
+    parts.log(
+      'warn',
+      `the cluster has replaced this node, which now fetches the data again. Its damaged files are kept in ${kept}. Check the disk, and delete them once the node is healthy.`,
+    );
+  } finally {
+    await store.close();
+  }
+}
+
+/** Probes the members with the handshake of a new, empty replica, until one of them lists that replica. */
+class ReplacementRequest {
+  readonly #links: RepairLinks;
+  readonly #parts: RepairParts;
+  readonly #introduction: Introduction;
+  /** From the settings and from handshakes: the leader must be probed, and the settings may not list it. */
+  readonly #addresses = new Map<NodeId, string>();
+  readonly #probing = new Set<string>();
+  #lastMember: Introduction | null = null;
+  #isConfirmed = false;
+
+  constructor(links: RepairLinks, birth: number, parts: RepairParts) {
+    this.#links = links;
+    this.#parts = parts;
+    this.#introduction = {
+      cluster: 0,
+      birth,
+      run: randomId(parts.random),
+      address: links.address,
+      returns: true,
+      isLed: false,
+      index: 0,
+      // Without initial members, no empty peer counts this node towards a bootstrap.
+      members: [],
+      origin: null,
+      formats: WIRE_VERSION_MIN,
+      reads: WIRE_VERSION,
+      card: encodeEmptyNodeStatus({ repair: true }),
+    };
+    for (const peer of links.peers) this.#addPeer(peer);
+  }
+
+  /** Resolves to null once the replacement is confirmed, or to the reason why it was not. */
+  async wait(): Promise<string | null> {
+    const { transport } = this.#links;
+    const { clock, signal } = this.#parts;
+    transport.guard({
+      introduction: this.#introduction,
+      addressesOf: id => [this.#addresses.get(id) ?? ''].filter(address => address !== ''),
+      refusal: () => 'undecided',
+      met: (id, theirs) => this.#onHandshake(id, theirs),
+    });
+    try {
+      await transport.start({ receive() {}, unreachable() {} });
+      const startedAt = clock.now();
+      while (!this.#isConfirmed) {
+        if (signal?.aborted === true) return 'the node was told to stop';
+        const limitMs = this.#addresses.size === 0 ? FIRST_CONTACT_MS : REPAIR_WAIT_MS;
+        if (clock.now() - startedAt >= limitMs) return this.#obstacle();
+        for (const [id, address] of this.#addresses) this.#probe(id, address);
+        await pause(clock, PROBE_MS);
+      }
+      return null;
+    } finally {
+      await transport.close();
+    }
+  }
+
+  #probe(id: NodeId, address: string): void {
+    if (this.#probing.has(address)) return;
+    this.#probing.add(address);
+    this.#links.transport.ask(address, answer => {
+      this.#probing.delete(address);
+      if (answer.problem === null && (answer.node === id || !answer.doubt)) {
+        this.#onHandshake(answer.node, answer.introduction);
+      }
+    });
+  }
+
+  #onHandshake(peer: NodeId, theirs: Introduction): void {
+    if (theirs.cluster === 0) return;
+    const { nodeId } = this.#links.identity;
+    const { birth } = this.#introduction;
+    this.#lastMember = theirs;
+    for (const member of [...theirs.members, { id: peer, address: theirs.address }])
+      this.#addPeer(member);
+    if (theirs.members.some(member => member.id === nodeId && member.birth === birth))
+      this.#isConfirmed = true;
+  }
+
+  #addPeer({ id, address }: PeerAddress): void {
+    const hasRoom = this.#addresses.has(id) || this.#addresses.size < ADDRESSES_MAX;
+    if (id !== this.#links.identity.nodeId && address !== '' && hasRoom)
+      this.#addresses.set(id, address);
+  }
+
+  #obstacle(): string {
+    const member = this.#lastMember;
+    if (member === null) return 'no other member with intact data answers';
+    if (!member.members.some(({ id }) => id === this.#links.identity.nodeId))
+      return 'the cluster does not list this node as a member';
+    return member.isLed
+      ? 'the leader has not replaced this node. Another process may be running with its id'
+      : 'the other members have no leader, because too few of them are running with intact data';
+  }
+}
+
+function notRepaired(failure: KontikiError, obstacle: string): KontikiError {
+  const text = `${failure.text.replace(/\.$/, '')}. Automatic repair has changed nothing: ${obstacle}.`;
+  return new KontikiError(failure.code, 'not-applied', text, { cause: failure });
+}

@@ -1,0 +1,45 @@
+// Observes automatic repairs (replica/repair.ts): checks the moment at which a node gives up its files, and resets the
+// reference model for the new replica.
+
+import type { Configuration } from '../../raft/types.ts';
+import { type DamagedStore, openDamagedStore } from '../../storage/set-aside.ts';
+import { hasVote } from '../oracles/quorums.ts';
+import type { Shadow } from '../oracles/shadow.ts';
+import type { Process } from '../time/process.ts';
+import type { Member } from './member.ts';
+
+export async function openObservedDamagedStore(
+  member: Member,
+  process: Process,
+  { shadow, founding }: { readonly shadow: Shadow; readonly founding: Configuration },
+): Promise<DamagedStore> {
+  const store = await openDamagedStore(member.disk);
+  // The repair waits on timers and probes, so any event may settle one of its promises.
+  process.requests += 1;
+  return {
+    identity: store.identity,
+    setAside(next, reason) {
+      const votes = shadow.liveConfigurations(founding).some(config => hasVote(config, member.id));
+      shadow.judge.check('repair', member.id, !votes, () => {
+        return `node ${member.id} sets its data aside while a configuration in which it votes may be in effect`;
+      });
+      shadow.judge.mark('repaired');
+      if (!member.isSettingAside) member.shadow.forgetAll();
+      member.isSettingAside = true;
+      member.wasWiped = true;
+      return store.setAside(next, reason);
+    },
+    close() {
+      process.requests -= 1;
+      return store.close();
+    },
+  };
+}
+
+/** Call when a node has opened its store. If it has set its files aside, its disk is intact again. */
+export function finishRepair(member: Member): void {
+  if (!member.isSettingAside) return;
+  member.isSettingAside = false;
+  member.disk.cancelLatentDamage();
+  member.shadow.forgetDamage();
+}

@@ -1,0 +1,113 @@
+// Sets the files of a damaged replica aside, so that its data directory can hold a new replica. They move into
+// `damaged-N/` with their layout unchanged, and are never deleted.
+//
+// A data-loss marker exists throughout the move. After a crash the directory is therefore refused as damaged again, and
+// the next repair continues in the same `damaged-N/`, whose README is written last.
+
+import { MARKER_FILE, removeDataLossMarker, writeDataLossMarker } from './data-loss-marker.ts';
+import type { Disk, Path } from './disk.ts';
+import { IDENTITY_FILE, readIdentity, replaceFile, writeIdentity } from './identity.ts';
+import { LOG_DIR } from './log/segment.ts';
+import { type Identity, StorageError } from './log-store.ts';
+import { SNAPSHOT_DIR } from './snapshots/files.ts';
+
+const PREFIX = 'damaged-';
+const SET_ASIDE = /^damaged-(\d{1,9})$/;
+const README = 'README';
+const IDENTITY_BYTES_MAX = 4096;
+const MARKER_REASON =
+  'this replica was replaced, and its files were being set aside when the node stopped.';
+
+/** The only files and directories that move. Anything else, such as a peer key or a user's file, stays in place. */
+const REPLICA_FILES = [LOG_DIR, SNAPSHOT_DIR, 'db', 'followed', 'diverged', 'answers'];
+
+/** A locked data directory that could not be opened. */
+export interface DamagedStore {
+  /** Null if the identity file is missing or damaged. */
+  readonly identity: Identity | null;
+  /** Moves the files aside and gives the directory a new identity. Resolves to the path of the moved files. */
+  setAside(next: Identity, reason: string): Promise<string>;
+  close(): Promise<void>;
+}
+
+/** Locks the directory, and changes nothing in it. */
+export async function openDamagedStore(disk: Disk): Promise<DamagedStore> {
+  const lock = await disk.lock('lock');
+  try {
+    return {
+      identity: await readableIdentity(disk),
+      setAside: (next, reason) => setAside(disk, next, reason),
+      close: () => lock.release(),
+    };
+  } catch (error) {
+    await lock.release();
+    throw error;
+  }
+}
+
+/** Whether a data directory with these entries holds the files of a former replica. */
+export function hasSetAside(names: readonly string[]): boolean {
+  return names.some(name => SET_ASIDE.test(name));
+}
+
+async function readableIdentity(disk: Disk): Promise<Identity | null> {
+  try {
+    return await readIdentity(disk, await disk.list(''));
+  } catch (error) {
+    if (error instanceof StorageError && error.code === 'CORRUPT') return null;
+    throw error;
+  }
+}
+
+async function setAside(disk: Disk, next: Identity, reason: string): Promise<string> {
+  const names = await disk.list('');
+  if (!names.includes(MARKER_FILE)) await writeDataLossMarker(disk, MARKER_REASON);
+  const target = await targetDirectory(disk, names);
+  await disk.makeDir(target);
+  await disk.syncDir('');
+  for (const name of REPLICA_FILES.filter(name => names.includes(name))) {
+    await move(disk, name, `${target}/${name}`);
+  }
+  // Copied, not moved: after a crash the node still needs its id.
+  if (names.includes(IDENTITY_FILE)) await copyIdentity(disk, target);
+  await disk.syncDir(target);
+  await disk.syncDir('');
+  await replaceFile(disk, `${target}/${README}`, readme(reason));
+  await disk.syncDir(target);
+  await writeIdentity(disk, { ...next, begun: false });
+  await removeDataLossMarker(disk);
+  return disk.describe(target);
+}
+
+/** The directory of an interrupted move, or else a new one. */
+async function targetDirectory(disk: Disk, names: readonly string[]): Promise<Path> {
+  const last = Math.max(0, ...names.map(name => Number(SET_ASIDE.exec(name)?.[1] ?? 0)));
+  const isInterrupted = last > 0 && !(await disk.list(PREFIX + last)).includes(README);
+  return PREFIX + (isInterrupted ? last : last + 1);
+}
+
+async function move(disk: Disk, from: Path, to: Path): Promise<void> {
+  const isDirectory = from === LOG_DIR || from === SNAPSHOT_DIR;
+  if (!isDirectory || disk.renamesDirectories === true) return disk.rename(from, to);
+  await disk.makeDir(to);
+  for (const name of await disk.list(from)) await disk.rename(`${from}/${name}`, `${to}/${name}`);
+  await disk.syncDir(to);
+  await disk.syncDir(from);
+}
+
+async function copyIdentity(disk: Disk, target: Path): Promise<void> {
+  const source = await disk.open(IDENTITY_FILE, 'never');
+  const bytes = await source.read(0, IDENTITY_BYTES_MAX);
+  await source.close();
+  const copy = await disk.open(`${target}/${IDENTITY_FILE}`, 'ifMissing');
+  await copy.write(0, bytes);
+  await copy.sync();
+  await copy.close();
+}
+
+function readme(reason: string): string {
+  return (
+    'These files belonged to a replica that its cluster has replaced. Delete this folder once the node is healthy.\n' +
+    `They were set aside because of this error: ${reason}\n`
+  );
+}

@@ -14,7 +14,7 @@ const table = {
   coordination: ['base', 'raft'],
   replica: ['base', 'raft', 'members', 'wire', 'storage', 'transport', 'tls'],
   node: ['base', 'replica', 'coordination', 'raft', 'members', 'wire', 'storage', 'transport'],
-  etcd: ['base', 'replica', 'members', 'kv', 'grpc', 'api', 'raft', 'tls'],
+  etcd: ['base', 'replica', 'members', 'coordination', 'kv', 'grpc', 'api', 'raft', 'tls'],
   client: ['base', 'coordination', 'grpc', 'api', 'tls'],
   sim: [
     'base',

@@ -20,6 +20,7 @@ import {
 } from '../../etcd/startup/data-dir.ts';
 import { openPeersWarnings } from '../../etcd/startup/open-peers.ts';
 import { usageError } from '../terminal/report.ts';
+import { backupConfig } from './backup-settings.ts';
 import { progressInterval, retention } from './compaction-settings.ts';
 import { type Discovery, discoveryOf } from './discovery.ts';
 import { dataDirOf, givenSettings } from './given-settings.ts';
@@ -93,6 +94,7 @@ function serverConfig(given: Given): ServerConfig {
     ),
     clientTls: clientTls(given),
     audit: auditConfig(given),
+    backup: backupConfig(given),
     http: httpConfig(given),
     timesAllCalls: text('metrics', 'basic') === 'extensive',
     slowCallMs: mapped(

@@ -194,6 +194,28 @@ export const USED_FLAGS: readonly UsedFlag[] = [
     brief: 'Rotate the audit log at this size [100]',
   },
   { name: 'audit-log-maxbackups', placeholder: 'N', brief: 'Rotated audit logs to keep [9]' },
+  { name: 'backup-dir', placeholder: 'DIR', brief: 'Write scheduled backups to this directory' },
+  {
+    name: 'backup-schedule',
+    placeholder: 'WHEN',
+    brief: 'An interval such as 30m, a cron expression, or off [1h]',
+  },
+  {
+    name: 'backup-time-zone',
+    placeholder: 'ZONE',
+    brief: 'Time zone of the cron expression [UTC]',
+  },
+  { name: 'backup-keep', placeholder: 'N', brief: 'Backups to keep in the directory [24]' },
+  {
+    name: 'backup-command',
+    placeholder: 'COMMAND',
+    brief: 'Shell command to run after each backup; $BACKUP_FILE is its path',
+  },
+  {
+    name: 'backup-command-timeout',
+    placeholder: 'TIME',
+    brief: 'Stop --backup-command after this long [10m]',
+  },
   { name: 'heartbeat-interval', placeholder: 'MS', brief: 'Time between heartbeats [100]' },
   {
     name: 'election-timeout',

@@ -31,6 +31,23 @@ export interface AuditConfig {
   readonly olderFilesMax: number;
 }
 
+export type BackupSchedule =
+  | { readonly kind: 'interval'; readonly ms: number }
+  | { readonly kind: 'cron'; readonly expression: string; readonly timeZone: string }
+  /** This member makes no backups. */
+  | { readonly kind: 'off' };
+
+export interface BackupConfig {
+  /** An absolute path. */
+  readonly dir: string;
+  readonly schedule: BackupSchedule;
+  /** The number of this cluster's backups that stay in the directory. */
+  readonly keep: number;
+  /** A shell command that runs after each backup. */
+  readonly command: string | null;
+  readonly commandTimeoutMs: number;
+}
+
 export interface JwtKeys {
   readonly algorithm: string;
   /** Null: this member checks tokens, and issues none. */
@@ -92,6 +109,7 @@ export interface ServerConfig {
   /** If false, a membership change may leave too few running members for a quorum. */
   readonly strictReconfigCheck: boolean;
   readonly audit: AuditConfig | null;
+  readonly backup: BackupConfig | null;
   readonly heartbeatIntervalMs: number;
   readonly electionTimeoutMs: number;
   readonly snapshotCount: number;
@@ -139,6 +157,7 @@ export const CONFIG_DEFAULTS: ServerConfig = {
   slowApplyMs: 100,
   strictReconfigCheck: true,
   audit: null,
+  backup: null,
   heartbeatIntervalMs: 100,
   electionTimeoutMs: 1000,
   snapshotCount: 10_000,

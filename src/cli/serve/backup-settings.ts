@@ -1,0 +1,87 @@
+// The flags for scheduled backups.
+
+import { isAbsolute, relative, resolve, sep } from 'node:path';
+import { backupTimes } from '../../etcd/backup/backup-times.ts';
+import type { BackupConfig, BackupSchedule } from '../../etcd/config/config.ts';
+import { memberDir } from '../../etcd/startup/data-dir.ts';
+import { usageError } from '../terminal/report.ts';
+import { dataDirOf } from './given-settings.ts';
+import { durationOf, type GivenValue, integerOf } from './go-flags.ts';
+import type { Given } from './serve-flags.ts';
+
+const INTERVAL_DEFAULT_MS = 3_600_000;
+const INTERVAL_MIN_MS = 1000;
+/** One year. */
+const INTERVAL_HOURS_MAX = 8784;
+const KEEP_DEFAULT = 24;
+const COMMAND_TIMEOUT_DEFAULT_MS = 600_000;
+const NEED_DIR = ['schedule', 'time-zone', 'keep', 'command', 'command-timeout'];
+
+export function backupConfig(given: Given): BackupConfig | null {
+  const dir = given.get('backup-dir');
+  if (!dir?.text) {
+    const other = NEED_DIR.map(name => given.get(`backup-${name}`)).find(value => value?.text);
+    if (other === undefined) return null;
+    throw usageError(`${other.source} needs --backup-dir: without it, no backups are made.`);
+  }
+  if (isInside(dir.text, memberDir(dataDirOf(given)))) {
+    throw usageError(
+      `${dir.source}: ${dir.text} is inside the member's own data. Choose a directory on another volume.`,
+    );
+  }
+  const timeout = given.get('backup-command-timeout');
+  return {
+    dir: resolve(dir.text),
+    schedule: schedule(given.get('backup-schedule'), given.get('backup-time-zone')),
+    keep: keep(given.get('backup-keep')),
+    command: given.get('backup-command')?.text || null,
+    commandTimeoutMs: timeout === undefined ? COMMAND_TIMEOUT_DEFAULT_MS : durationOf(timeout),
+  };
+}
+
+function isInside(path: string, parent: string): boolean {
+  const way = relative(parent, path);
+  return way.split(sep)[0] !== '..' && !isAbsolute(way);
+}
+
+function schedule(value: GivenValue | undefined, zone: GivenValue | undefined): BackupSchedule {
+  if (value !== undefined && /^@|\s/.test(value.text.trim())) return cronSchedule(value, zone);
+  if (zone !== undefined)
+    throw usageError(`${zone.source} needs a cron expression in --backup-schedule.`);
+  if (value === undefined) return { kind: 'interval', ms: INTERVAL_DEFAULT_MS };
+  if (value.text === 'off') return { kind: 'off' };
+  const ms = durationOf(value, INTERVAL_HOURS_MAX);
+  if (ms >= INTERVAL_MIN_MS && ms % 1000 === 0) return { kind: 'interval', ms };
+  throw usageError(`${value.source}: ${value.text} is not a whole number of seconds, at least 1s.`);
+}
+
+function cronSchedule({ text, source }: GivenValue, zone: GivenValue | undefined): BackupSchedule {
+  const timeZone = zone === undefined ? 'UTC' : timeZoneOf(zone);
+  const cron: BackupSchedule = { kind: 'cron', expression: text.trim(), timeZone };
+  let next: number;
+  try {
+    next = backupTimes(cron)(Date.now());
+  } catch (error) {
+    throw usageError(
+      `${source}: ${JSON.stringify(text)} is not a cron expression (${(error as Error).message}).`,
+      ['--backup-schedule "0 3 * * *"     every day at 03:00', '--backup-schedule 6h'],
+    );
+  }
+  if (Number.isFinite(next)) return cron;
+  throw usageError(`${source}: ${JSON.stringify(text)} matches no time in the future.`);
+}
+
+function timeZoneOf({ text, source }: GivenValue): string {
+  try {
+    return new Intl.DateTimeFormat('en', { timeZone: text }).resolvedOptions().timeZone;
+  } catch {
+    throw usageError(`${source}: ${JSON.stringify(text)} is not a time zone like Europe/Berlin.`);
+  }
+}
+
+function keep(value: GivenValue | undefined): number {
+  if (value === undefined) return KEEP_DEFAULT;
+  const count = integerOf(value);
+  if (count >= 1) return count;
+  throw usageError(`${value.source}: ${value.text} is less than 1.`);
+}

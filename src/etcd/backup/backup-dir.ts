@@ -1,0 +1,46 @@
+// The files in --backup-dir. A backup gets its name only when it is complete and verified, and the names sort by time:
+//
+//     kontiki-20260131T030000Z-CLUSTER-REVISION.db
+
+import { readdir } from 'node:fs/promises';
+import { join } from 'node:path';
+
+export interface BackupName {
+  /** Milliseconds since 1970, in whole seconds. */
+  readonly time: number;
+  /** The id of the cluster that made the backup, in hexadecimal. */
+  readonly cluster: string;
+  readonly revision: number;
+}
+
+export interface BackupFile extends BackupName {
+  readonly path: string;
+}
+
+const NAME = /^kontiki-(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z-([0-9a-f]+)-(\d+)\.db$/;
+
+export function backupFileName({ time, cluster, revision }: BackupName): string {
+  const stamp = new Date(time).toISOString().replace(/[-:]|\.\d+/g, '');
+  return `kontiki-${stamp}-${cluster}-${revision}.db`;
+}
+
+/** Returns null for any other file. */
+export function parseBackupName(name: string): BackupName | null {
+  const [, year, month, day, hour, minute, second, cluster, revision] = NAME.exec(name) ?? [];
+  const time = Date.parse(`${year}-${month}-${day}T${hour}:${minute}:${second}Z`);
+  if (cluster === undefined || Number.isNaN(time)) return null;
+  return { time, cluster, revision: Number(revision) };
+}
+
+/** Lists the backups of all clusters, oldest first. Rejects if the directory is missing or unreadable. */
+export async function listBackups(dir: string): Promise<BackupFile[]> {
+  return (await readdir(dir)).sort().flatMap(name => {
+    const parsed = parseBackupName(name);
+    return parsed === null ? [] : [{ ...parsed, path: join(dir, name) }];
+  });
+}
+
+/** Returns null if the directory holds no backup. Rejects if it is missing or unreadable. Does not verify the file. */
+export async function newestBackup(dir: string): Promise<BackupFile | null> {
+  return (await listBackups(dir)).at(-1) ?? null;
+}

@@ -1,0 +1,19 @@
+// The times of --backup-schedule.
+
+import { systemCalendar } from '../../coordination/system-calendar.ts';
+import type { BackupSchedule } from '../config/config.ts';
+
+/** Returns the first scheduled time after `time`, or Infinity if there is none. */
+export type BackupTimes = (time: number) => number;
+
+/**
+ * Intervals count from 1970, so they do not drift, and all members compute the same times. Throws for an invalid cron
+ * expression.
+ */
+export function backupTimes(schedule: BackupSchedule): BackupTimes {
+  if (schedule.kind === 'off') return () => Number.POSITIVE_INFINITY;
+  if (schedule.kind === 'interval')
+    return time => (Math.floor(time / schedule.ms) + 1) * schedule.ms;
+  const calendar = systemCalendar(schedule.expression, schedule.timeZone);
+  return time => calendar.next(time) ?? Number.POSITIVE_INFINITY;
+}

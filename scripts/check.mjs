@@ -28,6 +28,7 @@ const STEPS = [
   ['seeds with the store', ...seeds('1-60', '--stack', 'kv')],
   ['seeds with embedded nodes', ...seeds('1-20', '--stack', 'node')],
   ['seeds with old disks', ...seeds('1-40', '--plan', 'yesterday')],
+  ['seeds with automatic repair', ...seeds('1-10', '--plan', 'repair', '--stack', 'kv')],
   ['seeds with instances', ...seeds('1-10', '--plan', 'instances')],
   ['the oldest supported release of Node', ...script('proof/node-versions.mjs', '20.19.0')],
 ];

@@ -32,6 +32,11 @@ const PARTS = {
   ],
   seeds: ['core', 'kv', 'node'].map(seeds),
   yesterday: [node('sim.mjs', '--plan', 'yesterday', '--seeds', '1-5000', '--workers', '2')],
+  repair: [
+    node('sim.mjs', '--plan', 'repair', '--stack', 'kv', '--seeds', '1-1000', '--workers', '2'),
+    node('sim.mjs', '--plan', 'repair', '--stack', 'node', '--seeds', '1-1000', '--workers', '2'),
+    vitest('test/chaos/auto-repair.proof.test.ts'),
+  ],
   instances: [
     node('sim.mjs', '--plan', 'instances', '--seeds', '1-2000', '--workers', '2'),
     tsx('proof/instances.ts', 'deployment', 'cluster', 'pm2'),

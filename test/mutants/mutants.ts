@@ -587,6 +587,32 @@ export const MUTANTS: readonly Mutant[] = [
   }),
   ...LOSS_MUTANTS,
   ...HISTORY_MUTANTS,
+  {
+    name: 'repair-without-confirmation',
+    trap: 'a damaged member discards its data although the others may not have all of it',
+    edits: [
+      {
+        file: 'src/replica/repair.ts',
+        find: '#isConfirmed = false;',
+        replace: '#isConfirmed = true;',
+      },
+    ],
+    stack: 'kv',
+    plan: 'repair',
+  },
+  {
+    name: 'repair-trusts-old-listing',
+    trap: "a damaged member takes its old replica's entry in the membership for its replacement",
+    edits: [
+      {
+        file: 'src/replica/repair.ts',
+        find: 'member.id === nodeId && member.birth === birth',
+        replace: 'member.id === nodeId && birth > 0',
+      },
+    ],
+    stack: 'kv',
+    plan: 'repair',
+  },
   ...NODE_MUTANTS,
   ...STORE_MUTANTS,
   ...WATCH_MUTANTS,

@@ -15,6 +15,7 @@ import type { CheckCommand } from '../../src/etcd/corruption/store-check.ts';
 import { encodeMember } from '../../src/etcd/member/members.ts';
 import { MemoryBackend } from '../../src/kv/backend/memory.ts';
 import { encodeAddressBook, type MembershipVersion } from '../../src/members/address-book.ts';
+import { encodeEmptyNodeStatus } from '../../src/members/empty-node-status.ts';
 import type { InstanceStatus } from '../../src/members/instances/status.ts';
 import { encodeChecksumFile } from '../../src/node/consistency/result-checksums.ts';
 import type { GuestMessage } from '../../src/node/instances/guests/messages.ts';
@@ -189,6 +190,7 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
   'configuration entry': [encodeAddressBook(MEMBERSHIP)],
   'guest message': GUEST_MESSAGES.map(message => jsonCodec.encode(message)),
   'instance status': [JSON.stringify(INSTANCE_STATUS)],
+  'status of an empty node': [encodeEmptyNodeStatus({ repair: true })],
   'server member': [
     encodeMember({
       id: 1,

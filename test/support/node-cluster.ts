@@ -60,7 +60,7 @@ export class NodeCluster {
       { ...settings, ...SETTINGS, machine: new Counter(), ...options.options },
       { clock: this.clock, random: this.#random, createCalendar: systemCalendar },
     );
-    const node = await this.run(opening);
+    const node = await this.run(opening, 40_000);
     this.nodes.set(id, node);
     return node;
   }
@@ -111,6 +111,10 @@ export class NodeCluster {
       await this.run(file.close());
       disk.poke(path, size - 6, new Uint8Array([0xa5]));
     }
+  }
+
+  disk(id: NodeId): MemoryDisk {
+    return this.#disks.get(id)!;
   }
 
   /** A copy of the disk of a node that does not run. */

@@ -21,7 +21,11 @@ export const simCommand = buildCommand<SimFlags, [], CliContext>({
     flags: {
       seed: option(parseCount, 'N', 'Run this seed; the last line is the hash of the run'),
       seeds: option(parseSeeds, 'A-B', 'Run these seeds'),
-      minutes: option(text => parseTime(text, MINUTES_MAX), 'M', 'Run seeds for this long [1]'),
+      minutes: option(
+        text => parseTime(text, MINUTES_MAX),
+        'M',
+        'Run seeds for this many minutes [1]',
+      ),
       hours: option(
         text => parseTime(text, MINUTES_MAX / 60),
         'H',
@@ -40,7 +44,11 @@ export const simCommand = buildCommand<SimFlags, [], CliContext>({
         default: 'core',
         brief: 'The system under test: small registers, the key-value store, or the embedded node',
       },
-      plan: option(parsePlan, 'JSON', "Settings instead of the seed's own, or `usual`"),
+      plan: option(
+        parsePlan,
+        'JSON',
+        "Settings instead of the seed's own, or a name: usual, yesterday, instances, repair",
+      ),
       faults: option(parseNumbers, 'N,N', 'With --seed: only these of its faults, or none'),
       operations: option(parseNumbers, 'N,N', 'With --seed: only these of its operations'),
       shrink: flag('With --seed: look for the smallest run that fails the same way'),

@@ -14,7 +14,8 @@ export async function openObservedDamagedStore(
   { shadow, founding }: { readonly shadow: Shadow; readonly founding: Configuration },
 ): Promise<DamagedStore> {
   const store = await openDamagedStore(member.disk);
-  // The repair waits on timers and probes, so any event may settle one of its promises.
+  // While it repairs, the node's start waits on timers and probes like a user's call, and is not running code.
+  process.calls -= 1;
   process.requests += 1;
   return {
     identity: store.identity,
@@ -31,6 +32,7 @@ export async function openObservedDamagedStore(
     },
     close() {
       process.requests -= 1;
+      process.calls += 1;
       return store.close();
     },
   };

@@ -1,4 +1,4 @@
-# The image `orders` runs `node server.mjs`.
+# The image `orders:1` runs `node server.mjs`.
 # kubectl create secret generic orders --from-literal=secret=$(openssl rand -hex 32)
 apiVersion: v1
 kind: Service
@@ -31,14 +31,14 @@ spec:
             matchLabels: { app: orders }
       containers:
         - name: orders
-          image: orders
+          image: orders:1
           env:
             - { name: PEERS, value: orders-peers }
             - { name: HOST, value: 0.0.0.0 }
             - name: SECRET
               valueFrom:
                 secretKeyRef: { name: orders, key: secret }
-            # Votes are spread over the machines.
+            # Spreads the voters over machines. To spread them over availability zones, pass the pod's zone instead.
             - name: ZONE
               valueFrom:
                 fieldRef: { fieldPath: spec.nodeName }

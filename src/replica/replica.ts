@@ -80,7 +80,7 @@ export interface NodeMembership {
 export interface GuestAccess {
   /** Makes the instance replicate the state from now on. Returns whether it has none yet, or is replaying history. */
   fetchState(): boolean;
-  /** Entries up to this index are history: they precede the instance's joining, or it saw their effect as a guest. */
+  /** The last index that was committed before this instance began to replicate. Earlier entries are only replayed. */
   pastIndex(): LogIndex;
   /** Like the driver's read(), but waits only for the tables of locks and schedules. */
   readonly read: Driver['read'];

@@ -34,7 +34,7 @@ const OPERATIONS_SMALL = 20;
 /** Durations, in virtual time, that are short enough to try many seeds. */
 const BRIEF_MS = [2000, 4000, 8000] as const;
 const SEEDS_ELSEWHERE = 150;
-/** A run whose end is this near to its violation is short enough. */
+/** A run needs no more shortening once its violation comes after this share of its duration. */
 const SHORT_ENOUGH = 0.9;
 
 /** The run must fail; throws a RangeError when it does not. */

@@ -7,7 +7,7 @@ import type { Model } from '../models.ts';
 
 /**
  * Whether the operations, taken in this order, are what the model allows and respect real time.
- * `order` holds indexes into the history: every operation that succeeded once, none that failed,
+ * `order` holds indexes into the history: each successful operation exactly once, none that failed,
  * and those of unknown outcome that took effect.
  */
 export function isExplainedBy<S, In, Out>(

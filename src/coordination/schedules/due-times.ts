@@ -131,7 +131,7 @@ export class DueTimeAnnouncer {
     } catch (error) {
       this.#parts.log(
         'error',
-        `this node can't parse a schedule, which is never due while this node is the leader: ${messageOf(error)}`,
+        `this node can't parse a schedule, so the schedule will not run while this node is the leader: ${messageOf(error)}`,
       );
       this.#unreadable.add(key);
       return null;

@@ -13,7 +13,7 @@ import { physicalKey, physicalValue } from './keys.ts';
 
 const HEAD_BYTES = 9;
 const REMOVED = 0xffff_ffff;
-/** A blob ends with the change that reaches this. */
+/** Changes are added to a blob until it has at least this size. */
 const BLOB_BYTES = 64 * 1024;
 
 export interface PhysicalChange {

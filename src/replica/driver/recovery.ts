@@ -47,7 +47,7 @@ export async function recover(
   return recovered;
 }
 
-/** Only warns: a crash during the installation of a leader's snapshot leaves the same files. */
+/** Warns of a snapshot file that is newer than the log. It is no error: a crash while installing one causes it too. */
 function warnOfLaterSnapshot(store: LogStore, state: PersistentState, { log }: DriverEvents): void {
   const inFile = store.newestSnapshot?.last.index ?? 0;
   const inLog = lastIndexOf(state);

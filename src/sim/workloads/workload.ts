@@ -89,7 +89,7 @@ export interface Workload {
   begin?(surroundings: Surroundings): void;
   /** Whether these nodes, the only ones that count from now on, have delivered everything they owe to clients. */
   caughtUp?(nodes: ReadonlySet<NodeId>): boolean;
-  /** Extra time to allow for that, because the run has slowed the nodes down. */
+  /** Extra time to wait for caughtUp(), because the run has slowed the nodes down. */
   catchUpUs?(): number;
   /** Judges the history, at the end of a run. */
   finish(): void;

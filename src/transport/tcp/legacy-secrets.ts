@@ -7,7 +7,7 @@
 import type { Socket } from 'node:net';
 import type { Secrets, SharedKey } from '../../tls/secrets.ts';
 
-/** The PSK identity hint by which a listener says that it skips comments. Older releases send no hint. */
+/** The PSK identity hint by which a listener says that it ignores `#` lines in its secret file (0.4 and later). */
 export const SKIPS_COMMENTS = 'kontiki-2';
 
 /** A peer still needs the legacy keys for this long after its last connection. Then its need is tested again. */

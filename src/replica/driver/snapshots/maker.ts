@@ -136,7 +136,7 @@ export class SnapshotMaker {
 
   /** Writes a snapshot for a follower that no existing file can serve; null if none can be made now. */
   async makeForFollower(): Promise<SnapshotMeta | null> {
-    // A node that has lost its state can make no snapshot, and keeps the remains of its last one.
+    // A node that has lost its state can make no snapshot, and must not delete its damaged one yet.
     if (this.#applier.lacksState) return null;
     // Useless files go first, to make room for the new one.
     await this.#removeOld();

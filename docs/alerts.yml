@@ -127,3 +127,17 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: Lines do not reach the audit log of {{ $labels.instance }}.
+      - alert: kontikiBackupOverdue
+        expr: >-
+          time() - max without (instance) (kontiki_backup_due_timestamp_seconds{job=~".*etcd.*"}) > 25 * 60
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: A scheduled backup is more than 30 minutes late. The members' logs say why.
+      - alert: kontikiBackupFails
+        expr: >-
+          increase(kontiki_backup_failures_total{job=~".*etcd.*"}[15m]) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: Backups or their command fail at {{ $labels.instance }}.

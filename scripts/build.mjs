@@ -59,6 +59,7 @@ const { metafile } = await build({
     ...[...libraries, 'cli/main'].map(out => ({ in: join(root, 'src', `${out}.ts`), out })),
     // Beside the module that starts it.
     { in: join(root, 'src/cli/sim/sim-worker.ts'), out: 'shared/sim-worker' },
+    { in: join(root, 'src/etcd/backup/scheduled/verify-worker.ts'), out: 'shared/verify-worker' },
   ],
   chunkNames: 'shared/[name]-[hash]',
   outdir: dist,

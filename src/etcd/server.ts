@@ -8,6 +8,7 @@ import { systemClock } from '../base/system-clock.ts';
 import { FlushQueue } from '../grpc/http2/flush-queue.ts';
 import { createGrpcServer, type GrpcServer } from '../grpc/server/server.ts';
 import { handOver } from '../replica/hand-over.ts';
+import { BackupScheduler } from './backup/scheduled/scheduler.ts';
 import { checkConfig, GRPC_OVERHEAD_BYTES, isSecure, type ServerConfig } from './config/config.ts';
 import type { Logger } from './config/logger.ts';
 import { ConnectionLimiter, clientSocketsMax } from './descriptors.ts';
@@ -40,6 +41,7 @@ export class EtcdServer {
   readonly #secure: SecureSockets | null;
   readonly #listeners: readonly Listener[];
   readonly #publisher: Publisher;
+  readonly #backups: BackupScheduler | null;
   readonly #abandon: () => Promise<void>;
   #stopping: Promise<void> | null = null;
 
@@ -52,6 +54,7 @@ export class EtcdServer {
     this.#secure = parts.secure;
     this.#listeners = parts.listeners;
     this.#publisher = parts.publisher;
+    this.#backups = parts.backups;
     this.ready = parts.publisher.done;
     this.closed = this.#ending();
     this.clientUrls = parts.listeners
@@ -106,6 +109,7 @@ export class EtcdServer {
     member.sweeper.stop();
     this.#publisher.stop();
     const closing = this.#listeners.map(listener => listener.close());
+    await this.#backups?.stop();
     await handOverLeadership(member);
     this.#services.endStreams();
     await this.#grpc.drain(DRAIN_MS);
@@ -126,6 +130,7 @@ export class EtcdServer {
   }
 
   #release(): void {
+    void this.#backups?.stop();
     this.#services.close();
     this.#grpc.close();
     for (const sockets of this.#http) sockets.close();
@@ -141,6 +146,7 @@ interface ServerParts {
   readonly secure: SecureSockets | null;
   readonly listeners: readonly Listener[];
   readonly publisher: Publisher;
+  readonly backups: BackupScheduler | null;
 }
 
 /** Returns a clock that flushes the responses produced in a replica's turn at the end of that same turn. */
@@ -157,7 +163,9 @@ async function serve(
   const services = createServices(member);
   member.gate.accounts.onChange = () => queueMicrotask(() => services.watch.checkRights());
   const limiter = new ConnectionLimiter(clientSocketsMax());
+  let backups: BackupScheduler | null = null;
   const clientMetrics = () =>
+    (backups?.metricsText() ?? '') +
     grpcMetricsText(grpc.stats()) +
     socketMetricsText(limiter) +
     watchMetricsText(member.watches, services.watch.streams);
@@ -204,8 +212,9 @@ async function serve(
     throw error;
   }
   startAutoCompaction(member);
+  backups = BackupScheduler.start(member);
   const publisher = new Publisher(member);
-  return { member, grpc, services, http: [clients, probes], secure, listeners, publisher };
+  return { member, grpc, services, http: [clients, probes], secure, listeners, publisher, backups };
 }
 
 type SocketHandler = (socket: Socket) => void;

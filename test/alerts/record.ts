@@ -3,7 +3,7 @@
 // An hour is sixty scrapes, and with --minute-ms 60000 it takes an hour.
 
 import { spawn } from 'node:child_process';
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import { methods } from '../../src/api/methods.ts';
@@ -88,7 +88,18 @@ const HOURS: Readonly<Record<string, (scene: Scene) => Promise<unknown>>> = {
     await end;
     rmSync(`${member.dataDir}.audit`, { recursive: true });
   },
+  async 'broken-backup-dir'({ cluster, end }) {
+    // The directory is a symbolic link, which can be replaced atomically while members write to it.
+    linkBackups(cluster, cluster.member(0).logFile);
+    await end;
+    linkBackups(cluster, cluster.directory);
+  },
 };
+
+function linkBackups({ directory }: ProcessCluster, target: string): void {
+  symlinkSync(target, `${directory}/backups.new`);
+  renameSync(`${directory}/backups.new`, `${directory}/backups`);
+}
 
 /** Makes system calls of one of our members slow, or fail. */
 async function tamper(
@@ -107,8 +118,14 @@ async function tamper(
 async function record(hour: string): Promise<Map<string, string>[]> {
   const flags = hour === 'full-database' ? ['--quota-backend-bytes=6000000'] : [];
   await using cluster = await ProcessCluster.create({ flags });
-  for (const one of cluster.members) one.spawn([`--audit-log=${one.dataDir}.audit`]);
+  linkBackups(cluster, cluster.directory);
+  const backups = [
+    `--backup-dir=${cluster.directory}/backups`,
+    `--backup-schedule=${Math.ceil((2 * minuteMs) / 1000)}s`,
+  ];
+  for (const one of cluster.members) one.spawn([`--audit-log=${one.dataDir}.audit`, ...backups]);
   await cluster.ready();
+  const startedAt = Date.now();
   const member = cluster.member(await cluster.follower());
   const scene = {
     cluster,
@@ -124,7 +141,7 @@ async function record(hour: string): Promise<Map<string, string>[]> {
   }, minuteMs / BURSTS_A_MINUTE);
   const scrapes = Array.from({ length: MINUTES + 1 }, async (_, minute) => {
     await pause(minute * minuteMs);
-    return new Map((await Promise.all(cluster.members.map(scrape))).flat());
+    return new Map((await Promise.all(cluster.members.map(one => scrape(one, startedAt)))).flat());
   });
   await Promise.all([...scrapes, pause(BEGINS * minuteMs).then(() => HOURS[hour]!(scene))]);
   clearInterval(load);
@@ -133,7 +150,10 @@ async function record(hour: string): Promise<Map<string, string>[]> {
 }
 
 /** The series that a rule reads, with the labels that Prometheus adds. */
-async function scrape({ clientUrl, name }: MemberProcess): Promise<[string, string][]> {
+async function scrape(
+  { clientUrl, name }: MemberProcess,
+  startedAt: number,
+): Promise<[string, string][]> {
   const text = await fetch(`${clientUrl}/metrics`)
     .then(answer => answer.text())
     .catch(() => '');
@@ -144,8 +164,13 @@ async function scrape({ clientUrl, name }: MemberProcess): Promise<[string, stri
     .filter(([, metric]) => RULES.includes(`${metric}{`))
     .map(([, metric, labels = '', value]) => [
       `${metric}{job="etcd",instance="${name}",${labels}}`,
-      value!,
+      metric!.endsWith('_timestamp_seconds') ? scaled(Number(value), startedAt) : value!,
     ]);
+}
+
+/** Converts a timestamp to promtool's clock, which starts at 0 and counts a minute for each scrape. */
+function scaled(seconds: number, startedAt: number): string {
+  return String(Math.round((60 * (1000 * seconds - startedAt)) / minuteMs));
 }
 
 /** One line a series, its values as promtool reads them. Codes that no call ended with are left out. */

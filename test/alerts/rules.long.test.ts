@@ -47,6 +47,7 @@ const HOURS: [hour: string, fired: string[], lasting: string[]][] = [
   ['stalling-member', ['etcdMemberCommunicationSlow', 'etcdGRPCRequestsSlow'], []],
   ['restless-leader', ['etcdHighNumberOfLeaderChanges'], []],
   ['broken-audit-log', ['kontikiAuditLogFails'], []],
+  ['broken-backup-dir', ['kontikiBackupFails', 'kontikiBackupOverdue'], []],
 ];
 
 function seriesOf(hour: string): object[] {
@@ -90,7 +91,8 @@ test.runIf(hasPromtool).each(HOURS)(
 
 test("today's server has every metric that a rule reads, and fills its histograms", async () => {
   await using cluster = await ProcessCluster.create({ size: 2 });
-  for (const member of cluster.members) member.spawn([`--audit-log=${member.dataDir}.audit`]);
+  for (const member of cluster.members)
+    member.spawn([`--audit-log=${member.dataDir}.audit`, `--backup-dir=${member.dataDir}.backups`]);
   await cluster.ready();
   const { endpoint, clientUrl } = cluster.member(0);
   await must({ way: 'gRPC', endpoint }, 'kv/put', { key: b64('k') });

@@ -11,6 +11,7 @@ import { ScheduleTable } from '../../src/coordination/schedules/schedule-table.t
 import { Accounts } from '../../src/etcd/access/accounts.ts';
 import { AlarmTable } from '../../src/etcd/access/alarm-table.ts';
 import { readRecord } from '../../src/etcd/access/records.ts';
+import { encodeBackupRecord } from '../../src/etcd/backup/scheduled/record.ts';
 import type { CheckCommand } from '../../src/etcd/corruption/store-check.ts';
 import { encodeMember } from '../../src/etcd/member/members.ts';
 import { MemoryBackend } from '../../src/kv/backend/memory.ts';
@@ -201,6 +202,9 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
       key: 'k',
       wideIds: true,
     }),
+  ],
+  'backup record': [
+    encodeBackupRecord({ sequence: 1, claimedBy: 2, last: { member: 3, time: 4, revision: 5 } }),
   ],
   'store check': STORE_CHECKS.map(command => JSON.stringify(command)),
   'access record': accessRecords(),

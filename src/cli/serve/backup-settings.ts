@@ -1,7 +1,7 @@
 // The flags for scheduled backups.
 
 import { isAbsolute, relative, resolve, sep } from 'node:path';
-import { backupTimes } from '../../etcd/backup/backup-times.ts';
+import { backupTimes } from '../../etcd/backup/scheduled/times.ts';
 import type { BackupConfig, BackupSchedule } from '../../etcd/config/config.ts';
 import { memberDir } from '../../etcd/startup/data-dir.ts';
 import { usageError } from '../terminal/report.ts';

@@ -1,5 +1,5 @@
-// The server's state machine: the key-value store plus the members' names and URLs. Store commands are passed on to the
-// store through the Gate.
+// The server's state machine: the key-value store, the members' names and URLs, and the record of scheduled backups.
+// Store commands are passed on to the store through the Gate.
 
 import type { Stopwatch } from '../../base/stopwatch.ts';
 import type { KvMachine } from '../../kv/kv-machine.ts';
@@ -8,6 +8,13 @@ import type { AwaitedResults, BookkeepingChanges, Machine } from '../../replica/
 
 import { Gate } from '../access/gate.ts';
 import type { AuditLog } from '../audit/audit-log.ts';
+import {
+  BACKUP_RECORD,
+  type BackupRecord,
+  decodeBackupRecord,
+  encodeBackupRecord,
+  NO_BACKUP,
+} from '../backup/scheduled/record.ts';
 
 import {
   decodeMember,
@@ -28,6 +35,7 @@ export class ServerMachine implements Machine {
   readonly gate: Gate;
   /** Times each batch. */
   stopwatch: Stopwatch | null = null;
+  backupRecord: BackupRecord = NO_BACKUP;
   readonly #memberChanged: (member: MemberInfo) => void;
   /** The member records of the batch being applied, by position. Null if the batch has no member command. */
   #batchMembers: readonly DecodedMember[] | null = null;
@@ -40,7 +48,7 @@ export class ServerMachine implements Machine {
     this.kv = kv;
     this.gate = new Gate(kv, audit);
     this.#memberChanged = memberChanged;
-    this.#announceMembers();
+    this.#loadRecords();
   }
 
   get applied() {
@@ -71,10 +79,12 @@ export class ServerMachine implements Machine {
   commit(last: LogId, names: BookkeepingChanges): void {
     this.stopwatch?.stop();
     if (this.#batchMembers === null) return this.kv.commit(last, names);
-    const members = this.#withIdFormat(this.#batchMembers.filter(member => member != null));
+    const decoded = this.#batchMembers.filter(record => record != null);
     this.#batchMembers = null;
+    const members = this.#withIdFormat(decoded.filter(record => 'id' in record));
+    const backups = this.#applyBackups(decoded.filter(record => 'sequence' in record));
     const records = members.map(member => [memberName(member.id), encodeMember(member)] as const);
-    this.kv.commit(last, new Map([...names, ...records]));
+    this.kv.commit(last, new Map([...names, ...records, ...backups]));
     for (const member of members) this.#memberChanged(member);
   }
 
@@ -92,7 +102,7 @@ export class ServerMachine implements Machine {
 
   async restore(...image: Parameters<Machine['restore']>): Promise<void> {
     await this.kv.restore(...image);
-    this.#announceMembers();
+    this.#loadRecords();
   }
 
   async close(): Promise<void> {
@@ -108,6 +118,13 @@ export class ServerMachine implements Machine {
     );
   }
 
+  /** Returns the changes of the bookkeeping. */
+  #applyBackups(records: readonly BackupRecord[]): [string, Uint8Array][] {
+    for (const record of records)
+      if (record.sequence > this.backupRecord.sequence) this.backupRecord = record;
+    return records.length === 0 ? [] : [[BACKUP_RECORD, encodeBackupRecord(this.backupRecord)]];
+  }
+
   /** Gives each record the id format of the cluster's first record, so that visible ids never change. */
   #withIdFormat(members: readonly MemberInfo[]): MemberInfo[] {
     if (members.length === 0) return [];
@@ -116,16 +133,18 @@ export class ServerMachine implements Machine {
     return members.map(({ wideIds: _, ...member }) => ({ ...member, ...(wideIds && { wideIds }) }));
   }
 
-  #announceMembers(): void {
+  #loadRecords(): void {
     for (const [, value] of this.kv.bookkeeping(MEMBER_PREFIX)) {
       const member = decodeMember(value);
       if (member !== null) this.#memberChanged(member);
     }
+    const [backup] = this.kv.bookkeeping(BACKUP_RECORD);
+    this.backupRecord = (backup && decodeBackupRecord(backup[1])) ?? NO_BACKUP;
   }
 }
 
-/** A decoded member record, null for a malformed one, or undefined for a store command. */
-type DecodedMember = MemberInfo | null | undefined;
+/** A decoded member or backup record, null for a malformed one, or undefined for a store command. */
+type DecodedMember = MemberInfo | BackupRecord | null | undefined;
 
 /** Decodes the member commands of a batch. Usually returns null: members publish their URLs only at startup. */
 function membersIn(commands: readonly Entry[]): DecodedMember[] | null {
@@ -136,9 +155,10 @@ function membersIn(commands: readonly Entry[]): DecodedMember[] | null {
 }
 
 function decodeMemberEntry({ data }: Entry): DecodedMember {
-  return data[0] === MEMBER_TAG ? decodeMember(data.subarray(1)) : undefined;
+  if (data[0] !== MEMBER_TAG) return undefined;
+  return decodeMember(data.subarray(1)) ?? decodeBackupRecord(data.subarray(1));
 }
 
-function isKnown(member: MemberInfo | null): MemberResult {
+function isKnown(member: MemberInfo | BackupRecord | null): MemberResult {
   return { known: member !== null };
 }

@@ -10,6 +10,7 @@ import type { Membership } from '../../replica/members/membership.ts';
 import type { ReadBarrier } from '../../replica/read-barrier.ts';
 import { Callers } from '../access/callers.ts';
 import type { Gate } from '../access/gate.ts';
+import type { BackupRecord } from '../backup/scheduled/record.ts';
 import type { ServerConfig } from '../config/config.ts';
 import type { Logger } from '../config/logger.ts';
 import type { StoreCheck } from '../corruption/store-check.ts';
@@ -60,6 +61,7 @@ export interface MemberParts {
   readonly logger: Logger;
   readonly storeCheck: StoreCheck;
   readonly gate: Gate;
+  readonly backupRecord: () => BackupRecord;
   /** Kept up to date by the node's events. */
   readonly measures: Measures;
 }
@@ -80,6 +82,7 @@ export class Member {
   readonly sweeper: Sweeper;
   readonly callers: Callers;
   readonly gate: Gate;
+  readonly backupRecord: () => BackupRecord;
   readonly alarms: Alarms = new Alarms(this);
   /** The bytes held for all callers together. */
   readonly held = new HeldBytes(HELD_BYTES_MAX);
@@ -107,6 +110,7 @@ export class Member {
     this.logger = parts.logger;
     this.measures = parts.measures;
     this.storeCheck = parts.storeCheck;
+    this.backupRecord = parts.backupRecord;
     this.gate = parts.gate;
     this.gate.onCheck = command => this.storeCheck.reached(command);
     this.callers = new Callers({

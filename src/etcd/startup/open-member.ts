@@ -124,7 +124,13 @@ export async function openMember(
   };
   const parts = { id, config, kv, driver, barrier, membership, members, replies, logger, measures };
   return {
-    member: new Member({ ...parts, key: keys?.fingerprint, storeCheck, gate: machine.gate }),
+    member: new Member({
+      ...parts,
+      key: keys?.fingerprint,
+      storeCheck,
+      gate: machine.gate,
+      backupRecord: () => machine.backupRecord,
+    }),
     abandon,
   };
 }

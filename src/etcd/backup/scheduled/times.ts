@@ -1,7 +1,7 @@
 // The times of --backup-schedule.
 
-import { systemCalendar } from '../../coordination/system-calendar.ts';
-import type { BackupSchedule } from '../config/config.ts';
+import { systemCalendar } from '../../../coordination/system-calendar.ts';
+import type { BackupSchedule } from '../../config/config.ts';
 
 /** Returns the first scheduled time after `time`, or Infinity if there is none. */
 export type BackupTimes = (time: number) => number;

@@ -1,33 +1,21 @@
-// Types that declarations name, and that no program makes or looks into. Of these the surface has the names alone, or
-// every change within the package would be one of its surface.
+// Internal types that public declarations mention, but that no entry point exports and no user implements. The surface
+// records only their names, so that their members can change. Former names stay here for the files of the releases.
+
+const names = (list: string): string[] => list.trim().split(/\s+/);
 
 export const PASSED_OVER: ReadonlySet<string> = new Set([
-  // Of constructors that createNode(), devCluster() and EtcdClient call.
-  ...[
-    'NodeParts',
-    'DriverOptions',
-    'ClusterProcess',
-    'DevChecksParts',
-    'TypedDriver',
-    'MembersHost',
-  ],
-  ...['Caller', 'LeasesParts', 'LeaseHost', 'MapHost', 'Renewals', 'Sessions', 'StreamConnector'],
-  'WatchHost',
-  // What replicas say of themselves to others: a transport passes it on.
+  // Arguments of constructors that only createNode(), devCluster() and EtcdClient call.
+  ...names(`NodeParts DriverOptions ClusterProcess DevChecksParts TypedDriver MembersHost Self MembersChange
+    SessionTarget PendingBytes Caller LeasesParts LeaseHost MapHost MapStore Renewals Sessions StreamConnector WatchHost`),
+  // Arguments and results of methods marked @internal.
+  ...names('HeldLease RenewedGrant Claim Wait'),
+  // The handshake data, which a transport only passes on.
   'Introduction',
-  // The state machine of bytes below the one that programs have.
-  ...['Machine', 'MachineCell'],
-  // What a run of the simulator gives to its workload.
-  ...[
-    'AppliedTable',
-    'ClientParts',
-    'ClientPool',
-    'Judge',
-    'Launch',
-    'NodeShadow',
-    'OperatorAccess',
-  ],
-  ...['Process', 'Shadow', 'SimDisk', 'SpecChecker', 'Surroundings'],
-  // The core within `Raft`.
+  // The byte-level state machine below the user's.
+  ...names('Machine MachineCell'),
+  // The parts of the simulator that a run passes to its workload.
+  ...names(`AppliedTable ClientParts ClientPool Crowd Judge Launch NodeShadow OperatorAccess OperatorHands Process Shadow
+    SimDisk SpecChecker SpecWatch Surroundings`),
+  // The core inside `Raft`.
   'Core',
 ]);

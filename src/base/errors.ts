@@ -8,7 +8,7 @@
 export type Outcome = 'not-applied' | 'unknown';
 
 export type ErrorCode =
-  /** The call needs the leader, and this node does not lead. Try again, or ask the leader. */
+  /** The call needs the leader, and this node is not the leader. Try again, or ask the leader. */
   | 'NOT_LEADER'
   /**
    * No leader is known or reachable, or this node has not joined a cluster or has no state yet. The text names the
@@ -99,7 +99,7 @@ export type ErrorCode =
   | 'INVALID_COMMAND'
   /** The command was applied, but its result can't be encoded. Do not repeat it; correct `apply()`. */
   | 'INVALID_RESULT'
-  /** The snapshot can't be encoded. The node goes on, and its log grows until `snapshot()` is corrected. */
+  /** The snapshot can't be encoded. The node keeps running, and its log grows until `snapshot()` is corrected. */
   | 'INVALID_STATE'
   /** `apply()` threw. The error is a `RefusedError` with the message that was thrown. */
   | 'REFUSED'

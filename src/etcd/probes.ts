@@ -20,7 +20,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
   // Check for a vote: a member that returns with an empty disk is not even a learner at first.
   non_learner: async member => {
     const votes = member.driver.report().raft.config.voters.includes(member.id);
-    return votes ? null : 'does not vote. Leave this out for a learner: ?exclude=non_learner';
+    return votes ? null : 'does not vote. To probe a learner, add ?exclude=non_learner';
   },
   stopping: async member => (member.stopping ? 'the server is stopping' : null),
 };

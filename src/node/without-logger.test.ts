@@ -49,7 +49,7 @@ test.each([
       return kinds().transport.create(request);
     },
   };
-  const warning = expect.stringContaining('whoever reaches 0.0.0.0:1 can read');
+  const warning = expect.stringContaining('anyone who can reach 0.0.0.0:1 can read');
   const warn = vi.fn();
   await (await createNode({ ...place, transport, logger: { warn } } as never)).close();
   expect(warn).toHaveBeenCalledWith(warning);

@@ -2,7 +2,7 @@
 
 export class AssertionError extends Error {
   constructor(fact: string) {
-    super(`raft: this must hold and does not: ${fact}`);
+    super(`raft: assertion failed: ${fact}`);
     this.name = 'AssertionError';
   }
 }

@@ -389,6 +389,6 @@ function checkConfig(config: RaftConfig): void {
   assert(config.heartbeatTicks >= 1, 'a heartbeat takes at least one tick');
   assert(config.electionTicks > config.heartbeatTicks, 'elections take longer than heartbeats');
   assert(!config.leaseReads || config.checkQuorum, 'lease reads need checkQuorum');
-  assert(config.inflightMessagesMax >= 1, 'at least one append may be under way');
+  assert(config.inflightMessagesMax >= 1, 'at least one append may be in flight');
   assert(config.appendEntriesMax >= 1, 'an append may carry at least one entry');
 }

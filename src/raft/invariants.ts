@@ -60,7 +60,7 @@ function progressFacts({ progress, last, config }: Report): Fact[] {
     [progress.every(p => p.matchIndex < p.nextIndex), 'nextIndex is above matchIndex'],
     [
       progress.every(p => p.matchIndex <= last.index),
-      'nobody has matched more than the leader has',
+      'no matchIndex exceeds the last index of the leader',
     ],
     [progress.every(p => isMember(config, p.id)), 'a node that is sent the log is a member'],
     [progress.every(p => p.inflightBytes >= 0), 'inflight bytes are counted once'],

@@ -161,7 +161,7 @@ export class Log {
 
   /** Entries from `from` on, at least one if there is one, within the bounds. */
   slice(from: LogIndex, entriesMax: number, bytesMax: number): Entry[] {
-    assert(from > this.#base.index, 'only entries that are held are read');
+    assert(from > this.#base.index, 'only entries in memory are read');
     const begin = from - this.#base.index - 1;
     let end = begin;
     let bytes = 0;
@@ -196,7 +196,7 @@ export class Log {
   /** Removes the entry at `index` and all after it. */
   truncate(index: LogIndex): void {
     assert(index > this.#commitIndex, 'committed entries are never truncated');
-    assert(index > this.#base.index, 'only entries that are held are truncated');
+    assert(index > this.#base.index, 'only entries in memory are truncated');
     this.#entries.length = index - this.#base.index - 1;
     this.#marks.truncate(index);
     this.#stableIndex = Math.min(this.#stableIndex, index - 1);
@@ -223,7 +223,7 @@ export class Log {
    */
   stableTo(id: LogId): void {
     if (id.index <= this.#stableIndex || !this.matches(id)) return;
-    assert(id.index <= this.#handedIndex, 'only what was handed out becomes durable');
+    assert(id.index <= this.#handedIndex, 'only entries returned in a Ready become durable');
     this.#stableIndex = id.index;
   }
 
@@ -250,7 +250,7 @@ export class Log {
 
   appliedTo(index: LogIndex): void {
     assert(index >= this.#appliedIndex, 'appliedIndex never decreases');
-    assert(index <= this.#applyingIndex, 'only what was handed out is applied');
+    assert(index <= this.#applyingIndex, 'only entries returned in a Ready are applied');
     this.#appliedIndex = index;
   }
 
@@ -258,7 +258,7 @@ export class Log {
   compact(meta: SnapshotMeta, base: LogIndex): void {
     if (meta.last.index <= this.#snapshot.last.index) return;
     assert(meta.last.index <= this.#appliedIndex, 'only applied entries are compacted');
-    assert(this.matches(meta.last), 'the snapshot stands on an entry of this log');
+    assert(this.matches(meta.last), 'the snapshot ends at an entry of this log');
     this.#snapshot = meta;
     if (base > this.#base.index) this.#dropUpTo({ index: base, term: this.term(base)! });
   }

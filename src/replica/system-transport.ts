@@ -109,7 +109,7 @@ function isUnprotected({ tls, secret, allowInsecurePeers = false }: TcpTransport
 }
 
 function unprotectedWarning(address: string): string {
-  return `whoever reaches ${address} can read and change all state of the cluster. Give all nodes the same secret or certificates, or set allowInsecurePeers if only they can reach that port.`;
+  return `anyone who can reach ${address} can read and change all state of the cluster. Give all nodes the same secret or certificates, or set allowInsecurePeers if only they can reach that port.`;
 }
 
 function socketsFor({ tls, secret }: MemberProof, warnOf: (problem: string) => void): SocketLayer {

@@ -110,7 +110,7 @@ describe('a log whose last batch was acknowledged', () => {
     const used = Math.ceil(usedBytes(copy, path) / 512) * 512;
     const last = copy.peek(path)!.slice(used - 512, used);
     copy.poke(path, used, last);
-    expect((await problem(copy))?.message).toContain('another batch is in the place');
+    expect((await problem(copy))?.message).toContain('a different batch was found');
   });
 
   test('a missing segment is damage', async () => {

@@ -8,8 +8,7 @@ import { StorageError } from './log-store.ts';
 export const MARKER_FILE = 'condemned';
 const REASON_BYTES_MAX = 4096;
 /** A crash may come between creating the file and writing the reason. */
-const NO_REASON =
-  'this node was removed, or its data is unfit; the log of its last run says which.';
+const NO_REASON = 'this node was removed, or has lost data; the log of its last run says which.';
 
 /** Writes the marker file durably. */
 export async function writeDataLossMarker(disk: Disk, reason: string): Promise<void> {

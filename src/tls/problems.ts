@@ -1,9 +1,9 @@
 // Translates TLS handshake errors into messages that tell the operator what to check. OpenSSL's own messages name its
 // internal functions.
 
-const OTHER_AUTHORITY = 'its certificate is not of the authority that this side trusts';
+const OTHER_AUTHORITY = 'its certificate is not signed by a CA that this side trusts';
 const UNKNOWN_ISSUER =
-  'its certificate is not of the authority that this side trusts, or it did not send an intermediate CA of its chain';
+  'its certificate is not signed by a CA that this side trusts, or it did not send an intermediate CA of its chain';
 const OTHER_VERSION = 'the two sides have no TLS version in common';
 const NO_CIPHER =
   'the two sides have no common cipher. Does one use a secret, and the other a certificate?';
@@ -19,7 +19,7 @@ const CODES: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED: 'its certificate has expired, or that of one of its CAs',
   CERT_NOT_YET_VALID: 'its certificate is not valid yet. Is a clock wrong?',
   INVALID_PURPOSE:
-    'its certificate is made for another purpose: servers need the usage serverAuth, clients clientAuth, and members both',
+    'its certificate has the wrong key usage: servers need the usage serverAuth, clients clientAuth, and members both',
   CERT_SIGNATURE_FAILURE:
     'its certificate is signed by another CA that has the same name as the trusted one',
   CERT_REJECTED: 'the certificate of its CA does not allow this use: see its extended key usages',
@@ -35,15 +35,12 @@ const CODES: Readonly<Record<string, string>> = {
 const MESSAGES: readonly (readonly [said: string, meant: string])[] = [
   ['psk identity not found', 'it has another secret'],
   ['alert unknown psk identity', 'it has another secret'],
-  [
-    'bad record mac',
-    'bytes were changed on their way, by a broken network or by somebody in between',
-  ],
+  ['bad record mac', 'data was corrupted in transit, by a network fault or an attacker'],
   ['wrong version number', 'it does not speak TLS'],
   ['http request', 'it does not speak TLS'],
   [
     'before secure TLS connection',
-    'it hung up before both had agreed on TLS. Is it running without a secret or certificates? Its log says why',
+    'it closed the connection during the TLS handshake. Is it running without a secret or certificates? Its log says why',
   ],
   ['packet length too long', 'it does not speak TLS'],
   ['peer did not return a certificate', 'it shows no certificate'],
@@ -51,7 +48,7 @@ const MESSAGES: readonly (readonly [said: string, meant: string])[] = [
   ['alert protocol version', OTHER_VERSION],
   ['no shared cipher', NO_CIPHER],
   ['alert handshake failure', NO_CIPHER],
-  ['alert unknown ca', 'it does not trust the authority of the certificate of this side'],
+  ['alert unknown ca', 'it does not trust the CA of the certificate of this side'],
   ['alert bad certificate', 'it does not accept the certificate of this side'],
   ['alert certificate expired', 'the certificate of this side has expired'],
   ['alert certificate revoked', 'the certificate of this side is revoked'],

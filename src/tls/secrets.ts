@@ -39,7 +39,9 @@ export function parseSecrets(content: Buffer, where: string, warn: Warn): Secret
   const secrets = plain.length > 0 ? plain : lines;
   const keys = secrets.map(secret => keyOf(secret, where));
   if (new Set(keys.map(({ identity }) => identity)).size < keys.length) {
-    throw new TlsFileError(`${where} has two secrets that members can't tell apart: make another`);
+    throw new TlsFileError(
+      `${where} has two secrets that members can't distinguish: generate a new one`,
+    );
   }
   if (plain.length === 0) {
     warn(

@@ -110,11 +110,11 @@ describe('Notices', () => {
 });
 
 describe('socketProblem', () => {
-  test('says in words that bytes were changed on their way', () => {
+  test('says in words that data was corrupted in transit', () => {
     const message =
       '80BC306BF77F0000:error:0A0003FC:SSL routines:ssl3_read_bytes:sslv3 alert bad record mac:../deps/rec.c:1601:\n';
     const error = Object.assign(new Error(message), { code: 'ERR_SSL_SSLV3_ALERT_BAD_RECORD_MAC' });
-    assert.match(formatProblem(socketProblem(error)), /^bytes were changed on their way/);
+    assert.match(formatProblem(socketProblem(error)), /^data was corrupted in transit/);
   });
 });
 

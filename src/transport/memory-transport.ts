@@ -264,7 +264,7 @@ export class MemoryTransport implements GuardedTransport {
       if (this.#mayExchangeHandshakes(other)) this.#reportOtherCluster(other);
       return { problem: foreign, isThere: true, isOtherCluster: true };
     }
-    if (other.doorkeeper === null) return { problem: 'it does not say who it is', isThere: true };
+    if (other.doorkeeper === null) return { problem: 'it does not identify itself', isThere: true };
     const { introduction } = other.doorkeeper;
     return { node: other.nodeId, clusterId: other.clusterId, introduction, problem: null };
   }

@@ -116,9 +116,9 @@ describe.skipIf(!hasOpenssl())('certificates', () => {
     test('gives no trust to a sibling CA, even if the root is presented', async () => {
       const whole = { ...stranger, certFile: joined(stranger.certFile, root.certFile) };
       for (const other of [stranger, whole]) {
-        expect(await outcome({}, peer(other))).toMatch('not of the authority');
+        expect(await outcome({}, peer(other))).toMatch('not signed by a CA');
         const server = { ...other, caFile: root.certFile };
-        const refused = /^dialer: .*not of the authority/;
+        const refused = /^dialer: .*not signed by a CA/;
         expect(await outcome(server, peer({ caFile: middle.certFile }))).toMatch(refused);
         const ca = readFileSync(middle.certFile);
         expect(await outcome(server, client({ ...pemOf(member), ca }))).toMatch(refused);

@@ -121,7 +121,9 @@ describe('a secret', () => {
       expect(await stranger.ask(member.address)).not.toBe('answers');
       expect(await member.ask(stranger.address)).not.toBe('answers');
       stranger.link(1, member.address);
-      await vi.waitFor(() => expect(stranger.log.join()).toMatch(/closed|hung up|another secret/));
+      await vi.waitFor(() =>
+        expect(stranger.log.join()).toMatch(/closed|closed the connection|another secret/),
+      );
       expect(stranger.state(1)).toBe('connecting');
     }
     expect(member.met).toEqual([]);
@@ -146,7 +148,7 @@ describe('a secret', () => {
 
   test('that has the short name of another one in the same file is refused, for members would mix them up', () => {
     const [old, next] = ['a secret of members 4', 'a secret of members 234'];
-    expect(() => tcpTransport({ secret: `${old}\n${next}` })).toThrow(/can't tell apart/);
+    expect(() => tcpTransport({ secret: `${old}\n${next}` })).toThrow(/can't distinguish/);
     expect(() => tcpTransport({ secret: `${old}\n${old}` })).not.toThrow();
   });
 
@@ -178,7 +180,7 @@ describe('a secret', () => {
       tcpTransport(proof).create(request);
       return log.join();
     };
-    expect(said({}, '10.0.0.1:7001')).toContain('whoever reaches 10.0.0.1:7001 can');
+    expect(said({}, '10.0.0.1:7001')).toContain('anyone who can reach 10.0.0.1:7001 can');
     expect(said({ allowInsecurePeers: true }, '10.0.0.1:7001')).toBe('');
     expect(said({}, '127.0.0.1:7001') + said({ secret: SECRET }, '10.0.0.1:7001')).toBe('');
   });
@@ -229,9 +231,9 @@ describe.skipIf(!hasOpenssl())('certificates', () => {
     const member = await end(1, proofOf('member', ['127.0.0.1']), {});
     vi.stubEnv('NODE_TLS_REJECT_UNAUTHORIZED', '0');
     closing.push(() => vi.unstubAllEnvs());
-    expect(await member.ask(impostor.address)).toMatch('not of the authority');
+    expect(await member.ask(impostor.address)).toMatch('not signed by a CA');
     member.link(2, impostor.address);
-    await vi.waitFor(() => expect(member.log.join()).toMatch('not of the authority'));
+    await vi.waitFor(() => expect(member.log.join()).toMatch('not signed by a CA'));
     expect(impostor.met).toEqual([]);
   });
 
@@ -242,10 +244,10 @@ describe.skipIf(!hasOpenssl())('certificates', () => {
     const guest = await end(3, { tls: trusting }, {});
     const member = await end(1, proofOf('member', ['127.0.0.1']), {});
     const plain = await end(4, {}, {});
-    expect(await member.ask(foreign.address)).toMatch('not of the authority that this side trusts');
+    expect(await member.ask(foreign.address)).toMatch('not signed by a CA that this side trusts');
     expect(await guest.ask(member.address)).toMatch('Its log says why');
-    expect(member.log.join()).toMatch('not of the authority that this side trusts');
-    expect(await member.ask(plain.address)).toMatch('before both had agreed on TLS');
+    expect(member.log.join()).toMatch('not signed by a CA that this side trusts');
+    expect(await member.ask(plain.address)).toMatch('during the TLS handshake');
     expect(plain.log.join()).toMatch('it speaks TLS, and this node does not');
   });
 

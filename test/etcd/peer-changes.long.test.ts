@@ -50,7 +50,7 @@ test('with --peer-auto-tls a member keeps its key, and a new key gets in only by
     await lost.kill();
     rmSync(lost.dataDir, { recursive: true });
     lost.spawn(['--initial-cluster-token', 'another']);
-    await first.waitForOutput('is no member and was not added');
+    await first.waitForOutput('is not a member and has not been added');
     await lost.kill();
 
     await client.members.remove(memberId);

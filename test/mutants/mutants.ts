@@ -491,9 +491,9 @@ export const MUTANTS: readonly Mutant[] = [
     'trap 33: an error is taken for "not committed" (RedisRaft 23)',
     {
       file: 'src/replica/driver/proposals.ts',
-      find: "const text = 'the command was not committed in time; it may still be.';\n  return new KontikiError('TIMEOUT', 'unknown',",
+      find: "const text = 'the command was not committed in time, but may still be committed later.';\n  return new KontikiError('TIMEOUT', 'unknown',",
       replace:
-        "const text = 'the command was not committed in time; it may still be.';\n  return new KontikiError('TIMEOUT', 'not-applied',",
+        "const text = 'the command was not committed in time, but may still be committed later.';\n  return new KontikiError('TIMEOUT', 'not-applied',",
     },
   ),
   mutant('leader-change-says-not-applied', 'trap 33: an error is taken for "not committed"', {

@@ -15,14 +15,6 @@ export const DECIDED: Readonly<Record<string, string>> = {
   'Driver.start is gone': 'createNode() has started it, and a second start was an error',
   "new Watch(ended) can't be (watch: Watch) => void":
     'Watch is exported as a type only: client.watch() makes it',
-  'HeldLease.begin is gone':
-    'only the internal hold() gave one, begun already; programs get a Lease',
-  ...Object.fromEntries(
-    ['clock', 'encode', 'entries', 'get', 'invalid', 'watch', 'write', 'writeIf'].map(name => [
-      `MapHost.${name} is required`,
-      'the argument of new SharedMap(), which is exported as a type only: map() makes it',
-    ]),
-  ),
   'Plan.bytesPerMs is required': FROM_THE_SIMULATOR,
   'Plan.commitsTravelAlong is required': FROM_THE_SIMULATOR,
   'SimulateOptions.onTrace() needs sentMs': 'only the simulator calls it',

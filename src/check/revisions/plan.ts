@@ -250,7 +250,7 @@ function tooManyHoles(plan: Plan, item: number, expected: number): RevisionViola
   const operations = [plan.itemOps[item]!];
   if (item > 0) operations.unshift(plan.itemOps[item - 1]!);
   const message =
-    `revision ${revision} was seen, but up to there more revisions have no recorded write than ` +
+    `revision ${revision} was seen, but more revisions up to it lack a recorded write than ` +
     `there are writes of unknown outcome (${plan.unknown.length}); one is missing at ${expected}`;
   return { kind: 'revisionFromNowhere', revision, message, operations };
 }

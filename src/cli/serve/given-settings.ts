@@ -66,7 +66,7 @@ function withOldDirectory(given: Given, raw: Given): GivenSettings {
   return {
     given: new Map(given).set('data-dir', { text: literal, source: '--data-dir' }),
     warnings: [
-      `the data is in ${JSON.stringify(literal)}, and is used there: stop the server and move it to ${meant}`,
+      `using the data found in ${JSON.stringify(literal)}: stop the server and move it to ${meant}`,
     ],
   };
 }
@@ -86,7 +86,7 @@ function withFormerDirectory(settings: GivenSettings, former: string | null): Gi
   const [unused, used] = hasMember(current) ? [former, current] : [null, former];
   const warning =
     unused === null
-      ? `the data is in ${resolve(used)}, not in ${current}, and is used there: name it with --data-dir`
+      ? `using the data in ${resolve(used)}, not ${current}: pass that directory as --data-dir`
       : `both ${resolve(unused)} and ${resolve(used)} hold a member, and the second is used: name one with --data-dir`;
   return {
     given: new Map(settings.given).set('data-dir', { text: used, source: '--data-dir' }),

@@ -92,7 +92,7 @@ export const USED_FLAGS: readonly UsedFlag[] = [
   {
     name: 'metrics',
     placeholder: 'KIND',
-    brief: 'basic times a sample of calls, extensive all [basic]',
+    brief: 'basic measures the latency of a sample of calls, extensive of all [basic]',
   },
   {
     name: 'cert-file',

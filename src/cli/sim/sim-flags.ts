@@ -41,7 +41,7 @@ export function parseSeeds(text: string): SeedRange {
   const [first = '', last = first, ...more] = text.split('-');
   const range = { first: parseCount(first), last: parseCount(last) };
   if (more.length > 0 || range.last < range.first) {
-    throw new Error('seeds are a range like 1-500, the smaller number first');
+    throw new Error('expected a range like 1-500, with the smaller number first');
   }
   return range;
 }

@@ -37,7 +37,8 @@ function checkFlags(flags: SimFlags): void {
   const given = (name: keyof SimFlags) => flags[name] !== undefined && flags[name] !== false;
   if (flags.seed === undefined) {
     const alone = NEEDS_SEED.find(given);
-    if (alone !== undefined) throw usageError(`--${alone} needs --seed N: it is about one run.`);
+    if (alone !== undefined)
+      throw usageError(`--${alone} needs --seed N, because it applies to one run.`);
     return;
   }
   const other = CONTRADICTS_SEED.find(given);

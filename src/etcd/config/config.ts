@@ -293,7 +293,9 @@ const HOST_BYTES_MAX = 255;
 export function parseUrl(flag: string, text: string): { host: string; port: number } {
   const match = /^(\w+):\/\/(\[[0-9a-fA-F:]+\]|[^/:\s]+):(\d{1,5})\/?$/.exec(text);
   if (match === null) {
-    throw new ConfigError(`--${flag}: ${JSON.stringify(text)} is not of the form http://host:port`);
+    throw new ConfigError(
+      `--${flag}: ${JSON.stringify(text)} does not have the form http://host:port`,
+    );
   }
   const [, scheme, host, port] = match;
   if (scheme !== 'http' && scheme !== 'https') {

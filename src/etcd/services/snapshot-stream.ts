@@ -52,7 +52,7 @@ class SnapshotStream {
     this.#store = store;
     this.#parts = writeSnapshot(store, member.kv.isSwept);
     const stalled = (): null =>
-      this.#end(Status.DEADLINE_EXCEEDED, 'the client does not read the snapshot');
+      this.#end(Status.DEADLINE_EXCEEDED, 'the client stopped reading the snapshot');
     this.#stall = setTimeout(stalled, STALL_MS_MAX).unref();
     call.onCancel = () => this.#end(Status.CANCELLED, 'the call was cancelled');
     call.sendHeaders();

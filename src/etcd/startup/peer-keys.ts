@@ -57,10 +57,10 @@ export class PeerKeys {
     if (known === claim.key) return null;
     const name = cluster.nameOf(claim.nodeId);
     if (known !== undefined) {
-      return `claims to be ${name}, but has another key than ${name} is known by. If that member has lost its disk: member remove, then member add`;
+      return `claims to be ${name}, but its key differs from the recorded key of ${name}. If that member has lost its disk: member remove, then member add`;
     }
     if (!cluster.isExpected(claim))
-      return `claims to be ${name}, which is no member and was not added`;
+      return `claims to be ${name}, which is not a member and has not been added`;
     return this.#remember(claim);
   }
 

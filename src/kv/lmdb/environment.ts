@@ -75,7 +75,7 @@ export class OlderFormat extends BackendError {
   readonly path: string;
 
   constructor(path: string) {
-    super(`the database in ${path} is of an older format`);
+    super(`the database in ${path} has an older format`);
     this.path = path;
   }
 }

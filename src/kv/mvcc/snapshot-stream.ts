@@ -199,7 +199,8 @@ class ImageParser {
 
   finish(): void {
     if (!this.#isEnded) throw new ImageError('the image is cut short');
-    if (this.#at !== this.#bytes.length) throw new ImageError('bytes follow the end of the image');
+    if (this.#at !== this.#bytes.length)
+      throw new ImageError('unexpected bytes after the end of the snapshot image');
   }
 
   /** Reads the header. Like the two methods below, returns false and consumes nothing if more bytes are needed. */
@@ -215,7 +216,7 @@ class ImageParser {
     const index = scan.varint();
     if (scan.isShort) return false;
     if (term !== this.#expected.term || index !== this.#expected.index) {
-      throw new ImageError('the image is of another position in the log');
+      throw new ImageError('the snapshot image has a different log index than expected');
     }
     this.#at = scan.at;
     return true;

@@ -98,7 +98,7 @@ export class DivergedPeers {
     if (this.#alarms.has(peer)) return;
     const { words = LIBRARY_WORDING, events } = this.#options;
     const text =
-      `${words.nameOf(peer)} has stopped: from entry ${index} on it has another history than the leader, and ` +
+      `${words.nameOf(peer)} has stopped: from entry ${index} on its history differs from the leader's, and ` +
       'writes that were acknowledged there are missing in the cluster. Keep its data; its log describes the two ways to recover';
     this.#alarms.set(peer, text);
     events?.log?.('error', `HISTORY_DIVERGED: ${text}.`);

@@ -21,11 +21,17 @@ export function isRemoval(error: unknown): boolean {
 }
 
 const REFUSALS: Record<RefusalReason, readonly [ErrorCode, string]> = {
-  noLeader: ['NO_LEADER', 'no leader is known. Try again; if it lasts, check that a quorum runs'],
-  notLeader: ['NOT_LEADER', 'this node does not lead. Try again, or ask the leader'],
-  overloaded: ['OVERLOADED', 'too much is waiting to be committed. Try again after a short pause'],
+  noLeader: [
+    'NO_LEADER',
+    'no leader is known. Try again; if this persists, check that a majority is running',
+  ],
+  notLeader: ['NOT_LEADER', 'this node is not the leader. Try again, or ask the leader'],
+  overloaded: [
+    'OVERLOADED',
+    'too many commands are waiting to be committed. Try again after a short pause',
+  ],
   transferring: ['TRANSFER_IN_PROGRESS', 'leadership is being handed over. Try again at once'],
-  tooLarge: ['TOO_LARGE', 'the command exceeds the largest entry. Split it'],
+  tooLarge: ['TOO_LARGE', 'the command exceeds the maximum size of a log entry. Split it'],
   changeInProgress: [
     'MEMBERSHIP_IN_PROGRESS',
     'another membership change is in progress. Try again once it is done',
@@ -40,12 +46,12 @@ const REFUSALS: Record<RefusalReason, readonly [ErrorCode, string]> = {
   ],
   invalidChange: [
     'MEMBERSHIP_INVALID',
-    'the change makes no valid configuration: it removes a node that is not a member, leaves no voter, or changes ' +
+    'the change gives an invalid configuration: it removes a node that is not a member, leaves no voter, or changes ' +
       'one node twice. report() lists the members',
   ],
   learnerBehind: [
     'MEMBERSHIP_LEARNER_BEHIND',
-    'the learner lacks too many entries to vote. Try again when it has caught up',
+    'the learner is too far behind to become a voter. Try again when it has caught up',
   ],
   stopped: ['STOPPED', 'the node is stopped'],
 };
@@ -103,7 +109,8 @@ export function internalError(error: unknown): KontikiError {
 
 /** The error for calls on a node that has lost its state and waits for a snapshot (docs/adr/0020). */
 export function lacksStateError(): KontikiError {
-  const text = 'this node has lost its state, and gets it from the leader. Ask another node.';
+  const text =
+    'this node has lost its state, and is fetching it from the leader. Ask another node.';
   return new KontikiError('NO_LEADER', 'not-applied', text);
 }
 

@@ -14,7 +14,7 @@ export function haltError(halt: Halt, words?: DriverWording): KontikiError {
     'Its disk or controller confirms writes that it does not keep, or an old copy of its data ' +
     'directory was put back.';
   const next =
-    'It has stopped permanently, because its vote could undo what is committed. Remove this member ' +
+    'It has stopped permanently, because its vote could overwrite committed entries. Remove this member ' +
     'from the cluster, and add it again with an empty data directory.';
   return new KontikiError('STORAGE_LOST', 'unknown', `${whatIsLost(halt)}. ${cause} ${next}`);
 }
@@ -28,7 +28,7 @@ function whatIsLost(halt: Extract<Halt, { kind: 'lostTerm' | 'lostEntries' }>): 
   const { last } = halt;
   const end = `its log ends at ${last.index} (of term ${last.term})`;
   if (last.index < acknowledged) return `this node has lost data: ${promise}, and ${end}`;
-  return `this node has lost data: ${promise}, and holds other ones in their place; ${end}`;
+  return `this node has lost data: ${promise}, but now has different entries there; ${end}`;
 }
 
 function twoLeaders({ leader, other, term }: Extract<Halt, { kind: 'twoLeaders' }>): string {

@@ -19,7 +19,7 @@ import {
 const BATCH_PROPOSALS_MAX = 4096;
 const BATCH_BYTES_MAX = 4 * 1024 * 1024;
 const TOO_SLOW =
-  'commands come faster than the state machine of this node applies them. Try again after a short pause.';
+  'commands arrive faster than the local state machine applies them. Try again after a short pause.';
 
 export class Intake {
   readonly #core: RaftCore;
@@ -143,7 +143,7 @@ export class Intake {
 
   #admit(bytes: number, sink: ProposalSink): boolean {
     if (bytes > this.#entryBytesMax) {
-      const text = `the command has ${bytes} bytes, the largest may have ${this.#entryBytesMax}.`;
+      const text = `the command has ${bytes} bytes, but the limit is ${this.#entryBytesMax}.`;
       sink.failed(new KontikiError('TOO_LARGE', 'not-applied', `${text} Split it.`));
       return false;
     }
@@ -199,6 +199,6 @@ function inputOf({ number: batch, payload }: ProposalBatch): Input {
 }
 
 export function overloaded(what: string): KontikiError {
-  const text = `too many ${what} wait for an answer on this node. Try again after a short pause.`;
+  const text = `too many ${what} are pending on this node. Try again after a short pause.`;
   return new KontikiError('OVERLOADED', 'not-applied', text);
 }

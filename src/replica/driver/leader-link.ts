@@ -35,7 +35,7 @@ export function leaderUnreachableError(
   if (problem === null) return null;
   const next =
     leader === NO_NODE
-      ? 'Try again; if it lasts, check that a quorum runs, and that its nodes can connect to each other.'
+      ? 'Try again; if this persists, check that a majority is running, and that its nodes can connect to each other.'
       : 'Ask another node, and check that these two can connect to each other.';
   return new KontikiError('NO_LEADER', 'not-applied', `${problem}. ${next}`);
 }

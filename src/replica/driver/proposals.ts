@@ -342,7 +342,7 @@ function isIn(batch: ProposalBatch, index: LogIndex, term: Term): boolean {
 const RETRY_UNKNOWN = 'Read the state before trying again, or use a session, which retries safely.';
 
 function timedOut(): KontikiError {
-  const text = 'the command was not committed in time; it may still be.';
+  const text = 'the command was not committed in time, but may still be committed later.';
   return new KontikiError('TIMEOUT', 'unknown', `${text} ${RETRY_UNKNOWN}`);
 }
 
@@ -352,7 +352,7 @@ function leaderChanged(): KontikiError {
 }
 
 function linkLost(): KontikiError {
-  const text = 'the link to the leader that had the command broke before the answer came.';
+  const text = 'the connection to the leader broke before it answered the command.';
   return new KontikiError('LEADER_CHANGED', 'unknown', `${text} ${RETRY_UNKNOWN}`);
 }
 

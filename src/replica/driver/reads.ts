@@ -166,6 +166,6 @@ function readTimeout(group: Group, leaderError: KontikiError | null): KontikiErr
     const text = `this node has not applied index ${group.index} in time. Ask another node.`;
     return new KontikiError('TIMEOUT', 'not-applied', text);
   }
-  const text = 'the leader did not confirm that it still leads. Try again, or ask another node.';
+  const text = 'the leader could not confirm its leadership. Try again, or ask another node.';
   return leaderError ?? new KontikiError('TIMEOUT', 'not-applied', text);
 }

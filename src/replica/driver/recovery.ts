@@ -24,7 +24,7 @@ const LOST =
   'the cluster, and add it again with an empty data directory.';
 
 const OTHER_HISTORY =
-  'the state and the log in this directory are of different histories: one is an old copy, or is of another cluster. ' +
+  'the state and the log in this directory have different histories: one is an old copy, or comes from another cluster. ' +
   'Restore both from the same copy, or remove the state if other members run: they will send theirs.';
 
 export async function recover(

@@ -19,7 +19,7 @@ export class TermJumpFilter {
   /** Whether the message's term is too far ahead. A new node, at term 0, accepts any term. */
   rejects({ term, from }: Message, currentTerm: Term): boolean {
     if (term <= currentTerm + TERM_JUMP_MAX || currentTerm === 0) return false;
-    const text = `a message in the name of node ${from} has term ${term}, and this node ${currentTerm}`;
+    const text = `a message from node ${from} has term ${term}, while this node is in term ${currentTerm}`;
     if (!this.#hasLogged)
       this.#log(`${text}: the term is implausibly high, so the message is ignored.`);
     this.#hasLogged = true;

@@ -265,7 +265,8 @@ export class Changes implements MembersHost {
     const { clock, requestTimeoutMs } = this.#parts;
     const { done, giveUp } = this.#watch(({ config }) => !isJoint(config));
     const timer = clock.after(requestTimeoutMs, () => {
-      const text = 'the change is committed, but its second half was not in time. It goes on';
+      const text =
+        'the change is committed, but the joint configuration was not left in time. The change continues';
       giveUp(new KontikiError('TIMEOUT', 'unknown', `${text} by itself: see report().`));
     });
     await done.finally(() => timer.cancel());

@@ -36,7 +36,7 @@ export interface MembershipParts extends Omit<MembersSettings, 'confirmsRemoval'
 }
 
 const FOREIGN_STATE =
-  'the state beside this log is of another cluster. Restore the matching state, or remove it if other members run: ' +
+  'the data of the state machine belongs to another cluster than the log. Restore the matching state, or remove it if other members run: ' +
   'they will send theirs.';
 
 export class CoreHost implements Doorkeeper {

@@ -167,7 +167,9 @@ export class Members {
     const { birth } = await this.#host.probe(id, address);
     await this.edit(() => {
       if (this.#host.committedVersion().members.get(id)?.birth !== birth) {
-        throw invalid(`the node at ${address} is not the member ${id}, but a new one of that id.`);
+        throw invalid(
+          `the node at ${address} is not the member ${id}, but a new replica with the same id.`,
+        );
       }
       return { members: new Map([[id, { address, birth }]]) };
     });

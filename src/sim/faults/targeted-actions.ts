@@ -138,7 +138,7 @@ export class TargetedActions {
     const { operator, arm } = this.#parts;
     arm({ number, trigger: 'configured', action: chance.pick(['alone', 'few']), chance, skip: 0 });
     this.#soon(() => operator.changeAt(member, chance));
-    return 'is asked for a change, to be cut off with it';
+    return 'is asked for a membership change, and isolated once it appends it';
   }
 
   #soon(run: () => void): void {

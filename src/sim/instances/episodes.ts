@@ -123,7 +123,7 @@ async function splitList(platform: Platform, chance: Prng): Promise<void> {
     'founding',
     0,
     watch.alarmed.size === 2,
-    () => 'a cluster has not said that it met another one',
+    () => 'a cluster did not report the split brain',
   );
   judge.check(
     'founding',

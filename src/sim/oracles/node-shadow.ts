@@ -428,12 +428,12 @@ export class NodeShadow {
       const { index, term } = entries[i]!;
       judge.count('A-12');
       if (index !== this.nextApplied) {
-        const text = `node ${this.id} is to apply entry ${index} after ${this.nextApplied - 1}`;
+        const text = `node ${this.id} is about to apply entry ${index} after ${this.nextApplied - 1}`;
         judge.fail('A-12', this.id, text);
       }
       this.nextApplied = index + 1;
       if (this.#shadow.committed.termAt(index) !== term) {
-        const text = `node ${this.id} is to apply entry ${index} of term ${term}`;
+        const text = `node ${this.id} is about to apply entry ${index} of term ${term}`;
         judge.fail('A-12', this.id, `${text}, which is not committed`);
       }
     }

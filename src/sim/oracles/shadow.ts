@@ -88,7 +88,7 @@ export class Shadow {
     if (known === undefined) this.#chains.set(key, hash);
     else if (known !== hash) {
       const text = `the logs of node ${node} and of another agree in ${index}/${term}`;
-      this.judge.fail('A-09', node, `${text} (index/term) but not in what comes before or there`);
+      this.judge.fail('A-09', node, `${text} (index/term) but differ at or before that entry`);
     }
     this.#entries += 1;
   }
@@ -108,7 +108,7 @@ export class Shadow {
     const ours = committed.chainAt(known);
     const agrees = theirs === undefined || ours === undefined || theirs === ours;
     this.judge.check('A-11', node.id, agrees, () => {
-      const text = `node ${node.id} takes entry ${known} of term ${log.termAt(known)} for committed`;
+      const text = `node ${node.id} considers entry ${known} of term ${log.termAt(known)} committed`;
       return `${text}, where one of term ${committed.termAt(known)} was committed before`;
     });
     for (let index = committed.lastIndex + 1; index <= to; index++) {
@@ -144,7 +144,11 @@ export class Shadow {
     if (input.kind === 'found') this.#forgetLostFounding();
     if (now.stableIndex >= node.firstInFlight) {
       const text = `node ${id} takes entry ${now.stableIndex} for durable`;
-      judge.fail('A-27', id, `${text}, while ${node.firstInFlight} and on are being written`);
+      judge.fail(
+        'A-27',
+        id,
+        `${text}, while ${node.firstInFlight} and later entries are still being written`,
+      );
     }
     node.term = now.term;
     node.commitIndex = now.commitIndex;
@@ -168,14 +172,14 @@ export class Shadow {
     const told = m !== null && m.term === was.term && m.acknowledged > was.last.index;
     this.judge.check('loss', node.id, !told || halt !== null, () => {
       const text = `node ${node.id} is told by ${m?.from} that it acknowledged entry ${m?.acknowledged}`;
-      return `${text}, has entries up to ${was.last.index}, and goes on`;
+      return `${text}, has entries only up to ${was.last.index}, but does not halt`;
     });
     if (halt === null) return;
     if (!node.halted) this.judge.mark('lossDetected');
     node.halted = true;
     const lost = node.lostUpTo > 0 && halt.kind !== 'twoLeaders';
     this.judge.check('loss', node.id, lost, () => {
-      return `node ${node.id} stops for ${halt.kind}, and has lost nothing`;
+      return `node ${node.id} halts with ${halt.kind}, although it has lost nothing`;
     });
   }
 

@@ -126,7 +126,8 @@ export class WatchedCore implements RaftCore {
   ready(): Ready | null {
     const { hasReady } = this.#raft;
     const ready = this.#raft.ready();
-    if (ready !== null && !hasReady) throw new Error('ready() returned a Ready although hasReady was false');
+    if (ready !== null && !hasReady)
+      throw new Error('ready() returned a Ready although hasReady was false');
     if (ready === null && this.#commitIndex === this.#notedCommit) return null;
     if (ready !== null) {
       const { snapshotReads, snapshotWrites, snapshot } = ready;

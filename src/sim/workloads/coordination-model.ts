@@ -38,7 +38,7 @@ export class CoordinationModel {
   holds(node: NodeId, { name, token }: Fence): void {
     const newest = this.#newest.get(name) ?? 0;
     this.#judge.check('holder', node, token >= newest, () => {
-      return `node ${node} works under token ${token} of ${name}, after another did under ${newest}`;
+      return `node ${node} uses token ${token} of lock ${name}, after another node used the newer token ${newest}`;
     });
     this.#newest.set(name, Math.max(newest, token));
   }
@@ -53,7 +53,7 @@ export class CoordinationModel {
     const odd = entries.find(entry => !isInOrder(entry));
     this.#judge.check('holder', node, odd === undefined, () => {
       const other = `entry ${odd!.index} under token ${odd!.token}`;
-      return `entry ${index} counts under token ${token} of ${name}, and ${other}`;
+      return `entry ${index} was applied under token ${token} of ${name}, and ${other}`;
     });
     entries.push({ index, token });
   }
@@ -70,7 +70,7 @@ export class CoordinationModel {
 
   reads(node: NodeId, number: number, floor: number): void {
     this.#judge.check('map', node, number >= floor, () => {
-      return `node ${node} reads ${number} in a map, after ${floor} was counted`;
+      return `node ${node} reads ${number} from a map, after an increment had returned ${floor}`;
     });
   }
 

@@ -21,7 +21,11 @@ export function judgeLinearizable<S, In, Out>(
   } else if (result.verdict === 'undecided') {
     const keys = result.parts.filter(part => part.verdict === 'undecided').map(part => part.key);
     const which = keys.some(key => key !== '') ? ` of ${keys.join(', ')}` : '';
-    judge.fail(UNDECIDED, 0, `${stepsMax} steps did not decide the history${which}`);
+    judge.fail(
+      UNDECIDED,
+      0,
+      `${stepsMax} search steps did not decide the linearizability of the history${which}`,
+    );
   }
 }
 

@@ -191,7 +191,7 @@ export class KvWorkload implements Workload {
     judge.count('A-24');
     if (result.verdict === 'illegal') failExplained(judge, explainRevisions(history, result)!);
     judge.check(UNDECIDED, 0, result.verdict !== 'undecided', () => {
-      return `${STEPS_MAX} steps did not tell which writes of unknown outcome took effect`;
+      return `${STEPS_MAX} search steps did not determine which writes of unknown outcome took effect`;
     });
     if (this.#model.keysRevoked > 0) judge.mark('leaseWithKeysRevoked');
     if (this.#leases.expired > 0) judge.mark('leaseExpired');

@@ -75,7 +75,7 @@ export class LeaseModel {
     this.#clock = Math.max(this.#clock, clock);
     for (const [lease, { endsAt }] of this.#lives) {
       this.#judge.check('A-45', 0, this.#clock - endsAt <= LATE_MS, () => {
-        return `lease ${lease} was over at ${endsAt} ms of leadership, and is there at ${this.#clock}`;
+        return `lease ${lease} was due to expire at ${endsAt} ms of leadership, but still exists at ${this.#clock}`;
       });
     }
   }

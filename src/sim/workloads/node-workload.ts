@@ -92,7 +92,7 @@ export class NodeWorkload implements Workload {
   }
 
   createMachine(): never {
-    throw new Error('nodes of this stack have a machine of their own');
+    throw new Error('nodes of this stack create their state machine in launch()');
   }
 
   async launch(launch: Launch): Promise<void> {

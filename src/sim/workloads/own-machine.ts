@@ -95,7 +95,7 @@ class Outcomes {
         const [a, b] = [first.result, outcome.result];
         return `${what}: node ${first.node} answers ${a}, node ${outcome.node} answers ${b}`;
       }
-      return `${what}: nodes ${first.node} and ${outcome.node} have different states after it`;
+      return `${what}: nodes ${first.node} and ${outcome.node} have different states after applying it`;
     });
   }
 }

@@ -287,7 +287,7 @@ class Recovery {
     const batch = `batch ${this.#sequence}`;
     const head = readBatchHeader(sector, 0);
     if (head !== null && !this.#continues(head, crc)) {
-      throw damaged(segment.name, `another batch is in the place of ${batch}`, at);
+      throw damaged(segment.name, `a different batch was found where ${batch} was expected`, at);
     }
     if (head !== null) {
       const total = batchBytes(head.payloadBytes, header.alignBytes);

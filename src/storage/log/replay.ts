@@ -82,7 +82,7 @@ export class Replay {
         break;
       case 'compact':
         if (record.meta.last.index > this.#shape.last.index) {
-          throw new WireError('a compaction beyond the end of the log');
+          throw new WireError('a compaction record points beyond the end of the log');
         }
         this.#shape.compact(record.meta);
         this.#dropCompacted();

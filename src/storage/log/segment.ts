@@ -106,6 +106,6 @@ function readFields(reader: ByteReader, name: string): SegmentHeader {
     if (!aligned || alignBytes % SECTOR_BYTES !== 0) throw new WireError('bad alignment');
     return { alignBytes, identity, number, firstSequence, previousCrc };
   } catch (error) {
-    throw new StorageError('CORRUPT', `${name} has a header that makes no sense`, { cause: error });
+    throw new StorageError('CORRUPT', `${name} has an invalid header`, { cause: error });
   }
 }

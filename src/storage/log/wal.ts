@@ -210,7 +210,10 @@ export class Wal {
     if (this.#closing) return closedError();
     if (this.#shape === null) return new StorageError('IO', 'append() before bootstrap()');
     if (this.queuedBytes <= QUEUED_BYTES_MAX) return null;
-    return new StorageError('IO', `${this.queuedBytes} bytes wait to be written; giving up`);
+    return new StorageError(
+      'IO',
+      `${this.queuedBytes} bytes are waiting to be written, which exceeds the limit`,
+    );
   }
 
   /** A rejected append fails the whole log, which would otherwise lack entries that the core believes it has. */

@@ -86,7 +86,8 @@ class Image {
 
   /** Copies the bytes into an unshared array of at least `end` bytes. */
   #reserve(end: number): void {
-    if (end > SIZE_MAX) throw new RangeError('a disk in memory has no room for files this large');
+    if (end > SIZE_MAX)
+      throw new RangeError('the in-memory disk does not support files this large');
     const { length } = this.#bytes;
     const own = new Uint8Array(end <= length ? length : Math.max(end, 2 * length, FIRST_BYTES));
     own.set(this.#bytes);

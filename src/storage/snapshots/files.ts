@@ -181,7 +181,8 @@ export class SnapshotFiles {
       }
       const { meta } = parser;
       if (meta === null || size < END_BYTES) throw new WireError('the file is too short');
-      if (nameOf(meta.last) !== name) throw new WireError('the file has the name of another');
+      if (nameOf(meta.last) !== name)
+        throw new WireError('its file name does not match its content');
       this.#complete.set(name, meta);
     } catch (error) {
       if (error instanceof NewerSnapshot)

@@ -310,7 +310,7 @@ function storageError(name: string, error: unknown): StorageError {
 
 function noProgress(name: string): StorageError {
   const advice = 'free some space on it and start the node again';
-  return new StorageError('FULL', `the disk of ${name} takes no more bytes: ${advice}`);
+  return new StorageError('FULL', `the disk of ${name} is full: ${advice}`);
 }
 
 function codeOf(error: unknown): string | undefined {

@@ -77,7 +77,7 @@ function answerOf(host: LinkHost, socket: Socket, bytes: Uint8Array): Answer {
   if (keyProblem !== null) return { problem: keyProblem };
   if (refusal === 'cluster') host.onHello(theirs);
   if (refusal !== null || introduction === null) {
-    const problem = problemOf(theirs, host.self, node) ?? 'it does not say who it is';
+    const problem = problemOf(theirs, host.self, node) ?? 'it does not identify itself';
     return { problem, ...(isOtherCluster(theirs, host.self) && { isOtherCluster: true }) };
   }
   return {

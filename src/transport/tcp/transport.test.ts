@@ -100,7 +100,7 @@ test('a peer whose first address fails is asked and dialed at its second', async
   const node = await start({ addressesBeside: () => [address, second.address] });
   const answer = new Promise(resolve => (node.transport as TcpTransport).ask(address, resolve));
   (await second.connection(1)).send(helloBytes({}));
-  assert.deepEqual(await answer, { problem: 'it does not say who it is', isThere: true });
+  assert.deepEqual(await answer, { problem: 'it does not identify itself', isThere: true });
   node.transport.setPeers([{ id: 2, address }]);
   await node.until(() => node.transport.links()[0]!.problem !== null);
   node.clock.advance(TCP_LIMITS.backoff.maxMs);

@@ -96,7 +96,7 @@ test('an empty --data-dir finds the member of either release', () => {
   };
   expect(chosen()).toEqual(['default.etcd']);
   addMember('.');
-  expect(chosen()).toEqual(['.', expect.stringContaining('is used there')]);
+  expect(chosen()).toEqual(['.', expect.stringContaining('using the data in')]);
   expect(serveSettings([], {}).config.dataDir).toBe('default.etcd');
   addMember('default.etcd');
   expect(chosen()).toEqual(['default.etcd', expect.stringMatching(/^both /)]);

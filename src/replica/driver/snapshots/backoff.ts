@@ -31,7 +31,7 @@ export class SnapshotBackoff {
 
   /** Starts a pause because the state can't be encoded. `reason` is a full sentence. */
   encodingFailed(reason: string): void {
-    const next = 'The node goes on, and its log grows until it can make a snapshot.';
+    const next = 'The node keeps running, and its log grows until it can make a snapshot.';
     this.#begin('error', `${reason} ${next}`);
   }
 

@@ -41,7 +41,7 @@ test('with --peer-auto-tls a member keeps its key, and a new key gets in only by
     rmSync(lost.dataDir, { recursive: true });
     lost.spawn();
     await cluster.restart(0);
-    await first.waitForOutput('has another key than n3');
+    await first.waitForOutput('differs from the recorded key of n3');
     await lost.waitForOutput('serving clients');
     await lost.waitForOutput('Its key for --peer-auto-tls is gone too: `member remove`', 30_000);
     await lost.waitForOutput('empty its --data-dir');
@@ -92,7 +92,7 @@ test('a first contact is remembered across a restart, and a damaged list stops t
   await cluster.killAll();
   rmSync(second.dataDir, { recursive: true });
   for (const member of [first, second]) member.spawn();
-  await first.waitForOutput('has another key than n2');
+  await first.waitForOutput('differs from the recorded key of n2');
   await cluster.killAll();
   writeFileSync(known, '');
   first.spawn();

@@ -97,6 +97,13 @@ const recoverCommand = buildCommand<RecoverFlags, [], CliContext>({
         placeholder: 'DIR',
         brief: 'Data directory of a stopped member',
       },
+      name: {
+        kind: 'parsed',
+        parse: String,
+        optional: true,
+        placeholder: 'NAME',
+        brief: 'Name of the member; needed only if its identity file and its log are both lost',
+      },
       acceptDataLoss: flag(
         'Perform the recovery. Without this flag, only report what would be lost',
       ),
@@ -111,9 +118,9 @@ const recoverCommand = buildCommand<RecoverFlags, [], CliContext>({
     },
   },
   docs: {
-    brief: "Recover from one member's data after a permanent loss of quorum",
+    brief: "Recover from one member's data after a loss of quorum, or salvage damaged data",
     fullDescription:
-      'Turns the data of one stopped member into a new single-member cluster. First reports what would be lost\nand contacts the other members. Refuses if a majority still has its data, or if one of them is running.',
+      'Turns the data of one stopped member into a new single-member cluster. First reports what would be lost\nand contacts the other members. Refuses if a majority still has its data, or if one of them is running.\nIf files are damaged, continues from the database or a snapshot and the intact part of the log.',
   },
 });
 

@@ -22,6 +22,7 @@ import { SecureSockets } from './secure-sockets.ts';
 import { createServices, type Services } from './services/services.ts';
 import { openOrRepair } from './startup/auto-repair.ts';
 import { Publisher } from './startup/publisher.ts';
+import { recoverAtStart } from './startup/recover-at-start.ts';
 
 /** Calls in progress at shutdown get this long. */
 const DRAIN_MS = 5000;
@@ -71,6 +72,7 @@ export class EtcdServer {
     checkConfig(config);
     const { clientTls } = config;
     const secure = clientTls === null ? null : new SecureSockets(config, clientTls, logger);
+    await recoverAtStart(config, logger);
     const flusher = new FlushQueue();
     const { member, abandon } = await openOrRepair(config, logger, flushingClock(flusher), signal);
     try {

@@ -241,6 +241,16 @@ export function isStateOfOtherCluster(
   return voters.length > 0 && !voters.some(id => book.members.has(id));
 }
 
+/** The ids of the members in an encoded address book. */
+export function memberIdsIn(data: Uint8Array): NodeId[] {
+  return [...(parse(data)?.members ?? parseAddresses(data)).keys()];
+}
+
+/** The cluster's identity in an encoded address book; 0 if it has none. */
+export function clusterIn(data: Uint8Array): number {
+  return parse(data)?.cluster ?? 0;
+}
+
 /** Null for data that is no address book. */
 function parse(data: Uint8Array): StoredBook | null {
   try {

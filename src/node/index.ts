@@ -21,7 +21,7 @@ export type { ScheduleControl, ScheduleInfo } from '../coordination/schedules/lo
 export type { LogIndex, NodeId, Term } from '../raft/types.ts';
 export type { DriverReport } from '../replica/driver/driver-types.ts';
 export type { StorageKind, TransportKind } from '../replica/kinds.ts';
-export type { Loss } from '../replica/lost-quorum.ts';
+export type { Loss, Salvage } from '../replica/lost-quorum.ts';
 export type { MemberChange } from '../replica/members/changes.ts';
 export type { AddOptions, MemberCalls, MemberInfo } from '../replica/members/members.ts';
 export type { InstanceInfo, NodeReport } from '../replica/replica.ts';

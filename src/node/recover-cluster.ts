@@ -2,13 +2,24 @@
 
 import { randomId } from '../base/clock.ts';
 import { logTo } from '../base/log.ts';
-import type { MembershipVersion } from '../members/address-book.ts';
+import { type Entry, NO_DATA, type NodeId, type SnapshotMeta } from '../raft/types.ts';
+import { CONFIG_DATA } from '../replica/driver/apply/apply-batch.ts';
 import { startError } from '../replica/driver/errors.ts';
-import { type AcceptLoss, forceNewCluster, newestVersion } from '../replica/lost-quorum.ts';
+import type { StorageRequest } from '../replica/kinds.ts';
+import {
+  type AcceptLoss,
+  forceNewCluster,
+  newestVersion,
+  type RecoveryParts,
+} from '../replica/lost-quorum.ts';
 import { configsIn } from '../replica/members/stored-configs.ts';
 import { LIBRARY_WORDING } from '../replica/members/texts.ts';
+import { damageOf, mayLoseWrites, planSalvage, salvageStore } from '../replica/salvage.ts';
 import { peerList } from '../replica/settings.ts';
+import { checkIdentity } from '../storage/identity.ts';
 import type { LogStore } from '../storage/log-store.ts';
+import type { Inspection } from '../storage/salvage/inspect.ts';
+import { internalCommandData } from './machine/envelope.ts';
 import { readImage, takeNames } from './machine/machine-image.ts';
 import type { AnyStateMachine } from './machine/state-machine.ts';
 import type { OpenOptions } from './open-node.ts';
@@ -27,43 +38,91 @@ export interface RecoverOptions
  * while a majority answers with data, or while a process that may hold data runs at another member's address.
  * Afterwards, start the node as usual. Former members rejoin when they start with empty directories, and are rejected
  * if they start with their old data.
+ *
+ * If the member's files are damaged, `loss.salvage` says so. The recovery then continues from a snapshot and the intact
+ * part of the log, and keeps the old files.
  */
 export async function recoverCluster(
   options: RecoverOptions,
   accept: AcceptLoss,
 ): Promise<boolean> {
-  const { id, peers, storage, transport, logger, acceptSecondCluster = false } = options;
+  const { id, peers, transport, logger, acceptSecondCluster = false } = options;
   const settings = new Map(peerList(peers, id).map(peer => [peer.id, peer.address]));
   const log = logTo(logger);
   const request = { trailingEntries: Number.MAX_SAFE_INTEGER, log };
-  const store = await storage
-    // An empty directory is refused below, but opening it writes an identity, which needs a replica id (`birth`).
-    .open({ clusterId: 0, nodeId: id, birth: randomId(Math.random) }, request)
-    .catch(error => Promise.reject(startError(error)));
-  const page = await storedPage(store).catch(async error => {
-    await store.close();
-    throw startError(error);
-  });
-  const identity = { ...store.identity, address: settings.get(id)!, log };
-  const links = transport.create(identity);
+  const data = await openData(options, request).catch(error => Promise.reject(startError(error)));
+  const links = transport.create({ ...data.store.identity, address: settings.get(id)!, log });
   const words = { nameOf: LIBRARY_WORDING.nameOf, force: '`acceptSecondCluster: true`' };
   const choices = { acceptSecondCluster, random: Math.random };
-  return forceNewCluster(
-    { store, transport: links, membership: page, settings, ...choices, ...words },
-    accept,
-  );
+  return forceNewCluster({ ...data, transport: links, settings, ...choices, ...words }, accept);
 }
 
+type MemberData = Pick<RecoveryParts, 'store' | 'membership' | 'salvage'>;
+
 /** Reads the membership from the member's data. The `peers` option may be out of date, or list only this node. */
-async function storedPage(store: LogStore): Promise<MembershipVersion> {
-  const { newestSnapshot: meta } = store;
-  const reader = meta === null ? null : await store.openSnapshot(meta);
-  if (reader === null) return newestVersion(store, configsIn(store, { bookkeeping: () => [] }));
+async function openData(
+  { id, storage }: RecoverOptions,
+  request: StorageRequest,
+): Promise<MemberData> {
+  const inspection = await storage.inspect?.(request);
+  if (inspection !== undefined) {
+    const salvaged = await closingOnError(inspection, salvageIfDamaged(inspection, id));
+    if (salvaged !== null) return salvaged;
+    await inspection.close();
+  }
+  // An empty directory is refused later, but opening it writes an identity, which needs a replica id (`birth`).
+  const identity = { clusterId: 0, nodeId: id, birth: randomId(Math.random) };
+  const store = await storage.open(identity, request);
+  const book = await closingOnError(store, bookIn(store, store.newestSnapshot));
+  const configs = configsIn(store, { bookkeeping: name => [[name, book]] });
+  return { store, membership: newestVersion(store, configs) };
+}
+
+/** Null if the data is not damaged. */
+async function salvageIfDamaged(inspection: Inspection, id: NodeId): Promise<MemberData | null> {
+  const bookOf = (meta: SnapshotMeta) => bookIn(inspection, meta);
+  const sources = { inspection, database: null, bookOf, ownId: () => id };
+  if (damageOf(sources).length === 0) return null;
+  const { disk, log } = inspection;
+  if (log.owner !== null) checkIdentity(disk, log.owner, { clusterId: 0, nodeId: id }, 'cluster');
+  const plan = await planSalvage(sources);
+  const { snapshot, entries } = plan.state;
+  const store = salvageStore(sources, plan, async recoveryEntry => {
+    const raise = mayLoseWrites(plan) ? [raiseTokensAfter(recoveryEntry)] : [];
+    return { snapshot, entries: [...entries, recoveryEntry, ...raise] };
+  });
+  return { store, membership: plan.membership, salvage: plan.salvage };
+}
+
+/**
+ * An entry that raises the fencing tokens to the time in microseconds. Tokens grow by less than one per microsecond, so
+ * that is above all tokens of lost entries.
+ */
+function raiseTokensAfter({ term, index }: Entry): Entry {
+  const data = internalCommandData({
+    kind: 'lock',
+    order: { do: 'lift', above: Date.now() * 1000 },
+  });
+  return { term, index: index + 1, kind: 'command', data, session: 0, sequence: 0, config: null };
+}
+
+/** The encoded address book in a snapshot. */
+async function bookIn(
+  files: Pick<LogStore, 'openSnapshot'>,
+  meta: SnapshotMeta | null,
+): Promise<Uint8Array> {
+  const reader = meta === null ? null : await files.openSnapshot(meta);
+  if (reader === null) return NO_DATA;
   try {
-    const { names } = await takeNames(readImage(reader.content()));
-    const bookkeeping = (name: string) => [...names].filter(([known]) => known === name);
-    return newestVersion(store, configsIn(store, { bookkeeping }));
+    return (await takeNames(readImage(reader.content()))).names.get(CONFIG_DATA) ?? NO_DATA;
   } finally {
     await reader.close();
   }
+}
+
+function closingOnError<T>(open: { close(): Promise<void> }, work: Promise<T>): Promise<T> {
+  return work.catch(async error => {
+    await open.close();
+    throw error;
+  });
 }

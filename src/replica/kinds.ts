@@ -4,6 +4,7 @@
 import type { LogLevel } from '../base/log.ts';
 import type { NodeId } from '../raft/types.ts';
 import type { Identity, LogStore } from '../storage/log-store.ts';
+import type { Inspection } from '../storage/salvage/inspect.ts';
 import type { DamagedStore } from '../storage/set-aside.ts';
 import type { GuardedTransport } from '../transport/transport.ts';
 
@@ -22,6 +23,8 @@ export interface StorageKind {
    * thread.
    */
   readonly recipe?: unknown;
+  /** Locks the store and reads whatever is intact. Without this method, damaged data can't be salvaged. */
+  inspect?(request: StorageRequest): Promise<Inspection>;
   /** `identity` is for a new store; a store with data keeps its own cluster id and birth (replica id). */
   open(identity: Identity, request: StorageRequest): Promise<LogStore>;
   /** Locks a store that `open` refused as damaged. Without this method the storage can't be repaired automatically. */

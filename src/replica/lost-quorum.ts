@@ -38,7 +38,31 @@ export interface Loss {
     /** The address of a running process that may hold this voter's data; null if there is none. */
     readonly runsAt: string | null;
   }[];
+  /** Set if the member's own data is damaged. `last` is then the last entry that can be salvaged. */
+  readonly salvage?: Salvage;
 }
+
+/** The damage in a data directory, and the data that is left. */
+export interface Salvage {
+  /** One sentence for each damaged or missing file. */
+  readonly damage: readonly string[];
+  /** The state from which the recovery continues. `log` means that all entries are replayed from the first one. */
+  readonly source: 'database' | 'snapshot' | 'log';
+  /** The last entry that the source includes. Later entries come from the intact part of the log. */
+  readonly sourceIndex: number;
+  /** The highest index that this member is known to have stored. Entries after `last` up to this one are lost. */
+  readonly lastKnownIndex: number;
+  /** Whether every entry that this member has stored is salvaged. If not, the loss may go beyond `lastKnownIndex`. */
+  readonly isComplete: boolean;
+  /** The directory in which the old files are kept. Old log segments are kept under the same name in `log/`. */
+  readonly keptIn: string;
+}
+
+/** The part of a store that a recovery uses. */
+export type RecoveryStore = Pick<
+  LogStore,
+  'identity' | 'recovered' | 'notes' | 'append' | 'flush' | 'keepHeir' | 'keepNote' | 'close'
+>;
 
 /** Called with the possible loss. The recovery proceeds only if it returns true. */
 export type AcceptLoss = (loss: Loss) => boolean | Promise<boolean>;
@@ -54,7 +78,9 @@ export function newestVersion(
 }
 
 export interface RecoveryParts {
-  readonly store: LogStore;
+  readonly store: RecoveryStore;
+  /** Set if the store presents salvaged data. */
+  readonly salvage?: Salvage;
   /** Used to probe the others; it is not started. */
   readonly transport: GuardedTransport;
   /** The newest address book in this member's data. */
@@ -77,11 +103,14 @@ export async function forceNewCluster(parts: RecoveryParts, accept: AcceptLoss):
     const loss = await assessLoss(parts, state);
     // Members that abstain because of a recovered cluster count for no quorum, although they have data.
     const isOver = standsAside(parts);
-    const alive = 1 + loss.others.filter(other => other.hasData && !other.standsAside).length;
+    // Neither does a damaged member, which can't start.
+    const own = parts.salvage === undefined ? 1 : 0;
+    const alive = own + loss.others.filter(other => other.hasData && !other.standsAside).length;
     // A member whose history has diverged counts towards no quorum either.
     const isDiverged = store.notes?.diverged !== undefined;
     const isQuorum = !isOver && !isDiverged && alive >= majority(loss.voters.length);
-    if (isQuorum) throw quorumNotLostError(alive, loss.voters.length);
+    if (isQuorum)
+      throw (own === 1 ? quorumNotLostError : notLastCopyError)(alive, loss.voters.length);
     if (!(await accept(loss))) return false;
     if (!parts.acceptSecondCluster) checkNoOtherMemberRuns(loss, parts);
     await write(parts, state);
@@ -94,7 +123,7 @@ export async function forceNewCluster(parts: RecoveryParts, accept: AcceptLoss):
   }
 }
 
-function memberState({ recovered, identity }: LogStore): PersistentState {
+function memberState({ recovered, identity }: RecoveryStore): PersistentState {
   const { nodeId: id } = identity;
   if (recovered !== null && isVoter(configOf(recovered), id)) return recovered;
   const text = `node ${id} has no data of a cluster in which it votes, so no cluster can be recovered from it.`;
@@ -138,6 +167,7 @@ async function assessLoss(parts: RecoveryParts, state: PersistentState): Promise
     voters: all,
     isFollowed: standsAside(parts) || found.some(other => other.standsAside),
     others: found,
+    ...(parts.salvage && { salvage: parts.salvage }),
   };
 }
 
@@ -264,6 +294,13 @@ function supersededError(address: string): KontikiError {
   const text =
     `the member at ${address} runs in a cluster that goes on without this data. To join that cluster, ` +
     'empty this directory and start the node. To recover from this data instead, stop that member first.';
+  return new KontikiError('MEMBERSHIP_INVALID', 'not-applied', text);
+}
+
+function notLastCopyError(alive: number, voters: number): KontikiError {
+  const text =
+    `this member's data is damaged, but ${alive} of ${voters} voters have theirs: the quorum is not lost. ` +
+    'Move this data directory away, and let the member rejoin with an empty one.';
   return new KontikiError('MEMBERSHIP_INVALID', 'not-applied', text);
 }
 

@@ -6,6 +6,7 @@ import type { Disk } from '../storage/disk.ts';
 import { type Identity, StorageError } from '../storage/log-store.ts';
 import { MemoryDisk } from '../storage/memory/disk.ts';
 import { type FileLogStore, type LogStoreOptions, openLogStore } from '../storage/open.ts';
+import { inspectDirectory } from '../storage/salvage/inspect.ts';
 import { openDamagedStore } from '../storage/set-aside.ts';
 import { NodeDisk } from '../storage/system/disk.ts';
 import type { StorageKind, StorageRequest } from './kinds.ts';
@@ -17,7 +18,9 @@ export function fileStorage(dir: string): StorageKind {
   if (typeof dir !== 'string' || dir === '') throw wrongValue('dir', dir, "a directory's path");
   const open: StorageKind['open'] = (identity, request) =>
     whenUnlocked(() => openOn(new NodeDisk(dir), identity, request), dir, request);
-  return { open, openDamaged: () => openDamagedStore(new NodeDisk(dir)), recipe: dir };
+  const inspect: StorageKind['inspect'] = request =>
+    whenUnlocked(() => inspectDirectory(new NodeDisk(dir)), dir, request);
+  return { open, inspect, openDamaged: () => openDamagedStore(new NodeDisk(dir)), recipe: dir };
 }
 
 /**
@@ -32,6 +35,7 @@ export function memoryStorage(): StorageKind {
 export function storageOn(disk: MemoryDisk): StorageKind {
   const options = { segmentBytes: 1024 * 1024 };
   return {
+    inspect: () => inspectDirectory(disk),
     open: (identity, request) => openOn(disk, identity, request, options),
     openDamaged: () => openDamagedStore(disk),
   };
@@ -39,11 +43,11 @@ export function storageOn(disk: MemoryDisk): StorageKind {
 
 const LOCK_RETRY_MS = 200;
 
-async function whenUnlocked(
-  open: () => Promise<FileLogStore>,
+async function whenUnlocked<T>(
+  open: () => Promise<T>,
   dir: string,
   { lockWaitMs = 0, log }: StorageRequest,
-): Promise<FileLogStore> {
+): Promise<T> {
   const until = performance.now() + lockWaitMs;
   for (let isFirst = true; ; isFirst = false) {
     try {

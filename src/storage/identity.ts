@@ -7,7 +7,7 @@ import { crc32c } from '../wire/crc32c.ts';
 import { derivedBirth } from '../wire/derived-identity.ts';
 import { WIRE_VERSION } from '../wire/message.ts';
 import type { Disk } from './disk.ts';
-import { type Identity, StorageError } from './log-store.ts';
+import { DAMAGE_ADVICE, type Identity, StorageError } from './log-store.ts';
 
 export const IDENTITY_FILE = 'identity';
 const FILE_BYTES_MAX = 4096;
@@ -40,8 +40,7 @@ export async function readIdentity(
   if (match === null || checksum(checked) !== match[6]) {
     throw new StorageError(
       'CORRUPT',
-      `${disk.describe(IDENTITY_FILE)} is damaged, so it is unknown whose data this is. Restore the file, ` +
-        'or remove this node from the cluster, empty its data directory and add it again',
+      `${disk.describe(IDENTITY_FILE)} is damaged, so it is unknown whose data this is. ${DAMAGE_ADVICE}`,
     );
   }
   return {

@@ -137,6 +137,11 @@ export type StorageErrorCode =
   | 'FULL'
   | 'IO';
 
+/** The last sentence of each error about damaged data. */
+export const DAMAGE_ADVICE =
+  'If a majority of the other members is healthy, start this node with automatic repair, or replace it. If not, ' +
+  'run `kontiki recover` or recoverCluster() to see what can be salvaged';
+
 /** A storage failure. Its message names the file and the offset, and tells the operator what to do. */
 export class StorageError extends Error {
   readonly code: StorageErrorCode;

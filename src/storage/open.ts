@@ -6,6 +6,7 @@
 //   diverged       why this node's history conflicts with its cluster's, if so (notes.ts)
 //   answers        checksums of the state machine's recent results (notes.ts)
 //   damaged-N/     the files of a former replica, after an automatic repair (set-aside.ts)
+//   salvaged-N/    the files that a recovery from damage has replaced (salvage/rewrite.ts)
 //   lock           held while the store is open
 //   log/           segments of the write-ahead log (log/segment.ts, log/recovery.ts)
 //   snapshots/     snapshot files (snapshots/files.ts)
@@ -27,6 +28,7 @@ import { type RecoveredLog, recoverLog } from './log/recovery.ts';
 import { ALIGN_BYTES_MAX, LOG_DIR } from './log/segment.ts';
 import { Wal, type WalOptions } from './log/wal.ts';
 import {
+  DAMAGE_ADVICE,
   type Identity,
   isFull,
   type LogBatch,
@@ -69,7 +71,7 @@ export interface OpenLogStore {
 
 export const BATCH_BYTES_TARGET = 4 * 1024 * 1024;
 
-const DEFAULTS = {
+export const LOG_DEFAULTS = {
   segmentBytes: 16 * 1024 * 1024,
   alignBytes: 4096,
   trailingEntries: 5000,
@@ -80,7 +82,7 @@ const LOCK = 'lock';
 
 export async function openLogStore(request: OpenLogStore): Promise<FileLogStore> {
   const { disk } = request;
-  const options = { ...DEFAULTS, ...request.options };
+  const options = { ...LOG_DEFAULTS, ...request.options };
   checkOptions(options);
   const lock = await disk.lock(LOCK);
   try {
@@ -167,8 +169,7 @@ async function claimDirectory({
   if (await hasLog(disk)) {
     throw new StorageError(
       'CORRUPT',
-      `${disk.describe('')} has a log, but its identity file is missing. Restore the file, or ` +
-        'remove this node from the cluster, empty its data directory and add it again',
+      `${disk.describe('')} has a log, but its identity file is missing. ${DAMAGE_ADVICE}`,
     );
   }
   const fresh = { ...identity, begun: false };
@@ -207,8 +208,7 @@ async function checkLogExists(
   throw new StorageError(
     'CORRUPT',
     `${disk.describe(LOG_DIR)} is empty, but node ${stored.nodeId} has run before: its log was ` +
-      'lost, and with it its votes. Remove this node from the cluster, empty its data directory ' +
-      'and add it again as a new member, or restore it from a backup',
+      `lost, and with it its votes. ${DAMAGE_ADVICE}`,
   );
 }
 

@@ -8,6 +8,13 @@ import type { Detail, Report } from '../terminal/report.ts';
 
 const RESTART = 'then start the server again: it catches up from the others';
 
+/** The two ways out of damaged data, as in docs/operate/recovery.md. */
+const REPAIR_OR_SALVAGE = [
+  'if a majority of the other members is healthy: start this server with --auto-repair, and it copies their data',
+  'if not, this may be the last copy: `kontiki recover --data-dir DIR` says what can be salvaged and what is lost',
+  'where no command can be run beside the server, --recover-from NAME logs the same',
+];
+
 const NEXT: Partial<Record<ErrorCode, readonly string[]>> = {
   STORAGE_FULL: ['free space on the disk of --data-dir', RESTART],
   STORAGE_FAILED: [
@@ -16,9 +23,8 @@ const NEXT: Partial<Record<ErrorCode, readonly string[]>> = {
   ],
   STORAGE_CORRUPT: [
     'if it was copied or restored while its server ran: copy it again from a server that is stopped',
-    'if not: keep the data directory for inspection, and check the disk',
-    'with other members: replace this member with one that has an empty directory, and copies their data',
-    'without: nobody else has this data, so restore the newest backup of the whole directory',
+    'otherwise check the disk',
+    ...REPAIR_OR_SALVAGE,
   ],
   STORAGE_DENIED: [
     'make the user that the server runs as the owner of --data-dir and its contents (chown -R)',
@@ -28,11 +34,12 @@ const NEXT: Partial<Record<ErrorCode, readonly string[]>> = {
   STORAGE_MISMATCH: [
     'this --data-dir belongs to another member or cluster: check --data-dir, --name,',
     '--initial-cluster and --initial-cluster-token',
+    'if its log is lost and no other member has the data: `kontiki recover --data-dir DIR` says what can be salvaged',
   ],
   STORAGE_LOST: [
-    'keep the data directory for inspection, and find out whether an old copy of it was put back',
+    'find out whether an old copy of the data directory was put back',
     'if not, replace the disk or its controller: it acknowledges writes and then loses them',
-    'remove this member, and add it again with an empty --data-dir',
+    ...REPAIR_OR_SALVAGE,
   ],
   TWO_LEADERS: [
     'find the member that voted twice: was an old copy of its --data-dir put back, or its disk lost?',
@@ -54,8 +61,7 @@ const NEXT: Partial<Record<ErrorCode, readonly string[]>> = {
 /** Advice for ENOENT. A failing disk reports I/O errors, so a missing file means that something deleted it. */
 const MISSING_FILE_ADVICE = [
   'find out what removes files of --data-dir while the server runs: another start with the same path?',
-  'with other members: start this server again with an empty directory, which copies their data',
-  'without: nobody else has this data, so restore the newest backup of the whole directory',
+  ...REPAIR_OR_SALVAGE,
 ];
 
 export function nodeFailureReport(what: string, error: KontikiError): Report {

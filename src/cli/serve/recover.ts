@@ -1,8 +1,8 @@
 // `kontiki recover`: reports the possible data loss, and recovers only with --accept-data-loss.
 
 import { KontikiError } from '../../base/errors.ts';
-import { escapeControls } from '../../base/escape.ts';
 import { ConfigError } from '../../etcd/config/config.ts';
+import { describeLoss } from '../../etcd/startup/loss-report.ts';
 import { type NamedLoss, recoverData } from '../../etcd/startup/recover.ts';
 import type { MemberProof } from '../../replica/system-transport.ts';
 import type { CliContext } from '../terminal/context.ts';
@@ -13,6 +13,7 @@ import { memberProof } from './serve-tls.ts';
 
 export interface RecoverFlags {
   readonly dataDir: string;
+  readonly name?: string;
   readonly acceptDataLoss: boolean;
   readonly acceptSecondCluster: boolean;
   readonly peerAutoTls: boolean;
@@ -26,16 +27,20 @@ export function recover(this: CliContext, flags: RecoverFlags): Promise<void> {
   const { stdout } = this.process;
   return reporting(this, async () => {
     let undone = NOTHING_CHANGED;
+    let isAlone = false;
     const accept = (loss: NamedLoss) => {
       stdout.write(describeLoss(loss));
+      isAlone = loss.others.length === 0;
       if (loss.isFollowed) undone = ALREADY_RECOVERED;
+      else if (loss.salvage !== undefined) undone = isAlone ? ONLY_COPY : DAMAGED_COPY;
       return flags.acceptDataLoss;
     };
-    const { dataDir, peerAutoTls, acceptSecondCluster } = flags;
-    const settings = { proof: peerCredentialsOf(flags), peerAutoTls, acceptSecondCluster };
+    const { dataDir, name, peerAutoTls, acceptSecondCluster } = flags;
+    const settings = { proof: peerCredentialsOf(flags), name, peerAutoTls, acceptSecondCluster };
     const isDone = await recoverData(dataDir, settings, accept).catch(refused);
     stdout.write(isDone ? DONE : undone);
-    if (isDone && peerAutoTls) stdout.write(NEW_KEYS);
+    if (isDone && !isAlone) stdout.write(EMPTY_THE_OTHERS);
+    if (isDone && !isAlone && peerAutoTls) stdout.write(NEW_KEYS);
     return isDone ? ExitCode.OK : ExitCode.FAILED;
   });
 }
@@ -54,7 +59,9 @@ function peerCredentialsOf(flags: RecoverFlags): MemberProof {
 const DONE = `
 Done: this data directory is now a single-member cluster.
   next   start the server on it as before
-         empty the data directories of the other members, and only then start them: they rejoin
+`;
+
+const EMPTY_THE_OTHERS = `         empty the data directories of the other members, and only then start them: they rejoin
          automatically. With their old data they stop serving once they reach this member; until then, a
          majority of them would continue as the old cluster
 `;
@@ -71,6 +78,20 @@ Nothing was changed.
          run it on the member whose last entry is the newest
 `;
 
+const ONLY_COPY = `
+Nothing was changed.
+  next   to continue with this data, repeat the command with --accept-data-loss
+         if a backup is newer than this data, restore the backup instead
+`;
+
+const DAMAGED_COPY = `
+Nothing was changed.
+  next   if a majority of the others is undamaged, start them, and start this member with --auto-repair: nothing
+         is lost then
+         if not, run this command on each member, and repeat it with --accept-data-loss on the member whose last
+         entry is the newest
+`;
+
 /** Printed if a recovered cluster has replaced this one. Restarted members of the old cluster would wait forever. */
 const ALREADY_RECOVERED = `
 Nothing was changed. Members have learned that a recovered cluster replaced this one: their logs name it.
@@ -79,30 +100,14 @@ Nothing was changed. Members have learned that a recovered cluster replaced this
          the command with --accept-data-loss on the member whose last entry is the newest
 `;
 
-export function describeLoss({ last, commitIndex, others, nameOf }: NamedLoss): string {
-  const lines = others.map(other => escapeControls(`  ${nameOf(other.id)}: ${stateOf(other)}`));
-  return [
-    `The last entry here is ${last.index}, of term ${last.term}.`,
-    `Acknowledged writes after it would be lost. Entries after ${commitIndex} may never have been`,
-    'acknowledged, but would be committed.',
-    'The other voters:',
-    ...lines,
-    '',
-  ].join('\n');
-}
-
-function stateOf({ hasData, standsAside, problem, runsAt }: NamedLoss['others'][number]): string {
-  if (standsAside)
-    return 'answers, has data, and is fenced because of another cluster (its log says why)';
-  if (hasData) return 'answers, and has data that may be newer';
-  if (runsAt === null) return problem ?? 'has no data';
-  return `a process listens at ${runsAt}, and may be this member: ${problem}`;
-}
-
 function refused(error: unknown): never {
   if (error instanceof ConfigError) throw usageError(`--data-dir: ${error.message}.`);
   if (!(error instanceof KontikiError)) throw error;
-  throw new CliError(
-    nodeFailureReport("The data can't be recovered as a single-member cluster.", error),
-  );
+  const headline = "The data can't be recovered as a single-member cluster.";
+  // The server's advice for damaged data is to run this command.
+  const isFinal = error.code === 'STORAGE_CORRUPT';
+  throw new CliError({
+    ...nodeFailureReport(headline, error),
+    ...(isFinal && { details: [['why', [error.message]]] }),
+  });
 }

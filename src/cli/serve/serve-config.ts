@@ -27,6 +27,7 @@ import { dataDirOf, givenSettings } from './given-settings.ts';
 import { booleanOf, durationOf, type GivenValue, integerOf, isOn, listOf } from './go-flags.ts';
 import { type LogSettings, logSettings, logWarnings } from './log-settings.ts';
 import { checkSupported, IGNORED_FLAGS } from './other-flags.ts';
+import { recoverFrom } from './recover-setting.ts';
 import { dropInvalidLegacyValues } from './released-settings.ts';
 import { auditConfig, bcryptCost, httpConfig } from './serve-access.ts';
 import type { Given } from './serve-flags.ts';
@@ -89,6 +90,7 @@ function serverConfig(given: Given): ServerConfig {
     initialCluster: cluster,
     initialClusterState: clusterState(given.get('initial-cluster-state')),
     initialClusterToken: text('initial-cluster-token', defaults.initialClusterToken),
+    recoverFrom: recoverFrom(given.get('recover-from')),
     listenMetricsUrls: ['listen-metrics-urls', 'listen-client-http-urls'].flatMap(flag =>
       urls(given, flag, []),
     ),

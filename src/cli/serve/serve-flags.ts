@@ -69,6 +69,11 @@ export const USED_FLAGS: readonly UsedFlag[] = [
     brief: 'Distinguishes clusters with the same URLs [etcd-cluster]',
   },
   {
+    name: 'recover-from',
+    placeholder: 'NAME:ID',
+    brief: 'Recover cluster ID from the data of member NAME, once; NAME alone logs the loss',
+  },
+  {
     name: 'listen-metrics-urls',
     placeholder: 'URLS',
     brief: 'Extra URLs for /metrics and the health endpoints',

@@ -71,6 +71,13 @@ export interface HttpConfig {
   readonly hosts: readonly string[];
 }
 
+/** The member whose data is recovered at startup. */
+export interface RecoverFrom {
+  readonly member: string;
+  /** The id of the old cluster. If null, the possible loss is only logged. */
+  readonly cluster: bigint | null;
+}
+
 export interface ServerConfig {
   readonly name: string;
   readonly dataDir: string;
@@ -85,6 +92,7 @@ export interface ServerConfig {
   readonly initialCluster: string;
   readonly initialClusterState: 'new' | 'existing';
   readonly initialClusterToken: string;
+  readonly recoverFrom: RecoverFrom | null;
   /** Extra listeners for /metrics and the health endpoints. */
   readonly listenMetricsUrls: readonly string[];
   /** The TLS settings for https client and metrics URLs. */
@@ -142,6 +150,7 @@ export const CONFIG_DEFAULTS: ServerConfig = {
   initialCluster: '',
   initialClusterState: 'new',
   initialClusterToken: 'etcd-cluster',
+  recoverFrom: null,
   listenMetricsUrls: [],
   clientTls: null,
   memberProof: {},

@@ -16,6 +16,11 @@ export function hasMember(dataDir: string): boolean {
   return existsSync(join(memberDir(dataDir), 'identity'));
 }
 
+/** Like hasMember(), but also true for a damaged member that has lost its identity file. */
+export function hasMemberFiles(dataDir: string): boolean {
+  return ['identity', 'log', 'db'].some(name => existsSync(join(memberDir(dataDir), name)));
+}
+
 /**
  * Whether the directory holds etcd's data. etcd uses the same directory names, so a drop-in replacement can meet them.
  */

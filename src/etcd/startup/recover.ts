@@ -1,23 +1,45 @@
-// `kontiki recover`: turns one member's data into a single-member cluster after a permanent loss of quorum.
+// `kontiki recover`: turns one member's data into a single-member cluster after a permanent loss of quorum, or after
+// damage to the last copy.
 
+import { existsSync, lstatSync, unlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { escapeControls } from '../../base/escape.ts';
-import { KvMachine } from '../../kv/kv-machine.ts';
-import { openDatabase } from '../../kv/lmdb/open.ts';
+import { clusterIn, type MembershipVersion } from '../../members/address-book.ts';
 import { startError } from '../../replica/driver/errors.ts';
-import { forceNewCluster, type Loss, newestVersion } from '../../replica/lost-quorum.ts';
+import {
+  forceNewCluster,
+  type Loss,
+  newestVersion,
+  type RecoveryParts,
+} from '../../replica/lost-quorum.ts';
 import { configsIn } from '../../replica/members/stored-configs.ts';
-import { fileStorage } from '../../replica/system-storage.ts';
+import {
+  damageOf,
+  mayLoseWrites,
+  planSalvage,
+  type SalvageSources,
+  salvageStore,
+} from '../../replica/salvage.ts';
+import { fileStorage, givenCluster } from '../../replica/system-storage.ts';
 import { type MemberProof, tcpLinks } from '../../replica/system-transport.ts';
+import type { Inspection } from '../../storage/salvage/inspect.ts';
 import { ConfigError } from '../config/config.ts';
-import { decodeMember, MEMBER_PREFIX } from '../member/members.ts';
-import { hasMember, memberDir } from './data-dir.ts';
+import { hasMemberFiles, memberDir } from './data-dir.ts';
 import { queryOnlyLinks } from './peer-keys.ts';
+import {
+  bookInSnapshot,
+  type ExaminedDatabase,
+  examineDatabase,
+  REVISION_BUMP,
+  salvageDatabase,
+} from './salvage-database.ts';
 import { claimLog } from './wal-dir.ts';
 
 /** The possible data loss, with a lookup for member names. */
 export interface NamedLoss extends Loss {
   nameOf(id: number): string;
+  /** The number of revisions that the recovery skips. */
+  readonly revisionBump?: number;
 }
 
 export interface RecoverySettings {
@@ -25,40 +47,116 @@ export interface RecoverySettings {
   readonly proof: MemberProof;
   readonly peerAutoTls?: boolean;
   readonly acceptSecondCluster: boolean;
+  /** The member's name. Needed only if both its identity file and its log are lost. */
+  readonly name?: string | undefined;
+  readonly lockWaitMs?: number;
+}
+
+type AcceptNamedLoss = (loss: NamedLoss) => boolean | Promise<boolean>;
+
+/** A locked data directory. Call exactly one of its methods. */
+export interface Recovery {
+  /** The id of the data's cluster, as clients see its low 53 bits. */
+  readonly cluster: number;
+  /** An accepted recovery of this directory was interrupted. */
+  readonly isUnfinished: boolean;
+  run(accept: AcceptNamedLoss): Promise<boolean>;
+  close(): Promise<void>;
 }
 
 /** See recoverCluster(). Rejects with a ConfigError or a KontikiError. */
 export async function recoverData(
   dataDir: string,
-  { proof, peerAutoTls, acceptSecondCluster }: RecoverySettings,
-  accept: (loss: NamedLoss) => boolean | Promise<boolean>,
+  settings: RecoverySettings,
+  accept: AcceptNamedLoss,
 ): Promise<boolean> {
-  if (!hasMember(dataDir)) throw new ConfigError(`there is no member's data in ${dataDir}`);
+  return (await openRecovery(dataDir, settings)).run(accept);
+}
+
+/** @param isWanted Saves the verification of a database of another cluster. Such a recovery must not be run. */
+export async function openRecovery(
+  dataDir: string,
+  settings: RecoverySettings,
+  isWanted: (cluster: number) => boolean = () => true,
+): Promise<Recovery> {
+  if (!hasMemberFiles(dataDir)) throw new ConfigError(`there is no member's data in ${dataDir}`);
+  const { proof, peerAutoTls, acceptSecondCluster, lockWaitMs = 0 } = settings;
   const links = tcpLinks(proof, queryOnlyLinks(peerAutoTls ? {} : null));
   const dir = memberDir(dataDir);
   claimLog(dir);
   const log = () => {};
-  const request = { trailingEntries: Number.MAX_SAFE_INTEGER, log, isAnyNode: true };
-  const store = await fileStorage(dir)
-    .open({ clusterId: 0, nodeId: 0 }, request)
-    .catch(error => Promise.reject(startError(error)));
-  const kv = new KvMachine(await openDatabase(join(dir, 'db'), log));
-  const page = newestVersion(store, configsIn(store, kv));
-  const names = new Map<number, string>();
-  for (const [, value] of kv.bookkeeping(MEMBER_PREFIX)) {
-    const member = decodeMember(value);
-    if (member !== null) names.set(member.id, member.name);
-  }
-  await kv.close();
-  if (kv.applied.index < (store.recovered?.snapshot.last.index ?? 0)) {
-    await store.close();
-    throw new ConfigError(`the database in ${dataDir} is incomplete: choose another member`);
-  }
-  const nameOf = (id: number) => escapeControls(names.get(id) || id.toString(16));
-  const identity = { ...store.identity, address: '127.0.0.1:0', log };
-  const transport = links.create(identity);
-  const words = { nameOf, force: '--accept-second-cluster' };
-  const choices = { acceptSecondCluster, random: Math.random };
-  const parts = { store, transport, membership: page, ...choices, ...words };
-  return forceNewCluster(parts, loss => accept({ ...loss, nameOf }));
+  const request = { trailingEntries: Number.MAX_SAFE_INTEGER, log, isAnyNode: true, lockWaitMs };
+  const storage = fileStorage(dir);
+  const inspection = await storage.inspect!(request).catch(asStartError);
+  const shown = (cluster: number) => {
+    const clusterId = inspection.log.owner?.clusterId ?? 0;
+    return cluster === 0 || cluster === givenCluster(clusterId) ? clusterId : cluster;
+  };
+  const open = async () => {
+    const verifies = (book: Uint8Array) =>
+      inspection.isUnfinished || isWanted(shown(clusterIn(book)));
+    const database = await examineDatabase(join(dir, 'db'), verifies);
+    const sources = sourcesOf(inspection, database, settings.name);
+    if (damageOf(sources).length > 0) return { database, ...(await salvaged(dir, sources)) };
+    await inspection.close();
+    const store = await storage.open({ clusterId: 0, nodeId: 0 }, request);
+    const configs = configsIn(store, { bookkeeping: name => [[name, database.book]] });
+    return { database, store, membership: newestVersion(store, configs), revisionBump: 0 };
+  };
+  const { database, revisionBump, ...data } = await open().catch(async error => {
+    await inspection.close();
+    return asStartError(error);
+  });
+  const nameOf = (id: number) => escapeControls(database.names.get(id) || id.toString(16));
+  return {
+    cluster: shown(data.membership.cluster),
+    isUnfinished: inspection.isUnfinished,
+    close: () => data.store.close(),
+    run(accept) {
+      const transport = links.create({ ...data.store.identity, address: '127.0.0.1:0', log });
+      const words = { nameOf, force: '--accept-second-cluster' };
+      const parts = { ...data, transport, acceptSecondCluster, random: Math.random, ...words };
+      return forceNewCluster(parts, loss => accept({ ...loss, nameOf, revisionBump }));
+    },
+  };
+}
+
+function asStartError(error: unknown): never {
+  throw error instanceof ConfigError ? error : startError(error);
+}
+
+function sourcesOf(
+  inspection: Inspection,
+  database: ExaminedDatabase,
+  name: string | undefined,
+): SalvageSources {
+  const ownId = ({ members }: MembershipVersion): number => {
+    const ids = [...members.keys()];
+    const id = ids.find(id => ids.length === 1 || (name && database.names.get(id) === name));
+    if (id !== undefined) return id;
+    const names = ids.map(id => escapeControls(database.names.get(id) ?? '')).join(', ');
+    throw new ConfigError(
+      `the identity file and the log are lost, so it is unknown whose data this is. Give --name, one of: ${names}`,
+    );
+  };
+  return { inspection, database, ownId, bookOf: meta => bookInSnapshot(inspection, meta) };
+}
+
+async function salvaged(
+  dir: string,
+  sources: SalvageSources,
+): Promise<Pick<RecoveryParts, 'store' | 'membership' | 'salvage'> & { revisionBump: number }> {
+  const plan = await planSalvage(sources);
+  const store = salvageStore(sources, plan, recoveryEntry => {
+    removeDanglingLink(join(dir, 'log'));
+    return salvageDatabase(dir, sources.inspection, plan, recoveryEntry);
+  });
+  const revisionBump = mayLoseWrites(plan) ? REVISION_BUMP : 0;
+  return { store, membership: plan.membership, salvage: plan.salvage, revisionBump };
+}
+
+/** If the disk of --wal-dir is lost, the new log is kept in the data directory. */
+function removeDanglingLink(link: string): void {
+  const isLink = lstatSync(link, { throwIfNoEntry: false })?.isSymbolicLink() ?? false;
+  if (isLink && !existsSync(link)) unlinkSync(link);
 }

@@ -142,12 +142,11 @@ function checkFile(file: string, isOurs: boolean): void {
     const { size } = fstatSync(descriptor);
     if (size === 0) return;
     const { lastPage, pageBytes, transaction, free, main } = newestHead(file, descriptor);
-    // Trailing free pages may never have been written, so extend the file. Pages that are really missing then read as
-    // zeros and fail the check.
-    const whole = (lastPage + 1) * pageBytes;
+    const pages = lastPage + 1;
+    if (!isOurs) checkPages({ descriptor, pages, pageBytes, transaction }, free, main);
+    // Trailing free pages may never have been written, so extend the file.
+    const whole = pages * pageBytes;
     if (size < whole) ftruncateSync(descriptor, whole);
-    if (isOurs) return;
-    checkPages({ descriptor, pages: lastPage + 1, pageBytes, transaction }, free, main);
   } finally {
     closeSync(descriptor);
   }

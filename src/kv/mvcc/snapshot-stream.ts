@@ -83,7 +83,7 @@ export async function* writeImage(
  * in the turn in which the new one takes its place.
  */
 export async function readImage(
-  backend: Backend,
+  backend: Pick<Backend, 'replace'>,
   at: Position,
   content: AsyncIterable<Uint8Array>,
   switched: () => void,

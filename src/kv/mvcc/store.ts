@@ -164,6 +164,12 @@ export class Store extends StoreReads {
     return { revision: this.revision };
   }
 
+  /** Advances the revision without a change, and compacts all history. For a store that may have lost writes. */
+  skipRevisions(count: number): void {
+    this.#state.revision += count;
+    this.compact({ revision: this.revision, physical: false });
+  }
+
   /** Ends a command: its changes, if any, now have their revision. */
   endCommand(): void {
     if (this.#changesMade === 0) return;

@@ -12,16 +12,14 @@ import type {
   SnapshotMeta,
 } from '../../raft/types.ts';
 import { NO_NODE, ORIGIN } from '../../raft/types.ts';
-import { type LogStore, StorageError } from '../../storage/log-store.ts';
+import { DAMAGE_ADVICE, type LogStore, StorageError } from '../../storage/log-store.ts';
 import { restoreMachine } from './apply/rebuild.ts';
 import { isOfOtherHistory } from './apply/state-mark.ts';
 import type { DriverEvents } from './driver-types.ts';
 import { MixedHistoriesError, storageError } from './errors.ts';
 import type { Machine } from './machine.ts';
 
-const LOST =
-  'A part of the log is lost, including entries that this node has acknowledged. Remove this member from ' +
-  'the cluster, and add it again with an empty data directory.';
+const LOST = `A part of the log is lost, including entries that this node has acknowledged. ${DAMAGE_ADVICE}.`;
 
 const OTHER_HISTORY =
   'the state and the log in this directory have different histories: one is an old copy, or comes from another cluster. ' +

@@ -21,7 +21,7 @@
 import type { LogIndex, PersistentState } from '../../raft/types.ts';
 import { WireError } from '../../wire/bytes.ts';
 import { type Disk, type DiskFile, type Path, writeAndSync } from '../disk.ts';
-import { type Identity, StorageError } from '../log-store.ts';
+import { DAMAGE_ADVICE, type Identity, StorageError } from '../log-store.ts';
 import {
   type BatchHeader,
   batchBytes,
@@ -360,7 +360,6 @@ function damaged(name: string, what: string, offset?: number): StorageError {
   return new StorageError(
     'CORRUPT',
     `${name} is damaged${where}: ${what}. Acknowledged data may be lost, so this node must not ` +
-      'vote with it. Check the disk; then remove this node from the cluster, empty its data ' +
-      'directory and add it again as a new member, or restore it from a backup',
+      `vote with it. Check the disk. ${DAMAGE_ADVICE}`,
   );
 }

@@ -12,7 +12,7 @@ import { newerFormat, RELEASE_BYTES } from '../../base/newer-data.ts';
 import { ByteReader, ByteWriter, WireError } from '../../wire/bytes.ts';
 import { crc32c } from '../../wire/crc32c.ts';
 import type { Path } from '../disk.ts';
-import { type Identity, StorageError } from '../log-store.ts';
+import { DAMAGE_ADVICE, type Identity, StorageError } from '../log-store.ts';
 import { SECTOR_BYTES, stampSector, u32 } from './batch.ts';
 
 export const LOG_DIR: Path = 'log';
@@ -66,11 +66,11 @@ export function encodeSegmentHeader(header: SegmentHeader): { block: Uint8Array;
 
 /**
  * Decodes the header in a segment's first sector; null if it is not intact. Throws for a newer format version, and for
- * an intact header that does not match `expected`, which means a misplaced file.
+ * an intact header that does not match `expected`, which means a misplaced file. A null identity matches any.
  */
 export function decodeSegmentHeader(
   sector: Uint8Array,
-  expected: { readonly identity: Identity; readonly number: number; readonly name: string },
+  expected: { readonly identity: Identity | null; readonly number: number; readonly name: string },
 ): { header: SegmentHeader; crc: number } | null {
   if (sector.length < SECTOR_BYTES || u32(sector, 0) !== MAGIC) return null;
   const crc = u32(sector, 4);
@@ -83,15 +83,14 @@ export function decodeSegmentHeader(
     throw new StorageError('UNSUPPORTED_VERSION', text);
   }
   const header = readFields(reader, expected.name);
-  const { identity } = expected;
+  const identity = expected.identity ?? header.identity;
   const sameNode =
     header.identity.clusterId === identity.clusterId && header.identity.nodeId === identity.nodeId;
   if (!sameNode || header.number !== expected.number) {
     throw new StorageError(
       'CORRUPT',
       `${expected.name} is segment ${header.number} of cluster ${header.identity.clusterId}, node ` +
-        `${header.identity.nodeId}; it was copied here from elsewhere. Remove this node from the ` +
-        'cluster, empty its data directory and add it again',
+        `${header.identity.nodeId}; it was copied here from elsewhere. ${DAMAGE_ADVICE}`,
     );
   }
   return { header, crc };

@@ -5,7 +5,12 @@
 import type { LogId, NodeId, SnapshotMeta } from '../../raft/types.ts';
 import { WireError } from '../../wire/bytes.ts';
 import type { Disk, DiskFile, Path } from '../disk.ts';
-import { type SnapshotReader, type SnapshotWriter, StorageError } from '../log-store.ts';
+import {
+  DAMAGE_ADVICE,
+  type SnapshotReader,
+  type SnapshotWriter,
+  StorageError,
+} from '../log-store.ts';
 import { END_BYTES, NewerSnapshot, SnapshotParser } from './format.ts';
 import { OwnSnapshotWriter, ReceivedSnapshotWriter, type SnapshotTarget } from './writers.ts';
 
@@ -36,6 +41,10 @@ export class SnapshotFiles {
   /** Warnings for the operator about the files that open() ignored. */
   get warnings(): readonly string[] {
     return this.#warnings;
+  }
+
+  get all(): SnapshotMeta[] {
+    return [...this.#complete.values()];
   }
 
   get newest(): SnapshotMeta | null {
@@ -253,11 +262,7 @@ class FileReader implements SnapshotReader {
   }
 
   #damaged(what: string): StorageError {
-    return new StorageError(
-      'CORRUPT',
-      `${this.#name} is damaged: ${what}. Remove this node from the cluster, empty its data ` +
-        'directory and add it again as a new member, or restore it from a backup',
-    );
+    return new StorageError('CORRUPT', `${this.#name} is damaged: ${what}. ${DAMAGE_ADVICE}`);
   }
 }
 
@@ -292,7 +297,7 @@ function lists({ config }: SnapshotMeta) {
   return [config.voters, config.outgoing, config.learners, config.learnersNext];
 }
 
-function nameOf(last: LogId): string {
+export function nameOf(last: LogId): string {
   return `${String(last.index).padStart(16, '0')}-${last.term}.snap`;
 }
 

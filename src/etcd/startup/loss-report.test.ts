@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { describeLoss } from './recover.ts';
+import { describeLoss } from './loss-report.ts';
 
 test("a member's name and address can't add lines to the report", () => {
   const other = {

@@ -1,0 +1,71 @@
+// Describes the possible data loss of a recovery, for `kontiki recover` and for the log of a server that recovers at
+// startup.
+
+import { escapeControls } from '../../base/escape.ts';
+import type { Salvage } from '../../replica/lost-quorum.ts';
+import type { NamedLoss } from './recover.ts';
+
+export function describeLoss(loss: NamedLoss): string {
+  const { salvage, others, nameOf } = loss;
+  const voters = others.map(other => escapeControls(`  ${nameOf(other.id)}: ${stateOf(other)}`));
+  return [
+    ...(salvage === undefined ? intactLines(loss) : salvageLines(loss, salvage)),
+    others.length === 0 ? 'This member is the only voter.' : 'The other voters:',
+    ...voters,
+    '',
+  ].join('\n');
+}
+
+function intactLines({ last, commitIndex }: NamedLoss): string[] {
+  return [
+    `The last entry here is ${last.index}, of term ${last.term}.`,
+    `Acknowledged writes after it would be lost. Entries after ${commitIndex} may never have been`,
+    'acknowledged, but would be committed.',
+    'The revisions of lost writes would be used again, so restart the clients that watch or cache keys.',
+  ];
+}
+
+function salvageLines(loss: NamedLoss, salvage: Salvage): string[] {
+  const { last, commitIndex, revisionBump = 0 } = loss;
+  const lines = [
+    'This data directory is damaged:',
+    ...salvage.damage.map(text => escapeControls(`  ${text}`)),
+    `The recovery continues from ${sourceText(salvage, last.index)}.`,
+    `The last entry here is ${last.index}, of term ${last.term}.`,
+    lossText(salvage, last.index),
+  ];
+  if (loss.others.length > 0)
+    lines.push('Writes that only the other voters have received would be lost.');
+  if (commitIndex < last.index)
+    lines.push(
+      `Entries after ${commitIndex} may never have been acknowledged, but would be committed.`,
+    );
+  if (revisionBump > 0)
+    lines.push(
+      `The revision would advance by ${revisionBump} and the history would be compacted, so that no revision is used twice and watchers read again.`,
+    );
+  const kept = escapeControls(salvage.keptIn);
+  return [...lines, `The old files would be kept in ${kept}, and under the same name in log/.`];
+}
+
+function sourceText({ source, sourceIndex }: Salvage, last: number): string {
+  if (source === 'log') return `entries 1 to ${last} of the log`;
+  const state = `the ${source} (up to entry ${sourceIndex})`;
+  if (last === sourceIndex) return state;
+  return `${state} and entries ${sourceIndex + 1} to ${last} of the log`;
+}
+
+function lossText({ isComplete, lastKnownIndex }: Salvage, last: number): string {
+  if (isComplete) return 'No entry that this member has stored would be lost.';
+  if (lastKnownIndex > last)
+    return `Entries ${last + 1} to ${lastKnownIndex} would be lost, and any acknowledged writes after them.`;
+  return 'Acknowledged writes after it would be lost. The damaged files do not show whether there were any.';
+}
+
+function stateOf({ hasData, standsAside, problem, runsAt }: NamedLoss['others'][number]): string {
+  if (standsAside)
+    return 'answers, has data, and is fenced because of another cluster (its log says why)';
+  if (hasData) return 'answers, and has data that may be newer';
+  if (runsAt === null) return problem ?? 'has no data';
+  return `a process listens at ${runsAt}, and may be this member: ${problem}`;
+}

@@ -1,0 +1,84 @@
+// --recover-from: `kontiki recover` at startup, for platforms where the server is process 1 and can't be stopped to run
+// a command. The setting names one member and the old cluster. A recovered cluster has a new id, so the setting acts
+// once, and a manifest can give it to every member and leave it there.
+
+import { KontikiError } from '../../base/errors.ts';
+import { LOCK_WAIT_MS } from '../../replica/settings.ts';
+import { ConfigError, type ServerConfig } from '../config/config.ts';
+import { hexId, innerId } from '../config/identity.ts';
+import type { Logger } from '../config/logger.ts';
+import { hasMemberFiles } from './data-dir.ts';
+import { describeLoss } from './loss-report.ts';
+import { type NamedLoss, openRecovery, type Recovery } from './recover.ts';
+
+/** Call it before the data is opened. Rejects with a KontikiError if the named recovery is refused or fails. */
+export async function recoverAtStart(config: ServerConfig, logger: Logger): Promise<void> {
+  const { recoverFrom, name, dataDir } = config;
+  if (recoverFrom?.member !== name || !hasMemberFiles(dataDir)) return;
+  const named = recoverFrom.cluster === null ? null : innerId(recoverFrom.cluster);
+  const recovery = await open(config, logger, cluster => named === null || cluster === named);
+  if (recovery === null) return;
+  if (named === null) return report(recovery, name, logger);
+  if (recovery.cluster !== named && !recovery.isUnfinished) {
+    logger.info('--recover-from has no effect, because this member belongs to another cluster');
+    return recovery.close();
+  }
+  const accept = (loss: NamedLoss) => {
+    logger.warn('--recover-from accepts this data loss', { loss: describeLoss(loss) });
+    return true;
+  };
+  await recovery.run(accept).catch(refused);
+  logger.warn(
+    'recovered: this member is now a new single-member cluster. The other members rejoin when they start with empty data directories',
+  );
+}
+
+/** Null if the data can't be recovered at all. The normal start then reports the problem, or repairs the member. */
+async function open(
+  config: ServerConfig,
+  logger: Logger,
+  isWanted: (cluster: number) => boolean,
+): Promise<Recovery | null> {
+  const settings = {
+    proof: config.memberProof,
+    peerAutoTls: config.peerAutoTls !== null,
+    acceptSecondCluster: false,
+    name: config.name,
+    lockWaitMs: LOCK_WAIT_MS,
+  };
+  try {
+    return await openRecovery(config.dataDir, settings, isWanted);
+  } catch (error) {
+    const isKnown = error instanceof KontikiError || error instanceof ConfigError;
+    if (!isKnown || (error instanceof KontikiError && error.code === 'STORAGE_LOCKED')) throw error;
+    logger.warn("--recover-from has no effect, because this data can't be recovered", {
+      why: error.message,
+    });
+    return null;
+  }
+}
+
+/** Without a cluster id the setting only logs the possible loss, like the command without --accept-data-loss. */
+async function report(recovery: Recovery, name: string, logger: Logger): Promise<void> {
+  const decline = (loss: NamedLoss) => {
+    logger.warn(
+      '--recover-from has changed nothing. To accept this data loss, set the value shown',
+      {
+        loss: describeLoss(loss),
+        'recover-from': `${name}:${hexId(recovery.cluster)}`,
+      },
+    );
+    return false;
+  };
+  await recovery.run(decline).catch(error => {
+    if (!(error instanceof KontikiError)) throw error;
+    logger.warn('--recover-from would be refused', { why: error.message });
+  });
+}
+
+function refused(error: unknown): never {
+  if (!(error instanceof KontikiError) || error.code !== 'MEMBERSHIP_INVALID') throw error;
+  throw new ConfigError(
+    `--recover-from is refused: ${error.text} Remove the setting to start as a member of the old cluster`,
+  );
+}

@@ -1,0 +1,172 @@
+// The database's part in a salvage (replica/salvage.ts): verifies it, and brings it to the last intact entry.
+
+import { existsSync, readdirSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { messageOf } from '../../base/errors.ts';
+import { systemClock } from '../../base/system-clock.ts';
+import { syncDirectorySync } from '../../base/system-directory.ts';
+import { type Replacement, TABLE_COUNT, Table, ZERO_POSITION } from '../../kv/backend/backend.ts';
+import { MemoryBackend } from '../../kv/backend/memory.ts';
+import { EMPTY } from '../../kv/bytes.ts';
+import { responseCacheCodec, SESSIONS_MAX } from '../../kv/commands/session-responses.ts';
+import { KvMachine } from '../../kv/kv-machine.ts';
+import { openDatabase } from '../../kv/lmdb/open.ts';
+import { readImage } from '../../kv/mvcc/snapshot-stream.ts';
+import type { Entry, SnapshotMeta } from '../../raft/types.ts';
+import { replayEntries } from '../../replica/driver/apply/rebuild.ts';
+import { diskProblemOf } from '../../replica/driver/errors.ts';
+import { storedBook } from '../../replica/members/stored-configs.ts';
+import {
+  type DatabaseState,
+  mayLoseWrites,
+  type SalvagedLog,
+  type SalvagePlan,
+} from '../../replica/salvage.ts';
+import type { Inspection } from '../../storage/salvage/inspect.ts';
+import { ServerMachine } from '../member/machine.ts';
+import { decodeMember, MEMBER_PREFIX } from '../member/members.ts';
+import { renameDurably } from './durable-files.ts';
+
+/** The revision skips this many if writes may be lost. etcd's documentation recommends the same for a restore. */
+export const REVISION_BUMP = 1_000_000_000;
+/** The replay waits for the disk if this much is unflushed, and checks that after each step. */
+const BACKLOG_BYTES_MAX = 16 * 1024 * 1024;
+const ENTRIES_PER_STEP = 1024;
+
+export interface ExaminedDatabase extends DatabaseState {
+  readonly names: ReadonlyMap<number, string>;
+}
+
+const NO_DATABASE: ExaminedDatabase = {
+  applied: ZERO_POSITION,
+  book: EMPTY,
+  names: new Map(),
+  damage: null,
+};
+
+/** @param verifies Decides from the address book whether all records are read, which is slow for a large database. */
+export async function examineDatabase(
+  directory: string,
+  verifies: (book: Uint8Array) => boolean,
+): Promise<ExaminedDatabase> {
+  // Opening would create a database.
+  if (!hasDataFile(directory)) return NO_DATABASE;
+  try {
+    const backend = await openDatabase(directory, () => {});
+    try {
+      const kv = new KvMachine(backend);
+      const book = storedBook(kv);
+      if (verifies(book)) verify(kv);
+      return { applied: kv.applied, book, names: namesIn(kv), damage: null };
+    } finally {
+      await backend.close();
+    }
+  } catch (error) {
+    if (diskProblemOf(error) !== 'damaged') throw error;
+    return { ...NO_DATABASE, damage: messageOf(error) };
+  }
+}
+
+function hasDataFile(directory: string): boolean {
+  if (!existsSync(directory)) return false;
+  const sizeIn = (state: string) =>
+    statSync(join(directory, state, 'data.mdb'), { throwIfNoEntry: false })?.size ?? 0;
+  return readdirSync(directory).some(name => name.startsWith('state-') && sizeIn(name) > 0);
+}
+
+/** Reads every record, which checks its checksum. */
+function verify({ store }: KvMachine): void {
+  for (let table = 0; table < TABLE_COUNT; table++) {
+    const cursor = store.backend.scan(table as Table, EMPTY, null);
+    try {
+      while (cursor.next());
+    } finally {
+      cursor.close();
+    }
+  }
+}
+
+function namesIn(kv: KvMachine): Map<number, string> {
+  const members = [...kv.bookkeeping(MEMBER_PREFIX)].map(([, value]) => decodeMember(value));
+  return new Map(members.filter(member => member !== null).map(({ id, name }) => [id, name]));
+}
+
+/** Reads the address book from a snapshot file, without keeping the keys in memory. */
+export async function bookInSnapshot(
+  inspection: Inspection,
+  meta: SnapshotMeta,
+): Promise<Uint8Array> {
+  const backend = new MemoryBackend();
+  const replace = async (): Promise<Replacement> => {
+    const all = await backend.replace();
+    return {
+      put: (table, key, value) => void (table === Table.META && all.put(table, key, value)),
+      drain: () => all.drain(),
+      finish: at => all.finish(at),
+      abandon: () => all.abandon(),
+    };
+  };
+  await readSnapshot(inspection, meta, content =>
+    readImage({ replace }, meta.last, content, () => {}),
+  );
+  return storedBook(new KvMachine(backend));
+}
+
+/**
+ * Applies the intact entries, and advances the revision if writes may be lost. The new log starts after that state, so
+ * that other members receive it as a snapshot.
+ */
+export async function salvageDatabase(
+  memberDirectory: string,
+  inspection: Inspection,
+  plan: SalvagePlan,
+  recoveryEntry: Entry,
+): Promise<SalvagedLog> {
+  const directory = join(memberDirectory, 'db');
+  const { source } = plan.salvage;
+  const { snapshot, entries } = plan.state;
+  if (source !== 'database' && existsSync(directory)) {
+    renameDurably(directory, join(plan.salvage.keptIn, 'db'));
+    syncDirectorySync(memberDirectory);
+  }
+  const kv = new KvMachine(await openDatabase(directory, () => {}));
+  try {
+    if (source === 'snapshot')
+      await readSnapshot(inspection, snapshot, content => kv.restore(snapshot.last, content));
+    await applyAll(kv, entries);
+    if (mayLoseWrites(plan)) {
+      kv.store.skipRevisions(REVISION_BUMP);
+      kv.commit(kv.applied, new Map());
+    }
+  } finally {
+    await kv.close();
+  }
+  const { config, index: configIndex } = plan.membership;
+  return { snapshot: { last: kv.applied, config, configIndex }, entries: [recoveryEntry] };
+}
+
+async function applyAll(kv: KvMachine, entries: readonly Entry[]): Promise<void> {
+  const first = entries[0]?.index ?? 0;
+  const parts = {
+    machine: new ServerMachine(kv, () => {}),
+    clock: systemClock,
+    replies: responseCacheCodec,
+    sessionsMax: SESSIONS_MAX,
+    entryAt: (index: number) => entries[index - first],
+    isStopped: () => false,
+  };
+  for (let done = 0; done < entries.length; ) {
+    done = Math.min(entries.length, done + ENTRIES_PER_STEP);
+    await replayEntries(parts, entries[done - 1]!);
+    if (kv.backlogBytes > BACKLOG_BYTES_MAX) await kv.flush();
+  }
+}
+
+async function readSnapshot(
+  inspection: Inspection,
+  meta: SnapshotMeta,
+  read: (content: AsyncIterable<Uint8Array>) => Promise<void>,
+): Promise<void> {
+  const reader = (await inspection.openSnapshot(meta))!;
+  await read(reader.content()).finally(() => reader.close());
+}

@@ -157,6 +157,17 @@ export function encodeAddressBook(
   return new TextEncoder().encode(JSON.stringify(book));
 }
 
+/** The first configuration of a new cluster, with its address book. Every initial member gets the same bytes. */
+export function firstConfig(
+  cluster: number,
+  members: readonly KnownMember[],
+  formats: number,
+): { readonly config: Configuration; readonly data: Uint8Array } {
+  const records = new Map(members.map(({ id, address, birth }) => [id, { address, birth }]));
+  const config = { ...EMPTY_CONFIG, voters: [...records.keys()].sort((a, b) => a - b) };
+  return { config, data: encodeAddressBook({ cluster, members: records, formats }) };
+}
+
 /** Applies the changes and sorts by id, so that all initial members write the same bytes. */
 function merged<T>(before: ReadonlyMap<NodeId, T>, changes: Changes<T>): [NodeId, T][] {
   const all = new Map<NodeId, T | null>([...before, ...changes]);

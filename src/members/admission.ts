@@ -5,8 +5,10 @@
 
 import type { NodeId } from '../raft/types.ts';
 import type { Introduction, KnownMember } from '../wire/introduction.ts';
+import type { Card } from './card.ts';
 import { type Context, idsOf } from './context.ts';
 import type { Goal, SilentPeer, WaitReason } from './notices.ts';
+import { type EmptyPeers, Restore } from './restore.ts';
 
 /** Probes are frequent at first, because all initial members start at about the same time. */
 const PROBE_FIRST_MS = 25;
@@ -16,6 +18,7 @@ export class Admission {
   tickMs = PROBE_FIRST_MS;
   /** The first answer from a member of some cluster. */
   firstSeen: Introduction | null = null;
+  readonly restore: Restore;
   readonly #node: Context;
   readonly #goal: Goal;
   readonly #answers = new Map<NodeId, Introduction>();
@@ -24,6 +27,7 @@ export class Admission {
   /** @param lacksState The node has its log and has voted, so it must not bootstrap. */
   constructor(node: Context, lacksState: boolean) {
     this.#node = node;
+    this.restore = new Restore(node);
     if (lacksState) this.#goal = 'regainState';
     else this.#goal = node.settings.join ? 'join' : 'bootstrap';
   }
@@ -34,6 +38,20 @@ export class Admission {
     return this.#goal === 'bootstrap' ? peers.map(peer => ({ ...peer, birth: 0 })) : [];
   }
 
+  /**
+   * The initial members in this node's handshake. Release 0.3 ignores the card and would bootstrap an empty cluster, so
+   * a node that does not agree to one repeats a member: that release then sees a list that differs from its own.
+   */
+  get listedMembers(): KnownMember[] {
+    const members = this.initialMembers;
+    return this.card.restore === undefined ? members : [...members, members[0]!];
+  }
+
+  get card(): Card {
+    const restore = this.#goal === 'bootstrap' ? this.restore.status : undefined;
+    return restore === undefined ? {} : { restore };
+  }
+
   /** The answers of nodes that belong to a cluster, the newest configuration first. */
   get members(): Introduction[] {
     const members = [...this.#answers.values()].filter(({ cluster }) => cluster !== 0);
@@ -41,8 +59,18 @@ export class Admission {
   }
 
   tick(): void {
-    for (const peer of this.#node.settings.peers) this.#node.probe(peer);
+    this.probeAll();
     this.tickMs = Math.min(1.5 * this.tickMs, PROBE_MS_MAX);
+  }
+
+  probeAll(): void {
+    for (const peer of this.#node.settings.peers) this.#node.probe(peer);
+  }
+
+  /** Asks all peers again, for a decision that must not rest on earlier answers. */
+  refreshAnswers(): void {
+    this.#answers.clear();
+    this.probeAll();
   }
 
   recordAnswer(peer: NodeId, theirs: Introduction): void {
@@ -58,12 +86,17 @@ export class Admission {
     this.#problems.set(peer, { problem, ...(isOtherCluster && { isOtherCluster }) });
   }
 
-  /** The other initial members, once this node should bootstrap with them; otherwise null. */
-  bootstrapPeers(): (Introduction & KnownMember)[] | null {
+  /** The other initial members, once all of them are empty and list the same members; otherwise null. */
+  emptyPeers(): EmptyPeers | null {
     const { id: self } = this.#node.settings;
     const others = idsOf(this.initialMembers).filter(id => id !== self);
-    if (this.#lowestInitialId !== self || !others.every(id => this.#agrees(id))) return null;
+    if (this.#goal !== 'bootstrap' || !others.every(id => this.#agrees(id))) return null;
     return others.map(id => ({ id, ...this.#answers.get(id)! }));
+  }
+
+  /** Whether this node is the one that creates the cluster. */
+  get isFounder(): boolean {
+    return this.#lowestInitialId === this.#node.settings.id;
   }
 
   get #lowestInitialId(): NodeId {
@@ -78,7 +111,7 @@ export class Admission {
   #isSameList({ members }: Introduction): boolean {
     const initialMembers = idsOf(this.initialMembers);
     return (
-      members.length === initialMembers.length &&
+      new Set(idsOf(members)).size === initialMembers.length &&
       members.every(({ id }) => initialMembers.includes(id))
     );
   }
@@ -135,8 +168,13 @@ export class Admission {
     const own = idsOf(this.initialMembers);
     for (const [peer, theirs] of this.#answers) {
       if (!own.includes(peer) || this.#isSameList(theirs)) continue;
-      return { code: 'differentInitialMembers', peer, theirs: idsOf(theirs.members), own };
+      if (theirs.cluster !== 0) return { code: 'joinedWithoutState', peer };
+      const listed = [...new Set(idsOf(theirs.members))];
+      return { code: 'differentInitialMembers', peer, theirs: listed, own };
     }
+    const peers = this.emptyPeers();
+    const forBackup = peers === null ? null : this.restore.wait(peers);
+    if (forBackup !== null) return forBackup;
     return { code: 'awaitingBootstrap', founder: this.#lowestInitialId };
   }
 }

@@ -3,11 +3,14 @@
 
 import { randomId } from '../base/clock.ts';
 import type { Introduction } from '../wire/introduction.ts';
-import { EMPTY_CONFIG, encodeAddressBook } from './address-book.ts';
+import { firstConfig } from './address-book.ts';
 import type { Admission } from './admission.ts';
 import { type Context, idsOf } from './context.ts';
 import { bootstrapFormats } from './formats.ts';
 import { Member } from './member.ts';
+
+/** How often the node that has restored a backup checks whether it can call the first election. */
+const FIRST_ELECTION_TICK_MS = 50;
 
 type NewCluster = Pick<Introduction, 'cluster' | 'members' | 'formats'>;
 
@@ -15,6 +18,7 @@ type NewCluster = Pick<Introduction, 'cluster' | 'members' | 'formats'>;
 export function tryJoin(node: Context, admission: Admission): Member | null {
   const by = admission.members.find(member => node.isListedBy(member));
   if (by === undefined) return null;
+  admission.restore.cancel();
   const member = new Member(node, by.cluster);
   member.joinVia(by);
   // A cluster that has only its first entry may need this node's vote for its first leader.
@@ -23,10 +27,13 @@ export function tryJoin(node: Context, admission: Admission): Member | null {
   return member;
 }
 
-/** Bootstraps a cluster, if all initial members are empty and this node has the lowest id. */
+/** Bootstraps an empty cluster, if all initial members are empty and have no backup, and this node has the lowest id. */
 export function tryBootstrap(node: Context, admission: Admission): Member | null {
-  const others = admission.bootstrapPeers();
+  const others = admission.emptyPeers();
   if (others === null) return null;
+  admission.restore.advance(others, admission.isFounder);
+  if (!admission.isFounder || !admission.restore.allowsEmptyCluster(others)) return null;
+  if (node.settings.restores === true) node.notify({ code: 'noBackup' });
   const { id, birth, address, random } = node.settings;
   const members = [{ id, birth, address }, ...others];
   const cluster = randomId(random);
@@ -39,12 +46,18 @@ export function tryBootstrap(node: Context, admission: Admission): Member | null
   return member;
 }
 
+/** The member for an address book from this node's disk, from its leader, or from the backup that it has restored. */
+export function memberOf(node: Context, admission: Admission): Member {
+  const { cluster } = node.book.newest;
+  if (!admission.restore.isInstalling) return new Member(node, cluster);
+  admission.probeAll();
+  return new Member(node, cluster, FIRST_ELECTION_TICK_MS);
+}
+
 /** Every initial member writes the same bytes. */
 function writeFirstEntry(node: Context, { firstSeen }: Admission, newCluster: NewCluster): void {
   const { cluster, members, formats } = newCluster;
-  const records = new Map(members.map(({ id, address, birth }) => [id, { address, birth }]));
-  const data = encodeAddressBook({ cluster, members: records, formats });
-  const config = { ...EMPTY_CONFIG, voters: [...records.keys()].sort((a, b) => a - b) };
+  const { config, data } = firstConfig(cluster, members, formats);
   if (firstSeen !== null && firstSeen.cluster !== cluster) {
     node.notify({ code: 'clusterLost', members: idsOf(firstSeen.members) });
   }

@@ -13,11 +13,12 @@ import type { Introduction, PeerAddress } from '../wire/introduction.ts';
 import { WIRE_VERSION } from '../wire/message.ts';
 import { type AddressBook, isStateOfOtherCluster } from './address-book.ts';
 import { Admission } from './admission.ts';
-import { tryBootstrap, tryJoin } from './bootstrap.ts';
+import { memberOf, tryBootstrap, tryJoin } from './bootstrap.ts';
+import { cardField } from './card.ts';
 import { Context } from './context.ts';
 import { requiredFormats, type UpgradeState, upgradeState } from './formats.ts';
 import type { Answer, Effect, Facts, Input, Link, MembersSettings, StoredState } from './io.ts';
-import { Member } from './member.ts';
+import type { Member } from './member.ts';
 import type { WaitReason } from './notices.ts';
 import { WaitLogger } from './wait-logger.ts';
 
@@ -82,6 +83,15 @@ export class MembersCore {
       case 'barrierEnded':
         this.#member?.reports.barrierEnded(input.passed);
         return this.#bookChanged();
+      case 'backupFound':
+        this.#admission?.restore.recordLookup(input.lookup);
+        // The probes carry the result to the peers.
+        this.#admission?.probeAll();
+        return this.#tryToEnter();
+      case 'backupLoaded':
+        this.#admission?.restore.recordLoad(input.problem);
+        this.#admission?.refreshAnswers();
+        return this.#tryToEnter();
       case 'stopped':
         this.#state = { kind: 'stopped', last: this.#state };
         return;
@@ -117,7 +127,7 @@ export class MembersCore {
     const { cluster, index, members, origin } = this.#member?.introduction ?? {
       cluster: 0,
       index: 0,
-      members: this.#admission?.initialMembers ?? [],
+      members: this.#admission?.listedMembers ?? [],
       origin: null,
     };
     return {
@@ -132,6 +142,7 @@ export class MembersCore {
       isLed: leader !== NO_NODE,
       formats: requiredFormats(book.newest),
       reads: WIRE_VERSION,
+      ...cardField({ ...this.#admission?.card }),
     };
   }
 
@@ -208,7 +219,7 @@ export class MembersCore {
     const { cluster } = this.#node.book.newest;
     if (this.#state.kind === 'probing') {
       if (cluster === 0) return this.#node.dial([]);
-      this.#state = { kind: 'member', member: new Member(this.#node, cluster) };
+      this.#state = { kind: 'member', member: memberOf(this.#node, this.#state.admission) };
     }
     this.#member?.bookChanged();
     if (this.#state.kind === 'member') this.#state.member.dial();
@@ -275,7 +286,7 @@ export class MembersCore {
 
   #tryToEnter(): void {
     const admission = this.#admission;
-    if (admission === null) return;
+    if (admission === null || admission.restore.isInstalling) return;
     const member = tryJoin(this.#node, admission) ?? tryBootstrap(this.#node, admission);
     if (member !== null) this.#state = { kind: 'member', member };
     this.#checkEligibility();
@@ -301,6 +312,7 @@ export class MembersCore {
       this.#state = { kind: 'member', member: this.#state.member };
       this.#state.member.dial();
     }
+    this.#tryToEnter();
     const part = this.#admission ?? this.#member;
     if (part === null) return;
     if (this.#state.kind !== 'fenced') part.tick();

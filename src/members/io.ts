@@ -32,6 +32,10 @@ export interface MembersSettings {
   readonly finishesUpgrades: boolean;
   /** False for a node that can't probe its peers, or is never added again with the same data. */
   readonly confirmsRemoval: boolean;
+  /** The node has a backup location, from which a new cluster starts (restore.ts). Default false. */
+  readonly restores?: boolean;
+  /** The node never takes part in the bootstrap of an empty cluster. Default false. */
+  readonly refusesEmpty?: boolean;
   readonly random: Random;
 }
 
@@ -78,6 +82,12 @@ export type Answer =
       readonly doubt?: string | null;
     };
 
+/** The newest backup at the backup location. `name` describes it in messages. */
+export type BackupLookup =
+  | { readonly kind: 'none' }
+  | { readonly kind: 'found'; readonly checksum: string; readonly name: string }
+  | { readonly kind: 'unreadable'; readonly problem: string };
+
 export type TimerName = 'tick' | 'removal';
 
 export type Input =
@@ -97,6 +107,8 @@ export type Input =
   /** The log has no configuration after this index: a new leader may have overwritten some. */
   | { readonly kind: 'truncated'; readonly after: LogIndex }
   | { readonly kind: 'barrierEnded'; readonly passed: boolean }
+  | { readonly kind: 'backupFound'; readonly lookup: BackupLookup }
+  | { readonly kind: 'backupLoaded'; readonly problem: string | null }
   | { readonly kind: 'stopped' };
 
 export type Effect =
@@ -108,6 +120,19 @@ export type Effect =
   | { readonly kind: 'probe'; readonly peer: PeerAddress }
   /** Bootstrap the cluster: write the first entry of the log. */
   | { readonly kind: 'bootstrap'; readonly config: Configuration; readonly data: Uint8Array }
+  /** Find and verify the newest backup. Comes back as `backupFound`. */
+  | { readonly kind: 'findBackup' }
+  /** Write the backup as a temporary snapshot with this configuration. Comes back as `backupLoaded`. */
+  | {
+      readonly kind: 'loadBackup';
+      readonly checksum: string;
+      readonly config: Configuration;
+      readonly data: Uint8Array;
+    }
+  /** Make the loaded snapshot the beginning of the log. Comes back as `restored`, once that is durable. */
+  | { readonly kind: 'installBackup' }
+  /** Cancel `findBackup` or `loadBackup`, which then does not come back, and remove the temporary snapshot. */
+  | { readonly kind: 'discardBackup' }
   /** From now on the node may start elections. A sole voter starts one at once. */
   | { readonly kind: 'becomeEligible' }
   | { readonly kind: 'campaign' }

@@ -27,6 +27,9 @@ export type WaitReason =
       readonly own: Ids;
     }
   | { readonly code: 'awaitingBootstrap'; readonly founder: NodeId }
+  /** `peer` has joined a cluster and has received none of its state, and no member with data answers. */
+  | { readonly code: 'joinedWithoutState'; readonly peer: NodeId }
+  | RestoreWait
   | { readonly code: 'quorumWiped'; readonly wiped: Ids }
   /** `peer` is a member of a recovered cluster, which expects this node to rejoin without data. */
   | { readonly code: 'awaitedElsewhere'; readonly peer: NodeId }
@@ -37,6 +40,22 @@ export type WaitReason =
       readonly toldBy: NodeId;
       readonly isOnDisk: boolean;
     };
+
+/** The reason why initial members that are all empty start no empty cluster (restore.ts). */
+export type RestoreWait =
+  | { readonly code: 'checkingBackup'; readonly node: NodeId }
+  | { readonly code: 'backupUnreadable'; readonly problem: string }
+  | { readonly code: 'peerBackupUnreadable'; readonly peer: NodeId }
+  /** The checksums of the newest backups; null for a node that has none. */
+  | {
+      readonly code: 'backupsDiffer';
+      readonly peer: NodeId;
+      readonly theirs: string | null;
+      readonly own: string | null;
+    }
+  /** `restores`: this node has a backup location, which is empty. */
+  | { readonly code: 'emptyRefused'; readonly node: NodeId; readonly restores: boolean }
+  | { readonly code: 'restoring'; readonly founder: NodeId; readonly backup: string };
 
 /** The reason why a node without an address book probes its peers. */
 export type Goal = 'bootstrap' | 'join' | 'regainState';
@@ -54,6 +73,9 @@ export type Notice =
   | { readonly code: 'clusterLost'; readonly members: Ids }
   | { readonly code: 'waiting'; readonly wait: WaitReason }
   | { readonly code: 'duplicateProcess' }
+  | { readonly code: 'restoring'; readonly members: Ids; readonly backup: string }
+  /** The backup location is empty, so the new cluster is empty too. */
+  | { readonly code: 'noBackup' }
   | SplitBrainNotice;
 
 /** Split brain: two clusters with a common history both accept writes. */

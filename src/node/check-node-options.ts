@@ -1,6 +1,7 @@
 // Checks the options of createNode() and the methods of a state machine.
 
 import { checkNames, invalid, wrongValue } from '../base/check-options.ts';
+import { type BackupSettings, checkBackupSettings } from './backups/options.ts';
 
 /** The required options, each with the hint for its error. */
 const REQUIRED = {
@@ -12,7 +13,7 @@ const REQUIRED = {
 };
 
 /** The string 'false' from an environment variable would count as true. */
-const SWITCHES = ['join', 'rejoin', 'autoRepair', 'leaseReads'];
+const SWITCHES = ['join', 'rejoin', 'autoRepair', 'leaseReads', 'refuseEmptyCluster'];
 const METHODS = { storage: 'open', transport: 'create' } as const;
 
 /** Throws INVALID_OPTION for an option that is missing, unknown or of the wrong type. */
@@ -34,7 +35,8 @@ export function checkNodeOptions(options: object, known: readonly string[]): voi
     const value = values[name] ?? false;
     if (typeof value !== 'boolean') throw wrongValue(name, value, 'true or false');
   }
-  const { logger } = values;
+  const { logger, backups } = values;
+  if (backups !== undefined) checkBackupSettings(backups as BackupSettings);
   if (typeof (logger ?? {}) !== 'object')
     throw wrongValue('logger', logger, 'an object like console');
 }

@@ -36,6 +36,15 @@ export {
   tcpTransport,
 } from '../replica/system-transport.ts';
 export { MemoryNetwork } from '../transport/memory.ts';
+export type { BackupBytes } from './backups/format.ts';
+export type {
+  Backup,
+  BackupCallOptions,
+  BackupLoadOptions,
+  BackupSaveOptions,
+  BackupSettings,
+  BackupStore,
+} from './backups/options.ts';
 export type { Change } from './calls/changes.ts';
 export type { SessionClient, SessionOptions } from './calls/session-client.ts';
 export { createNode, type InstanceNodeOptions, type NodeOptions } from './create-node.ts';
@@ -59,4 +68,5 @@ export type { Health } from './observed/health.ts';
 export type { LeaderEvent, ProposeEvent } from './observed/meter.ts';
 export { type Metrics, OPEN_METRICS_TYPE, openMetrics } from './observed/metrics.ts';
 export { type RecoverOptions, recoverCluster } from './recover-cluster.ts';
+export { type BackupDirectory, backupDirectory } from './system-backup-directory.ts';
 export { localInstances } from './system-local-instances.ts';

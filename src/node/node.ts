@@ -4,6 +4,7 @@
 import { type CallOptions, call } from '../base/call.ts';
 import { checkId, checkNames } from '../base/check-options.ts';
 import type { Clock, Random } from '../base/clock.ts';
+import { wallOf } from '../base/clock.ts';
 import { KontikiError, messageOf } from '../base/errors.ts';
 import type { Codec } from '../base/json-codec.ts';
 import type { ElectOptions } from '../coordination/locks/election.ts';
@@ -33,6 +34,14 @@ import type {
   NodeReport,
   ReplicaEvents,
 } from '../replica/replica.ts';
+import {
+  type Backup,
+  type BackupCallOptions,
+  type BackupSettings,
+  dueTimes,
+} from './backups/options.ts';
+import { takeBackup } from './backups/take-backup.ts';
+import { LAST_BACKUP, TimedBackups } from './backups/timed-backups.ts';
 import { type Change, ChangeStream } from './calls/changes.ts';
 import { SessionClient, type SessionOptions } from './calls/session-client.ts';
 import { encodeCommand, leaderProposer, proposerFor, TypedDriver } from './calls/typed-driver.ts';
@@ -94,6 +103,7 @@ export interface NodeParts<M extends AnyStateMachine> {
   readonly log: NonNullable<DriverEvents['log']>;
   readonly createCalendar: CreateCalendar;
   readonly meter: Meter;
+  readonly backups?: BackupSettings | undefined;
   /** Logs errors of the user's functions that no caller receives. */
   readonly failed: (text: string) => void;
 }
@@ -121,6 +131,7 @@ export class KontikiNode<M extends AnyStateMachine> {
   readonly #locks: Locks;
   readonly #schedules: Schedules;
   readonly #staggeredSnapshots: StaggeredSnapshots;
+  readonly #timedBackups: TimedBackups | null;
   readonly #meter: Meter;
   readonly #warn: (text: string) => void;
   readonly #command: Codec<unknown>;
@@ -154,6 +165,7 @@ export class KontikiNode<M extends AnyStateMachine> {
       divergenceCheck,
     };
     this.#machine = new TypedMachine(machine, codecs, settings);
+    this.#timedBackups = this.#createTimedBackups(parts);
     this.#replica = parts.createReplica(this.#machine, this.#replicaEvents(log));
     this.driver = this.#replica.driver;
     this.commands = new TypedDriver(this.driver, this.#result, clock);
@@ -189,6 +201,7 @@ export class KontikiNode<M extends AnyStateMachine> {
     const leader = this.#advancesClock ? leaderProposer(this.driver) : FOLLOWER;
     this.#locks.begin(leader);
     this.#schedules.begin(leader);
+    this.#timedBackups?.begin();
   }
 
   /**
@@ -316,6 +329,16 @@ export class KontikiNode<M extends AnyStateMachine> {
     return query(this.#machine.user);
   }
 
+  /**
+   * Captures a backup of the state machine, the maps and the schedules, with every command whose propose() has resolved
+   * before this call. Rejects if no quorum confirms that, unless `allowStale` is set. A guest fetches the state first.
+   */
+  backup(options: BackupCallOptions = {}): Promise<Backup> {
+    const read = <R>(query: () => R, options: CallOptions) => this.read(query, options);
+    const parts = { machine: this.#machine, replica: this.#replica, clock: this.#clock };
+    return takeBackup({ ...parts, read, warn: this.#warn }, options);
+  }
+
   /** Opens a client session, whose commands are applied exactly once however often they are retried. */
   session(options: SessionOptions = {}): SessionClient<CommandOf<M>, ResultOf<M>> {
     const isGated = this.#replica.versions !== undefined;
@@ -350,7 +373,7 @@ export class KontikiNode<M extends AnyStateMachine> {
 
   /** Returns the metrics as plain numbers; openMetrics(node) formats the same metrics as text. */
   metrics(): Metrics {
-    return metricsOf(this.report(), this.#meter);
+    return metricsOf(this.report(), this.#meter, this.#timedBackups?.counts);
   }
 
   report(): NodeReport {
@@ -411,6 +434,7 @@ export class KontikiNode<M extends AnyStateMachine> {
   /** Simulates a crash: nothing more is sent or written. For tests. */
   async kill(): Promise<void> {
     this.#announcer.stop();
+    this.#timedBackups?.stop();
     await this.#replica.kill();
   }
 
@@ -445,6 +469,25 @@ export class KontikiNode<M extends AnyStateMachine> {
 
   #dataOf(command: CommandOf<M>, version: number): Uint8Array {
     return commandData(encodeCommand(command, this.#command), version);
+  }
+
+  #createTimedBackups({
+    backups,
+    clock,
+    createCalendar,
+    log,
+    failed,
+  }: Omit<NodeParts<AnyStateMachine>, 'machine' | 'codecs' | 'createReplica'>): TimedBackups | null {
+    const due = backups && dueTimes(backups, createCalendar, wallOf(clock));
+    if (!due) return null;
+    const host = {
+      ...{ clock, log, failed, maps: this.#machine.maps },
+      isLeader: () => this.isLeader,
+      catchUp: () => this.read(() => null),
+      backup: () => this.backup(),
+      record: (time: number) => this.map(LAST_BACKUP.map).set(LAST_BACKUP.key, time),
+    };
+    return new TimedBackups(host, backups, due);
   }
 
   #staggerHost(electionMs: number): StaggerHost {
@@ -520,6 +563,8 @@ export class KontikiNode<M extends AnyStateMachine> {
     if (error === null) this.#announcer.saveChecksums();
     this.#announcer.stop();
     this.#schedules.stop();
+    this.#timedBackups?.stop();
+    this.#machine.stopped();
     this.#locks.stop(error);
     this.#end = { error };
     this.#machine.maps.end(error);

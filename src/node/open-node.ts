@@ -10,6 +10,7 @@ import type { LogIndex, NodeId } from '../raft/types.ts';
 import type { CreateCore, ReplyCodec } from '../replica/driver/driver-types.ts';
 import { startError } from '../replica/driver/errors.ts';
 import type { StorageKind, TransportKind } from '../replica/kinds.ts';
+import type { RestoreSource } from '../replica/members/restorer.ts';
 import { LIBRARY_WORDING } from '../replica/members/texts.ts';
 import { openWithRepair, type RepairParts } from '../replica/repair.ts';
 import { Replica, type ReplicaParts } from '../replica/replica.ts';
@@ -24,6 +25,8 @@ import {
 } from '../replica/settings.ts';
 import type { LogStore } from '../storage/log-store.ts';
 import type { PeerAddress } from '../wire/introduction.ts';
+import type { BackupSettings } from './backups/options.ts';
+import { restoreSourceOf } from './backups/restore-source.ts';
 import { checkNodeOptions } from './check-node-options.ts';
 import type { DevChecksParts } from './machine/dev-checks.ts';
 import type { AnyStateMachine, Codecs } from './machine/state-machine.ts';
@@ -69,6 +72,10 @@ export interface OpenOptions<M extends AnyStateMachine> extends Settings {
   readonly autoRepair?: boolean;
   /** How long to wait for a data directory that another process holds, as during `pm2 reload`. Default 10,000. */
   readonly lockWaitMs?: number;
+  /** Timed backups, and the restore of the newest backup when all initial members start empty. */
+  readonly backups?: BackupSettings;
+  /** The node never starts a new cluster without data: it waits for its old cluster or for a backup. Default false. */
+  readonly refuseEmptyCluster?: boolean;
 }
 
 export const OPEN_OPTIONS = Object.keys({
@@ -83,6 +90,8 @@ export const OPEN_OPTIONS = Object.keys({
   rejoin: true,
   autoRepair: true,
   lockWaitMs: true,
+  backups: true,
+  refuseEmptyCluster: true,
   skipCommands: true,
   heartbeatMs: true,
   electionMs: true,
@@ -116,7 +125,7 @@ export interface Surroundings {
 /** The options of the layers below the state machine. They are plain data, except for storage and transport. */
 export type ReplicaOptions = Omit<
   OpenOptions<AnyStateMachine>,
-  'machine' | 'codecs' | 'skipCommands' | 'compareMs' | 'logger'
+  'machine' | 'codecs' | 'skipCommands' | 'compareMs' | 'logger' | 'backups'
 >;
 
 /** The machine's replies are bytes already. */
@@ -129,7 +138,12 @@ export async function openNode<M extends AnyStateMachine>(
 ): Promise<KontikiNode<M>> {
   checkOpenOptions(options);
   try {
-    const parts = await openReplica(options, surroundings, logTo(options.logger));
+    const restoreSource = restoreSourceOf(options.backups, surroundings.clock);
+    const parts = await openReplica(
+      { ...options, restoreSource },
+      surroundings,
+      logTo(options.logger),
+    );
     const node = await closingOnError(parts.store, () =>
       createNodeOn(options, surroundings, (machine, events) => {
         return new Replica(parts, machine, events);
@@ -148,7 +162,10 @@ export function checkOpenOptions(options: object): void {
 
 /** Opens the storage; the transport waits for start(). */
 export async function openReplica(
-  options: ReplicaOptions & Pick<OpenOptions<AnyStateMachine>, 'logger'>,
+  options: ReplicaOptions &
+    Pick<OpenOptions<AnyStateMachine>, 'logger'> & {
+      readonly restoreSource?: RestoreSource | undefined;
+    },
   {
     clock,
     random,
@@ -184,7 +201,8 @@ export async function openReplica(
     const unlogged = options.logger?.warn === undefined && warn !== undefined && { warn };
     const transport = options.transport.create({ ...store.identity, address, log, ...unlogged });
     const place = { peers, address, join, returns, words: LIBRARY_WORDING, finishesUpgrades: true };
-    const system = { clock, random, store, transport, log };
+    const { restoreSource, refuseEmptyCluster: refusesEmpty = false } = options;
+    const system = { clock, random, store, transport, log, restoreSource, refusesEmpty };
     return adaptToTransport({ ...place, ...system, driver, requestTimeoutMs });
   });
 }
@@ -241,6 +259,7 @@ export function createNodeOn<M extends AnyStateMachine>(
     skipCommands,
     devChecks,
     compareMs,
+    backups: options.backups,
     electionMs: options.electionMs ?? ELECTION_MS,
   };
   const system = { clock, random, log, createCalendar, failed, meter };

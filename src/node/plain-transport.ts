@@ -1,6 +1,7 @@
 // Supports custom transports written for release 0.1, which only carry messages and can't ask which replica runs at an
 // address. As in that release, their nodes are identified by node id alone, and bootstrap from `peers`.
 
+import { invalid } from '../base/check-options.ts';
 import type { NodeId } from '../raft/types.ts';
 import type { ReplicaParts } from '../replica/replica.ts';
 import type { GuardedTransport } from '../transport/transport.ts';
@@ -14,6 +15,11 @@ const WARNING =
 export function adaptToTransport(parts: ReplicaParts): ReplicaParts {
   const { transport, driver, peers, join, store, log } = parts;
   if (typeof transport.guard === 'function') return parts;
+  if (parts.restoreSource !== undefined || parts.refusesEmpty === true) {
+    throw invalid(
+      "this transport has no guard() and ask(), so a node can't find out whether its peers are empty. Set backups.restore to false, and leave out refuseEmptyCluster.",
+    );
+  }
   log('warn', WARNING);
   const initialConfig = { ...driver.initialConfig, voters: join ? [] : peers.map(({ id }) => id) };
   const birthOf = (node: NodeId): number => derivedBirth(store.identity.clusterId, node);

@@ -10,6 +10,8 @@ export interface ThreadOptions extends Omit<ReplicaOptions, 'storage' | 'transpo
   readonly links: TcpTransportOptions;
   /** Whether the node's logger has a warn() method. */
   readonly logsWarnings: boolean;
+  /** Whether the service's thread has a backup store to restore from. */
+  readonly restores: boolean;
 }
 
 export interface ThreadData {

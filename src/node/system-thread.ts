@@ -13,7 +13,9 @@ import { KontikiError, messageOf } from '../base/errors.ts';
 import { type Log, logTo } from '../base/log.ts';
 import { systemClock } from '../base/system-clock.ts';
 import { startError } from '../replica/driver/errors.ts';
+import type { RestoreSource } from '../replica/members/restorer.ts';
 import { ELECTION_MS, REQUEST_TIMEOUT_MS } from '../replica/settings.ts';
+import { restoreSourceOf } from './backups/restore-source.ts';
 import type { AnyStateMachine } from './machine/state-machine.ts';
 import type { KontikiNode } from './node.ts';
 import { checkOpenOptions, createNodeOn, type OpenOptions } from './open-node.ts';
@@ -22,6 +24,7 @@ import { sharedClocks, type ThreadData, type ThreadOptions } from './system-thre
 import type { ReplicaCalls } from './thread/calls.ts';
 import { MachineServer } from './thread/machine-server.ts';
 import { ReplicaProxy, type ReplicaThread } from './thread/replica-proxy.ts';
+import { serveRestoreSource } from './thread/restore-source.ts';
 import { RpcChannel } from './thread/rpc.ts';
 import { SharedStatus } from './thread/shared-status.ts';
 
@@ -36,13 +39,24 @@ export async function openNodeInThread<M extends AnyStateMachine>(
   file = workerFile(),
 ): Promise<KontikiNode<M>> {
   checkOpenOptions(options);
-  const { machine, codecs, skipCommands, compareMs, logger, storage, transport, ...plain } =
-    options;
+  const {
+    machine,
+    codecs,
+    skipCommands,
+    compareMs,
+    logger,
+    storage,
+    transport,
+    backups,
+    ...plain
+  } = options;
+  const restoreSource = restoreSourceOf(backups, systemClock);
   const threadOptions: ThreadOptions = {
     ...plain,
     directory: recipeOf('storage', storage, 'fileStorage()') as string,
     links: recipeOf('transport', transport, 'tcpTransport()') as ThreadOptions['links'],
     logsWarnings: logger?.warn !== undefined,
+    restores: restoreSource !== undefined,
   };
   const log = logTo(logger);
   const { electionMs = ELECTION_MS, requestTimeoutMs = REQUEST_TIMEOUT_MS } = options;
@@ -58,7 +72,7 @@ export async function openNodeInThread<M extends AnyStateMachine>(
         const served = new MachineServer(typed, systemClock, thread.rpc, (commands, replies) =>
           events.applied(commands, replies),
         );
-        thread.begin(replica, served, log);
+        thread.begin(replica, served, log, restoreSource);
         return replica;
       },
       false,
@@ -100,9 +114,12 @@ class ReplicaWorker implements ReplicaThread {
     this.wrongScript.catch(() => {});
   }
 
-  begin(replica: ReplicaProxy, machine: MachineServer, log: Log): void {
+  begin(replica: ReplicaProxy, machine: MachineServer, log: Log, source?: RestoreSource): void {
     this.#replica = replica;
-    this.rpc.serve(machine, { log }, replica);
+    const stopped = new AbortController();
+    void replica.closed.then(() => stopped.abort());
+    const restore = source === undefined ? {} : serveRestoreSource(source, machine, stopped.signal);
+    this.rpc.serve(machine, { log }, replica, restore);
     this.#worker.on('error', error => replica.lost(messageOf(error)));
     this.#worker.on('exit', code => replica.lost(`it exited with code ${code}`));
   }

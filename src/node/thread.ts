@@ -12,6 +12,7 @@ import { systemSurroundings } from './system-surroundings.ts';
 import { sharedClocks, type ThreadData } from './system-thread-data.ts';
 import type { NodeCalls, SyncQueries } from './thread/calls.ts';
 import { ReplicaServer } from './thread/replica-server.ts';
+import { restoreSourceProxy } from './thread/restore-source.ts';
 import { RpcChannel } from './thread/rpc.ts';
 import { SharedStatus } from './thread/shared-status.ts';
 
@@ -29,11 +30,16 @@ const keep = (messages: unknown) => void waiting.push(messages);
 port.on('message', keep);
 
 async function open(): Promise<void> {
-  const { directory, links, logsWarnings, ...settings } = options;
+  const { directory, links, logsWarnings, restores, ...settings } = options;
   const log: Log = (level, message) => rpc.notify('log', level, message);
   const kinds = { storage: fileStorage(directory), transport: tcpTransport(links) };
   const logger = logsWarnings ? { warn: (message: string) => log('warn', message) } : {};
-  const parts = await openReplica({ ...settings, ...kinds, logger }, systemSurroundings, log);
+  const restoreSource = restores ? restoreSourceProxy(rpc) : undefined;
+  const parts = await openReplica(
+    { ...settings, ...kinds, logger, restoreSource },
+    systemSurroundings,
+    log,
+  );
   const replica = new ReplicaServer(rpc, status, parts, systemSurroundings.createCalendar);
   queries.on('message', ([number, name, args]: [number, keyof SyncQueries, never[]]) => {
     const call = replica.queries[name] as (...args: never[]) => unknown;

@@ -47,6 +47,11 @@ export type Input =
    */
   | { readonly kind: 'found'; readonly config: Configuration; readonly data: Uint8Array }
   /**
+   * Bootstraps a cluster from a complete snapshot file of term 1. Only one initial member does this; the others stay
+   * empty and receive the snapshot. The caller must know that all of them are empty.
+   */
+  | { readonly kind: 'foundFrom'; readonly meta: SnapshotMeta }
+  /**
    * From now on this replica writes `value` as its leadership mark (marks.ts): a safe integer above 0, chosen at random
    * for each start. All members must preserve the marks in messages and snapshots.
    */

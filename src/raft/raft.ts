@@ -49,6 +49,7 @@ import {
 } from './replication.ts';
 import { type ElectionReport, type RaftReport, reportOf } from './report.ts';
 import {
+  bootstrapFrom,
   handleSnapshot,
   handleSnapshotChunk,
   handleSnapshotReply,
@@ -260,6 +261,8 @@ export class Raft {
         return proposeChange(core, input);
       case 'found':
         return bootstrap(core, input.config, input.data);
+      case 'foundFrom':
+        return bootstrapFrom(core, input.meta);
       case 'useMark':
         return useMark(core, input.value);
       case 'eligible':

@@ -6,7 +6,7 @@ import type { Input, SnapshotWrite } from './io.ts';
 import { withMarks } from './marks.ts';
 import type { SnapshotReply, SnapshotRequest } from './messages.ts';
 import type { Progress } from './progress.ts';
-import type { SnapshotMeta } from './types.ts';
+import { NO_NODE, type SnapshotMeta } from './types.ts';
 
 type SnapshotChunk = Extract<Input, { kind: 'snapshotChunk' }>;
 type SnapshotWritten = Extract<Input, { kind: 'snapshotWritten' }>;
@@ -159,6 +159,13 @@ export function handleSnapshotWritten(core: Core, input: SnapshotWritten): void 
   core.receiving = null;
   install(core, meta);
   core.sendAfterPersist({ kind: 'snapshotReply', ...answer, lastIndex, next: INSTALLED });
+}
+
+/** Begins an empty log with a snapshot, as if a leader of term 1 had sent it. */
+export function bootstrapFrom(core: Core, meta: SnapshotMeta): void {
+  if (core.log.lastIndex > 0) return;
+  if (core.currentTerm === 0) core.becomeFollower(1, NO_NODE);
+  install(core, meta);
 }
 
 /** Installs a snapshot whose file is complete. */

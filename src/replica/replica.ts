@@ -14,6 +14,7 @@ import type { MemberChange } from './members/changes.ts';
 import type { MembershipParts } from './members/core-host.ts';
 import type { MemberCalls } from './members/members.ts';
 import { Membership } from './members/membership.ts';
+import { hasUnfinishedRestore } from './members/restorer.ts';
 import { ReadBarrier } from './read-barrier.ts';
 
 export interface NodeReport extends DriverReport {
@@ -163,6 +164,8 @@ export class Replica implements NodeReplica {
   }
 
   async start(): Promise<void> {
+    const { store } = this.#parts;
+    if (hasUnfinishedRestore(store)) await store.removeSnapshotsExcept(null).catch(() => {});
     await this.driver.start();
     this.membership.started();
     const { commitIndex, lacksState } = this.driver.report().raft;

@@ -94,7 +94,8 @@ export const WAITING_MAX = 100;
 const LATE_MS = 60_000;
 /** A run is abandoned after this many nodes have crashed during it, because the run may be the cause. */
 const CRASHES_MAX = 3;
-const NAME = 'schedules';
+/** The table's name in a snapshot. */
+export const SCHEDULES = 'schedules';
 
 /** The name of the lock that keeps the runs of a schedule from overlapping. */
 export function lockNameOf(name: string): string {
@@ -152,12 +153,12 @@ export class ScheduleTable {
 
   /** Stores the table among the named values that go into a snapshot. */
   save(names: Map<string, Uint8Array>): void {
-    if (this.isEmpty) names.delete(NAME);
-    else names.set(NAME, jsonCodec.encode(this.#schedules));
+    if (this.isEmpty) names.delete(SCHEDULES);
+    else names.set(SCHEDULES, jsonCodec.encode(this.#schedules));
   }
 
   load(names: ReadonlyMap<string, Uint8Array>): void {
-    const saved = names.get(NAME);
+    const saved = names.get(SCHEDULES);
     this.#schedules =
       saved === undefined ? new Map() : (jsonCodec.decode(saved) as Map<string, Schedule>);
     this.moved(null);

@@ -244,6 +244,8 @@ function wordsFor(config: ServerConfig, nameOf: (member: number) => string): Wor
       'If a new replica has taken its place, stop that one first. Then empty --data-dir and start the ' +
       'server again: it is taken back, or says who has to add it.',
     recovery: '`kontiki recover`',
+    backups: '--backup-dir',
+    refuseEmpty: '--refuse-empty-cluster',
     otherClusterId:
       'Check --initial-cluster and --initial-cluster-token. If they are right and this member has lost its disk, ' +
       "stop it, empty its --data-dir, and start it while another member runs: it then learns the cluster's id",

@@ -30,7 +30,7 @@ const NAMED_NODE_OPTIONS = [
 ] as const;
 
 export interface InstanceOptions<M extends AnyStateMachine>
-  extends Omit<OpenOptions<M>, (typeof NAMED_NODE_OPTIONS)[number]> {
+  extends Omit<OpenOptions<M>, (typeof NAMED_NODE_OPTIONS)[number] | 'refuseEmptyCluster'> {
   /** dnsInstances(), localInstances(), a list of `host:port`, or a function that gives one. */
   readonly instances: InstanceSource | readonly string[];
   /** The name of the service. Instances with different names never mix. Default: empty. */
@@ -72,11 +72,25 @@ export function checkInstanceOptions<M extends AnyStateMachine>(options: Instanc
     );
   const shared = OPEN_OPTIONS.filter(name => !NAMED_NODE_OPTIONS.some(other => other === name));
   checkNodeOptions(options, [...INSTANCE_OPTIONS, ...shared]);
+  checkNoRestore(options);
   checkAddressOptions(options);
   checkNumbers(options);
   checkVersion(options.machine);
   const { onYield = () => {} } = options;
   if (typeof onYield !== 'function') throw wrongValue('onYield', onYield, 'a function');
+}
+
+function checkNoRestore(
+  options: Pick<OpenOptions<AnyStateMachine>, 'backups' | 'refuseEmptyCluster'>,
+): void {
+  if (options.refuseEmptyCluster === true)
+    throw invalid(
+      "refuseEmptyCluster can't be used with instances, which always bootstrap by themselves.",
+    );
+  if (options.backups === undefined || options.backups.restore === false) return;
+  throw invalid(
+    "instances can make backups, but can't start from one. Set backups.restore to false.",
+  );
 }
 
 export function isAddressList(list: unknown): list is readonly string[] {

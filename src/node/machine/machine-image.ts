@@ -42,19 +42,27 @@ export function* chain(...lists: Iterable<Frame>[]): Iterable<Frame> {
 /** Encodes frames as chunks of at most 64 KiB. Each frame is pulled only after the previous one has been written. */
 export async function* writeImage(frames: Iterable<Frame>): AsyncGenerator<Uint8Array, void> {
   const pieces = new PieceWriter();
-  pieces.write(Uint8Array.of(...MAGIC, DIGITS_FROM + VERSION));
-  let count = 0;
-  for (const { kind, bytes } of frames) {
-    count += 1;
-    pieces.write(frameHeader(kind, bytes.length));
-    for (let at = 0; at <= bytes.length; at += PIECE_BYTES) {
-      pieces.write(bytes.subarray(at, at + PIECE_BYTES));
-      while (pieces.isReady) yield pieces.take();
-    }
+
+  for (const frame of frames) for (const piece of pieces.frame(frame)) yield piece;
+  for (const piece of pieces.end()) yield piece;
+}
+
+/** Copies an image, with the named values that `change` returns in place of its own. */
+export async function* rewriteImage(
+  content: AsyncIterable<Uint8Array>,
+  change: (names: Map<string, Uint8Array>) => [string, Uint8Array][],
+): AsyncGenerator<Uint8Array, void> {
+  const frames = readImage(content);
+  try {
+    const pieces = new PieceWriter();
+    const { names, frame: first } = await takeNames(frames);
+    for (const frame of nameFrames(change(names))) yield* pieces.frame(frame);
+    for (let frame = first; frame.kind !== FrameKind.END; frame = await nextFrame(frames))
+      yield* pieces.frame(frame);
+    yield* pieces.end();
+  } finally {
+    await frames.return(undefined);
   }
-  pieces.write(frameHeader(FrameKind.END, count));
-  while (pieces.isReady) yield pieces.take();
-  yield pieces.rest();
 }
 
 /** Decodes the frames. The END frame is yielded last, and only if the content is complete. */
@@ -149,17 +157,35 @@ function takeFrame(received: ByteQueue, isBegun: boolean): (Frame & { count: num
   return { kind, bytes: received.take(length), count: number };
 }
 
-/** Collects written bytes into chunks of a fixed size. */
+/** Encodes the frames of one image, and collects their bytes into chunks of a fixed size. */
 class PieceWriter {
   readonly #ready: Uint8Array[] = [];
   #piece = new Uint8Array(PIECE_BYTES);
   #used = 0;
 
-  get isReady(): boolean {
-    return this.#ready.length > 0;
+  #frames = 0;
+
+  constructor() {
+    this.#write(Uint8Array.of(...MAGIC, DIGITS_FROM + VERSION));
   }
 
-  write(bytes: Uint8Array): void {
+  /** Yields the chunks that this frame completes. */
+  *frame({ kind, bytes }: Frame): Iterable<Uint8Array> {
+    this.#frames += 1;
+    this.#write(frameHeader(kind, bytes.length));
+    for (let at = 0; at <= bytes.length; at += PIECE_BYTES) {
+      this.#write(bytes.subarray(at, at + PIECE_BYTES));
+      yield* this.#ready.splice(0);
+    }
+  }
+
+  *end(): Iterable<Uint8Array> {
+    this.#write(frameHeader(FrameKind.END, this.#frames));
+    yield* this.#ready.splice(0);
+    yield this.#piece.subarray(0, this.#used);
+  }
+
+  #write(bytes: Uint8Array): void {
     for (let at = 0; at < bytes.length; ) {
       const part = bytes.subarray(at, at + PIECE_BYTES - this.#used);
       this.#piece.set(part, this.#used);
@@ -171,18 +197,10 @@ class PieceWriter {
       this.#used = 0;
     }
   }
-
-  take(): Uint8Array {
-    return this.#ready.shift()!;
-  }
-
-  rest(): Uint8Array {
-    return this.#piece.subarray(0, this.#used);
-  }
 }
 
 /** A queue of bytes that is written and read in chunks of any size. The reader owns the arrays that it gets. */
-class ByteQueue {
+export class ByteQueue {
   #pieces: Uint8Array[] = [];
   /** The number of bytes already consumed from the first chunk. */
   #taken = 0;

@@ -72,7 +72,7 @@ export interface GuestCommand extends LogId {
 const GUEST_KINDS: ReadonlySet<InternalCommand['kind']> = new Set(['lock', 'schedule']);
 /** The prefix of the bookkeeping names that store each node's state machine version. The node id follows it. */
 const VERSION_PREFIX = 'versions/';
-const MAPS = 'maps';
+export const MAPS = 'maps';
 const LINES_PER_TURN = 32;
 const DEFAULT_SETTINGS: MachineSettings = { now: () => 0, log: () => {} };
 
@@ -99,6 +99,10 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
   /** The reply for each command on which apply() crashed, by log index. */
   readonly #broken = new Map<LogIndex, Uint8Array>();
   #applied: LogId = ORIGIN;
+  /** The state is ahead of `applied`, or is being replaced. With `thread`, other code runs meanwhile. */
+  #isChanging = false;
+  #whenSettled: { readonly index: LogIndex; readonly run: (isStopped: boolean) => void }[] = [];
+  #isStopped = false;
 
   constructor(user: M, codecs: Codecs<M> = {}, settings: MachineSettings = DEFAULT_SETTINGS) {
     this.user = user;
@@ -141,6 +145,7 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
   /** Applies the entries, and returns their encoded replies (reply.ts). */
   apply(commands: readonly Entry[]): Uint8Array[] {
     const replies: Uint8Array[] = [];
+    this.#isChanging = true;
     for (let i = 0; i < commands.length; i++) {
       const entry = commands[i]!;
       const content = this.#read(entry);
@@ -159,6 +164,26 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
       else this.#names.set(name, value);
     }
     this.#applied = last;
+    this.#settled();
+  }
+
+  /** Calls `run` as soon as the state is exactly that of `index` or a later one, or the node has stopped. */
+  whenSettled(index: LogIndex, run: (isStopped: boolean) => void): void {
+    const isSettled = !this.#isChanging && this.#applied.index >= index;
+    if (isSettled || this.#isStopped) run(this.#isStopped);
+    else this.#whenSettled.push({ index, run });
+  }
+
+  /** Ends the waits of whenSettled(). */
+  stopped(): void {
+    this.#isStopped = true;
+    for (const { run } of this.#whenSettled.splice(0)) run(true);
+  }
+
+  #settled(): void {
+    this.#isChanging = false;
+    if (this.#whenSettled.length === 0) return;
+    for (const { index, run } of this.#whenSettled.splice(0)) this.whenSettled(index, run);
   }
 
   async reset(): Promise<void> {
@@ -203,6 +228,7 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     const { names, frame } = await takeNames(frames);
     const maps = await decodeMaps(names.get(MAPS), this.#pace());
     names.delete(MAPS);
+    this.#isChanging = true;
     await this.state.restore(frame, frames);
     this.#names.clear();
     for (const [name, value] of names) this.#names.set(name, value);
@@ -213,6 +239,7 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     this.sharedIndex = last.index;
     this.#devChecks?.forget();
     this.#settings.divergenceCheck?.restored(last.index);
+    this.#settled();
   }
 
   async close(): Promise<void> {}

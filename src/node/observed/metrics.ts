@@ -1,6 +1,7 @@
 // A node's metrics, as plain numbers and in the OpenMetrics text format that Prometheus scrapes.
 
 import type { NodeReport } from '../../replica/replica.ts';
+import type { BackupCounts } from '../backups/timed-backups.ts';
 import type { AnyStateMachine } from '../machine/state-machine.ts';
 import type { KontikiNode } from '../node.ts';
 import type { Meter } from './meter.ts';
@@ -33,12 +34,21 @@ const METRICS = {
   ticksSkipped: ['counter', 'ticks_skipped', 'Ticks skipped because the event loop was blocked.'],
   sentBytes: ['counter', 'sent_bytes', 'Bytes sent to other nodes.'],
   receivedBytes: ['counter', 'received_bytes', 'Bytes received from other nodes.'],
+  backups: ['counter', 'backups', 'Timed backups that this node has saved.'],
+  backupsFailed: ['counter', 'backups_failed', 'Timed backups that failed on this node.'],
+  lastBackupTime: [
+    'gauge',
+    'last_backup_timestamp_seconds',
+    "The time of the cluster's last good timed backup, in seconds since 1970; 0 if none is known.",
+  ],
 } as const satisfies Record<string, readonly [Kind, string, string]>;
 
 /** A node's metrics. Counters start at 0 with each process. */
 export type Metrics = Readonly<Record<keyof typeof METRICS, number>>;
 
-export function metricsOf(report: NodeReport, meter: Meter): Metrics {
+const NO_BACKUPS: BackupCounts = { backups: 0, backupsFailed: 0, lastBackupTime: 0 };
+
+export function metricsOf(report: NodeReport, meter: Meter, backups = NO_BACKUPS): Metrics {
   const { raft, links, logBytes, sessions, pendingProposals, pendingReads, ticksSkipped } = report;
   const { leaderChanges, proposals, proposalsFailed, proposalSeconds } = meter;
   const sum = (bytes: 'sentBytes' | 'receivedBytes') =>
@@ -63,6 +73,7 @@ export function metricsOf(report: NodeReport, meter: Meter): Metrics {
     proposalSeconds,
     sentBytes: sum('sentBytes'),
     receivedBytes: sum('receivedBytes'),
+    ...backups,
   };
 }
 

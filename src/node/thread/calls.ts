@@ -6,6 +6,7 @@ import type { LogLevel } from '../../base/log.ts';
 import type { Entry, LogId, LogIndex, NodeId, SnapshotMeta, Term } from '../../raft/types.ts';
 import type { BookkeepingChanges } from '../../replica/driver/machine.ts';
 import type { MemberInfo } from '../../replica/members/members.ts';
+import type { FoundBackup } from '../../replica/members/restorer.ts';
 import type { NodeReport } from '../../replica/replica.ts';
 import type { ForwardedCalls } from './forwarded.ts';
 import type { StreamCalls } from './snapshot-stream.ts';
@@ -23,8 +24,15 @@ export interface MachineCalls extends StreamCalls {
   snapshot(): number;
 }
 
+/** The calls that the backup store answers, in the service's thread. */
+export interface RestoreCalls {
+  findBackup(): Promise<FoundBackup | null>;
+  /** `content` is the id of the image's stream. */
+  openBackup(checksum: string, book: Uint8Array): Promise<{ index: LogIndex; content: number }>;
+}
+
 /** All calls from the replica's thread to the service's thread. */
-export interface NodeCalls extends MachineCalls {
+export interface NodeCalls extends MachineCalls, RestoreCalls {
   leaderChanged(leader: NodeId, term: Term): void;
   joined(index: LogIndex): void;
   restored(meta: SnapshotMeta): void;

@@ -15,7 +15,7 @@ import type {
   NodeReport,
   ReplicaEvents,
 } from '../../replica/replica.ts';
-import type { MachineCalls, NodeCalls, ReplicaCalls, SyncQueries } from './calls.ts';
+import type { MachineCalls, NodeCalls, ReplicaCalls, RestoreCalls, SyncQueries } from './calls.ts';
 import { forwardDriverCalls, type Sender } from './forwarded.ts';
 import type { RpcChannel } from './rpc.ts';
 import type { SharedStatus } from './shared-status.ts';
@@ -42,7 +42,7 @@ interface ProxyOptions {
 }
 
 /** The calls by which the replica's thread reports its own state; the state machine answers the others. */
-type ReplicaNotifications = Omit<NodeCalls, keyof MachineCalls | 'log'>;
+type ReplicaNotifications = Omit<NodeCalls, keyof MachineCalls | keyof RestoreCalls | 'log'>;
 
 export class ReplicaProxy implements NodeReplica, NodeMembership, ReplicaNotifications {
   readonly driver: NodeDriver;

@@ -22,6 +22,7 @@ import type {
   PersistentState,
   Proposal,
   SessionId,
+  SnapshotMeta,
 } from '../../raft/types.ts';
 import { NO_DATA, NO_NODE } from '../../raft/types.ts';
 import type { TransportEvents } from '../../transport/transport.ts';
@@ -208,6 +209,11 @@ export class Driver {
   /** Bootstraps a cluster on this node, whose store is empty. Every initial member is given the same arguments. */
   bootstrap(config: Configuration, data: Uint8Array): void {
     this.#running?.step({ kind: 'found', config, data });
+  }
+
+  /** Bootstraps a cluster from a complete snapshot file in this node's otherwise empty store. */
+  bootstrapFrom(meta: SnapshotMeta): void {
+    this.#running?.step({ kind: 'foundFrom', meta });
   }
 
   /**

@@ -20,15 +20,18 @@ import type { Doorkeeper, GuardedTransport } from '../../transport/transport.ts'
 import type { HelloRefusal } from '../../wire/handshake.ts';
 import type { Introduction, PeerAddress } from '../../wire/introduction.ts';
 import type { Driver } from '../driver/driver.ts';
+import { Restorer, type RestoreSource } from './restorer.ts';
 import { noticeText, type Wording } from './texts.ts';
 
-export interface MembershipParts extends Omit<MembersSettings, 'confirmsRemoval'> {
+export interface MembershipParts extends Omit<MembersSettings, 'confirmsRemoval' | 'restores'> {
   readonly driver: Driver;
   readonly store: LogStore;
   readonly transport: GuardedTransport;
   readonly clock: Clock;
   readonly words: Wording;
   readonly log: Log;
+  /** The backup location from which a new cluster starts. */
+  readonly restoreSource?: RestoreSource | undefined;
   /** Derives a node's birth (replica id) from its id, for transports that can't probe a node. */
   readonly birthOf?: (node: NodeId) => number;
   /** Set by an instance, which extends its replica's handshakes, stops it after a removal, and does its own logging. */
@@ -43,13 +46,16 @@ export class CoreHost implements Doorkeeper {
   readonly core: MembersCore;
   readonly #parts: MembershipParts;
   readonly #onRemoved: () => void;
+  readonly #restorer: Restorer;
   readonly #timers = new Map<TimerName, Timer>();
 
   constructor(parts: MembershipParts, onRemoved: () => void) {
     this.#parts = parts;
     this.#onRemoved = onRemoved;
     const confirmsRemoval = parts.birthOf === undefined && parts.owner === undefined;
-    this.core = new MembersCore({ ...parts, confirmsRemoval });
+    const restores = parts.restoreSource !== undefined;
+    this.core = new MembersCore({ ...parts, confirmsRemoval, restores });
+    this.#restorer = new Restorer(parts, input => this.step(input));
     parts.transport.guard(parts.owner?.wrapValidator(this) ?? this);
   }
 
@@ -70,6 +76,7 @@ export class CoreHost implements Doorkeeper {
 
   stop(): void {
     this.step({ kind: 'stopped' });
+    this.#restorer.discard();
     for (const timer of this.#timers.values()) timer.cancel();
   }
 
@@ -100,6 +107,14 @@ export class CoreHost implements Doorkeeper {
         return this.#probe(effect.peer);
       case 'bootstrap':
         return driver.bootstrap(effect.config, effect.data);
+      case 'findBackup':
+        return void this.#restorer.find();
+      case 'loadBackup':
+        return void this.#restorer.load(effect);
+      case 'installBackup':
+        return void this.#restorer.install();
+      case 'discardBackup':
+        return this.#restorer.discard();
       case 'becomeEligible':
         return driver.becomeEligible();
       case 'campaign':

@@ -10,6 +10,7 @@ import type {
 } from '../../members/notices.ts';
 import { unreachable } from '../../raft/assert.ts';
 import type { NodeId } from '../../raft/types.ts';
+import { restoreWaitText } from './restore-texts.ts';
 
 /** The wording that differs between the messages of the library and of the server. */
 export interface Wording {
@@ -30,6 +31,10 @@ export interface Wording {
   readonly recovery: string;
   /** The advice for an empty initial member whose peers have another cluster id. */
   readonly otherClusterId?: string;
+  /** The setting for the backup location. */
+  readonly backups: string;
+  /** The setting that refuses to start an empty cluster. */
+  readonly refuseEmpty: string;
 }
 
 /** Words for applications that embed a node. */
@@ -41,6 +46,8 @@ export const LIBRARY_WORDING: Wording = {
   afterRemoval:
     'To bring it back, empty its data directory, start it with `join: true`, and add it.',
   recovery: 'recoverCluster()',
+  backups: '`backups`',
+  refuseEmpty: '`refuseEmptyCluster`',
 };
 
 export function noticeText(notice: Notice, self: NodeId, words: Wording): [LogLevel, string] {
@@ -55,6 +62,16 @@ export function noticeText(notice: Notice, self: NodeId, words: Wording): [LogLe
       return [
         'error',
         `two processes claim to be ${words.nameOf(self)}. This one has closed its peer connections: stop one of them.`,
+      ];
+    case 'restoring':
+      return [
+        'warn',
+        `all initial members (${names(notice.members, words)}) are empty: restoring ${notice.backup} as a new cluster. Writes after that backup are lost.`,
+      ];
+    case 'noBackup':
+      return [
+        'warn',
+        `the backup location holds no backup, so this new cluster starts empty. Once it holds data, set ${words.refuseEmpty} to prevent that.`,
       ];
     case 'clusterLost':
       return ['error', clusterLost(notice.members, words)];
@@ -93,6 +110,15 @@ export function waitText(wait: WaitReason, self: NodeId, words: Wording): string
       return differentInitialMembers(wait, words);
     case 'awaitingBootstrap':
       return `${words.nameOf(wait.founder)} is about to bootstrap the cluster`;
+    case 'joinedWithoutState':
+      return `${words.nameOf(wait.peer)} has joined a cluster but has not received its state, and no member with that state answers. If all of those have lost their data, restart ${words.nameOf(wait.peer)}`;
+    case 'checkingBackup':
+    case 'backupUnreadable':
+    case 'peerBackupUnreadable':
+    case 'backupsDiffer':
+    case 'emptyRefused':
+    case 'restoring':
+      return restoreWaitText(wait, words);
     case 'quorumWiped':
       return quorumWiped(wait.wiped, words);
     case 'awaitedElsewhere':

@@ -39,6 +39,8 @@ export class Actor {
   leader: NodeId = NO_NODE;
   abstains = false;
   isEligible = false;
+  /** The configuration of the backup that is being loaded. */
+  loading: ConfigEntry | null = null;
   /** The inputs that wait while the process is paused; null while it runs. */
   backlog: Input[] | null = null;
   readonly #stage: Stage;
@@ -126,6 +128,13 @@ export class Actor {
     this.#stage.say(this.name, text);
   }
 
+  /** The entry before the snapshot stands in for the state, which the leader copies to the others. */
+  #install(entry: ConfigEntry): void {
+    this.disk.log.push({ ...NO_ENTRY, index: 1 }, entry);
+    this.disk.commitIndex = entry.index;
+    this.step({ kind: 'restored', entry });
+  }
+
   #sayChange(topic: string, text: string): void {
     if (this.#said.get(topic) !== text) this.say(text);
     this.#said.set(topic, text);
@@ -146,6 +155,16 @@ export class Actor {
         );
       case 'bootstrap':
         return this.append({ index: 1, config: effect.config, data: effect.data });
+      case 'findBackup':
+        return this.step({ kind: 'backupFound', lookup: this.#stage.backupOf(this.name) });
+      case 'loadBackup':
+        this.loading = { index: 2, config: effect.config, data: effect.data };
+        return;
+      case 'installBackup':
+        return this.#install(this.loading!);
+      case 'discardBackup':
+        this.loading = null;
+        return;
       case 'becomeEligible':
         this.isEligible = true;
         return;

@@ -16,6 +16,12 @@ export function describeEffect(effect: Effect): string | null {
       return `dials ${effect.peers.map(describePeer).join(' ') || 'no peer'}`;
     case 'bootstrap':
       return 'writes the first entry';
+    case 'loadBackup':
+      return `loads the backup ${effect.checksum}`;
+    case 'installBackup':
+      return 'installs the backup';
+    case 'discardBackup':
+      return 'discards the backup';
     case 'abstain':
       return effect.abstains ? 'abstains from elections' : 'votes again';
     case 'persistRecovery':

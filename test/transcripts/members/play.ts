@@ -14,7 +14,7 @@ type Command = (stage: Stage, names: string[], options: Options) => unknown;
 const LINE_MS = 3000;
 
 const COMMANDS: Readonly<Record<string, Command>> = {
-  // Machines. `start` and `listen` take the options join, rejoin, at=ADDRESS and peers=1,2.
+  // Machines. `start` and `listen` take the options join, rejoin, restore, refuse-empty, at=ADDRESS and peers=1,2.
   founders: (stage, names) => {
     stage.founders = names.map(Number);
   },
@@ -37,6 +37,12 @@ const COMMANDS: Readonly<Record<string, Command>> = {
   'lose-state': each((stage, name) => (stage.disk(name).state = 'lost')),
   compact: each((stage, name) => (stage.disk(name).isCompacted = true)),
   recover: (stage, [name]) => recover(stage, name!),
+  // Backups. `backup 1 2 is=A` sets the newest one that these machines see; `loaded` ends a load.
+  backup: each((stage, name, options) => stage.backups.set(name, options.get('is')!)),
+  loaded: each((stage, name, options) =>
+    stage.actor(name).step({ kind: 'backupLoaded', problem: options.get('problem') ?? null }),
+  ),
+
   // Raft. The first name of `add`, `add-learner` and `remove` is the leader.
   elect: each((stage, name) => stage.elect(stage.actor(name))),
   limit: each((stage, name, options) => stage.limits.set(name, Number(options.get('entry')))),

@@ -1,7 +1,7 @@
 // The machines of a transcript, and a stand-in for Raft: the script says who stands for election, and a leader copies
 // its configurations to the members that it is linked with. So a transcript shows the members' decisions alone.
 
-import type { MembersSettings } from '../../../src/members/io.ts';
+import type { BackupLookup, MembersSettings } from '../../../src/members/io.ts';
 import { isMember, quorumHolds, quorumIndex } from '../../../src/raft/quorum.ts';
 import { NO_NODE } from '../../../src/raft/types.ts';
 import { Prng } from '../../../src/sim/time/prng.ts';
@@ -23,6 +23,8 @@ export class Stage {
   readonly disks = new Map<string, Disk>();
   /** The last entry that a leader gets through to a machine, where the script limits that. */
   readonly limits = new Map<string, number>();
+  /** The checksum of the newest backup that each machine sees, or `damaged`. */
+  readonly backups = new Map<string, string>();
   founders: readonly number[] = [1, 2, 3];
   readonly random = (): number => this.#chance.float();
   readonly #chance = Prng.stream(1, 'transcript');
@@ -46,6 +48,13 @@ export class Stage {
     return disk;
   }
 
+  backupOf(name: string): BackupLookup {
+    const checksum = this.backups.get(name);
+    if (checksum === undefined) return { kind: 'none' };
+    if (checksum === 'damaged') return { kind: 'unreadable', problem: checksum };
+    return { kind: 'found', checksum, name: checksum };
+  }
+
   /** A process that listens, and has not read its disk yet. */
   boot(name: string, options: ReadonlyMap<string, string>): Actor {
     const actor = new Actor(this, name, this.disk(name), this.#settings(name, options));
@@ -65,6 +74,7 @@ export class Stage {
     return {
       ...{ id, address, peers, birth: this.disk(name).birth, clusterId: 1, random: this.random },
       ...{ join: options.has('join'), returns: options.has('rejoin') },
+      ...{ restores: options.has('restore'), refusesEmpty: options.has('refuse-empty') },
       ...{ requestTimeoutMs: 5000, finishesUpgrades: false, confirmsRemoval: true },
     };
   }

@@ -1,0 +1,145 @@
+// Timed backups. The leader makes each one, and then writes its time to a replicated map, so that the schedule carries
+// on across restarts and leader changes, and a backup that was missed meanwhile is made up for.
+
+import { type Clock, type Timer, wallOf } from '../../base/clock.ts';
+import { messageOf } from '../../base/errors.ts';
+import type { Log } from '../../base/log.ts';
+import type { MapTable } from '../../coordination/maps/map-table.ts';
+import {
+  BACKUP_TIMEOUT_MS,
+  BACKUPS_KEPT,
+  type Backup,
+  type BackupSettings,
+  type DueTimes,
+} from './options.ts';
+import { TimeLimit } from './time-limit.ts';
+
+/** The map entry with the time of the last good backup, in milliseconds since 1970. */
+export const LAST_BACKUP = { map: 'kontiki/backups', key: 'last' } as const;
+
+export interface TimedBackupsHost {
+  readonly clock: Clock;
+  readonly maps: Pick<MapTable, 'get'>;
+  readonly log: Log;
+  /** Reports a failure, even when there is no logger. */
+  failed(text: string): void;
+  isLeader(): boolean;
+  /** Resolves once the local state has everything that was committed. */
+  catchUp(): Promise<unknown>;
+  backup(): Promise<Backup>;
+  /** Sets the entry LAST_BACKUP. */
+  record(time: number): Promise<void>;
+}
+
+export interface BackupCounts {
+  readonly backups: number;
+  readonly backupsFailed: number;
+  /** Seconds since 1970; 0 before the first timed backup. */
+  readonly lastBackupTime: number;
+}
+
+const CHECK_MS = 500;
+const RETRY_MS = { first: 5000, max: 600_000 };
+/** A recorded time further in the future than this comes from a wrong clock, and does not delay the next backup. */
+const SKEW_MS_MAX = 60_000;
+
+export class TimedBackups {
+  readonly #host: TimedBackupsHost;
+  readonly #settings: BackupSettings;
+  readonly #dueAfter: DueTimes;
+  readonly #stopped = new AbortController();
+  #timer: Timer | null = null;
+  #saved = 0;
+  #failed = 0;
+  #retryMs = RETRY_MS.first;
+  /** The time of this node's last good backup, which counts even if the map could not be written. */
+  #ownLast = 0;
+
+  constructor(host: TimedBackupsHost, settings: BackupSettings, dueAfter: DueTimes) {
+    this.#host = host;
+    this.#settings = settings;
+    this.#dueAfter = dueAfter;
+  }
+
+  get counts(): BackupCounts {
+    return { backups: this.#saved, backupsFailed: this.#failed, lastBackupTime: this.#last / 1000 };
+  }
+
+  begin(): void {
+    this.#checkAfter(CHECK_MS);
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+    this.#stopped.abort(new Error('the node has stopped'));
+  }
+
+  get #last(): number {
+    const recorded = Number(this.#host.maps.get(LAST_BACKUP.map, LAST_BACKUP.key)) || 0;
+    const limit = wallOf(this.#host.clock) + SKEW_MS_MAX;
+    return Math.max(0, ...[recorded, this.#ownLast].filter(time => time <= limit));
+  }
+
+  get #isDue(): boolean {
+    if (!this.#host.isLeader()) return false;
+    const last = this.#last;
+    return last === 0 || this.#dueAfter(last) <= wallOf(this.#host.clock);
+  }
+
+  #checkAfter(ms: number): void {
+    if (this.#stopped.signal.aborted) return;
+    this.#timer = this.#host.clock.after(ms, () => {
+      if (!this.#isDue) return this.#checkAfter(CHECK_MS);
+      this.#run().then(
+        () => this.#checkAfter(CHECK_MS),
+        error => this.#retry(error),
+      );
+    });
+  }
+
+  async #run(): Promise<void> {
+    const host = this.#host;
+    // A new leader may not have applied its predecessor's record yet.
+    await host.catchUp();
+    if (!this.#isDue) return;
+    const backup = await host.backup();
+    await this.#save(backup);
+    this.#saved += 1;
+    this.#retryMs = RETRY_MS.first;
+    this.#ownLast = backup.createdAt.getTime();
+    host.log('info', `saved a backup at index ${backup.index}`);
+    // Without the record, the next leader only makes its first backup early.
+    await host.record(this.#ownLast).catch(() => {});
+  }
+
+  async #save(backup: Backup): Promise<void> {
+    const { store, keep = BACKUPS_KEPT, timeoutMs = BACKUP_TIMEOUT_MS } = this.#settings;
+    const limit = new TimeLimit(this.#host.clock, timeoutMs, this.#stopped.signal);
+    let isRead = false;
+    const watched: Backup = {
+      ...backup,
+      async *[Symbol.asyncIterator]() {
+        yield* limit.stream(backup);
+        isRead = true;
+      },
+    };
+    try {
+      await limit.race(store.save(watched, { keep, signal: limit.signal }));
+    } finally {
+      limit.end();
+    }
+    if (!isRead) throw new Error('save() resolved before it had read the whole backup');
+  }
+
+  #retry(error: unknown): void {
+    if (this.#stopped.signal.aborted) return;
+    const now = wallOf(this.#host.clock);
+    const ms = Math.max(CHECK_MS, Math.min(this.#retryMs, this.#dueAfter(now) - now));
+    this.#retryMs = Math.min(2 * this.#retryMs, RETRY_MS.max);
+    this.#failed += 1;
+    this.#host.failed(
+      `a timed backup failed, and is retried in ${Math.ceil(ms / 1000)} s: ${messageOf(error)}`,
+    );
+    this.#checkAfter(ms);
+  }
+}

@@ -1,0 +1,121 @@
+// A backup store in a directory. Each backup is a file whose name holds its time; the last name is the newest backup.
+
+import { randomBytes } from 'node:crypto';
+import { createReadStream } from 'node:fs';
+import { mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises';
+import { dirname, join, resolve } from 'node:path';
+import { checkNumber, wrongValue } from '../base/check-options.ts';
+import { messageOf } from '../base/errors.ts';
+import { syncDirectory } from '../base/system-directory.ts';
+import { type BackupBytes, verifyBackup } from './backups/format.ts';
+import type { Backup, BackupSaveOptions, BackupStore } from './backups/options.ts';
+
+/** The store that backupDirectory() returns. Its methods can be called without options. */
+export interface BackupDirectory extends BackupStore {
+  /** Writes the backup atomically and verifies the file. Without `keep`, no older backup is deleted. */
+  save(backup: Backup, options?: Partial<BackupSaveOptions>): Promise<void>;
+  load(): Promise<AsyncIterable<Uint8Array> | null>;
+}
+
+const EXTENSION = '.kbackup';
+const NAME = /^(\d{4}-\d\d-\d\dT\d\d)-(\d\d)-(\d\d\.\d{3}Z)\.kbackup$/;
+const TEMPORARY = /^\.[0-9a-f]{16}\.kbackup\.tmp$/;
+/** A temporary file that has not grown for this long was left by a crash. */
+const ABANDONED_MS = 3_600_000;
+/** Syncing as the file grows keeps the log's syncs from waiting behind all of it. */
+const SYNC_EVERY_BYTES = 8 * 1024 * 1024;
+
+/** Keeps backups as files in a directory that all nodes share, outside their own volumes. One cluster per directory. */
+export function backupDirectory(path: string): BackupDirectory {
+  if (typeof path !== 'string' || path === '') throw wrongValue('path', path, "a directory's path");
+  const dir = resolve(path);
+  return { save: (backup, options = {}) => save(dir, backup, options), load: () => load(dir) };
+}
+
+async function save(
+  dir: string,
+  backup: Backup,
+  { keep = Number.POSITIVE_INFINITY, signal }: Partial<BackupSaveOptions>,
+): Promise<void> {
+  checkNumber('keep', keep, keep >= 1, 'at least 1');
+  const created = await mkdir(dir, { recursive: true, mode: 0o700 });
+  if (created !== undefined) await syncDirectory(dirname(created));
+  await removeAbandoned(dir);
+  // Named before it is written, so that a slow save does not pass a newer backup.
+  const name = nextName(await backupsIn(dir), backup.createdAt.getTime());
+  const temporary = join(dir, `.${randomBytes(8).toString('hex')}${EXTENSION}.tmp`);
+  try {
+    await writeFile(temporary, backup, signal);
+    await verifyBackup(createReadStream(temporary) as BackupBytes);
+    await rename(temporary, join(dir, name));
+  } finally {
+    await rm(temporary, { force: true });
+  }
+  await syncDirectory(dir);
+  for (const old of (await backupsIn(dir)).slice(0, -keep))
+    await rm(join(dir, old), { force: true });
+}
+
+async function writeFile(path: string, backup: Backup, signal?: AbortSignal): Promise<void> {
+  const file = await open(path, 'wx', 0o600);
+  try {
+    let unsynced = 0;
+    for await (const piece of backup) {
+      signal?.throwIfAborted();
+      await file.writeFile(piece);
+      unsynced += piece.length;
+      if (unsynced < SYNC_EVERY_BYTES) continue;
+      unsynced = 0;
+      await file.datasync();
+    }
+    await file.sync();
+  } finally {
+    await file.close();
+  }
+}
+
+async function load(dir: string): Promise<AsyncIterable<Uint8Array> | null> {
+  const names = await readdir(dir).catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== 'ENOENT') throw new Error(`can't read ${dir} (${messageOf(error)})`);
+    // The volume may not be mounted, so a missing directory does not prove that there is no backup.
+    throw new Error(`${dir} does not exist. Mount it, or create it if this is a new cluster`);
+  });
+  const newest = inOrder(names).at(-1);
+  if (newest !== undefined) return contentOf(join(dir, newest));
+  const misnamed = names.find(name => name.endsWith(EXTENSION));
+  if (misnamed === undefined) return null;
+  throw new Error(
+    `${join(dir, misnamed)} has no time in its name. Rename it to ${nextName([], Date.now())}`,
+  );
+}
+
+async function* contentOf(path: string): AsyncGenerator<Uint8Array, void> {
+  yield* createReadStream(path);
+}
+
+async function backupsIn(dir: string): Promise<string[]> {
+  return inOrder(await readdir(dir));
+}
+
+function inOrder(names: readonly string[]): string[] {
+  return names.filter(name => timeOf(name) > 0).sort();
+}
+
+/** NaN for a name that is not that of a backup. */
+function timeOf(name: string): number {
+  return NAME.test(name) ? Date.parse(name.replace(NAME, '$1:$2:$3')) : Number.NaN;
+}
+
+/** A new backup sorts after all others, even if a clock has gone back. */
+function nextName(existing: readonly string[], time: number): string {
+  const newest = timeOf(existing.at(-1) ?? '') || 0;
+  return new Date(Math.max(time, newest + 1)).toISOString().replaceAll(':', '-') + EXTENSION;
+}
+
+async function removeAbandoned(dir: string): Promise<void> {
+  for (const name of await readdir(dir)) {
+    const file = TEMPORARY.test(name) ? await stat(join(dir, name)).catch(() => null) : null;
+    if (file !== null && Date.now() - file.mtimeMs > ABANDONED_MS)
+      await rm(join(dir, name), { force: true });
+  }
+}

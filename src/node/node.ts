@@ -477,7 +477,10 @@ export class KontikiNode<M extends AnyStateMachine> {
     createCalendar,
     log,
     failed,
-  }: Omit<NodeParts<AnyStateMachine>, 'machine' | 'codecs' | 'createReplica'>): TimedBackups | null {
+  }: Omit<
+    NodeParts<AnyStateMachine>,
+    'machine' | 'codecs' | 'createReplica'
+  >): TimedBackups | null {
     const due = backups && dueTimes(backups, createCalendar, wallOf(clock));
     if (!due) return null;
     const host = {

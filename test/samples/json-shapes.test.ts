@@ -16,8 +16,10 @@ import type { CheckCommand } from '../../src/etcd/corruption/store-check.ts';
 import { encodeMember } from '../../src/etcd/member/members.ts';
 import { MemoryBackend } from '../../src/kv/backend/memory.ts';
 import { encodeAddressBook, type MembershipVersion } from '../../src/members/address-book.ts';
+import { cardField, type RestoreStatus } from '../../src/members/card.ts';
 import { encodeEmptyNodeStatus } from '../../src/members/empty-node-status.ts';
 import type { InstanceStatus } from '../../src/members/instances/status.ts';
+import type { BackupHeader } from '../../src/node/backups/format.ts';
 import { encodeChecksumFile } from '../../src/node/consistency/result-checksums.ts';
 import type { GuestMessage } from '../../src/node/instances/guests/messages.ts';
 import {
@@ -35,6 +37,13 @@ const definition = {
   missed: 'run-all',
   crashed: 'run-again',
 } as const;
+
+const RESTORE_STATUSES: RestoreStatus[] = [
+  { state: 'found', checksum: 'a-1' },
+  { state: 'checking' },
+  { state: 'unreadable' },
+  { state: 'required' },
+];
 
 const INTERNAL_COMMANDS: InternalCommand[] = [
   { kind: 'version', node: 1, version: 2 },
@@ -208,6 +217,10 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
   ],
   'store check': STORE_CHECKS.map(command => JSON.stringify(command)),
   'access record': accessRecords(),
+  'backup header': [
+    JSON.stringify({ cluster: 1, index: 2, token: 3, time: 4 } satisfies BackupHeader),
+  ],
+  'card of a named node': RESTORE_STATUSES.map(restore => cardField({ restore }).card!),
 };
 
 /** Writes each byte that is not printable ASCII as `%xx`. */

@@ -5,8 +5,8 @@
 
 import type { NodeId } from '../raft/types.ts';
 import type { Introduction, KnownMember } from '../wire/introduction.ts';
-import type { Card } from './card.ts';
 import { type Context, idsOf } from './context.ts';
+import { encodeEmptyNodeStatus } from './empty-node-status.ts';
 import type { Goal, SilentPeer, WaitReason } from './notices.ts';
 import { type EmptyPeers, Restore } from './restore.ts';
 
@@ -39,17 +39,14 @@ export class Admission {
   }
 
   /**
-   * The initial members in this node's handshake. Release 0.3 ignores the card and would bootstrap an empty cluster, so
+   * This node's part of its handshake. Release 0.3 ignores the card and would bootstrap an empty cluster, so
    * a node that does not agree to one repeats a member: that release then sees a list that differs from its own.
    */
-  get listedMembers(): KnownMember[] {
+  get introduction(): Pick<Introduction, 'members' | 'card'> {
     const members = this.initialMembers;
-    return this.card.restore === undefined ? members : [...members, members[0]!];
-  }
-
-  get card(): Card {
-    const restore = this.#goal === 'bootstrap' ? this.restore.status : undefined;
-    return restore === undefined ? {} : { restore };
+    const restore = this.restore.status;
+    if (members.length === 0 || restore === undefined) return { members };
+    return { members: [...members, members[0]!], card: encodeEmptyNodeStatus({ restore }) };
   }
 
   /** The answers of nodes that belong to a cluster, the newest configuration first. */

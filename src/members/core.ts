@@ -14,7 +14,6 @@ import { WIRE_VERSION } from '../wire/message.ts';
 import { type AddressBook, isStateOfOtherCluster } from './address-book.ts';
 import { Admission } from './admission.ts';
 import { memberOf, tryBootstrap, tryJoin } from './bootstrap.ts';
-import { cardField } from './card.ts';
 import { Context } from './context.ts';
 import { requiredFormats, type UpgradeState, upgradeState } from './formats.ts';
 import type { Answer, Effect, Facts, Input, Link, MembersSettings, StoredState } from './io.ts';
@@ -127,7 +126,7 @@ export class MembersCore {
     const { cluster, index, members, origin } = this.#member?.introduction ?? {
       cluster: 0,
       index: 0,
-      members: this.#admission?.listedMembers ?? [],
+      members: [],
       origin: null,
     };
     return {
@@ -142,7 +141,7 @@ export class MembersCore {
       isLed: leader !== NO_NODE,
       formats: requiredFormats(book.newest),
       reads: WIRE_VERSION,
-      ...cardField({ ...this.#admission?.card }),
+      ...this.#admission?.introduction,
     };
   }
 

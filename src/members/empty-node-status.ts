@@ -3,10 +3,19 @@
 
 import type { Introduction } from '../wire/introduction.ts';
 
+/** Set by a node that does not agree to an empty cluster (restore.ts). */
+export type RestoreStatus =
+  | { readonly state: 'found'; readonly checksum: string }
+  /** `required`: there is no backup, and the node refuses to start an empty cluster. */
+  | { readonly state: 'checking' | 'unreadable' | 'required' };
+
 export interface EmptyNodeStatus {
   /** The node has damaged data, and keeps it until the cluster has replaced its former replica. */
   readonly repair?: true;
+  readonly restore?: RestoreStatus;
 }
+
+const CHECKSUM = /^[\w-]{1,128}$/;
 
 export function encodeEmptyNodeStatus(status: EmptyNodeStatus): string {
   return JSON.stringify(status);
@@ -15,9 +24,20 @@ export function encodeEmptyNodeStatus(status: EmptyNodeStatus): string {
 /** Returns an empty status if the handshake has none, or a malformed one. */
 export function emptyNodeStatusOf({ card = '{}' }: Introduction): EmptyNodeStatus {
   try {
-    const { repair } = JSON.parse(card) as Record<string, unknown>;
-    return { ...(repair === true && { repair }) };
+    const { repair, restore } = JSON.parse(card) as Record<string, unknown>;
+    return {
+      ...(repair === true && { repair }),
+      ...(restore !== undefined && { restore: parseRestore(restore) }),
+    };
   } catch {
     return {};
   }
+}
+
+/** An unknown status counts as unreadable, so that it blocks a bootstrap. */
+function parseRestore(value: unknown): RestoreStatus {
+  const { state, checksum } = Object(value) as Record<string, unknown>;
+  if (state === 'checking' || state === 'required') return { state };
+  const isFound = state === 'found' && typeof checksum === 'string' && CHECKSUM.test(checksum);
+  return isFound ? { state, checksum } : { state: 'unreadable' };
 }

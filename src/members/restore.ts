@@ -13,8 +13,8 @@ import { randomId } from '../base/clock.ts';
 import type { NodeId } from '../raft/types.ts';
 import type { Introduction, KnownMember } from '../wire/introduction.ts';
 import { firstConfig } from './address-book.ts';
-import { cardOf, type RestoreStatus } from './card.ts';
 import { type Context, idsOf } from './context.ts';
+import { emptyNodeStatusOf, type RestoreStatus } from './empty-node-status.ts';
 import { bootstrapFormats } from './formats.ts';
 import type { BackupLookup } from './io.ts';
 import type { WaitReason } from './notices.ts';
@@ -103,12 +103,12 @@ export class Restore {
     if (lookup.kind === 'unreadable') return { code: 'backupUnreadable', problem: lookup.problem };
     const own = lookup.kind === 'found' ? lookup.checksum : null;
     for (const peer of peers) {
-      const wait = disagreement(peer.id, cardOf(peer).restore, own);
+      const wait = disagreement(peer.id, emptyNodeStatusOf(peer).restore, own);
       if (wait !== null) return wait;
     }
     const founder = Math.min(self, ...idsOf(peers));
     if (lookup.kind === 'found') return { code: 'restoring', founder, backup: lookup.name };
-    const refusing = refusesEmpty ? self : peers.find(peer => cardOf(peer).restore)?.id;
+    const refusing = refusesEmpty ? self : peers.find(peer => emptyNodeStatusOf(peer).restore)?.id;
     return refusing === undefined ? null : { code: 'emptyRefused', node: refusing, restores };
   }
 

@@ -16,7 +16,7 @@ import type { CheckCommand } from '../../src/etcd/corruption/store-check.ts';
 import { encodeMember } from '../../src/etcd/member/members.ts';
 import { MemoryBackend } from '../../src/kv/backend/memory.ts';
 import { encodeAddressBook, type MembershipVersion } from '../../src/members/address-book.ts';
-import { cardField, type RestoreStatus } from '../../src/members/card.ts';
+import type { RestoreStatus } from '../../src/members/empty-node-status.ts';
 import { encodeEmptyNodeStatus } from '../../src/members/empty-node-status.ts';
 import type { InstanceStatus } from '../../src/members/instances/status.ts';
 import type { BackupHeader } from '../../src/node/backups/format.ts';
@@ -220,7 +220,7 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
   'backup header': [
     JSON.stringify({ cluster: 1, index: 2, token: 3, time: 4 } satisfies BackupHeader),
   ],
-  'card of a named node': RESTORE_STATUSES.map(restore => cardField({ restore }).card!),
+  'card of a named node': RESTORE_STATUSES.map(restore => encodeEmptyNodeStatus({ restore })),
 };
 
 /** Writes each byte that is not printable ASCII as `%xx`. */

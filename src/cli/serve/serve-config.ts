@@ -97,6 +97,7 @@ function serverConfig(given: Given): ServerConfig {
     clientTls: clientTls(given),
     audit: auditConfig(given),
     backup: backupConfig(given),
+    refuseEmptyCluster: mapped(given.get('refuse-empty-cluster'), booleanOf, false),
     http: httpConfig(given),
     timesAllCalls: text('metrics', 'basic') === 'extensive',
     slowCallMs: mapped(

@@ -199,7 +199,11 @@ export const USED_FLAGS: readonly UsedFlag[] = [
     brief: 'Rotate the audit log at this size [100]',
   },
   { name: 'audit-log-maxbackups', placeholder: 'N', brief: 'Rotated audit logs to keep [9]' },
-  { name: 'backup-dir', placeholder: 'DIR', brief: 'Write scheduled backups to this directory' },
+  {
+    name: 'backup-dir',
+    placeholder: 'DIR',
+    brief: 'Write scheduled backups here; restore the newest if all members start empty',
+  },
   {
     name: 'backup-schedule',
     placeholder: 'WHEN',
@@ -220,6 +224,11 @@ export const USED_FLAGS: readonly UsedFlag[] = [
     name: 'backup-command-timeout',
     placeholder: 'TIME',
     brief: 'Stop --backup-command after this long [10m]',
+  },
+  {
+    name: 'refuse-empty-cluster',
+    placeholder: '',
+    brief: 'Never start a new cluster without data: wait for members or a backup [false]',
   },
   { name: 'heartbeat-interval', placeholder: 'MS', brief: 'Time between heartbeats [100]' },
   {
@@ -296,6 +305,7 @@ export const USED_FLAGS: readonly UsedFlag[] = [
 const BOOLEANS = [
   'allow-insecure-peers',
   'auto-repair',
+  'refuse-empty-cluster',
   'debug',
   'memory-mlock',
   'experimental-enable-distributed-tracing',

@@ -35,12 +35,15 @@ export interface RestoreSettings {
   readonly dropPermissions: boolean;
 }
 
-interface RestoreJob {
+interface ImportJob {
   readonly file: SnapshotFile;
   readonly summary: SnapshotSummary;
-  readonly cluster: InitialCluster;
   readonly pause: Pause;
   readonly dropPermissions: boolean;
+}
+
+interface RestoreJob extends ImportJob {
+  readonly cluster: InitialCluster;
 }
 
 /** Resolves to the summary with the revisions of the new cluster. */
@@ -91,7 +94,7 @@ async function writeMember(directory: string, restoration: RestoreJob): Promise<
   const store = await fileStorage(directory).open(identity, { trailingEntries: 0, log });
   try {
     const backend = await openDatabase(join(directory, 'db'), log);
-    await fill(backend, book, restoration).finally(() => backend.close());
+    await importSnapshot(backend, book, restoration).finally(() => backend.close());
     const voters = members.map(({ id }) => id).sort((a, b) => a - b);
     await store.bootstrap({
       hardState: { currentTerm: RESTORED_AT.term, votedFor: 0, commitIndex: RESTORED_AT.index },
@@ -135,7 +138,12 @@ function bootstrapState({ summary, cluster, dropPermissions }: RestoreJob): {
   return { book, birth: members.get(cluster.self.id)!.birth };
 }
 
-async function fill(backend: Backend, book: Uint8Array, restoration: RestoreJob): Promise<void> {
+/** Fills an empty backend with the snapshot, at the revisions of `summary`, and with the new cluster's address book. */
+export async function importSnapshot(
+  backend: Backend,
+  book: Uint8Array,
+  restoration: ImportJob,
+): Promise<void> {
   const written: Pause = async progress => {
     backend.commit(RESTORED_AT);
     if (backend.pendingBytes > PENDING_BYTES_MAX) await backend.flush();
@@ -151,7 +159,7 @@ async function fill(backend: Backend, book: Uint8Array, restoration: RestoreJob)
 
 async function copyRecords(
   target: StoreImport,
-  { file, summary, pause }: RestoreJob,
+  { file, summary, pause }: ImportJob,
 ): Promise<void> {
   for (const { id, ttl } of file.leases()) {
     target.leases.grant(id, ttl);

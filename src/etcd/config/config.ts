@@ -118,6 +118,8 @@ export interface ServerConfig {
   readonly strictReconfigCheck: boolean;
   readonly audit: AuditConfig | null;
   readonly backup: BackupConfig | null;
+  /** The member never takes part in the bootstrap of an empty cluster. */
+  readonly refuseEmptyCluster: boolean;
   readonly heartbeatIntervalMs: number;
   readonly electionTimeoutMs: number;
   readonly snapshotCount: number;
@@ -167,6 +169,7 @@ export const CONFIG_DEFAULTS: ServerConfig = {
   strictReconfigCheck: true,
   audit: null,
   backup: null,
+  refuseEmptyCluster: false,
   heartbeatIntervalMs: 100,
   electionTimeoutMs: 1000,
   snapshotCount: 10_000,

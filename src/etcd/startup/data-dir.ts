@@ -33,6 +33,11 @@ export function isFile(dataDir: string): boolean {
   return statSync(dataDir, { throwIfNoEntry: false })?.isFile() ?? false;
 }
 
+/** The temporary database into which a running member imports a backup. */
+export function importingDir(dataDir: string): string {
+  return join(memberDir(dataDir), 'db.importing');
+}
+
 /** The temporary directory in which a restore builds the member's directory. */
 export function restoringDir(dataDir: string): string {
   return join(dataDir, 'restoring');

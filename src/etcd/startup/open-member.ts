@@ -1,6 +1,7 @@
 // Builds a running member from the configuration. Once a member has data, the data determines its id, its cluster and
 // its peers' addresses. The --initial-* flags only bootstrap a cluster.
 
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type Clock, randomId } from '../../base/clock.ts';
 import type { LogLevel } from '../../base/log.ts';
@@ -10,6 +11,7 @@ import { supports } from '../../members/features.ts';
 import type { DriverEvents } from '../../replica/driver/driver-types.ts';
 import { startError } from '../../replica/driver/errors.ts';
 import type { Membership } from '../../replica/members/membership.ts';
+import type { RestoreSource } from '../../replica/members/restorer.ts';
 import type { Wording } from '../../replica/members/texts.ts';
 import { Replica, type ReplicaParts } from '../../replica/replica.ts';
 import { driverSettings, LOCK_WAIT_MS } from '../../replica/settings.ts';
@@ -17,6 +19,7 @@ import { fileStorage, givenCluster } from '../../replica/system-storage.ts';
 import { tcpTransport } from '../../replica/system-transport.ts';
 import { CALLER_HEADER_BYTES_MAX } from '../access/caller-header.ts';
 import { openAuditLog } from '../audit/audit-log.ts';
+import { backupDirSource } from '../backup/restore-source.ts';
 import {
   ConfigError,
   type InitialCluster,
@@ -35,7 +38,7 @@ import { MemberTable } from '../member/members.ts';
 import { Replies } from '../member/replies.ts';
 import { Measures } from '../metrics/measures.ts';
 import { findIdentity } from './bootstrap.ts';
-import { hasMember, isRestored, memberDir } from './data-dir.ts';
+import { hasMember, importingDir, isRestored, memberDir } from './data-dir.ts';
 import { openKv } from './open-kv.ts';
 import { PeerKeys } from './peer-keys.ts';
 import { peerLinks } from './peer-links.ts';
@@ -100,6 +103,7 @@ export async function openMember(
       transport,
       log,
       clock,
+      restoreSource: await restoreSourceOf(config, logger),
       // Each member writes its name to the log after its first start; a restored backup has no names yet.
       hasRunBefore: () => Boolean(members.get(id)?.name) || isRestored(store.recovered),
     },
@@ -157,10 +161,20 @@ function replicaSettings(
     random: Math.random,
     join: config.initialClusterState === 'existing',
     returns: true,
+    refusesEmpty: config.refuseEmptyCluster,
     finishesUpgrades: false,
     requestTimeoutMs: timing(config).requestTimeoutMs,
     words,
   };
+}
+
+/** Also removes the temporary database that a crash during a restore has left. The directory must be locked. */
+async function restoreSourceOf(
+  { backup, dataDir }: ServerConfig,
+  logger: Logger,
+): Promise<RestoreSource | undefined> {
+  await rm(importingDir(dataDir), { recursive: true, force: true }).catch(() => {});
+  return backup === null ? undefined : backupDirSource({ backupDir: backup.dir, dataDir, logger });
 }
 
 /** A cluster of the first release keeps the id that its clients know. */

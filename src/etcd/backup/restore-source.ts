@@ -1,0 +1,129 @@
+// Turns the newest backup in --backup-dir into the first snapshot of a new cluster (members/restore.ts). The backup is
+// imported into a temporary database, whose image is the snapshot.
+
+import { readdir, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { messageOf } from '../../base/errors.ts';
+import { KvMachine } from '../../kv/kv-machine.ts';
+import { openDatabase } from '../../kv/lmdb/open.ts';
+import { REVISION_MAX } from '../../kv/mvcc/record.ts';
+import type { RestoreSource } from '../../replica/members/restorer.ts';
+import type { Logger } from '../config/logger.ts';
+import { importingDir, RESTORED_AT } from '../startup/data-dir.ts';
+import { backupFileName, newestBackup } from './backup-dir.ts';
+import { SnapshotError } from './bolt-format.ts';
+import { importSnapshot } from './restore.ts';
+import { type Pause, type SnapshotFile, withSnapshot } from './snapshot-file.ts';
+
+const PROGRESS_MS = 5000;
+const CHECKED = { skipHashCheck: false };
+const REVISION_EPOCH = Date.UTC(2025, 0, 1);
+const REVISIONS_PER_MS = 100;
+/** The step for a backup whose revision is ahead of the clock. */
+const REVISION_BUMP = 1_000_000_000;
+
+export interface RestoreSourceParts {
+  readonly backupDir: string;
+  readonly dataDir: string;
+  readonly logger: Logger;
+}
+
+export function backupDirSource(parts: RestoreSourceParts): RestoreSource {
+  return {
+    async find(signal) {
+      const path = await newestPath(parts.backupDir);
+      if (path === null) return null;
+      const pause = pauseFor(parts.logger, signal);
+      const { checksum, revision } = await withBackup(path, file => file.check(CHECKED, pause));
+      return { checksum, name: `${path} (revision ${revision})` };
+    },
+    async open(checksum, book, signal) {
+      const content = imageOf(parts, { checksum, book }, pauseFor(parts.logger, signal));
+      return { index: RESTORED_AT.index, content };
+    },
+  };
+}
+
+/**
+ * The revision of a restored cluster. It follows the clock, so it exceeds the revisions after the backup, and also those
+ * of a cluster that was restored from the same backup before, up to an average of 100,000 writes a second.
+ */
+export function restoredRevision(inBackup: number, wall: number): number {
+  const byClock = Math.min((wall - REVISION_EPOCH) * REVISIONS_PER_MS, REVISION_MAX / 2);
+  const revision = byClock > inBackup ? byClock : inBackup + REVISION_BUMP;
+  if (revision <= REVISION_MAX / 2) return revision;
+  throw new Error(`the backup's revision ${inBackup} leaves too few revisions for later writes`);
+}
+
+async function* imageOf(
+  { backupDir, dataDir, logger }: RestoreSourceParts,
+  { checksum, book }: { readonly checksum: string; readonly book: Uint8Array },
+  pause: Pause,
+): AsyncGenerator<Uint8Array, void> {
+  const path = await newestPath(backupDir);
+  if (path === null) throw changedError(backupDir);
+  const directory = importingDir(dataDir);
+  await rm(directory, { recursive: true, force: true });
+  const backend = await openDatabase(directory, text => logger.info(text));
+  try {
+    await withBackup(path, async file => {
+      const found = await file.check(CHECKED, pause);
+      if (found.checksum !== checksum) throw changedError(backupDir);
+      const revision = restoredRevision(found.revision, Date.now());
+      logger.info('the revision moves ahead, and the history is compacted', {
+        from: found.revision,
+        to: revision,
+      });
+      const summary = { ...found, revision, compactRevision: revision };
+      await importSnapshot(backend, book, { file, summary, pause, dropPermissions: false });
+    });
+    await backend.flush();
+    yield* new KvMachine(backend).snapshot().content();
+  } finally {
+    await backend.close().finally(() => rm(directory, { recursive: true, force: true }));
+  }
+}
+
+/** Null only if the directory exists and holds nothing that looks like a backup. */
+async function newestPath(dir: string): Promise<string | null> {
+  const newest = await newestBackup(dir).catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== 'ENOENT')
+      throw new Error(`--backup-dir: can't read ${dir} (${messageOf(error)})`);
+    // The volume may not be mounted, so a missing directory does not prove that there is no backup.
+    throw new Error(
+      `--backup-dir: ${dir} does not exist. Mount it, or create it if this is a new cluster`,
+    );
+  });
+  if (newest !== null) return newest.path;
+  const misnamed = (await readdir(dir)).find(name => name.endsWith('.db'));
+  if (misnamed === undefined) return null;
+  const name = backupFileName({ time: Date.now(), cluster: '0', revision: 0 });
+  throw new Error(
+    `${join(dir, misnamed)} is not named like a scheduled backup. Move it away, or to restore it, rename it to ${name}`,
+  );
+}
+
+function withBackup<T>(path: string, use: (file: SnapshotFile) => Promise<T>): Promise<T> {
+  return withSnapshot(path, use).catch(error => {
+    if (!(error instanceof SnapshotError)) throw error;
+    throw new Error(
+      `${path} ${error.message}. Replace it with a good copy, or remove it to restore the backup before it`,
+    );
+  });
+}
+
+function pauseFor(logger: Logger, signal: AbortSignal): Pause {
+  let loggedAt = performance.now();
+  return async step => {
+    await nextTurn();
+    signal.throwIfAborted();
+    if (performance.now() - loggedAt < PROGRESS_MS) return;
+    loggedAt = performance.now();
+    logger.info('reading the backup', { step });
+  };
+}
+
+function changedError(dir: string): Error {
+  return new Error(`the newest backup in ${dir} has changed since the members agreed on it`);
+}

@@ -45,7 +45,10 @@ const PARTS = {
   ],
   client: [tsx('proof/typescript-client.ts')],
   snapshots: [tsx('proof/snapshot-round-trip.ts', '--etcd', 'newest')],
-  backups: [vitest('test/etcd/backups.proof.test.ts')],
+  backups: [
+    vitest('test/etcd/backups.proof.test.ts'),
+    vitest('test/etcd/restore-at-start.proof.test.ts'),
+  ],
   audit: [tsx('proof/audit-log.ts', '--minutes', LENGTH.minutes)],
   storms: [
     storms(3, '1-1000'),

@@ -1,7 +1,7 @@
 // The rules of docs/alerts.yml, evaluated by promtool over what record.ts has recorded of real members.
 
 import { spawnSync } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { expect, onTestFinished, test } from 'vitest';
@@ -91,6 +91,7 @@ test.runIf(hasPromtool).each(HOURS)(
 
 test("today's server has every metric that a rule reads, and fills its histograms", async () => {
   await using cluster = await ProcessCluster.create({ size: 2 });
+  for (const member of cluster.members) mkdirSync(`${member.dataDir}.backups`);
   for (const member of cluster.members)
     member.spawn([`--audit-log=${member.dataDir}.audit`, `--backup-dir=${member.dataDir}.backups`]);
   await cluster.ready();

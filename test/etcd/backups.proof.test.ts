@@ -1,7 +1,7 @@
 // Scheduled backups of a large store under load, with members that are killed or cut off, and beside release 0.3.
 
 import { randomBytes } from 'node:crypto';
-import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { EtcdClient, op } from '../../src/client/index.ts';
@@ -118,6 +118,7 @@ test('a kill at any moment leaves the earlier backups intact', async () => {
 test('with a directory for each member, no time has two backups, and a minority makes none', async () => {
   await using cluster = await ProcessCluster.create();
   const dirOf = ({ dataDir }: MemberProcess): string => `${dataDir}.backups`;
+  for (const one of cluster.members) mkdirSync(dirOf(one));
   const start = (one: MemberProcess) =>
     one.spawn([`--backup-dir=${dirOf(one)}`, '--backup-schedule=3s']);
   const slots = async (): Promise<number[]> => {
@@ -151,6 +152,7 @@ test('with a directory for each member, no time has two backups, and a minority 
 test('another member takes over from one that dies during a backup', async () => {
   await using cluster = await ProcessCluster.create();
   const dir = join(cluster.directory, 'backups');
+  mkdirSync(dir);
   // The first command kills its server.
   const command = `if mkdir ${dir}/first; then kill -9 $PPID; fi`;
   for (const member of cluster.members)

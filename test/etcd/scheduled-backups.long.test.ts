@@ -1,6 +1,6 @@
 // Scheduled backups between real processes. backups.proof.test.ts has large stores, kills and older releases.
 
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { EtcdClient } from '../../src/client/index.ts';
@@ -16,6 +16,7 @@ vi.setConfig({ testTimeout: 90_000 });
 test('one member makes a backup, a failed command is retried elsewhere, and a restart makes no second one', async () => {
   await using cluster = await ProcessCluster.create();
   const [dir, calls] = [join(cluster.directory, 'backups'), join(cluster.directory, 'calls')];
+  mkdirSync(dir);
   const command = `echo "$BACKUP_FILE" >> ${calls}; test $(wc -l < ${calls}) -gt 1`;
   const flags = [`--backup-dir=${dir}`, '--backup-schedule=8000h', `--backup-command=${command}`];
   for (const member of cluster.members) member.spawn(flags);
@@ -36,8 +37,9 @@ test('one member makes a backup, a failed command is retried elsewhere, and a re
 });
 
 test('with authentication on, backups resume once their directory is usable, and old ones go', async () => {
-  await using cluster = await ProcessCluster.create({ size: 1 });
+  await using cluster = await ProcessCluster.start({ size: 1 });
   const [dir, member] = [join(cluster.directory, 'backups'), cluster.member(0)];
+  await member.terminate();
   writeFileSync(dir, 'not a directory');
   member.spawn([
     `--backup-dir=${dir}`,

@@ -17,6 +17,8 @@ const MARKER =
 const OPTIONS: Readonly<Record<string, readonly string[]>> = {
   'createNode()': ['node/open-node OpenOptions', 'node/create-node NodeOptions'],
   'createNode() with instances': ['node/instances/options InstanceOptions'],
+  backups: ['node/backups/options BackupSettings'],
+  'backup()': ['node/backups/options BackupCallOptions'],
   'dnsInstances()': ['replica/system-dns DnsOptions'],
   'createNode() and devCluster()': ['replica/settings Timing', 'replica/settings Settings'],
   'tcpTransport()': [

@@ -64,9 +64,9 @@ export class Admission {
     for (const peer of this.#node.settings.peers) this.#node.probe(peer);
   }
 
-  /** Asks all peers again, for a decision that must not rest on earlier answers. */
+  /** Asks the empty peers again, for a decision that must not rest on earlier answers. */
   refreshAnswers(): void {
-    this.#answers.clear();
+    for (const [peer, { cluster }] of this.#answers) if (cluster === 0) this.#answers.delete(peer);
     this.probeAll();
   }
 

@@ -31,6 +31,8 @@ export function tryJoin(node: Context, admission: Admission): Member | null {
 export function tryBootstrap(node: Context, admission: Admission): Member | null {
   const others = admission.emptyPeers();
   if (others === null) return null;
+  // A member that was added later is not among the initial ones, and may have newer data than the backup.
+  if (node.settings.restores === true && admission.members.length > 0) return null;
   admission.restore.advance(others, admission.isFounder);
   if (!admission.isFounder || !admission.restore.allowsEmptyCluster(others)) return null;
   if (node.settings.restores === true) node.notify({ code: 'noBackup' });

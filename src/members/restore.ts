@@ -1,4 +1,4 @@
-// Restore at an empty start (docs/adr/0033). Once all initial members are empty, each one looks for the newest backup
+// Restore at an empty start (docs/adr/0032). Once all initial members are empty, each one looks for the newest backup
 // and puts its checksum into its handshake. If all agree, the member with the lowest id loads the backup as the first
 // snapshot of a new cluster. The others join that cluster, and receive the snapshot from it.
 //

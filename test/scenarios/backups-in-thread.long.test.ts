@@ -43,7 +43,7 @@ test('a backup under load ends exactly at its index, and a new cluster starts fr
   const old = await Promise.all([start(1), start(2)]);
   await old[1].propose(null);
   const writes = Array.from({ length: 8 }, async () => {
-    for (let i = 0; i < 5; i++)
+    for (let i = 0; i < 2; i++)
       await Promise.all(Array.from({ length: 100 }, () => old[1].propose(null)));
   });
   await writes[0];

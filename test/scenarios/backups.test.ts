@@ -7,7 +7,7 @@ import type { BackupSettings } from '../../src/node/index.ts';
 import type { OpenOptions } from '../../src/node/open-node.ts';
 import { Service } from '../instances/virtual-service.ts';
 import { bytesOf, MemoryBackups } from '../support/memory-backups.ts';
-import { type Counter, NodeCluster } from '../support/node-cluster.ts';
+import { Counter, NodeCluster } from '../support/node-cluster.ts';
 import { VirtualClock } from '../support/virtual-clock.ts';
 
 const IDS = [1, 2, 3];
@@ -140,6 +140,17 @@ describe('a restore at an empty start', () => {
     await cluster.waitOf(1, text);
     store.load = () => cluster.store.load();
     expect(await cluster.values()).toEqual([42]);
+  });
+
+  test('goes on after a state machine that refused the backup is fixed', async () => {
+    const cluster = withSample();
+    const machine = Object.assign(new Counter(), { restore: () => JSON.parse('') });
+    await cluster.up([1], { machine });
+    await cluster.up([2, 3]);
+    await expect(cluster.run(cluster.node(1).closed)).rejects.toThrow();
+    await cluster.waitOf(2, /no answer from node 1/);
+    await cluster.up([1]);
+    expect(await cluster.values()).toEqual([42, 42, 42]);
   });
 
   test('waits until all members have the same backup', async () => {

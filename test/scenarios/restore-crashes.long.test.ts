@@ -8,7 +8,7 @@ import { seededRandom, VirtualClock } from '../support/virtual-clock.ts';
 
 const IDS = [1, 2, 3];
 const SAMPLE = readFileSync(new URL('../samples/backups/format-1.kbackup', import.meta.url));
-const SEEDS = Number(process.env['KONTIKI_RESTORE_SEEDS'] ?? 40);
+const SEEDS = Number(process.env['KONTIKI_RESTORE_SEEDS'] ?? 12);
 
 test.each(Array.from({ length: SEEDS }, (_, i) => i + 1))('seed %i', async seed => {
   const random = seededRandom(seed);

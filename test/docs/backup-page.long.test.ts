@@ -1,0 +1,35 @@
+// The programs in the library's part of the page on backups.
+
+import { expect, test } from 'vitest';
+import { Sandbox } from '../programs/sandbox.ts';
+import { samplesOf } from './pages.ts';
+
+const [program, ownStore] = samplesOf('docs/operate/backup.md', 'js');
+
+/** Answers the three statements of the sample. */
+const DATABASE = `
+  const rows = [];
+  const db = {
+    async query(sql, [_, bytes] = []) {
+      if (sql.startsWith('INSERT')) rows.unshift({ bytes });
+      return { rows };
+    },
+  };`;
+
+test.each([
+  ['a directory', program!.text],
+  [
+    'a table',
+    program!.text
+      .replace(/const store = .*/, () => DATABASE + ownStore!.text)
+      .replace('await node.backup()', '$&, { keep: 1, signal: new AbortController().signal }'),
+  ],
+])(
+  'a node is restored from %s',
+  async (_, text) => {
+    await using sandbox = new Sandbox();
+    sandbox.write('main.js', text);
+    expect(await sandbox.start('main.js').ended()).toBe(program!.prints);
+  },
+  60_000,
+);

@@ -58,7 +58,7 @@ class Leader {
 
   constructor(prng: Prng) {
     this.#prng = prng;
-    const membership = { page: () => ({ formats: WIRE_VERSION }) };
+    const membership = { committedVersion: () => ({ formats: WIRE_VERSION }) };
     this.keeper = new LeaseKeeper({ kv, driver: this, membership } as unknown as Member);
   }
 

@@ -42,7 +42,7 @@ beforeEach(() => {
   driver.isLeader = true;
   formats = 4;
   commitMs = () => 5;
-  const membership = { page: () => ({ formats }) };
+  const membership = { committedVersion: () => ({ formats }) };
   keeper = new LeaseKeeper({ kv, driver, membership } as unknown as Member);
 });
 

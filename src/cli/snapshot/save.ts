@@ -10,6 +10,7 @@ import type { CliContext } from '../terminal/context.ts';
 import { usageError } from '../terminal/report.ts';
 import { type ClientFlags, request, runClientCommand, type Session } from '../terminal/session.ts';
 import { formatBytes } from '../terminal/values.ts';
+import { chooseMember } from './choose-member.ts';
 import { runSnapshotTask } from './snapshot-task.ts';
 
 interface Download {
@@ -33,24 +34,37 @@ async function saveAs(file: string, download: Download): Promise<SnapshotSummary
   if (file === '-' || statSync(file, { throwIfNoEntry: false })?.isFile() === false) {
     throw usageError(`${file} is not a regular file: give the path of the snapshot file to write.`);
   }
+  const { session, signal } = download;
+  const { endpoint, currentRevision } = await chooseMember(session, signal);
   const part = `${file}.${randomUUID().slice(0, 8)}.part`;
   try {
-    await request(download.session, { kind: 'read' }, () => receive(part, download));
+    await request(session, { kind: 'read' }, () => receive(part, endpoint, download));
     const summary = await withSnapshot(part, saved =>
       saved.check({ skipHashCheck: false }, download.pause),
     );
     renameDurably(part, file);
+    // Behind a load balancer, the snapshot may come from another member than the confirmation.
+    if (currentRevision === null || summary.revision < currentRevision) {
+      session.warn(
+        `Warning: this backup may be old. No majority has confirmed that revision ${summary.revision} is current: the member may be cut off. Check \`kontiki status${session.endpointsFlag}\`, and save again with all members in --endpoints when the cluster has a leader.`,
+      );
+    }
     return summary;
   } finally {
     await rm(part, { force: true });
   }
 }
 
-async function receive(path: string, { session, pause, signal }: Download): Promise<void> {
+async function receive(
+  path: string,
+  endpoint: string | undefined,
+  { session, pause, signal }: Download,
+): Promise<void> {
   const output = await open(path, 'w', 0o600);
   try {
+    const parts = session.client.snapshot({ signal, ...(endpoint !== undefined && { endpoint }) });
     let bytes = 0;
-    for await (const { blob, remainingBytes } of session.client.snapshot({ signal })) {
+    for await (const { blob, remainingBytes } of parts) {
       await output.writeFile(blob);
       bytes += blob.length;
       await pause(`saving: ${formatBytes(bytes)} of ${formatBytes(bytes + remainingBytes)}`);

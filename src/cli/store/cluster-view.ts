@@ -29,6 +29,8 @@ export interface ClusterView {
   /** The host:port of the server that supplied the member list. */
   readonly seenBy: string;
   readonly members: readonly MemberView[];
+  /** The endpoints that belong to another cluster than `seenBy`. */
+  readonly otherClusters?: readonly { readonly endpoint: string; readonly clusterId: bigint }[];
 }
 
 /** The result when no endpoint returned the member list, with each endpoint's error. */
@@ -80,14 +82,19 @@ async function viewAs(session: ConnectionSettings): Promise<ClusterView | Unreac
     return { asked: answers.filter((answer): answer is EndpointFailure => 'problem' in answer) };
   }
   const { members, clusterId, endpoint: seenBy } = first;
-  const known = new Map(listings.map(({ memberId, endpoint }) => [memberId, endpoint]));
+  // Compare internal ids, as for members.
+  const isOwn = (listing: MemberListing) => innerId(listing.clusterId) === innerId(clusterId);
+  const otherClusters = listings.filter(listing => !isOwn(listing));
+  const known = new Map(
+    listings.filter(isOwn).map(({ memberId, endpoint }) => [memberId, endpoint]),
+  );
   const views = await Promise.all(
     members
       .slice(0, MEMBERS_MAX)
       .map(member => fetchStatus(session, member, known.get(member.id), waitMs)),
   );
   views.sort((a, b) => (a.name < b.name ? -1 : 1));
-  return { clusterId, seenBy, members: views };
+  return { clusterId, seenBy, members: views, otherClusters };
 }
 
 async function fetchMembers(

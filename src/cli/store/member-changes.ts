@@ -152,18 +152,38 @@ async function find(session: Session, who: string): Promise<Member> {
   const byId = members.filter(({ id }) => id.toString(16) === who.toLowerCase().replace(/^0x/, ''));
   const found = byId.length > 0 ? byId : members.filter(({ name }) => name === who);
   if (found.length === 1) return found[0]!;
+  const unstarted = members.filter(({ name }) => name === '');
+  if (found.length === 0 && unstarted.length > 0) throw notStarted(session, who, unstarted);
   const names = members.map(({ name }) => name).filter(name => name !== '');
   const [near] = closest(who, names);
   const hint = near === undefined ? '' : ` Did you mean ${printable(near)}?`;
   const several = `${found.length} members are called ${printable(who)}: use the id.`;
   throw new CliError({
     headline: found.length > 1 ? several : `There is no member ${printable(who)}.${hint}`,
-    details: [['next', [`kontiki member list${session.endpointsFlag}     shows all`, UNNAMED]]],
+    details: [['next', [`kontiki member list${session.endpointsFlag}     shows all`]]],
     exitCode: found.length > 1 ? ExitCode.USAGE : ExitCode.NOT_FOUND,
   });
 }
 
-const UNNAMED = 'a member has no name until it has started: use its id';
+/** The cluster learns a member's name only when that member starts. */
+function notStarted(session: Session, who: string, unstarted: readonly Member[]): CliError {
+  const added = unstarted.map(
+    ({ id, peerUrls }) => `${id.toString(16)}  ${printable(peerUrls.join(','))}`,
+  );
+  const next = [
+    'start the added member, and repeat this command when it is ready',
+    'or give its id in place of the name; a learner can be promoted only after it has started',
+    `kontiki member list${session.endpointsFlag}     shows all`,
+  ];
+  return new CliError({
+    headline: `There is no member ${printable(who)} yet. An added member has not started, and has no name until it does.`,
+    details: [
+      ['added', added],
+      ['next', next],
+    ],
+    exitCode: ExitCode.NOT_FOUND,
+  });
+}
 
 function done(session: Session, { id, name }: Member, what: string): ExitCode {
   if (session.format === 'json') session.printJson({ schema: SCHEMA, id: id.toString(16), name });

@@ -24,7 +24,8 @@ export interface Assessment {
   readonly revision: number;
 }
 
-export function assess({ members }: ClusterView): Assessment {
+export function assess(view: ClusterView): Assessment {
+  const { members } = view;
   const voters = members.filter(member => !member.isLearner);
   const quorum = Math.floor(voters.length / 2) + 1;
   const answering = members.flatMap(({ status }) => status ?? []);
@@ -33,7 +34,7 @@ export function assess({ members }: ClusterView): Assessment {
   const healthy = voters.filter(({ status }) => status !== null && status.leader !== 0n).length;
   const hasLeader = answering.some(({ leader, raftTerm }) => leader !== 0n && raftTerm === term);
   const canLose = hasLeader ? Math.max(0, healthy - quorum) : -1;
-  const troubles = members.flatMap(problemsOf).filter(isFirstReport);
+  const troubles = [...otherClustersOf(view), ...members.flatMap(problemsOf).filter(isFirstReport)];
   const numbers = { voters: voters.length, term, revision, notices: noticesOf(members) };
   if (!hasLeader) {
     const reason = noLeaderReason(voters.length, answeringVoters(voters), quorum);
@@ -42,6 +43,17 @@ export function assess({ members }: ClusterView): Assessment {
   if (troubles.length === 0) return { health: 'healthy', canLose, reasons: [], ...numbers };
   const warning = canLose === 0 ? ['One more failure stops writes.'] : [];
   return { health: 'degraded', canLose, reasons: [...troubles, ...warning], ...numbers };
+}
+
+function otherClustersOf({ clusterId, seenBy, otherClusters = [] }: ClusterView): string[] {
+  if (otherClusters.length === 0) return [];
+  const all = [{ endpoint: seenBy, clusterId }, ...otherClusters]
+    .map(one => `${one.endpoint} is in ${one.clusterId.toString(16)}`)
+    .join(', ');
+  return [
+    `The endpoints belong to different clusters, which do not share their writes: ${all}. Only the first is shown here.`,
+    'Check --endpoints. If the members were restored separately, restore them again with the same --initial-cluster.',
+  ];
 }
 
 /** Filters out duplicates: every member reports a member that has stopped because its history diverged. */

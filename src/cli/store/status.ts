@@ -50,6 +50,7 @@ export const statusCommand = buildCommand<ClientFlags, [], CliContext>({
     fullDescription: [
       'Fetches the member list, then the status of every member, waiting at most a second for each.',
       'With --user each has the whole --timeout, since a sign-in takes time.',
+      'Endpoints that belong to different clusters count as degraded.',
       'Exit codes: 0 healthy, 1 degraded, 2 unavailable (no leader), 3 no server reachable.',
     ].join('\n'),
   },

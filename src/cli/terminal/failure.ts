@@ -66,6 +66,9 @@ export async function explainFailure(
   known?: readonly Probe[],
 ): Promise<Report> {
   if (!isUnreachable(error)) return refusalReport(error, action);
+  // This refusal of a membership change has the code UNAVAILABLE, but a retry does not help.
+  if (error.text === etcdErrors.unhealthy.text)
+    return { ...refusalReport(error, action), exitCode: ExitCode.UNAVAILABLE };
   const probes = known ?? (await probeAll(asked.client.endpoints, asked));
   return unreachableReport(error, action, probes, asked);
 }
@@ -204,7 +207,9 @@ const ADVICE: Readonly<Record<string, readonly string[]>> = {
     'first start the members that were added: kontiki member list shows them',
   ],
   [etcdErrors.unhealthy.text]: [
-    'kontiki status     shows which members are down: the change could leave too few members',
+    'kontiki status            shows which members are down: the change could leave too few for a quorum',
+    'kontiki member remove     removes a member that is gone for good: do that first, then repeat this command',
+    'or start the member that is down',
   ],
   [etcdErrors.tooManyLearners.text]: [
     'kontiki member promote     promotes the existing learner first',

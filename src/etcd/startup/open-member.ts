@@ -42,6 +42,7 @@ import { hasMember, importingDir, isRestored, memberDir } from './data-dir.ts';
 import { openKv } from './open-kv.ts';
 import { PeerKeys } from './peer-keys.ts';
 import { peerLinks } from './peer-links.ts';
+import { restoredFlagsWarning } from './restored-flags.ts';
 import { placeLog, walDirOf } from './wal-dir.ts';
 
 export interface OpenMember {
@@ -94,6 +95,9 @@ export async function openMember(
     isSupported: () => supports(membership.formats, 'storeCheck'),
     raised: text => logger.error(text),
   });
+  const restoredVoters = isRestored(store.recovered)
+    ? store.recovered!.snapshot.config.voters
+    : null;
   const replica: Replica = new Replica(
     {
       ...replicaSettings(config, id, wordsFor(config, nameOf)),
@@ -113,6 +117,15 @@ export async function openMember(
   const { driver, membership, barrier } = replica;
   await replica.start();
   storeCheck.begin(driver);
+  if (initial !== null && restoredVoters !== null) {
+    const restored = {
+      clusterId,
+      voters: restoredVoters,
+      members: membership.committedVersion().members,
+    };
+    const warning = restoredFlagsWarning(config, initial, restored);
+    if (warning !== null) logger.warn(warning);
+  }
   const replies = new Replies(
     {
       memberId: id,
@@ -261,8 +274,9 @@ function wordsFor(config: ServerConfig, nameOf: (member: number) => string): Wor
     backups: '--backup-dir',
     refuseEmpty: '--refuse-empty-cluster',
     otherClusterId:
-      'Check --initial-cluster and --initial-cluster-token. If they are right and this member has lost its disk, ' +
-      "stop it, empty its --data-dir, and start it while another member runs: it then learns the cluster's id",
+      'Check --initial-cluster and --initial-cluster-token. If this member has lost its disk and belongs to that ' +
+      'cluster, stop it, empty its --data-dir, and start it with --initial-cluster-state existing while another ' +
+      "member runs: it then learns the cluster's id, also after a restore with another token",
   };
 }
 

@@ -1,0 +1,105 @@
+// Messages about restores, backups and members that tell the operator what to do. Each test does that, and ends healthy.
+
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test, vi } from 'vitest';
+import { LocalServer } from '../support/local-server.ts';
+import { MemberProcess } from '../support/process-member.ts';
+import { freePorts } from '../support/process-ports.ts';
+import { serverCommand } from '../support/process-program.ts';
+import { until } from '../support/process-wait.ts';
+import { ProcessCluster } from '../support/processes.ts';
+import { restoreArguments } from '../support/snapshots.ts';
+import { type Finished, runHere } from './program.ts';
+
+vi.setConfig({ testTimeout: 120_000 });
+
+function on({ endpoints }: ProcessCluster, ...args: string[]): Promise<Finished> {
+  return runHere([...args, '--endpoints', endpoints.join(',')]);
+}
+
+async function healthy(cluster: ProcessCluster): Promise<void> {
+  await until('it is healthy', async () => (await on(cluster, 'status')).code === 0, 60_000);
+}
+
+test('members that were restored separately, and then a lost disk under another token', async () => {
+  await using cluster = await ProcessCluster.create();
+  const file = join(cluster.directory, 'backup.db');
+  await using source = await LocalServer.start();
+  await runHere(['put', 'k', 'v', '--endpoints', source.url]);
+  await runHere(['snapshot', 'save', file, '--endpoints', source.url]);
+  const separate = cluster.members.slice(0, 2);
+  for (const member of separate) {
+    await runHere(['snapshot', 'restore', file, '--data-dir', member.dataDir]);
+    member.spawn();
+  }
+  await cluster.ready();
+  await cluster.member(0).waitForOutput('--initial-cluster lists n2, n3');
+  expect(await on(cluster, 'status', '-o', 'table')).toMatchObject({
+    code: 1,
+    stdout: expect.stringContaining('different clusters'),
+  });
+
+  await cluster.killAll();
+  for (const [number, member] of cluster.members.entries()) {
+    rmSync(member.dataDir, { recursive: true, force: true });
+    await runHere([...restoreArguments(file, cluster, number).slice(0, -1), 'another-token']);
+    member.spawn();
+  }
+  await healthy(cluster);
+  const lost = cluster.member(2);
+  expect(lost.output()).toContain('--initial-cluster-token differs');
+  expect(lost.output()).not.toContain('--initial-cluster lists');
+
+  await lost.kill();
+  rmSync(lost.dataDir, { recursive: true });
+  lost.spawn();
+  await lost.waitForOutput(
+    'empty its --data-dir, and start it with --initial-cluster-state existing',
+  );
+  await lost.kill();
+  rmSync(lost.dataDir, { recursive: true });
+  lost.spawn(['--initial-cluster-state=existing']);
+  await healthy(cluster);
+  expect((await runHere(['get', 'k', '--endpoints', lost.endpoint])).stdout).toContain('v');
+});
+
+test('a backup without a quorum, and the replacement of a dead member', async () => {
+  await using cluster = await ProcessCluster.start();
+  const save = (...flags: string[]) =>
+    on(cluster, 'snapshot', 'save', join(cluster.directory, 'backup.db'), ...flags);
+  await Promise.all([cluster.kill(0), cluster.kill(1)]);
+  expect(await save('--timeout=1s')).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining('may be old'),
+  });
+  await cluster.restart(1);
+  expect((await save('--timeout=30s')).stderr).not.toContain('may be old');
+
+  const [clientUrl, peerUrl] = (await freePorts(2)).map(port => `http://127.0.0.1:${port}`) as [
+    string,
+    string,
+  ];
+  const add = () => on(cluster, 'member', 'add', 'd', peerUrl, '--learner', '-o', 'json');
+  expect(await add()).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining('kontiki member remove'),
+  });
+  expect((await on(cluster, 'member', 'remove', 'n1')).code).toBe(0);
+  const { id, initialCluster } = JSON.parse((await add()).stdout);
+
+  const promote = () => on(cluster, 'member', 'promote', 'd');
+  expect((await promote()).stderr).toMatch(new RegExp(`has not started.*${id}`, 's'));
+  const dataDir = join(cluster.directory, 'd');
+  const flags = { name: 'd', dataDir, clientUrl, peerUrl, initialCluster, token: 'any' };
+  const launch = { command: await serverCommand(), flags, extraFlags: [], environment: {} };
+  const added = new MemberProcess(launch, cluster.directory);
+  try {
+    added.spawn(['--initial-cluster-state=existing']);
+    await added.waitForOutput('ready to serve client requests', 60_000);
+    await until('d votes', async () => (await promote()).code === 0, 60_000);
+    await healthy(cluster);
+  } finally {
+    await added.kill();
+  }
+});

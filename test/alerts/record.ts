@@ -135,7 +135,7 @@ async function record(hour: string): Promise<Map<string, string>[]> {
   };
   const client = new RawClient(member.endpoint);
   // Failing writes raise their alert from five a second on.
-  const burst = hour === 'lost-leader' ? 60 : 2;
+  const burst = { 'lost-leader': 60, 'broken-backup-dir': 0 }[hour] ?? 2;
   const load = setInterval(() => {
     for (let i = 0; i < burst; i++) void client.call(methods.kv.put.path, PUT);
   }, minuteMs / BURSTS_A_MINUTE);

@@ -2,6 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
+import { EMPTY_CONFIG } from '../../src/members/address-book.ts';
 import { verifyBackup } from '../../src/node/backups/format.ts';
 import type { BackupSettings } from '../../src/node/index.ts';
 import type { OpenOptions } from '../../src/node/open-node.ts';
@@ -151,6 +152,25 @@ describe('a restore at an empty start', () => {
     await cluster.waitOf(2, /no answer from node 1/);
     await cluster.up([1]);
     expect(await cluster.values()).toEqual([42, 42, 42]);
+  });
+
+  test('removes a snapshot that a crash kept from reaching the log', async () => {
+    const cluster = withSample();
+    await cluster.up([1]);
+    await cluster.stop(1);
+    const request = { trailingEntries: 0, log() {} };
+    const store = await cluster.settings(1, IDS).storage.open({ clusterId: 1, nodeId: 1 }, request);
+    const last = { term: 1, index: 8e15 };
+    const file = await store.createSnapshot({
+      last,
+      config: EMPTY_CONFIG,
+      configIndex: last.index,
+    });
+    await file.finish();
+    await store.close();
+    await cluster.up(IDS);
+    expect(await cluster.values()).toEqual([42, 42, 42]);
+    expect(cluster.node(1).report().newestSnapshot!.last.index).toBeLessThan(last.index);
   });
 
   test('waits until all members have the same backup', async () => {

@@ -1,7 +1,11 @@
 import { defineConfig } from 'vitest/config';
 
 /** They put something else in the place of a module, so they need modules of their own. */
-const MOCKING = ['src/kv/lmdb/layers.test.ts', 'src/cli/locks/command-group.test.ts'];
+const MOCKING = [
+  'src/kv/lmdb/defragment.test.ts',
+  'src/kv/lmdb/layers.test.ts',
+  'src/cli/locks/command-group.test.ts',
+];
 const LONG = ['src/**/*.long.test.ts', 'test/**/*.long.test.ts'];
 /** They bound how long a cluster of processes takes, so they get the machine for themselves. */
 const ALONE = ['test/**/*.alone.test.ts'];

@@ -37,6 +37,7 @@ const PARTS = {
     node('sim.mjs', '--plan', 'repair', '--stack', 'node', '--seeds', '1-1000', '--workers', '2'),
     vitest('test/chaos/auto-repair.proof.test.ts'),
     vitest('test/chaos/salvage.proof.test.ts'),
+    vitest('test/chaos/disk-space.proof.test.ts'),
   ],
   instances: [
     node('sim.mjs', '--plan', 'instances', '--seeds', '1-2000', '--workers', '2'),

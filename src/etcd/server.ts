@@ -16,11 +16,13 @@ import { Gateway } from './gateway/gateway.ts';
 import { clientHttpHandler, httpHandler } from './http.ts';
 import { httpSockets, type Listener, listenAtUrls } from './listen.ts';
 import { startAutoCompaction } from './member/auto-compaction.ts';
+import { releaseReserve } from './member/disk-reserve.ts';
 import type { Member } from './member/member.ts';
 import { grpcMetricsText, socketMetricsText, watchMetricsText } from './metrics/metrics.ts';
 import { SecureSockets } from './secure-sockets.ts';
 import { createServices, type Services } from './services/services.ts';
 import { openOrRepair } from './startup/auto-repair.ts';
+import { memberDir } from './startup/data-dir.ts';
 import { Publisher } from './startup/publisher.ts';
 import { recoverAtStart } from './startup/recover-at-start.ts';
 
@@ -70,6 +72,8 @@ export class EtcdServer {
     signal?: AbortSignal,
   ): Promise<EtcdServer> {
     checkConfig(config);
+    if (releaseReserve(memberDir(config.dataDir)))
+      logger.warn('the volume is nearly full: released the space that was reserved for this case');
     const { clientTls } = config;
     const secure = clientTls === null ? null : new SecureSockets(config, clientTls, logger);
     await recoverAtStart(config, logger);

@@ -15,6 +15,8 @@ export interface StorageRequest {
   readonly isAnyNode?: boolean;
   /** How long to wait for a directory that another node holds. Default 0. */
   readonly lockWaitMs?: number;
+  /** The full size of a log segment. Default: chosen by the storage. */
+  readonly segmentBytes?: number;
 }
 
 export interface StorageKind {

@@ -65,10 +65,10 @@ async function whenUnlocked<T>(
 function openOn(
   disk: Disk,
   identity: Identity,
-  { trailingEntries, log, isAnyNode = false }: StorageRequest,
+  { trailingEntries, segmentBytes, log, isAnyNode = false }: StorageRequest,
   more: LogStoreOptions = {},
 ): Promise<FileLogStore> {
   const adopts = isAnyNode ? 'clusterAndNode' : 'cluster';
-  const options = { trailingEntries, ...more };
+  const options = { trailingEntries, ...(segmentBytes && { segmentBytes }), ...more };
   return openLogStore({ disk, identity, adopts, options, log: line => log('warn', line) });
 }

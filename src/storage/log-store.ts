@@ -74,6 +74,8 @@ export interface LogStore {
    * lag slightly, but none before `from`.
    */
   compact(meta: SnapshotMeta, from?: LogIndex): Promise<void>;
+  /** Removes the segments that hold only compacted entries, including the trailing ones. */
+  releaseCompacted?(): Promise<void>;
 
   /** A new snapshot file of the local state machine. Visible only after finish(). */
   createSnapshot(meta: SnapshotMeta): Promise<SnapshotWriter>;

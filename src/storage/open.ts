@@ -299,6 +299,10 @@ export class FileLogStore implements LogStore {
     return this.#wal.compact(meta, from);
   }
 
+  releaseCompacted(): Promise<void> {
+    return this.#wal.releaseCompacted();
+  }
+
   createSnapshot(meta: SnapshotMeta): Promise<SnapshotWriter> {
     return this.#snapshots.create(meta);
   }

@@ -11,6 +11,7 @@ test('a server that failed says why and what to do', () => {
   why    STORAGE_FULL: no space left on the device
   next   free space on the disk of --data-dir
          then start the server again: it catches up from the others
+         if its own data fills the disk, start it as it is: it uses its reserve. Then delete keys, compact and defragment
 `);
   expect(report.exitCode).toBe(1);
 });

@@ -16,7 +16,11 @@ const REPAIR_OR_SALVAGE = [
 ];
 
 const NEXT: Partial<Record<ErrorCode, readonly string[]>> = {
-  STORAGE_FULL: ['free space on the disk of --data-dir', RESTART],
+  STORAGE_FULL: [
+    'free space on the disk of --data-dir',
+    RESTART,
+    'if its own data fills the disk, start it as it is: it uses its reserve. Then delete keys, compact and defragment',
+  ],
   STORAGE_FAILED: [
     'look for disk errors in the system log, replace the disk if there are any',
     RESTART,

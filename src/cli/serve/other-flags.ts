@@ -82,7 +82,10 @@ const NEEDLESS_FLAGS = {
     'experimental-txn-mode-write-with-shared-buffer',
   ),
   ...because('compaction paces itself', 'compaction-batch-limit', 'compaction-sleep-interval'),
-  ...because('the database reuses its space', 'bootstrap-defrag-threshold-megabytes'),
+  ...because(
+    'the database is defragmented while the server runs',
+    'bootstrap-defrag-threshold-megabytes',
+  ),
   ...because('downgrades are not supported', 'downgrade-check-time'),
   ...because(
     'leases are checkpointed by the server itself',

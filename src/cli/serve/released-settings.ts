@@ -33,6 +33,7 @@ const FORMERLY_IGNORED: Checks = {
 /** An earlier release did not know these settings: it refused the flag, but ignored the variable. */
 const FORMERLY_UNKNOWN: Checks = {
   debug: booleanOf,
+  'auto-defrag': booleanOf,
   'auto-repair': booleanOf,
   'allow-insecure-peers': booleanOf,
   'memory-mlock': value => checkSupported('memory-mlock', value),

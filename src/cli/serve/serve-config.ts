@@ -119,6 +119,7 @@ function serverConfig(given: Given): ServerConfig {
     snapshotCount: count('snapshot-count', 0) || defaults.snapshotCount,
     snapshotCatchupEntries: count('snapshot-catchup-entries', defaults.snapshotCatchupEntries),
     quotaBackendBytes: quota(count('quota-backend-bytes', 0)),
+    autoDefrag: mapped(given.get('auto-defrag'), booleanOf, defaults.autoDefrag),
     retention: retention(given),
     maxLearners: count('max-learners', defaults.maxLearners),
     maxTxnOps: count('max-txn-ops', defaults.maxTxnOps),

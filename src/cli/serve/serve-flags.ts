@@ -253,6 +253,11 @@ export const USED_FLAGS: readonly UsedFlag[] = [
     placeholder: 'MODE',
     brief: 'periodic, or revision: the retention is a number of revisions [periodic]',
   },
+  {
+    name: 'auto-defrag',
+    placeholder: '',
+    brief: 'Shrink the database file when most of it is free [true]',
+  },
   { name: 'max-learners', placeholder: 'N', brief: 'Maximum number of learners [1]' },
   { name: 'max-txn-ops', placeholder: 'N', brief: 'Maximum operations in a transaction [128]' },
   { name: 'max-request-bytes', placeholder: 'N', brief: 'Maximum request size in bytes [1572864]' },
@@ -304,6 +309,7 @@ export const USED_FLAGS: readonly UsedFlag[] = [
 
 const BOOLEANS = [
   'allow-insecure-peers',
+  'auto-defrag',
   'auto-repair',
   'refuse-empty-cluster',
   'debug',

@@ -125,6 +125,8 @@ export interface ServerConfig {
   readonly snapshotCount: number;
   readonly snapshotCatchupEntries: number;
   readonly quotaBackendBytes: number;
+  /** Whether the database is defragmented when most of its file is free. */
+  readonly autoDefrag: boolean;
   /** Null: history is kept until a client compacts it. */
   readonly retention: Retention | null;
   readonly maxLearners: number;
@@ -175,6 +177,7 @@ export const CONFIG_DEFAULTS: ServerConfig = {
   snapshotCount: 10_000,
   snapshotCatchupEntries: 5000,
   quotaBackendBytes: QUOTA_DEFAULT_BYTES,
+  autoDefrag: true,
   retention: null,
   maxLearners: 1,
   maxTxnOps: 128,

@@ -21,9 +21,12 @@ export class Alarms {
     this.#member = member;
   }
 
-  /** Whether a write of this size stays below the quota. Raises the alarm if not. */
+  /** Whether a write of this size fits into the quota and the volume. Raises the alarm if not. */
   admits(bytes: number): boolean {
-    if (bytes === 0 || this.#fits(bytes)) return true;
+    if (bytes === 0 || this.#fits(bytes)) {
+      this.#member.diskSpace.spend(bytes);
+      return true;
+    }
     this.#rejectedBytes = bytes;
     this.#poll();
     return false;
@@ -68,7 +71,8 @@ export class Alarms {
   }
 
   #fits(bytes: number): boolean {
-    return this.#member.size.isBelow(this.#member.config.quotaBackendBytes - bytes);
+    const { size, config, diskSpace } = this.#member;
+    return diskSpace.fits(bytes) && size.isBelow(config.quotaBackendBytes - bytes);
   }
 
   #poll(): void {
@@ -93,7 +97,9 @@ export class Alarms {
         applied: () => {
           [this.#isPublishing, this.#wasPublished] = [false, isFull];
           if (isFull)
-            logger.warn('alarm NOSPACE: the database fills its quota. Delete keys and compact');
+            logger.warn(
+              'alarm NOSPACE: the database fills its quota or its volume. Delete keys and compact',
+            );
           else logger.info('the alarm NOSPACE has ended');
         },
         failed: () => {

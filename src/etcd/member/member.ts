@@ -19,6 +19,7 @@ import type { Measures } from '../metrics/measures.ts';
 import { type Caller, RequestScheduler, type Step } from '../scheduling/request-scheduler.ts';
 import { WriteAdmission } from '../scheduling/write-admission.ts';
 import { Alarms } from './alarms.ts';
+import { DiskSpace } from './disk-space.ts';
 import type { MemberTable } from './members.ts';
 import type { Replies } from './replies.ts';
 import { StoreSize } from './store-size.ts';
@@ -96,6 +97,7 @@ export class Member {
   stopping = false;
   readonly size: StoreSize;
   readonly keyCount: KeyCount;
+  readonly diskSpace: DiskSpace;
 
   constructor(parts: MemberParts) {
     this.id = parts.id;
@@ -130,6 +132,7 @@ export class Member {
       work,
       held: bytes => this.held.add(bytes),
     });
+    this.diskSpace = new DiskSpace(this);
     const pings = setInterval(
       () => this.measures.recordPings(this.driver.report().links),
       PING_MS,
@@ -139,6 +142,7 @@ export class Member {
       this.sweeper.stop();
       this.storeCheck.stop();
       this.alarms.stop();
+      this.diskSpace.stop();
       this.watches.close();
     });
   }

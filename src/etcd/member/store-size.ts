@@ -17,7 +17,7 @@ export class StoreSize {
     this.#kv = kv;
   }
 
-  /** Returns the cached size. Free pages are reused, but the file itself never shrinks. */
+  /** Returns the cached size. Free pages are reused, and only a defragmentation shrinks the file. */
   get(): BackendSize {
     const now = performance.now();
     if (now - this.#measuredAt > AGE_MS_MAX) {

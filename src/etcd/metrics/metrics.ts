@@ -62,7 +62,7 @@ function storeMetrics(text: MetricsText, member: Member): void {
   const { totalBytes, inUseBytes } = member.size.get();
   const { store } = member.kv;
   const gauge = (name: string, help: string, value: number) => text.one(name, 'gauge', help, value);
-  // Alerts compare this with the quota. Free pages of the file don't count there, and need no defragmentation.
+  // Alerts compare this with the quota. Free pages of the file don't count there.
   gauge(
     'etcd_mvcc_db_total_size_in_bytes',
     'Database bytes that count toward the quota.',

@@ -1,6 +1,6 @@
 // The Maintenance service: status, leadership transfer, defragmentation and store hashes.
 
-import { etcdErrors } from '../../api/errors.ts';
+import { Code, etcdErrors } from '../../api/errors.ts';
 import type {
   AlarmMember,
   HashKVResponse,
@@ -14,8 +14,10 @@ import {
   encodeHashResponse,
   encodeStatusResponse,
 } from '../../api/maintenance-codec.ts';
+import { messageOf } from '../../base/errors.ts';
 import type { UnaryCall } from '../../grpc/calls.ts';
 import type { HashResult } from '../../kv/mvcc/hash.ts';
+import { diskProblemOf } from '../../replica/driver/errors.ts';
 import { alarmName } from '../access/alarm-table.ts';
 import { API_VERSION, STORAGE_VERSION } from '../config/version.ts';
 import type { Member } from '../member/member.ts';
@@ -78,10 +80,14 @@ export class MaintenanceService {
     });
   }
 
-  /** Waits until all compacted data is freed. Nothing else is needed, because the database reuses free pages. */
+  /** Shrinks this member's database file and log. The member serves meanwhile. */
   defragment(call: UnaryCall): void {
-    this.#member.sweeper.whenSwept(() =>
-      this.#member.replies.send(call, this.#revision, encodeNothing, null),
+    this.#member.diskSpace.defragment().then(
+      () => this.#member.replies.send(call, this.#revision, encodeNothing, null),
+      error => {
+        const code = diskProblemOf(error) === 'full' ? Code.RESOURCE_EXHAUSTED : Code.UNAVAILABLE;
+        refuse(call, { code, text: `kontiki: could not defragment: ${messageOf(error)}` });
+      },
     );
   }
 

@@ -39,6 +39,7 @@ import { Replies } from '../member/replies.ts';
 import { Measures } from '../metrics/measures.ts';
 import { findIdentity } from './bootstrap.ts';
 import { hasMember, importingDir, isRestored, memberDir } from './data-dir.ts';
+import { logLimits } from './log-limits.ts';
 import { openKv } from './open-kv.ts';
 import { PeerKeys } from './peer-keys.ts';
 import { peerLinks } from './peer-links.ts';
@@ -158,6 +159,7 @@ function replicaSettings(
   words: Wording,
 ): Omit<ReplicaParts, 'address' | 'peers' | 'store' | 'transport' | 'log' | 'clock'> {
   const settings = driverSettings(timing(config), { id, voters: [], random: Math.random });
+  const { compactionBytes } = logLimits(memberDir(config.dataDir));
   return {
     driver: {
       ...settings,
@@ -165,9 +167,10 @@ function replicaSettings(
         ...settings.raft,
         preVote: config.preVote,
         hurriesWithoutLink: true,
+        trailingBytesMax: compactionBytes,
         entryBytesMax: entryBytesMax(config),
       },
-      limits: { ...settings.limits, sessionsMax: SESSIONS_MAX },
+      limits: { ...settings.limits, sessionsMax: SESSIONS_MAX, snapshotBytes: compactionBytes },
       replies: responseCacheCodec,
       words: { ...words, rejoining: 'start the server again' },
     },
@@ -230,8 +233,15 @@ function openStore(
   const warning = placeLog(dir, walDirOf(config));
   if (warning !== null) log('warn', warning);
   const trailingEntries = config.snapshotCatchupEntries;
+  const { segmentBytes } = logLimits(dir);
   return fileStorage(dir)
-    .open(identity, { trailingEntries, log, isAnyNode: true, lockWaitMs: LOCK_WAIT_MS })
+    .open(identity, {
+      trailingEntries,
+      segmentBytes,
+      log,
+      isAnyNode: true,
+      lockWaitMs: LOCK_WAIT_MS,
+    })
     .catch(error => Promise.reject(startError(error)));
 }
 

@@ -96,6 +96,11 @@ export interface Backend extends View {
   /** Starts building replacement contents alongside the current ones. */
   replace(): Promise<Replacement>;
   size(): BackendSize;
+  /**
+   * Shrinks the file to the data in use, while reads and writes continue. Ends early at replace() or close(). If it
+   * rejects for lack of space, the backend stays usable.
+   */
+  defragment?(onProgress?: (copiedBytes: number) => void): Promise<void>;
   /** Times every later disk transaction with `stopwatch`. */
   timeCommits?(stopwatch: Stopwatch): void;
   /**

@@ -26,6 +26,7 @@ import {
   openNewest,
 } from './environment.ts';
 import { writeFailure } from './file.ts';
+import { LiveCopy } from './live-copy.ts';
 import { LmdbReplacement } from './replacement.ts';
 import type { LmdbView } from './view.ts';
 
@@ -116,6 +117,15 @@ export class LmdbBackend implements Backend {
   #stopwatch: Stopwatch | null = null;
   /** Resolves when the environments that were replaced are closed and removed. */
   #retiring: Promise<unknown> = Promise.resolve();
+  #isReplacing = false;
+  #defragmenting: Promise<void> | null = null;
+  #copy: LiveCopy | null = null;
+  /** Whether the file holds only a part of a group of changes. */
+  #hasPartialGroup = false;
+  /** Set while a defragmentation waits for the file to be idle at a commit. */
+  #onHeld: (() => void) | null = null;
+  /** No layer is written while a defragmentation switches files. Changes wait in memory, as for a slow disk. */
+  #isHeld = false;
 
   constructor(directory: string, options: LmdbOptions = {}) {
     this.#directory = directory;
@@ -207,11 +217,23 @@ export class LmdbBackend implements Backend {
   }
 
   async replace(): Promise<Replacement> {
+    this.#isReplacing = true;
+    if (this.#defragmenting !== null) await this.#defragmentationEnded();
     const building = openBuilding(this.#directory, this.#options);
     return new LmdbReplacement(building, {
       finish: async switched => this.#adopt(await adoptBuilding(this.#directory), switched),
-      abandon: () => discardBuilding(this.#directory),
+      abandon: () => {
+        this.#isReplacing = false;
+        discardBuilding(this.#directory);
+      },
     });
+  }
+
+  defragment(onProgress: (copiedBytes: number) => void = () => {}): Promise<void> {
+    this.#defragmenting ??= this.#defragment(onProgress).finally(() => {
+      this.#defragmenting = null;
+    });
+    return this.#defragmenting;
   }
 
   timeCommits(stopwatch: Stopwatch): void {
@@ -225,6 +247,7 @@ export class LmdbBackend implements Backend {
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
+    if (this.#defragmenting !== null) await this.#defragmentationEnded();
     try {
       if (this.#hasUncommitted) this.#abort();
       else await this.flush();
@@ -234,6 +257,75 @@ export class LmdbBackend implements Backend {
       await this.#environment.release();
       await this.#retiring;
     }
+  }
+
+  /** A replacement has no free pages either, so it makes a defragmentation pointless. */
+  get #mayDefragment(): boolean {
+    if (this.#failure !== null) throw this.#failure;
+    return !this.#isClosed && !this.#isReplacing;
+  }
+
+  async #defragment(onProgress: (copiedBytes: number) => void): Promise<void> {
+    if (!this.#mayDefragment) return;
+    const copy = new LiveCopy(this.#directory, this.#options, this.size().inUseBytes);
+    this.#copy = copy;
+    let isCopied = false;
+    try {
+      while (!copy.isComplete && this.#mayDefragment) {
+        await copy.step(this.#base);
+        onProgress(copy.copiedBytes);
+      }
+      if (this.#mayDefragment) await this.#holdWrites();
+      if (!this.#mayDefragment) return;
+      await copy.finish(this.#durable);
+      isCopied = true;
+      await this.#switchToCopy();
+    } finally {
+      this.#copy = null;
+      this.#resumeWrites();
+      if (!isCopied) await copy.abandon();
+    }
+  }
+
+  /** Resolves when the file is idle at a commit, or when the defragmentation has to end. */
+  #holdWrites(): Promise<void> {
+    return new Promise(resolve => {
+      this.#onHeld = resolve;
+      this.#holdIfWanted();
+    });
+  }
+
+  #holdIfWanted(): void {
+    if (this.#onHeld === null || this.#writing !== null || this.#hasPartialGroup) return;
+    this.#isHeld = true;
+    this.#onHeld();
+  }
+
+  #resumeWrites(): void {
+    this.#onHeld = null;
+    // After a failure nothing may be written any more.
+    if (!this.#isHeld || this.#failure !== null) return;
+    this.#isHeld = false;
+    this.#writeNext();
+  }
+
+  /** Both files hold the same state, so a crash may leave either. */
+  async #switchToCopy(): Promise<void> {
+    try {
+      this.#openState(await adoptBuilding(this.#directory));
+      this.#renewView();
+    } catch (cause) {
+      // The next start may choose the copy, so the old file must not get ahead of it.
+      this.#fail(cause);
+      throw this.#failure;
+    }
+    this.#resumeWrites();
+    await this.#retiring;
+  }
+
+  async #defragmentationEnded(): Promise<void> {
+    this.#onHeld?.();
+    await this.#defragmenting?.catch(() => {});
   }
 
   get #isUrgent(): boolean {
@@ -252,6 +344,7 @@ export class LmdbBackend implements Backend {
 
   #startWriting(): void {
     this.#stopTimer();
+    if (this.#isHeld) return;
     if (this.#waiting.length === 0) {
       // Only a group that spans several turns can be unfinished here.
       if (this.#hasUncommitted && this.#active.changes === 0) return;
@@ -275,7 +368,7 @@ export class LmdbBackend implements Backend {
     if (next !== undefined && next.at !== null) this.#environment.prepare(next.changes, next.at);
   }
 
-  #finishWriting({ at, commits }: Layer): void {
+  #finishWriting({ changes, at, commits }: Layer): void {
     if (this.#isAborted) return;
     this.#stopwatch?.stop();
     const old = this.#base;
@@ -283,7 +376,14 @@ export class LmdbBackend implements Backend {
     old.release();
     this.#writing = null;
     this.#renewView();
+    this.#copy?.written(changes);
+    this.#hasPartialGroup = at === null;
     if (at !== null) this.#becameDurable(at, commits);
+    this.#holdIfWanted();
+    this.#writeNext();
+  }
+
+  #writeNext(): void {
     if (this.#waiting.length > 0) return this.#startWriting();
     if (this.#commits === this.#durableCommits) return;
     if (this.#isUrgent) this.#startWriting();
@@ -333,6 +433,7 @@ export class LmdbBackend implements Backend {
     const waiters = this.#waiters;
     this.#waiters = [];
     for (const waiter of waiters) waiter.reject(this.#failure);
+    this.#onHeld?.();
   }
 
   /** Rejects all pending flushes. A write in progress continues, but its result is ignored. */
@@ -354,11 +455,10 @@ export class LmdbBackend implements Backend {
    * turn, so that no commit, read or write completion sees a mix of old and new contents.
    */
   #adopt(path: string, switched: () => void): void {
-    const old = this.#environment;
-    this.#environment = new LmdbEnvironment(path, { ...this.#options, isOurs: true });
+    this.#openState(path);
     this.#stopTimer();
-    this.#base.release();
-    this.#base = this.#environment.view();
+    this.#isReplacing = false;
+    this.#hasPartialGroup = false;
     this.#beginLayer();
     this.#waiting = [];
     this.#writing = null;
@@ -366,8 +466,16 @@ export class LmdbBackend implements Backend {
     this.#hasUncommitted = false;
     this.#committed = this.#environment.position();
     this.#becameDurable(this.#committed, this.#commits);
-    this.#retiring = Promise.all([this.#retiring, removeOld(old)]);
     switched();
+  }
+
+  /** Replaces the environment below the layers, and removes the old one. */
+  #openState(path: string): void {
+    const old = this.#environment;
+    this.#environment = new LmdbEnvironment(path, { ...this.#options, isOurs: true });
+    this.#base.release();
+    this.#base = this.#environment.view();
+    this.#retiring = Promise.all([this.#retiring, removeOld(old)]);
   }
 }
 

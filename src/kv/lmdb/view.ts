@@ -160,6 +160,18 @@ export class LmdbView implements View {
     return entries[Symbol.iterator]() as unknown as EntryIterator;
   }
 
+  /** The records from a physical key on, in LMDB's order and form. Their checksums are verified and removed. */
+  *physicalEntries(table: Table, from: Uint8Array): Generator<Entry> {
+    const entries = this.entries(table, from, null);
+    try {
+      for (let step = entries.next(); step.done !== true; step = entries.next()) yield step.value;
+    } catch (error) {
+      throw this.failure(error);
+    } finally {
+      entries.return?.();
+    }
+  }
+
   /** Reports a failed read to the view's owner as corruption, and returns the error to throw. */
   failure(error: unknown): BackendError {
     const damage = error instanceof BackendError ? error : damaged('it can not be read', error);

@@ -240,6 +240,11 @@ export class Driver {
     this.#running?.step({ kind: 'campaign' });
   }
 
+  /** Gives back the disk space of the entries that a durable machine no longer needs. Never rejects. */
+  async releaseLog(): Promise<void> {
+    await this.#running?.releaseLog();
+  }
+
   report(): DriverReport {
     if (this.#loop === null) {
       throw new KontikiError('STOPPED', 'not-applied', 'the node has not started.');

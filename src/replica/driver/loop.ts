@@ -206,6 +206,10 @@ export class Loop implements TransportEvents {
   }
 
   /** The index of the last entry that the state machine has applied. */
+  releaseLog(): Promise<void> {
+    return this.#snapshots.maker.releaseLog();
+  }
+
   get appliedIndex(): LogIndex {
     return this.#appliedIndex;
   }

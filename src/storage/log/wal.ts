@@ -169,9 +169,19 @@ export class Wal {
       writeCompactRecord(writer, meta);
       shape.compact(meta);
     });
+    const trailingFrom = this.#written!.base.last.index - this.#options.trailingEntries + 1;
+    await this.#removeBefore(Math.max(from, trailingFrom));
+  }
+
+  /** Removes the segments that end at or before the newest durable compaction. */
+  async releaseCompacted(): Promise<void> {
+    if (this.#written === null || this.#closing) return;
+    await this.#removeBefore(this.#written.base.last.index + 1);
+  }
+
+  async #removeBefore(keepFrom: LogIndex): Promise<void> {
     try {
-      const trailingFrom = this.#written!.base.last.index - this.#options.trailingEntries + 1;
-      await this.#segments.removeBefore(Math.max(from, trailingFrom));
+      await this.#segments.removeBefore(keepFrom);
     } catch (error) {
       this.#fail(asStorageError(error));
       throw error;

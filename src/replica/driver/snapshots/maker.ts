@@ -89,6 +89,26 @@ export class SnapshotMaker {
     this.#isWanted = true;
   }
 
+  /**
+   * Gives back the disk space of all entries that a durable machine has flushed, and of its snapshot files. The entries
+   * for slow followers stay in memory only. A failure stops the node.
+   */
+  async releaseLog(): Promise<void> {
+    try {
+      const durable = await this.#machine.flush();
+      if (this.#stopped || this.#logDependsOnFile) return;
+      if (this.#applier.restoring || this.#applier.lacksState) return;
+      // A snapshot in flight that found nothing left to compact would write a file instead.
+      const isAhead = !this.#taking && durable.index > this.#lastIndex;
+      if (isAhead) await this.#compact(this.#applier.metaAt(durable));
+      if (!this.#stopped) await this.#store.releaseCompacted?.();
+      this.#compactedBytes = this.#store.logBytes;
+      if (!this.#stopped) await this.#removeOld({ keepsNewest: false });
+    } catch (error) {
+      this.#failed(error);
+    }
+  }
+
   #isDue(index: LogIndex): boolean {
     if (this.#isWanted && index - this.#lastIndex >= RECENT_ENTRIES) return true;
     const { snapshotCount, snapshotBytes } = this.#limits;
@@ -182,7 +202,7 @@ export class SnapshotMaker {
   }
 
   /** Deletes old snapshot files. The newest is kept as long as a follower could catch up from it. */
-  async #removeOld(): Promise<void> {
+  async #removeOld({ keepsNewest } = { keepsNewest: true }): Promise<void> {
     if (this.#host.isReceiving() || this.#writing !== null) return;
     // The log continues from a received snapshot that is not installed yet; another may be queued after it.
     if (this.#host.compactedIndex() > this.#machine.applied.index) return;
@@ -190,7 +210,10 @@ export class SnapshotMaker {
     // A received file may be newer than the one that the log depends on.
     if (this.#logDependsOnFile && newest?.last.index !== this.#lastIndex) return;
     if (this.#logDependsOnFile && this.#isOfOtherHistory(newest!)) return;
-    const stays = newest !== null && (this.#logDependsOnFile || this.#isWorthKeeping(newest));
+    // A received file may be complete while the core has not been told of it yet.
+    const mayGo = !keepsNewest && (newest?.last.index ?? 0) <= this.#machine.durable.index;
+    const stays =
+      newest !== null && (this.#logDependsOnFile || (!mayGo && this.#isWorthKeeping(newest)));
     await this.#store.removeSnapshotsExcept(stays ? newest.last : null);
   }
 

@@ -25,6 +25,8 @@ import { entriesAfter, type LogOutline, outlineOf } from '../storage/salvage/int
 import { beginSalvage, finishSalvage, nextKeptDirectory } from '../storage/salvage/rewrite.ts';
 import type { RecoveryStore, Salvage } from './lost-quorum.ts';
 
+export type { Inspection };
+
 /** A state machine's own durable state. */
 export interface DatabaseState {
   /** The last entry that it includes; index 0 if it is empty, missing or damaged. */

@@ -159,3 +159,39 @@ test.each([false, true])('--recover-from acts once (log damaged: %s)', LIMIT, as
   await expectKeys(cluster, isDamaged);
   expect((await cluster.status(0)).header!.clusterId).toBe(recovered);
 });
+
+test('a member without identity and log is salvaged under its --name', LIMIT, async () => {
+  await using cluster = await ProcessCluster.start({ size: 2 });
+  const member = cluster.member(1);
+  await fill(cluster);
+  remove(join(member.dataDir, 'member'), 'identity', 'log');
+  remove(cluster.member(0).dataDir, 'member');
+  expect(recover(member, '--accept-data-loss').text).toContain('Give --name, one of:');
+  expect(recover(member, '--accept-data-loss', '--name', member.name)).toMatchObject({ status: 0 });
+  await cluster.restart(1);
+  cluster.spawn(0);
+  await expectKeys(cluster, true);
+});
+
+test('a lost database is rebuilt from a received snapshot and the log', LIMIT, async () => {
+  const flags = ['--snapshot-count', '20', '--snapshot-catchup-entries', '1'];
+  await using cluster = await ProcessCluster.start({ flags });
+  const member = cluster.member(0);
+  const dir = join(member.dataDir, 'member');
+  await member.terminate();
+  await withClient(cluster, async client => {
+    for (let i = 0; i < KEYS; i++) await client.put(`key/${i}`, 'v');
+  });
+  // A compaction of its own would remove the snapshot file.
+  member.spawn(['--snapshot-count', '10000']);
+  await cluster.serving(0);
+  await withClient(cluster, client => client.put('last', 'v'));
+  await cluster.converged();
+  await cluster.killAll();
+  remove(dir, 'db');
+  for (const other of cluster.members.slice(1)) remove(other.dataDir, 'member');
+  expect(recover(member, '--accept-data-loss').text).toMatch(/from the snapshot .* and entries/);
+  for (const number of cluster.members.keys()) cluster.spawn(number);
+  await expectKeys(cluster, true);
+  expect(await withClient(cluster, client => client.getText('last'))).toBe('v');
+});

@@ -15,6 +15,7 @@ import {
 import { configsIn } from '../../replica/members/stored-configs.ts';
 import {
   damageOf,
+  type Inspection,
   mayLoseWrites,
   planSalvage,
   type SalvageSources,
@@ -22,7 +23,6 @@ import {
 } from '../../replica/salvage.ts';
 import { fileStorage, givenCluster } from '../../replica/system-storage.ts';
 import { type MemberProof, tcpLinks } from '../../replica/system-transport.ts';
-import type { Inspection } from '../../storage/salvage/inspect.ts';
 import { ConfigError } from '../config/config.ts';
 import { hasMemberFiles, memberDir } from './data-dir.ts';
 import { queryOnlyLinks } from './peer-keys.ts';

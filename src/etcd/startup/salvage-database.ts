@@ -18,11 +18,11 @@ import { diskProblemOf } from '../../replica/driver/errors.ts';
 import { storedBook } from '../../replica/members/stored-configs.ts';
 import {
   type DatabaseState,
+  type Inspection,
   mayLoseWrites,
   type SalvagedLog,
   type SalvagePlan,
 } from '../../replica/salvage.ts';
-import type { Inspection } from '../../storage/salvage/inspect.ts';
 import { ServerMachine } from '../member/machine.ts';
 import { decodeMember, MEMBER_PREFIX } from '../member/members.ts';
 import { renameDurably } from './durable-files.ts';

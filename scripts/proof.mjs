@@ -50,6 +50,7 @@ const PARTS = {
     vitest('test/etcd/backups.proof.test.ts'),
     vitest('test/etcd/restore-at-start.proof.test.ts'),
   ],
+  damage: [vitest('test/chaos/damage-matrix.proof.test.ts')],
   audit: [tsx('proof/audit-log.ts', '--minutes', LENGTH.minutes)],
   storms: [
     storms(3, '1-1000'),

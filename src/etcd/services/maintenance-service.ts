@@ -23,6 +23,7 @@ import { API_VERSION, STORAGE_VERSION } from '../config/version.ts';
 import type { Member } from '../member/member.ts';
 import { encodeNothing, failWith, refuse } from '../member/replies.ts';
 import { openPeersWarnings } from '../startup/open-peers.ts';
+import { LEADER_LACKS_STATE } from '../startup/publisher.ts';
 import { answerInSteps } from './answer-steps.ts';
 import { readLinearizable } from './linearizable-reads.ts';
 import { upgradeNotices } from './upgrade-service.ts';
@@ -108,7 +109,8 @@ export class MaintenanceService {
 
   #errors(lacksLeader: boolean, lacksState: boolean): string[] {
     const errors = lacksLeader ? [etcdErrors.noLeader.text] : [];
-    if (lacksState)
+    if (lacksState && this.#member.driver.isLeader) errors.push(`kontiki: ${LEADER_LACKS_STATE}`);
+    else if (lacksState)
       errors.push('kontiki: this member has lost its state, and gets it from the leader');
     else if (!lacksLeader && !this.#member.barrier.isOpen)
       errors.push('kontiki: this member is catching up, and serves no requests yet');

@@ -10,6 +10,10 @@ const CHECK_MS = 20;
 const WAITING_LOG_MS = 5000;
 const FIRST_CAMPAIGN_SPREAD_MS = 150;
 
+/** Such a leader hands over to any voter that has the state, so it stays the leader only if there is none. */
+export const LEADER_LACKS_STATE =
+  'the leader has lost its state, and no running voter can send it. Start a member that has it. If there is none, stop all members, and use `kontiki recover` on each to see what its log can rebuild. If nothing is left, restore a backup';
+
 export class Publisher {
   readonly done: Promise<void>;
   readonly #member: Member;
@@ -19,6 +23,7 @@ export class Publisher {
   #campaignAt: number | null = null;
   #campaigned = false;
   #loggedAt = performance.now();
+  #leadsWithoutStateSince: number | null = null;
 
   constructor(member: Member) {
     this.#member = member;
@@ -35,6 +40,7 @@ export class Publisher {
 
   #check(): void {
     if (this.#stopped) return;
+    this.#logLostState();
     if (this.#member.driver.leader === 0) {
       this.#maybeCampaign();
       this.#logWaiting();
@@ -97,6 +103,16 @@ export class Publisher {
     const { logger, config } = this.#member;
     logger.info('ready to serve client requests', { name: config.name });
     this.#resolve();
+  }
+
+  #logLostState(): void {
+    const { driver, logger } = this.#member;
+    const isStuck = driver.isLeader && driver.lacksState;
+    const now = performance.now();
+    this.#leadsWithoutStateSince = isStuck ? (this.#leadsWithoutStateSince ?? now) : null;
+    if (now - (this.#leadsWithoutStateSince ?? now) < WAITING_LOG_MS) return;
+    this.#leadsWithoutStateSince = now;
+    logger.error(LEADER_LACKS_STATE);
   }
 
   #logWaiting(): void {

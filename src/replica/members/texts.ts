@@ -103,7 +103,7 @@ export function waitText(wait: WaitReason, self: NodeId, words: Wording): string
     case 'noAnswer':
       return `no answer from ${wait.peers.map(peer => describeSilentPeer(peer, words)).join(', ')}. ${clusterIdAdvice(wait, words) ?? advice(wait.goal, words)}`;
     case 'allStatesLost':
-      return ALL_LACK_STATE;
+      return allStatesLost(words);
     case 'noCluster':
       return 'there is no cluster yet that this node could join. Start its initial members first';
     case 'differentInitialMembers':
@@ -130,9 +130,12 @@ export function waitText(wait: WaitReason, self: NodeId, words: Wording): string
   }
 }
 
-const ALL_LACK_STATE =
-  'all members have lost their states: none of them can send a snapshot. The remaining data is ' +
-  'untouched. Start a new cluster from a backup, or restore the newest complete copy of the state of one member';
+function allStatesLost({ recovery }: Wording): string {
+  return (
+    'all members have lost their states: none of them can send a snapshot. The remaining data is untouched. ' +
+    `Stop them, and use ${recovery} on each to see what its log can rebuild. If nothing is left, restore a backup`
+  );
+}
 
 function names(ids: readonly NodeId[], words: Wording): string {
   return ids.map(id => words.nameOf(id)).join(', ');

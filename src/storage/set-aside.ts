@@ -89,6 +89,8 @@ async function targetDirectory(disk: Disk, names: readonly string[]): Promise<Pa
 async function move(disk: Disk, from: Path, to: Path): Promise<void> {
   const isDirectory = from === LOG_DIR || from === SNAPSHOT_DIR;
   if (!isDirectory || disk.renamesDirectories === true) return disk.rename(from, to);
+  // A file whose creation is not durable yet could otherwise reappear under its old name after a power loss.
+  await disk.syncDir(from);
   await disk.makeDir(to);
   for (const name of await disk.list(from)) await disk.rename(`${from}/${name}`, `${to}/${name}`);
   await disk.syncDir(to);

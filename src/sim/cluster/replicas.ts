@@ -70,7 +70,8 @@ export class Replicas implements OperatorAccess {
       random: raft.random,
       log() {},
       openDamaged: launch.openDamaged,
-      connect() {
+      connect: () => {
+        this.#localReads.repairStarted(member.id);
         const transport = createTransport();
         incarnation.transport = transport;
         return { identity, transport, address, peers: peerList(peers, member.id) };

@@ -72,7 +72,8 @@ test('a backup of 1 GB by the leader, under load, stays below 300 MB and causes 
   const stopLoad = startLoad(cluster);
   const { raftTerm } = await cluster.status(0, 10_000);
   rmSync(dir);
-  let peak = 0;
+  const before = anonymousMegabytes(member);
+  let peak = before;
   const isDone = (): boolean => {
     peak = Math.max(peak, anonymousMegabytes(member));
     return member.output().includes('wrote a backup');
@@ -82,7 +83,7 @@ test('a backup of 1 GB by the leader, under load, stays below 300 MB and causes 
   const { size } = statSync((await listBackups(dir))[0]!.path);
   const [p99, max] = [0.99, 1].map(q => latencies[Math.floor(q * (latencies.length - 1))]);
   const took = /wrote a backup.*"took":"(\w+)"/.exec(member.output())![1];
-  console.log({ size, took, peak, writes: latencies.length, p99, max });
+  console.log({ size, took, before, peak, writes: latencies.length, p99, max });
   expect(size).toBeGreaterThan(1e9);
   expect(peak).toBeLessThan(300);
   for (const number of [0, 1, 2])

@@ -58,8 +58,9 @@ export class BoltReader {
     return valueOfKey(this.entries(bucket), key);
   }
 
-  read({ at, length }: { at: number; length: number }): Buffer {
-    const bytes = Buffer.allocUnsafe(length);
+  /** @param reused A buffer of at least that length, which the result then shares. */
+  read({ at, length }: { at: number; length: number }, reused?: Buffer): Buffer {
+    const bytes = reused?.subarray(0, length) ?? Buffer.allocUnsafe(length);
     if (readSync(this.#descriptor, bytes, 0, length, at) === length) return bytes;
     throw new SnapshotError(`is cut short: it ends before byte ${at + length}`);
   }

@@ -142,8 +142,9 @@ export class SnapshotFile {
 
   async #hashUpTo(end: number, pause: Pause): Promise<Buffer> {
     const hash = createHash('sha256');
+    const buffer = Buffer.allocUnsafe(STEP_BYTES);
     for (let at = 0; at < end; at += STEP_BYTES) {
-      hash.update(this.#bolt.read({ at, length: Math.min(STEP_BYTES, end - at) }));
+      hash.update(this.#bolt.read({ at, length: Math.min(STEP_BYTES, end - at) }, buffer));
       await pause(`checking the checksum: ${Math.floor((100 * at) / end)} %`);
     }
     return hash.digest();

@@ -51,6 +51,7 @@ const PARTS = {
     vitest('test/etcd/restore-at-start.proof.test.ts'),
   ],
   damage: [vitest('test/chaos/damage-matrix.proof.test.ts')],
+  advice: [vitest('test/cli/advice.proof.test.ts')],
   audit: [tsx('proof/audit-log.ts', '--minutes', LENGTH.minutes)],
   storms: [
     storms(3, '1-1000'),

@@ -24,6 +24,12 @@ const LOOK_AGAIN_MS = 2000;
 /** The pause after a failed load, which may have written gigabytes. */
 const LOAD_AGAIN_MS = 10_000;
 
+/**
+ * A restore begins this long after the first lookup. Members that were added after the bootstrap are not in the settings,
+ * so this node learns of them only when they dial it. They may have a quorum without it.
+ */
+const LATER_MEMBERS_WAIT_MS = 2000;
+
 /** The other initial members, all of which have answered that they are empty. */
 export type EmptyPeers = readonly (Introduction & KnownMember)[];
 
@@ -40,6 +46,7 @@ export class Restore {
   /** Null until the backup location has been read. */
   #lookup: BackupLookup | null;
   #lookAgainAt = Number.NEGATIVE_INFINITY;
+  #mayLoadAt: number | null = null;
 
   constructor(node: Context) {
     this.#node = node;
@@ -68,12 +75,15 @@ export class Restore {
   advance(peers: EmptyPeers, isFounder: boolean): void {
     const wait = this.wait(peers);
     const phase = this.#phase;
+    const { now } = this.#node.facts;
+    this.#mayLoadAt ??= now + LATER_MEMBERS_WAIT_MS;
     if (phase.kind === 'loaded') return this.#installOrDiscard(phase.peers, peers, wait);
     if (phase.kind !== 'idle') return;
     if (this.#needsLookup(wait)) {
       this.#phase = { kind: 'finding' };
       this.#node.emit({ kind: 'findBackup' });
-    } else if (isFounder && wait?.code === 'restoring') this.#load(peers, wait.backup);
+    } else if (isFounder && wait?.code === 'restoring' && now >= this.#mayLoadAt)
+      this.#load(peers, wait.backup);
   }
 
   recordLookup(lookup: BackupLookup): void {

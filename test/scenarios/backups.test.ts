@@ -121,6 +121,20 @@ describe('a restore at an empty start', () => {
     expect(cluster.store.loads).toBe(0);
   });
 
+  test('does not fork a cluster that has grown around the only initial member', async () => {
+    const cluster = withSample();
+    await cluster.up([1], {}, [1]);
+    await cluster.values();
+    await cluster.up([2, 3], { join: true });
+    for (const id of [2, 3])
+      await cluster.run(cluster.node(1).members.add(id, { address: cluster.address(id) }), 60_000);
+    await cluster.run(cluster.node(1).propose(1));
+    await cluster.stop(1);
+    cluster.wipe(1);
+    await cluster.up([1], { rejoin: true }, [1]);
+    expect(await cluster.values()).toEqual([43, 43, 43]);
+  });
+
   test('goes on with the backup before a damaged one, once that is removed', async () => {
     const cluster = withSample();
     cluster.store.saved.push(SAMPLE.subarray(0, -1));

@@ -42,7 +42,7 @@ function salvageLines(loss: NamedLoss, salvage: Salvage): string[] {
     );
   if (revisionBump > 0)
     lines.push(
-      `The revision would advance by ${revisionBump} and the history would be compacted, so that no revision is used twice and watchers read again.`,
+      `The revision would advance by up to ${revisionBump} and the history would be compacted, so that no revision is used twice and watchers read again.`,
     );
   const kept = escapeControls(salvage.keptIn);
   return [...lines, `The old files would be kept in ${kept}, and under the same name in log/.`];

@@ -23,6 +23,7 @@ import {
   type SalvagedLog,
   type SalvagePlan,
 } from '../../replica/salvage.ts';
+import { restoredRevision } from '../backup/restore-source.ts';
 import { ServerMachine } from '../member/machine.ts';
 import { decodeMember, MEMBER_PREFIX } from '../member/members.ts';
 import { renameDurably } from './durable-files.ts';
@@ -35,6 +36,14 @@ const ENTRIES_PER_STEP = 1024;
 
 export interface ExaminedDatabase extends DatabaseState {
   readonly names: ReadonlyMap<number, string>;
+}
+
+/**
+ * A cluster that was restored at an empty start has revisions that follow the clock. It skips only to the clock, or a
+ * later restore would go back.
+ */
+export function revisionBumpAt(revision: number, wall: number): number {
+  return Math.min(REVISION_BUMP, restoredRevision(revision, wall) - revision);
 }
 
 const NO_DATABASE: ExaminedDatabase = {
@@ -135,7 +144,7 @@ export async function salvageDatabase(
       await readSnapshot(inspection, snapshot, content => kv.restore(snapshot.last, content));
     await applyAll(kv, entries);
     if (mayLoseWrites(plan)) {
-      kv.store.skipRevisions(REVISION_BUMP);
+      kv.store.skipRevisions(revisionBumpAt(kv.store.revision, Date.now()));
       kv.commit(kv.applied, new Map());
     }
   } finally {

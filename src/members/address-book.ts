@@ -257,6 +257,13 @@ export function memberIdsIn(data: Uint8Array): NodeId[] {
   return [...(parse(data)?.members ?? parseAddresses(data)).keys()];
 }
 
+/** The addresses of the members and pending members in an encoded address book. */
+export function addressesIn(data: Uint8Array): Map<NodeId, string> {
+  const book = parse(data);
+  if (book === null) return parseAddresses(data);
+  return new Map([...book.wishes, ...book.members].map(([id, { address }]) => [id, address]));
+}
+
 /** The cluster's identity in an encoded address book; 0 if it has none. */
 export function clusterIn(data: Uint8Array): number {
   return parse(data)?.cluster ?? 0;

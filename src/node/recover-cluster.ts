@@ -40,7 +40,9 @@ export interface RecoverOptions
  * if they start with their old data.
  *
  * If the member's files are damaged, `loss.salvage` says so. The recovery then continues from a snapshot and the intact
- * part of the log, and keeps the old files.
+ * part of the log, and keeps the old files. Lost entries may have added members, so list all members in `peers`, and
+ * make sure that none runs. Compare with the newest backup before you accept, and copy the backups away: those of the
+ * salvaged cluster will replace them.
  */
 export async function recoverCluster(
   options: RecoverOptions,
@@ -57,7 +59,7 @@ export async function recoverCluster(
   return forceNewCluster({ ...data, transport: links, settings, ...choices, ...words }, accept);
 }
 
-type MemberData = Pick<RecoveryParts, 'store' | 'membership' | 'salvage'>;
+type MemberData = Pick<RecoveryParts, 'store' | 'membership' | 'salvage' | 'possibleVoters'>;
 
 /** Reads the membership from the member's data. The `peers` option may be out of date, or list only this node. */
 async function openData(
@@ -91,7 +93,8 @@ async function salvageIfDamaged(inspection: Inspection, id: NodeId): Promise<Mem
     const raise = mayLoseWrites(plan) ? [raiseTokensAfter(recoveryEntry)] : [];
     return { snapshot, entries: [...entries, recoveryEntry, ...raise] };
   });
-  return { store, membership: plan.membership, salvage: plan.salvage };
+  const { membership, salvage, possibleVoters } = plan;
+  return { store, membership, salvage, possibleVoters };
 }
 
 /**

@@ -15,6 +15,7 @@ import { isVoter, majority } from '../raft/quorum.ts';
 import type { Entry, HardState, LogId, NodeId, PersistentState } from '../raft/types.ts';
 import type { LogStore } from '../storage/log-store.ts';
 import type { Answer, GuardedTransport } from '../transport/transport.ts';
+import type { PeerAddress } from '../wire/introduction.ts';
 import { startError } from './driver/errors.ts';
 import type { configsIn } from './members/stored-configs.ts';
 
@@ -27,7 +28,10 @@ export interface Loss {
   readonly voters: readonly NodeId[];
   /** This member, or another one, has heard that a recovered cluster replaced this one. */
   readonly isFollowed: boolean;
-  /** The other voters: whether they answer, and have data that may be newer. */
+  /**
+   * The other voters: whether they answer, and have data that may be newer. A salvage adds the nodes that may have
+   * become voters in lost entries.
+   */
   readonly others: readonly {
     readonly id: NodeId;
     readonly hasData: boolean;
@@ -52,7 +56,11 @@ export interface Salvage {
   readonly sourceIndex: number;
   /** The highest index that this member is known to have stored. Entries after `last` up to this one are lost. */
   readonly lastKnownIndex: number;
-  /** Whether every entry that this member has stored is salvaged. If not, the loss may go beyond `lastKnownIndex`. */
+  /**
+   * Whether every entry that this member has stored is salvaged. If not, the loss may go beyond `lastKnownIndex`, and
+   * `voters` may be outdated: make sure that no other member runs. Also compare with the newest backup, and copy the
+   * backups away, because those of the salvaged cluster will replace them.
+   */
   readonly isComplete: boolean;
   /** The directory in which the old files are kept. Old log segments are kept under the same name in `log/`. */
   readonly keptIn: string;
@@ -81,6 +89,8 @@ export interface RecoveryParts {
   readonly store: RecoveryStore;
   /** Set if the store presents salvaged data. */
   readonly salvage?: Salvage;
+  /** A salvage also probes these nodes, because `membership` may be outdated. Their ids may be guesses. */
+  readonly possibleVoters?: readonly PeerAddress[];
   /** Used to probe the others; it is not started. */
   readonly transport: GuardedTransport;
   /** The newest address book in this member's data. */
@@ -99,18 +109,23 @@ export interface RecoveryParts {
 export async function forceNewCluster(parts: RecoveryParts, accept: AcceptLoss): Promise<boolean> {
   const { store, transport } = parts;
   try {
-    const state = memberState(store);
-    const loss = await assessLoss(parts, state);
+    const state = memberState(parts);
+    const { loss, hasLeader } = await assessLoss(parts, state);
     // Members that abstain because of a recovered cluster count for no quorum, although they have data.
     const isOver = standsAside(parts);
     // Neither does a damaged member, which can't start.
     const own = parts.salvage === undefined ? 1 : 0;
-    const alive = own + loss.others.filter(other => other.hasData && !other.standsAside).length;
+    const intact = loss.others.filter(other => other.hasData && !other.standsAside);
+    const alive = own + intact.filter(({ id }) => loss.voters.includes(id)).length;
     // A member whose history has diverged counts towards no quorum either.
     const isDiverged = store.notes?.diverged !== undefined;
     const isQuorum = !isOver && !isDiverged && alive >= majority(loss.voters.length);
     if (isQuorum)
       throw (own === 1 ? quorumNotLostError : notLastCopyError)(alive, loss.voters.length);
+    // Unlisted nodes may be learners, so their number proves a quorum only together with a leader.
+    const nodes = loss.others.length + 1;
+    if (own === 0 && !isOver && !isDiverged && hasLeader && intact.length >= majority(nodes))
+      throw notLastCopyError(intact.length, nodes);
     if (!(await accept(loss))) return false;
     if (!parts.acceptSecondCluster) checkNoOtherMemberRuns(loss, parts);
     await write(parts, state);
@@ -123,10 +138,16 @@ export async function forceNewCluster(parts: RecoveryParts, accept: AcceptLoss):
   }
 }
 
-function memberState({ recovered, identity }: RecoveryStore): PersistentState {
-  const { nodeId: id } = identity;
+function memberState({ store, salvage, settings }: RecoveryParts): PersistentState {
+  const { recovered } = store;
+  const { nodeId: id, birth } = store.identity;
   if (recovered !== null && isVoter(configOf(recovered), id)) return recovered;
-  const text = `node ${id} has no data of a cluster in which it votes, so no cluster can be recovered from it.`;
+  // The entry that made this node a voter may be lost. Its identity and settings then supply its member record.
+  const mayHaveVoted = recovered !== null && salvage?.isComplete === false;
+  if (mayHaveVoted && birth !== undefined && settings?.has(id)) return recovered;
+  const text = mayHaveVoted
+    ? `the intact data of node ${id} does not list it as a voter, so no cluster can be recovered from it. Choose another member, or restore a backup.`
+    : `node ${id} has no data of a cluster in which it votes, so no cluster can be recovered from it.`;
   throw new KontikiError('STORAGE_MISMATCH', 'not-applied', text);
 }
 
@@ -139,12 +160,17 @@ function lastOf({ snapshot, entries }: PersistentState): LogId {
   return entry === undefined || entry.index < snapshot.last.index ? snapshot.last : entry;
 }
 
-async function assessLoss(parts: RecoveryParts, state: PersistentState): Promise<Loss> {
+async function assessLoss(
+  parts: RecoveryParts,
+  state: PersistentState,
+): Promise<{ loss: Loss; hasLeader: boolean }> {
+  let hasLeader = false;
   const { store, transport, membership } = parts;
   const { voters, outgoing } = configOf(state);
   const ask = (address: string) =>
     new Promise<Answer>((resolve, reject) => {
       transport.ask(address, answer => {
+        hasLeader ||= answer.problem === null && answer.introduction.isLed;
         if (excludesThisReplica(store.identity, answer)) reject(supersededError(address));
         else resolve(answer);
       });
@@ -155,13 +181,21 @@ async function assessLoss(parts: RecoveryParts, state: PersistentState): Promise
       addresses.map(async address => describe(id, address, await ask(address), membership)),
     );
     const unknown = { ...NOTHING, id, problem: 'its address is not known', runsAt: null };
-    return found.find(({ hasData }) => hasData) ?? found.find(isThere) ?? found[0] ?? unknown;
+    return mostAlive(found) ?? unknown;
+  };
+  const lookAt = async ({ id, address }: PeerAddress): Promise<Loss['others'][number]> => {
+    const answer = await ask(address);
+    return describe(answer.problem === null ? answer.node : id, address, answer, membership);
   };
   const all = [...new Set([...voters, ...outgoing])];
   const others = all.filter(id => id !== store.identity.nodeId);
   const { term, index } = lastOf(state);
-  const found = await Promise.all(others.map(lookFor));
-  return {
+  const unlisted = unlistedNodes(parts, others);
+  const answers = await Promise.all([...others.map(lookFor), ...unlisted.map(lookAt)]);
+  const found = [...new Set(answers.map(({ id }) => id))]
+    .map(id => mostAlive(answers.filter(other => other.id === id))!)
+    .filter(other => others.includes(other.id) || isThere(other) || !parts.salvage?.isComplete);
+  const loss = {
     last: { term, index },
     commitIndex: state.hardState.commitIndex,
     voters: all,
@@ -169,6 +203,23 @@ async function assessLoss(parts: RecoveryParts, state: PersistentState): Promise
     others: found,
     ...(parts.salvage && { salvage: parts.salvage }),
   };
+  return { loss, hasLeader };
+}
+
+function mostAlive(found: Loss['others']): Loss['others'][number] | undefined {
+  return found.find(({ hasData }) => hasData) ?? found.find(isThere) ?? found[0];
+}
+
+/** The nodes that a salvage probes in addition to the `listed` voters, each address once. */
+function unlistedNodes(parts: RecoveryParts, listed: readonly NodeId[]): PeerAddress[] {
+  const { salvage, settings = [], possibleVoters = [], store } = parts;
+  if (salvage === undefined) return [];
+  const { nodeId } = store.identity;
+  const seen = new Set(['', ...listed.flatMap(id => addressesOf(id, parts))]);
+  const configured = [...settings].map(([id, address]) => ({ id, address }));
+  return [...possibleVoters, ...configured].filter(
+    ({ id, address }) => id !== nodeId && !seen.has(address) && seen.add(address),
+  );
 }
 
 function standsAside({ store, membership }: RecoveryParts): boolean {
@@ -216,7 +267,7 @@ function describe(
  * Throws if anything listens at another member's address: with the wrong secret or certificates, a running member would
  * look lost.
  */
-function checkNoOtherMemberRuns({ others }: Loss, { nameOf, force }: RecoveryParts): void {
+function checkNoOtherMemberRuns({ others, salvage }: Loss, { nameOf, force }: RecoveryParts): void {
   const running = others.filter(isThere);
   if (running.length === 0) return;
   const names = running.map(({ id, runsAt, problem }) => {
@@ -226,7 +277,10 @@ function checkNoOtherMemberRuns({ others }: Loss, { nameOf, force }: RecoveryPar
     `somebody listens where the cluster has ${names.join(', ')}. Running members are not lost: they could ` +
     'continue as the old cluster, beside the new one, and both would accept writes. Stop them first. If they gave no ' +
     'clear answer, ask again with the secret or the certificates that they have. ' +
-    `${force} proceeds despite that risk.`;
+    `${force} proceeds despite that risk.` +
+    (salvage === undefined
+      ? ''
+      : ' If they still accept writes, leave them running, and let this member rejoin with an empty directory instead.');
   throw new KontikiError('MEMBERSHIP_INVALID', 'not-applied', text);
 }
 

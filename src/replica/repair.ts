@@ -6,7 +6,7 @@
 // a quorum of the others has every committed entry. Only then are the damaged files set aside.
 
 import { type Clock, pause, type Random, randomId } from '../base/clock.ts';
-import { KontikiError } from '../base/errors.ts';
+import type { KontikiError } from '../base/errors.ts';
 import { encodeEmptyNodeStatus } from '../members/empty-node-status.ts';
 import type { NodeId } from '../raft/types.ts';
 import type { Identity } from '../storage/log-store.ts';
@@ -14,7 +14,7 @@ import type { DamagedStore } from '../storage/set-aside.ts';
 import type { GuardedTransport } from '../transport/transport.ts';
 import type { Introduction, PeerAddress } from '../wire/introduction.ts';
 import { WIRE_VERSION, WIRE_VERSION_MIN } from '../wire/message.ts';
-import { isRemoval, startError } from './driver/errors.ts';
+import { isRemoval, LostLogError, NotRepairedError, startError } from './driver/errors.ts';
 
 /** The time to wait for the replacement. After it the start fails, and a supervisor's next start tries again. */
 export const REPAIR_WAIT_MS = 30_000;
@@ -51,7 +51,10 @@ export async function openWithRepair<T>(open: () => Promise<T>, parts: RepairPar
     return await open();
   } catch (error) {
     const failure = startError(error);
-    const isDamage = failure.code === 'STORAGE_CORRUPT' || failure.code === 'STORAGE_LOST';
+    const isDamage =
+      failure.code === 'STORAGE_CORRUPT' ||
+      failure.code === 'STORAGE_LOST' ||
+      failure instanceof LostLogError;
     if (!isDamage || isRemoval(failure)) throw error;
     await repair(failure, parts);
     return open();
@@ -179,5 +182,5 @@ class ReplacementRequest {
 
 function notRepaired(failure: KontikiError, obstacle: string): KontikiError {
   const text = `${failure.text.replace(/\.$/, '')}. Automatic repair has changed nothing: ${obstacle}.`;
-  return new KontikiError(failure.code, 'not-applied', text, { cause: failure });
+  return new NotRepairedError(failure.code, 'not-applied', text, { cause: failure });
 }

@@ -4,6 +4,7 @@
 import { KontikiError } from '../base/errors.ts';
 import {
   AddressBook,
+  addressesIn,
   EMPTY_CONFIG,
   type MembershipVersion,
   memberIdsIn,
@@ -23,6 +24,7 @@ import type { Identity } from '../storage/log-store.ts';
 import type { Inspection } from '../storage/salvage/inspect.ts';
 import { entriesAfter, type LogOutline, outlineOf } from '../storage/salvage/intact-entries.ts';
 import { beginSalvage, finishSalvage, nextKeptDirectory } from '../storage/salvage/rewrite.ts';
+import type { PeerAddress } from '../wire/introduction.ts';
 import type { RecoveryStore, Salvage } from './lost-quorum.ts';
 
 export type { Inspection };
@@ -53,6 +55,8 @@ export interface SalvagePlan {
   /** The source's position as `snapshot`, and the intact entries after it. */
   readonly state: PersistentState;
   readonly membership: MembershipVersion;
+  /** The nodes that lost entries may have made voters, as far as the intact data names them. */
+  readonly possibleVoters: readonly PeerAddress[];
   /** The directory for the old files, relative to the data directory. */
   readonly kept: string;
 }
@@ -107,7 +111,15 @@ export async function planSalvage(sources: SalvageSources): Promise<SalvagePlan>
     isComplete: reachesEnd && end.term === last.term && !inspection.isMarked,
     keptIn: inspection.disk.describe(kept),
   };
-  return { salvage, identity, state: { hardState, snapshot, entries }, membership, kept };
+  const later = outline.configEntries.filter(({ index }) => index >= membership.index);
+  const books = [book, database?.book ?? NO_DATA, ...later.map(({ data }) => data)];
+  const possibleVoters = salvage.isComplete ? [] : nodesIn(books);
+  const state = { hardState, snapshot, entries };
+  return { salvage, identity, state, membership, possibleVoters, kept };
+}
+
+function nodesIn(books: readonly Uint8Array[]): PeerAddress[] {
+  return books.flatMap(book => [...addressesIn(book)]).map(([id, address]) => ({ id, address }));
 }
 
 interface Source {

@@ -134,6 +134,60 @@ test('damaged data is refused while the others run, and salvaged once they are g
   await cluster.close();
 });
 
+/** Nodes 2 and 3 join the stopped node 1 and keep running. Returns its disk, whose snapshot is older than that. */
+async function grow(cluster: NodeCluster): Promise<MemoryDisk> {
+  const options = { snapshotCount: 1000 };
+  await cluster.start(1, { options });
+  for (const id of [2, 3]) {
+    const node = await cluster.start(id, { join: true, options });
+    await cluster.run(cluster.node(1).members.add(id, { address: cluster.address(id) }));
+    await cluster.run(node.ready);
+  }
+  await cluster.clock.advance(500);
+  await cluster.stop(1);
+  await cluster.leader();
+  return cluster.backup(1);
+}
+
+test('members that lost entries have added are found through `peers`', async () => {
+  const { cluster } = await stopped(1);
+  const disk = await grow(cluster);
+  await remove(disk, ...filesOf(disk, '.log'));
+  await expect(recover(cluster, disk, true, [1, 2, 3])).rejects.toThrow('the quorum is not lost');
+  await cluster.stop(3);
+  await expect(recover(cluster, disk, true, [1, 2])).rejects.toMatchObject({
+    code: 'MEMBERSHIP_INVALID',
+  });
+  await cluster.stop(2);
+  const loss = await recover(cluster, disk, true, [1, 2, 3]);
+  expect(loss.others.map(({ id }) => id)).toEqual([2, 3]);
+});
+
+test('members that lost entries have added are found in the entries after the damage', async () => {
+  const { cluster } = await stopped(1);
+  const log = filesOf(cluster.disk(1), '.log')[0]!;
+  const end = cluster.disk(1).peek(log)!.length;
+  const disk = await grow(cluster);
+  disk.poke(log, end - 8 * BATCH_BYTES, new Uint8Array(8 * BATCH_BYTES));
+  await expect(recover(cluster, disk)).rejects.toThrow('the quorum is not lost');
+  await cluster.close();
+});
+
+test('a member that became a voter after its newest snapshot is salvaged without its log', async () => {
+  const { cluster } = await stopped(1);
+  await grow(cluster);
+  await cluster.close();
+  const disk = cluster.disk(3);
+  await remove(disk, ...filesOf(disk, '.log'));
+  expect(await cluster.run(recoverCluster(cluster.settings(3, [1, 2, 3]), () => true))).toBe(true);
+  for (const _ of ['first start', 'restart']) {
+    const node = await cluster.start(3, { join: true });
+    await cluster.run(node.ready);
+    expect(await cluster.run(node.propose(1))).toBeGreaterThan(1);
+    await cluster.close();
+  }
+});
+
 test('without a snapshot and the start of the log, nothing is salvaged or changed', async () => {
   const { cluster } = await stopped(1);
   const disk = cluster.backup(1);

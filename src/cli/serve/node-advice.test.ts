@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { KontikiError } from '../../base/errors.ts';
+import { LostLogError, NotRepairedError } from '../../replica/driver/errors.ts';
 import { RemovedError } from '../../storage/data-loss-marker.ts';
 import { formatReport } from '../terminal/report.ts';
 import { nodeFailureReport } from './node-advice.ts';
@@ -52,4 +53,14 @@ test('a server whose files were taken away asks by whom, and blames no disk', ()
   const text = formatReport(nodeFailureReport('The server has failed.', error));
   expect(text).toContain('find out what removes files of --data-dir while the server runs');
   expect(text).not.toContain('replace the disk');
+});
+
+test('a lost log leads to repair or salvage, and a failed repair does not advise the flag again', () => {
+  const adviceOn = (error: KontikiError) => formatReport(nodeFailureReport('Failed.', error));
+  const cause = new LostLogError('STORAGE_MISMATCH', 'not-applied', 'the log is new');
+  expect(adviceOn(cause)).toMatch(/--auto-repair.*kontiki recover/s);
+  expect(adviceOn(cause)).not.toContain('another member or cluster');
+  const failed = adviceOn(new NotRepairedError(cause.code, 'not-applied', 'no leader', { cause }));
+  expect(failed).toContain('kontiki recover');
+  expect(failed).not.toContain('--auto-repair');
 });

@@ -2,17 +2,31 @@
 // write, because it must not continue with state that its disk may not have.
 
 import { causesOf, type ErrorCode, type KontikiError } from '../../base/errors.ts';
-import { isRemoval, MixedHistoriesError } from '../../replica/driver/errors.ts';
+import {
+  isRemoval,
+  LostLogError,
+  MixedHistoriesError,
+  NotRepairedError,
+} from '../../replica/driver/errors.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import type { Detail, Report } from '../terminal/report.ts';
 
 const RESTART = 'then start the server again: it catches up from the others';
 
+const SALVAGE = [
+  'if not, this may be the last copy: `kontiki recover --data-dir DIR` says what can be salvaged and what is lost',
+  'where no command can be run beside the server, --recover-from NAME logs the same',
+];
+
 /** The two ways out of damaged data, as in docs/operate/recovery.md. */
 const REPAIR_OR_SALVAGE = [
   'if a majority of the other members is healthy: start this server with --auto-repair, and it copies their data',
-  'if not, this may be the last copy: `kontiki recover --data-dir DIR` says what can be salvaged and what is lost',
-  'where no command can be run beside the server, --recover-from NAME logs the same',
+  ...SALVAGE,
+];
+
+const AFTER_FAILED_REPAIR = [
+  'if a majority of the other members has intact data: start them, and then start this server again',
+  ...SALVAGE,
 ];
 
 const NEXT: Partial<Record<ErrorCode, readonly string[]>> = {
@@ -80,6 +94,8 @@ function adviceFor(error: KontikiError): readonly string[] | undefined {
   const causes = causesOf(error);
   if (causes.some(cause => cause instanceof MixedHistoriesError))
     return ['the state is the folder member/db in --data-dir'];
+  if (error instanceof NotRepairedError) return AFTER_FAILED_REPAIR;
+  if (causes.some(cause => cause instanceof LostLogError)) return REPAIR_OR_SALVAGE;
   const isMissing = causes.some(cause => 'code' in cause && cause.code === 'ENOENT');
   return error.code === 'STORAGE_FAILED' && isMissing ? MISSING_FILE_ADVICE : NEXT[error.code];
 }

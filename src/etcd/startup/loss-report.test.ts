@@ -19,3 +19,24 @@ test("a member's name and address can't add lines to the report", () => {
   });
   expect(report).toContain(String.raw`  b\n  c: has no data: a process listens at b\u001b[2J:1,`);
 });
+
+test('a salvage that loses entries does not claim to be the only voter', () => {
+  const report = describeLoss({
+    last: { term: 1, index: 5 },
+    commitIndex: 5,
+    voters: [1],
+    isFollowed: false,
+    others: [],
+    nameOf: String,
+    salvage: {
+      damage: [],
+      source: 'log',
+      sourceIndex: 0,
+      lastKnownIndex: 9,
+      isComplete: false,
+      keptIn: 'd',
+    },
+  });
+  expect(report).not.toContain('only voter');
+  expect(report).toContain('Make sure that no other member runs');
+});

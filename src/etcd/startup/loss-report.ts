@@ -10,10 +10,20 @@ export function describeLoss(loss: NamedLoss): string {
   const voters = others.map(other => escapeControls(`  ${nameOf(other.id)}: ${stateOf(other)}`));
   return [
     ...(salvage === undefined ? intactLines(loss) : salvageLines(loss, salvage)),
-    others.length === 0 ? 'This member is the only voter.' : 'The other voters:',
-    ...voters,
+    ...(salvage?.isComplete === false
+      ? uncertainVoterLines(voters)
+      : [others.length === 0 ? 'This member is the only voter.' : 'The other voters:', ...voters]),
     '',
   ].join('\n');
+}
+
+function uncertainVoterLines(voters: readonly string[]): string[] {
+  return [
+    voters.length === 0 ? 'The intact data names no other member.' : 'The other known members:',
+    ...voters,
+    'This membership may be outdated, because lost entries may have added members. Make sure that no other member runs.',
+    'Compare with the newest backup first, and copy the backups away: those of the salvaged cluster will replace them.',
+  ];
 }
 
 function intactLines({ last, commitIndex }: NamedLoss): string[] {

@@ -4,17 +4,24 @@
 
 import { KontikiError } from '../../base/errors.ts';
 import { LOCK_WAIT_MS } from '../../replica/settings.ts';
-import { ConfigError, type ServerConfig } from '../config/config.ts';
+import { ConfigError, initialCluster, peerAddress, type ServerConfig } from '../config/config.ts';
 import { hexId, innerId } from '../config/identity.ts';
 import type { Logger } from '../config/logger.ts';
 import { hasMemberFiles } from './data-dir.ts';
 import { describeLoss } from './loss-report.ts';
-import { type NamedLoss, openRecovery, type Recovery } from './recover.ts';
+import { type NamedLoss, openRecovery, type Recovery, type RecoverySettings } from './recover.ts';
 
 /** Call it before the data is opened. Rejects with a KontikiError if the named recovery is refused or fails. */
 export async function recoverAtStart(config: ServerConfig, logger: Logger): Promise<void> {
   const { recoverFrom, name, dataDir } = config;
-  if (recoverFrom?.member !== name || !hasMemberFiles(dataDir)) return;
+  if (!recoverFrom) return;
+  const { member } = recoverFrom;
+  if (member !== name && !configuredPeers(config).some(peer => peer.name === member))
+    logger.warn(
+      '--recover-from has no effect here, because it names neither this member nor one in --initial-cluster',
+      { 'recover-from': member, name },
+    );
+  if (member !== name || !hasMemberFiles(dataDir)) return;
   const named = recoverFrom.cluster === null ? null : innerId(recoverFrom.cluster);
   const recovery = await open(config, logger, cluster => named === null || cluster === named);
   if (recovery === null) return;
@@ -33,6 +40,19 @@ export async function recoverAtStart(config: ServerConfig, logger: Logger): Prom
   );
 }
 
+/** The other members in --initial-cluster. A member with data may have invalid --initial-* flags. */
+function configuredPeers(config: ServerConfig): NonNullable<RecoverySettings['peers']> {
+  try {
+    const { members, self } = initialCluster(config);
+    return members
+      .filter(member => member !== self)
+      .map(({ id, name, peerUrls }) => ({ id, name, address: peerAddress(peerUrls[0]!) }));
+  } catch (error) {
+    if (error instanceof ConfigError) return [];
+    throw error;
+  }
+}
+
 /** Null if the data can't be recovered at all. The normal start then reports the problem, or repairs the member. */
 async function open(
   config: ServerConfig,
@@ -44,6 +64,7 @@ async function open(
     peerAutoTls: config.peerAutoTls !== null,
     acceptSecondCluster: false,
     name: config.name,
+    peers: configuredPeers(config),
     lockWaitMs: LOCK_WAIT_MS,
   };
   try {

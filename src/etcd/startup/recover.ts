@@ -23,6 +23,7 @@ import {
 } from '../../replica/salvage.ts';
 import { fileStorage, givenCluster } from '../../replica/system-storage.ts';
 import { type MemberProof, tcpLinks } from '../../replica/system-transport.ts';
+import type { PeerAddress } from '../../wire/introduction.ts';
 import { ConfigError } from '../config/config.ts';
 import { hasMemberFiles, memberDir } from './data-dir.ts';
 import { queryOnlyLinks } from './peer-keys.ts';
@@ -49,6 +50,8 @@ export interface RecoverySettings {
   readonly acceptSecondCluster: boolean;
   /** The member's name. Needed only if both its identity file and its log are lost. */
   readonly name?: string | undefined;
+  /** The other members in --initial-cluster. A salvage probes them too. */
+  readonly peers?: readonly (PeerAddress & { readonly name: string })[];
   readonly lockWaitMs?: number;
 }
 
@@ -80,7 +83,7 @@ export async function openRecovery(
   isWanted: (cluster: number) => boolean = () => true,
 ): Promise<Recovery> {
   if (!hasMemberFiles(dataDir)) throw new ConfigError(`there is no member's data in ${dataDir}`);
-  const { proof, peerAutoTls, acceptSecondCluster, lockWaitMs = 0 } = settings;
+  const { proof, peerAutoTls, acceptSecondCluster, peers = [], lockWaitMs = 0 } = settings;
   const links = tcpLinks(proof, queryOnlyLinks(peerAutoTls ? {} : null));
   const dir = memberDir(dataDir);
   claimLog(dir);
@@ -97,7 +100,7 @@ export async function openRecovery(
       inspection.isUnfinished || isWanted(shown(clusterIn(book)));
     const database = await examineDatabase(join(dir, 'db'), verifies);
     const sources = sourcesOf(inspection, database, settings.name);
-    if (damageOf(sources).length > 0) return { database, ...(await salvaged(dir, sources)) };
+    if (damageOf(sources).length > 0) return { database, ...(await salvaged(dir, sources, peers)) };
     await inspection.close();
     const store = await storage.open({ clusterId: 0, nodeId: 0 }, request);
     const configs = configsIn(store, { bookkeeping: name => [[name, database.book]] });
@@ -107,7 +110,10 @@ export async function openRecovery(
     await inspection.close();
     return asStartError(error);
   });
-  const nameOf = (id: number) => escapeControls(database.names.get(id) || id.toString(16));
+  const nameOf = (id: number) =>
+    escapeControls(
+      database.names.get(id) || peers.find(peer => peer.id === id)?.name || id.toString(16),
+    );
   return {
     cluster: shown(data.membership.cluster),
     isUnfinished: inspection.isUnfinished,
@@ -145,14 +151,26 @@ function sourcesOf(
 async function salvaged(
   dir: string,
   sources: SalvageSources,
-): Promise<Pick<RecoveryParts, 'store' | 'membership' | 'salvage'> & { revisionBump: number }> {
+  peers: readonly PeerAddress[],
+): Promise<
+  Pick<RecoveryParts, 'store' | 'membership' | 'salvage' | 'possibleVoters'> & {
+    revisionBump: number;
+  }
+> {
   const plan = await planSalvage(sources);
   const store = salvageStore(sources, plan, recoveryEntry => {
     removeDanglingLink(join(dir, 'log'));
     return salvageDatabase(dir, sources.inspection, plan, recoveryEntry);
   });
   const revisionBump = mayLoseWrites(plan) ? REVISION_BUMP : 0;
-  return { store, membership: plan.membership, salvage: plan.salvage, revisionBump };
+  const possibleVoters = [...plan.possibleVoters, ...peers];
+  return {
+    store,
+    membership: plan.membership,
+    salvage: plan.salvage,
+    possibleVoters,
+    revisionBump,
+  };
 }
 
 /** If the disk of --wal-dir is lost, the new log is kept in the data directory. */

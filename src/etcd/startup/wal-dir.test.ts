@@ -1,4 +1,4 @@
-import { cpSync, renameSync, writeFileSync } from 'node:fs';
+import { cpSync, realpathSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { removeDirectory, temporaryDirectory } from '../../../test/support/process-ports.ts';
@@ -22,6 +22,14 @@ test('a copy of a data directory gets the log only when the original has left it
   renameSync(join(root, 'first'), join(root, 'aside'));
   expect(place('copy')).toBeNull();
   expect(() => place('aside')).toThrow('is a copy of');
+});
+
+test('the error for a lost log does not advise emptying the last copy', () => {
+  place('lost');
+  rmSync(realpathSync(join(root, 'lost/member/log')), { recursive: true });
+  expect(() => place('lost')).toThrow(
+    /--auto-repair does not.*majority.*Otherwise.*kontiki recover/,
+  );
 });
 
 test.each([

@@ -78,7 +78,7 @@ function checkLink(link: string, walDir: string): void {
   const target = readlinkSync(link);
   if (!existsSync(link)) {
     throw new ConfigError(
-      `--wal-dir: the log of this member, ${target}, is missing. Mount its disk; if that is lost, start the member with an empty --data-dir`,
+      `--wal-dir: the log of this member, ${target}, is missing. Mount its disk. --auto-repair does not act on this, because the disk may only be unmounted. If the disk is lost and a majority of the other members is healthy, start the member with an empty --data-dir. Otherwise keep --data-dir, which may be the last copy, and run \`kontiki recover\` on it or start with --recover-from NAME`,
     );
   }
   if (existsSync(walDir) && realpathSync(walDir) === dirname(realpathSync(link))) return;

@@ -12,6 +12,12 @@ export class HalfAppliedError extends KontikiError {}
 /** The state machine and the log of one data directory come from different histories. */
 export class MixedHistoriesError extends KontikiError {}
 
+/** The state machine has data, but the log and the identity file are lost. */
+export class LostLogError extends KontikiError {}
+
+/** An automatic repair has failed. Its cause is the error that kept the node from starting. */
+export class NotRepairedError extends KontikiError {}
+
 /** Whether the node has stopped, or refuses to start, because it was removed from its cluster. */
 export function isRemoval(error: unknown): boolean {
   return causesOf(error).some(

@@ -16,10 +16,14 @@ import { DAMAGE_ADVICE, type LogStore, StorageError } from '../../storage/log-st
 import { restoreMachine } from './apply/rebuild.ts';
 import { isOfOtherHistory } from './apply/state-mark.ts';
 import type { DriverEvents } from './driver-types.ts';
-import { MixedHistoriesError, storageError } from './errors.ts';
+import { LostLogError, MixedHistoriesError, storageError } from './errors.ts';
 import type { Machine } from './machine.ts';
 
 const LOST = `A part of the log is lost, including entries that this node has acknowledged. ${DAMAGE_ADVICE}.`;
+
+const NO_LOG =
+  'Bring the log back if you can. If a majority of the other members is healthy, let this node rejoin with an empty ' +
+  'directory. Otherwise keep the data: it may be the last copy, which `kontiki recover` can salvage.';
 
 const OTHER_HISTORY =
   'the state and the log in this directory have different histories: one is an old copy, or comes from another cluster. ' +
@@ -112,7 +116,7 @@ async function bootstrap(
 ): Promise<PersistentState> {
   if (machine.applied.index > 0) {
     const text = `the state machine holds index ${machine.applied.index}, but the log is new.`;
-    throw mismatch(`${text} Remove the state machine's data, or bring the log back.`);
+    throw new LostLogError('STORAGE_MISMATCH', 'not-applied', `${text} ${NO_LOG}`);
   }
   const state: PersistentState = {
     hardState: { currentTerm: 0, votedFor: NO_NODE, commitIndex: 0 },

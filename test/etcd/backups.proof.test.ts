@@ -27,6 +27,13 @@ async function fill({ endpoints }: ProcessCluster, megabytes: number): Promise<v
   }
 }
 
+/** A member that restarts with the large entries of fill() in its log takes 190 MB before any backup begins. */
+async function compactLog({ endpoints }: ProcessCluster): Promise<void> {
+  await using client = new EtcdClient({ endpoints, deadlineMs: 60_000 });
+  for (let round = 0; round < 100; round++)
+    await Promise.all(Array.from({ length: 250 }, () => client.put('small', '')));
+}
+
 /** Eight clients write until the returned function is called. It resolves to the latencies of their writes. */
 function startLoad({ endpoints }: ProcessCluster): () => Promise<number[]> {
   const client = new EtcdClient({ endpoints, deadlineMs: 30_000 });
@@ -60,6 +67,7 @@ async function expectIntact(dir: string): Promise<number> {
 test('a backup of 1 GB by the leader, under load, stays below 300 MB and causes no election', async () => {
   await using cluster = await ProcessCluster.start();
   await fill(cluster, 1000);
+  await compactLog(cluster);
   await cluster.converged(120_000);
   const [dir, member] = [join(cluster.directory, 'backups'), cluster.member(0)];
   await member.terminate();
@@ -85,9 +93,10 @@ test('a backup of 1 GB by the leader, under load, stays below 300 MB and causes 
   const took = /wrote a backup.*"took":"(\w+)"/.exec(member.output())![1];
   console.log({ size, took, before, peak, writes: latencies.length, p99, max });
   expect(size).toBeGreaterThan(1e9);
-  expect(peak).toBeLessThan(300);
+
   for (const number of [0, 1, 2])
     expect((await cluster.status(number, 10_000)).raftTerm).toBe(raftTerm);
+  expect(peak).toBeLessThan(300);
 });
 
 test('a kill at any moment leaves the earlier backups intact', async () => {

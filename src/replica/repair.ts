@@ -9,7 +9,7 @@ import { type Clock, pause, type Random, randomId } from '../base/clock.ts';
 import type { KontikiError } from '../base/errors.ts';
 import { encodeEmptyNodeStatus } from '../members/empty-node-status.ts';
 import type { NodeId } from '../raft/types.ts';
-import type { Identity } from '../storage/log-store.ts';
+import { DAMAGE_ADVICE, type Identity } from '../storage/log-store.ts';
 import type { DamagedStore } from '../storage/set-aside.ts';
 import type { GuardedTransport } from '../transport/transport.ts';
 import type { Introduction, PeerAddress } from '../wire/introduction.ts';
@@ -22,6 +22,10 @@ export const REPAIR_WAIT_MS = 30_000;
 const FIRST_CONTACT_MS = 5000;
 const PROBE_MS = 250;
 const ADDRESSES_MAX = 64;
+/** Replaces the usual advice, which is to turn automatic repair on. */
+const ADVICE_AFTER_FAILURE =
+  'If a majority of the other members has intact data, start them, and then this node. If not, run ' +
+  '`kontiki recover` or recoverCluster() to see what can be salvaged';
 
 /** The node's place in its cluster, from its settings and whatever is left of its identity. */
 export interface RepairLinks {
@@ -181,6 +185,7 @@ class ReplacementRequest {
 }
 
 function notRepaired(failure: KontikiError, obstacle: string): KontikiError {
-  const text = `${failure.text.replace(/\.$/, '')}. Automatic repair has changed nothing: ${obstacle}.`;
+  const damage = failure.text.replace(DAMAGE_ADVICE, ADVICE_AFTER_FAILURE).replace(/\.$/, '');
+  const text = `${damage}. Automatic repair has changed nothing: ${obstacle}.`;
   return new NotRepairedError(failure.code, 'not-applied', text, { cause: failure });
 }

@@ -81,6 +81,16 @@ test('a deleted identity file is repaired', TIMEOUT, async () => {
   await cluster.explain(() => expectRepaired(cluster, 1));
 });
 
+test('a database without its log and identity file is repaired', TIMEOUT, async () => {
+  await using cluster = await ProcessCluster.start({ flags: ['--auto-repair'] });
+  await fill(cluster);
+  await cluster.converged();
+  await cluster.member(1).terminate();
+  for (const name of ['identity', 'log'])
+    rmSync(join(cluster.member(1).dataDir, 'member', name), { recursive: true });
+  await cluster.explain(() => expectRepaired(cluster, 1));
+});
+
 test('a member is repaired by peers of 0.3, and can then go back to 0.3', TIMEOUT, async () => {
   const shared = { directory: scratch(), ports: await freePorts(6) };
   const command = [process.execPath, await buildReleased('02e9781', 'cli/main'), 'serve'];

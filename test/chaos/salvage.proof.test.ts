@@ -160,6 +160,29 @@ test.each([false, true])('--recover-from acts once (log damaged: %s)', LIMIT, as
   expect((await cluster.status(0)).header!.clusterId).toBe(recovered);
 });
 
+test('--recover-from logs that it names no member', LIMIT, async () => {
+  await using cluster = await ProcessCluster.create({ size: 1 });
+  cluster.member(0).spawn(['--recover-from', 'nobody']);
+  await cluster.member(0).waitForOutput('names neither this member nor one in --initial-cluster');
+});
+
+test('the only member is salvaged after a start without identity and log', LIMIT, async () => {
+  await using cluster = await ProcessCluster.start({ size: 1 });
+  const member = cluster.member(0);
+  await fill(cluster);
+  for (const name of ['identity', 'log']) remove(join(member.dataDir, 'member'), name);
+  member.spawn(['--auto-repair']);
+  await ended(member);
+  expect(member.output()).toContain('kontiki recover --data-dir');
+  member.spawn(['--recover-from', member.name]);
+  const shown = await until('the value is logged', () =>
+    /"recover-from":"(.*?)"/.exec(member.output()),
+  );
+  await ended(member);
+  member.spawn(['--recover-from', shown[1]!]);
+  await expectKeys(cluster, true);
+});
+
 test('a member without identity and log is salvaged under its --name', LIMIT, async () => {
   await using cluster = await ProcessCluster.start({ size: 2 });
   const member = cluster.member(1);

@@ -104,7 +104,9 @@ test('the repair succeeds at the next start once the missing member runs', async
   await bootstrap(1, 2, 3);
   await cluster.stop(2);
   await damage(1);
-  await expect(cluster.start(1, REPAIRING)).rejects.toThrow('Automatic repair has changed nothing');
+  await expect(cluster.start(1, REPAIRING)).rejects.toThrow(
+    /start them, and then this node.*Automatic repair has changed nothing/,
+  );
   await cluster.start(2);
   await cluster.start(1, REPAIRING);
   await expectVoterWithAllWrites(1);

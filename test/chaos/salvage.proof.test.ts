@@ -205,6 +205,10 @@ test('a lost database is rebuilt from a received snapshot and the log', LIMIT, a
   await withClient(cluster, async client => {
     for (let i = 0; i < KEYS; i++) await client.put(`key/${i}`, 'v');
   });
+  // A leader keeps compacted entries in memory for a member that is down. After a restart it has to send a snapshot.
+  for (const number of [1, 2]) await cluster.member(number).terminate();
+  for (const number of [1, 2]) cluster.spawn(number);
+  for (const number of [1, 2]) await cluster.serving(number);
   // A compaction of its own would remove the snapshot file.
   member.spawn(['--snapshot-count', '10000']);
   await cluster.serving(0);

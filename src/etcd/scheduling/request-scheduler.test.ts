@@ -136,7 +136,8 @@ test('nothing in the services takes turns of its own', () => {
     return /\bsetImmediate\b/.test(readFileSync(join(folder, name), 'utf8'));
   });
   // One job in all, whatever clients ask for: it removes what compactions have hidden.
-  expect(own.filter(name => !name.endsWith('sweeper.ts'))).toEqual([
+  // And a restore at an empty start, which ends before any client is served.
+  expect(own.filter(name => !/(sweeper|restore-source)\.ts$/.test(name))).toEqual([
     join('scheduling', 'request-scheduler.ts'),
   ]);
 });

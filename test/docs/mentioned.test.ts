@@ -21,6 +21,17 @@ function filesIn(dir: string): string[] {
   return all.filter(file => file.endsWith('.ts')).map(file => `${dir}/${file}`);
 }
 
+test('each message in the tables of the troubleshooting page is in the sources', () => {
+  const files = filesIn('src').filter(file => !file.endsWith('.test.ts'));
+  const text = files.map(file => readFileSync(file, 'utf8')).join('\n');
+  const sources = text.replace(/['`] \+\n\s*['`]/g, '');
+  const page = readFileSync('docs/operate/troubleshooting.md', 'utf8');
+  const cells = [...page.matchAll(/^\| (`.*?`) \|/gm)].flatMap(([, cell]) => cell!.split('`, `'));
+  const quoted = cells.map(cell => cell.replaceAll('`', '')).filter(cell => cell.includes(' '));
+  expect(quoted.length).toBeGreaterThan(15);
+  expect(quoted.filter(message => !sources.includes(message))).toEqual([]);
+});
+
 test('each command, flag and call in the pages for operators is used by a test', () => {
   const tests = [...filesIn('test'), ...filesIn('src').filter(file => file.endsWith('.test.ts'))];
   const sources = tests.map(file => readFileSync(file, 'utf8')).join('\n');

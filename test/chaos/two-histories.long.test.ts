@@ -69,7 +69,7 @@ test('a server with another history stops, and both ways out work', async () => 
     await until('the member that returns has ended', () => !first.isRunning, 60_000);
     expect(first.output()).toMatch(/HISTORY_DIVERGED: .*missing acknowledged writes/);
     const { reasons } = JSON.parse(await shell(cluster, status));
-    expect(reasons.filter((text: string) => text.includes('another history'))).toHaveLength(1);
+    expect(reasons.filter((text: string) => text.includes('its history differs'))).toHaveLength(1);
 
     await shell(cluster, moveAway);
     await start(cluster, 0);

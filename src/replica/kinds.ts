@@ -8,6 +8,8 @@ import type { Inspection } from '../storage/salvage/inspect.ts';
 import type { DamagedStore } from '../storage/set-aside.ts';
 import type { GuardedTransport } from '../transport/transport.ts';
 
+export type { PeerAddress } from '../wire/introduction.ts';
+
 export interface StorageRequest {
   readonly trailingEntries: number;
   readonly log: (level: LogLevel, message: string) => void;

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { escapeControls } from '../../base/escape.ts';
 import { clusterIn, type MembershipVersion } from '../../members/address-book.ts';
 import { startError } from '../../replica/driver/errors.ts';
+import type { PeerAddress } from '../../replica/kinds.ts';
 import {
   forceNewCluster,
   type Loss,
@@ -23,7 +24,6 @@ import {
 } from '../../replica/salvage.ts';
 import { fileStorage, givenCluster } from '../../replica/system-storage.ts';
 import { type MemberProof, tcpLinks } from '../../replica/system-transport.ts';
-import type { PeerAddress } from '../../wire/introduction.ts';
 import { ConfigError } from '../config/config.ts';
 import { hasMemberFiles, memberDir } from './data-dir.ts';
 import { queryOnlyLinks } from './peer-keys.ts';

@@ -40,7 +40,8 @@ export function tryBootstrap(node: Context, admission: Admission): Member | null
   const members = [{ id, birth, address }, ...others];
   const cluster = randomId(random);
   node.notify({ code: 'bootstrapping', members: idsOf(members) });
-  writeFirstEntry(node, admission, { cluster, members, formats: bootstrapFormats(others) });
+  const formats = bootstrapFormats(others, node.settings);
+  writeFirstEntry(node, admission, { cluster, members, formats });
   const member = new Member(node, cluster, admission.tickMs);
   member.dial();
   // The probe carries this node's handshake, from which the other initial members learn of the cluster.

@@ -5,11 +5,13 @@ import type { Introduction, PeerAddress } from '../wire/introduction.ts';
 import { AddressBook, listsReplica, type MembershipVersion } from './address-book.ts';
 import type { Effect, Facts, Link, MembersSettings } from './io.ts';
 import type { Notice } from './notices.ts';
+import { PeerReleases } from './peer-releases.ts';
 
 export class Context {
   readonly settings: MembersSettings;
   readonly book: AddressBook;
   readonly effects: Effect[] = [];
+  readonly releases = new PeerReleases();
   facts: Facts = { now: 0, leader: NO_NODE, isLeader: false, links: [] };
   /** Addresses with a probe in flight. */
   readonly #probing = new Set<string>();

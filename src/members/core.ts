@@ -62,6 +62,7 @@ export class MembersCore {
         return input.timer === 'tick' ? this.#tick() : this.#member?.decideRemoval();
       case 'handshake':
         if (input.refusal === null) this.#member?.removal.recordContact(input.theirs);
+        this.#recordRelease(input.peer, input.theirs);
         return this.#onHandshake(input.peer, input.theirs, input.refusal);
       case 'answered':
         return this.#onProbeResult(input.asked, input.answer);
@@ -141,6 +142,7 @@ export class MembersCore {
       isLed: leader !== NO_NODE,
       formats: requiredFormats(book.newest),
       reads: WIRE_VERSION,
+      ...(settings.holdsUpgrade === true && { holdsUpgrade: true }),
       ...this.#admission?.introduction,
     };
   }
@@ -162,7 +164,7 @@ export class MembersCore {
   }
 
   upgrade(links: readonly Link[]): UpgradeState {
-    return upgradeState(this.#node, links, this.#member?.formatsRead ?? new Map());
+    return upgradeState(this.#node, links);
   }
 
   /** Empty nodes that have probed this one; null until this node has joined. */
@@ -253,6 +255,14 @@ export class MembersCore {
   }
 
   // -------------------------------------------------------------------------- peers
+
+  /** Another process with a member's id says nothing about that member. */
+  #recordRelease(peer: NodeId, theirs: Introduction): void {
+    const { book, releases, facts } = this.#node;
+    const { birth = theirs.birth } = book.newest.members.get(peer) ?? {};
+    if (birth === theirs.birth || (theirs.cluster !== 0 && theirs.cluster === this.cluster))
+      releases.record(peer, theirs, facts.links);
+  }
 
   #onHandshake(peer: NodeId, theirs: Introduction, refusal: HelloRefusal | null): void {
     const state = this.#state;

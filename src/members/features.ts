@@ -21,6 +21,8 @@ const FIRST_FORMAT = {
   promptLeaseExpiry: 4,
   /** Server: 64-bit member ids in the API. */
   wideMemberIds: 4,
+  /** Schedule commands for timeouts, retries, run-now, cancellation and run history. */
+  jobRuns: 5,
 } as const;
 
 export type Feature = keyof typeof FIRST_FORMAT;

@@ -2,11 +2,16 @@
 // then each member can be downgraded to the previous release.
 
 import type { NodeId } from '../raft/types.ts';
-import type { Introduction } from '../wire/introduction.ts';
-import { FORMATS_DEFAULT, WIRE_VERSION, WIRE_VERSION_MIN } from '../wire/message.ts';
+import {
+  FORMATS_DEFAULT,
+  FORMATS_PREVIOUS,
+  WIRE_VERSION,
+  WIRE_VERSION_MIN,
+} from '../wire/message.ts';
 import type { MembershipVersion } from './address-book.ts';
 import { type Context, isConnected } from './context.ts';
 import type { Link } from './io.ts';
+import type { PeerRelease } from './peer-releases.ts';
 
 /** The progress of an upgrade. */
 export interface UpgradeState {
@@ -14,28 +19,34 @@ export interface UpgradeState {
   readonly formats: number;
   /** The newest format version that this member's release supports. */
   readonly newest: number;
-  /** Members that run an older release, or are out of reach. */
+  /** Members and guests that run an older release, or are out of reach. */
   readonly behind: readonly NodeId[];
+  /** Members and guests that keep the upgrade unfinished, so that they can be rolled back. */
+  readonly holding: readonly NodeId[];
 }
 
 /** A member that is not connected counts as behind, as does one that is expected: it may come with another release. */
 export function upgradeState(
-  { book, settings }: Context,
+  { book, settings, releases }: Context,
   links: readonly Link[],
-  formatsRead: ReadonlyMap<NodeId, number>,
 ): UpgradeState {
-  const { formats, members, wishes: pendingMembers } = book.newest;
+  const { formats, members, guests, wishes: pendingMembers } = book.newest;
   const isUpdated = (id: NodeId): boolean =>
-    isConnected(links, id) && (formatsRead.get(id) ?? 0) >= WIRE_VERSION;
-  const all = new Set([...members.keys(), ...pendingMembers.keys()]);
-  const behind = [...all].filter(id => id !== settings.id && !isUpdated(id));
-  return { formats, newest: WIRE_VERSION, behind };
+    isConnected(links, id) && (releases.of(id)?.reads ?? 0) >= WIRE_VERSION;
+  const all = [...new Set([...members.keys(), ...guests.keys(), ...pendingMembers.keys()])];
+  const behind = all.filter(id => id !== settings.id && !isUpdated(id));
+  const holding = all.filter(id => (id === settings.id ? settings : releases.of(id))?.holdsUpgrade);
+  return { formats, newest: WIRE_VERSION, behind, holding };
 }
 
-/** The format version of a new cluster: the highest that all its initial members can read. */
-export function bootstrapFormats(others: readonly Introduction[]): number {
+/** The format version of a new cluster: the highest that all its initial members can read and agree to. */
+export function bootstrapFormats(
+  others: readonly PeerRelease[],
+  own: Pick<PeerRelease, 'holdsUpgrade'> = {},
+): number {
+  const isHeld = [own, ...others].some(({ holdsUpgrade }) => holdsUpgrade === true);
   const reads = others.map(other => other.reads);
-  return Math.max(FORMATS_DEFAULT, Math.min(WIRE_VERSION, ...reads));
+  return Math.max(FORMATS_DEFAULT, Math.min(isHeld ? FORMATS_PREVIOUS : WIRE_VERSION, ...reads));
 }
 
 /** The format version that a peer must be able to read to be accepted. */

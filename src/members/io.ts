@@ -30,6 +30,8 @@ export interface MembersSettings {
   readonly requestTimeoutMs: number;
   /** The leader finishes an upgrade once all members run the new release; else the operator does. */
   readonly finishesUpgrades: boolean;
+  /** The node keeps every leader from finishing an upgrade, and bootstraps in the previous format. Default false. */
+  readonly holdsUpgrade?: boolean;
   /** False for a node that can't probe its peers, or is never added again with the same data. */
   readonly confirmsRemoval: boolean;
   /** The node has a backup location, from which a new cluster starts (restore.ts). Default false. */

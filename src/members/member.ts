@@ -12,6 +12,7 @@ import {
   knownMembers,
   listsReplica,
   type MemberRecord,
+  membersAndGuests,
 } from './address-book.ts';
 import { type Context, idsOf } from './context.ts';
 import { ExclusionCheck } from './exclusion-check.ts';
@@ -19,7 +20,7 @@ import { upgradeState } from './formats.ts';
 import { LastAddresses } from './last-addresses.ts';
 import { Newcomers } from './newcomers.ts';
 import { type LeaderView, nextChange } from './next-change.ts';
-import type { WaitReason } from './notices.ts';
+import type { UpgradeNotice, WaitReason } from './notices.ts';
 import { formerMembers, RecoveredCluster } from './recovered-cluster.ts';
 import { Removal } from './removal.ts';
 import { ReportedConfigs } from './reported-configs.ts';
@@ -34,8 +35,6 @@ export class Member {
   /** The identity of the cluster. */
   cluster: number;
   readonly newcomers = new Newcomers();
-  /** The newest format version that each peer can read, according to its last handshake. */
-  readonly formatsRead = new Map<NodeId, number>();
   readonly recovered: RecoveredCluster;
   readonly removal: Removal;
   readonly reports: ReportedConfigs;
@@ -50,6 +49,8 @@ export class Member {
   #bootstrapTickMs: number | null;
   /** When this node last saw a removal in progress. */
   #removalAt = Number.NEGATIVE_INFINITY;
+  /** The last notice about an unfinished upgrade, so that each reason is logged once. */
+  #upgradeNotice = '';
 
   constructor(node: Context, cluster: number, bootstrapTickMs: number | null = null) {
     this.#node = node;
@@ -137,7 +138,8 @@ export class Member {
 
   get #isRemoving(): boolean {
     const { newest, committed } = this.#node.book;
-    return [...committed.members.keys()].some(id => !newest.members.has(id));
+    const staying = membersAndGuests(newest);
+    return [...membersAndGuests(committed).keys()].some(id => !staying.has(id));
   }
 
   decideRemoval(): void {
@@ -160,7 +162,6 @@ export class Member {
   }
 
   #onMemberHandshake(peer: NodeId, theirs: Introduction): void {
-    this.formatsRead.set(peer, theirs.reads);
     if (theirs.index > (this.#unknownTo?.index ?? 0) && !this.#node.isListedBy(theirs))
       this.#unknownTo = theirs;
     this.recovered.onMemberHandshake(peer, theirs);
@@ -255,9 +256,22 @@ export class Member {
 
   #formatsToUse(): number {
     const node = this.#node;
-    const { formats, newest, behind } = upgradeState(node, node.facts.links, this.formatsRead);
+    const { formats, newest, behind, holding } = upgradeState(node, node.facts.links);
+    if (!node.settings.finishesUpgrades || formats >= newest) return formats;
     const isDue = behind.length === 0 && node.facts.now - this.#removalAt >= REMOVAL_GRACE_MS;
-    return node.settings.finishesUpgrades && isDue ? newest : formats;
+    if (isDue && holding.length === 0) {
+      this.#notifyOfUpgrade({ code: 'finishingUpgrade', formats: newest });
+      return newest;
+    }
+    if (holding.length > 0) this.#notifyOfUpgrade({ code: 'upgradeHeld', formats, nodes: holding });
+    else if (behind.length > 0)
+      this.#notifyOfUpgrade({ code: 'upgradeWaits', formats, nodes: behind });
+    return formats;
+  }
+
+  #notifyOfUpgrade(notice: UpgradeNotice): void {
+    if (notice.code !== this.#upgradeNotice) this.#node.notify(notice);
+    this.#upgradeNotice = notice.code;
   }
 
   #isGone(member: NodeId): boolean {

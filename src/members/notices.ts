@@ -76,7 +76,13 @@ export type Notice =
   | { readonly code: 'restoring'; readonly members: Ids; readonly backup: string }
   /** The backup location is empty, so the new cluster is empty too. */
   | { readonly code: 'noBackup' }
+  | UpgradeNotice
   | SplitBrainNotice;
+
+/** From the leader of a cluster that finishes upgrades by itself. `nodes` keep it in the format `formats`. */
+export type UpgradeNotice =
+  | { readonly code: 'upgradeHeld' | 'upgradeWaits'; readonly formats: number; readonly nodes: Ids }
+  | { readonly code: 'finishingUpgrade'; readonly formats: number };
 
 /** Split brain: two clusters with a common history both accept writes. */
 export type SplitBrainNotice =

@@ -135,7 +135,8 @@ export class Restore {
     const { id, birth, address, random } = this.#node.settings;
     const { checksum } = this.#lookup as BackupLookup & { kind: 'found' };
     const members = [{ id, birth, address }, ...peers];
-    const first = firstConfig(randomId(random), members, bootstrapFormats(peers));
+    const formats = bootstrapFormats(peers, this.#node.settings);
+    const first = firstConfig(randomId(random), members, formats);
     this.#phase = { kind: 'loading', peers };
     this.#node.notify({ code: 'restoring', members: idsOf(members), backup });
     this.#node.emit({ kind: 'loadBackup', checksum, ...first });

@@ -13,7 +13,14 @@ const REQUIRED = {
 };
 
 /** The string 'false' from an environment variable would count as true. */
-const SWITCHES = ['join', 'rejoin', 'autoRepair', 'leaseReads', 'refuseEmptyCluster'];
+const SWITCHES = [
+  'join',
+  'rejoin',
+  'autoRepair',
+  'leaseReads',
+  'refuseEmptyCluster',
+  'finishUpgrade',
+];
 const METHODS = { storage: 'open', transport: 'create' } as const;
 
 /** Throws INVALID_OPTION for an option that is missing, unknown or of the wrong type. */

@@ -76,6 +76,11 @@ export interface OpenOptions<M extends AnyStateMachine> extends Settings {
   readonly backups?: BackupSettings;
   /** The node never starts a new cluster without data: it waits for its old cluster or for a backup. Default false. */
   readonly refuseEmptyCluster?: boolean;
+  /**
+   * While any node has `false`, the cluster keeps its format and a new cluster starts in that of the previous release,
+   * so that a rollback stays possible. Default true: an upgrade is finished once all nodes run the new release.
+   */
+  readonly finishUpgrade?: boolean;
 }
 
 export const OPEN_OPTIONS = Object.keys({
@@ -92,6 +97,7 @@ export const OPEN_OPTIONS = Object.keys({
   lockWaitMs: true,
   backups: true,
   refuseEmptyCluster: true,
+  finishUpgrade: true,
   skipCommands: true,
   heartbeatMs: true,
   electionMs: true,
@@ -200,7 +206,8 @@ export async function openReplica(
   return closingOnError(store, () => {
     const unlogged = options.logger?.warn === undefined && warn !== undefined && { warn };
     const transport = options.transport.create({ ...store.identity, address, log, ...unlogged });
-    const place = { peers, address, join, returns, words: LIBRARY_WORDING, finishesUpgrades: true };
+    const upgrades = { finishesUpgrades: true, holdsUpgrade: options.finishUpgrade === false };
+    const place = { peers, address, join, returns, words: LIBRARY_WORDING, ...upgrades };
     const { restoreSource, refuseEmptyCluster: refusesEmpty = false } = options;
     const system = { clock, random, store, transport, log, restoreSource, refusesEmpty };
     return adaptToTransport({ ...place, ...system, driver, requestTimeoutMs });

@@ -30,6 +30,8 @@ export interface Introduction {
   readonly reads: number;
   /** The instance's status as JSON; set only by interchangeable instances (members/instances/status.ts). */
   readonly card?: string;
+  /** The node keeps an upgrade unfinished, so that it can be rolled back (members/formats.ts). */
+  readonly holdsUpgrade?: boolean;
 }
 
 /**
@@ -76,10 +78,12 @@ export function encodeIntroduction(writer: ByteWriter, introduction: Introductio
     writer.varint(member.birth);
   }
   // The remaining fields are optional, because older releases end the record here.
-  if (origin === null && introduction.card === undefined) return;
+  const { card, holdsUpgrade = false } = introduction;
+  if (origin === null && card === undefined && !holdsUpgrade) return;
   writer.varint(origin?.birth ?? 0);
   writer.varint(origin?.index ?? 0);
-  if (introduction.card !== undefined) writer.bytes(utf8.encode(introduction.card));
+  if (card !== undefined || holdsUpgrade) writer.bytes(utf8.encode(card ?? ''));
+  if (holdsUpgrade) writer.u8(1);
 }
 
 export function decodeIntroduction(reader: ByteReader): Omit<Introduction, 'formats' | 'reads'> {
@@ -98,9 +102,16 @@ export function decodeIntroduction(reader: ByteReader): Omit<Introduction, 'form
   const hasOrigin = reader.remaining > 0;
   const origin = hasOrigin ? { birth: reader.varint(), index: reader.varint() } : null;
   const plain = { cluster, birth, run, address, returns, isLed, index, members, origin };
-  // An empty origin signals that an instance status follows. A cluster of instances is never recovered by hand.
-  if (origin?.index !== 0 || reader.remaining === 0) return plain;
-  return { ...plain, origin: null, card: text.decode(reader.bytes()) };
+  if (reader.remaining === 0) return plain;
+  const card = text.decode(reader.bytes());
+  const holdsUpgrade = reader.remaining > 0 && reader.bool();
+  return {
+    ...plain,
+    // An empty origin or card only fills the place before a later field.
+    origin: origin?.index === 0 ? null : origin,
+    ...((card !== '' || !holdsUpgrade) && { card }),
+    ...(holdsUpgrade && { holdsUpgrade }),
+  };
 }
 
 export function isAddressTooLong(address: string): boolean {

@@ -14,7 +14,7 @@ import {
   recordOf,
   spreadOverZones,
 } from './placement.ts';
-import type { InstanceStatus } from './status.ts';
+import { formatsReadBy, type InstanceStatus } from './status.ts';
 
 /** Covers the fencing tokens that another cluster issued after an instance last heard from it. */
 export const TOKEN_MARGIN = 1_000_000;
@@ -60,11 +60,15 @@ export function admit(
 
 function newcomers(
   { peers, promisedCluster: pledge }: LocalInstance,
-  { members, guests }: MembershipVersion,
+  { members, guests, formats }: MembershipVersion,
 ): InstanceStatus[] {
   const isNew = ({ id }: InstanceStatus) => !members.has(id) && !guests.has(id);
   return peers.statuses.filter(
-    status => status.pledge === pledge && !status.isLeaving && isNew(status),
+    status =>
+      status.pledge === pledge &&
+      !status.isLeaving &&
+      isNew(status) &&
+      formatsReadBy(status) >= formats,
   );
 }
 

@@ -4,12 +4,13 @@
 //       ^---- removed, its cluster is lost, or an older one is met (split-brain.ts): a new birth ----'
 
 import { unreachable } from '../../raft/assert.ts';
+import { WIRE_VERSION } from '../../wire/message.ts';
 import { listsReplica, type MembershipVersion, membersAndGuests } from '../address-book.ts';
 import type { Effect, Facts, Input, InstanceSettings, WaitReason } from './io.ts';
 import { Joiner } from './joiner.ts';
 import { LocalInstance } from './local-instance.ts';
 import { SplitBrainResolver } from './split-brain.ts';
-import { type InstanceStatus, NO_COPY, type VoterSet } from './status.ts';
+import { formatsReadBy, type InstanceStatus, NO_COPY, type VoterSet } from './status.ts';
 import { nextStep } from './votes.ts';
 
 const TICK_MS = { afterInput: 5, busy: 200, idle: 1000 };
@@ -33,6 +34,8 @@ export class InstanceCore {
   /** The number of discovery results still to come, up to and including the first lookup after `leave`. */
   #lookupsAwaited = 0;
   #sinceFinalLookupMs = 0;
+  /** The ids of the outdated instances that have been reported. */
+  #outdated: number[] = [];
 
   constructor(settings: InstanceSettings) {
     this.#self = new LocalInstance(settings);
@@ -125,6 +128,7 @@ export class InstanceCore {
   #tick(facts: Facts): void {
     const self = this.#self;
     const passedMs = this.#advanceTime(facts);
+    self.stateFormats = Math.max(self.stateFormats, facts.membership.formats);
     if (self.isLeaving && this.#mayShutDown(facts)) return self.emit({ kind: 'left' });
     if (this.#isRemoved) self.restart('removed');
     else if (this.#isMember) this.#tickAsMember(facts);
@@ -165,6 +169,17 @@ export class InstanceCore {
       return self.restart('lost');
     const step = facts.followers === null ? null : nextStep(self, facts, facts.followers);
     if (step !== null) self.emit(step);
+    if (facts.followers !== null) this.#reportOutdated(facts.membership);
+  }
+
+  /** The leader reports them, because release 0.3 logs its refusal only at the debug level. */
+  #reportOutdated({ formats }: MembershipVersion): void {
+    const outdated = this.#self.peers.statuses.filter(
+      status => formatsReadBy(status) < formats && !status.isLeaving,
+    );
+    for (const { id, address } of outdated)
+      if (!this.#outdated.includes(id)) this.#self.emit({ kind: 'outdated', address, formats });
+    this.#outdated = outdated.map(({ id }) => id);
   }
 
   get #hearsOfLeader(): boolean {
@@ -260,6 +275,8 @@ export class InstanceCore {
       copy: this.#facts === null || this.#isMember ? NO_COPY : this.#facts.copy,
       founded: this.#hasLeader ? this.#facts!.firstIndex : 0,
       outlives: this.#rivals.outlived,
+      reads: WIRE_VERSION,
+      ...(settings.holdsUpgrade === true && { holdsUpgrade: true }),
     };
   }
 }

@@ -24,6 +24,8 @@ export interface InstanceSettings
   readonly silentMs: number;
   /** A voter that is silent and absent from the discovery list for this long counts as dead. */
   readonly lostAfterMs: number;
+  /** The instance keeps an upgrade unfinished. Default false. */
+  readonly holdsUpgrade?: boolean;
   readonly random: Random;
 }
 
@@ -71,6 +73,8 @@ export interface BootstrapPlan {
   /** The first log index: higher than every index and fencing token of earlier clusters. */
   readonly index: LogIndex;
   readonly voters: ReadonlyMap<NodeId, MemberRecord>;
+  /** The cluster format version. */
+  readonly formats: number;
 }
 
 export type RestartReason = 'refused' | 'removed' | 'lost' | 'yielded';
@@ -91,6 +95,8 @@ export type Effect =
   | { readonly kind: 'confirm'; readonly rival: number }
   /** Alert the operator that another cluster of this service is running. */
   | { readonly kind: 'alarm'; readonly rival: InstanceStatus; readonly isOlder: boolean }
+  /** Alert the operator that an instance can't read the cluster's format, and is not admitted. */
+  | { readonly kind: 'outdated'; readonly address: string; readonly formats: number }
   /** The instance may shut down. */
   | { readonly kind: 'left' };
 

@@ -4,12 +4,13 @@
 // clusters can arise only from two lists that have no live instance in common.
 
 import { randomId } from '../../base/clock.ts';
+import { bootstrapFormats } from '../formats.ts';
 import { TOKEN_MARGIN } from './admit.ts';
 import type { Facts, WaitReason } from './io.ts';
 import type { LocalInstance } from './local-instance.ts';
 import { recordOf, spreadOverZones } from './placement.ts';
 import { byAge } from './split-brain.ts';
-import { type InstanceStatus, promisedVoterSet, votersOf } from './status.ts';
+import { formatsReadBy, type InstanceStatus, promisedVoterSet, votersOf } from './status.ts';
 import { voterCount } from './votes.ts';
 
 type Stage =
@@ -18,6 +19,7 @@ type Stage =
       readonly kind: 'proposing';
       readonly participants: readonly InstanceStatus[];
       readonly voters: readonly InstanceStatus[];
+      readonly formats: number;
     }
   | { readonly kind: 'promised'; readonly proposer: InstanceStatus }
   | { readonly kind: 'entering' };
@@ -141,14 +143,18 @@ export class Joiner {
     const participants = self.peers.list.map(address => self.peers.statusAt(address) ?? own);
     const [first, ...rest] = participants.toSorted((a, b) => b.copy.index - a.copy.index);
     if (first !== own) return;
+    const releases = participants.map(status => ({ ...status, reads: formatsReadBy(status) }));
+    // An instance that can't read the kept state promises like the others, and is never admitted.
+    const formats = Math.max(self.stateFormats, bootstrapFormats(releases));
+    const able = rest.filter(status => formatsReadBy(status) >= formats);
     const voters = spreadOverZones(
       [own],
-      rest,
-      voterCount(participants.length, self.settings.votersMax),
+      able,
+      voterCount(able.length + 1, self.settings.votersMax),
     );
     const half = voters.map(({ id, birth, address }) => ({ id, birth, address }));
     self.promise({ cluster: randomId(self.settings.random), halves: [half] });
-    this.#stage = { kind: 'proposing', participants, voters };
+    this.#stage = { kind: 'proposing', participants, voters, formats };
   }
 
   #collectPromises(
@@ -169,13 +175,13 @@ export class Joiner {
    * The first index is the time in microseconds. A log grows by less than one entry per microsecond, so the new log
    * starts above all earlier ones.
    */
-  #bootstrap({ participants, voters }: Stage & { kind: 'proposing' }, facts: Facts): void {
+  #bootstrap({ participants, voters, formats }: Stage & { kind: 'proposing' }, facts: Facts): void {
     const self = this.#self;
     const known = Math.max(...participants.map(({ copy }) => copy.token));
     const index = Math.max(Math.floor(facts.wall * 1000), known + TOKEN_MARGIN);
     const records = new Map(voters.map(status => [status.id, recordOf(status)]));
     self.peers.forgetProbes();
-    const founding = { cluster: self.promisedCluster, index, voters: records };
+    const founding = { cluster: self.promisedCluster, index, voters: records, formats };
     // Only a former guest knows a token and has no state.
     self.emit({ kind: 'bootstrap', founding, hasLostState: known > 0 && facts.copy.index === 0 });
     this.markJoined();

@@ -8,6 +8,7 @@
 
 import { majority } from '../../raft/quorum.ts';
 import type { KnownMember } from '../../wire/introduction.ts';
+import { FORMATS_PREVIOUS } from '../../wire/message.ts';
 import type { Effect, InstanceSettings, RestartReason } from './io.ts';
 import { PeerTable } from './peer-table.ts';
 import { type VoterSet, votersOf } from './status.ts';
@@ -22,6 +23,8 @@ export class LocalInstance {
   isLeaving = false;
   /** Time since the promise, or since the last sign of a leader of the promised cluster. */
   leaderlessMs = 0;
+  /** The highest format version of the clusters that this instance has been in. Its state may depend on that format. */
+  stateFormats = FORMATS_PREVIOUS;
 
   constructor(settings: InstanceSettings) {
     this.settings = settings;

@@ -3,6 +3,7 @@
 
 import type { LogIndex, NodeId } from '../../raft/types.ts';
 import type { KnownMember } from '../../wire/introduction.ts';
+import { FORMATS_PREVIOUS } from '../../wire/message.ts';
 
 /**
  * The voter set of a cluster that exists or may come to exist. A quorum is a majority of each half; a joint
@@ -52,6 +53,14 @@ export interface InstanceStatus {
   readonly founded: LogIndex;
   /** Other clusters that the instance heard of before a majority confirmed its leader. */
   readonly outlives: readonly number[];
+  /** The newest cluster format that the instance can read. Release 0.3 omits it. */
+  readonly reads?: number;
+  /** The instance keeps an upgrade unfinished (`finishUpgrade: false`). */
+  readonly holdsUpgrade?: boolean;
+}
+
+export function formatsReadBy({ reads = FORMATS_PREVIOUS }: InstanceStatus): number {
+  return reads;
 }
 
 export const NO_COPY: StateCopy = { index: 0, token: 0 };
@@ -82,6 +91,7 @@ function isStatus(status: InstanceStatus): boolean {
       isNonNegativeInteger,
     ) &&
     [status.name, status.address, status.zone, status.state].every(isString) &&
+    isNonNegativeInteger(formatsReadBy(status)) &&
     outlives.every(isNonNegativeInteger) &&
     list.every(isString) &&
     bonds.every(

@@ -30,6 +30,7 @@ import { Incarnation, type IncarnationParts } from './incarnation.ts';
 import { membershipFacade } from './membership-facade.ts';
 import {
   alarmText,
+  outdatedText,
   RESTART_REASONS,
   roleText,
   STATE_LOST,
@@ -249,6 +250,8 @@ export class Instance implements NodeReplica {
       case 'alarm':
         this.#parts.surroundings.onSplitBrain?.();
         return this.#parts.alarm(alarmText(effect.rival, effect.isOlder));
+      case 'outdated':
+        return this.#parts.alarm(outdatedText(effect.address, effect.formats));
       case 'left':
         return void this.#finish(null);
       default:

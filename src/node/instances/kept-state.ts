@@ -9,7 +9,6 @@ import { CONFIG_DATA } from '../../replica/driver/apply/apply-batch.ts';
 import { STATE_MARK } from '../../replica/driver/apply/state-mark.ts';
 import type { Machine } from '../../replica/driver/machine.ts';
 import type { LogStore } from '../../storage/log-store.ts';
-import { WIRE_VERSION } from '../../wire/message.ts';
 import type { AnyStateMachine } from '../machine/state-machine.ts';
 import type { TypedMachine } from '../machine/typed-machine.ts';
 
@@ -68,9 +67,10 @@ function initialBookkeeping({
   cluster,
   index,
   voters,
+  formats,
 }: BootstrapPlan): Map<string, Uint8Array | null> {
   return new Map([
-    [CONFIG_DATA, encodeAddressBook({ cluster, members: voters, formats: WIRE_VERSION })],
+    [CONFIG_DATA, encodeAddressBook({ cluster, members: voters, formats })],
     [FOUNDED, new TextEncoder().encode(String(index))],
     [STATE_MARK, null],
   ]);

@@ -4,7 +4,7 @@ import { KontikiError } from '../../base/errors.ts';
 import { type MembershipVersion, membersAndGuests } from '../../members/address-book.ts';
 import type { MemberInfo } from '../../replica/members/members.ts';
 import type { InstanceInfo, NodeMembership } from '../../replica/replica.ts';
-import { WIRE_VERSION } from '../../wire/message.ts';
+import { FORMATS_PREVIOUS } from '../../wire/message.ts';
 import type { Router } from './guests/router.ts';
 
 export function membershipFacade(
@@ -16,7 +16,9 @@ export function membershipFacade(
   ready.catch(() => {});
   return {
     ready,
-    formats: WIRE_VERSION,
+    get formats() {
+      return Math.max(FORMATS_PREVIOUS, current().page.formats);
+    },
     change: refuse,
     members: {
       list: () => membersIn(current().page),

@@ -87,6 +87,7 @@ function settingsOf<M extends AnyStateMachine>(
     since: Math.floor(wallOf(clock)),
     random,
     version: options.machine.commandVersion ?? 1,
+    holdsUpgrade: options.finishUpgrade === false,
     votersMax,
     foundersMin,
     lostAfterMs,

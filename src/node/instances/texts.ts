@@ -40,6 +40,10 @@ export function alarmText(rival: InstanceStatus, isOlder: boolean): string {
   return `${splitBrainText(rival)}. ${next} Make sure that \`instances\` lists every running instance, and raise foundersMin.`;
 }
 
+export function outdatedText(address: string, formats: number): string {
+  return `the instance at ${address} is refused: its release of Kontiki can't read cluster format ${formats}. The upgrade is finished and can't be rolled back, so deploy the newer release there.`;
+}
+
 export function waitText(
   wait: WaitReason,
   own: Pick<InstanceSettings, 'address' | 'foundersMin' | 'lostAfterMs'>,

@@ -73,6 +73,21 @@ export function noticeText(notice: Notice, self: NodeId, words: Wording): [LogLe
         'warn',
         `the backup location holds no backup, so this new cluster starts empty. Once it holds data, set ${words.refuseEmpty} to prevent that.`,
       ];
+    case 'upgradeHeld':
+      return [
+        'warn',
+        `the upgrade is not finished: the cluster stays in format ${notice.formats} because of finishUpgrade: false on ${names(notice.nodes, words)}. Deploy without that option once you need no rollback.`,
+      ];
+    case 'upgradeWaits':
+      return [
+        'info',
+        `the upgrade is not finished: the cluster stays in format ${notice.formats} while these run an older release or are out of reach: ${names(notice.nodes, words)}.`,
+      ];
+    case 'finishingUpgrade':
+      return [
+        'info',
+        `finishing the upgrade: the cluster switches to format ${notice.formats}, which older releases can't read.`,
+      ];
     case 'clusterLost':
       return ['error', clusterLost(notice.members, words)];
     case 'worksElsewhere':

@@ -397,6 +397,11 @@ export class KontikiNode<M extends AnyStateMachine> {
     return this.#replica.membership.cluster;
   }
 
+  /** The cluster format version in use, which rises when an upgrade is finished. Meaningful once the node is ready. */
+  get clusterFormat(): number {
+    return this.#replica.membership.formats;
+  }
+
   /** The known instances and whether each votes, oldest first. Empty unless the node was created with `instances`. */
   get instances(): readonly InstanceInfo[] {
     return this.#replica.membership.instances ?? [];

@@ -57,6 +57,8 @@ export class MemoryTransport implements GuardedTransport {
   readonly #links = new Map<NodeId, MemoryLink>();
   #events: TransportEvents | null = null;
   #closed = false;
+  /** A probe from before a suspension is not answered. */
+  #suspensions = 0;
   readonly #eventQueue: LinkEventQueue;
   #deliveryScheduled = false;
   doorkeeper: Doorkeeper | null = null;
@@ -75,8 +77,9 @@ export class MemoryTransport implements GuardedTransport {
   }
 
   ask(address: string, answered: (answer: Answer) => void): void {
+    const suspensions = this.#suspensions;
     this.#network.options.schedule(() => {
-      if (!this.#closed) answered(this.#probe(address));
+      if (!this.#closed && this.#suspensions === suspensions) answered(this.#probe(address));
     });
   }
 
@@ -138,6 +141,15 @@ export class MemoryTransport implements GuardedTransport {
     this.#events = null;
     for (const link of this.#links.values()) link.discard();
     this.#network.unregister(this);
+  }
+
+  async suspend(): Promise<void> {
+    if (this.#closed) return;
+    this.#suspensions += 1;
+    this.#events = null;
+    this.doorkeeper = null;
+    this.#links.clear();
+    this.#network.unregister(this, true);
   }
 
   linkTo(peer: NodeId): MemoryLink | undefined {
@@ -251,7 +263,11 @@ export class MemoryTransport implements GuardedTransport {
 
   #probe(address: string): Answer {
     const other = this.#network.at(address);
-    if (other === undefined) return { problem: `nobody listens at ${address}` };
+    if (other === undefined) {
+      return this.#network.isInUse(address)
+        ? { problem: 'it closed the connection', isThere: true }
+        : { problem: `nobody listens at ${address}`, isRefused: true };
+    }
     const isCut =
       this.#network.isCut(this.nodeId, other.nodeId) ||
       this.#network.isCut(other.nodeId, this.nodeId);

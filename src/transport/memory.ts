@@ -39,6 +39,8 @@ export function memoryAddress(nodeId: NodeId): string {
 export class MemoryNetwork {
   readonly options: Required<MemoryNetworkOptions>;
   readonly #byAddress = new Map<string, MemoryTransport>();
+  /** The addresses of suspended transports. */
+  readonly #held = new Map<string, MemoryTransport>();
   readonly #cuts = new Set<string>();
   readonly #stalls = new Set<string>();
 
@@ -96,19 +98,28 @@ export class MemoryNetwork {
 
   /** Called by a transport when it starts. */
   register(transport: MemoryTransport): void {
-    if (this.#byAddress.has(transport.address)) {
+    if (this.#held.get(transport.address) === transport) this.#held.delete(transport.address);
+    if (this.isInUse(transport.address)) {
       throw new TransportError('ADDRESS_IN_USE', `${transport.address} is already in use`);
     }
     this.#byAddress.set(transport.address, transport);
     this.refresh();
   }
 
-  /** Called by a transport when it closes. */
-  unregister(transport: MemoryTransport): void {
-    if (this.#byAddress.get(transport.address) === transport) {
-      this.#byAddress.delete(transport.address);
+  /** Called by a transport when it closes, or when it is suspended and keeps its address. */
+  unregister(transport: MemoryTransport, keepsAddress = false): void {
+    const { address } = transport;
+    if ((this.#byAddress.get(address) ?? this.#held.get(address)) === transport) {
+      this.#byAddress.delete(address);
+      if (keepsAddress) this.#held.set(address, transport);
+      else this.#held.delete(address);
     }
     this.refresh();
+  }
+
+  /** Whether a started or suspended transport has this address. */
+  isInUse(address: string): boolean {
+    return this.#byAddress.has(address) || this.#held.has(address);
   }
 
   /** Recomputes the state of all links. Called after any change. */

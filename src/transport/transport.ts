@@ -75,6 +75,8 @@ export type Answer =
       readonly problem: string;
       /** A process listens at the address, but gave no usable answer. */
       readonly isThere?: boolean;
+      /** The host refused the connection (ECONNREFUSED). A timeout, a reset or an unreachable host is no refusal. */
+      readonly isRefused?: boolean;
       /** The node at that address belongs to another cluster. */
       readonly isOtherCluster?: boolean;
     };
@@ -102,6 +104,11 @@ export interface GuardedTransport extends Transport {
   guard(doorkeeper: Doorkeeper): void;
   /** Probes an address: exchanges handshakes with the node there, without using or creating a link. */
   ask(address: string, answered: (answer: Answer) => void): void;
+  /**
+   * Like close(), but keeps listening, so that peers get no refusal: new connections are closed at once. guard() and
+   * start() put the transport back into use. A transport without this method must not report `isRefused`.
+   */
+  suspend?(): Promise<void>;
 }
 
 export type LinkEventCode =

@@ -20,7 +20,8 @@ export function probe(host: LinkHost, address: string, answered: (answer: Answer
     answers.push(answer);
     if (isAnswered || (answer.problem !== null && answers.length < routes.length)) return;
     isAnswered = true;
-    answered(answers.findLast(one => one.problem === null || one.isThere) ?? answer);
+    const reached = answers.findLast(one => one.problem === null || one.isThere);
+    answered(reached ?? answers.findLast(one => one.problem !== null && !one.isRefused) ?? answer);
   };
   // Probe all routes at once: on a network that drops packets, each attempt takes a whole timeout.
   for (const route of routes) probeRoute(host, route, onAnswer);
@@ -66,8 +67,17 @@ function probeRoute(host: LinkHost, address: string, answered: (answer: Answer) 
       finish({ problem: `it answered with an invalid handshake: ${error.message}` });
     }
   });
-  socket.on('error', error => finish({ problem: formatProblem(socketProblem(error)) }));
+  socket.on('error', error => {
+    const problem = formatProblem(socketProblem(error));
+    finish({ problem, ...(isRefusal(error) && { isRefused: true }) });
+  });
   socket.on('close', () => finish({ problem: HUNG_UP }));
+}
+
+/** A name with several IP addresses fails with one error for each, and all must be refusals. */
+function isRefusal(error: Error): boolean {
+  const errors: unknown[] = error instanceof AggregateError ? error.errors : [error];
+  return errors.every(one => (one as NodeJS.ErrnoException).code === 'ECONNREFUSED');
 }
 
 function answerOf(host: LinkHost, socket: Socket, bytes: Uint8Array): Answer {

@@ -93,6 +93,26 @@ async function dialedBy(node: Started): Promise<{ server: RawServer; end: RawEnd
   return { server, end };
 }
 
+test('a probe is refused by a closed transport, and not by a suspended one, which can start again', async () => {
+  const [asker, node] = [await start({ nodeId: 2 }), await start()];
+  const transport = node.transport as TcpTransport;
+  const ask = () =>
+    new Promise<object>(resolve => (asker.transport as TcpTransport).ask(node.address, resolve));
+  const link = async (count: number) => {
+    transport.setPeers([{ id: 2, address: asker.address }]);
+    await node.until(() => node.said('connected 2') === count);
+  };
+  asker.transport.setPeers([{ id: 1, address: node.address }]);
+  await link(1);
+  await transport.suspend();
+  assert.deepEqual(transport.links(), []);
+  assert.equal('isRefused' in (await ask()), false);
+  await transport.start(node);
+  await link(2);
+  await transport.close();
+  assert.equal('isRefused' in (await ask()), true);
+});
+
 test('a peer whose first address fails is asked and dialed at its second', async () => {
   const [first, second] = [await rawServer(), await rawServer()];
   const { address } = first;

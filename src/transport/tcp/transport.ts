@@ -89,6 +89,9 @@ export class TcpTransport implements GuardedTransport {
   /** One server for each listen address and address family (listen.ts). */
   #servers: Server[] = [];
   #isStarted = false;
+  #isSuspended = false;
+  /** A probe from before a suspension is not answered. */
+  #suspensions = 0;
   /** Resolves once listening has succeeded or failed. close() waits for it. */
   #starting: Promise<unknown> = Promise.resolve();
   #events: TransportEvents | null = null;
@@ -139,13 +142,23 @@ export class TcpTransport implements GuardedTransport {
   }
 
   ask(address: string, answered: (answer: Answer) => void): void {
+    const suspensions = this.#suspensions;
     probe(this.#host, address, answer => {
-      if (this.#closing === null) answered(answer);
+      if (this.#closing === null && this.#suspensions === suspensions) answered(answer);
     });
   }
 
   async start(events: TransportEvents): Promise<void> {
     if (this.#closing !== null) throw new TransportError('CLOSED', 'the transport was closed');
+    if (!this.#isSuspended) await this.#startListening();
+    if (this.#closing !== null) throw new TransportError('CLOSED', 'closed while starting');
+    this.#isSuspended = false;
+    this.#events = events;
+    for (const peer of this.#peers.values()) peer.messages.dial();
+    this.#schedulePings();
+  }
+
+  async #startListening(): Promise<void> {
     if (this.#isStarted) throw new TransportError('CANNOT_LISTEN', 'already started');
     this.#isStarted = true;
     const create = () => this.#host.sockets.createServer(socket => this.#accept(socket));
@@ -163,13 +176,10 @@ export class TcpTransport implements GuardedTransport {
       throw listenError(error, this.#listen.map(formatAddress).join(' or '));
     }
     for (const server of this.#servers) server.on('error', error => this.#acceptFailed(error));
-    if (this.#closing !== null) throw new TransportError('CLOSED', 'closed while starting');
+    if (this.#closing !== null) return;
     const { address, port } = this.#servers[0]!.address() as AddressInfo;
     this.#address = formatAddress({ host: address, port });
-    this.#events = events;
     this.#log.emit('LISTENING', this.#self.nodeId, `for peers at ${this.#address}`);
-    for (const peer of this.#peers.values()) peer.messages.dial();
-    this.#schedulePings();
   }
 
   setPeers(peers: readonly PeerAddress[]): void {
@@ -214,7 +224,27 @@ export class TcpTransport implements GuardedTransport {
     return this.#closing;
   }
 
+  async suspend(): Promise<void> {
+    if (this.#address === null) return this.close();
+    this.#isSuspended = true;
+    this.#suspensions += 1;
+    this.#closeLinks();
+    this.#peers.clear();
+    await Promise.all(this.#destroySockets());
+  }
+
   async #close(): Promise<void> {
+    this.#closeLinks();
+    await this.#starting;
+    const gone = this.#destroySockets();
+    for (const server of this.#servers) {
+      gone.push(closed(server));
+      server.close();
+    }
+    await Promise.all(gone);
+  }
+
+  #closeLinks(): void {
     this.#events = null;
     this.#pingTimer?.cancel();
     for (const peer of this.#peers.values()) {
@@ -222,14 +252,12 @@ export class TcpTransport implements GuardedTransport {
       peer.snapshot.close();
     }
     for (const link of this.#inbound) link.close();
-    await this.#starting;
+  }
+
+  #destroySockets(): Promise<void>[] {
     const gone = [...this.#sockets].map(closed);
     for (const socket of this.#sockets) socket.destroy();
-    for (const server of this.#servers) {
-      gone.push(closed(server));
-      server.close();
-    }
-    await Promise.all(gone);
+    return gone;
   }
 
   #addPeer(id: NodeId, address: string): void {
@@ -259,7 +287,7 @@ export class TcpTransport implements GuardedTransport {
     // A peer accounts for four connections, and for as many again while dead ones linger.
     const socketsMax = this.#limits.unidentifiedMax + 8 * this.#peers.size;
     const isFull = this.#sockets.size >= socketsMax && !this.#evictUnidentified();
-    if (this.#closing !== null || isFull) {
+    if (this.#closing !== null || this.#isSuspended || isFull) {
       socket.on('error', () => {});
       this.#track(socket);
       socket.destroy();

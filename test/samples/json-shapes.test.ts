@@ -200,7 +200,10 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
   'result checksums': [encodeChecksumFile([{ version: 1, since: 2, indexes: [3], hashes: [4] }])],
   'configuration entry': [encodeAddressBook(MEMBERSHIP)],
   'guest message': GUEST_MESSAGES.map(message => jsonCodec.encode(message)),
-  'instance status': [JSON.stringify(INSTANCE_STATUS)],
+  'instance status': [
+    INSTANCE_STATUS,
+    { ...INSTANCE_STATUS, reads: 5, holdsUpgrade: true } satisfies InstanceStatus,
+  ].map(status => JSON.stringify(status)),
   'status of an empty node': [encodeEmptyNodeStatus({ repair: true })],
   'server member': [
     encodeMember({

@@ -6,7 +6,7 @@ import { describe, expect, test } from 'vitest';
 import { ELECTION_TICKS, TICK_MS } from '../lab/cluster.ts';
 import { Lab, RAFT_ELECTION_TIMEOUT_MS } from '../lab/harness.ts';
 import { CoreCluster, logOf, voters } from '../support/core-cluster.ts';
-import { leaderDeaths } from '../support/leader-deaths.ts';
+import { coldStarts, leaderDeaths } from '../support/leader-deaths.ts';
 
 const ELECTION_MS = ELECTION_TICKS * TICK_MS;
 const plain = { preVote: false, checkQuorum: false };
@@ -27,6 +27,11 @@ describe('Elections', () => {
     { nodes: 3, deaths: 1, delayMs: 30 },
   ])('E01 a dead leader is followed within three timeouts, with links of $delayMs ms', how => {
     const times = leaderDeaths(1000, { ...how, syncMs: 2 });
+    expect(times.at(-1)).toBeLessThan(3000);
+  });
+
+  test('E01 nodes that all start at once commit within three timeouts', () => {
+    const times = coldStarts(500, { nodes: 3, deaths: 0, delayMs: 10, syncMs: 2 });
     expect(times.at(-1)).toBeLessThan(3000);
   });
 

@@ -59,6 +59,12 @@ class Trial {
     for (const node of this.#nodes) this.#after(this.#chance.float() * this.#tickUs, node, 'tick');
   }
 
+  /** Milliseconds from the start of all nodes to the first commit. */
+  start(): number {
+    this.#runUntil(() => this.#leaderBeyond(0));
+    return this.#now / 1000;
+  }
+
   /** Milliseconds from the death of the leader to the first commit of the next one. */
   run(): number {
     const first = this.#runUntil(() => this.#leaderBeyond(0));
@@ -128,6 +134,12 @@ class Trial {
     const to = this.#nodes[message.to - 1]!;
     this.#after(arrival - this.#now, to, () => to.raft.step({ kind: 'receive', message }));
   }
+}
+
+/** The times to the first commit after all nodes have started at once, shortest first. */
+export function coldStarts(count: number, how: Circumstances): number[] {
+  const times = Array.from({ length: count }, (_, seed) => new Trial(seed + 1, how).start());
+  return times.sort((a, b) => a - b);
 }
 
 /** How long each of so many leader deaths was felt, shortest first. */

@@ -208,3 +208,53 @@ test('a card is read back, with fields of later releases, and broken ones are dr
     [],
   );
 });
+
+/** The instance as release 0.3 presents it. */
+function asPrevious({ card: { reads: _, ...card } }: Actor): Pick<Actor, 'card'> {
+  return { card };
+}
+
+test.each([
+  ['of the previous release', asPrevious],
+  ['that holds the upgrade', ({ card }: Actor) => ({ card: { ...card, holdsUpgrade: true } })],
+])('one instance %s makes a bootstrap use the previous format', (_, as) => {
+  const [a, b, c] = actors('abc');
+  for (let i = 0; i < 5; i++) for (const one of [a, b, c]) one.hears(a, b, as(c));
+  expect(a.founding).toMatchObject({ formats: 4, voters: { size: 3 } });
+});
+
+test('a state of format 5 is bootstrapped in that format, without voters of the previous release', () => {
+  const [a, b, c] = actors('abc');
+  const { membership } = a.facts;
+  a.facts = { ...a.facts, membership: { ...membership, formats: 5 }, copy: { index: 9, token: 9 } };
+  a.pass(1);
+  a.facts = { ...a.facts, membership };
+  for (let i = 0; i < 5; i++) for (const one of [a, b, c]) one.hears(a, b, asPrevious(c));
+  expect(a.founding?.formats).toBe(5);
+  expect([...a.founding!.voters.values()].map(({ address }) => address)).toEqual([...'ab']);
+});
+
+test('the leader of a cluster in format 5 reports an instance of the previous release once, and does not admit it', () => {
+  const [a, b] = actors('ab');
+  const { id, birth } = a.card;
+  const { membership: blank } = a.facts;
+  const members = new Map([[id, { address: 'a', birth }]]);
+  const config = { ...blank.config, voters: [id] };
+  const membership = { ...blank, index: 1, cluster: 7, formats: 5, members, config };
+  a.hears({
+    card: {
+      ...b.card,
+      pledge: 7,
+      founded: 1,
+      bonds: [{ cluster: 7, halves: [[{ id, birth, address: 'a' }]] }],
+    },
+  });
+  a.facts = { ...a.facts, membership, firstIndex: 1, hasLeader: true, followers: [] };
+  const joining = { ...b.card, serial: 9, pledge: 7 };
+  const decisions = () => a.effects.filter(({ kind }) => kind === 'outdated' || kind === 'propose');
+  a.hears({ card: { ...joining, reads: 4 } });
+  a.pass(1000);
+  expect(decisions()).toEqual([{ kind: 'outdated', address: 'b', formats: 5 }]);
+  a.hears({ card: joining });
+  expect(decisions().at(-1)?.kind).toBe('propose');
+});

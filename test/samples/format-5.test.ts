@@ -1,0 +1,31 @@
+// The bytes that announce and record cluster format 5. Its commands are in json-shapes.txt.
+
+import { expect, test } from 'vitest';
+import { IDENTITY_FILE, readIdentity, writeIdentity } from '../../src/storage/identity.ts';
+import { MemoryDisk } from '../../src/storage/memory/disk.ts';
+import { ByteReader, ByteWriter } from '../../src/wire/bytes.ts';
+import { decodeIntroduction, encodeIntroduction } from '../../src/wire/introduction.ts';
+
+const NODE = { cluster: 1, birth: 2, run: 3, address: 'a', returns: false, isLed: true, index: 4 };
+
+test.each([
+  ['a node', '01020301610001040000000001', { origin: null }],
+  ['a recovered node', '01020301610001040005060001', { origin: { birth: 5, index: 6 } }],
+  ['an instance', '0102030161000104000000027b7d01', { origin: null, card: '{}' }],
+])('the handshake of %s that keeps an upgrade unfinished', (_, hex, more) => {
+  const introduction = { ...NODE, members: [], holdsUpgrade: true, ...more };
+  const writer = new ByteWriter(32);
+  encodeIntroduction(writer, { ...introduction, formats: 4, reads: 5 });
+  expect(Buffer.from(writer.view()).toString('hex')).toBe(hex);
+  expect(decodeIntroduction(new ByteReader(Buffer.from(hex, 'hex')))).toEqual(introduction);
+});
+
+test('the identity file after the upgrade', async () => {
+  const identity = { clusterId: 1, nodeId: 2, birth: 3, begun: true, formats: 5 };
+  const disk = new MemoryDisk();
+  await writeIdentity(disk, identity);
+  expect(new TextDecoder().decode(disk.peek(IDENTITY_FILE)!)).toBe(
+    'kontiki data directory\nformat 5\ncluster 1\nnode 2\nbirth 3\nstate begun\nchecksum 341b9360\n',
+  );
+  expect(await readIdentity(disk, [IDENTITY_FILE])).toEqual(identity);
+});

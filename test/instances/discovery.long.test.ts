@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { EtcdClient } from '../../src/client/index.ts';
 import { RunningProgram } from '../programs/sandbox.ts';
-import { nameServer } from '../support/name-server.ts';
+import { nameServer, SERVFAIL } from '../support/name-server.ts';
 import { endWithThisProcess } from '../support/process-children.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
 import { serverCommand } from '../support/process-program.ts';
@@ -12,7 +12,8 @@ const READY = 'ready to serve client requests';
 const folder = temporaryDirectory();
 const [peers, clients] = [await freePorts(4), await freePorts(4)];
 let records = peers.slice(0, 3).map(port => `localhost:${port}`);
-const hosts = new Map<string, string[]>();
+const HTTPS_NAME = '_etcd-server-ssl-blue._tcp.shop.test';
+const hosts = new Map<string, string[]>([[HTTPS_NAME, [SERVFAIL]]]);
 const dns = await nameServer(name =>
   name === '_etcd-server-blue._tcp.shop.test' ? records : (hosts.get(name) ?? []),
 );
@@ -33,7 +34,7 @@ afterAll(() => {
 function serve(i: number, says: string): Promise<RunningProgram> {
   const flags = [
     ...[
-      '--discovery-srv=shop.test',
+      '--discovery-srv=shop',
       '--discovery-srv-name=blue',
       `--name=m${i}`,
       `--data-dir=${folder}/${i}`,
@@ -47,6 +48,7 @@ function serve(i: number, says: string): Promise<RunningProgram> {
 async function start(flags: string[], says: string): Promise<RunningProgram> {
   const env = {
     PATH: process.env.PATH,
+    LOCALDOMAIN: 'test',
     NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(PRELOAD)}`,
   };
   const child = spawn(command[0]!, [...command.slice(1), ...flags], { env });
@@ -60,7 +62,10 @@ async function start(flags: string[], says: string): Promise<RunningProgram> {
 test('servers find each other by SRV records, and need them no longer once they have data', async () => {
   const servers = await Promise.all([0, 1, 2].map(i => serve(i, READY)));
   await serve(3, 'is none of http://localhost');
+  expect(servers[0]!.log).toContain('using the records of one name only');
   records = [];
+  await serve(3, 'ESERVFAIL');
+  hosts.delete(HTTPS_NAME);
   await serve(3, 'have no SRV records');
   await servers[0]!.kill('SIGTERM');
   await serve(0, READY);

@@ -6,6 +6,9 @@ import { once } from 'node:events';
 const HEADER_BYTES = 12;
 const [A, SRV] = [1, 33];
 
+/** In place of a record: the query fails. */
+export const SERVFAIL = 'SERVFAIL';
+
 /** @param recordsOf gives `a.b.c.d` for A records and `host:port` for SRV records. */
 export async function nameServer(recordsOf: (name: string) => readonly string[]) {
   const socket = createSocket('udp4', (query, from) =>
@@ -21,10 +24,10 @@ function answerTo(query: Buffer, recordsOf: (name: string) => readonly string[])
   for (; query[at] !== 0; at += 1 + query[at]!)
     labels.push(query.toString('latin1', at + 1, at + 1 + query[at]!));
   const type = query.readUInt16BE(at + 1);
-  const records = recordsOf(labels.join('.').toLowerCase()).filter(
-    text => (text.includes(':') ? SRV : A) === type,
-  );
-  const header = words(query.readUInt16BE(0), 0x8180, 1, records.length, 0, 0);
+  const all = recordsOf(labels.join('.').toLowerCase());
+  const records = all.filter(text => text !== SERVFAIL && (text.includes(':') ? SRV : A) === type);
+  const flags = all.includes(SERVFAIL) ? 0x8182 : 0x8180;
+  const header = words(query.readUInt16BE(0), flags, 1, records.length, 0, 0);
   const answers = records
     .map(dataOf)
     .flatMap(data => [...words(0xc000 | HEADER_BYTES, type, 1, 0, 0, data.length), ...data]);

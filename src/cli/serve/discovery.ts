@@ -36,7 +36,7 @@ export async function discovered(
 ): Promise<ServerConfig> {
   if (discovery === null) return config;
   try {
-    const found = await withMembers(config, await urlsIn(discovery));
+    const found = await withMembers(config, await urlsIn(discovery, logger));
     logger.info('found the members in DNS', { members: found.initialCluster });
     return found;
   } catch (error) {
@@ -48,13 +48,22 @@ export async function discovered(
   }
 }
 
-async function urlsIn(discovery: NonNullable<Discovery>): Promise<string[]> {
+/** Most domains have only one of the two names, and some name servers fail a query for the other. */
+async function urlsIn(discovery: NonNullable<Discovery>, logger: Logger): Promise<string[]> {
   const lists = Object.entries(discovery).map(async ([scheme, name]) => {
     return (await dnsInstances(name)()).map(address => `${scheme}://${address}`);
   });
-  const urls = new Set((await Promise.all(lists)).flat());
+  const results = await Promise.allSettled(lists);
+  const urls = new Set(results.flatMap(one => (one.status === 'fulfilled' ? one.value : [])));
+  const failure = results.find(one => one.status === 'rejected');
   if (urls.size === 0)
-    throw new Error(`${discovery.https} and ${discovery.http} have no SRV records`);
+    throw (
+      failure?.reason ?? new Error(`${discovery.https} and ${discovery.http} have no SRV records`)
+    );
+  if (failure !== undefined)
+    logger.warn(
+      `--discovery-srv: using the records of one name only: ${messageOf(failure.reason)}`,
+    );
   return [...urls].sort();
 }
 

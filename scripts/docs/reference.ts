@@ -16,7 +16,11 @@ const MARKER =
 /** For each call, the interfaces of its options: a file below src, and a name. */
 const OPTIONS: Readonly<Record<string, readonly string[]>> = {
   'createNode()': ['node/open-node OpenOptions', 'node/create-node NodeOptions'],
-  'createNode() with instances': ['node/instances/options InstanceOptions'],
+  'createNode() with instances': [
+    'node/instances/options InstanceOptions',
+    'node/create-node InstanceNodeOptions',
+  ],
+  'readiness()': ['node/system-readiness ReadinessOptions'],
   backups: ['node/backups/options BackupSettings'],
   'backup()': ['node/backups/options BackupCallOptions'],
   'dnsInstances()': ['replica/system-dns DnsOptions'],

@@ -24,7 +24,13 @@ export interface NodeOptions<M extends AnyStateMachine> extends OpenOptions<M> {
 
 export interface InstanceNodeOptions<M extends AnyStateMachine>
   extends InstanceOptions<M>,
-    Pick<NodeOptions<M>, 'signal'> {}
+    Pick<NodeOptions<M>, 'signal'> {
+  /**
+   * With false, createNode() resolves before service discovery lists this instance. The node then keeps looking for its
+   * address without a time limit, and health() gives the reason. Default true: it waits up to 60 seconds, then rejects.
+   */
+  readonly waitForAddress?: boolean;
+}
 
 type NamedNodeOptions = Omit<NodeOptions<AnyStateMachine>, 'machine'>;
 type AnyInstanceOptions = Omit<InstanceNodeOptions<AnyStateMachine>, 'machine'>;

@@ -51,8 +51,10 @@ export { createNode, type InstanceNodeOptions, type NodeOptions } from './create
 export { DevCluster, type DevClusterOptions, devCluster } from './dev-cluster.ts';
 export type { InstanceSource } from './instances/options.ts';
 export type { TraceContext } from './machine/envelope.ts';
+export type { NoMachine } from './machine/no-machine.ts';
 export { RefusedError } from './machine/reply.ts';
 export {
+  type AnyStateMachine,
   type ApplyContext,
   type Codecs,
   type CommandOf,
@@ -70,3 +72,4 @@ export { type Metrics, OPEN_METRICS_TYPE, openMetrics } from './observed/metrics
 export { type RecoverOptions, recoverCluster } from './recover-cluster.ts';
 export { type BackupDirectory, backupDirectory } from './system-backup-directory.ts';
 export { localInstances } from './system-local-instances.ts';
+export { Readiness, type ReadinessOptions, readiness } from './system-readiness.ts';

@@ -1,10 +1,11 @@
 // Opens an instance in this process, after finding its own address among those that service discovery lists.
 
-import { invalid } from '../base/check-options.ts';
+import { invalid, wrongValue } from '../base/check-options.ts';
 import { pause } from '../base/clock.ts';
 import { logTo } from '../base/log.ts';
 import type { TransportKind } from '../replica/kinds.ts';
-import type { TcpTransportOptions } from '../replica/system-transport.ts';
+import { memoryTransport, type TcpTransportOptions } from '../replica/system-transport.ts';
+import { MemoryNetwork } from '../transport/memory.ts';
 import { Discovery } from './instances/discovery.ts';
 import { openInstance } from './instances/open-instance.ts';
 import { checkInstanceOptions, type InstanceOptions } from './instances/options.ts';
@@ -16,15 +17,50 @@ import { systemSurroundings } from './system-surroundings.ts';
 /** How long to wait until this instance is listed: twice the time for which Kubernetes DNS caches an answer. */
 const UNLISTED_MS_MAX = 60_000;
 const POLL_MS = 250;
+const REMIND_MS = 10_000;
+const PLACEHOLDER = 'unlisted.invalid:0';
 
 export async function openSystemInstance<M extends AnyStateMachine>({
   signal,
-  ...options
-}: InstanceOptions<M> & { readonly signal?: AbortSignal }): Promise<KontikiNode<M>> {
-  checkInstanceOptions(options);
-  const search = new AddressSearch(options);
-  const places = await search.waitUntilListed(signal);
-  return openInstance({ ...options, transport: search.transport }, places, systemSurroundings);
+  waitForAddress = true,
+  ...given
+}: InstanceOptions<M> & {
+  readonly signal?: AbortSignal;
+  readonly waitForAddress?: boolean;
+}): Promise<KontikiNode<M>> {
+  checkInstanceOptions(given);
+  if (typeof waitForAddress !== 'boolean')
+    throw wrongValue('waitForAddress', waitForAddress, 'true or false');
+  const search = new AddressSearch(given);
+  const options = { ...given, transport: search.transport };
+  if (!waitForAddress && search.mayTakeLong) return openUnlisted(options, search);
+  const places = await search.waitUntilListed(UNLISTED_MS_MAX, signal);
+  return openInstance(options, places, systemSurroundings);
+}
+
+/** Opens the instance at a placeholder address, which it leaves once discovery lists this machine. */
+async function openUnlisted<M extends AnyStateMachine>(
+  options: InstanceOptions<M>,
+  search: AddressSearch,
+): Promise<KontikiNode<M>> {
+  let resolve!: (places: Promise<readonly string[]>) => void;
+  const addressWait = {
+    get problem() {
+      return search.problem;
+    },
+    places: new Promise<readonly string[]>(settle => {
+      resolve = settle;
+    }),
+  };
+  const node = await openInstance({ ...options, addressWait }, [PLACEHOLDER], systemSurroundings);
+  const ended = new AbortController();
+  const stop = () => {
+    ended.abort();
+    search.stop();
+  };
+  node.closed.then(stop, stop);
+  resolve(search.waitUntilListed(Number.POSITIVE_INFINITY, ended.signal));
+  return node;
 }
 
 type SearchOptions = Pick<
@@ -34,7 +70,10 @@ type SearchOptions = Pick<
 
 /** The search for the addresses that this instance may take. */
 class AddressSearch {
-  /** The user's transport, which listens on all interfaces where an address would bind it to loopback by mistake. */
+  /**
+   * The user's transport. It listens on all interfaces where an address would bind it to loopback by mistake, and
+   * nowhere at the placeholder address.
+   */
   readonly transport: TransportKind;
   /** Why the last attempt found no address. */
   problem = 'it is looking for its own address among `instances`';
@@ -49,29 +88,53 @@ class AddressSearch {
       systemSurroundings.clock,
       logTo(options.logger),
     );
+    const { clock } = systemSurroundings;
     this.transport = {
       create: request => {
+        if (request.address === PLACEHOLDER)
+          return memoryTransport(new MemoryNetwork({ schedule: clock.endOfTurn })).create({
+            ...request,
+            log: () => {},
+          });
         const address = this.#wildcards.get(request.address) ?? request.address;
         return options.transport.create({ ...request, address });
       },
     };
   }
 
-  async waitUntilListed(signal: AbortSignal | undefined): Promise<readonly string[]> {
+  /** Whether the address comes from a source that lists new instances with a delay. */
+  get mayTakeLong(): boolean {
+    const { isFixed, register } = this.#source;
+    return this.#options.address === undefined && !isFixed && register === undefined;
+  }
+
+  async waitUntilListed(timeoutMs: number, signal?: AbortSignal): Promise<readonly string[]> {
     const { clock } = systemSurroundings;
-    const until = clock.now() + UNLISTED_MS_MAX;
-    for (let isFirst = true; ; isFirst = false) {
-      const places = await this.attempt();
+    const until = clock.now() + timeoutMs;
+    let remindAt: number | null = null;
+    for (;;) {
+      const places = await this.#attempt();
+      signal?.throwIfAborted();
       if (places.length > 0) return places;
-      if (this.#source.isFixed || clock.now() >= until) throw invalid(`${this.problem}.`);
-      if (isFirst) logTo(this.#options.logger)('info', `${this.problem}. Waiting.`);
+      if (!this.mayTakeLong || clock.now() >= until) throw invalid(`${this.problem}.`);
+      if (remindAt === null || clock.now() >= remindAt) {
+        logTo(this.#options.logger)(
+          remindAt === null ? 'info' : 'warn',
+          `${this.problem}. Waiting.`,
+        );
+        remindAt = clock.now() + REMIND_MS;
+      }
       await pause(clock, POLL_MS);
       signal?.throwIfAborted();
     }
   }
 
+  stop(): void {
+    this.#source.stop();
+  }
+
   /** Returns the candidate addresses; none if this machine is not listed. */
-  async attempt(): Promise<readonly string[]> {
+  async #attempt(): Promise<readonly string[]> {
     const { address } = this.#options;
     const given = address === undefined ? this.#source.register?.places() : [address];
     const places = given ?? (await this.#listedPlaces());

@@ -39,9 +39,19 @@ import {
   waitText,
 } from './texts.ts';
 
+/** The search for the address of an instance that starts before discovery lists it. */
+export interface AddressWait {
+  /** Why no address was found yet. */
+  readonly problem: string;
+  /** Resolves to the candidate addresses. */
+  readonly places: Promise<readonly string[]>;
+}
+
 export interface InstanceParts extends IncarnationParts {
   readonly settings: Omit<InstanceSettings, 'address'>;
   readonly places: readonly string[];
+  /** If set, `places` is a placeholder that no peer can reach. Calls wait there as they wait for a leader. */
+  readonly addressWait?: AddressWait | undefined;
   readonly source: Discovery;
   readonly handOverMs: number;
   readonly events: ReplicaEvents;
@@ -67,6 +77,8 @@ export class Instance implements NodeReplica {
   /** Set while no replica runs. Never rejects. */
   #switching: Promise<void> | null = Promise.resolve();
   #next: { readonly at: number; readonly timer: Timer } | null = null;
+  /** While set, the core gets no ticks, so it neither looks up nor probes its peers. */
+  #addressWait: AddressWait | undefined;
   #remindAt: number;
   #loggedRole = '';
   /**
@@ -81,6 +93,7 @@ export class Instance implements NodeReplica {
 
   constructor(parts: InstanceParts) {
     this.#parts = parts;
+    this.#addressWait = parts.addressWait;
     this.#clock = parts.surroundings.clock;
     this.#remindAt = this.#clock.now() + REMIND_MS;
     const ready = new Promise<void>((resolve, reject) => {
@@ -108,6 +121,10 @@ export class Instance implements NodeReplica {
       throw error;
     }
     this.#switched();
+    this.#addressWait?.places.then(
+      places => this.#takeAddress(places),
+      error => this.#end === null && this.#fail(startError(error)),
+    );
   }
 
   report(): NodeReport {
@@ -130,6 +147,7 @@ export class Instance implements NodeReplica {
   keepAnswers(): void {}
 
   async close(): Promise<void> {
+    if (this.#addressWait !== undefined) return this.#finish(null);
     const { handOverMs, log } = this.#parts;
     const deadline = this.#clock.after(handOverMs, () => {
       log(
@@ -196,6 +214,7 @@ export class Instance implements NodeReplica {
   }
 
   get #waitsFor(): string | null {
+    if (this.#addressWait !== undefined) return this.#addressWait.problem;
     const { wait, status: card } = this.#core;
     const { source, settings } = this.#parts;
     if (wait === null) return null;
@@ -268,7 +287,7 @@ export class Instance implements NodeReplica {
 
   #tick(): void {
     this.#next = null;
-    if (this.#switching !== null) return;
+    if (this.#switching !== null || this.#addressWait !== undefined) return;
     this.#incarnation.router.tick();
     this.#incarnation.callFirstElection();
     this.#step({ kind: 'tick', facts: this.#incarnation.facts });
@@ -296,13 +315,23 @@ export class Instance implements NodeReplica {
   // -------------------------------------------------------------------------- replicas
 
   async #listen([address, ...others]: readonly string[]): Promise<void> {
+    const needsState = this.#core !== undefined && this.#core.status.state !== 'unwanted';
     this.#core = new InstanceCore({ ...this.#parts.settings, address: address! });
+    if (needsState) this.#fetchState();
     try {
       await this.#startIncarnation(null);
     } catch (error) {
       if (others.length === 0 || startError(error).code !== 'TRANSPORT_FAILED') throw error;
       await this.#listen(others);
     }
+  }
+
+  #takeAddress(places: readonly string[]): void {
+    if (this.#end !== null) return;
+    this.#switchIncarnation(async () => {
+      await this.#listen(places);
+      this.#addressWait = undefined;
+    });
   }
 
   async #startIncarnation(founding: BootstrapPlan | null): Promise<void> {
@@ -344,7 +373,7 @@ export class Instance implements NodeReplica {
   #bootstrap(founding: BootstrapPlan): void {
     const voters = [...founding.voters.values()].map(({ address }) => address);
     this.#parts.log('info', `bootstrapping a cluster with these voters: ${voters.join(', ')}`);
-    this.#switchIncarnation(founding);
+    this.#switchIncarnation(() => this.#startIncarnation(founding));
   }
 
   #restart(reason: RestartReason): void {
@@ -353,7 +382,7 @@ export class Instance implements NodeReplica {
     const { founded } = this.#incarnation.router;
     const lacksState = this.#lacksState;
     if (founded !== 0) this.#unfetched = lacksState ? { founded, index: this.#exposedIndex } : null;
-    this.#switchIncarnation(null);
+    this.#switchIncarnation(() => this.#startIncarnation(null));
     events.displaced?.(`was lost because ${RESTART_REASONS[reason]}`);
     const text = `${RESTART_REASONS[reason]}. This instance gives up its locks and joins a cluster again.`;
     if (reason === 'refused') log('info', text);
@@ -365,12 +394,12 @@ export class Instance implements NodeReplica {
   /**
    * Replaces the replica. The old one is silent before this returns, because the card already says that it has ended.
    */
-  #switchIncarnation(founding: BootstrapPlan | null): void {
+  #switchIncarnation(startNext: () => Promise<void>): void {
     const { driver } = this.#incarnation.replica;
     this.#switching = driver.closed
       .then(() => {
         this.#keptState = !this.#lacksState;
-        return this.#startIncarnation(founding);
+        return startNext();
       })
       .then(
         () => this.#switched(),

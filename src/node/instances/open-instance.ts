@@ -22,13 +22,13 @@ const HAND_OVER_MS = 20_000;
 
 /** @param places Candidate addresses; the instance listens on the first free one. */
 export async function openInstance<M extends AnyStateMachine>(
-  options: InstanceOptions<M>,
+  { addressWait, ...options }: InstanceOptions<M> & Pick<InstanceParts, 'addressWait'>,
   places: readonly string[],
   surroundings: Surroundings,
   id: number = randomId(surroundings.random),
 ): Promise<KontikiNode<M>> {
   try {
-    const parts = { ...partsOf({ ...options, id }, surroundings), places };
+    const parts = { ...partsOf({ ...options, id }, surroundings), places, addressWait };
     const node = createNodeOn(
       { ...options, id },
       surroundings,

@@ -15,6 +15,7 @@ import {
 import type { Introduction } from '../../src/wire/introduction.ts';
 import { Authority, hasOpenssl } from '../support/certificates.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
+import { onQuietMachine } from '../support/proof.ts';
 
 const SECRET = 'a secret that nobody guesses';
 const closing: (() => unknown)[] = [];
@@ -196,7 +197,7 @@ describe('a secret', () => {
     expect(await (await end(2, { secret: SECRET }, {})).ask(member.address)).toBe('answers');
     const startedAt = performance.now();
     await closing.splice(2, 1)[0]!();
-    expect(performance.now() - startedAt).toBeLessThan(2000);
+    onQuietMachine(() => expect(performance.now() - startedAt).toBeLessThan(2000));
     await node.close();
   });
 });

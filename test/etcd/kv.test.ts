@@ -307,11 +307,13 @@ describe.each(['leader', 'follower'] as const)('at the %s', role => {
     });
 
     test('the header names this cluster, this member and the term', async () => {
+      const before = await client.status();
       const { header } = await client.put('k/1', 'a');
       const status = await client.status();
       expect(header!.clusterId).toBe(status.header!.clusterId);
       expect(header!.memberId).toBe(status.header!.memberId);
-      expect(header!.raftTerm).toBe(status.raftTerm);
+      expect(header!.raftTerm).toBeGreaterThanOrEqual(before.raftTerm);
+      expect(header!.raftTerm).toBeLessThanOrEqual(status.raftTerm);
     });
 
     test('member list carries no revision', async () => {

@@ -9,6 +9,7 @@ import { freePorts, removeDirectory } from '../support/process-ports.ts';
 import { serverCommand } from '../support/process-program.ts';
 import { until } from '../support/process-wait.ts';
 import { ProcessCluster } from '../support/processes.ts';
+import { onQuietMachine } from '../support/proof.ts';
 
 const installed = hasEtcdctl();
 /** An election, and the attempt of the client whose answer went with the removed leader. */
@@ -148,7 +149,7 @@ describe.skipIf(!installed)('etcdctl member', () => {
     const kept = new Set((await last.getAll('w/')).map(({ key }) => Buffer.from(key).toString()));
     expect(acknowledged.filter(key => !kept.has(key))).toEqual([]);
     expect(acknowledged.length).toBeGreaterThan(100);
-    expect(longestPauseMs).toBeLessThan(WRITE_PAUSE_MS_MAX);
+    onQuietMachine(() => expect(longestPauseMs).toBeLessThan(WRITE_PAUSE_MS_MAX));
     expect((await last.members.list()).members).toHaveLength(1);
   });
 

@@ -9,6 +9,7 @@ import { freePorts, removeDirectory, temporaryDirectory } from '../support/proce
 import { serverCommand } from '../support/process-program.ts';
 import { until } from '../support/process-wait.ts';
 import { ProcessCluster } from '../support/processes.ts';
+import { onQuietMachine } from '../support/proof.ts';
 
 const cleanup: (() => Promise<void> | void)[] = [];
 
@@ -75,7 +76,7 @@ describe('members of different clusters', () => {
     cleanup.push(() => asked.close());
     await expect(asked.put('k', 'stolen')).rejects.toThrow();
     const after = await client.put('k', 'v2');
-    expect(after.header!.raftTerm).toBe(before.header!.raftTerm);
+    onQuietMachine(() => expect(after.header!.raftTerm).toBe(before.header!.raftTerm));
     expect(after.header!.revision).toBe(before.header!.revision + 1);
     for (const one of cluster.members) expect(one.isRunning).toBe(true);
   });

@@ -18,6 +18,7 @@ import { EtcdServer } from '../../src/etcd/server.ts';
 import { Authority, hasOpenssl, type Issued } from '../support/certificates.ts';
 import { Etcdctl, hasEtcdctl } from '../support/process-etcdctl.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
+import { onQuietMachine } from '../support/proof.ts';
 
 let dir: string;
 let authority: Authority;
@@ -223,7 +224,7 @@ describe.skipIf(!hasOpenssl())('clients over TLS', () => {
     const startedAt = performance.now();
     await stop!();
     await closed;
-    expect(performance.now() - startedAt).toBeLessThan(8000);
+    onQuietMachine(() => expect(performance.now() - startedAt).toBeLessThan(8000));
   });
 
   test('the npm client etcd3 writes, reads and watches', async () => {

@@ -7,7 +7,7 @@ const MOCKING = [
   'src/cli/locks/command-group.test.ts',
 ];
 const LONG = ['src/**/*.long.test.ts', 'test/**/*.long.test.ts'];
-/** They bound how long a cluster of processes takes, so they get the machine for themselves. */
+/** Their load would starve the processes of other tests, so they get the machine for themselves. */
 const ALONE = ['test/**/*.alone.test.ts'];
 /** Too long for CI; a part of `npm run proof` names each. */
 const PROOF = ['test/**/*.proof.test.ts'];

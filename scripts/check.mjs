@@ -2,14 +2,17 @@
 // `npm run check -- static` runs only the format, lint, type, import and dead-code checks.
 
 import { spawn } from 'node:child_process';
+import { setPriority } from 'node:os';
 import { join } from 'node:path';
 import { bin, ensureBuilt, ensureInstalled, root, run } from './lib.mjs';
 
+/** Not the lowest priority, because the simulator fails a seed that takes two minutes. */
+const BACKGROUND_NICENESS = 5;
+
 const script = (name, ...args) => [process.execPath, [join(root, 'scripts', name), ...args]];
-const seeds = (range, ...what) => script('sim.mjs', ...what, '--seeds', range, '--workers', '2');
+const seeds = (range, ...what) => script('sim.mjs', ...what, '--seeds', range, '--workers', '1');
 const announce = name => console.error(`── ${name}, at ${Math.round(process.uptime())} s`);
 
-/** Each uses one core, so two run at a time. */
 const STATIC_CHECKS = [
   ['types', bin('tsc'), ['-p', 'tsconfig.json']],
   ['format and lint', bin('biome'), ['ci', '.']],
@@ -21,39 +24,67 @@ const STATIC_CHECKS = [
   ['dead code', bin('knip'), []],
 ];
 
-const STEPS = [
-  ['long tests', ...script('long-tests.mjs')],
-  // A hundredth of the seeds run twice. `npm run proof` goes on from these numbers.
+/** A hundredth of the seeds run twice. `npm run proof` goes on from these numbers. */
+const SEEDS = [
   ['seeds of the core', ...seeds('1-400', '--stack', 'core')],
   ['seeds with the store', ...seeds('1-60', '--stack', 'kv')],
   ['seeds with embedded nodes', ...seeds('1-20', '--stack', 'node')],
   ['seeds with old disks', ...seeds('1-40', '--plan', 'yesterday')],
   ['seeds with automatic repair', ...seeds('1-10', '--plan', 'repair', '--stack', 'kv')],
   ['seeds with instances', ...seeds('1-10', '--plan', 'instances')],
+];
+
+const LONG_TESTS = ['long tests', ...script('long-tests.mjs')];
+
+const LAST_STEPS = [
+  ['tests that run alone', bin('vitest'), ['run', '--project', 'alone']],
   ['the oldest supported release of Node', ...script('proof/node-versions.mjs', '20.19.0')],
 ];
 
 ensureInstalled();
 ensureBuilt();
-const waiting = [...STATIC_CHECKS];
-const results = await Promise.all([runStaticChecks(waiting), runStaticChecks(waiting)]);
-if (results.includes(false)) process.exit(1);
-for (const [name, command, args] of process.argv.includes('static') ? [] : STEPS) {
+const isStatic = process.argv.includes('static');
+// Each of these steps computes on one core. They run beside the long tests, which spend much of their time waiting.
+const waiting = isStatic ? [...STATIC_CHECKS] : [...STATIC_CHECKS, ...SEEDS];
+const failed = [];
+await Promise.all([
+  runWaiting(isStatic ? 0 : BACKGROUND_NICENESS),
+  isStatic ? runWaiting(0) : runStep(LONG_TESTS, 0).then(() => runWaiting(0)),
+]);
+if (failed.length > 0) {
+  console.error(`FAILED: ${failed.join(', ')}`);
+  process.exit(1);
+}
+for (const [name, command, args] of isStatic ? [] : LAST_STEPS) {
   announce(name);
   run(command, args);
 }
 announce('done');
 
-/** Takes checks from the shared list until it is empty. Resolves to whether they passed. */
-async function runStaticChecks(list) {
-  while (list.length > 0) {
-    const [name, command, args] = list.shift();
-    announce(name);
-    const child = spawn(command, args, { cwd: root, stdio: 'inherit' });
-    if ((await new Promise(resolve => child.once('close', resolve))) === 0) continue;
-    console.error(`FAILED: ${name}`);
-    list.length = 0;
-    return false;
+async function runWaiting(niceness) {
+  while (waiting.length > 0 && failed.length === 0) await runStep(waiting.shift(), niceness);
+}
+
+/** The output of a background step is printed when the step ends. That of a failed step is repeated last. */
+async function runStep([name, command, args], niceness) {
+  announce(name);
+  const stdio = niceness === 0 ? 'inherit' : ['ignore', 'pipe', 'pipe'];
+  const child = spawn(command, args, { cwd: root, stdio });
+  if (niceness !== 0) lowerPriority(child, niceness);
+  const chunks = [];
+  for (const stream of [child.stdout, child.stderr]) stream?.on('data', data => chunks.push(data));
+  const code = await new Promise(resolve => child.once('close', resolve));
+  const print = () => process.stderr.write(Buffer.concat(chunks));
+  print();
+  if (code === 0) return;
+  failed.push(name);
+  process.once('exit', print);
+}
+
+function lowerPriority({ pid }, niceness) {
+  try {
+    setPriority(pid, niceness);
+  } catch {
+    // This process has a lower priority already, which the child has inherited.
   }
-  return true;
 }

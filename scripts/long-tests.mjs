@@ -1,4 +1,4 @@
-// The tests that `npm test` leaves out, for `npm run check`; those that need the machine for themselves come last.
+// The tests that `npm test` leaves out, for `npm run check`, except for those that run alone.
 // Also fails when a test file is in no project of Vitest, and would never run.
 
 import { execFileSync } from 'node:child_process';
@@ -17,7 +17,6 @@ if (forgotten.length > 0) {
 }
 ensureBuilt();
 run(bin('vitest'), ['run', '--project', 'long']);
-run(bin('vitest'), ['run', '--project', 'alone']);
 
 function testFiles() {
   return readdirSync(root, { recursive: true, encoding: 'utf8' })

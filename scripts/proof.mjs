@@ -3,6 +3,7 @@
 // natural end run for hours.
 
 import { spawnSync } from 'node:child_process';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { bin, ensureBuilt, ensureInstalled, root } from './lib.mjs';
 
@@ -23,8 +24,23 @@ const storms = (size, range) => [
   { KONTIKI_SEED: range },
 ];
 
+/** CI's test files that check more with KONTIKI_PROOF=1. */
+const EXTENDED = readdirSync(join(root, 'test'), { recursive: true, encoding: 'utf8' })
+  .map(path => join('test', path))
+  .filter(path => path.endsWith('.test.ts'))
+  .filter(path => readFileSync(join(root, path), 'utf8').includes("support/proof.ts'"));
+
 const PARTS = {
-  mutants: [tsx('mutants.ts'), vitest('test/mutants/directed-mutants.proof.test.ts')],
+  mutants: [
+    tsx('mutants.ts'),
+    vitest('test/mutants/directed-mutants.proof.test.ts'),
+    vitest('test/mutants/identity-mutants.proof.test.ts'),
+  ],
+  extended: [[...vitest(...EXTENDED, '--maxWorkers', '1'), { KONTIKI_PROOF: '1' }]],
+  peers: [
+    vitest('test/etcd/peer-changes.proof.test.ts'),
+    vitest('test/etcd/leader-deaths.proof.test.ts'),
+  ],
   numbered: [
     node('sim.mjs', '--stack', 'core', '--seeds', '401-6600', '--workers', '2'),
     node('sim.mjs', '--stack', 'kv', '--seeds', '61-400', '--workers', '2'),

@@ -1,5 +1,5 @@
 // Every membership operation under every kind of peer security and client authentication, with real processes.
-// CI runs each pair of the three; KONTIKI_COMBINATIONS=all (`npm run proof -- combinations`) runs each triple.
+// CI runs a sample; KONTIKI_COMBINATIONS=all (`npm run proof -- combinations`) runs all of them.
 
 import { describe, test } from 'vitest';
 import { hasOpenssl } from '../support/certificates.ts';
@@ -15,10 +15,22 @@ interface Combination {
 }
 
 const ALL = PEER_SECURITY.flatMap(peer => CLIENT_AUTH.map(auth => ({ peer, auth })));
-/** These pair every operation with each peer security and each authentication; the rest only bootstrap. */
-const isComplete = ({ peer, auth }: Combination): boolean =>
-  process.env['KONTIKI_COMBINATIONS'] === 'all' ||
-  (PEER_SECURITY.indexOf(peer) + 1) % CLIENT_AUTH.length === CLIENT_AUTH.indexOf(auth);
+/** Together these have each peer security and each authentication. */
+const IN_CI: Readonly<Record<'operations' | 'upgrade' | 'bootstrap', readonly Combination[]>> = {
+  operations: [
+    { peer: 'secret', auth: 'tokens' },
+    { peer: 'auto-TLS', auth: 'certificate name' },
+  ],
+  upgrade: [{ peer: 'intermediate CA', auth: 'JWT' }],
+  bootstrap: [
+    { peer: 'none', auth: 'off' },
+    { peer: 'certificates', auth: 'JWT' },
+  ],
+};
+const CHOSEN =
+  process.env['KONTIKI_COMBINATIONS'] === 'all'
+    ? { operations: ALL, upgrade: ALL, bootstrap: [] }
+    : IN_CI;
 
 async function observe(
   { peer, auth }: Combination,
@@ -44,20 +56,17 @@ async function observe(
 }
 
 describe.runIf(hasOpenssl())('no stale or open answers', { timeout: 300_000 }, () => {
-  const complete = ALL.filter(isComplete);
-
-  test.for(complete)('through all operations: peers $peer, clients $auth', combination =>
+  test.for(CHOSEN.operations)('through all operations: peers $peer, clients $auth', combination =>
     observe(combination, OPERATIONS),
   );
 
-  test.runIf(hasHistory()).for(complete)(
+  test.runIf(hasHistory()).for(CHOSEN.upgrade)(
     'through an upgrade: peers $peer, clients $auth',
     async combination =>
       observe(combination, { upgrade }, await buildReleased('02e9781', 'cli/main')),
   );
 
-  test.for(ALL.filter(one => !isComplete(one)))(
-    'through a bootstrap: peers $peer, clients $auth',
-    combination => observe(combination, {}),
+  test.for(CHOSEN.bootstrap)('through a bootstrap: peers $peer, clients $auth', combination =>
+    observe(combination, {}),
   );
 });

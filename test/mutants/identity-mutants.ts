@@ -1,5 +1,5 @@
 // Bugs in who is who, and where. Random days of whole nodes look for these, in which machines also move:
-// identity-mutants.long.test.ts.
+// identity-mutants.proof.test.ts.
 
 import type { Edit } from './mutant.ts';
 

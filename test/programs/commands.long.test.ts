@@ -75,7 +75,10 @@ function shortened(line: string): string {
     .replace('FILE', join(sandbox.folder, 'file'));
 }
 
-const simulations = new Set(COMMITS.flatMap(commit => linesOf(commit, 'sim.sh')));
+/** Without their comments, most lines are the same in all releases. */
+const simulations = new Set(
+  COMMITS.flatMap(commit => linesOf(commit, 'sim.sh')).map(line => line.split(/ {2,}/)[0]!),
+);
 // One opens a browser.
 test.each([...simulations].filter(line => !line.includes('--open')))(
   '%s',

@@ -4,7 +4,7 @@
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
-import { programsOf, Sandbox, withFreePorts } from './sandbox.ts';
+import { type Program, programsOf, Sandbox, withFreePorts } from './sandbox.ts';
 
 const sandbox = new Sandbox();
 afterAll(() => sandbox[Symbol.asyncDispose]());
@@ -84,6 +84,14 @@ const PRINTS: Readonly<Record<string, RegExp>> = {
   'members.ts': /\[ 1, 3, 4, 5 \]/,
 };
 
+/** Most programs are the same in several releases, and run once. */
+const seen = new Set<string>();
+
+function isNew(program: [name: string, Program]): boolean {
+  const key = JSON.stringify(program);
+  return !seen.has(key) && Boolean(seen.add(key));
+}
+
 describe.each(['18599c6', '9cc92a9', '02e9781'])('of %s', commit => {
   const programs = programsOf(commit);
   const typed = [...programs.keys()].filter(
@@ -99,7 +107,7 @@ describe.each(['18599c6', '9cc92a9', '02e9781'])('of %s', commit => {
   }, 120_000);
 
   const ending = [...programs].filter(([name, { prints }]) => prints !== '' || PRINTS[name]);
-  test.each(ending)(
+  test.each(ending.filter(isNew))(
     '%s runs to its end',
     async (name, { prints }) => {
       const output = await sandbox.start(name).ended();

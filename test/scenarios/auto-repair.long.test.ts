@@ -2,12 +2,13 @@
 
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { NodeCluster } from '../support/node-cluster.ts';
+import { stormClock } from '../support/storm-seeds.ts';
 
 const REPAIRING = { options: { autoRepair: true } };
 
 let cluster: NodeCluster;
 beforeEach(() => {
-  cluster = new NodeCluster();
+  cluster = new NodeCluster({ clock: stormClock() });
 });
 afterEach(() => cluster.close());
 

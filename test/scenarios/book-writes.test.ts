@@ -2,9 +2,10 @@
 
 import { expect, onTestFinished, test } from 'vitest';
 import { NodeCluster } from '../support/node-cluster.ts';
+import { stormClock } from '../support/storm-seeds.ts';
 
 async function founded(): Promise<NodeCluster> {
-  const cluster = new NodeCluster();
+  const cluster = new NodeCluster({ clock: stormClock() });
   onTestFinished(() => cluster.close());
   await cluster.found(1, 2, 3, 4);
   await cluster.run((await cluster.leader()).propose(1));

@@ -2,9 +2,10 @@
 
 import { expect, test } from 'vitest';
 import { NodeCluster } from '../support/node-cluster.ts';
+import { stormClock } from '../support/storm-seeds.ts';
 
 test('a command handed on to the leader has its result though the link back broke for a moment', async () => {
-  const cluster = new NodeCluster();
+  const cluster = new NodeCluster({ clock: stormClock() });
   await cluster.found(1, 2, 3);
   const leader = await cluster.leader();
   const other = [1, 2, 3].find(id => id !== leader.id)!;
@@ -19,7 +20,7 @@ test('a command handed on to the leader has its result though the link back brok
 });
 
 test('a command waits on a node that hears its leader but has no link to it yet', async () => {
-  const cluster = new NodeCluster();
+  const cluster = new NodeCluster({ clock: stormClock() });
   await cluster.found(1, 2, 3);
   const leader = await cluster.leader();
   const other = [1, 2, 3].find(id => id !== leader.id)!;
@@ -37,7 +38,7 @@ test('a command waits on a node that hears its leader but has no link to it yet'
 });
 
 test('a node that hears its leader but can not reach it is not ready, and says why', async () => {
-  const cluster = new NodeCluster();
+  const cluster = new NodeCluster({ clock: stormClock() });
   await cluster.found(1, 2, 3);
   const leader = await cluster.leader();
   const other = cluster.node([1, 2, 3].find(id => id !== leader.id)!);

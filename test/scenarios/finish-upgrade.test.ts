@@ -5,6 +5,7 @@ import { describe, expect, test } from 'vitest';
 import { FORMATS_PREVIOUS, WIRE_VERSION } from '../../src/wire/message.ts';
 import { Service } from '../instances/virtual-service.ts';
 import { NodeCluster } from '../support/node-cluster.ts';
+import { stormClock } from '../support/storm-seeds.ts';
 
 const HOLD = { finishUpgrade: false };
 const LONG_MS = 20_000;
@@ -15,7 +16,7 @@ function formatsOf(nodes: Iterable<{ readonly clusterFormat: number }>): number[
 
 describe('nodes with fixed ids', () => {
   test.each([1, 3])('keep the previous format while node %d has the option', async holder => {
-    const cluster = new NodeCluster();
+    const cluster = new NodeCluster({ clock: stormClock() });
     const ids = [1, 2, 3];
     const formats = () => formatsOf(cluster.nodes.values());
     for (const id of ids)
@@ -32,7 +33,7 @@ describe('nodes with fixed ids', () => {
   });
 
   test('work with the option in a cluster whose upgrade is finished', async () => {
-    const cluster = new NodeCluster();
+    const cluster = new NodeCluster({ clock: stormClock() });
     await cluster.found(1, 2, 3);
     await cluster.stop(3);
     cluster.wipe(3);

@@ -2,11 +2,12 @@
 
 import { expect, test, vi } from 'vitest';
 import { Counter, NodeCluster } from '../support/node-cluster.ts';
+import { stormClock } from '../support/storm-seeds.ts';
 
 const FOUNDERS = [1, 2, 3];
 
 test('a node that is ready knows the members, as a founder and when it joins', async () => {
-  const cluster = new NodeCluster();
+  const cluster = new NodeCluster({ clock: stormClock() });
   const lists: Promise<number[]>[] = [];
   const start = async (id: number, ids: number[]) => {
     const node = await cluster.start(id, { with: ids, join: id === 4 });
@@ -20,7 +21,7 @@ test('a node that is ready knows the members, as a founder and when it joins', a
 });
 
 test('a node that has just got its place accuses nobody of coming back without data', async () => {
-  const cluster = new NodeCluster();
+  const cluster = new NodeCluster({ clock: stormClock() });
   await cluster.found(...FOUNDERS);
   const node = await cluster.start(4, { join: true });
   const added = cluster.node(1).members.add(4, { address: cluster.address(4) });
@@ -30,7 +31,7 @@ test('a node that has just got its place accuses nobody of coming back without d
 });
 
 test('a node that waits under an id of its own joins once its address is added', async () => {
-  const cluster = new NodeCluster();
+  const cluster = new NodeCluster({ clock: stormClock() });
   await cluster.found(1);
   const node = await cluster.start(2, { rejoin: true });
   await cluster.clock.advance(200);
@@ -46,7 +47,7 @@ test('a node that waits under an id of its own joins once its address is added',
 });
 
 test('nodes whose state machine has failed set no more timers', async () => {
-  const cluster = new NodeCluster();
+  const cluster = new NodeCluster({ clock: stormClock() });
   for (const id of FOUNDERS) {
     const machine = Object.assign(new Counter(), { apply: async () => 0 });
     await cluster.start(id, { with: FOUNDERS, options: { machine } });
@@ -62,7 +63,7 @@ test('nodes whose state machine has failed set no more timers', async () => {
 });
 
 test('two members that have swapped places find each other', async () => {
-  const cluster = new NodeCluster();
+  const cluster = new NodeCluster({ clock: stormClock() });
   await cluster.found(...FOUNDERS);
   await cluster.run(cluster.node(1).propose(1));
   await cluster.close();

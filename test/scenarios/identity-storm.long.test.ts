@@ -7,7 +7,7 @@ import { seedsIn } from '../support/storm-seeds.ts';
 const RANGE = process.env['KONTIKI_SEED'];
 /** See test/BUGS.md. */
 const KEPT = [434, 560];
-const SEEDS = RANGE === undefined ? [...seedsIn('1-8'), ...KEPT] : seedsIn(RANGE);
+const SEEDS = RANGE === undefined ? [...seedsIn('1-2'), ...KEPT] : seedsIn(RANGE);
 
 test.each([3, 5])(
   '%i machines that are wiped, moved and cut off lose nothing and come together',

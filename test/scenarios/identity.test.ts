@@ -5,10 +5,11 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { recoverCluster } from '../../src/node/recover-cluster.ts';
 import type { Loss } from '../../src/replica/lost-quorum.ts';
 import { NodeCluster } from '../support/node-cluster.ts';
+import { stormClock } from '../support/storm-seeds.ts';
 
 let cluster: NodeCluster;
 beforeEach(() => {
-  cluster = new NodeCluster();
+  cluster = new NodeCluster({ clock: stormClock() });
 });
 afterEach(() => cluster.close());
 

@@ -2,9 +2,10 @@
 
 import { expect, test, vi } from 'vitest';
 import { NodeCluster } from '../support/node-cluster.ts';
+import { stormClock } from '../support/storm-seeds.ts';
 
 async function founded() {
-  const cluster = new NodeCluster();
+  const cluster = new NodeCluster({ clock: stormClock() });
   await cluster.found(1, 2, 3);
   await cluster.start(4, { join: true });
   await cluster.clock.advance(500);

@@ -3,10 +3,11 @@
 
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { NodeCluster } from '../support/node-cluster.ts';
+import { stormClock } from '../support/storm-seeds.ts';
 
 let cluster: NodeCluster;
 beforeEach(async () => {
-  cluster = new NodeCluster();
+  cluster = new NodeCluster({ clock: stormClock() });
   await cluster.found(1, 2, 3);
   await add(30);
 });

@@ -8,7 +8,7 @@ import { seedsIn } from '../support/storm-seeds.ts';
 const KEPT = { changes: [66, 156, 204, 254, 350, 606], partitions: [11, 15, 70, 78] };
 const RANGE = process.env['KONTIKI_SEED'];
 const STORMS = (['changes', 'partitions'] as const).flatMap(kind => {
-  const seeds = RANGE === undefined ? [...seedsIn('1-6'), ...KEPT[kind]] : seedsIn(RANGE);
+  const seeds = RANGE === undefined ? [...seedsIn('1-2'), ...KEPT[kind]] : seedsIn(RANGE);
   return seeds.map(seed => [kind, seed] as const);
 });
 

@@ -2,11 +2,12 @@
 
 import { expect, test } from 'vitest';
 import { NodeCluster } from '../support/node-cluster.ts';
+import { stormClock } from '../support/storm-seeds.ts';
 
 const options = { heartbeatMs: 100, electionMs: 1000, requestTimeoutMs: 2000 };
 
 async function founded(...ids: number[]) {
-  const cluster = new NodeCluster();
+  const cluster = new NodeCluster({ clock: stormClock() });
   for (const id of ids) await cluster.start(id, { with: ids, options });
   const leader = await cluster.leader();
   await cluster.clock.advance(1000);

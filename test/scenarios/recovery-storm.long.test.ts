@@ -7,7 +7,7 @@ import { seedsIn } from '../support/storm-seeds.ts';
 const RANGE = process.env['KONTIKI_SEED'];
 /** See test/BUGS.md. */
 const KEPT = [377, 782, 1002, 1173, 1310];
-const SEEDS = RANGE === undefined ? [...seedsIn('1-4'), ...KEPT] : seedsIn(RANGE);
+const SEEDS = RANGE === undefined ? [...seedsIn('1'), ...KEPT] : seedsIn(RANGE);
 
 test.each([3, 5])(
   'whatever is recovered of %i members, in whatever order: who waits says why, and clusters beside each other say so',

@@ -3,6 +3,7 @@
 import { expect, test } from 'vitest';
 import { recoverCluster } from '../../src/node/recover-cluster.ts';
 import { NodeCluster } from '../support/node-cluster.ts';
+import { stormClock } from '../support/storm-seeds.ts';
 
 const ALL = [1, 2, 3];
 
@@ -12,7 +13,7 @@ async function refuse(cluster: NodeCluster, settings = cluster.settings(3, ALL))
 }
 
 test.each([3, 2])('node 3 takes a snapshot after a recovery as node %i was refused', async id => {
-  const cluster = new NodeCluster();
+  const cluster = new NodeCluster({ clock: stormClock() });
   await cluster.found(...ALL);
   await cluster.stop(3);
   const leader = await cluster.leader();
@@ -26,7 +27,7 @@ test.each([3, 2])('node 3 takes a snapshot after a recovery as node %i was refus
 });
 
 test('its clusterId keeps the node apart from other founders', async () => {
-  const cluster = new NodeCluster();
+  const cluster = new NodeCluster({ clock: stormClock() });
   await refuse(cluster);
   for (const id of ALL) await cluster.start(id, { with: ALL, clusterId: id === 3 ? 2 : 1 });
   await cluster.clock.advance(1000);

@@ -6,13 +6,14 @@ import type { Message } from '../../src/raft/messages.ts';
 import type { TransportKind } from '../../src/replica/kinds.ts';
 import { memoryTransport } from '../../src/replica/system-transport.ts';
 import { NodeCluster } from '../support/node-cluster.ts';
+import { stormClock } from '../support/storm-seeds.ts';
 
 const ALL = [1, 2, 3];
 const WHOLE_LOG = { snapshotCount: 1000, trailingEntries: 1000 };
 
 let cluster: NodeCluster;
 beforeEach(() => {
-  cluster = new NodeCluster();
+  cluster = new NodeCluster({ clock: stormClock() });
 });
 afterEach(() => cluster.close());
 

@@ -7,13 +7,14 @@ import { storageOn } from '../../src/replica/system-storage.ts';
 import { writeDataLossMarker } from '../../src/storage/data-loss-marker.ts';
 import type { MemoryDisk } from '../../src/storage/memory/disk.ts';
 import { NodeCluster } from '../support/node-cluster.ts';
+import { stormClock } from '../support/storm-seeds.ts';
 
 const WRITES = 30;
 const BATCH_BYTES = 4096;
 
 /** A stopped cluster whose counter is at WRITES. Also returns a fencing token from after the last write. */
 async function stopped(...ids: number[]): Promise<{ cluster: NodeCluster; token: number }> {
-  const cluster = new NodeCluster();
+  const cluster = new NodeCluster({ clock: stormClock() });
   await cluster.found(...ids);
   const leader = await cluster.leader();
   for (let i = 0; i < WRITES; i++) await cluster.run(leader.propose(1));

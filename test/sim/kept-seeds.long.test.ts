@@ -6,6 +6,7 @@ import { afterAll, describe, expect, test } from 'vitest';
 import { failureReport, simulate } from '../../src/sim/index.ts';
 import type { SimulateOptions } from '../../src/sim/types.ts';
 import { plant } from '../mutants/plant.ts';
+import { IS_PROOF } from '../support/proof.ts';
 import { KEPT_SEEDS } from './seeds.ts';
 
 const dir = mkdtempSync(join(tmpdir(), 'kontiki-kept-'));
@@ -35,7 +36,7 @@ describe('seeds that once failed', () => {
       expect(result.ok, failureReport(result)).toBe(true);
     });
 
-    if (undo === undefined || broken === undefined) continue;
+    if (!IS_PROOF || undo === undefined || broken === undefined) continue;
     test(`${name} or one soon after it fails again without the fix`, {
       timeout: 60_000,
     }, async () => {

@@ -1,4 +1,4 @@
-// A process that embeds a node and has its event loop blocked. Started by test/chaos/thread.long.test.ts.
+// A process that embeds a node and has its event loop blocked. Started by test/chaos/thread.proof.test.ts.
 
 import { createNode, fileStorage, tcpTransport } from '../../src/node/index.ts';
 

@@ -29,6 +29,7 @@ const table = {
     'node',
     'check',
   ],
+  frameworks: ['base', 'node'],
   testing: ['base', 'raft', 'replica', 'node', 'sim'],
   cli: [
     'base',

@@ -6,12 +6,13 @@ import { gzipSync } from 'node:zlib';
 import { build } from 'esbuild';
 import { bin, packageJson, root, run } from './lib.mjs';
 import { buildCommonJsClient } from './package/client-bundles.mjs';
+import { buildCommonJsLibrary } from './package/commonjs-library.mjs';
 import { pruneDeclarations } from './package/declarations.mjs';
 import { noticesOf } from './package/notices.mjs';
 
 const CORE_GZIP_BYTES_MAX = 40 * 1000;
 const dist = join(root, 'dist');
-const { exports, dependencies, devDependencies } = packageJson();
+const { exports, dependencies, devDependencies, peerDependencies } = packageJson();
 
 /** `node/index` for `./dist/node/index.js`. */
 const libraries = Object.values(exports)
@@ -33,11 +34,17 @@ const moduleUrl = {
   setup({ onLoad }) {
     const source = join(root, 'scripts/package/module-url.mjs');
     const first = `import { moduleUrl } from ${JSON.stringify(source)};`;
-    onLoad({ filter: /lmdb.*\.m?js$|system-thread\.ts$/ }, ({ path }) => {
+    onLoad({ filter: /lmdb.*\.m?js$|(system-thread|testing.seeds)\.ts$/ }, ({ path }) => {
       const text = readFileSync(path, 'utf8').replaceAll('import.meta.url', 'moduleUrl');
       return { contents: `${first}${text}`, loader: path.endsWith('.ts') ? 'ts' : 'js' };
     });
   },
+};
+
+const bundling = {
+  external: [...Object.keys({ ...dependencies, ...peerDependencies }), 'msgpackr-extract'],
+  define: { LMDB_VERSION: JSON.stringify(devDependencies.lmdb) },
+  plugins: [binaryOfLmdb, moduleUrl],
 };
 
 rmSync(dist, { recursive: true, force: true });
@@ -68,15 +75,15 @@ const { metafile } = await build({
   format: 'esm',
   platform: 'node',
   target: 'node20',
-  external: [...Object.keys(dependencies), 'msgpackr-extract'],
-  define: { LMDB_VERSION: JSON.stringify(devDependencies.lmdb) },
-  plugins: [binaryOfLmdb, moduleUrl],
+  ...bundling,
   logLevel: 'error',
 });
 const bundled = Object.keys(metafile.inputs).map(file => join(root, file));
 writeFileSync(join(dist, 'NOTICES.md'), noticesOf(bundled));
 
 await buildCommonJsClient(dist);
+const commonJs = ['node/index', 'testing/index', 'frameworks/fastify', 'frameworks/nest'];
+await buildCommonJsLibrary(dist, commonJs, bundling);
 
 // The playground, which `kontiki playground` and `kontiki demo` serve.
 run(bin('vite'), ['build', '--config', join(root, 'ui/vite.config.ts'), '--logLevel', 'warn']);

@@ -49,7 +49,7 @@ beforeAll(async () => {
     dependencies: Record<string, string>;
   };
   const others = Object.keys(dependencies).map(name => name.split('/')[0]!);
-  for (const name of new Set(['@lmdb', ...others])) {
+  for (const name of new Set(['@lmdb', '@nestjs', 'fastify', ...others])) {
     symlinkSync(join(root, 'node_modules', name), join(folder, 'node_modules', name));
   }
   writeFileSync(join(folder, 'package.json'), '{ "type": "module" }');
@@ -104,6 +104,25 @@ test('errors are shown under their own names', async () => {
     console.log(KontikiError.name, ClientError.name);`;
   const { stdout } = await run(process.execPath, [program(text, 'names.mjs')]);
   expect(stdout).toBe('KontikiError ClientError\n');
+});
+
+test.each([
+  ['Node', [], true],
+  ['a loader without require() of ES modules', ['--no-experimental-require-module'], false],
+])('%s requires the library with one copy of each class', async (_, flags, isEsm) => {
+  const text = `
+    const { KontikiNode } = require('kontiki');
+    const loadsNest = Object.keys(require.cache).some(file => file.includes('@nestjs'));
+    (async () => {
+      const cluster = await require('kontiki/testing').testCluster(1);
+      const [provider] = require('kontiki/nest').KontikiModule.forRoot({}).exports;
+      console.log(loadsNest, cluster.node(1) instanceof KontikiNode, provider.provide === KontikiNode);
+      console.log(KontikiNode.name, typeof require('kontiki/fastify').default);
+      console.log((await import('kontiki')).KontikiNode === KontikiNode);
+      await cluster.close();
+    })();`;
+  const { stdout } = await run(process.execPath, [...flags, program(text, 'required.cjs')]);
+  expect(stdout).toBe(`false true true\nKontikiNode function\n${isEsm}\n`);
 });
 
 test('of three processes one works at a time, and another when it is killed', async () => {

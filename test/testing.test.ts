@@ -120,3 +120,13 @@ test('a machine is held against faults, and what breaks can be run again', async
   expect(finding.broken?.text).toContain('NON_DETERMINISTIC_APPLY');
   expect(finding.broken?.step).toBe(finding.steps);
 }, 120_000);
+
+test('a schedule is tested without a state machine', async () => {
+  await using cluster = await testCluster(3, { startAt: new Date('2026-03-01T02:59:55Z') });
+  const keys: string[] = [];
+  for (const node of cluster.nodes)
+    node.schedule('nightly', { cron: '0 3 * * *' }, run => keys.push(run.key));
+  await cluster.tick(10_000);
+  expect(keys).toEqual(['nightly@2026-03-01T03:00:00.000Z']);
+  await expect(testCluster(1, { machine: undefined } as never)).rejects.toThrow('a function');
+});

@@ -21,6 +21,7 @@ const OPTIONS: Readonly<Record<string, readonly string[]>> = {
     'node/create-node InstanceNodeOptions',
   ],
   'readiness()': ['node/system-readiness ReadinessOptions'],
+  'the probes of kontiki/fastify': ['frameworks/fastify ProbeRoutes'],
   backups: ['node/backups/options BackupSettings'],
   'backup()': ['node/backups/options BackupCallOptions'],
   'dnsInstances()': ['replica/system-dns DnsOptions'],

@@ -6,7 +6,7 @@ import { checkPackage, createPackageFromTarballData } from '@arethetypeswrong/co
 import { publint } from 'publint';
 import { formatMessage } from 'publint/utils';
 
-// The package is ESM only: `require()` gets an ES module, and resolvers without `exports` find nothing.
+// Some entry points are ESM only: `require()` gets an ES module, and resolvers without `exports` find nothing.
 const NOT_SERVED = ['node10', 'node16-cjs'];
 
 const tarball = new Uint8Array(readFileSync(process.argv[2]));

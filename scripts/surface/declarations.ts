@@ -48,7 +48,11 @@ export async function declarationsOf(root: string): Promise<string[][]> {
   try {
     const all = join(out, 'all.d.ts');
     writeFileSync(all, emitted(root, out).join('\n'));
-    const bundle = await rollup({ input: all, external: /^node:/, plugins: [dts()] });
+    const bundle = await rollup({
+      input: all,
+      external: /^(node:|@nestjs\/|fastify$)/,
+      plugins: [dts()],
+    });
     const { output } = await bundle.generate({ format: 'es' });
     return reached(partsOf(output[0].code));
   } finally {

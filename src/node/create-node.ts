@@ -4,7 +4,7 @@ import { checkSignal } from '../base/call.ts';
 import { checkNames, wrongValue } from '../base/check-options.ts';
 import type { InstanceOptions } from './instances/options.ts';
 import { type NoMachine, noMachine } from './machine/no-machine.ts';
-import type { AnyStateMachine } from './machine/state-machine.ts';
+import type { AnyStateMachine, NotPromised, Synchronous } from './machine/state-machine.ts';
 import type { KontikiNode } from './node.ts';
 import { OPEN_OPTIONS, type OpenOptions, openNode } from './open-node.ts';
 import { openSystemInstance } from './system-instances.ts';
@@ -36,16 +36,16 @@ type NamedNodeOptions = Omit<NodeOptions<AnyStateMachine>, 'machine'>;
 type AnyInstanceOptions = Omit<InstanceNodeOptions<AnyStateMachine>, 'machine'>;
 
 /** One of several interchangeable instances: no id, no peers, no disk. */
-export function createNode<M extends AnyStateMachine>(
-  options: InstanceNodeOptions<M>,
+export function createNode<M extends AnyStateMachine, Promised = NotPromised>(
+  options: InstanceNodeOptions<M> & { readonly machine: Synchronous<Promised> },
 ): Promise<KontikiNode<M>>;
 /** An instance without a state machine. */
 export function createNode(
   options: Omit<InstanceNodeOptions<NoMachine>, 'machine'>,
 ): Promise<KontikiNode<NoMachine>>;
 /** Creates and starts a node. Rejects with a KontikiError that names the option, file or address at fault. */
-export function createNode<M extends AnyStateMachine>(
-  options: NodeOptions<M>,
+export function createNode<M extends AnyStateMachine, Promised = NotPromised>(
+  options: NodeOptions<M> & { readonly machine: Synchronous<Promised> },
 ): Promise<KontikiNode<M>>;
 /** Without a state machine: for locks, elections and maps alone. */
 export function createNode(

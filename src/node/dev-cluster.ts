@@ -16,7 +16,14 @@ import { MemoryNetwork, memoryAddress } from '../transport/memory.ts';
 import { SessionClient, type SessionTarget } from './calls/session-client.ts';
 import { SharedStates } from './machine/dev-checks.ts';
 import { type NoMachine, noMachine } from './machine/no-machine.ts';
-import type { AnyStateMachine, Codecs, CommandOf, ResultOf } from './machine/state-machine.ts';
+import type {
+  AnyStateMachine,
+  Codecs,
+  CommandOf,
+  NotPromised,
+  ResultOf,
+  Synchronous,
+} from './machine/state-machine.ts';
 import type { KontikiNode } from './node.ts';
 import { openNode, type Surroundings } from './open-node.ts';
 import { systemSurroundings } from './system-surroundings.ts';
@@ -25,6 +32,7 @@ export interface DevClusterOptions<M extends AnyStateMachine> extends Settings {
   /**
    * Creates the state machine of one node. It is called again at each restart, and for determinism checks: while the
    * state is small, it must be the same on all nodes after each command, and in a copy restored from its snapshot.
+   * Locks, elections, schedules and maps need none.
    */
   readonly machine: () => M;
   /** As in createNode(). */
@@ -48,29 +56,41 @@ const NODES_MAX = 9;
 const RETRY_MS = 10;
 
 /** Without a state machine: for locks, elections and maps alone. */
-export function devCluster(size: number): Promise<DevCluster<NoMachine>>;
-export function devCluster<M extends AnyStateMachine>(
+export function devCluster(
   size: number,
-  options: DevClusterOptions<M>,
+  options?: WithoutMachine<DevClusterOptions<NoMachine>>,
+): Promise<DevCluster<NoMachine>>;
+export function devCluster<M extends AnyStateMachine, Promised = NotPromised>(
+  size: number,
+  options: DevClusterOptions<M> & { readonly machine: () => Synchronous<Promised> },
 ): Promise<DevCluster<M>>;
 export async function devCluster(
   size: number,
-  options: DevClusterOptions<AnyStateMachine> = { machine: noMachine },
+  options: Partial<DevClusterOptions<AnyStateMachine>> = {},
 ): Promise<DevCluster<AnyStateMachine>> {
   if (!Number.isInteger(size) || size < 1 || size > NODES_MAX) {
     throw invalid(`a devCluster has 1 to ${NODES_MAX} nodes, not ${size}.`);
   }
-  if (typeof options?.machine !== 'function') {
-    throw invalid(
-      'machine must be a function that creates a state machine: { machine: () => new Counter() }.',
-    );
-  }
-  const cluster = new DevCluster(size, options);
+  const cluster = new DevCluster(size, withMachine(options));
   await cluster.start();
   return cluster;
 }
 
-export class DevCluster<M extends AnyStateMachine> {
+export type WithoutMachine<Options> = Omit<Options, 'machine'> & { readonly machine?: never };
+
+/** Adds the empty state machine to options that have none. `machine: undefined` is probably a wrong import. */
+export function withMachine<Options extends Partial<DevClusterOptions<AnyStateMachine>>>(
+  options: Options,
+): Options & DevClusterOptions<AnyStateMachine> {
+  const all = { machine: noMachine, ...options };
+  const isOptions = typeof options === 'object' && options !== null && !('apply' in options);
+  if (isOptions && typeof all.machine === 'function') return all;
+  throw invalid(
+    'machine must be a function that creates a state machine: { machine: () => new Counter() }.',
+  );
+}
+
+export class DevCluster<M extends AnyStateMachine = NoMachine> {
   /** The in-memory network. Use it to cut and heal links. */
   readonly network: MemoryNetwork;
   readonly #options: DevClusterOptions<M>;

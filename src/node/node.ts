@@ -56,6 +56,7 @@ import {
   tracedData,
   type UserCommand,
 } from './machine/envelope.ts';
+import type { NoMachine } from './machine/no-machine.ts';
 import { resultOf, tookEffect } from './machine/reply.ts';
 import { StaggeredSnapshots, type StaggerHost } from './machine/staggered-snapshots.ts';
 import {
@@ -115,7 +116,7 @@ const PROPOSE_OPTIONS = ['lock', 'trace', 'timeoutMs', 'signal'];
 /** Keeps locks and schedules from advancing the replicated clock when the replica does that itself. */
 const FOLLOWER = { isLeader: false, term: 0, propose() {} };
 
-export class KontikiNode<M extends AnyStateMachine> {
+export class KontikiNode<M extends AnyStateMachine = NoMachine> {
   readonly id: NodeId;
   /** Resolves after close(); rejects with the KontikiError that made the node fail. */
   readonly closed: Promise<void>;

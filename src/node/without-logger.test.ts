@@ -10,7 +10,7 @@ const kinds = () => {
   const network = new MemoryNetwork({ schedule: setImmediate, now: () => 0 });
   return { storage: memoryStorage(), transport: memoryTransport(network) };
 };
-const machine = { apply: () => Promise.resolve(1), snapshot: () => 1, restore() {} };
+const machine = { apply: (): unknown => Promise.resolve(1), snapshot: () => 1, restore() {} };
 
 test('a node without a logger tells its process why it has failed', async () => {
   const node = await createNode({ id: 1, peers: { 1: 'one' }, machine, ...kinds() });

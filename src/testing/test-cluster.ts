@@ -1,8 +1,20 @@
 // A whole cluster with the state machine under test, in virtual time: minutes pass in a moment, and the same
 // seed gives the same run.
 
-import { DevCluster, type DevClusterOptions } from '../node/dev-cluster.ts';
-import type { AnyStateMachine, CommandOf, ResultOf } from '../node/machine/state-machine.ts';
+import {
+  DevCluster,
+  type DevClusterOptions,
+  type WithoutMachine,
+  withMachine,
+} from '../node/dev-cluster.ts';
+import type { NoMachine } from '../node/machine/no-machine.ts';
+import type {
+  AnyStateMachine,
+  CommandOf,
+  NotPromised,
+  ResultOf,
+  Synchronous,
+} from '../node/machine/state-machine.ts';
 import type { KontikiNode } from '../node/node.ts';
 import { systemSurroundings } from '../node/system-surroundings.ts';
 import type { NodeId } from '../raft/types.ts';
@@ -26,18 +38,27 @@ const CALL_MS_MAX = 60_000;
 /** How long a call may wait in real time, with virtual time stopped, before a warning is emitted. */
 const STALL_WARN_MS = 1000;
 
-/** Resolves once the nodes have a leader. */
-export async function testCluster<M extends AnyStateMachine>(
+/** Without a state machine: for locks, elections, schedules and maps alone. */
+export function testCluster(
   size: number,
-  options: TestClusterOptions<M>,
-): Promise<TestCluster<M>> {
-  const cluster = new TestCluster(size, options);
+  options?: WithoutMachine<TestClusterOptions<NoMachine>>,
+): Promise<TestCluster<NoMachine>>;
+/** Resolves once the nodes have a leader. */
+export function testCluster<M extends AnyStateMachine, Promised = NotPromised>(
+  size: number,
+  options: TestClusterOptions<M> & { readonly machine: () => Synchronous<Promised> },
+): Promise<TestCluster<M>>;
+export async function testCluster(
+  size: number,
+  options: Partial<TestClusterOptions<AnyStateMachine>> = {},
+): Promise<TestCluster<AnyStateMachine>> {
+  const cluster = new TestCluster(size, withMachine(options));
   await cluster.leader();
   return cluster;
 }
 
 /** A cluster in virtual time. Time advances only during calls to its methods. */
-export class TestCluster<M extends AnyStateMachine> {
+export class TestCluster<M extends AnyStateMachine = NoMachine> {
   readonly #clock: VirtualClock;
   readonly #cluster: DevCluster<M>;
   readonly #size: number;

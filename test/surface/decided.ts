@@ -3,6 +3,8 @@
 const NO_FOUNDING_BY_ACCIDENT =
   'a cluster is founded once, so links ask who is at an address, and belong to one replica';
 const FROM_THE_SIMULATOR = 'drawPlan() makes whole plans, and simulate() takes a part of one';
+const NO_ASYNC_APPLY =
+  'an async apply() stops the node since 0.2; test/types.test.ts shows that generic callers still compile';
 const NOT_KNOWN_TO_OLDER = 'it has a default, for programs that do not know it';
 
 /** By the sentence in which the comparison says it. */
@@ -15,6 +17,8 @@ export const DECIDED: Readonly<Record<string, string>> = {
   'Driver.start is gone': 'createNode() has started it, and a second start was an error',
   "new Watch(ended) can't be (watch: Watch) => void":
     'Watch is exported as a type only: client.watch() makes it',
+  "NodeOptions.machine can't be a type parameter": NO_ASYNC_APPLY,
+  "InstanceNodeOptions.machine can't be a type parameter": NO_ASYNC_APPLY,
   'Plan.bytesPerMs is required': FROM_THE_SIMULATOR,
   'Plan.commitsTravelAlong is required': FROM_THE_SIMULATOR,
   'SimulateOptions.onTrace() needs sentMs': 'only the simulator calls it',

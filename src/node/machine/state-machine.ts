@@ -83,6 +83,18 @@ export type PartOf<M extends AnyStateMachine> = M extends { snapshotParts(): Ite
   ? Part
   : never;
 
+/**
+ * Makes an async apply() a type error. `Promised` is inferred only from an apply() that returns a promise. A condition
+ * on the machine's type would also reject functions that are generic in their machine.
+ */
+export type Synchronous<Promised> = {
+  apply(command: never, context: ApplyContext): PromiseLike<Promised> | NonPromise;
+} & ([Promised] extends [NotPromised]
+  ? unknown
+  : { readonly 'apply() must not be async or return a promise': never });
+export type NotPromised = { readonly isNotPromised: true };
+type NonPromise = NonNullable<unknown> | null | undefined | void;
+
 /** Whether snapshots are taken in parts. A machine with both interfaces writes parts, and restores either kind. */
 export function snapshotsInParts(
   machine: AnyStateMachine,

@@ -1,0 +1,88 @@
+/**
+ * A Fastify plugin that gives the application a node, and routes for its readiness and liveness probes.
+ *
+ * @module kontiki/fastify
+ */
+
+import type { FastifyInstance, FastifyPluginAsync } from 'fastify';
+import { checkNames, wrongValue } from '../base/check-options.ts';
+import type { AnyStateMachine } from '../node/machine/state-machine.ts';
+import type { KontikiNode } from '../node/node.ts';
+import type { Readiness } from '../node/system-readiness.ts';
+import { openServiceNode, type ServiceNode, type ServiceOptions } from './service-node.ts';
+
+/** Types `app.kontiki`: `declare module 'kontiki/fastify' { interface KontikiTypes { machine: Counter } }`. */
+// biome-ignore lint/suspicious/noEmptyInterface: applications augment it.
+export interface KontikiTypes {}
+
+type AppMachine = KontikiTypes extends { machine: infer M extends AnyStateMachine }
+  ? M
+  : AnyStateMachine;
+
+declare module 'fastify' {
+  interface FastifyInstance {
+    readonly kontiki: KontikiNode<AppMachine>;
+    readonly kontikiReadiness: Readiness;
+  }
+}
+
+export interface ProbeRoutes {
+  /** The path that answers 200 while `readiness().isReady`, else 503. Default '/ready'; false adds no route. */
+  readonly ready?: string | false;
+  /** The path that answers 200 while `health().isLive`, else 503. Default '/live'; false adds no route. */
+  readonly live?: string | false;
+}
+
+export type FastifyKontikiOptions = ServiceOptions<AppMachine> & { readonly probes?: ProbeRoutes };
+
+/** Decorates the application with `kontiki`, a node that is closed after the HTTP server. Does not wait for a cluster. */
+export const fastifyKontiki: FastifyPluginAsync<FastifyKontikiOptions> = Object.assign(register, {
+  // The decorations belong to the whole application, as with fastify-plugin.
+  [Symbol.for('skip-override')]: true,
+  [Symbol.for('fastify.display-name')]: 'kontiki',
+  [Symbol.for('plugin-meta')]: { name: 'kontiki' },
+});
+
+export default fastifyKontiki;
+
+async function register(app: FastifyInstance, given: FastifyKontikiOptions): Promise<void> {
+  const { probes = {}, ...options } = given;
+  const paths = pathsOf(probes);
+  // Without a `logger` option Fastify's logger has no level and discards everything, including the node's errors.
+  const service = await openServiceNode(options, app.log.level === undefined ? undefined : app.log);
+  try {
+    attach(app, service, paths);
+  } catch (error) {
+    await service.node.close();
+    throw error;
+  }
+}
+
+function pathsOf(probes: ProbeRoutes): Required<ProbeRoutes> {
+  checkNames(probes, ['ready', 'live']);
+  const { ready = '/ready', live = '/live' } = probes;
+  for (const [name, path] of Object.entries({ ready, live })) {
+    if (path !== false && !(typeof path === 'string' && path.startsWith('/')))
+      throw wrongValue(`probes.${name}`, path, "a path that begins with '/', or false");
+  }
+  return { ready, live };
+}
+
+function attach(
+  app: FastifyInstance,
+  { node, readiness }: ServiceNode,
+  paths: Required<ProbeRoutes>,
+): void {
+  app.decorate('kontiki', node);
+  app.decorate('kontikiReadiness', readiness);
+  app.addHook('onClose', () => node.close());
+  const probe = (path: string | false, passes: () => boolean) => {
+    if (path === false) return;
+    // The body has no details, because the port may be public and health().problem names internal addresses.
+    app.get(path, { logLevel: 'warn' }, (_, reply) =>
+      passes() ? reply.send('ok') : reply.code(503).send('unavailable'),
+    );
+  };
+  probe(paths.ready, () => readiness.isReady);
+  probe(paths.live, () => node.health().isLive);
+}

@@ -1,0 +1,75 @@
+// Compile-time checks of the public types. `tsc` reports a failure; the functions are never called.
+
+import type { FastifyInstance } from 'fastify';
+import { expectTypeOf, test } from 'vitest';
+import type {} from '../src/frameworks/fastify.ts';
+import {
+  type AnyStateMachine,
+  createNode,
+  devCluster,
+  type InstanceNodeOptions,
+  type KontikiNode,
+  type NodeOptions,
+  type NoMachine,
+  type Readiness,
+  type StateMachine,
+} from '../src/node/index.ts';
+import { testCluster } from '../src/testing/index.ts';
+
+const rest = { snapshot: () => null, restore() {} };
+const instance = {} as Omit<InstanceNodeOptions<NoMachine>, 'machine' | 'codecs' | 'onYield'>;
+const named = {} as Omit<NodeOptions<NoMachine>, 'machine' | 'codecs'>;
+
+test('an async apply() is a type error', () => {
+  const machine = { ...rest, apply: async (step: number) => step };
+  const silent = { ...rest, async apply() {} };
+  expectTypeOf(() => [
+    // @ts-expect-error
+    createNode({ ...instance, machine }),
+    // @ts-expect-error
+    createNode({ ...named, machine: silent }),
+    // @ts-expect-error
+    devCluster(1, { machine: () => machine }),
+    // @ts-expect-error
+    testCluster(1, { machine: () => machine }),
+  ]).toBeFunction();
+});
+
+test('generic, untyped and inline machines still compile', () => {
+  expectTypeOf(async () => {
+    const inline = await createNode({
+      ...named,
+      machine: { ...rest, apply: (step: number, { index }) => step + index },
+    });
+    expectTypeOf(inline.propose(1)).toEqualTypeOf<Promise<number>>();
+    const dev = await devCluster(1, {
+      machine: () => ({ ...rest, apply: (step: number, { index }) => step + index }),
+    });
+    expectTypeOf(dev.propose(1)).toEqualTypeOf<Promise<number>>();
+    return [
+      <M extends AnyStateMachine>(all: NodeOptions<M>): Promise<KontikiNode<M>> => createNode(all),
+      <M extends AnyStateMachine>(machine: () => M) => devCluster(1, { machine }),
+      <C, R, S>(machine: StateMachine<C, R, S>) => createNode({ ...instance, machine }),
+      (machine: StateMachine<string, unknown, null>) => createNode({ ...named, machine }),
+      createNode({ ...named, machine: { ...rest, apply: (text: string) => JSON.parse(text) } }),
+      createNode({ ...named, machine: JSON.parse('') }),
+      createNode({ ...named, machine: { ...rest, apply() {} } }),
+      createNode({ ...named, machine: { ...rest, apply: () => ({ id: 1, done: true }) } }),
+    ];
+  }).toBeFunction();
+});
+
+test("the plugin adds its decorations to Fastify's types", () => {
+  expectTypeOf<FastifyInstance['kontiki']>().toEqualTypeOf<KontikiNode<AnyStateMachine>>();
+  expectTypeOf<FastifyInstance['kontikiReadiness']>().toEqualTypeOf<Readiness>();
+});
+
+test('a node without a state machine has a plain type', () => {
+  expectTypeOf(() => createNode(instance)).returns.toEqualTypeOf<Promise<KontikiNode>>();
+  expectTypeOf(async () =>
+    (await devCluster(1, { logger: console })).node(1),
+  ).returns.toEqualTypeOf<Promise<KontikiNode>>();
+  expectTypeOf(async () => (await testCluster(3)).node(1)).returns.toEqualTypeOf<
+    Promise<KontikiNode>
+  >();
+});

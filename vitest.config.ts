@@ -20,6 +20,8 @@ export default defineConfig({
     maxConcurrency: 3,
     testTimeout: 20_000,
     hookTimeout: 60_000,
+    // The default of one second would be a bound on real time.
+    expect: { poll: { timeout: 15_000 } },
     // Files share what they import: to load it anew for each of them takes longer than most tests.
     isolate: false,
     restoreMocks: true,

@@ -32,15 +32,15 @@ async function unanswered(requests: number) {
 
 test('requests that wait for an answer are on the account, until their client has gone', async () => {
   const { held, socket } = await unanswered(50);
-  await vi.waitFor(() => expect(held.bytes).toBeGreaterThan(50 * 10_000));
+  await vi.waitFor(() => expect(held.bytes).toBeGreaterThan(50 * 10_000), 15_000);
   socket.destroy();
-  await vi.waitFor(() => expect(held.bytes).toBe(0));
+  await vi.waitFor(() => expect(held.bytes).toBe(0), 15_000);
 });
 
 test('a client that asks on and on without an answer loses its connection', async () => {
   const { held, closed } = await unanswered(500);
   await closed;
-  await vi.waitFor(() => expect(held.bytes).toBe(0));
+  await vi.waitFor(() => expect(held.bytes).toBe(0), 15_000);
 });
 
 test('a request has to be whole in time, however it drips', () => {

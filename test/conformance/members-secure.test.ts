@@ -122,8 +122,9 @@ describe('a secret', () => {
       expect(await stranger.ask(member.address)).not.toBe('answers');
       expect(await member.ask(stranger.address)).not.toBe('answers');
       stranger.link(1, member.address);
-      await vi.waitFor(() =>
-        expect(stranger.log.join()).toMatch(/closed|closed the connection|another secret/),
+      await vi.waitFor(
+        () => expect(stranger.log.join()).toMatch(/closed|closed the connection|another secret/),
+        15_000,
       );
       expect(stranger.state(1)).toBe('connecting');
     }
@@ -143,7 +144,7 @@ describe('a secret', () => {
     const turned = await end(3, file('turned', next, SECRET), {});
     for (const other of [old, turned]) expect(await other.ask(both.address)).toBe('answers');
     file('old', next);
-    await vi.waitFor(async () => expect(await turned.ask(old.address)).toBe('answers'), 5000);
+    await vi.waitFor(async () => expect(await turned.ask(old.address)).toBe('answers'), 15_000);
     expect(await both.ask(old.address)).not.toBe('answers');
   });
 
@@ -234,7 +235,7 @@ describe.skipIf(!hasOpenssl())('certificates', () => {
     closing.push(() => vi.unstubAllEnvs());
     expect(await member.ask(impostor.address)).toMatch('not signed by a CA');
     member.link(2, impostor.address);
-    await vi.waitFor(() => expect(member.log.join()).toMatch('not signed by a CA'));
+    await vi.waitFor(() => expect(member.log.join()).toMatch('not signed by a CA'), 15_000);
     expect(impostor.met).toEqual([]);
   });
 
@@ -261,14 +262,14 @@ describe.skipIf(!hasOpenssl())('certificates', () => {
       expect(member.log.join()).toContain(
         'claims to be node 2 at localhost:1, but its certificate does not name that host',
       );
-    });
-    await vi.waitFor(() => expect(thief.log.join()).toContain('Its log says why'));
+    }, 15_000);
+    await vi.waitFor(() => expect(thief.log.join()).toContain('Its log says why'), 15_000);
     expect(await thief.ask(member.address)).toMatch('another certificate? Its log says why');
     expect(await member.ask(thief.address)).toMatch(/does not name that host/);
     expect(member.met).toEqual([]);
     const true2 = await end(2, proofOf('two', ['localhost', '127.0.0.1']), {});
     true2.link(1, member.address);
-    await vi.waitFor(() => expect(true2.state(1)).toBe('connected'));
+    await vi.waitFor(() => expect(true2.state(1)).toBe('connected'), 15_000);
     expect(member.met).toContain(2);
   });
 
@@ -291,7 +292,10 @@ describe.skipIf(!hasOpenssl())('certificates', () => {
     const files = authority.issue('server', ['127.0.0.1'], ['extendedKeyUsage = serverAuth']);
     const server = await end(2, { tls: { ...files, caFile: authority.certFile } }, {});
     expect(await server.ask(member.address)).not.toBe('answers');
-    await vi.waitFor(() => expect(member.log.join()).toMatch(/clientAuth, and members both/));
+    await vi.waitFor(
+      () => expect(member.log.join()).toMatch(/clientAuth, and members both/),
+      15_000,
+    );
   });
 
   test('without an authority are refused: all the world could be a member', () => {

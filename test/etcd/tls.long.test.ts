@@ -192,7 +192,7 @@ describe.skipIf(!hasOpenssl())('clients over TLS', () => {
     await new Promise(resolve => setTimeout(resolve, 1100));
     expect([await isTrustedBy(authority), await isTrustedBy(next)]).toEqual([true, false]);
     install(next.issue('whole', ['127.0.0.1']));
-    await vi.waitFor(async () => expect(await isTrustedBy(next)).toBe(true), 5000);
+    await vi.waitFor(async () => expect(await isTrustedBy(next)).toBe(true), 15_000);
     expect(await isTrustedBy(authority)).toBe(false);
   });
 

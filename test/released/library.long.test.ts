@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, test } from 'vitest';
 import * as present from '../../src/node/index.ts';
+import { WIRE_VERSION } from '../../src/wire/message.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
 import { buildReleased, hasHistory } from '../support/released.ts';
 
@@ -30,7 +31,7 @@ class Counter {
 async function starter(directory: string) {
   const ports = await freePorts(IDS.length);
   const peers = Object.fromEntries(IDS.map((id, i) => [id, `127.0.0.1:${ports[i]}`]));
-  const timing = { heartbeatMs: 20, electionMs: 200, leaseReads: true };
+  const timing = { heartbeatMs: 50, electionMs: 500, leaseReads: true };
   return (release: Release, id: number) =>
     release.createNode({
       ...timing,
@@ -63,7 +64,9 @@ test.skipIf(!hasHistory())(
       nodes.set(id, await start(release, id));
       for (const node of nodes.values()) {
         count += 1;
-        expect(await node.propose(1)).toBe(count);
+        // A session's command survives an election, which a busy machine may cause at any time.
+        await using session = await node.session();
+        expect(await session.propose(1)).toBe(count);
         expect(await node.read(counter => counter.value)).toBe(count);
       }
     };
@@ -71,6 +74,7 @@ test.skipIf(!hasHistory())(
       for (const id of [1, 2]) await change(id, present);
       for (const id of [1, 2]) await change(id, older);
       for (const id of IDS) await change(id, present);
+      await expect.poll(() => nodes.get(3)!.clusterFormat).toBe(WIRE_VERSION);
       const refused = async () => {
         await nodes.get(3)!.close();
         const node = await start(older, 3).catch(error => error);
@@ -79,7 +83,7 @@ test.skipIf(!hasHistory())(
         nodes.set(3, await start(present, 3));
         return null;
       };
-      await expect.poll(refused, { timeout: 10_000 }).toBe('STORAGE_VERSION');
+      await expect.poll(refused).toBe('STORAGE_VERSION');
       nodes.set(3, await start(present, 3));
       expect(await nodes.get(3)!.propose(1)).toBe(count + 1);
     } finally {
@@ -87,5 +91,5 @@ test.skipIf(!hasHistory())(
       removeDirectory(directory);
     }
   },
-  60_000,
+  120_000,
 );

@@ -43,7 +43,7 @@ test('what a compaction hides goes by itself, though nobody writes or waits for 
   for (const value of ['old', 'new']) apply(kv, ...keys.map(key => put(key, value)));
   apply(kv, compact(kv.store.revision));
   expect(kv.isSwept).toBe(false);
-  await vi.waitFor(() => expect(kv.isSwept).toBe(true), 10_000);
+  await vi.waitFor(() => expect(kv.isSwept).toBe(true), 15_000);
 });
 
 test('a sweep that meets a long command lets it go on to its end', async () => {

@@ -101,6 +101,7 @@ const PARTS = {
   ],
   rollback: [vitest('test/released/rollback.proof.test.ts')],
   installs: [
+    vitest('test/commonjs.proof.test.ts'),
     [...vitest('test/install.proof.test.ts'), { KONTIKI_INSTALLERS: 'npm,pnpm@10,yarn@1' }],
   ],
   'node-versions': [node('proof/node-versions.mjs')],

@@ -64,7 +64,7 @@ const suite = (port: number, data: string) => `
 
   test('Fastify and Nest in one cluster', async () => {
     const web = require('fastify')();
-    await web.register(require('kontiki/fastify'), instance());
+    await web.register(require('kontiki/fastify').fastifyKontiki, instance());
     const root = require('kontiki/nest').KontikiModule.forRoot(instance());
     const nest = await require('@nestjs/core').NestFactory.createApplicationContext(root, { logger: false });
     await web.kontiki.map('m').set('k', 1, { timeoutMs: 50000 });
@@ -84,7 +84,7 @@ test.each(['jest29', 'jest30'])('%s runs its tests', { timeout: TIMEOUT_MS }, as
 const SERVICE = `
   import fastify from 'fastify';
   import { createNode, type KontikiNode, localInstances, readiness, tcpTransport } from 'kontiki';
-  import plugin from 'kontiki/fastify';
+  import { fastifyKontiki as plugin } from 'kontiki/fastify';
   import { KontikiModule } from 'kontiki/nest';
   import { testCluster } from 'kontiki/testing';
 

@@ -117,7 +117,7 @@ test.each([
       const cluster = await require('kontiki/testing').testCluster(1);
       const [provider] = require('kontiki/nest').KontikiModule.forRoot({}).exports;
       console.log(loadsNest, cluster.node(1) instanceof KontikiNode, provider.provide === KontikiNode);
-      console.log(KontikiNode.name, typeof require('kontiki/fastify').default);
+      console.log(KontikiNode.name, typeof require('kontiki/fastify').fastifyKontiki);
       console.log((await import('kontiki')).KontikiNode === KontikiNode);
       await cluster.close();
     })();`;

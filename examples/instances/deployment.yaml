@@ -1,28 +1,52 @@
-# The image `orders:1` runs `node server.mjs`.
-# kubectl create secret generic orders --from-literal=secret=$(openssl rand -hex 32)
+# Build the image with the Dockerfile. Create the secret once, because all pods of all releases must share it:
+#   kubectl create secret generic orders --from-literal=secret=$(openssl rand -hex 32)
+#   kubectl apply -f deployment.yaml
 apiVersion: v1
 kind: Service
 metadata:
   name: orders-peers
 spec:
+  # Headless, so that DNS lists each pod: before it is ready, and until it has ended.
   clusterIP: None
-  # Pods must be listed before they are ready, and until they have ended.
   publishNotReadyAddresses: true
   selector: { app: orders }
   ports: [{ name: peers, port: 7000 }]
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: orders
+spec:
+  selector: { app: orders }
+  ports: [{ name: http, port: 3000 }]
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: orders-checkpoint
+spec:
+  # All pods mount it, so it needs a storage class with shared volumes. Without one, keep the checkpoint in a database.
+  accessModes: [ReadWriteMany]
+  resources:
+    requests: { storage: 1Gi }
 ---
 apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: orders
 spec:
-  replicas: 5
+  replicas: 3
+  strategy:
+    rollingUpdate: { maxSurge: 1, maxUnavailable: 0 }
   selector:
     matchLabels: { app: orders }
   template:
     metadata:
       labels: { app: orders }
     spec:
+      # 5 s for preStop, 20 s for running jobs (drainMs), 20 s for the handover (handOverMs), and the last checkpoint.
+      terminationGracePeriodSeconds: 60
+      securityContext: { runAsNonRoot: true, fsGroup: 1000 }
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
@@ -32,9 +56,11 @@ spec:
       containers:
         - name: orders
           image: orders:1
+          ports:
+            - { name: http, containerPort: 3000 }
+            - { name: peers, containerPort: 7000 }
           env:
             - { name: PEERS, value: orders-peers }
-            - { name: HOST, value: 0.0.0.0 }
             - name: SECRET
               valueFrom:
                 secretKeyRef: { name: orders, key: secret }
@@ -42,6 +68,23 @@ spec:
             - name: ZONE
               valueFrom:
                 fieldRef: { fieldPath: spec.nodeName }
+          volumeMounts:
+            - { name: checkpoint, mountPath: /checkpoint }
+          # Passes after the first join or 40 s, and keeps passing when the cluster has trouble.
           readinessProbe:
-            httpGet: { path: /ready, port: 3000 }
+            httpGet: { path: /ready, port: http }
             periodSeconds: 2
+            timeoutSeconds: 5
+          # Fails only if the node has stopped or the process hangs.
+          livenessProbe:
+            httpGet: { path: /live, port: http }
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          # Keeps serving until the Service has stopped sending requests to this pod.
+          lifecycle:
+            preStop:
+              exec: { command: [sleep, "5"] }
+      volumes:
+        - name: checkpoint
+          persistentVolumeClaim: { claimName: orders-checkpoint }

@@ -1,4 +1,7 @@
-// SECRET=$(openssl rand -hex 32) pm2 start ecosystem.config.cjs, and for each release: pm2 reload orders
+// Create the secret once, because all processes of all releases must share it:
+//   (umask 077; openssl rand -hex 32 > secret)
+//   pm2 start ecosystem.config.cjs, and for each release: pm2 reload orders
+// The file `secret` and the directories `checkpoint` and `.instances` must stay the same from release to release.
 
 module.exports = {
   apps: [
@@ -7,10 +10,12 @@ module.exports = {
       script: 'server.mjs',
       exec_mode: 'cluster',
       instances: 5,
-      // An old process is told to stop when the new one has the state, and gets time to hand its vote on.
+      env: { SECRET_FILE: 'secret', CHECKPOINT_DIR: 'checkpoint' },
+      // An old process is stopped when the new one is ready, which takes at most 40 s (waitMs).
       wait_ready: true,
-      listen_timeout: 30_000,
-      kill_timeout: 25_000,
+      listen_timeout: 45_000,
+      // 20 s for running jobs (drainMs), 20 s for the handover (handOverMs), and time for the last checkpoint.
+      kill_timeout: 60_000,
     },
   ],
 };

@@ -1,31 +1,43 @@
-// A web service in any number of copies, of which one makes the invoices. The files beside it run it under
-// Kubernetes, compose and PM2. With PEERS the copies find each other by that name in DNS, else by a directory.
+// A web service with any number of replicas, of which one makes the invoices. The files beside it run it under
+// Kubernetes, Compose and PM2. With PEERS the replicas find each other by that name in DNS, otherwise by a directory.
 
-import fastify from 'fastify';
-import { dnsInstances, localInstances, tcpTransport } from 'kontiki';
-import kontiki from './fastify-kontiki.mjs';
+// Process 1 of a container ignores signals that have no handler, so the handlers come before the imports.
+let stop = () => process.exit();
+for (const signal of ['SIGTERM', 'SIGINT']) process.on(signal, () => stop());
 
-const { PEERS, SECRET, ZONE, HOST = '127.0.0.1', PORT = 3000, CRON = '0 3 * * *' } = process.env;
+const { default: fastify } = await import('fastify');
+const { dnsInstances, localInstances, tcpTransport } = await import('kontiki');
+const { fastifyKontiki } = await import('kontiki/fastify');
 
-// A new pod waits until DNS lists it.
-const app = fastify({ logger: true, pluginTimeout: 70_000 });
-await app.register(kontiki, {
+const { PEERS, SECRET, SECRET_FILE, ZONE } = process.env;
+const { HOST = '127.0.0.1', PORT = 3000, CRON = '0 3 * * *' } = process.env;
+
+// The plugin adds /ready and /live. It waits neither for DNS nor for the cluster.
+const app = fastify({ logger: true });
+await app.register(fastifyKontiki, {
   cluster: 'orders',
   instances: PEERS ? dnsInstances(PEERS, 7000) : localInstances('.instances'),
   zone: ZONE,
-  transport: tcpTransport({ secret: SECRET }),
+  transport: tcpTransport({ secret: SECRET_FILE ? { file: SECRET_FILE } : SECRET }),
 });
+const node = app.kontiki;
+node.closed.catch(() => process.exit(1));
 
-app.kontiki.schedule('invoices', { cron: CRON }, run => {
+node.schedule('invoices', { cron: CRON }, run => {
   app.log.info(`making ${run.key}`);
 });
 
-for (const signal of ['SIGTERM', 'SIGINT'])
-  process.once(signal, () => app.close().then(() => process.exit()));
-app.kontiki.closed.catch(() => process.exit(1));
+// This route works whatever the cluster does. The two for settings fail while it has no leader.
+app.get('/', () => ({ service: 'orders' }));
+const settings = node.map('settings');
+app.get('/settings/:key', async ({ params }) => ({ value: await settings.get(params.key) }));
+app.put('/settings/:key', async ({ params, body }, reply) => {
+  await settings.set(params.key, body);
+  return reply.code(204).send();
+});
+
 await app.listen({ host: HOST, port: Number(PORT) });
-// PM2 waits for this message. A node that is closed before it is ready sends none.
-app.kontiki.ready.then(
-  () => process.send?.('ready'),
-  () => {},
-);
+// Finishes the open requests and the running jobs, and then hands this instance's vote to another.
+stop = () => app.close().then(() => process.exit());
+// PM2 waits for this message before it stops an old process.
+app.kontikiReadiness.whenReady.then(isReady => isReady && process.send?.('ready'));

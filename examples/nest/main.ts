@@ -18,7 +18,7 @@ import {
 } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { fileStorage, KontikiNode, type ScheduleHandle, tcpTransport } from 'kontiki';
-import { KontikiModule } from './kontiki.module.ts';
+import { KontikiModule } from 'kontiki/nest';
 
 const id = Number(process.argv[2]);
 const { FOLDER = '.', REPORT = '0 3 * * *' } = process.env;
@@ -86,6 +86,8 @@ class Shop {}
 
 const app = await NestFactory.createApplicationContext(Shop, { logger: ['warn', 'error'] });
 app.enableShutdownHooks();
+// The module does not wait for the cluster. This program does, because all of its work needs a lock.
+await app.get(KontikiNode).ready;
 console.log('ready');
 for await (const order of createInterface({ input: process.stdin })) {
   console.log(order, await app.get(Payments).pay(order));

@@ -26,7 +26,7 @@ export async function buildCommonJsLibrary(dist, entries, options) {
   for (const entry of entries) {
     const code = `module.exports = require('../shared/library.cjs')['${entry}']();\n`;
     writeFileSync(join(dist, `${entry}.cjs`), code);
-    writeFileSync(join(dist, `${entry}.d.cts`), typesOf(`./${basename(entry)}.js`, entry));
+    writeFileSync(join(dist, `${entry}.d.cts`), typesOf(`./${basename(entry)}.js`));
   }
 }
 
@@ -34,7 +34,6 @@ export async function buildCommonJsLibrary(dist, entries, options) {
  * Refers to the declarations of the ES module, because a second copy of a class with private fields is another type.
  * With `module: node16`, TypeScript resolves such an import but reports it.
  */
-function typesOf(module, entry) {
-  const names = entry.endsWith('/fastify') ? ['*', '{ default }'] : ['*'];
-  return names.map(what => `// @ts-ignore\nexport ${what} from '${module}';\n`).join('');
+function typesOf(module) {
+  return `// @ts-ignore\nexport * from '${module}';\n`;
 }

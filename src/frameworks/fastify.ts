@@ -43,8 +43,6 @@ export const fastifyKontiki: FastifyPluginAsync<FastifyKontikiOptions> = Object.
   [Symbol.for('plugin-meta')]: { name: 'kontiki' },
 });
 
-export default fastifyKontiki;
-
 async function register(app: FastifyInstance, given: FastifyKontikiOptions): Promise<void> {
   const { probes = {}, ...options } = given;
   const paths = pathsOf(probes);

@@ -3,7 +3,7 @@ import { NestFactory } from '@nestjs/core';
 import fastify from 'fastify';
 import { expect, test } from 'vitest';
 import { KontikiNode, MemoryNetwork, memoryTransport, Readiness } from '../node/index.ts';
-import kontiki from './fastify.ts';
+import { fastifyKontiki as kontiki } from './fastify.ts';
 import { KontikiModule } from './nest.ts';
 
 const PATIENT = { timeout: 30_000 };

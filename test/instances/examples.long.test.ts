@@ -30,11 +30,12 @@ test('the Fastify server runs its job, answers the probe of its Deployment, and 
   const env = { CRON, PORT: `${port}`, SECRET: 'the secret of this test' };
   const server = sandbox.start(resolve('examples/instances/server.mjs'), [], env);
   await server.says('making invoices@');
-  const [, deployment] = parseAllDocuments(
-    readFileSync('examples/instances/deployment.yaml', 'utf8'),
-  );
-  const { path } = deployment!.toJS().spec.template.spec.containers[0].readinessProbe.httpGet;
-  expect((await fetch(`http://127.0.0.1:${port}${path}`)).status).toBe(200);
+  const manifest = parseAllDocuments(readFileSync('examples/instances/deployment.yaml', 'utf8'));
+  const [container] = manifest.at(-1)!.toJS().spec.template.spec.containers;
+  for (const { httpGet } of [container.readinessProbe, container.livenessProbe]) {
+    const status = async () => (await fetch(`http://127.0.0.1:${port}${httpGet.path}`)).status;
+    await expect.poll(status, PATIENT).toBe(200);
+  }
   await server.kill('SIGTERM');
   await server.ended();
 }, 120_000);

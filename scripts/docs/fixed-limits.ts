@@ -21,7 +21,7 @@ const LIBRARY: readonly Row[] = [
   ['coordination/locks/lock', 'the name of a lock or an election', '{NAME_LENGTH_MAX} characters', INVALID],
   ['coordination/schedules/definition', 'the name of a schedule', '{NAME_LENGTH_MAX} characters', INVALID],
   ['node/instances/options', 'the options `cluster` and `zone`', '{NAME_LENGTH_MAX} characters', INVALID],
-  ['coordination/schedules/schedule-table', "missed runs that a schedule keeps with `missed: 'run-all'`", '{WAITING_MAX}', 'the oldest are dropped'],
+  ['coordination/schedules/run-queue', "missed runs that a schedule keeps with `missed: 'run-all'`", '{WAITING_MAX}', 'the oldest are dropped'],
   ['coordination/schedules/failure', 'the recorded error of a scheduled run', '{TEXT_LENGTH_MAX} characters', 'cut off'],
   ['node/machine/envelope', '`tracestate` of a command', '{TRACESTATE_LENGTH_MAX} characters', 'left out'],
   ['wire/introduction', "a member's address", '512 bytes; in the server, a host name of 255', '`INVALID_OPTION`; the server refuses the URL'],

@@ -135,8 +135,8 @@ export class EtcdClient extends Namespace implements AsyncDisposable {
   }
 
   /**
-   * Cancels calls in flight and ends watches. Holders of locks and leases are notified first, and have one second to
-   * release them.
+   * Cancels calls in flight and ends watches. Scheduled runs first get their `drainMs` to finish. Holders of locks and
+   * leases are notified next, and have one second to release them.
    */
   close(): Promise<void> {
     return this.#parts.close();

@@ -16,7 +16,15 @@ export type {
 } from '../api/kv.ts';
 export type { SnapshotResponse, StatusResponse } from '../api/maintenance.ts';
 export type { MapEntry, SharedMap } from '../coordination/maps/shared-map.ts';
+export type { ScheduleControl } from '../coordination/schedules/control.ts';
 export type { ScheduleHandle } from '../coordination/schedules/definition.ts';
+export type {
+  RunInfo,
+  RunRecord,
+  ScheduleInfo,
+  ScheduleNode,
+} from '../coordination/schedules/info.ts';
+export type { RunOutcome } from '../coordination/schedules/state.ts';
 export type { Access, Auth, Grant, Roles, Users } from './access.ts';
 export type { Alarm } from './alarms.ts';
 export { EtcdClient, type ServerSettings } from './client.ts';

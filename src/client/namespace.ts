@@ -12,12 +12,14 @@ import type { AppendResponse } from '../api/store.ts';
 import { emptyTxnRequest } from '../api/txn-codec.ts';
 import { systemClock } from '../base/system-clock.ts';
 import { SharedMap } from '../coordination/maps/shared-map.ts';
+import type { ScheduleControl } from '../coordination/schedules/control.ts';
 import type { ScheduleHandle } from '../coordination/schedules/definition.ts';
 import { isAnswerTooLarge, isUnknownCall } from './client-error.ts';
 import { type ElectOptions, elect, type Leader, leaders } from './coordination/election.ts';
 import type { Lease } from './coordination/lease.ts';
 import type { LeaseOptions } from './coordination/leases.ts';
 import { type Lock, type LockOptions, Locks } from './coordination/lock.ts';
+import { scheduleControl } from './coordination/schedule-control.ts';
 import { type ScheduledRun, type ScheduleOptions, schedule } from './coordination/schedules.ts';
 import { PrefixMapStore } from './coordination/shared-map.ts';
 import { jsonOf, jsonText } from './json.ts';
@@ -254,7 +256,12 @@ export class Namespace {
     options: ScheduleOptions,
     run: (run: ScheduledRun) => unknown,
   ): ScheduleHandle {
-    return schedule(this, name, options, run);
+    return schedule(this, this.#parts.runners, name, options, run);
+  }
+
+  /** Inspects and manages the schedules that any process has registered with schedule(). */
+  get schedules(): ScheduleControl {
+    return scheduleControl(this);
   }
 
   /** Returns the map with this name, shared by all processes. Meant for settings and other small values. */

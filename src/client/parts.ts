@@ -2,7 +2,9 @@
 
 import { methods } from '../api/methods.ts';
 import { systemClock } from '../base/system-clock.ts';
+import type { Runner } from '../coordination/schedules/runner.ts';
 import { Leases } from './coordination/leases.ts';
+import { stopped } from './coordination/lock-error.ts';
 import { Renewals } from './coordination/renewals.ts';
 import { Members } from './members.ts';
 import { type ClientOptions, isRepeat, isUser } from './options.ts';
@@ -25,6 +27,8 @@ export class ClientParts {
   readonly leases: Leases;
   readonly members: Members;
   readonly watches: Watches;
+  /** The schedules that this client has registered. */
+  readonly runners = new Set<Runner>();
   readonly #sessions: Sessions;
   readonly #renewals: Renewals;
   readonly #repeat: Repeat;
@@ -70,8 +74,11 @@ export class ClientParts {
 
   async close(): Promise<void> {
     clearInterval(this.#following);
+    const drains = [...this.runners].flatMap(runner => runner.drain(stopped()) ?? []);
+    if (drains.length > 0) await Promise.all(drains);
     const released = this.leases.close();
     if (released !== null) await released;
+    for (const runner of this.runners) runner.hostEnded();
     this.watches.close();
     this.#renewals.close();
     this.caller.close();

@@ -3,7 +3,7 @@
 import type { CallOptions } from '../base/call.ts';
 import type { LockCommand } from './locks/lock-table.ts';
 import type { MapCommand } from './maps/map-table.ts';
-import type { ScheduleCommand } from './schedules/schedule-table.ts';
+import type { ScheduleCommand } from './schedules/commands.ts';
 
 /** A log entry that changes one of the tables. The stored key `order` holds the command for that table. */
 export type CoordinationCommand =

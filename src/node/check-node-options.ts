@@ -1,6 +1,6 @@
 // Checks the options of createNode() and the methods of a state machine.
 
-import { checkNames, invalid, wrongValue } from '../base/check-options.ts';
+import { checkNames, checkNumber, invalid, wrongValue } from '../base/check-options.ts';
 import { type BackupSettings, checkBackupSettings } from './backups/options.ts';
 
 /** The required options, each with the hint for its error. */
@@ -21,6 +21,7 @@ const SWITCHES = [
   'refuseEmptyCluster',
   'finishUpgrade',
 ];
+const NAME_LENGTH_MAX = 255;
 const METHODS = { storage: 'open', transport: 'create' } as const;
 
 /** Throws INVALID_OPTION for an option that is missing, unknown or of the wrong type. */
@@ -46,6 +47,14 @@ export function checkNodeOptions(options: object, known: readonly string[]): voi
   if (backups !== undefined) checkBackupSettings(backups as BackupSettings);
   if (typeof (logger ?? {}) !== 'object')
     throw wrongValue('logger', logger, 'an object like console');
+  checkJobOptions(values);
+}
+
+function checkJobOptions({ name = 'host', scheduledRunsMax = 1 }: Record<string, unknown>): void {
+  if (typeof name !== 'string' || name === '' || name.length > NAME_LENGTH_MAX)
+    throw wrongValue('name', name, `a string of 1 to ${NAME_LENGTH_MAX} characters`);
+  const isCount = Number.isSafeInteger(scheduledRunsMax) && (scheduledRunsMax as number) > 0;
+  checkNumber('scheduledRunsMax', scheduledRunsMax, isCount, 'a positive integer');
 }
 
 export function checkMachine(machine: object): void {

@@ -12,12 +12,19 @@ export type { ElectOptions } from '../coordination/locks/election.ts';
 export type { Lock, LockOptions } from '../coordination/locks/lock.ts';
 export type { Fence } from '../coordination/locks/lock-table.ts';
 export type { MapEntry, SharedMap } from '../coordination/maps/shared-map.ts';
+export type { ScheduleControl } from '../coordination/schedules/control.ts';
 export type {
   ScheduledRun,
   ScheduleHandle,
   ScheduleOptions,
 } from '../coordination/schedules/definition.ts';
-export type { ScheduleControl, ScheduleInfo } from '../coordination/schedules/log-schedules.ts';
+export type {
+  RunInfo,
+  RunRecord,
+  ScheduleInfo,
+  ScheduleNode,
+} from '../coordination/schedules/info.ts';
+export type { RunOutcome } from '../coordination/schedules/state.ts';
 export type { LogIndex, NodeId, Term } from '../raft/types.ts';
 export type { DriverReport } from '../replica/driver/driver-types.ts';
 export type { StorageKind, TransportKind } from '../replica/kinds.ts';

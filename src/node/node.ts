@@ -14,12 +14,13 @@ import { Locks, userLockName } from '../coordination/locks/log-locks.ts';
 import { logMap } from '../coordination/maps/log-map.ts';
 import { SharedMap } from '../coordination/maps/shared-map.ts';
 import type { CreateCalendar } from '../coordination/schedules/calendar.ts';
+import type { ScheduleControl } from '../coordination/schedules/control.ts';
 import type {
   ScheduledRun,
   ScheduleHandle,
   ScheduleOptions,
 } from '../coordination/schedules/definition.ts';
-import { type ScheduleControl, Schedules } from '../coordination/schedules/log-schedules.ts';
+import { Schedules } from '../coordination/schedules/log-schedules.ts';
 import { supports } from '../members/features.ts';
 import type { Configuration, Entry, LogIndex, NodeId } from '../raft/types.ts';
 import type { DriverEvents } from '../replica/driver/driver-types.ts';
@@ -107,6 +108,10 @@ export interface NodeParts<M extends AnyStateMachine> {
   readonly backups?: BackupSettings | undefined;
   /** Logs errors of the user's functions that no caller receives. */
   readonly failed: (text: string) => void;
+  /** Logs warnings that must not go unnoticed when there is no logger. */
+  readonly warn: (text: string) => void;
+  readonly name: string;
+  readonly scheduledRunsMax: number | null;
 }
 
 type Changes<M extends AnyStateMachine> = ChangeStream<Change<CommandOf<M>, ResultOf<M>>>;
@@ -118,6 +123,8 @@ const FOLLOWER = { isLeader: false, term: 0, propose() {} };
 
 export class KontikiNode<M extends AnyStateMachine = NoMachine> {
   readonly id: NodeId;
+  /** The readable name of this node: the option `name`, or the host name. */
+  readonly name: string;
   /** Resolves after close(); rejects with the KontikiError that made the node fail. */
   readonly closed: Promise<void>;
   readonly #machine: TypedMachine<M>;
@@ -146,6 +153,7 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
   constructor(parts: NodeParts<M>) {
     const { machine, codecs, clock } = parts;
     this.id = parts.id;
+    this.name = parts.name;
     this.#clock = clock;
     this.#meter = parts.meter;
     this.#warn = parts.failed;
@@ -175,7 +183,11 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
     this.#locks = new Locks({ ...parts, propose, canBatch, table: this.#machine.locks });
     const table = this.#machine.schedules;
     const read = <R>(query: () => R) => this.#readOn(this.#replica.guest ?? this.driver, query, {});
-    this.#schedules = new Schedules({ ...parts, propose, table, locks: this.#locks, read });
+    this.#schedules = new Schedules({
+      ...{ ...parts, propose, table, read, locks: this.#locks },
+      isLeader: () => this.isLeader,
+      isUpgraded: () => supports(this.#replica.membership.formats, 'jobRuns'),
+    });
     this.#staggeredSnapshots = new StaggeredSnapshots(this.#staggerHost(parts.electionMs));
     this.#machine.isReadyForSnapshot = () => this.#staggeredSnapshots.maySnapshotNow();
     this.closed = this.driver.closed.then(error => {
@@ -369,7 +381,7 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
 
   /** Returns the node's health, for liveness and readiness probes. */
   health(): Health {
-    return healthOf(this.report());
+    return healthOf(this.report(), this.#schedules.alarms);
   }
 
   /** Returns the metrics as plain numbers; openMetrics(node) formats the same metrics as text. */
@@ -425,11 +437,13 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
   }
 
   /**
-   * Shuts the node down gracefully; pending calls fail with STOPPED. A leader transfers leadership first, so that the
-   * others need not wait for an election timeout. Resolves when all resources are closed.
+   * Shuts the node down gracefully. It first waits for scheduled runs in progress, as long as their `drainMs` allows,
+   * and keeps working meanwhile. Then pending calls fail with STOPPED. A leader transfers leadership, so that the others
+   * need not wait for an election timeout. Resolves when all resources are closed.
    */
   async close(): Promise<void> {
-    this.#closing ??= this.#locks.close().then(() => {
+    const closeLocks = () => this.#locks.close();
+    this.#closing ??= this.#schedules.close(closeLocks).then(() => {
       // Save now: a replica's thread closes its files before the service's thread learns that it has stopped.
       this.#announcer.saveChecksums();
       return this.#replica.close();

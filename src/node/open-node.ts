@@ -76,6 +76,10 @@ export interface OpenOptions<M extends AnyStateMachine> extends Settings {
   readonly backups?: BackupSettings;
   /** The node never starts a new cluster without data: it waits for its old cluster or for a backup. Default false. */
   readonly refuseEmptyCluster?: boolean;
+  /** A readable name for this node, such as the name of its pod. It need not be unique. Default: the host name. */
+  readonly name?: string | undefined;
+  /** The most scheduled runs that this node executes at a time. Other runs wait, or go to other nodes. Default: no limit. */
+  readonly scheduledRunsMax?: number;
   /**
    * While any node has `false`, the cluster keeps its format and a new cluster starts in that of the previous release,
    * so that a rollback stays possible. Default true: an upgrade is finished once all nodes run the new release.
@@ -97,6 +101,8 @@ export const OPEN_OPTIONS = Object.keys({
   lockWaitMs: true,
   backups: true,
   refuseEmptyCluster: true,
+  name: true,
+  scheduledRunsMax: true,
   finishUpgrade: true,
   skipCommands: true,
   heartbeatMs: true,
@@ -118,6 +124,8 @@ export interface Surroundings {
   /** Enables the development checks of the state machine. */
   readonly devChecks?: DevChecksParts;
   readonly createCalendar: CreateCalendar;
+  /** The default of the option `name`. If omitted, the node is named after its id. */
+  readonly hostName?: string;
   /** Returns the diagnostics channel with this name. If omitted, no events are published. */
   readonly channel?: (name: string) => Channel;
   /** Reports security warnings and errors in the user's own functions when there is no logger. */
@@ -239,7 +247,7 @@ function repairAccess(
   };
 }
 
-/** A repair must not go unnoticed, so it becomes a process warning if there is no logger. */
+/** For messages that must not go unnoticed: they become process warnings if there is no logger. */
 function logOrWarn(
   options: Pick<OpenOptions<AnyStateMachine>, 'logger'>,
   log: Log,
@@ -251,7 +259,7 @@ function logOrWarn(
 /** @param createReplica Creates the replica that runs the state machine. */
 export function createNodeOn<M extends AnyStateMachine>(
   options: Omit<OpenOptions<M>, 'peers' | 'storage'>,
-  { clock, random, devChecks, createCalendar, warn, channel }: Surroundings,
+  { clock, random, devChecks, createCalendar, warn, channel, hostName }: Surroundings,
   createReplica: NodeParts<M>['createReplica'],
   advancesClock = true,
 ): KontikiNode<M> {
@@ -267,9 +275,15 @@ export function createNodeOn<M extends AnyStateMachine>(
     devChecks,
     compareMs,
     backups: options.backups,
+    name: options.name ?? hostName ?? `node ${id}`,
+    scheduledRunsMax: options.scheduledRunsMax ?? null,
     electionMs: options.electionMs ?? ELECTION_MS,
   };
-  const system = { clock, random, log, createCalendar, failed, meter };
+  const logWarning = logOrWarn(options, log, warn);
+  const system = {
+    ...{ clock, random, log, createCalendar, failed, meter },
+    warn: (text: string) => logWarning('warn', text),
+  };
   return new KontikiNode({ id, ...user, ...system, createReplica, advancesClock });
 }
 

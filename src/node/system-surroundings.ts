@@ -1,6 +1,7 @@
 // The real clock, random source, calendars and diagnostics for the nodes of this process.
 
 import { channel } from 'node:diagnostics_channel';
+import { hostname } from 'node:os';
 import { escapeControls } from '../base/escape.ts';
 import { systemClock } from '../base/system-clock.ts';
 import { systemCalendar } from '../coordination/system-calendar.ts';
@@ -10,6 +11,7 @@ export const systemSurroundings: Surroundings = {
   clock: systemClock,
   random: Math.random,
   createCalendar: systemCalendar,
+  hostName: hostname(),
   channel,
   warn: text => process.emitWarning(escapeControls(text), 'KontikiWarning'),
 };

@@ -97,3 +97,68 @@ test('a run that is interrupted goes on in another process, with the same key', 
   expect(runs[1]).toMatchObject({ key: runs[0]!.key, attempt: 2 });
   expect(() => here.schedule('x', { cron: 'never' }, work)).toThrow('is not a valid schedule');
 }, 90_000);
+
+/** Not due while the tests run. */
+const RARELY = { cron: '0 3 29 2 *', ttlMs: 2000 } as const;
+
+async function defined(name: string): Promise<void> {
+  const isListed = async () => (await there.schedules.list()).some(info => info.name === name);
+  await until('it is defined', isListed, 30_000);
+}
+
+async function outcomesOf(name: string, count: number): Promise<string[]> {
+  const history = () => there.schedules.history(name);
+  await until('the attempts have ended', async () => (await history()).length === count, 30_000);
+  return (await history()).map(({ outcome }) => outcome).reverse();
+}
+
+test('a run that another client starts is retried after an error and a timeout, and cancelled', async () => {
+  const runs: ScheduledRun[] = [];
+  const options = { ...RARELY, retries: 5, retryDelayMs: 10, onError() {} };
+  const work = (run: ScheduledRun) => {
+    if (runs.push(run) === 1) throw new Error('no mail server');
+    return new Promise<void>(resolve => run.signal.addEventListener('abort', resolve));
+  };
+  const hasty = here.schedule(
+    'a/b',
+    { ...options, timeoutMs: 100, retryDelayMs: 0, retries: 1 },
+    work,
+  );
+  await defined('a/b');
+  const { key } = await there.schedules.runNow('a/b');
+  expect(await outcomesOf('a/b', 2)).toEqual(['failed', 'timed-out']);
+  expect(runs.map(run => run.key)).toEqual([key, key]);
+  await hasty.stop();
+  await using _patient = here.schedule('a/b', options, work);
+  const second = await there.schedules.runNow('a/b');
+  await until('it has begun', () => runs.length === 3, 30_000);
+  const info = (await there.schedules.list()).find(({ name }) => name === 'a/b');
+  expect(info).toMatchObject({ running: second, nodes: [{ cron: RARELY.cron }] });
+  expect(await there.schedules.cancel('a/b')).toEqual(second);
+  expect(await outcomesOf('a/b', 3)).toEqual(['failed', 'timed-out', 'cancelled']);
+  await expect(there.schedules.runNow('c')).rejects.toMatchObject({ name: 'LockError' });
+}, 90_000);
+
+test('close() waits for a run with drainMs, which can still use the client', async () => {
+  const client = new EtcdClient({ endpoints: cluster.endpoints });
+  const closing = new Promise<void>(resolve => {
+    client.schedule('drained', { ...RARELY, drainMs: 60_000 }, async ({ signal }) => {
+      resolve(client.close());
+      await client.put('drained', 'yes');
+      signal.throwIfAborted();
+    });
+  });
+  await defined('drained');
+  await there.schedules.runNow('drained');
+  await closing;
+  expect(await outcomesOf('drained', 1)).toEqual(['done']);
+}, 90_000);
+
+test('a change is refused while a client of release 0.3 campaigns for the schedule', async () => {
+  await using _job = here.schedule('shared', RARELY, () => {});
+  await defined('shared');
+  await there.put('schedules/shared/1f', 'host/123');
+  await expect(there.schedules.pause('shared')).rejects.toThrow('release 0.3');
+  await there.delete('schedules/shared/1f');
+  await there.schedules.pause('shared');
+}, 90_000);

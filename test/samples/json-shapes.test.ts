@@ -7,6 +7,7 @@ import { expect, test } from 'vitest';
 import { jsonCodec } from '../../src/base/json-codec.ts';
 import { LockTable } from '../../src/coordination/locks/lock-table.ts';
 import { MapTable } from '../../src/coordination/maps/map-table.ts';
+import type { ScheduleCommand } from '../../src/coordination/schedules/commands.ts';
 import { ScheduleTable } from '../../src/coordination/schedules/schedule-table.ts';
 import { Accounts } from '../../src/etcd/access/accounts.ts';
 import { AlarmTable } from '../../src/etcd/access/alarm-table.ts';
@@ -78,6 +79,25 @@ const INTERNAL_COMMANDS: InternalCommand[] = [
     order: { do: 'end', name: 's', token: 2, due: 8, end: 'failed', error: 'e' },
   },
   { kind: 'schedule', order: { do: 'unbegun', name: 's', token: 2 } },
+];
+
+const worker = { node: 1, session: 2 };
+const start = { at: 8, host: 'h' };
+const report = { attempt: 1, outcome: 'timed-out', ms: 5, retryInMs: 6 } as const;
+const registered = { definition, since: 3, creates: true, ...worker, host: 'h', runsMax: 4 };
+/** The schedule commands of cluster format 5, in an order in which each takes effect. */
+const JOB_COMMANDS: readonly ScheduleCommand[] = [
+  { do: 'register', name: 's', ...registered },
+  { do: 'runNow', name: 's', at: 7 },
+  { do: 'begin', name: 's', token: 2, node: 1, start },
+  { do: 'end', name: 's', token: 2, due: 7, end: 'failed', error: 'e', report },
+  { do: 'runNow', name: 's', at: 9 },
+  { do: 'begin', name: 's', token: 3, node: 1, start },
+  { do: 'cancel', name: 's', due: 7 },
+  { do: 'rollCall', term: 1, round: 0 },
+  { do: 'present', ...worker },
+  { do: 'unregister', name: 's', ...worker },
+  { do: 'leave', ...worker },
 ];
 
 const member = { address: 'a:1', birth: 5, instance: { zone: 'z', since: 6, version: 1 } };
@@ -164,6 +184,15 @@ function scheduleImage(): Uint8Array {
   return records.get('schedules')!;
 }
 
+/** The records of the schedules and their workers after the first `count` of JOB_COMMANDS. */
+function jobImages(count: number): Uint8Array[] {
+  const table = new ScheduleTable();
+  for (const command of JOB_COMMANDS.slice(0, count)) table.apply({ term: 1 }, command, () => true);
+  const records = new Map<string, Uint8Array>();
+  table.save(records);
+  return [records.get('schedules')!, records.get('schedule-workers')!];
+}
+
 function mapImage(): string {
   const table = new MapTable();
   table.apply({ map: 'm', key: 'k', text: '1' });
@@ -197,6 +226,8 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
   // Nodes compare checksums of their replies, so these texts are a format too.
   'unencodable result': unencodableResults().map(result => resultReply(result, jsonCodec)),
   'snapshot record': [lockImage(), scheduleImage(), mapImage()],
+  'schedule command': JOB_COMMANDS.map(order => internalCommandData({ kind: 'schedule', order })),
+  'schedule record': [...jobImages(4), ...jobImages(8)],
   'result checksums': [encodeChecksumFile([{ version: 1, since: 2, indexes: [3], hashes: [4] }])],
   'configuration entry': [encodeAddressBook(MEMBERSHIP)],
   'guest message': GUEST_MESSAGES.map(message => jsonCodec.encode(message)),

@@ -1,55 +1,55 @@
 // Distributed cron jobs through the etcd API, with the same guarantees as node.schedule(). A schedule's state is one
-// key. Only the process elected for the schedule changes it: that process finds the due times, and runs them in order.
+// key. The process elected for the schedule finds the due times, and runs them in order.
 
-import { messageOf } from '../../base/errors.ts';
+import { hostname } from 'node:os';
+import { eitherSignal } from '../../base/abort.ts';
 import { systemClock } from '../../base/system-clock.ts';
-import type { Calendar } from '../../coordination/schedules/calendar.ts';
+import type { ScheduleCommand } from '../../coordination/schedules/commands.ts';
 import {
   type ScheduleOptions as NodeOptions,
-  parseDefinition,
+  parsePolicy,
+  type RunPolicy,
   type ScheduleHandle,
 } from '../../coordination/schedules/definition.ts';
-import { dueCommand, isBehind } from '../../coordination/schedules/due-command.ts';
-import { type RunParts, runNext } from '../../coordination/schedules/run.ts';
-import {
-  type Definition,
-  lockNameOf,
-  type Schedule,
-  type ScheduleCommand,
-  ScheduleTable,
-} from '../../coordination/schedules/schedule-table.ts';
+import { dueCommand, isBehind, wakeTime } from '../../coordination/schedules/due-command.ts';
+import { Runner } from '../../coordination/schedules/runner.ts';
+import { currentRun, isSameDefinition } from '../../coordination/schedules/state.ts';
 import { systemCalendar } from '../../coordination/system-calendar.ts';
 import type { KeyValueCalls } from '../key-value-calls.ts';
-import { op, when } from '../operations.ts';
 import { warn } from '../options.ts';
 import { pause } from '../pause.ts';
 import type { ElectOptions } from './election.ts';
 import type { Lock } from './lock.ts';
-import { checked, invalid } from './lock-error.ts';
+import { checked, invalid, LockError } from './lock-error.ts';
+import { candidateValue } from './schedule-control.ts';
+import { StoredSchedule } from './stored-schedule.ts';
 
 /** One run of a schedule, as passed to the scheduled function. */
 export interface ScheduledRun {
   /** The same for every retry of this due time. Use it as an idempotency key. */
   readonly key: string;
   readonly due: Date;
-  /** Starts at 1, and is higher when an earlier attempt was interrupted. */
+  /** Starts at 1, and is higher when an earlier attempt failed or was interrupted. */
   readonly attempt: number;
   /** The fencing token, larger than that of every process that ran the schedule before; see Lock. */
   readonly token: number;
   /** The run's lock. Use `when.held(run.lock)` to fence a transaction. */
   readonly lock: Lock;
-  /** Aborted when the client is closed, the schedule is stopped in this process, or the run's lock is lost. */
+  /**
+   * Aborted when the run times out or is cancelled, when its lock is lost, and `drainMs` after the client is closed or
+   * the schedule is stopped in this process.
+   */
   readonly signal: AbortSignal;
   /** Throws LOCK_LOST if another process may have taken over the run, even right after a process pause. */
   check(): void;
 }
 
 export interface ScheduleOptions extends Omit<NodeOptions, 'onError'> {
-  /** Called with the error that the function throws. Default: a process warning. */
+  /** Called with the error of each failed attempt. Default: a process warning. */
   readonly onError?: (error: unknown, run: ScheduledRun) => void;
 }
 
-export interface ScheduleHost extends Pick<KeyValueCalls, 'get' | 'txn'> {
+export interface ScheduleHost extends Pick<KeyValueCalls, 'get' | 'txn' | 'watch'> {
   elect<T>(
     name: string,
     run: (lock: Lock) => Promise<T>,
@@ -62,35 +62,25 @@ type Work = (run: ScheduledRun) => unknown;
 const RETRY_MS = 500;
 /** The longest sleep before checking the time again, because the wall clock may be adjusted meanwhile. */
 const SLEEP_MS_MAX = 10_000;
-/** The name under which ScheduleTable saves its state. That state is the value of the schedule's key. */
-const IMAGE = 'schedules';
 
+/** @param runners The client's schedules, which its close() drains. */
 export function schedule(
   host: ScheduleHost,
+  runners: Set<Runner>,
   name: string,
   options: ScheduleOptions,
   work: Work,
 ): ScheduleHandle {
   if (typeof work !== 'function') throw invalid('a schedule needs a function to run.');
-  const { onError: _, ...times } = options;
-  const definition = checked(() =>
-    parseDefinition(name, times, { clock: systemClock, createCalendar: systemCalendar }),
+  const { onError, ...rest } = options;
+  const policy = checked(() =>
+    parsePolicy(name, rest, { clock: systemClock, createCalendar: systemCalendar }),
   );
-  const ended = new AbortController();
-  const runAsLeader = (lock: Lock) =>
-    new ScheduleRunner(host, { name, definition, options, work }, lock).run();
-  const { ttlMs } = options;
-  const wait = { signal: ended.signal, ...(ttlMs === undefined ? {} : { ttlMs }) };
-  const serving = (async () => {
-    while (!ended.signal.aborted) {
-      const elected = host.elect(lockNameOf(encodeURIComponent(name)), runAsLeader, wait);
-      // Undefined means that the schedule was stopped in this process, or the client was closed.
-      if ((await elected.catch(() => 'failed')) === undefined) return;
-      await pause(RETRY_MS);
-    }
-  })();
+  const job = new ClientJob(host, { name, policy, work, onError });
+  runners.add(job.runner);
+  const serving = job.serve().finally(() => runners.delete(job.runner));
   const stop = async () => {
-    ended.abort();
+    void job.runner.drain(undefined);
     await serving;
   };
   return { name, stop, [Symbol.asyncDispose]: stop };
@@ -98,114 +88,151 @@ export function schedule(
 
 interface Registration {
   readonly name: string;
-  readonly definition: Definition;
-  readonly options: ScheduleOptions;
+  readonly policy: RunPolicy;
   readonly work: Work;
+  readonly onError: ScheduleOptions['onError'];
 }
 
-/** Runs a schedule from the election of this process until it loses the lock. */
-class ScheduleRunner {
+/** Campaigns for a schedule, and runs it whenever this process is elected. */
+class ClientJob {
+  readonly runner: Runner;
   readonly #host: ScheduleHost;
-  readonly #registration: Registration;
-  readonly #lock: Lock;
-  readonly #key: string;
-  readonly #calendar: Calendar;
-  readonly #table = new ScheduleTable();
+  readonly #name: string;
+  readonly #policy: RunPolicy;
+  readonly #stored: StoredSchedule;
+  /** The lock of the latest election that this process has won. */
+  #lock!: Lock;
   /** Set when a fenced write has failed, so another process may own the schedule. */
   #hasLostLock = false;
+  /** The last read or write of the key. They take turns, because they share the table. */
+  #access: Promise<unknown> = Promise.resolve();
+  /** Aborted when another process has changed the key. */
+  #changed = new AbortController();
 
-  constructor(host: ScheduleHost, registration: Registration, lock: Lock) {
-    const { cron, timeZone } = registration.definition;
+  constructor(host: ScheduleHost, { name, policy, work, onError }: Registration) {
     this.#host = host;
-    this.#registration = registration;
-    this.#lock = lock;
-    this.#key = lockNameOf(encodeURIComponent(registration.name));
-    this.#calendar = systemCalendar(cron, timeZone);
+    this.#name = name;
+    this.#policy = policy;
+    this.#stored = new StoredSchedule(host, name);
+    this.runner = new Runner({
+      ...{ name, policy, warn, failed: warn, node: 0, host: hostname() },
+      ...{ clock: systemClock, createCalendar: systemCalendar, table: this.#stored.table },
+      work: run => work(Object.assign(run, { lock: this.#lock })),
+      onError:
+        onError && ((error, run) => onError(error, Object.assign(run, { lock: this.#lock }))),
+      isUpgraded: () => true,
+      error: (code, text) => new LockError(code, text),
+      propose: command => this.#propose(command),
+    });
   }
 
-  async run(): Promise<'over'> {
-    const { name, definition } = this.#registration;
-    const kept = await this.#host.get(this.#key);
-    if (kept !== null) this.#table.load(new Map([[IMAGE, kept.value]]));
-    this.#apply({ do: 'define', name, definition });
-    while (!this.#lock.signal.aborted && !this.#hasLostLock) {
-      if (this.#queueDueRuns() && !(await this.#save())) break;
-      if (this.#schedule.runs.length === 0) await this.#untilNext();
-      else await runNext(this.#runParts(), this.#lock, Number.POSITIVE_INFINITY);
+  async serve(): Promise<void> {
+    const { ttlMs, definition } = this.#policy;
+    const { signal } = this.runner;
+    const options = { ttlMs, signal, value: candidateValue({ host: hostname(), ...definition }) };
+    while (!signal.aborted) {
+      const elected = this.#host.elect(this.#stored.key, lock => this.#lead(lock), options);
+      // Undefined means that the schedule was stopped in this process, or the client was closed.
+      if ((await elected.catch(() => 'failed')) === undefined) return;
+      await pause(RETRY_MS, signal);
+    }
+  }
+
+  async #lead(lock: Lock): Promise<'over'> {
+    this.#lock = lock;
+    this.#hasLostLock = false;
+    await this.#inTurn(() => this.#stored.read());
+    const ended = new AbortController();
+    void this.#watch(ended.signal);
+    try {
+      while (!lock.signal.aborted && !this.#hasLostLock && (await this.#step()));
+    } finally {
+      ended.abort();
     }
     return 'over';
   }
 
-  get #schedule(): Readonly<Schedule> {
-    return this.#table.get(this.#registration.name)!;
-  }
-
-  /** The next due time; Infinity when none is known. */
-  get #next(): number {
-    const { until } = this.#schedule;
-    const next = until === null ? null : this.#calendar.next(until);
-    return next ?? Number.POSITIVE_INFINITY;
-  }
-
-  /** Queues the due times that have passed. Returns whether the schedule has changed. */
-  #queueDueRuns(): boolean {
-    const schedule = this.#schedule;
+  /** Does the next thing that the schedule needs. Returns false if the lock must be released. */
+  async #step(): Promise<boolean> {
+    const [name, { definition }, { schedule }] = [this.#name, this.#policy, this.#stored];
+    if (schedule === undefined || !isSameDefinition(schedule.definition, definition))
+      return this.#propose({ do: 'define', name, definition });
+    const { until, isPaused } = schedule;
+    const calendar = systemCalendar(definition.cron, definition.timeZone);
+    const next = (until === null ? null : calendar.next(until)) ?? Number.POSITIVE_INFINITY;
     const now = Date.now();
-    if (!isBehind(schedule, this.#next, now)) return false;
-    return this.#apply(
-      dueCommand(schedule, { name: this.#registration.name, term: 0, now }, this.#calendar),
-    );
+    if (!isPaused && isBehind(schedule, next, now))
+      await this.#propose(dueCommand(schedule, { name, term: 0, now }, calendar));
+    else if (currentRun(schedule) === undefined)
+      await this.#sleep(isPaused ? SLEEP_MS_MAX : wakeTime(schedule, next) - now);
+    if (currentRun(this.#stored.schedule) === undefined || !this.#mayRun) return true;
+    return (await this.runner.runNext(this.#lock, Number.POSITIVE_INFINITY)) !== 'release';
   }
 
-  #runParts(): RunParts {
-    const { name, options, work } = this.#registration;
-    const { onError = warnOfFailure } = options;
-    const lock = this.#lock;
-    return {
-      name,
-      node: 0,
-      clock: systemClock,
-      table: this.#table,
-      warn,
-      log: () => {},
-      work: run => work(Object.assign(run, { lock })),
-      failed: (error, run) => onError(error, Object.assign(run, { lock })),
-      propose: command => this.#applyAndSave(command),
-    };
+  get #mayRun(): boolean {
+    return !this.#lock.signal.aborted && !this.#hasLostLock;
   }
 
-  async #applyAndSave(command: ScheduleCommand): Promise<boolean> {
-    const counted = this.#apply(command);
-    this.#hasLostLock ||= !(await this.#save());
-    return counted && !this.#hasLostLock;
+  async #sleep(ms: number): Promise<void> {
+    this.#changed = new AbortController();
+    const { signal, forget } = eitherSignal(this.#changed.signal, this.#lock.signal);
+    await pause(Math.min(ms, SLEEP_MS_MAX), signal);
+    forget();
   }
 
-  /** Saves the schedule's state under the lock. Returns false if the lock was lost. */
-  async #save(): Promise<boolean> {
-    const names = new Map<string, Uint8Array>();
-    this.#table.save(names);
-    const compare = [when.held(this.#lock)];
-    const success = [op.put(this.#key, names.get(IMAGE)!)];
-    for (;;) {
+  /** Follows the changes that `client.schedules` makes, in this process or another. */
+  async #watch(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted && this.#mayRun) {
       try {
-        return (await this.#host.txn({ compare, success })).succeeded;
+        const changes = this.#host.watch(this.#stored.key, { signal });
+        try {
+          await changes.ready;
+          await this.#refresh(Number.POSITIVE_INFINITY);
+          for await (const { events } of changes)
+            await this.#refresh(events.at(-1)?.kv.modRevision ?? 0);
+        } finally {
+          void changes.return();
+        }
       } catch {
-        if (this.#lock.signal.aborted) return false;
-        await pause(RETRY_MS);
+        // The watch is opened again, and the key is read again.
       }
+      await pause(RETRY_MS, signal);
     }
   }
 
-  #apply(command: ScheduleCommand): boolean {
-    return this.#table.apply({ term: 0 }, command, () => true);
+  /** Reads the key, unless the table already includes this revision. */
+  #refresh(revision: number): Promise<void> {
+    return this.#inTurn(async () => {
+      if (revision <= this.#stored.revision) return;
+      await this.#stored.read();
+      this.#noticeChange();
+    });
   }
 
-  async #untilNext(): Promise<void> {
-    const ms = Math.min(Math.max(this.#next - Date.now(), 0), SLEEP_MS_MAX);
-    await pause(ms, this.#lock.signal);
+  #noticeChange(): void {
+    const { schedule } = this.#stored;
+    if (schedule !== undefined) this.runner.noticeCancellation(schedule);
+    this.#changed.abort();
   }
-}
 
-function warnOfFailure(error: unknown, { key }: ScheduledRun): void {
-  warn(`the run ${key} failed: ${messageOf(error)}`);
+  /** Applies a command under the lock. It is repeated after an error, which these commands allow. */
+  #propose(command: ScheduleCommand): Promise<boolean> {
+    const lock = this.#lock;
+    return this.#inTurn(async () => {
+      for (;;) {
+        const result = await this.#stored.apply(command, lock).catch(() => undefined);
+        if (result === undefined && !lock.signal.aborted) await pause(RETRY_MS);
+        else {
+          this.#hasLostLock ||= result === null || result === undefined;
+          return result === true;
+        }
+      }
+    });
+  }
+
+  #inTurn<T>(access: () => Promise<T>): Promise<T> {
+    const result = this.#access.then(access);
+    this.#access = result.catch(() => {});
+    return result;
+  }
 }

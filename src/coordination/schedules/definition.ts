@@ -1,15 +1,18 @@
 // The options of a schedule, and their validation before it is stored.
 
-import { checkNames, checkTtl, invalid } from '../../base/check-options.ts';
+import { checkNames, checkNumber, checkTtl, invalid } from '../../base/check-options.ts';
 import { type Clock, wallOf } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import { TTL_MS } from '../locks/lock.ts';
 import type { Fence } from '../locks/lock-table.ts';
 import type { CreateCalendar } from './calendar.ts';
-import type { Definition } from './schedule-table.ts';
+import type { Definition } from './state.ts';
 
 export interface ScheduleOptions extends Partial<Definition> {
-  /** `0 3 * * *`: five fields from minutes to weekdays, or six with seconds first. Also `@daily`. */
+  /**
+   * `0 3 * * *`: five fields from minutes to weekdays, or six with seconds first. Also `@daily`, or a date such as
+   * `2030-01-01T09:00:00` for a single run.
+   */
   readonly cron: string;
   /** For example `Europe/Berlin`. Default `UTC`, because hosts may differ in their local time zones. */
   readonly timeZone?: string;
@@ -26,19 +29,60 @@ export interface ScheduleOptions extends Partial<Definition> {
   readonly crashed?: Definition['crashed'];
   /** If a node crashes, another node takes over its run after `ttlMs` plus at most one second. Default 10,000. */
   readonly ttlMs?: number;
-  /** Called with the error that the function throws. Default: the node's log, or a process warning. */
+  /**
+   * How long close() and stop() wait for a run in progress before they abort its signal. With this option, even 0, a run
+   * that returns after its signal was aborted counts as interrupted. Default: no wait, and such a run counts as done.
+   */
+  readonly drainMs?: number;
+  /** After this time an attempt's signal is aborted, the attempt fails, and the schedule continues. Default: no limit. */
+  readonly timeoutMs?: number;
+  /** How often a run that throws or times out is tried again, with the same `run.key`. Default 0. */
+  readonly retries?: number;
+  /** The delay before the first retry. It doubles with each further retry. Default 1000. */
+  readonly retryDelayMs?: number;
+  /** The longest delay before a retry. Default 3,600,000, or `retryDelayMs` if that is more. */
+  readonly retryDelayMaxMs?: number;
+  /** Called with the error of each failed attempt. Default: the node's log, or a process warning. */
   readonly onError?: (error: unknown, run: ScheduledRun) => void;
 }
 
 /** This process's registration for a schedule. */
 export interface ScheduleHandle extends AsyncDisposable {
   readonly name: string;
-  /** Starts no more runs in this process, and aborts the signal of a run in progress. Resolves when that has ended. */
+  /**
+   * Starts no more runs in this process, and aborts the signal of a run in progress after `drainMs`. Resolves when that
+   * run has ended.
+   */
   stop(): Promise<void>;
 }
 
+/** The validated options. Only `definition` is replicated; the rest applies to the runs in this process. */
+export interface RunPolicy {
+  readonly definition: Definition;
+  readonly ttlMs: number;
+  readonly drainMs: number | null;
+  readonly timeoutMs: number | null;
+  readonly retries: number;
+  readonly retryDelayMs: number;
+  readonly retryDelayMaxMs: number;
+}
+
 const NAME_LENGTH_MAX = 400;
-const OPTIONS = ['cron', 'timeZone', 'missed', 'crashed', 'ttlMs', 'onError'];
+const RETRY_DELAY_MS = 1000;
+const RETRY_DELAY_MS_MAX = 3_600_000;
+const OPTIONS = Object.keys({
+  cron: true,
+  timeZone: true,
+  missed: true,
+  crashed: true,
+  ttlMs: true,
+  drainMs: true,
+  timeoutMs: true,
+  retries: true,
+  retryDelayMs: true,
+  retryDelayMaxMs: true,
+  onError: true,
+} satisfies Record<keyof ScheduleOptions, true>);
 const MISSED = ['run-once', 'skip', 'run-all'];
 const CRASHED = ['run-again', 'skip'];
 
@@ -48,11 +92,11 @@ interface ScheduleEnvironment {
 }
 
 /** Validates the options. Throws INVALID_OPTION for an invalid schedule. */
-export function parseDefinition(
+export function parsePolicy(
   name: string,
   options: ScheduleOptions,
   surroundings: ScheduleEnvironment,
-): Definition {
+): RunPolicy {
   if (typeof name !== 'string' || name === '' || name.length > NAME_LENGTH_MAX) {
     throw invalid(`a schedule name must be a string of 1 to ${NAME_LENGTH_MAX} characters.`);
   }
@@ -67,14 +111,43 @@ export function parseDefinition(
   checkOneOf('crashed', crashed, CRASHED);
   const definition = { cron, timeZone, missed, crashed };
   checkTimes(definition, surroundings);
-  return definition;
+  const { drainMs = null, timeoutMs = null } = options;
+  if (drainMs !== null) checkDuration('drainMs', drainMs, 0);
+  if (timeoutMs !== null) checkDuration('timeoutMs', timeoutMs, 1);
+  return { definition, ttlMs, drainMs, timeoutMs, ...parseRetries(options) };
+}
+
+/** The delay before the retry that follows this many earlier retries. */
+export function retryDelayMs(policy: RunPolicy, retries: number): number {
+  // The exponent is capped because 0 times Infinity is NaN.
+  const doubled = policy.retryDelayMs * 2 ** Math.min(retries, 64);
+  return Math.ceil(Math.min(doubled, policy.retryDelayMaxMs));
+}
+
+function parseRetries(
+  options: ScheduleOptions,
+): Pick<RunPolicy, 'retries' | 'retryDelayMs' | 'retryDelayMaxMs'> {
+  const { retries = 0, retryDelayMs = RETRY_DELAY_MS } = options;
+  const isCount = Number.isSafeInteger(retries) && retries >= 0;
+  checkNumber('retries', retries, isCount, 'a whole number, 0 or more');
+  checkDuration('retryDelayMs', retryDelayMs, 0);
+  const { retryDelayMaxMs = Math.max(RETRY_DELAY_MS_MAX, retryDelayMs) } = options;
+  checkDuration('retryDelayMaxMs', retryDelayMaxMs, 0);
+  return { retries, retryDelayMs, retryDelayMaxMs };
+}
+
+function checkDuration(option: string, ms: number, min: number): void {
+  const isInRange = typeof ms === 'number' && ms >= min && ms < 2 ** 31;
+  checkNumber(option, ms, isInRange, `at least ${min}, and less than 2^31`);
 }
 
 function checkTimes(definition: Definition, { clock, createCalendar }: ScheduleEnvironment): void {
   const { cron, timeZone } = definition;
   let next: number | null;
   try {
-    next = createCalendar(cron, timeZone).next(wallOf(clock));
+    const calendar = createCalendar(cron, timeZone);
+    // A date that has passed is valid: the program that had it run once still starts.
+    next = calendar.next(wallOf(clock)) ?? calendar.next(0);
   } catch (error) {
     throw invalid(
       `${JSON.stringify(cron)} in ${timeZone} is not a valid schedule: ${messageOf(error)}`,
@@ -93,16 +166,18 @@ export interface ScheduledRun extends Fence {
   /** The same for every retry of this due time. Use it as an idempotency key. */
   readonly key: string;
   readonly due: Date;
-  /** Starts at 1, and is higher when an earlier attempt was interrupted. */
+  /** Starts at 1, and is higher when an earlier attempt failed or was interrupted. */
   readonly attempt: number;
   /** The fencing token, larger than that of every earlier run; see Lock. `propose(command, { lock: run })` uses it. */
   readonly token: number;
   /**
-   * Aborted when the node is closed, the schedule is stopped in this process, or the run's lock is lost. The abort
-   * comes in time provided the event loop runs. If the function then rejects, the run counts as interrupted and
-   * continues on another node.
+   * Aborted when the run times out or is cancelled, when its lock is lost, and `drainMs` after the node is closed or the
+   * schedule is stopped in this process. The abort comes in time provided the event loop runs.
    */
   readonly signal: AbortSignal;
-  /** Throws LOCK_LOST if another node may have taken over the run, even right after a process pause. */
+  /**
+   * Throws LOCK_LOST if another node may have taken over the run, even right after a process pause. Also throws after a
+   * timeout or a cancellation.
+   */
   check(): void;
 }

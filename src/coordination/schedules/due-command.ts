@@ -2,7 +2,9 @@
 // for the schedule.
 
 import type { Calendar } from './calendar.ts';
-import { hasLateRun, type Schedule, type ScheduleCommand, WAITING_MAX } from './schedule-table.ts';
+import type { ScheduleCommand } from './commands.ts';
+import { hasLateRun, WAITING_MAX } from './run-queue.ts';
+import type { Schedule } from './state.ts';
 
 /**
  * If the clock is set back by more than this, it is assumed to have been wrong, and schedules restart from the new
@@ -10,20 +12,30 @@ import { hasLateRun, type Schedule, type ScheduleCommand, WAITING_MAX } from './
  */
 const SET_BACK_MS = 3_600_000;
 
-/** Whether the schedule needs a `due` command: a due time has passed, a run is too late, or `until` must be reset. */
+/** The time of the schedule's next `due` command: its next due time, or an earlier retry. */
+export function wakeTime({ runs: [run] }: Readonly<Schedule>, next: number): number {
+  return run?.retry === undefined ? next : Math.min(next, run.retry.at ?? 0);
+}
+
+/** Whether the schedule needs a `due` command: its wake time has passed, a run is too late, or `until` must be reset. */
 export function isBehind(schedule: Readonly<Schedule>, next: number, now: number): boolean {
-  const { until } = schedule;
-  const isNew = until === null || now < until - SET_BACK_MS;
-  return next <= now || isNew || hasLateRun(schedule, now);
+  return wakeTime(schedule, next) <= now || startsAnew(schedule, now) || hasLateRun(schedule, now);
+}
+
+function startsAnew({ until }: Readonly<Schedule>, now: number): boolean {
+  return until === null || now < until - SET_BACK_MS;
 }
 
 /** Returns the command that advances the schedule to `now`. */
 export function dueCommand(
-  { until, definition }: Readonly<Schedule>,
+  schedule: Readonly<Schedule>,
   { name, term, now }: { readonly name: string; readonly term: number; readonly now: number },
   calendar: Calendar | null,
 ): ScheduleCommand {
+  const { until: from, definition } = schedule;
   const countMax = definition.missed === 'run-all' ? WAITING_MAX : 1;
-  const times = until === null ? [] : (calendar?.newest(countMax, until, now) ?? []);
-  return { do: 'due', name, term, from: until, until: now, times };
+  const times = from === null ? [] : (calendar?.newest(countMax, from, now) ?? []);
+  // A leader whose clock is behind its predecessor's must not go back: it would announce due times again.
+  const until = startsAnew(schedule, now) ? now : Math.max(from!, now);
+  return { do: 'due', name, term, from, until, times };
 }

@@ -7,8 +7,10 @@ import type { Log } from '../../base/log.ts';
 import { Pace } from '../../base/pace.ts';
 import type { LeaderProposer } from '../host.ts';
 import type { Calendar, CreateCalendar } from './calendar.ts';
-import { dueCommand, isBehind } from './due-command.ts';
-import type { Definition, Schedule, ScheduleTable } from './schedule-table.ts';
+import { dueCommand, isBehind, wakeTime } from './due-command.ts';
+import { RollCalls } from './roll-calls.ts';
+import type { ScheduleTable } from './schedule-table.ts';
+import type { Definition, Schedule } from './state.ts';
 
 export interface DueParts {
   readonly clock: Clock;
@@ -36,6 +38,7 @@ export const CALENDARS_PER_TURN = 128;
 
 export class DueTimeAnnouncer {
   readonly #parts: DueParts;
+  readonly #rollCalls: RollCalls;
   readonly #unreadable = new Set<string>();
   readonly #caches = new WeakMap<Readonly<Schedule>, ScheduleCache>();
   #leader: LeaderProposer | null = null;
@@ -44,6 +47,7 @@ export class DueTimeAnnouncer {
 
   constructor(parts: DueParts) {
     this.#parts = parts;
+    this.#rollCalls = new RollCalls(parts.table);
   }
 
   begin(leader: LeaderProposer): void {
@@ -83,6 +87,7 @@ export class DueTimeAnnouncer {
   async #checkAll(): Promise<number> {
     const { clock, table } = this.#parts;
     const pace = new Pace(clock, CALENDARS_PER_TURN);
+    if (this.#leader?.isLeader === true) this.#rollCalls.check(this.#leader, clock.now());
     let soonest = Number.POSITIVE_INFINITY;
     for (const [name, schedule] of table.all()) {
       if (this.#leader?.isLeader !== true) break;
@@ -97,7 +102,7 @@ export class DueTimeAnnouncer {
   #check(leader: LeaderProposer, name: string, schedule: Readonly<Schedule>): number {
     const now = Math.floor(wallOf(this.#parts.clock));
     const cached = this.#cacheOf(schedule);
-    if (!isBehind(schedule, cached.next, now)) return cached.next;
+    if (!isBehind(schedule, cached.next, now)) return wakeTime(schedule, cached.next);
     const { term } = leader;
     // The previous proposal may still be in flight.
     if (cached.term === term && Math.abs(now - cached.proposedAt) < SCAN_MS_MAX) return now;

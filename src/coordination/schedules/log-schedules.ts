@@ -1,78 +1,35 @@
 // The distributed cron jobs of one embedded node, stored in its cluster's log.
 
 import { invalid } from '../../base/check-options.ts';
-import { pause, wallOf } from '../../base/clock.ts';
-import { KontikiError, messageOf, stoppedError } from '../../base/errors.ts';
-import { mapPaced, Pace, Turnstile } from '../../base/pace.ts';
-import type { NodeId } from '../../raft/types.ts';
+import { wallOf } from '../../base/clock.ts';
+import { KontikiError, stoppedError } from '../../base/errors.ts';
+import { Turnstile } from '../../base/pace.ts';
 import type { LeaderProposer, Propose } from '../host.ts';
-import { withLock } from '../locks/election.ts';
-import { TTL_MS } from '../locks/lock.ts';
 import type { Locks } from '../locks/log-locks.ts';
+import type { ScheduleCommand } from './commands.ts';
+import { type ScheduleControl, scheduleControl } from './control.ts';
 import {
-  parseDefinition,
+  parsePolicy,
   type ScheduledRun,
   type ScheduleHandle,
   type ScheduleOptions,
 } from './definition.ts';
-import { CALENDARS_PER_TURN, type DueParts, DueTimeAnnouncer } from './due-times.ts';
-import { type RunParts, runNext } from './run.ts';
-import {
-  type Definition,
-  lockNameOf,
-  type RunEnd,
-  type Schedule,
-  type ScheduleCommand,
-} from './schedule-table.ts';
+import { DueTimeAnnouncer } from './due-times.ts';
+import { Job, type JobHost } from './job.ts';
+import type { RunObserver } from './observer.ts';
+import { type OrphanParts, Orphans } from './orphans.ts';
+import { Registrar, type RegistrarParts } from './registrar.ts';
+import type { RunParts } from './run-parts.ts';
+import { Slots } from './slots.ts';
+import type { Schedule } from './state.ts';
 
-export interface ScheduleInfo extends Definition {
-  readonly name: string;
-  readonly isPaused: boolean;
-  /** The next due time; null while the schedule is paused. */
-  readonly next: Date | null;
-  readonly running: { readonly due: Date; readonly node: NodeId; readonly attempt: number } | null;
-  /** Due times that have passed and are still to be run. */
-  readonly waiting: number;
-  readonly last: {
-    readonly due: Date;
-    readonly node: NodeId;
-    readonly end: RunEnd;
-    /** The error that the function threw. */
-    readonly error?: string;
-  } | null;
-}
-
-/** Manages schedules. Each call applies to the whole cluster, whichever node it is made on. */
-export interface ScheduleControl {
-  list(): Promise<ScheduleInfo[]>;
-  /** Pauses the schedule. Due times during the pause are skipped; a run in progress continues. */
-  pause(name: string): Promise<void>;
-  resume(name: string): Promise<void>;
-  /** Removes the schedule, until a node starts whose code still registers it. */
-  remove(name: string): Promise<void>;
-}
-
-interface SchedulesParts extends DueParts {
-  readonly id: NodeId;
+interface SchedulesParts extends OrphanParts, RegistrarParts {
   readonly locks: Locks;
   readonly propose: Propose;
-  /** Gets the errors of functions whose schedule has no `onError`. */
-  readonly failed: (text: string) => void;
-  read<R>(query: () => R): Promise<R>;
-}
-
-interface Registration {
-  readonly name: string;
-  readonly definition: Definition;
-  readonly ttlMs: number;
-  readonly run: RunParts;
-  readonly stop: AbortController;
-  /** Settles when this node has stopped serving the schedule; null while there is nothing to run. */
-  serving: Promise<void> | null;
+  readonly observer?: RunObserver | undefined;
 }
 
 const PROPOSE_TIMEOUT_MS = 5000;
-const RETRY_MS = 500;
 /** Warn if the leader's clock is ahead by this much. Synchronized clocks differ by far less. */
 const CLOCK_SKEW_WARN_MS = 5000;
 const SKEW_WARN_INTERVAL_MS = 600_000;
@@ -80,34 +37,67 @@ const SKEW_WARN_INTERVAL_MS = 600_000;
 const STEPS_PER_TURN = 32;
 
 export class Schedules {
-  readonly control: ScheduleControl = {
-    list: () => this.#list(),
-    pause: name => this.#change('pause', name),
-    resume: name => this.#change('resume', name),
-    remove: name => this.#change('remove', name),
-  };
+  readonly control: ScheduleControl;
   readonly #parts: SchedulesParts;
   readonly #dueTimes: DueTimeAnnouncer;
-  readonly #registrations = new Map<string, Registration>();
-  readonly #steps: Turnstile;
-  #isStopped = false;
+  readonly #registrar: Registrar;
+  readonly #orphans: Orphans;
+  readonly #jobs = new Map<string, Job>();
+  readonly #jobHost: JobHost;
+  #takesRuns = true;
   #comparedAt = Number.NEGATIVE_INFINITY;
 
   constructor(parts: SchedulesParts) {
+    const propose = (command: ScheduleCommand) =>
+      this.#propose<boolean | number>(command, PROPOSE_TIMEOUT_MS);
     this.#parts = parts;
+    this.control = scheduleControl({ ...parts, propose });
     this.#dueTimes = new DueTimeAnnouncer(parts);
-    this.#steps = new Turnstile(parts.clock, STEPS_PER_TURN);
-    parts.table.moved = name => this.#tableChanged(name);
+    this.#registrar = new Registrar(parts, propose);
+    this.#registrar.onDefined = name => this.#jobs.get(name)?.serve();
+    this.#orphans = new Orphans(parts);
+    this.#jobHost = {
+      locks: parts.locks,
+      slots: new Slots(parts.scheduledRunsMax ?? Number.POSITIVE_INFINITY),
+      steps: new Turnstile(parts.clock, STEPS_PER_TURN),
+      isStopped: () => !this.#takesRuns,
+    };
+    parts.table.moved = (name, schedule) => this.#tableChanged(name, schedule);
+    parts.table.onWorkerAsked = () => this.#registrar.answerRollCall();
     parts.table.onLeaderTime = wall => this.#compareClocks(wall);
+  }
+
+  /** Problems that need an operator: runs on this node that block their schedule, and schedules without a function. */
+  get alarms(): string[] {
+    const blocking = [...this.#jobs.values()].flatMap(({ runner }) => runner.alarm ?? []);
+    return [...blocking, ...this.#orphans.alarms];
   }
 
   begin(leader: LeaderProposer): void {
     this.#dueTimes.begin(leader);
   }
 
+  /**
+   * Takes no more runs, and waits for those in progress as long as their `drainMs` allows. Then calls `closeLocks`,
+   * synchronously if there was nothing to wait for.
+   */
+  async close(closeLocks: () => Promise<void>): Promise<void> {
+    this.#takesRuns = false;
+    const left = this.#registrar.leave();
+    const reason = stoppedError('not-applied');
+    const drains = [...this.#jobs.values()].flatMap(job => job.drain(reason) ?? []);
+    if (drains.length > 0) await Promise.all(drains);
+    await closeLocks();
+    if (left !== null) await left;
+  }
+
+  /** Called when the node has ended. */
   stop(): void {
-    this.#isStopped = true;
+    this.#takesRuns = false;
     this.#dueTimes.stop();
+    this.#registrar.stop();
+    this.#orphans.stop();
+    for (const job of this.#jobs.values()) job.hostEnded();
   }
 
   /** Registers a schedule. Throws a KontikiError for invalid options; the definition is proposed in the background. */
@@ -116,75 +106,40 @@ export class Schedules {
     options: ScheduleOptions,
     work: (run: ScheduledRun) => unknown,
   ): ScheduleHandle {
-    const { ttlMs = TTL_MS, onError } = options ?? {};
-    const definition = parseDefinition(name, options, this.#parts);
+    const policy = parsePolicy(name, options, this.#parts);
     if (typeof work !== 'function') throw invalid('a schedule needs a function to run.');
-    if (this.#registrations.has(name)) {
+    if (this.#jobs.has(name)) {
       throw invalid(`the schedule ${JSON.stringify(name)} is already registered on this node.`);
     }
-    const { id: node, clock, table, log, failed: warn } = this.#parts;
-    const failed = onError ?? ((error: unknown, { key }: ScheduledRun) => this.#failed(key, error));
-    const propose: RunParts['propose'] = (what, timeoutMs) =>
-      this.#propose(what, timeoutMs).finally(() => this.#steps.pass());
-    const run = { name, node, clock, table, work, log, failed, warn, propose };
-    const added = { name, definition, ttlMs, run, stop: new AbortController(), serving: null };
-    this.#registrations.set(name, added);
-    void this.#define(added, null);
-    const stop = () => this.#remove(added);
+    const { onError } = options;
+    const job = new Job({ ...this.#runHost(), name, policy, work, onError }, this.#jobHost);
+    this.#jobs.set(name, job);
+    this.#registrar.add(name, policy.definition);
+    const stop = () => this.#remove(name, job);
     return { name, stop, [Symbol.asyncDispose]: stop };
   }
 
-  /** Defines the schedules again in the instance's next cluster, if it lacks them. Removed schedules stay removed. */
+  /** Defines the schedules again in the instance's next cluster. */
   redefineAll(): void {
-    for (const work of this.#registrations.values()) {
-      const known = this.#parts.table.get(work.name);
-      if (known !== undefined) void this.#define(work, { isPaused: known.isPaused });
-    }
+    this.#registrar.redefineAll();
   }
 
-  async #list(): Promise<ScheduleInfo[]> {
-    const { table, clock, read } = this.#parts;
-    const all = await read(() =>
-      [...table.all()].map(([name, schedule]) => infoOf(name, schedule)),
-    );
-    return mapPaced(all, new Pace(clock, CALENDARS_PER_TURN), info => this.#withNext(info));
+  #runHost(): Omit<RunParts, 'name' | 'policy' | 'work' | 'onError'> {
+    const { id: node, name: host, clock, createCalendar, table, observer } = this.#parts;
+    const { warn, failed, isUpgraded } = this.#parts;
+    return {
+      ...{ node, host, clock, createCalendar, table, observer, warn, failed, isUpgraded },
+      error: (code, text) => new KontikiError(code, 'unknown', text),
+      propose: (command, timeoutMs) =>
+        this.#propose<boolean>(command, timeoutMs).finally(() => this.#jobHost.steps.pass()),
+    };
   }
 
-  async #change(what: 'pause' | 'resume' | 'remove', name: string): Promise<void> {
-    if (await this.#propose({ do: what, name }, PROPOSE_TIMEOUT_MS)) return;
-    throw invalid(`there is no schedule ${JSON.stringify(name)}. Use list() to see the schedules.`);
-  }
-
-  /** Proposes the definition, and retries until it is committed: the cluster may not have bootstrapped yet. */
-  async #define(work: Registration, carried: { readonly isPaused: boolean } | null): Promise<void> {
-    const { name, stop } = work;
-    const { table, read } = this.#parts;
-    let isNeeded = carried === null;
-    while (!stop.signal.aborted && !this.#isStopped) {
-      try {
-        isNeeded ||= await read(() => table.get(name) === undefined);
-        if (isNeeded) await this.#proposeDefinition(work, carried?.isPaused ?? false);
-        return this.#serve(work);
-      } catch (error) {
-        if (error instanceof KontikiError && error.code === 'TOO_LARGE') {
-          return this.#failed(name, error);
-        }
-        await pause(this.#parts.clock, RETRY_MS);
-      }
-    }
-  }
-
-  /** Proposes `define` and `pause` together, so that a paused schedule can't become due between them. */
-  #proposeDefinition({ name, definition }: Registration, isPaused: boolean): Promise<unknown> {
-    const defined = this.#propose({ do: 'define', name, definition }, PROPOSE_TIMEOUT_MS);
-    if (!isPaused) return defined;
-    return Promise.all([defined, this.#propose({ do: 'pause', name }, PROPOSE_TIMEOUT_MS)]);
-  }
-
-  async #remove(work: Registration): Promise<void> {
-    work.stop.abort(stoppedError('not-applied'));
-    await work.serving;
-    if (this.#registrations.get(work.name) === work) this.#registrations.delete(work.name);
+  async #remove(name: string, job: Job): Promise<void> {
+    if (this.#jobs.get(name) === job) this.#registrar.remove(name);
+    void job.drain(stoppedError('not-applied'));
+    await job.idle();
+    if (this.#jobs.get(name) === job) this.#jobs.delete(name);
   }
 
   /**
@@ -202,73 +157,19 @@ export class Schedules {
     );
   }
 
-  #tableChanged(name: string | null): void {
-    if (name === null) for (const work of this.#registrations.values()) this.#serve(work);
-    else if (this.#registrations.has(name)) this.#serve(this.#registrations.get(name)!);
-    this.#dueTimes.scanSoon();
-  }
-
-  #serve(work: Registration): void {
-    if (work.serving !== null || !this.#hasWork(work)) return;
-    const end = () => {
-      work.serving = null;
-      this.#serve(work);
-    };
-    work.serving = this.#lockAndRun(work).then(end);
-  }
-
-  #hasWork({ name, stop }: Registration): boolean {
-    if (this.#isStopped || this.#parts.locks.isClosed || stop.signal.aborted) return false;
-    return (this.#parts.table.get(name)?.runs.length ?? 0) > 0;
-  }
-
-  /** Waits for the schedule's lock, then executes its runs. Every node with the function waits, for quick failover. */
-  async #lockAndRun(work: Registration): Promise<void> {
-    const { name, ttlMs, stop, run } = work;
-    const options = { ttlMs, waitMs: Number.POSITIVE_INFINITY, signal: stop.signal };
-    try {
-      await this.#steps.pass();
-      const lock = await this.#parts.locks.lock(lockNameOf(name), options);
-      await this.#steps.pass();
-      await withLock(lock, stop.signal, async held => {
-        while (this.#hasWork(work) && (await runNext(run, held, ttlMs)));
-      });
-    } catch {
-      // The node was closed or has failed, or the schedule was stopped in this process.
+  #tableChanged(name: string | null, schedule: Readonly<Schedule> | undefined): void {
+    if (name === null) {
+      for (const job of this.#jobs.values()) job.serve();
+      this.#registrar.reconcileAll();
+    } else {
+      this.#jobs.get(name)?.serve(schedule);
+      this.#registrar.reconcile(name, schedule);
     }
-    // Pause, so that a run which can't be claimed does not cause a busy loop.
-    if (this.#hasWork(work)) await pause(this.#parts.clock, RETRY_MS);
+    this.#dueTimes.scanSoon();
+    this.#orphans.watch();
   }
 
-  #propose(order: ScheduleCommand, timeoutMs: number): Promise<boolean> {
+  #propose<T>(order: ScheduleCommand, timeoutMs: number): Promise<T> {
     return this.#parts.propose({ kind: 'schedule', order }, { timeoutMs });
   }
-
-  #failed(what: string, error: unknown): void {
-    this.#parts.failed(`the run ${what} failed: ${messageOf(error)}`);
-  }
-
-  #withNext(info: ScheduleInfo): ScheduleInfo {
-    const { clock, createCalendar } = this.#parts;
-    const next = info.isPaused
-      ? null
-      : createCalendar(info.cron, info.timeZone).next(wallOf(clock));
-    return next === null ? info : { ...info, next: new Date(next) };
-  }
-}
-
-function infoOf(
-  name: string,
-  { definition, isPaused, runs, last }: Readonly<Schedule>,
-): ScheduleInfo {
-  const { due = 0, node = 0, attempt = 0, token = 0 } = runs[0] ?? {};
-  return {
-    name,
-    ...definition,
-    isPaused,
-    next: null,
-    running: token === 0 ? null : { due: new Date(due), node, attempt },
-    waiting: runs.length - (token === 0 ? 0 : 1),
-    last: last === null ? null : { ...last, due: new Date(last.due) },
-  };
 }

@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
-import { type Definition, type ScheduleCommand, ScheduleTable } from './schedule-table.ts';
+import type { ScheduleCommand } from './commands.ts';
+import { ScheduleTable } from './schedule-table.ts';
+import type { Definition } from './state.ts';
 
 const DAILY = { cron: '0 3 * * *', timeZone: 'UTC', missed: 'run-all' } as const;
 
@@ -13,7 +15,7 @@ class Job {
     this.order({ do: 'due', name: 'job', term: 1, from: null, until: 3, times: [1, 2, 3] });
   }
 
-  order(order: ScheduleCommand): boolean {
+  order(order: ScheduleCommand): boolean | number {
     return this.table.apply({ term: 1 }, order, ({ token }) => token === this.#holder);
   }
 
@@ -24,7 +26,7 @@ class Job {
     return this.table.runUnder({ name: 'job', token })?.due;
   }
 
-  end(token: number, due: number): boolean {
+  end(token: number, due: number): boolean | number {
     return this.order({ do: 'end', name: 'job', token, due, end: 'done' });
   }
 }

@@ -3,114 +3,52 @@
 // which node.
 
 import { jsonCodec } from '../../base/json-codec.ts';
-import type { LogIndex, NodeId, Term } from '../../raft/types.ts';
+import type { NodeId, Term } from '../../raft/types.ts';
 import type { Fence } from '../locks/lock-table.ts';
+import type {
+  BeginCommand,
+  DueCommand,
+  EndCommand,
+  RegisterCommand,
+  RunFence,
+  ScheduleCommand,
+  WorkerCommand,
+} from './commands.ts';
+import * as queue from './run-queue.ts';
+import { currentRun, type Definition, lockNameOf, type Run, type Schedule } from './state.ts';
+import {
+  addToVersion,
+  followVersions,
+  redefine,
+  removeFromVersions,
+  versionAt,
+} from './versions.ts';
+import { Workers, type WorkersImage } from './workers.ts';
 
-export interface Definition {
-  readonly cron: string;
-  readonly timeZone: string;
-  /**
-   * The policy for due times that pass while no run can start, because there is no quorum or the previous run is still
-   * going. `run-once`: run only the latest. `skip`: the same, but not if it is more than a minute late. `run-all`: run
-   * each in order, up to the latest hundred.
-   */
-  readonly missed: 'run-once' | 'skip' | 'run-all';
-  /** The policy for a run whose node crashes or is partitioned: `run-again` on another node, or `skip`. */
-  readonly crashed: 'run-again' | 'skip';
-}
-
-export type RunEnd = 'done' | 'failed' | 'crashed' | 'interrupted';
-
-export type ScheduleCommand =
-  | { readonly do: 'define'; readonly name: string; readonly definition: Definition }
-  | { readonly do: 'pause' | 'resume' | 'remove'; readonly name: string }
-  | DueCommand
-  /** Claims the next run under the lock with this token. Idempotent. */
-  | (RunFence & { readonly do: 'begin'; readonly node: NodeId })
-  | EndCommand
-  /**
-   * Gives back a run that a node claimed but never started. Valid even if the node has lost its lock, as it usually has
-   * by then.
-   */
-  | (RunFence & { readonly do: 'unbegun' });
-
-/** Announces due times. Ignored unless the entry is appended in `term`, by the leader that proposed it. */
-interface DueCommand {
-  readonly do: 'due';
-  readonly name: string;
-  readonly term: Term;
-  /** The schedule's `until` as the leader saw it. The command is ignored if that value has changed since. */
-  readonly from: number | null;
-  readonly until: number;
-  /** The newest due times between `from` and `until`, oldest first. */
-  readonly times: readonly number[];
-}
-
-interface RunFence {
-  readonly name: string;
-  readonly token: LogIndex;
-}
-
-interface EndCommand extends RunFence {
-  readonly do: 'end';
-  /** Identifies the run: by the time this command is retried, the next run may be going under the same token. */
-  readonly due: number;
-  readonly end: RunEnd;
-  readonly error?: string;
-}
-
-/** Times are milliseconds since 1970. */
-export interface Run {
-  readonly due: number;
-  /** The token of the lock under which the run executes; 0 while the run waits. */
-  token: LogIndex;
-  node: NodeId;
-  /** The number of times that the run was started. */
-  attempt: number;
-  /** The tokens of the attempts whose nodes crashed or lost the lock during this run. */
-  lost: readonly LogIndex[];
-}
-
-export interface Schedule {
-  definition: Definition;
-  isPaused: boolean;
-  /** Due times up to this time are handled; null until a leader first checks the schedule. */
-  until: number | null;
-  /** Oldest first; only the first one may run. */
-  runs: Run[];
-  last: LastRun | null;
-}
-
-export interface LastRun {
-  readonly due: number;
-  readonly end: RunEnd;
-  readonly node: NodeId;
-  readonly error?: string;
-}
-
-/** The most runs that a `run-all` schedule queues. Beyond that, the oldest are dropped. */
-export const WAITING_MAX = 100;
-/** How late a run of a `skip` schedule may still start, for example after a restart of the nodes. */
-const LATE_MS = 60_000;
-/** A run is abandoned after this many nodes have crashed during it, because the run may be the cause. */
-const CRASHES_MAX = 3;
 /** The table's name in a snapshot. */
 export const SCHEDULES = 'schedules';
+/** The name of the workers in a snapshot. */
+const WORKERS = 'schedule-workers';
 
-/** The name of the lock that keeps the runs of a schedule from overlapping. */
-export function lockNameOf(name: string): string {
-  return `schedules/${name}`;
-}
+/** Commands for one schedule that exists. */
+type ChangeCommand = Exclude<ScheduleCommand, WorkerCommand | { do: 'define' | 'register' }>;
 
 export class ScheduleTable {
-  /** Called with the name of a schedule that may have a run to execute; with null after a restore. */
-  moved: (name: string | null) => void = () => {};
+  /** Called with each schedule that a command has changed; with null after a restore. */
+  moved: (name: string | null, schedule?: Readonly<Schedule>) => void = () => {};
+  /** Called when a worker may have to answer. */
+  onWorkerAsked: () => void = () => {};
   /** Called with the leader's wall-clock time whenever a `due` command is applied. */
   onLeaderTime: (wall: number) => void = () => {};
+  readonly #workers = new Workers();
   #schedules = new Map<string, Schedule>();
 
   get isEmpty(): boolean {
     return this.#schedules.size === 0;
+  }
+
+  get workers(): Readonly<Pick<Workers, 'get' | 'has' | 'round' | 'isInDoubt' | 'progressOf'>> {
+    return this.#workers;
   }
 
   all(): Iterable<[name: string, schedule: Readonly<Schedule>]> {
@@ -132,134 +70,160 @@ export class ScheduleTable {
     return run !== undefined && (run.token === token || run.lost.includes(token));
   }
 
-  /** Applies a command, and returns false if it was ignored. */
+  /** Applies a command, and returns false if it was ignored. `runNow` and `cancel` return a due time. */
   apply(
     { term }: { readonly term: Term },
     command: ScheduleCommand,
     isHeld: (fence: Fence) => boolean,
-  ): boolean {
+  ): boolean | number {
+    if (!('name' in command)) return this.#applyToWorkers(term, command);
+    if (command.do === 'define') return this.#define(command.name, command.definition);
+    if (command.do === 'register') return this.#register(command);
     const schedule = this.#schedules.get(command.name);
-    if (command.do === 'define') return this.#define(command.name, schedule, command.definition);
     if (schedule === undefined) return false;
-    if (command.do === 'due') return command.term === term && this.#due(schedule, command);
+    if (command.do === 'due' && command.term !== term) return false;
     if (command.do === 'begin' || command.do === 'end') {
       if (!isHeld({ name: lockNameOf(command.name), token: command.token })) return false;
-      return command.do === 'begin' ? begin(schedule, command) : this.#end(schedule, command);
     }
-    if (command.do === 'unbegun') return this.#requeue(schedule, command);
-    if (command.do === 'remove') return this.#schedules.delete(command.name);
-    return pause(schedule, command.do === 'pause');
+    const result = this.#change(schedule, command);
+    if (command.do !== 'remove') this.#changed(command.name, schedule);
+    return result;
   }
 
   /** Stores the table among the named values that go into a snapshot. */
   save(names: Map<string, Uint8Array>): void {
     if (this.isEmpty) names.delete(SCHEDULES);
     else names.set(SCHEDULES, jsonCodec.encode(this.#schedules));
+    const workers = this.#workers.image();
+    if (workers === null) names.delete(WORKERS);
+    else names.set(WORKERS, jsonCodec.encode(workers));
   }
 
   load(names: ReadonlyMap<string, Uint8Array>): void {
-    const saved = names.get(SCHEDULES);
-    this.#schedules =
-      saved === undefined ? new Map() : (jsonCodec.decode(saved) as Map<string, Schedule>);
+    const decode = <T>(name: string) =>
+      names.has(name) ? (jsonCodec.decode(names.get(name)!) as T) : null;
+    this.#schedules = decode<Map<string, Schedule>>(SCHEDULES) ?? new Map();
+    this.#workers.load(decode<WorkersImage>(WORKERS), this.#schedules.values());
     this.moved(null);
+    this.onWorkerAsked();
   }
 
-  #define(name: string, known: Schedule | undefined, definition: Definition): boolean {
-    if (known === undefined) {
-      const schedule = { definition, isPaused: false, until: null, runs: [], last: null };
-      this.#schedules.set(name, schedule);
-    } else {
-      const { cron, timeZone } = known.definition;
-      // A changed schedule starts from now: its past due times are not run.
-      if (cron !== definition.cron || timeZone !== definition.timeZone) known.until = null;
-      known.definition = definition;
+  #change(schedule: Schedule, command: ChangeCommand): boolean | number {
+    switch (command.do) {
+      case 'due':
+        return this.#due(schedule, command);
+      case 'begin':
+        return this.#begin(schedule, command);
+      case 'end':
+        return this.#end(schedule, command);
+      case 'unbegun':
+        return queue.giveBack(schedule, command);
+      case 'runNow':
+        return queue.runNow(schedule, command.at);
+      case 'cancel':
+        return queue.cancel(schedule, command.due);
+      case 'unregister':
+        return this.#workers.has(command) && removeFromVersions(schedule, [command.node]);
+      case 'remove':
+        this.#workers.assign(schedule, null);
+        return this.#schedules.delete(command.name);
+      case 'pause':
+      case 'resume':
+        return queue.pause(schedule, command.do === 'pause');
     }
-    this.moved(name);
+  }
+
+  /** Brings the definition and the assignment up to date with the rest of the schedule. */
+  #changed(name: string, schedule: Schedule): void {
+    followVersions(schedule);
+    const run = currentRun(schedule);
+    const node = schedule.assigned?.node;
+    if (run === undefined) this.#workers.assign(schedule, null);
+    else if (run.token === 0 && (node === undefined || versionAt(schedule, node) === undefined))
+      this.#reassign(schedule, null);
+    this.moved(name, schedule);
+  }
+
+  #reassign(schedule: Schedule, holder: NodeId | null): void {
+    this.#workers.assign(schedule, null);
+    if (currentRun(schedule) === undefined) return;
+    this.#workers.assign(schedule, this.#workers.choose(schedule, holder));
+  }
+
+  #define(name: string, definition: Definition): boolean {
+    const schedule = this.#schedules.get(name) ?? this.#create(name, definition);
+    // Registered definitions take precedence. A node that has just started may not know the cluster's format yet.
+    if (!schedule.versions?.length) redefine(schedule, definition);
+    this.#changed(name, schedule);
     return true;
   }
 
-  #due(schedule: Schedule, { name, from, until, times }: DueCommand): boolean {
+  #create(name: string, definition: Definition): Schedule {
+    const schedule = { definition, isPaused: false, until: null, runs: [], last: null };
+    this.#schedules.set(name, schedule);
+    return schedule;
+  }
+
+  #register(command: RegisterCommand): boolean {
+    const { name, definition, creates, node } = command;
+    if (!creates && !this.#schedules.has(name)) return false;
+    const schedule = this.#schedules.get(name) ?? this.#create(name, definition);
+    if (!this.#workers.has(command)) {
+      // The node has restarted, and may no longer have all its functions.
+      removeFromVersions(schedule, [node]);
+      if (this.#workers.get(node) !== undefined) this.#removeWorkers([node]);
+      this.#workers.add(command);
+    }
+    addToVersion(schedule, command);
+    this.#changed(name, schedule);
+    return true;
+  }
+
+  #applyToWorkers(term: Term, command: WorkerCommand): boolean {
+    if (command.do === 'rollCall') {
+      if (command.term !== term || command.round !== this.#workers.round) return false;
+      this.#removeWorkers(this.#workers.callRoll());
+      this.onWorkerAsked();
+      return true;
+    }
+    if (command.do === 'present') return this.#workers.answer(command);
+    if (!this.#workers.has(command)) return false;
+    this.#removeWorkers([command.node]);
+    return true;
+  }
+
+  #removeWorkers(nodes: readonly NodeId[]): void {
+    if (nodes.length === 0) return;
+    for (const node of nodes) this.#workers.remove(node);
+    for (const [name, schedule] of this.#schedules) {
+      if (removeFromVersions(schedule, nodes)) this.#changed(name, schedule);
+    }
+  }
+
+  #due(schedule: Schedule, { from, until, times }: DueCommand): boolean {
     if (schedule.isPaused || schedule.until !== from) return false;
     schedule.until = until;
     this.onLeaderTime(until);
-    schedule.runs = applyMissedPolicy(schedule, times, until);
-    if (schedule.runs.length > 0) this.moved(name);
+    queue.queueDueTimes(schedule, times, until);
+    queue.advanceRetry(schedule, until);
     return true;
   }
 
-  #end(schedule: Schedule, { name, token, due, end, error }: EndCommand): boolean {
-    const [run] = schedule.runs;
-    if (run?.token !== token || run.due !== due) return schedule.last?.due === due;
-    // The run was aborted, so queue it again for another node.
-    if (end === 'interrupted' && schedule.definition.crashed === 'run-again') run.token = 0;
-    else finish(schedule, end, error);
-    this.moved(name);
+  #begin(schedule: Schedule, command: BeginCommand): boolean {
+    if (!queue.begin(schedule, command)) return false;
+    this.#workers.began(command.node);
+    const assigned = schedule.assigned?.node;
+    if (assigned === undefined || assigned === command.node) return true;
+    if (this.#workers.missedRun(assigned)) this.onWorkerAsked();
+    this.#workers.assign(schedule, command.node);
     return true;
   }
 
-  /** Returns an unstarted run to the queue. Its node is alive, so the attempt does not count as a crash. */
-  #requeue({ runs: [run] }: Schedule, { name, token }: RunFence): boolean {
-    if (run === undefined) return false;
-    run.lost = run.lost.filter(other => other !== token);
-    if (run.token !== token) return true;
-    run.token = 0;
-    run.attempt -= 1;
-    this.moved(name);
+  #end(schedule: Schedule, command: EndCommand): boolean {
+    if (!queue.endsCurrentAttempt(schedule, command)) return queue.hasEnded(schedule, command);
+    const { node } = schedule.runs[0]!;
+    queue.end(schedule, command);
+    this.#reassign(schedule, command.end === 'done' ? node : null);
     return true;
   }
-}
-
-/** Applies the `missed` policy to the waiting runs and the new due times. A run that has started is always kept. */
-function applyMissedPolicy(
-  { definition, runs }: Schedule,
-  times: readonly number[],
-  now: number,
-): Run[] {
-  const begun = runs.filter(({ attempt }) => attempt > 0);
-  const waiting = runs.filter(({ attempt }) => attempt === 0).concat(times.map(waitingRun));
-  if (definition.missed === 'run-all') return [...begun, ...waiting.slice(-WAITING_MAX)];
-  const newest = waiting.slice(-1);
-  if (definition.missed === 'run-once') return [...begun, ...newest];
-  return begun.length > 0 ? begun : newest.filter(({ due }) => now - due <= LATE_MS);
-}
-
-/** Whether a waiting run is too late to start. That can happen between due times, so the leader checks for it. */
-export function hasLateRun({ definition, runs }: Readonly<Schedule>, now: number): boolean {
-  if (definition.missed !== 'skip') return false;
-  return runs.some(({ attempt, due }) => attempt === 0 && now - due > LATE_MS);
-}
-
-function waitingRun(due: number): Run {
-  return { due, token: 0, node: 0, attempt: 0, lost: [] };
-}
-
-function begin(schedule: Schedule, { token, node }: RunFence & { readonly node: NodeId }): boolean {
-  for (let run = schedule.runs[0]; run !== undefined; run = schedule.runs[0]) {
-    if (run.token === token) return true;
-    // Another node holds the lock, and the run never ended: the node that ran it was lost.
-    if (run.token !== 0) run.lost = [...run.lost, run.token];
-    const isOver = run.token !== 0 && schedule.definition.crashed === 'skip';
-    if (!isOver && run.lost.length < CRASHES_MAX) {
-      run.token = token;
-      run.node = node;
-      run.attempt += 1;
-      return true;
-    }
-    finish(schedule, 'crashed');
-  }
-  return false;
-}
-
-function finish(schedule: Schedule, end: RunEnd, error?: string): void {
-  const { due, node } = schedule.runs.shift()!;
-  schedule.last = { due, end, node, ...(error === undefined ? {} : { error }) };
-}
-
-/** Pauses or resumes a schedule. Due times during the pause are skipped. */
-function pause(schedule: Schedule, isPaused: boolean): boolean {
-  if (schedule.isPaused === isPaused) return true;
-  schedule.isPaused = isPaused;
-  schedule.until = null;
-  schedule.runs = schedule.runs.filter(({ attempt }) => attempt > 0);
-  return true;
 }

@@ -13,14 +13,17 @@ export interface Health {
   readonly isReady: boolean;
   /** The reason why the node is not ready; null if it is ready. */
   readonly problem: string | null;
-  /** Problems that need an operator although the node works (docs/operate/divergence.md). Omitted if there are none. */
+  /**
+   * Problems that need an operator although the node works: diverged state (docs/operate/divergence.md), or a schedule
+   * that does not run (docs/guide/schedules.md). Omitted if there are none.
+   */
   readonly alarms?: readonly string[];
 }
 
-export function healthOf(report: NodeReport): Health {
+export function healthOf(report: NodeReport, otherAlarms: readonly string[] = []): Health {
   const isLive = report.state === 'running' || report.state === 'new';
   const problem = problemOf(report);
-  const { alarms = [] } = report;
+  const alarms = [...(report.alarms ?? []), ...otherAlarms];
   return { isLive, isReady: problem === null, problem, ...(alarms.length > 0 && { alarms }) };
 }
 

@@ -1,0 +1,153 @@
+// One registered function of an embedded node: decides when this node asks for the schedule's lock, and runs under it.
+//
+// The lock alone keeps runs from overlapping. The table's assignment only spreads them: the assigned node asks for the
+// lock at once, and the others after a delay, in case that node is gone or crashes during the run.
+
+import { pause, type Timer } from '../../base/clock.ts';
+import type { Turnstile } from '../../base/pace.ts';
+import { withLock } from '../locks/election.ts';
+import type { Locks } from '../locks/log-locks.ts';
+import type { HeldLock, RunParts } from './run-parts.ts';
+import { type NextStep, Runner } from './runner.ts';
+import type { Slots } from './slots.ts';
+import { type Assignment, currentRun, lockNameOf, type Schedule } from './state.ts';
+
+export interface JobHost {
+  readonly locks: Locks;
+  readonly slots: Slots;
+  readonly steps: Turnstile;
+  isStopped(): boolean;
+}
+
+/** How long the other nodes leave a run to its assigned node. At most the shortest TTL, so failover is not delayed. */
+const STANDBY_MS = 1000;
+/** How often that delay is repeated for a node that is busy starting other runs. Competing would only add load. */
+const STANDBY_REPEATS_MAX = 10;
+const RETRY_MS = 500;
+
+export class Job {
+  readonly runner: Runner;
+  readonly #parts: RunParts;
+  readonly #host: JobHost;
+  /** Settles when this node has stopped serving the schedule; null while there is nothing to run. */
+  #serving: Promise<void> | null = null;
+  #isRunning = false;
+  /** The assignment to another node that this node is waiting on. The timer is null once the delay has passed. */
+  #standby: { readonly assigned: Assignment; timer: Timer | null } | null = null;
+
+  constructor(parts: RunParts, host: JobHost) {
+    this.runner = new Runner(parts);
+    this.#parts = parts;
+    this.#host = host;
+  }
+
+  /** Called whenever the schedule has changed, or this node may have become able to run it. */
+  serve(schedule = this.#schedule): void {
+    const { slots } = this.#host;
+    if (schedule !== undefined) this.runner.noticeCancellation(schedule);
+    const isWanted = this.#wantsLock(schedule);
+    const isUnstarted = isWanted && currentRun(schedule)!.token === 0;
+    // A node that waits for the lock only in case its holder crashes needs no slot yet.
+    if (!isUnstarted && !this.#isRunning) slots.release(this);
+    if (!isWanted || this.#serving !== null) return;
+    if (!(isUnstarted ? slots.take(this) : slots.isFreeFor(this))) return;
+    this.#serving = this.#lockAndRun().then(() => {
+      this.#serving = null;
+      this.serve();
+    });
+  }
+
+  drain(reason: Error): Promise<void> | null {
+    this.#endStandby();
+    return this.runner.drain(reason);
+  }
+
+  /** Resolves when this node has no run of the schedule in progress, and has released the lock. */
+  async idle(): Promise<void> {
+    await this.#serving;
+  }
+
+  hostEnded(): void {
+    this.#endStandby();
+    this.runner.hostEnded();
+  }
+
+  get #schedule(): Readonly<Schedule> | undefined {
+    return this.#parts.table.get(this.#parts.name);
+  }
+
+  /** Whether there is a run that this node may take, or should stand by for. Starts the standby delay if needed. */
+  #wantsLock(schedule: Readonly<Schedule> | undefined): boolean {
+    const hasWork = currentRun(schedule) !== undefined && this.#isOpen;
+    const assigned = hasWork ? schedule!.assigned : null;
+    if (!assigned || assigned.node === this.#parts.node) {
+      this.#endStandby();
+      return hasWork;
+    }
+    if (this.#standby?.assigned !== assigned) this.#beginStandby(assigned);
+    return this.#standby!.timer === null;
+  }
+
+  get #isOpen(): boolean {
+    return !this.runner.isStopping && !this.#host.isStopped();
+  }
+
+  #beginStandby(assigned: Assignment, repeats = 0): void {
+    const { clock, table, policy } = this.#parts;
+    const progress = table.workers.progressOf(assigned.node);
+    // With a repeat, a crash is noticed after two delays. That must come before the holder's lock expires.
+    const mayRepeat = repeats < STANDBY_REPEATS_MAX && policy.ttlMs >= 2 * STANDBY_MS;
+    this.#endStandby();
+    const timer = clock.after(STANDBY_MS, () => {
+      if (mayRepeat && table.workers.progressOf(assigned.node) !== progress)
+        return this.#beginStandby(assigned, repeats + 1);
+      this.#standby!.timer = null;
+      this.serve();
+    });
+    this.#standby = { assigned, timer };
+  }
+
+  #endStandby(): void {
+    this.#standby?.timer?.cancel();
+    this.#standby = null;
+  }
+
+  async #lockAndRun(): Promise<void> {
+    const { name, policy, clock } = this.#parts;
+    const { locks, slots, steps } = this.#host;
+    const { signal } = this.runner;
+    const options = { ttlMs: policy.ttlMs, waitMs: Number.POSITIVE_INFINITY, signal };
+    let step: NextStep = 'none';
+    try {
+      await steps.pass();
+      const lock = await locks.lock(lockNameOf(name), options);
+      await steps.pass();
+      step = await withLock(lock, signal, held => this.#runAll(held));
+    } catch {
+      // The node was closed or has failed, or the schedule was stopped in this process.
+    }
+    slots.release(this);
+    // Pause, so that a run which can't be claimed does not cause a busy loop.
+    if (step === 'none' && this.#wantsLock(this.#schedule)) await pause(clock, RETRY_MS);
+  }
+
+  async #runAll(lock: HeldLock): Promise<NextStep> {
+    const { slots } = this.#host;
+    let step: NextStep = 'continue';
+    while (step === 'continue' && this.#mayBegin() && slots.take(this)) {
+      this.#isRunning = true;
+      step = await this.runner.runNext(lock, this.#parts.policy.ttlMs);
+      this.#isRunning = false;
+      // Jobs that wait for a slot come before this schedule's next run.
+      slots.release(this);
+    }
+    return step;
+  }
+
+  /** For the lock's holder. A run that still counts as in progress has lost its node, and is taken over at once. */
+  #mayBegin(): boolean {
+    const schedule = this.#schedule;
+    const isLost = (currentRun(schedule)?.token ?? 0) !== 0;
+    return this.#wantsLock(schedule) || (isLost && this.#isOpen);
+  }
+}

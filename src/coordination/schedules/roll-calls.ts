@@ -1,0 +1,45 @@
+// The leader's check of the workers (workers.ts): it proposes roll calls for as long as a crashed worker would matter.
+
+import type { LeaderProposer } from '../host.ts';
+import type { ScheduleTable } from './schedule-table.ts';
+import type { LastRun } from './state.ts';
+
+const ROLL_CALL_MS = 5000;
+
+export class RollCalls {
+  readonly #table: ScheduleTable;
+  /** The term and round that this leader has seen since `at`. */
+  #seen = { term: 0, round: 0, at: 0 };
+  /** The schedules that had a waiting run at the previous check, each with its last run at that time. */
+  #waiting = new Map<string, LastRun | null>();
+
+  constructor(table: ScheduleTable) {
+    this.#table = table;
+  }
+
+  /** Called periodically on the leader, with its monotonic time. */
+  check(leader: LeaderProposer, now: number): void {
+    const { term } = leader;
+    const { round } = this.#table.workers;
+    // Workers get the whole interval to answer, counted from when the roll call was applied under this leader.
+    const isSame = term === this.#seen.term && round === this.#seen.round;
+    if (isSame && now - this.#seen.at < ROLL_CALL_MS) return;
+    this.#seen = { term, round, at: now };
+    if (isSame && this.#isNeeded())
+      leader.propose({ kind: 'schedule', order: { do: 'rollCall', term, round } });
+  }
+
+  /** Needed while definitions compete, or runs are not taken. Without workers, as before cluster format 5, it never is. */
+  #isNeeded(): boolean {
+    const before = this.#waiting;
+    this.#waiting = new Map();
+    let isNeeded = this.#table.workers.isInDoubt;
+    for (const [name, { versions = [], runs, last }] of this.#table.all()) {
+      if (versions.length === 0) continue;
+      const waits = runs.some(run => run.token === 0 && run.retry === undefined);
+      if (waits) this.#waiting.set(name, last);
+      isNeeded ||= versions.length > 1 || (waits && before.get(name) === last);
+    }
+    return isNeeded;
+  }
+}

@@ -1,0 +1,37 @@
+// The interface through which the runs of a schedule use their host, which is an embedded node or a client.
+
+import type { Clock } from '../../base/clock.ts';
+import type { Fence } from '../locks/lock-table.ts';
+import type { CreateCalendar } from './calendar.ts';
+import type { ScheduleCommand } from './commands.ts';
+import type { RunPolicy, ScheduledRun } from './definition.ts';
+import type { RunObserver } from './observer.ts';
+import type { ScheduleTable } from './schedule-table.ts';
+
+export interface RunParts {
+  readonly name: string;
+  readonly policy: RunPolicy;
+  readonly node: number;
+  /** The readable name of this process, for the history. */
+  readonly host: string;
+  readonly clock: Clock;
+  readonly createCalendar: CreateCalendar;
+  readonly table: ScheduleTable;
+  readonly observer?: RunObserver | undefined;
+  readonly work: (run: ScheduledRun) => unknown;
+  /** The user's error handler. If it throws or rejects, the schedule and the process continue. */
+  readonly onError: ((error: unknown, run: ScheduledRun) => unknown) | undefined;
+  readonly warn: (text: string) => void;
+  /** Logs an error of the user's functions. */
+  readonly failed: (text: string) => void;
+  /** Whether the commands and fields of cluster format 5 may be used. */
+  isUpgraded(): boolean;
+  /** Creates the reason for aborting a run's signal, in the host's error class. */
+  error(code: 'TIMEOUT' | 'ABORTED', text: string): Error;
+  propose(command: ScheduleCommand, timeoutMs: number): Promise<boolean>;
+}
+
+export interface HeldLock extends Fence {
+  readonly signal: AbortSignal;
+  check(): void;
+}

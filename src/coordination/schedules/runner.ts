@@ -1,0 +1,231 @@
+// Executes the runs of one schedule in this process, from holding the lock to committing the outcome, and drains them
+// at shutdown. Embedded nodes and the client share it.
+
+import { pause, wallOf } from '../../base/clock.ts';
+import { KontikiError, messageOf } from '../../base/errors.ts';
+import { isHeld } from '../locks/lock.ts';
+import type { EndCommand, ScheduleCommand } from './commands.ts';
+import { retryDelayMs, type ScheduledRun } from './definition.ts';
+import { Execution, type RunResult } from './execution.ts';
+import { errorText, failureMessage } from './failure.ts';
+import type { HeldLock, RunParts } from './run-parts.ts';
+import { keyOf, type LastRun, type Run, type RunEnd, type Schedule } from './state.ts';
+
+/**
+ * What the lock's holder does after runNext(). `release`: the lock must not be used again, because it is lost or its
+ * token is known to a function that may still be running. `none`: no run could be claimed.
+ */
+export type NextStep = 'continue' | 'release' | 'none';
+
+const RETRY_MS = 50;
+/** A run without a timeout is reported once it has taken this long and a later due time has passed. */
+const BLOCKING_MS = 30_000;
+const ENDS: Readonly<Record<RunResult['outcome'], RunEnd>> = {
+  done: 'done',
+  failed: 'failed',
+  'timed-out': 'failed',
+  interrupted: 'interrupted',
+  cancelled: 'interrupted',
+};
+
+export class Runner {
+  /** Whether drain() was called. No more runs start then. */
+  isStopping = false;
+  /** Describes the run in progress while it blocks later due times. */
+  alarm: string | null = null;
+  readonly #parts: RunParts;
+  readonly #stop = new AbortController();
+  /** True from the claim of a run until its outcome is committed. */
+  #isBusy = false;
+  #execution: Execution | null = null;
+  #drained: Promise<void> | null = null;
+  #endDrain: () => void = () => {};
+
+  constructor(parts: RunParts) {
+    this.#parts = parts;
+  }
+
+  /** Aborted when the drain is over. The host ends its wait for the lock by it, and joins it to the lock's signal. */
+  get signal(): AbortSignal {
+    return this.#stop.signal;
+  }
+
+  /**
+   * Starts no more runs, waits up to `drainMs` for the run in progress, and then aborts `signal` with the reason.
+   * Returns null if there was nothing to wait for.
+   */
+  drain(reason: unknown): Promise<void> | null {
+    if (this.isStopping) return this.#drained;
+    this.isStopping = true;
+    const { clock, policy } = this.#parts;
+    if (!this.#isBusy || !policy.drainMs) {
+      this.#abort(reason);
+      return null;
+    }
+    this.#drained = new Promise(resolve => {
+      const timer = clock.after(policy.drainMs!, () => this.#endDrain());
+      this.#endDrain = () => {
+        timer.cancel();
+        this.#abort(reason);
+        resolve();
+      };
+    });
+    return this.#drained;
+  }
+
+  /** Called when the host has ended. A function that never returns must not keep the process alive by a timer. */
+  hostEnded(): void {
+    this.#execution?.stopTimers();
+    this.#execution = null;
+    this.#endDrain();
+  }
+
+  /** Aborts the run in progress if the table says that it was cancelled. */
+  noticeCancellation({ runs: [run] }: Readonly<Schedule>): void {
+    const execution = this.#execution;
+    if (run?.isCancelled !== true || run.token !== execution?.run.token) return;
+    // The table may be in the middle of applying entries, and the signal's listeners are the user's code.
+    void Promise.resolve().then(() => execution.cancel());
+  }
+
+  /** Claims the next run of the schedule and executes it. Never rejects. */
+  async runNext(lock: HeldLock, ttlMs: number): Promise<NextStep> {
+    this.#isBusy = true;
+    try {
+      const claimed = await this.#claim(lock, ttlMs);
+      return claimed === null ? 'none' : await this.#execute(lock, claimed, ttlMs);
+    } finally {
+      this.#isBusy = false;
+      this.#endDrain();
+    }
+  }
+
+  #abort(reason: unknown): void {
+    const { policy, warn } = this.#parts;
+    const run = this.#execution?.run;
+    if (run?.signal.aborted === false) {
+      warn(
+        policy.drainMs === null
+          ? `the run ${run.key} is aborted because its schedule is stopping in this process. Set the schedule's option drainMs to let a run finish first.`
+          : `the run ${run.key} is aborted because it did not finish within drainMs (${policy.drainMs} ms).`,
+      );
+    }
+    this.#stop.abort(reason);
+  }
+
+  /** Claims a run. Returns null if there is none, or if it was granted too late to start; it is then given back. */
+  async #claim(lock: HeldLock, ttlMs: number): Promise<Readonly<Run> | null> {
+    const { name, node, host, clock, table } = this.#parts;
+    const held = { name, token: lock.token };
+    const before = table.get(name)?.last;
+    const start = this.#parts.isUpgraded() && { start: { at: Math.floor(wallOf(clock)), host } };
+    const isTaken = await this.#propose({ do: 'begin', ...held, node, ...start }, ttlMs);
+    this.#logAbandonedRun(before);
+    const run = table.runUnder(held);
+    // The process, or the cluster, may have been paused between the proposal and its result.
+    const mayBegin = isTaken && !this.isStopping && !lock.signal.aborted && isHeld(lock);
+    if (mayBegin && run !== undefined && run.isCancelled !== true) return { ...run };
+    const mayHaveIt = isTaken === null || table.wasTaken(held);
+    if (mayHaveIt) await this.#propose({ do: 'unbegun', ...held }, ttlMs);
+    return null;
+  }
+
+  /** Logs that the previous run was abandoned. Only the node that claims the next run learns of that. */
+  #logAbandonedRun(before: LastRun | null | undefined): void {
+    const { name, table, warn } = this.#parts;
+    const last = table.get(name)?.last;
+    if (last?.end !== 'crashed' || last.due === before?.due) return;
+    warn(
+      `the run ${keyOf(name, last.due)} was lost with node ${last.node}, and is not run again: the schedule has crashed: 'skip', or the run was lost three times.`,
+    );
+  }
+
+  async #execute(lock: HeldLock, claimed: Readonly<Run>, ttlMs: number): Promise<NextStep> {
+    const { name, table, warn } = this.#parts;
+    const execution = new Execution(this.#parts, lock, claimed);
+    const { run } = execution;
+    const result = await this.#observe(execution);
+    if (ENDS[result.outcome] === 'failed') this.#reportFailure(result.error, run);
+    if (await this.#propose(this.#endCommand(claimed, result), ttlMs))
+      return result.outcome === 'done' || result.outcome === 'failed' ? 'continue' : 'release';
+    if (table.get(name) !== undefined) {
+      warn(
+        `the run ${run.key} ended (${result.outcome}) after its lock had expired: another node may have run it as well. Was the event loop blocked, or the node closed without drainMs?`,
+      );
+    }
+    return 'release';
+  }
+
+  async #observe(execution: Execution): Promise<RunResult & { readonly durationMs: number }> {
+    const { name, clock, observer, policy } = this.#parts;
+    const { key, due, attempt } = execution.run;
+    const started = { name, key, due, attempt, startedAt: new Date(wallOf(clock)) };
+    const from = clock.now();
+    this.#execution = execution;
+    if (policy.timeoutMs === null)
+      execution.after(BLOCKING_MS, () => this.#checkBlocking(execution, started.startedAt));
+    observer?.started(started);
+    const result = { ...(await execution.result()), durationMs: Math.round(clock.now() - from) };
+    this.#execution = null;
+    this.alarm = null;
+    observer?.ended({ ...started, ...result });
+    return result;
+  }
+
+  /** Reports the run once a later due time has passed. */
+  #checkBlocking(execution: Execution, startedAt: Date): void {
+    const { name, table, clock, createCalendar, policy, warn } = this.#parts;
+    const { cron, timeZone } = policy.definition;
+    const next = createCalendar(cron, timeZone).next(startedAt.getTime());
+    if (next === null) return;
+    const inMs = table.get(name)?.isPaused === true ? BLOCKING_MS : next - wallOf(clock);
+    if (inMs > 0) return execution.after(inMs, () => this.#checkBlocking(execution, startedAt));
+    this.alarm = `the run ${execution.run.key} has been running since ${startedAt.toISOString()}, and blocks later due times of its schedule. Cancel it if it hangs, and set the schedule's option timeoutMs.`;
+    warn(this.alarm);
+  }
+
+  #reportFailure(error: unknown, run: ScheduledRun): void {
+    const { onError, failed } = this.#parts;
+    if (onError === undefined) return failed(failureMessage(run.key, error));
+    (async () => onError(error, run))().catch(why =>
+      failed(
+        `onError of a schedule threw: ${messageOf(why)}. The run had failed with: ${errorText(error)}`,
+      ),
+    );
+  }
+
+  #endCommand(
+    { token, due, attempt, failures = 0 }: Readonly<Run>,
+    { outcome, error, durationMs: ms }: RunResult & { readonly durationMs: number },
+  ): EndCommand {
+    const { name, policy, warn } = this.#parts;
+    const end = ENDS[outcome];
+    const text = end === 'failed' && { error: errorText(error) };
+    const command = { do: 'end', name, token, due, end, ...text } as const;
+    const retry = end === 'failed' &&
+      failures < policy.retries && { retryInMs: retryDelayMs(policy, failures) };
+    if (this.#parts.isUpgraded()) return { ...command, report: { attempt, outcome, ms, ...retry } };
+    if (retry) {
+      warn(
+        `the run ${keyOf(name, due)} is not retried: the option retries has no effect until the cluster's upgrade to Kontiki 0.4 is finished.`,
+      );
+    }
+    return command;
+  }
+
+  /** Retries a command until it has a result. Returns null after `ttlMs`, when the lock has expired in the log. */
+  async #propose(command: ScheduleCommand, ttlMs: number): Promise<boolean | null> {
+    const { clock } = this.#parts;
+    const until = clock.now() + ttlMs;
+    while (clock.now() < until) {
+      try {
+        return await this.#parts.propose(command, ttlMs);
+      } catch (error) {
+        // These errors may be transient: disk space can be freed, and a leader can be elected.
+        if (!(error instanceof KontikiError) || error.code === 'STOPPED') return false;
+        await pause(clock, RETRY_MS);
+      }
+    }
+    return null;
+  }
+}

@@ -23,7 +23,7 @@ await app.register(fastifyKontiki, {
 const node = app.kontiki;
 node.closed.catch(() => process.exit(1));
 
-node.schedule('invoices', { cron: CRON }, run => {
+node.schedule('invoices', { cron: CRON, drainMs: 20_000 }, run => {
   app.log.info(`making ${run.key}`);
 });
 

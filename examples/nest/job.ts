@@ -22,7 +22,7 @@ class Invoices implements OnApplicationBootstrap, OnModuleDestroy {
   @Inject(KontikiNode) private readonly node!: KontikiNode;
 
   onApplicationBootstrap(): void {
-    const options = { cron: CRON };
+    const options = { cron: CRON, drainMs: 20_000 };
     this.#schedule = this.node.schedule('invoices', options, run =>
       console.log(`making ${run.key}`),
     );

@@ -58,7 +58,7 @@ class NightlyReport implements OnApplicationBootstrap, OnModuleDestroy {
   @Inject(KontikiNode) private readonly node!: KontikiNode<Paid>;
 
   onApplicationBootstrap(): void {
-    const times = { cron: REPORT, timeZone: 'Europe/Berlin' };
+    const times = { cron: REPORT, timeZone: 'Europe/Berlin', drainMs: 20_000 };
     this.#schedule = this.node.schedule('report', times, async run => {
       const count = this.node.localRead(({ orders }) => orders.size);
       await appendFile(`${FOLDER}/reports.txt`, `${run.key}: ${count} orders\n`);
@@ -84,7 +84,7 @@ class NightlyReport implements OnApplicationBootstrap, OnModuleDestroy {
 })
 class Shop {}
 
-const app = await NestFactory.createApplicationContext(Shop, { logger: ['warn', 'error'] });
+const app = await NestFactory.createApplicationContext(Shop, { logger: ['error'] });
 app.enableShutdownHooks();
 // The module does not wait for the cluster. This program does, because all of its work needs a lock.
 await app.get(KontikiNode).ready;

@@ -43,6 +43,12 @@ export {
   tcpTransport,
 } from '../replica/system-transport.ts';
 export { MemoryNetwork } from '../transport/memory.ts';
+export type {
+  Checkpoint,
+  CheckpointSaveOptions,
+  CheckpointSettings,
+  CheckpointStore,
+} from './backups/checkpoint-options.ts';
 export type { BackupBytes } from './backups/format.ts';
 export type {
   Backup,

@@ -78,3 +78,40 @@ test('instances refuse to restore', async () => {
     /Set backups.restore to false/,
   );
 });
+
+function saveCheckpoint(
+  dir: string,
+  generation: number,
+  index: number,
+  upTo = [generation, index],
+) {
+  const header = { cluster: 1, index, token: index, time: 1, generation, formats: 5 };
+  const bytes = writeBackup(header, image(false));
+  const replacesUpTo = { generation: upTo[0]!, index: upTo[1]! };
+  const checkpoint = { ...backup(index, 1), [Symbol.asyncIterator]: () => bytes };
+  return backupDirectory(dir).save(checkpoint, { keep: 2, replacesUpTo });
+}
+
+test('a checkpoint is saved only over the versions that it may replace, and is loaded before backups', async () => {
+  const dir = directory();
+  await backupDirectory(dir).save(backup(99, 1000));
+  expect(await saveCheckpoint(dir, 2, 20, [0, 99])).toBe(true);
+  expect(await saveCheckpoint(dir, 1, 50)).toBe(false);
+  expect(await saveCheckpoint(dir, 2, 19)).toBe(false);
+  expect(await saveCheckpoint(dir, 2, 25)).toBe(true);
+  expect(await saveCheckpoint(dir, 3, 30, [2, 20])).toBe(false);
+  expect(await newestIndex(dir)).toBe(25);
+  writeFileSync(join(dir, 'checkpoint-000000000002.kbackup'), 'damaged');
+  await expect(newestIndex(dir)).rejects.toThrow('damaged');
+  expect(await saveCheckpoint(dir, 2, 26)).toBe(true);
+  expect(readdirSync(dir)).toHaveLength(3);
+});
+
+test('of concurrent claims one wins, and of concurrent saves the newest stays', async () => {
+  const dir = directory();
+  const eight = [3, 8, 1, 6, 2, 7, 4, 5];
+  const claims = await Promise.all(eight.map(n => saveCheckpoint(dir, n, n, [0, 0])));
+  expect(claims.filter(Boolean)).toHaveLength(1);
+  await Promise.all(eight.map(n => saveCheckpoint(dir, 10, 10 + n)));
+  expect(await newestIndex(dir)).toBe(18);
+});

@@ -1,24 +1,33 @@
 // A backup store in a directory. Each backup is a file whose name holds its time; the last name is the newest backup.
+// Checkpoints are numbered instead: creating the next number fails if another process has done so, which makes a save
+// a compare-and-set without a lock.
 
 import { randomBytes } from 'node:crypto';
 import { createReadStream } from 'node:fs';
-import { mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises';
+import { link, mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { checkNumber, wrongValue } from '../base/check-options.ts';
-import { messageOf } from '../base/errors.ts';
+import { KontikiError, messageOf } from '../base/errors.ts';
 import { syncDirectory } from '../base/system-directory.ts';
-import { type BackupBytes, verifyBackup } from './backups/format.ts';
-import type { Backup, BackupSaveOptions, BackupStore } from './backups/options.ts';
+import type { CheckpointVersion } from '../members/instances/io.ts';
+import { type CheckpointSaveOptions, isNewer } from './backups/checkpoint-options.ts';
+import { type BackupBytes, BackupReader, verifyBackup } from './backups/format.ts';
+import type { Backup, BackupStore } from './backups/options.ts';
 
 /** The store that backupDirectory() returns. Its methods can be called without options. */
 export interface BackupDirectory extends BackupStore {
-  /** Writes the backup atomically and verifies the file. Without `keep`, no older backup is deleted. */
-  save(backup: Backup, options?: Partial<BackupSaveOptions>): Promise<void>;
+  /**
+   * Writes the backup atomically and verifies the file. Without `keep`, no older backup is deleted. Returns false only
+   * for a checkpoint whose condition does not hold.
+   */
+  save(backup: Backup, options?: Partial<CheckpointSaveOptions>): Promise<boolean>;
+  /** The newest checkpoint or, if there is none, the newest backup. */
   load(): Promise<AsyncIterable<Uint8Array> | null>;
 }
 
 const EXTENSION = '.kbackup';
 const NAME = /^(\d{4}-\d\d-\d\dT\d\d)-(\d\d)-(\d\d\.\d{3}Z)\.kbackup$/;
+const CHECKPOINT = /^checkpoint-\d{12}\.kbackup$/;
 const TEMPORARY = /^\.[0-9a-f]{16}\.kbackup\.tmp$/;
 /** A temporary file that has not grown for this long was left by a crash. */
 const ABANDONED_MS = 3_600_000;
@@ -35,8 +44,8 @@ export function backupDirectory(path: string): BackupDirectory {
 async function save(
   dir: string,
   backup: Backup,
-  { keep = Number.POSITIVE_INFINITY, signal }: Partial<BackupSaveOptions>,
-): Promise<void> {
+  { keep = Number.POSITIVE_INFINITY, signal, replacesUpTo }: Partial<CheckpointSaveOptions>,
+): Promise<boolean> {
   checkNumber('keep', keep, keep >= 1, 'at least 1');
   const created = await mkdir(dir, { recursive: true, mode: 0o700 });
   if (created !== undefined) await syncDirectory(dirname(created));
@@ -47,13 +56,59 @@ async function save(
   try {
     await writeFile(temporary, backup, signal);
     await verifyBackup(createReadStream(temporary) as BackupBytes);
-    await rename(temporary, join(dir, name));
+    if (replacesUpTo === undefined) await rename(temporary, join(dir, name));
+    else if (!(await linkCheckpoint(dir, temporary, replacesUpTo))) return false;
   } finally {
     await rm(temporary, { force: true });
   }
   await syncDirectory(dir);
-  for (const old of (await backupsIn(dir)).slice(0, -keep))
-    await rm(join(dir, old), { force: true });
+  const all = replacesUpTo === undefined ? await backupsIn(dir) : checkpointsOf(await readdir(dir));
+  for (const old of all.slice(0, -keep)) await rm(join(dir, old), { force: true });
+  return true;
+}
+
+/** Gives the file the next number, unless a checkpoint newer than `replacesUpTo` is there. */
+async function linkCheckpoint(
+  dir: string,
+  file: string,
+  replacesUpTo: CheckpointVersion,
+): Promise<boolean> {
+  for (;;) {
+    const names = checkpointsOf(await readdir(dir));
+    const number = Number(names.at(-1)?.replace(/\D/g, '') ?? 0) + 1;
+    const name = `checkpoint-${String(number).padStart(12, '0')}${EXTENSION}`;
+    try {
+      if (isNewer(await newestVersion(dir, names), replacesUpTo)) return false;
+      await link(file, join(dir, name));
+    } catch (error) {
+      const { code } = error as NodeJS.ErrnoException;
+      const hasChanged = checkpointsOf(await readdir(dir)).at(-1) !== names.at(-1);
+      if (code === 'EEXIST' || (code === 'ENOENT' && hasChanged)) continue;
+      throw error;
+    }
+    // After a long pause, the number may be one that newer checkpoints have since passed and freed.
+    if (checkpointsOf(await readdir(dir)).at(-1) === name) return true;
+  }
+}
+
+/** A checkpoint whose header is damaged is passed over, so that a running cluster can replace it. */
+async function newestVersion(dir: string, names: readonly string[]): Promise<CheckpointVersion> {
+  for (const name of names.toReversed()) {
+    const reader = new BackupReader(contentOf(join(dir, name)));
+    try {
+      const { generation = 0, index } = await reader.header();
+      return { generation, index };
+    } catch (error) {
+      if (!(error instanceof KontikiError) || error.code !== 'STORAGE_CORRUPT') throw error;
+    } finally {
+      await reader.close();
+    }
+  }
+  return { generation: 0, index: 0 };
+}
+
+function checkpointsOf(names: readonly string[]): string[] {
+  return names.filter(name => CHECKPOINT.test(name)).sort();
 }
 
 async function writeFile(path: string, backup: Backup, signal?: AbortSignal): Promise<void> {
@@ -80,7 +135,7 @@ async function load(dir: string): Promise<AsyncIterable<Uint8Array> | null> {
     // The volume may not be mounted, so a missing directory does not prove that there is no backup.
     throw new Error(`${dir} does not exist. Mount it, or create it if this is a new cluster`);
   });
-  const newest = inOrder(names).at(-1);
+  const newest = checkpointsOf(names).at(-1) ?? inOrder(names).at(-1);
   if (newest !== undefined) return contentOf(join(dir, newest));
   const misnamed = names.find(name => name.endsWith(EXTENSION));
   if (misnamed === undefined) return null;

@@ -26,6 +26,15 @@ export interface NodeReport extends DriverReport {
   readonly isBehind: boolean;
   /** The replica's own thread does not answer; the other fields are from its last report. */
   readonly isSilent: boolean;
+  /** Set only on an instance with the `checkpoint` option. */
+  readonly checkpoints?: CheckpointCounts;
+}
+
+export interface CheckpointCounts {
+  readonly checkpoints: number;
+  readonly checkpointsFailed: number;
+  /** When this instance last saved one, in seconds since 1970; 0 if it never has. */
+  readonly lastCheckpointTime: number;
 }
 
 /** The part of a driver that a node uses. */

@@ -2,7 +2,96 @@
 
 import type { DirectedMutant } from './directed-mutants.ts';
 
+const TRANSCRIPTS = 'test/transcripts/instances/instances.test.ts';
+const CHECKPOINTS = 'test/instances/checkpoints.test.ts';
+
+/** A bug of one edit, in a file below src/. */
+function bug(
+  name: string,
+  trap: string,
+  [file, find, replace]: readonly [string, string, string],
+  scene: DirectedMutant['scene'],
+): DirectedMutant {
+  return { name, trap, edits: [{ file: `src/${file}.ts`, find, replace }], scene };
+}
+
 export const INSTANCE_MUTANTS: readonly DirectedMutant[] = [
+  bug(
+    'silence-counts-as-refusal',
+    'a listed instance that is only cut off is left out of a bootstrap',
+    ['members/instances/peer-table', 'isRefused !== true ||', 'problem === null ||'],
+    [TRANSCRIPTS, 'refusing-addresses'],
+  ),
+  bug(
+    'stale-refusal-counts',
+    'an instance that has just dialed in is left out because of an older probe',
+    ['members/instances/peer-table', ' || probe.isOvertaken', ''],
+    [TRANSCRIPTS, 'refusal-overtaken'],
+  ),
+  bug(
+    'first-refusal-counts',
+    'a process that is just starting is left out',
+    ['members/instances/peer-table', 'contact.refusingMs >= REFUSAL_MS_MIN', 'true'],
+    [TRANSCRIPTS, 'refusal-too-short'],
+  ),
+  bug(
+    'refusal-always-proves-a-crash',
+    'a firewall that rejects splits a cluster that has not opted in',
+    ['members/instances/local-instance', 'trustsRefusals === true && this.peers', 'this.peers'],
+    [TRANSCRIPTS, 'refusal-is-no-proof'],
+  ),
+  bug(
+    'port-closes-before-the-last-save',
+    'the next cluster starts from an older checkpoint',
+    ['node/instances/guests/shared-links', 'this.#inner.suspend?.() ?? ', ''],
+    [CHECKPOINTS, 'keeps its address'],
+  ),
+  bug(
+    'capped-answer-proves-death',
+    'voters that a resolver leaves out count as dead',
+    ['members/instances/discovery-list', 'this.#isCapped ? [', 'false ? ['],
+    [TRANSCRIPTS, 'capped-answer-is-no-proof'],
+  ),
+  bug(
+    'slow-proposer-is-refused',
+    'voters give up on a cluster whose first election is slow',
+    ['members/instances/joiner', 'if (this.#hearsPromisedCluster) this.#stalledMs = 0;', ''],
+    [TRANSCRIPTS, 'slow-election'],
+  ),
+  bug(
+    'failed-load-starts-empty',
+    'a store that cannot be read passes for an empty one',
+    ['members/instances/checkpoint-load', "self.state.kind === 'kept' && ", ''],
+    [CHECKPOINTS, 'blocks an empty start'],
+  ),
+  bug(
+    'claim-conflict-ignored',
+    'a bootstrap goes on from a checkpoint that has been replaced',
+    ['members/instances/joiner', "outcome === 'conflict'", 'false'],
+    [TRANSCRIPTS, 'checkpoint.txt'],
+  ),
+  bug(
+    'older-checkpoint-wins',
+    "a checkpoint replaces a survivor's newer state",
+    ['members/instances/bootstrap-plan', ' && checkpoint.index > ownIndex', ''],
+    [TRANSCRIPTS, 'checkpoint-and-survivor'],
+  ),
+  bug(
+    'stale-writer-overwrites',
+    'a late save of an earlier cluster replaces a newer checkpoint',
+    [
+      'node/instances/checkpoints',
+      '.content(), version);',
+      '.content(), { generation: Infinity, index });',
+    ],
+    [CHECKPOINTS, 'a late save'],
+  ),
+  bug(
+    'no-save-at-the-last-stop',
+    'a graceful stop loses the latest writes',
+    ['node/instances/instance', 'mayBeLast && !this.#lacksState', 'false'],
+    [CHECKPOINTS, 'keeps its address'],
+  ),
   {
     name: 'running-cluster-ignored',
     trap: 'founding, rule 1: an instance that has heard of a cluster founds another',
@@ -20,7 +109,7 @@ export const INSTANCE_MUTANTS: readonly DirectedMutant[] = [
     trap: 'founding, rule 2: the first instances to be listed found by themselves',
     edits: [
       {
-        file: 'src/members/instances/joiner.ts',
+        file: 'src/members/instances/bootstrap-plan.ts',
         find: 'list.length < settings.foundersMin',
         replace: 'false',
       },
@@ -33,7 +122,7 @@ export const INSTANCE_MUTANTS: readonly DirectedMutant[] = [
     edits: [
       {
         file: 'src/members/instances/joiner.ts',
-        find: ' || !this.#hasSameList(proposer)',
+        find: ' || !hasSameList(self.peers.list, proposer)',
         replace: '',
       },
     ],
@@ -45,8 +134,8 @@ export const INSTANCE_MUTANTS: readonly DirectedMutant[] = [
     edits: [
       {
         file: 'src/members/instances/joiner.ts',
-        find: 'stage.participants.every(',
-        replace: 'stage.voters.every(',
+        find: 'draft.participants.every(',
+        replace: 'draft.voters.every(',
       },
     ],
     scene: ['src/members/instances/core.test.ts', 'majority are not enough'],

@@ -76,6 +76,11 @@ export class LockTable {
     return this.#queues.size === 0;
   }
 
+  /** The value of the last lift(). It grows with each cluster of instances, and serves as their checkpoint generation. */
+  get tokenFloor(): number {
+    return this.#lift.floor;
+  }
+
   /** The request that holds the lock; undefined while the lock is free. */
   holder(name: string): Readonly<QueuedRequest> | undefined {
     return this.#queues.get(name)?.[0];

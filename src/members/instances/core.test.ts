@@ -35,7 +35,7 @@ class Actor {
   }
 
   get founding() {
-    return this.effects.find(effect => effect.kind === 'bootstrap')?.founding;
+    return this.effects.find(effect => effect.kind === 'bootstrap')?.plan;
   }
 
   sees(list: string): void {
@@ -169,7 +169,7 @@ test('a promise ends when its founder calls it off, and not by an older card', (
 test('a promise ends when most voters have refused for good, also those that were never asked', () => {
   const [a, b, c, d] = proposed();
   d.hears(a);
-  d.pass(5000);
+  d.pass(15_000);
   talk([b, d]);
   expect([b.card.birth, d.card.bonds.length]).toEqual([2, 1]);
   b.hears(a);

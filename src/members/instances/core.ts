@@ -9,6 +9,8 @@ import { listsReplica, type MembershipVersion, membersAndGuests } from '../addre
 import type { Effect, Facts, Input, InstanceSettings, WaitReason } from './io.ts';
 import { Joiner } from './joiner.ts';
 import { LocalInstance } from './local-instance.ts';
+import { type LocalState, nextState } from './local-state.ts';
+import { Prober, type ProbeTargets } from './probes.ts';
 import { SplitBrainResolver } from './split-brain.ts';
 import { formatsReadBy, type InstanceStatus, NO_COPY, type VoterSet } from './status.ts';
 import { nextStep } from './votes.ts';
@@ -24,12 +26,15 @@ export class InstanceCore {
   readonly #self: LocalInstance;
   readonly #joiner: Joiner;
   readonly #rivals: SplitBrainResolver;
+  readonly #prober: Prober;
   #status: InstanceStatus;
   #facts: Facts | null = null;
   /** Time since the last discovery lookup returned; null while a lookup is in flight. */
   #sinceLookupMs: number | null = Number.POSITIVE_INFINITY;
   #aloneMs = 0;
   #isRemoved = false;
+  /** The last cluster in which this instance has seen a leader. */
+  #ledCluster = 0;
   #needsState = false;
   /** The number of discovery results still to come, up to and including the first lookup after `leave`. */
   #lookupsAwaited = 0;
@@ -41,6 +46,7 @@ export class InstanceCore {
     this.#self = new LocalInstance(settings);
     this.#joiner = new Joiner(this.#self);
     this.#rivals = new SplitBrainResolver(this.#self);
+    this.#prober = new Prober(this.#self);
     this.#status = this.#buildStatus(1);
   }
 
@@ -56,6 +62,16 @@ export class InstanceCore {
 
   get status(): InstanceStatus {
     return this.#status;
+  }
+
+  /** Unlike the status, this is current between ticks too. */
+  get state(): LocalState {
+    return this.#self.state;
+  }
+
+  /** The cluster format version that the state may depend on. */
+  get stateFormats(): number {
+    return this.#self.stateFormats;
   }
 
   /** The instances of other working clusters of this service. */
@@ -99,11 +115,23 @@ export class InstanceCore {
       case 'listed':
         this.#lookupsAwaited = Math.max(0, this.#lookupsAwaited - 1);
         this.#sinceLookupMs = this.#lookupsAwaited > 0 ? Number.POSITIVE_INFINITY : 0;
-        return self.peers.setList(input.addresses);
+        return self.peers.setList(input.addresses, input.mayBeCapped === true);
       case 'status':
         return self.peers.recordStatus(input.status);
       case 'answered':
-        self.peers.probeEnded(input.address, input.problem);
+        return self.peers.probeEnded(input);
+      case 'checkpointLoaded':
+        this.#joiner.checkpoint.finished(input);
+        return true;
+      case 'claimed':
+        this.#joiner.claimed(input.plan, input.outcome);
+        return true;
+      case 'exposed':
+      case 'restored':
+      case 'admitted':
+      case 'stopped':
+      case 'discarded':
+        self.state = nextState(self.state, input);
         return false;
       case 'confirmed':
         this.#rivals.confirmed(input.rival);
@@ -129,7 +157,8 @@ export class InstanceCore {
     const self = this.#self;
     const passedMs = this.#advanceTime(facts);
     self.stateFormats = Math.max(self.stateFormats, facts.membership.formats);
-    if (self.isLeaving && this.#mayShutDown(facts)) return self.emit({ kind: 'left' });
+    if (self.isLeaving && this.#mayShutDown(facts))
+      return self.emit({ kind: 'left', isRemoved: this.#isRemoved });
     if (this.#isRemoved) self.restart('removed');
     else if (this.#isMember) this.#tickAsMember(facts);
     else this.#joiner.tick(this.#status, facts, passedMs);
@@ -137,7 +166,7 @@ export class InstanceCore {
     this.#updateStatus();
     this.#lookUpIfDue(facts);
     if (!self.effects.some(({ kind }) => kind === 'restart' || kind === 'bootstrap'))
-      this.#sendProbes(facts);
+      this.#prober.tick(this.#probeTargets(facts), this.#status.serial, passedMs);
     const isIdle = this.#hasLeader && facts.followers === null && !self.isLeaving;
     self.emit({ kind: 'tickWithin', ms: isIdle ? TICK_MS.idle : TICK_MS.busy });
   }
@@ -151,10 +180,9 @@ export class InstanceCore {
     if (this.#sinceLookupMs !== null) this.#sinceLookupMs += ms;
     if (self.isLeaving && this.#lookupsAwaited === 0)
       this.#sinceFinalLookupMs += Math.min(ms, TICK_MS.busy);
-    self.peers.advanceTime(
-      ms,
-      new Set(addressesOf([...self.knownVoters, ...membersAndGuests(facts.membership).values()])),
-    );
+    const members = addressesOf([...membersAndGuests(facts.membership).values()]);
+    const needed = new Set([...addressesOf(self.knownVoters), ...members]);
+    self.peers.advanceTime(ms, needed, facts.hasLeader ? members : []);
     return ms;
   }
 
@@ -162,11 +190,16 @@ export class InstanceCore {
     const self = this.#self;
     const voterSet = voterSetOf(facts.membership);
     this.#joiner.markJoined();
-    if (facts.hasLeader) self.voterSets.clear();
+    if (facts.hasLeader) {
+      self.voterSets.clear();
+      self.timeouts = 0;
+      this.#ledCluster = voterSet.cluster;
+    }
     self.voterSets.set(voterSet.cluster, voterSet);
     if (this.#rivals.tick(facts)) return;
-    if (self.isLeaderOverdue && self.isLost(voterSet) && !this.#hearsOfLeader)
-      return self.restart('lost');
+    // A cluster that never had a leader has acknowledged nothing, so nothing is lost with it.
+    if (self.hasWaitedForLeader && self.isLost(voterSet) && !this.#hearsOfLeader)
+      return self.restart(this.#ledCluster === voterSet.cluster ? 'lost' : 'refused');
     const step = facts.followers === null ? null : nextStep(self, facts, facts.followers);
     if (step !== null) self.emit(step);
     if (facts.followers !== null) this.#reportOutdated(facts.membership);
@@ -210,7 +243,7 @@ export class InstanceCore {
     const { peers, settings } = this.#self;
     const isStarting = (address: string) =>
       address !== settings.address && peers.lastStatusAt(address) === null;
-    return peers.list.some(isStarting) || peers.statuses.some(({ isLeaving }) => !isLeaving);
+    return peers.listed.some(isStarting) || peers.statuses.some(({ isLeaving }) => !isLeaving);
   }
 
   #lookUpIfDue({ membership }: Facts): void {
@@ -224,28 +257,26 @@ export class InstanceCore {
     this.#self.emit({ kind: 'lookUp' });
   }
 
-  #sendProbes(facts: Facts): void {
-    const self = this.#self;
-    for (const address of new Set(this.#addressesToProbe(facts))) {
-      if (address === self.settings.address) continue;
-      if (self.peers.tryStartProbe(address, this.#status.serial))
-        self.emit({ kind: 'probe', address });
-    }
-  }
-
-  /**
-   * The addresses to probe; none in a stable cluster. Listed non-members are probed because they may be about to
-   * bootstrap another cluster.
-   */
-  #addressesToProbe({ membership }: Facts): string[] {
+  /** None in a stable cluster. Listed non-members are probed because they may be about to bootstrap another cluster. */
+  #probeTargets(facts: Facts): ProbeTargets {
     const { peers, knownVoters, isLeaving } = this.#self;
+    const { membership } = facts;
     const voters = addressesOf(knownVoters);
-    if (!this.#hasLeader) return this.#hearsOfLeader ? voters : [...voters, ...peers.listed];
+    if (!this.#hasLeader) {
+      if (this.#hearsOfLeader) return { urgent: voters, others: [] };
+      const awaited = isLeaving ? peers.listed : this.#joiner.awaited(this.#status);
+      return { urgent: [...voters, ...awaited], others: peers.listed };
+    }
     const members = new Set(addressesOf([...membersAndGuests(membership).values()]));
-    const nonMembers = peers.list.filter(address => !members.has(address));
+    const { name } = this.#self.settings;
+    const nonMembers = peers.listed.filter(
+      address => !members.has(address) && (peers.statusAt(address)?.name ?? name) === name,
+    );
     const hasRequest =
       isLeaving || (this.#status.state !== 'unwanted' && membership.guests.has(this.#status.id));
-    return [...nonMembers, ...addressesOf(this.#rivals.statuses), ...(hasRequest ? voters : [])];
+    const urgent = [...addressesOf(this.#rivals.statuses), ...(hasRequest ? voters : [])];
+    if (isLeaving || facts.followers !== null) urgent.push(...nonMembers);
+    return { urgent, others: nonMembers };
   }
 
   #updateStatus(): void {
@@ -257,6 +288,7 @@ export class InstanceCore {
   #buildStatus(serial: number): InstanceStatus {
     const { settings, birth, promisedCluster: pledge, voterSets: bonds, isLeaving } = this.#self;
     const { name, id, address, zone, since, version } = settings;
+    const { copy = NO_COPY } = this.#facts ?? {};
     const need = this.#needsState ? 'wanted' : 'unwanted';
     return {
       name,
@@ -271,8 +303,8 @@ export class InstanceCore {
       pledge,
       ...this.#joiner.status,
       bonds: [...bonds.values()],
-      state: this.#facts?.copy.index ? 'held' : need,
-      copy: this.#facts === null || this.#isMember ? NO_COPY : this.#facts.copy,
+      state: copy.index > 0 ? 'held' : need,
+      copy: this.#isMember ? NO_COPY : this.#joiner.withClaims(copy),
       founded: this.#hasLeader ? this.#facts!.firstIndex : 0,
       outlives: this.#rivals.outlived,
       reads: WIRE_VERSION,

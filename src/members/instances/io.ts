@@ -3,13 +3,15 @@
 //   core.step(input); for (const effect of core.ready()) perform(effect);
 //
 // The core makes decisions only on a `tick`; other inputs are recorded, and request an early tick. A `lookUp` (a
-// discovery lookup) comes back as `listed`, a `probe` as `answered`, and a successful `confirm` as
-// `confirmed`. The host sends no tick while it performs `restart` or `bootstrap`.
+// discovery lookup) comes back as `listed`, a `probe` as `answered`, a successful `confirm` as `confirmed`,
+// `loadCheckpoint` as `checkpointLoaded`, and `claim` as `claimed`. The host sends no tick while it performs `restart`
+// or `bootstrap`, and sends each StateEvent at once.
 
 import type { Random } from '../../base/clock.ts';
 import type { LogIndex, NodeId } from '../../raft/types.ts';
 import type { MemberRecord, MembershipVersion } from '../address-book.ts';
 import type { Proposal } from '../io.ts';
+import type { StateEvent } from './local-state.ts';
 import type { InstanceStatus, StateCopy } from './status.ts';
 
 export interface InstanceSettings
@@ -26,6 +28,10 @@ export interface InstanceSettings
   readonly lostAfterMs: number;
   /** The instance keeps an upgrade unfinished. Default false. */
   readonly holdsUpgrade?: boolean;
+  /** A voter whose address refuses connections counts as dead at once. Default false. */
+  readonly trustsRefusals?: boolean;
+  /** There is a checkpoint store. Default false. */
+  readonly hasCheckpoints?: boolean;
   readonly random: Random;
 }
 
@@ -55,12 +61,50 @@ export interface Follower {
   readonly isCaughtUp: boolean;
 }
 
+export interface ProbeResult {
+  readonly kind: 'answered';
+  readonly address: string;
+  readonly problem: string | null;
+  /** The host refused the connection. */
+  readonly isRefused?: boolean;
+}
+
+/** Checkpoints are ordered by generation, then by index. Each bootstrap begins a higher generation. */
+export interface CheckpointVersion {
+  readonly generation: number;
+  readonly index: LogIndex;
+}
+
+export interface CheckpointInfo extends CheckpointVersion, StateCopy {
+  /** The cluster format version that its state may depend on. */
+  readonly formats: number;
+}
+
+export interface CheckpointLoaded {
+  readonly kind: 'checkpointLoaded';
+  readonly attempt: number;
+  /** Null if the store is empty, or the load has failed. */
+  readonly found: CheckpointInfo | null;
+  readonly problem: string | null;
+}
+
+/** `conflict`: the store has a newer checkpoint than the one that was loaded. */
+export type SaveOutcome = 'saved' | 'conflict' | 'failed';
+
 export type Input =
   | { readonly kind: 'tick'; readonly facts: Facts }
   /** The result of a discovery lookup; empty if the lookup failed. */
-  | { readonly kind: 'listed'; readonly addresses: readonly string[] }
+  | {
+      readonly kind: 'listed';
+      readonly addresses: readonly string[];
+      /** The answer has a length at which some resolvers leave out further records. */
+      readonly mayBeCapped?: boolean;
+    }
   | { readonly kind: 'status'; readonly status: InstanceStatus }
-  | { readonly kind: 'answered'; readonly address: string; readonly problem: string | null }
+  | ProbeResult
+  | CheckpointLoaded
+  | { readonly kind: 'claimed'; readonly plan: BootstrapPlan; readonly outcome: SaveOutcome }
+  | StateEvent
   | { readonly kind: 'confirmed'; readonly rival: number }
   /** The cluster has removed the replica. */
   | { readonly kind: 'removed' }
@@ -75,6 +119,8 @@ export interface BootstrapPlan {
   readonly voters: ReadonlyMap<NodeId, MemberRecord>;
   /** The cluster format version. */
   readonly formats: number;
+  /** The source of the first state: the instance itself, the checkpoint that it loaded, or nothing after a loss. */
+  readonly source: 'memory' | 'checkpoint' | 'lost';
 }
 
 export type RestartReason = 'refused' | 'removed' | 'lost' | 'yielded';
@@ -85,8 +131,15 @@ export type Effect =
   | { readonly kind: 'probe'; readonly address: string }
   /** Stop the replica at once, notify lock holders, and start an empty replica. */
   | { readonly kind: 'restart'; readonly reason: RestartReason }
-  /** Bootstrap a cluster: restart the replica with the instance's state as the first snapshot. */
-  | { readonly kind: 'bootstrap'; readonly founding: BootstrapPlan; readonly hasLostState: boolean }
+  | { readonly kind: 'loadCheckpoint'; readonly attempt: number }
+  /** Save the plan's first state as a new generation, unless the store has something newer than `replacesUpTo`. */
+  | {
+      readonly kind: 'claim';
+      readonly plan: BootstrapPlan;
+      readonly replacesUpTo: CheckpointVersion;
+    }
+  /** Bootstrap a cluster: restart the replica with the plan's state as the first snapshot. */
+  | { readonly kind: 'bootstrap'; readonly plan: BootstrapPlan }
   | Proposal
   | { readonly kind: 'transfer'; readonly to: NodeId }
   /** Let the current locks expire, and issue only fencing tokens above this one. */
@@ -97,16 +150,19 @@ export type Effect =
   | { readonly kind: 'alarm'; readonly rival: InstanceStatus; readonly isOlder: boolean }
   /** Alert the operator that an instance can't read the cluster's format, and is not admitted. */
   | { readonly kind: 'outdated'; readonly address: string; readonly formats: number }
-  /** The instance may shut down. */
-  | { readonly kind: 'left' };
+  /** The instance may shut down. `isRemoved`: its cluster goes on without it. */
+  | { readonly kind: 'left'; readonly isRemoved: boolean };
 
 /** The reason why an instance is not part of a working cluster. */
 export type WaitReason =
   | { readonly code: 'entering' | 'founding' }
+  | { readonly code: 'unlisted' | 'disagree' | 'voters'; readonly addresses: readonly string[] }
   | {
-      readonly code: 'unlisted' | 'tooFew' | 'disagree' | 'voters';
+      readonly code: 'tooFew';
       readonly addresses: readonly string[];
+      readonly refusing: readonly string[];
     }
+  | { readonly code: 'checkpoint'; readonly address: string; readonly problem: string }
   | {
       readonly code: 'noAnswer';
       readonly addresses: readonly string[];

@@ -4,44 +4,100 @@
 // clusters can arise only from two lists that have no live instance in common.
 
 import { randomId } from '../../base/clock.ts';
-import { bootstrapFormats } from '../formats.ts';
-import { TOKEN_MARGIN } from './admit.ts';
-import type { Facts, WaitReason } from './io.ts';
+import {
+  type Draft,
+  draftOf,
+  hasSameList,
+  obstacleOf,
+  planOf,
+  proposerOf,
+} from './bootstrap-plan.ts';
+import { CheckpointLoad, STORE_WAIT_MS } from './checkpoint-load.ts';
+import type { BootstrapPlan, Facts, SaveOutcome, WaitReason } from './io.ts';
 import type { LocalInstance } from './local-instance.ts';
-import { recordOf, spreadOverZones } from './placement.ts';
 import { byAge } from './split-brain.ts';
-import { formatsReadBy, type InstanceStatus, promisedVoterSet, votersOf } from './status.ts';
-import { voterCount } from './votes.ts';
+import { type InstanceStatus, promisedVoterSet, type StateCopy, votersOf } from './status.ts';
 
 type Stage =
   | { readonly kind: 'unpledged'; agreedMs: number }
+  | { readonly kind: 'proposing'; readonly draft: Draft; promises: number }
+  /** All have promised, and the first state is being saved as a checkpoint. */
   | {
-      readonly kind: 'proposing';
-      readonly participants: readonly InstanceStatus[];
-      readonly voters: readonly InstanceStatus[];
-      readonly formats: number;
+      readonly kind: 'claiming';
+      readonly draft: Draft;
+      readonly plan: BootstrapPlan;
+      outcome: SaveOutcome | null;
     }
   | { readonly kind: 'promised'; readonly proposer: InstanceStatus }
   | { readonly kind: 'entering' };
 
+/** An instance waits this many attempt timeouts for a cluster whose members answer but elect no leader. */
+const LEADERLESS_TIMEOUTS_MAX = 8;
+
 export class Joiner {
+  readonly checkpoint: CheckpointLoad;
   readonly #self: LocalInstance;
   #stage: Stage = { kind: 'entering' };
+  /** The time since the present attempt last made progress. */
+  #stalledMs = 0;
+  /** The highest generation that this instance has claimed in the checkpoint store. */
+  #claimed = 0;
+  #wait: WaitReason = { code: 'founding' };
 
   constructor(self: LocalInstance) {
     this.#self = self;
+    this.checkpoint = new CheckpointLoad(self);
   }
 
-  get status(): Pick<InstanceStatus, 'list' | 'proposes'> {
-    const { voterSets: bonds, peers } = this.#self;
-    if (this.#stage.kind !== 'proposing')
-      return { list: bonds.size === 0 ? peers.list : [], proposes: false };
-    return { list: this.#stage.participants.map(({ address }) => address), proposes: true };
+  get status(): Pick<InstanceStatus, 'list' | 'proposes' | 'checkpointProblem'> {
+    const { voterSets, peers } = this.#self;
+    const stage = this.#stage;
+    if (stage.kind === 'proposing' || stage.kind === 'claiming')
+      return { list: stage.draft.participants.map(one => one.address).sort(), proposes: true };
+    const { problem } = this.checkpoint;
+    return {
+      list: voterSets.size === 0 ? peers.list : [],
+      proposes: false,
+      ...(problem !== null && { checkpointProblem: problem }),
+    };
+  }
+
+  get wait(): WaitReason {
+    if (this.#self.promisedCluster === 0) return this.#wait;
+    return { code: this.#stage.kind === 'entering' ? 'entering' : 'founding' };
+  }
+
+  /**
+   * Counts a claimed generation as a fencing token. If the instance joins another cluster after all, that cluster
+   * raises its tokens, and so its generation, and can save checkpoints again.
+   */
+  withClaims(copy: StateCopy): StateCopy {
+    return this.#claimed > copy.token ? { ...copy, token: this.#claimed } : copy;
+  }
+
+  /** The addresses, apart from voters, whose answers the next step depends on. */
+  awaited(own: InstanceStatus): readonly string[] {
+    const { peers, voterSets } = this.#self;
+    if (own.proposes) return own.list;
+    if (voterSets.size > 0) return [];
+    const proposer = proposerOf(this.#self, own);
+    if (proposer === own.address) return peers.listed;
+    // To arrive at the proposer's list, it checks the addresses that either of them leaves out.
+    const { list } = peers;
+    const theirs = peers.statusAt(proposer)?.list ?? [];
+    const isAgreed = (address: string) =>
+      list.includes(address) && (theirs.length === 0 || theirs.includes(address));
+    return [proposer, ...peers.listed.filter(address => !isAgreed(address))];
   }
 
   /** The instance has joined, so its promise can no longer be cancelled. */
   markJoined(): void {
-    this.#stage = { kind: 'entering' };
+    this.#enter({ kind: 'entering' });
+  }
+
+  claimed(plan: BootstrapPlan, outcome: SaveOutcome): void {
+    if (outcome === 'saved') this.#claimed = Math.max(this.#claimed, plan.index);
+    if (this.#stage.kind === 'claiming' && this.#stage.plan === plan) this.#stage.outcome = outcome;
   }
 
   tick(own: InstanceStatus, facts: Facts, passedMs: number): void {
@@ -51,17 +107,23 @@ export class Joiner {
     const host = led.find(
       ({ pledge }) => self.promisedCluster === 0 || pledge === self.promisedCluster,
     );
+    this.#stalledMs += passedMs;
     if (host !== undefined) return this.#join(host);
-    if (stage.kind === 'proposing') return this.#collectPromises(stage, facts, led.length > 0);
+    if (stage.kind === 'proposing' || stage.kind === 'claiming') {
+      if (led.length > 0) return this.#cancel();
+      return stage.kind === 'proposing'
+        ? this.#collectPromises(stage, facts)
+        : this.#awaitClaim(stage);
+    }
     if (self.promisedCluster !== 0) return this.#waitOnPromise(led.length > 0);
     if (stage.kind === 'unpledged') return this.#tryBootstrap(own, stage, passedMs);
-    this.#stage = { kind: 'unpledged', agreedMs: 0 };
+    this.#enter({ kind: 'unpledged', agreedMs: 0 });
   }
 
-  get wait(): WaitReason {
-    if (this.#self.promisedCluster !== 0)
-      return { code: this.#stage.kind === 'entering' ? 'entering' : 'founding' };
-    return this.#obstacle() ?? { code: 'founding' };
+  #enter(stage: Stage): void {
+    this.#stage = stage;
+    this.#stalledMs = 0;
+    this.checkpoint.reset();
   }
 
   #join(member: InstanceStatus): void {
@@ -72,9 +134,27 @@ export class Joiner {
   #waitOnPromise(hearsOtherCluster: boolean): void {
     const self = this.#self;
     const stage = this.#stage;
-    if (stage.kind === 'promised' && this.#isCancelled(stage.proposer)) self.withdrawPromise();
-    else if (self.isLeaderOverdue || (stage.kind === 'promised' && hearsOtherCluster))
+    if (stage.kind === 'promised' && this.#isCancelled(stage.proposer))
+      return self.withdrawPromise();
+    if (this.#hearsPromisedCluster) this.#stalledMs = 0;
+    const isOverdue =
+      this.#stalledMs >= self.attemptTimeoutMs ||
+      self.leaderlessMs >= LEADERLESS_TIMEOUTS_MAX * self.attemptTimeoutMs;
+    const isLost =
+      self.hasWaitedForLeader && self.isLost(self.voterSets.get(self.promisedCluster)!);
+    if (isOverdue) self.timeouts += 1;
+    if (isOverdue || isLost || (stage.kind === 'promised' && hearsOtherCluster))
       self.restart('refused');
+  }
+
+  /** Whether the proposer or a member of the promised cluster answers, so that a leader may still come. */
+  get #hearsPromisedCluster(): boolean {
+    const { peers, promisedCluster } = this.#self;
+    const proposer = this.#stage.kind === 'promised' ? this.#stage.proposer.id : null;
+    const isMember = ({ state, copy }: InstanceStatus) => state === 'held' && copy.index === 0;
+    return peers.statuses.some(
+      status => status.pledge === promisedCluster && (status.id === proposer || isMember(status)),
+    );
   }
 
   /** Whether the proposer cancelled the bootstrap. After a successful one, its incarnation never changes its pledge. */
@@ -88,13 +168,25 @@ export class Joiner {
     if (self.peers.statuses.some(status => this.#waitsForRefusal(status)))
       return self.restart('refused');
     for (const voterSet of self.voterSets.values()) {
-      if (self.isLeaderOverdue && self.isLost(voterSet)) self.voterSets.delete(voterSet.cluster);
+      if (self.hasWaitedForLeader && self.isLost(voterSet)) self.voterSets.delete(voterSet.cluster);
     }
     if (self.voterSets.size > 0) return;
     const proposer = self.peers.statuses.find(status => this.#mayPromise(status));
     if (proposer !== undefined) return this.#promise(proposer);
-    stage.agreedMs = this.#obstacle() === null ? stage.agreedMs + passedMs : 0;
-    if (stage.agreedMs > self.settings.quietMs) this.#propose(own);
+    const obstacle = obstacleOf(self, own);
+    stage.agreedMs = obstacle === null ? stage.agreedMs + passedMs : 0;
+    const isProposer = proposerOf(self, own) === own.address;
+    if (!isProposer || (obstacle !== null && this.checkpoint.found !== undefined))
+      this.checkpoint.reset();
+    this.#wait = this.#checkpointObstacle(own) ?? obstacle ?? { code: 'founding' };
+    if (isProposer && stage.agreedMs > self.settings.quietMs && this.checkpoint.poll(passedMs))
+      this.#propose(draftOf(self, own, this.checkpoint.found));
+  }
+
+  #checkpointObstacle(own: InstanceStatus): WaitReason | null {
+    const { address, checkpointProblem: problem } =
+      this.#self.peers.statusAt(proposerOf(this.#self, own)) ?? own;
+    return problem === undefined ? null : { code: 'checkpoint', address, problem };
   }
 
   /**
@@ -106,84 +198,60 @@ export class Joiner {
 
   #mayPromise(proposer: InstanceStatus): boolean {
     const self = this.#self;
-    if (!proposer.proposes || !this.#hasSameList(proposer)) return false;
+    if (!proposer.proposes || !hasSameList(self.peers.list, proposer)) return false;
     return votersOf(promisedVoterSet(proposer)).every(
       voter => voter.id !== self.settings.id || self.isSelf(voter),
     );
   }
 
-  #hasSameList({ list }: InstanceStatus): boolean {
-    return list.join() === this.#self.peers.list.join();
-  }
-
   #promise(proposer: InstanceStatus): void {
     this.#self.promise(promisedVoterSet(proposer)!);
-    this.#stage = { kind: 'promised', proposer };
+    this.#enter({ kind: 'promised', proposer });
   }
 
-  /**
-   * The reason why bootstrap can't start; null when enough instances are listed, all answer, and all see the same list.
-   */
-  #obstacle(): WaitReason | null {
-    const { peers, settings } = this.#self;
-    const { list } = peers;
-    if (!list.includes(settings.address)) return { code: 'unlisted', addresses: list };
-    if (list.length < settings.foundersMin) return { code: 'tooFew', addresses: list };
-    const rest = list.filter(address => address !== settings.address);
-    const silent = rest.filter(address => peers.statusAt(address) === null);
-    if (silent.length > 0)
-      return { code: 'noAnswer', addresses: silent, problem: peers.problemAt(silent[0]!) };
-    const addresses = rest.filter(address => !this.#hasSameList(peers.statusAt(address)!));
-    return addresses.length > 0 ? { code: 'disagree', addresses } : null;
+  #propose(draft: Draft): void {
+    const half = draft.voters.map(({ id, birth, address }) => ({ id, birth, address }));
+    this.#self.promise({ cluster: randomId(this.#self.settings.random), halves: [half] });
+    this.#enter({ kind: 'proposing', draft, promises: 0 });
   }
 
-  /** Proposes a bootstrap if this instance has the newest state. Ties go to the first on the list. */
-  #propose(own: InstanceStatus): void {
+  #cancel(): void {
+    this.#self.withdrawPromise();
+    this.#enter({ kind: 'unpledged', agreedMs: 0 });
+  }
+
+  #collectPromises(stage: Stage & { kind: 'proposing' }, facts: Facts): void {
     const self = this.#self;
-    const participants = self.peers.list.map(address => self.peers.statusAt(address) ?? own);
-    const [first, ...rest] = participants.toSorted((a, b) => b.copy.index - a.copy.index);
-    if (first !== own) return;
-    const releases = participants.map(status => ({ ...status, reads: formatsReadBy(status) }));
-    // An instance that can't read the kept state promises like the others, and is never admitted.
-    const formats = Math.max(self.stateFormats, bootstrapFormats(releases));
-    const able = rest.filter(status => formatsReadBy(status) >= formats);
-    const voters = spreadOverZones(
-      [own],
-      able,
-      voterCount(able.length + 1, self.settings.votersMax),
-    );
-    const half = voters.map(({ id, birth, address }) => ({ id, birth, address }));
-    self.promise({ cluster: randomId(self.settings.random), halves: [half] });
-    this.#stage = { kind: 'proposing', participants, voters, formats };
-  }
-
-  #collectPromises(
-    stage: Stage & { kind: 'proposing' },
-    facts: Facts,
-    hearsOtherCluster: boolean,
-  ): void {
-    const self = this.#self;
+    const { draft } = stage;
     const hasPromised = (status: InstanceStatus) =>
       self.isSelf(status) || self.peers.statusAt(status.address)?.pledge === self.promisedCluster;
-    if (hearsOtherCluster || self.isLeaderOverdue) {
-      self.withdrawPromise();
-      this.#stage = { kind: 'unpledged', agreedMs: 0 };
-    } else if (stage.participants.every(hasPromised)) this.#bootstrap(stage, facts);
+    const promises = draft.participants.filter(hasPromised).length;
+    if (promises > Math.max(stage.promises, 1)) this.#stalledMs = 0;
+    stage.promises = Math.max(stage.promises, promises);
+    if (draft.participants.every(hasPromised)) return this.#claim(draft, facts);
+    if (this.#stalledMs < self.attemptTimeoutMs) return;
+    self.timeouts += 1;
+    this.#cancel();
   }
 
-  /**
-   * The first index is the time in microseconds. A log grows by less than one entry per microsecond, so the new log
-   * starts above all earlier ones.
-   */
-  #bootstrap({ participants, voters, formats }: Stage & { kind: 'proposing' }, facts: Facts): void {
-    const self = this.#self;
-    const known = Math.max(...participants.map(({ copy }) => copy.token));
-    const index = Math.max(Math.floor(facts.wall * 1000), known + TOKEN_MARGIN);
-    const records = new Map(voters.map(status => [status.id, recordOf(status)]));
-    self.peers.forgetProbes();
-    const founding = { cluster: self.promisedCluster, index, voters: records, formats };
-    // Only a former guest knows a token and has no state.
-    self.emit({ kind: 'bootstrap', founding, hasLostState: known > 0 && facts.copy.index === 0 });
+  /** If the load has failed, or there is no store, the first checkpoint of the new leader is the claim. */
+  #claim(draft: Draft, { wall }: Facts): void {
+    const plan = planOf(draft, this.#self.promisedCluster, wall);
+    if (draft.checkpoint === undefined) return this.#bootstrap(plan);
+    const { generation = 0, index = 0 } = draft.checkpoint ?? {};
+    this.#self.emit({ kind: 'claim', plan, replacesUpTo: { generation, index } });
+    this.#enter({ kind: 'claiming', draft, plan, outcome: null });
+  }
+
+  /** A save that fails or is slow does not block. A conflict means that the plan's state is out of date. */
+  #awaitClaim({ plan, outcome }: Stage & { kind: 'claiming' }): void {
+    if (outcome === 'conflict') this.#cancel();
+    else if (outcome !== null || this.#stalledMs >= STORE_WAIT_MS) this.#bootstrap(plan);
+  }
+
+  #bootstrap(plan: BootstrapPlan): void {
+    this.#self.peers.forgetProbes();
+    this.#self.emit({ kind: 'bootstrap', plan });
     this.markJoined();
   }
 }

@@ -10,19 +10,25 @@ import { majority } from '../../raft/quorum.ts';
 import type { KnownMember } from '../../wire/introduction.ts';
 import { FORMATS_PREVIOUS } from '../../wire/message.ts';
 import type { Effect, InstanceSettings, RestartReason } from './io.ts';
+import { type LocalState, NO_STATE } from './local-state.ts';
 import { PeerTable } from './peer-table.ts';
 import { type VoterSet, votersOf } from './status.ts';
+
+const DOUBLINGS_MAX = 3;
 
 export class LocalInstance {
   readonly settings: InstanceSettings;
   readonly peers: PeerTable;
   readonly effects: Effect[] = [];
   readonly voterSets = new Map<number, VoterSet>();
+  state: LocalState = NO_STATE;
   birth = 1;
   promisedCluster = 0;
   isLeaving = false;
   /** Time since the promise, or since the last sign of a leader of the promised cluster. */
   leaderlessMs = 0;
+  /** The attempts to bootstrap or join that have timed out since the instance last had a leader. */
+  timeouts = 0;
   /** The highest format version of the clusters that this instance has been in. Its state may depend on that format. */
   stateFormats = FORMATS_PREVIOUS;
 
@@ -33,6 +39,28 @@ export class LocalInstance {
 
   get isLeaderOverdue(): boolean {
     return this.leaderlessMs >= this.settings.leaderWaitMs;
+  }
+
+  /** How long an attempt to bootstrap or join may make no progress. It grows, so that slow instances succeed too. */
+  get attemptTimeoutMs(): number {
+    return this.settings.leaderWaitMs * 2 ** Math.min(this.timeouts, DOUBLINGS_MAX);
+  }
+
+  /**
+   * Whether the instance may conclude that a cluster is lost. The voter set that it knows may be stale, so it first
+   * waits for news of a leader, unless it trusts refusals and has just heard from every listed instance that runs.
+   */
+  get hasWaitedForLeader(): boolean {
+    const { peers, settings } = this;
+    if (this.isLeaderOverdue) return true;
+    const isHeard = (address: string) =>
+      address === settings.address || peers.statusAt(address) !== null;
+    return (
+      settings.trustsRefusals === true &&
+      this.leaderlessMs > 0 &&
+      peers.list.includes(settings.address) &&
+      peers.list.every(isHeard)
+    );
   }
 
   get knownVoters(): KnownMember[] {
@@ -70,9 +98,10 @@ export class LocalInstance {
 
   /** A silent voter that is still listed may only be partitioned, so it does not count as gone. */
   isGone(voter: KnownMember): boolean {
-    const { address, lostAfterMs } = this.settings;
+    const { address, lostAfterMs, trustsRefusals } = this.settings;
     if (voter.address === address) return !this.isSelf(voter);
     if (this.peers.isSuperseded(voter)) return true;
+    if (trustsRefusals === true && this.peers.hasRefusedFor(voter)) return true;
     return this.leaderlessMs >= lostAfterMs && this.peers.isMissing(voter.address);
   }
 

@@ -1,44 +1,75 @@
-// An instance's view of the other instances: the last discovery list, and the last status received from each address.
+// An instance's view of the other instances: the discovery list, and what each address last answered.
 
+import type { NodeId } from '../../raft/types.ts';
 import type { KnownMember } from '../../wire/introduction.ts';
-import type { InstanceSettings } from './io.ts';
+import { DiscoveryList } from './discovery-list.ts';
+import type { InstanceSettings, ProbeResult } from './io.ts';
 import type { InstanceStatus } from './status.ts';
 
 const PROBE_EVERY_MS = 1000;
 /** An instance that is probed every second and has not answered for this long may be gone. */
 const FRESH_MS = 3000;
+/** A busy instance takes seconds to answer a probe. Its last status counts meanwhile, up to this age. */
+const FRESH_WHILE_PROBING_MS = 10_000;
+/** An address must refuse for this long, so that a process that is just starting is not left out. */
+const REFUSAL_MS_MIN = 900;
+
+/** A probe in flight. */
+interface Probe {
+  /** The voters that were known at the address when it began. Only they can be shown to be dead by its refusal. */
+  readonly voters: readonly NodeId[];
+  /** A status has arrived since it began, so a refusal is out of date. */
+  isOvertaken: boolean;
+}
 
 class Contact {
   status: InstanceStatus | null = null;
+  /** The status is recent, or the next one is on its way. */
+  isFresh = false;
   problem: string | null = null;
   silentMs = 0;
   /** For how long the address has been both silent and off the list. */
   missingMs = 0;
   leavingMs = 0;
   sinceProbeMs = Number.POSITIVE_INFINITY;
-  isProbing = false;
+  probe: Probe | null = null;
   /** The `serial` of the local status that was sent with the last probe. */
   sentSerial = 0;
+  /** The time since the first of an unbroken series of refusals; null if the last probe was not refused. */
+  refusingMs: number | null = null;
+  /** Set once the series is long enough: the voters that its last refusal shows to be dead. */
+  refusedFor: readonly NodeId[] | null = null;
+
+  forgetRefusals(): void {
+    this.refusingMs = null;
+    this.refusedFor = null;
+  }
 }
 
 export class PeerTable {
   readonly #own: InstanceSettings;
   readonly #contacts = new Map<string, Contact>();
-  #listed = new Set<string>();
+  readonly #listed: DiscoveryList;
 
   constructor(own: InstanceSettings) {
     this.#own = own;
+    this.#listed = new DiscoveryList(own);
   }
 
   /** The listed addresses, sorted, including instances of other services. */
   get listed(): string[] {
-    return [...this.#listed];
+    return [...this.#listed.addresses];
   }
 
-  /** The listed addresses, except those at which another service answers. */
+  /**
+   * The listed addresses at which an instance of this service may run. A process that does not listen has no state and
+   * has made no promise; when it starts to listen, it finds this instance listening.
+   */
   get list(): string[] {
     const { name } = this.#own;
-    return this.listed.filter(address => (this.statusAt(address)?.name ?? name) === name);
+    return this.listed.filter(
+      address => (this.statusAt(address)?.name ?? name) === name && !this.isRefusing(address),
+    );
   }
 
   /** The recently received statuses of this service's instances. */
@@ -50,7 +81,7 @@ export class PeerTable {
   /** The status of the instance at this address; null unless it was received recently. */
   statusAt(address: string): InstanceStatus | null {
     const contact = this.#contacts.get(address);
-    return contact !== undefined && contact.silentMs < FRESH_MS ? contact.status : null;
+    return contact?.isFresh === true ? contact.status : null;
   }
 
   lastStatusAt(address: string): InstanceStatus | null {
@@ -65,9 +96,23 @@ export class PeerTable {
     return this.#contacts.get(address)?.problem ?? null;
   }
 
+  sinceProbeMs(address: string): number {
+    return this.#contacts.get(address)?.sinceProbeMs ?? Number.POSITIVE_INFINITY;
+  }
+
+  isRefusing(address: string): boolean {
+    return (this.#contacts.get(address)?.refusedFor ?? null) !== null;
+  }
+
+  /** Whether the voter's address has refused a probe that began when the voter was already known. */
+  hasRefusedFor({ id, address }: KnownMember): boolean {
+    return this.#contacts.get(address)?.refusedFor?.includes(id) === true;
+  }
+
   /** A list that lacks this instance is broken or stale, and says nothing about the others. */
   isUnlisted(address: string): boolean {
-    return this.#listed.has(this.#own.address) && !this.#listed.has(address);
+    const { addresses } = this.#listed;
+    return addresses.has(this.#own.address) && !addresses.has(address);
   }
 
   isMissing(address: string): boolean {
@@ -76,16 +121,15 @@ export class PeerTable {
 
   /** Whether the replica was superseded: its instance has a later incarnation, or another instance has its address. */
   isSuperseded({ id, birth, address }: KnownMember): boolean {
-    const last = this.lastStatusAt(address);
-    return last?.id === id ? last.birth > birth : this.statusAt(address) !== null;
+    const contact = this.#contacts.get(address);
+    if (!contact?.status) return false;
+    return contact.status.id === id ? contact.status.birth > birth : contact.silentMs < FRESH_MS;
   }
 
   /** Returns whether the list changed. */
-  setList(addresses: readonly string[]): boolean {
-    const before = this.listed.join();
-    this.#listed = new Set([...addresses].sort());
+  setList(addresses: readonly string[], mayBeCapped: boolean): boolean {
     for (const address of addresses) this.#contact(address).missingMs = 0;
-    return this.listed.join() !== before;
+    return this.#listed.answered(addresses, mayBeCapped);
   }
 
   /** Records a status. Returns whether it is newer than the known one. */
@@ -95,44 +139,61 @@ export class PeerTable {
     const known = contact.status?.id === status.id ? contact.status.serial : -1;
     if (status.serial < known) return false;
     contact.status = status;
+    contact.isFresh = true;
     contact.silentMs = 0;
     contact.missingMs = 0;
+    contact.forgetRefusals();
+    if (contact.probe !== null) contact.probe.isOvertaken = true;
+    this.#listed.heard(status);
     return status.serial > known;
   }
 
   /** Returns whether to probe now: once a second, sooner if the local status changed, and one probe at a time. */
-  tryStartProbe(address: string, serial: number): boolean {
+  tryStartProbe(address: string, serial: number, voters: readonly KnownMember[]): boolean {
     const contact = this.#contact(address);
     if (
-      contact.isProbing ||
+      contact.probe !== null ||
       (contact.sentSerial === serial && contact.sinceProbeMs < PROBE_EVERY_MS)
     )
       return false;
-    contact.isProbing = true;
+    const there = voters.filter(voter => voter.address === address);
+    contact.probe = { voters: there.map(({ id }) => id), isOvertaken: false };
     contact.sinceProbeMs = 0;
     contact.sentSerial = serial;
     return true;
   }
 
-  probeEnded(address: string, problem: string | null): void {
+  /** Returns whether the address has just begun to count as refusing. */
+  probeEnded({ address, problem, isRefused }: ProbeResult): boolean {
     const contact = this.#contact(address);
-    contact.isProbing = false;
+    const { probe, refusedFor } = contact;
+    contact.probe = null;
     contact.problem = problem;
+    if (isRefused !== true || probe === null || probe.isOvertaken) {
+      contact.forgetRefusals();
+      return false;
+    }
+    contact.isFresh = false;
+    contact.refusingMs ??= 0;
+    if (contact.refusingMs >= REFUSAL_MS_MIN) contact.refusedFor = probe.voters;
+    return refusedFor === null && contact.refusedFor !== null;
   }
 
   /** Forgets the probes in flight, which a closed transport never answers. */
   forgetProbes(): void {
-    for (const contact of this.#contacts.values()) contact.isProbing = false;
+    for (const contact of this.#contacts.values()) contact.probe = null;
   }
 
-  /** Advances the timers of all contacts by `ms`, and forgets long-silent ones except those in `needed`. */
-  advanceTime(ms: number, needed: ReadonlySet<string>): void {
+  /**
+   * Advances the timers of all contacts by `ms`, and forgets long-silent ones except those in `needed`.
+   * @param running The addresses of this instance's cluster while it has a leader.
+   */
+  advanceTime(ms: number, needed: ReadonlySet<string>, running: readonly string[]): void {
+    this.#listed.advanceTime(ms, running);
     for (const [address, contact] of this.#contacts) {
-      contact.silentMs += ms;
-      contact.sinceProbeMs += ms;
-      contact.leavingMs = contact.status?.isLeaving ? contact.leavingMs + ms : 0;
+      advance(contact, ms);
       if (this.isUnlisted(address)) contact.missingMs += ms;
-      const isKept = needed.has(address) || this.#listed.has(address);
+      const isKept = needed.has(address) || this.#listed.addresses.has(address);
       if (!isKept && contact.silentMs > this.#own.lostAfterMs) this.#contacts.delete(address);
     }
   }
@@ -141,4 +202,15 @@ export class PeerTable {
     if (!this.#contacts.has(address)) this.#contacts.set(address, new Contact());
     return this.#contacts.get(address)!;
   }
+}
+
+function advance(contact: Contact, ms: number): void {
+  contact.silentMs += ms;
+  contact.sinceProbeMs += ms;
+  contact.leavingMs = contact.status?.isLeaving ? contact.leavingMs + ms : 0;
+  const isAwaited = contact.probe !== null && contact.problem === null;
+  if (contact.silentMs >= (isAwaited ? FRESH_WHILE_PROBING_MS : FRESH_MS)) contact.isFresh = false;
+  if (contact.refusingMs !== null) contact.refusingMs += ms;
+  // Nobody knows what runs at an address that is no longer probed.
+  if (contact.probe === null && contact.sinceProbeMs >= FRESH_MS) contact.forgetRefusals();
 }

@@ -57,6 +57,8 @@ export interface InstanceStatus {
   readonly reads?: number;
   /** The instance keeps an upgrade unfinished (`finishUpgrade: false`). */
   readonly holdsUpgrade?: boolean;
+  /** Why the instance can't load the checkpoint, which it needs to bootstrap a cluster. */
+  readonly checkpointProblem?: string;
 }
 
 export function formatsReadBy({ reads = FORMATS_PREVIOUS }: InstanceStatus): number {
@@ -92,6 +94,7 @@ function isStatus(status: InstanceStatus): boolean {
     ) &&
     [status.name, status.address, status.zone, status.state].every(isString) &&
     isNonNegativeInteger(formatsReadBy(status)) &&
+    isString(status.checkpointProblem ?? '') &&
     outlives.every(isNonNegativeInteger) &&
     list.every(isString) &&
     bonds.every(

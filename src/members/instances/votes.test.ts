@@ -39,7 +39,7 @@ function changesFor(
   for (const passedMs of [ms, 0]) {
     for (const [id, more] of Object.entries(cards))
       self.peers.recordStatus({ ...new InstanceCore(settingsOf(Number(id))).status, ...more });
-    self.peers.advanceTime(passedMs, new Set());
+    self.peers.advanceTime(passedMs, new Set(), []);
   }
   const followers = [2, 3, 4, 5].map(id => ({
     id,

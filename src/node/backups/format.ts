@@ -21,6 +21,9 @@ export interface BackupHeader {
   readonly token: number;
   /** Milliseconds since 1970. */
   readonly time: number;
+  /** Only in a checkpoint: its generation, and the format version of its cluster. */
+  readonly generation?: number;
+  readonly formats?: number;
 }
 
 /** The bytes of a backup, whole or as a stream. */
@@ -162,10 +165,12 @@ async function* piecesOf(content: BackupBytes): AsyncGenerator<Uint8Array, void>
 
 function parseHeader(bytes: Uint8Array): BackupHeader {
   try {
-    const { cluster, index, token, time } = JSON.parse(new TextDecoder().decode(bytes));
+    const fields = JSON.parse(new TextDecoder().decode(bytes));
+    const { cluster, index, token, time, generation, formats } = fields;
+    const more = generation === undefined ? {} : { generation, formats };
+    const header = { cluster, index, token, time, ...more };
     const isCount = (value: number) => Number.isSafeInteger(value) && value >= 0;
-    if ([cluster, index, token, time].every(isCount) && time <= TIME_MAX)
-      return { cluster, index, token, time };
+    if (Object.values(header).every(isCount) && time <= TIME_MAX) return header;
   } catch {
     // Reported below, like a header with wrong values.
   }

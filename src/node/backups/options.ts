@@ -36,7 +36,7 @@ export interface BackupSaveOptions extends BackupLoadOptions {
 /** A place for backups that all nodes can reach, such as a database table or a bucket. */
 export interface BackupStore {
   /** Stores the backup atomically: load() must not return it unless the iteration has ended without an error. */
-  save(backup: Backup, options: BackupSaveOptions): Promise<void>;
+  save(backup: Backup, options: BackupSaveOptions): Promise<unknown>;
   /** Returns the newest backup, or null if there is certainly none. Must throw if the store can't be read. */
   load(options: BackupLoadOptions): Promise<BackupBytes | null>;
 }

@@ -1,8 +1,6 @@
 // Turns the newest backup of a store into the first snapshot of a new cluster (members/restore.ts).
 
 import { type Clock, wallOf } from '../../base/clock.ts';
-import { KontikiError } from '../../base/errors.ts';
-import { paced } from '../../base/pace.ts';
 import { SCHEDULES } from '../../coordination/schedules/schedule-table.ts';
 import { TOKEN_MARGIN } from '../../members/instances/admit.ts';
 import type { LogIndex } from '../../raft/types.ts';
@@ -12,6 +10,7 @@ import { rewriteImage } from '../machine/machine-image.ts';
 import { MAPS } from '../machine/typed-machine.ts';
 import { type BackupHeader, BackupReader, verifyBackup } from './format.ts';
 import { BACKUP_TIMEOUT_MS, type BackupSettings } from './options.ts';
+import { loadFrom, withAdvice } from './store-calls.ts';
 import { TimeLimit } from './time-limit.ts';
 
 /** Locks, sessions and announced versions belong to the processes of the old cluster, and are dropped. */
@@ -24,16 +23,7 @@ export function restoreSourceOf(
 ): RestoreSource | undefined {
   if (settings === undefined || settings.restore === false) return undefined;
   const { store, timeoutMs = BACKUP_TIMEOUT_MS } = settings;
-  const load = async (limit: TimeLimit): Promise<AsyncIterable<Uint8Array> | null> => {
-    const bytes = await limit.race(store.load({ signal: limit.signal }));
-    if (bytes === null) return null;
-    // A missing `return` must not pass for an empty store.
-    if (typeof bytes !== 'object')
-      throw new Error(
-        `load() must return bytes, or null if there is no backup, not ${typeof bytes}`,
-      );
-    return paced(limit.stream(ArrayBuffer.isView(bytes) ? slicesOf(bytes) : bytes), clock);
-  };
+  const load = (limit: TimeLimit) => loadFrom(store, limit, clock);
   return {
     async find(signal) {
       const limit = new TimeLimit(clock, timeoutMs, signal);
@@ -43,7 +33,7 @@ export function restoreSourceOf(
         const { checksum, time, index } = await verifyBackup(bytes);
         return { checksum, name: `the backup of ${new Date(time).toISOString()} (index ${index})` };
       } catch (error) {
-        throw withAdvice(error);
+        throw withAdvice(error, 'backup');
       } finally {
         limit.end();
       }
@@ -88,19 +78,6 @@ async function* checkedImage(
   } finally {
     limit.end();
   }
-}
-
-const SLICE_BYTES = 64 * 1024;
-
-function* slicesOf(bytes: Uint8Array): Iterable<Uint8Array> {
-  for (let at = 0; at < bytes.length; at += SLICE_BYTES) yield bytes.subarray(at, at + SLICE_BYTES);
-}
-
-function withAdvice(error: unknown): unknown {
-  if (!(error instanceof KontikiError) || error.code !== 'STORAGE_CORRUPT') return error;
-  return new Error(
-    `${error.text} Replace the newest backup with a good copy, or remove it to restore the one before`,
-  );
 }
 
 function changedError(): Error {

@@ -9,8 +9,13 @@ export class TimeLimit {
   readonly #controller = new AbortController();
   readonly end: () => void;
 
-  constructor(clock: Clock, timeoutMs: number, stopped: AbortSignal) {
-    const text = `the backup store did not finish within ${timeoutMs} ms (backups.timeoutMs).`;
+  constructor(
+    clock: Clock,
+    timeoutMs: number,
+    stopped: AbortSignal,
+    option: 'backups' | 'checkpoint' = 'backups',
+  ) {
+    const text = `the backup store did not finish within ${timeoutMs} ms (${option}.timeoutMs).`;
     const timer = clock.after(timeoutMs, () =>
       this.#controller.abort(new KontikiError('TIMEOUT', 'unknown', text)),
     );

@@ -12,6 +12,7 @@ import {
   type BackupSettings,
   type DueTimes,
 } from './options.ts';
+import { saveWhole } from './store-calls.ts';
 import { TimeLimit } from './time-limit.ts';
 
 /** The map entry with the time of the last good backup, in milliseconds since 1970. */
@@ -115,20 +116,12 @@ export class TimedBackups {
   async #save(backup: Backup): Promise<void> {
     const { store, keep = BACKUPS_KEPT, timeoutMs = BACKUP_TIMEOUT_MS } = this.#settings;
     const limit = new TimeLimit(this.#host.clock, timeoutMs, this.#stopped.signal);
-    let isRead = false;
-    const watched: Backup = {
-      ...backup,
-      async *[Symbol.asyncIterator]() {
-        yield* limit.stream(backup);
-        isRead = true;
-      },
-    };
     try {
-      await limit.race(store.save(watched, { keep, signal: limit.signal }));
+      const options = { keep, signal: limit.signal };
+      await saveWhole(backup, limit, async watched => void (await store.save(watched, options)));
     } finally {
       limit.end();
     }
-    if (!isRead) throw new Error('save() resolved before it had read the whole backup');
   }
 
   #retry(error: unknown): void {

@@ -6,6 +6,8 @@ import type { Log } from '../../base/log.ts';
 import { type InstanceSource, isAddressList } from './options.ts';
 
 const LOOKUP_TIMEOUT_MS = 10_000;
+/** Amazon Route 53 answers with at most 8 records, and musl (Alpine Linux) returns at most 48. */
+const RECORD_LIMITS = [8, 48];
 
 export class Discovery {
   readonly register: InstanceSource['register'];
@@ -40,6 +42,11 @@ export class Discovery {
     } finally {
       this.stop();
     }
+  }
+
+  /** Whether a resolver may have left records out of this answer. */
+  mayBeCapped(list: readonly string[]): boolean {
+    return !this.isFixed && this.register === undefined && RECORD_LIMITS.includes(list.length);
   }
 
   stop(): void {

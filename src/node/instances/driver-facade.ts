@@ -5,12 +5,12 @@ import { endedError, KontikiError } from '../../base/errors.ts';
 import type { ProposalSink, ReadSink } from '../../replica/driver/driver-types.ts';
 import type { NodeDriver } from '../../replica/replica.ts';
 import { isVersionedCommand } from '../machine/envelope.ts';
-import type { Router } from './guests/router.ts';
+import type { Incarnation } from './incarnation.ts';
 
 interface FacadeHost extends Pick<NodeDriver, 'id' | 'closed' | 'report' | 'stop' | 'kill'> {
   readonly clock: Clock;
   readonly requestTimeoutMs: number;
-  router(): Router;
+  incarnation(): Incarnation;
   lacksState(): boolean;
   /** Calls `run` once the next replica runs or the instance has ended. Returns false if no replica is being started. */
   afterSwitch(run: () => void): boolean;
@@ -29,8 +29,8 @@ type Failed = ReadSink['failed'];
 type Send = (failed: Failed, timeoutMs: number | undefined) => void;
 
 export function driverFacade(host: FacadeHost): DriverFacade {
-  const { router, lacksState, end, clock, requestTimeoutMs, afterSwitch, ...rest } = host;
-  const current = () => router().replica.driver;
+  const { incarnation, lacksState, end, clock, requestTimeoutMs, afterSwitch, ...rest } = host;
+  const current = () => incarnation().replica.driver;
   // The end of one replica is a transient error: locks, sessions and schedules retry.
   const translated = (error: KontikiError): KontikiError => {
     if (error.code !== 'STOPPED') return error;
@@ -73,13 +73,13 @@ export function driverFacade(host: FacadeHost): DriverFacade {
   return {
     ...rest,
     get leader() {
-      return router().leader;
+      return incarnation().leader;
     },
     get isLeader() {
       return current().isLeader;
     },
     get term() {
-      return router().term;
+      return incarnation().term;
     },
     get appliedIndex() {
       return current().appliedIndex;
@@ -87,20 +87,21 @@ export function driverFacade(host: FacadeHost): DriverFacade {
     entryAt: index => current().entryAt(index),
     propose(data, sink, timeoutMs) {
       // The version was checked for this cluster. Older instances of the next one would stop at the command.
-      if (isVersionedCommand(data)) return router().caller.propose(data, write(sink), timeoutMs);
+      if (isVersionedCommand(data))
+        return incarnation().caller.propose(data, write(sink), timeoutMs);
       sendAcrossSwitch(sink, timeoutMs, (failed, ms) =>
-        router().caller.propose(data, { ...write(sink), failed }, ms),
+        incarnation().caller.propose(data, { ...write(sink), failed }, ms),
       );
     },
     proposeInSession: (id, sequence, data, sink) =>
-      router().caller.proposeInSession(id, sequence, data, write(sink)),
-    openSession: sink => router().caller.openSession(write(sink)),
-    closeSession: (id, sink) => router().caller.closeSession(id, write(sink)),
+      incarnation().caller.proposeInSession(id, sequence, data, write(sink)),
+    openSession: sink => incarnation().caller.openSession(write(sink)),
+    closeSession: (id, sink) => incarnation().caller.closeSession(id, write(sink)),
     read: (sink, timeoutMs) =>
       sendAcrossSwitch(sink, timeoutMs, (failed, ms) => readState({ ...read(sink), failed }, ms)),
     readTables: (sink, timeoutMs) =>
       sendAcrossSwitch(sink, timeoutMs, (failed, ms) =>
-        router().caller.read({ ...read(sink), failed }, ms),
+        incarnation().caller.read({ ...read(sink), failed }, ms),
       ),
     whenApplied: (index, sink) => current().whenApplied(index, read(sink)),
     changeMembership: (changes, data, index, sink) =>

@@ -1,20 +1,27 @@
-// One replica of an instance: an in-memory log, and a transport whose handshakes carry the instance's card (status).
+// One replica of an instance, with its log in memory. Calls go to the leader while the instance is a guest, and to the
+// replica otherwise. Both share one transport.
 
 import { wallOf } from '../../base/clock.ts';
 import type { Log } from '../../base/log.ts';
-import type { BootstrapPlan, Facts, Follower } from '../../members/instances/io.ts';
-import { type InstanceStatus, parseStatus } from '../../members/instances/status.ts';
-import { isJoint } from '../../raft/quorum.ts';
-import { NO_NODE } from '../../raft/types.ts';
-import type { StorageKind, TransportKind } from '../../replica/kinds.ts';
-import type { Replica, ReplicaParts } from '../../replica/replica.ts';
-import { MemoryDisk } from '../../storage/memory/disk.ts';
-import { openLogStore } from '../../storage/open.ts';
-import type { Doorkeeper, PeerLink } from '../../transport/transport.ts';
-import type { Introduction } from '../../wire/introduction.ts';
+import { listsReplica, type MembershipVersion } from '../../members/address-book.ts';
+import type { BootstrapPlan, Facts, ProbeResult } from '../../members/instances/io.ts';
+import type { StateEvent } from '../../members/instances/local-state.ts';
+import type { InstanceStatus } from '../../members/instances/status.ts';
+import { type LogIndex, NO_NODE, type NodeId, type Term } from '../../raft/types.ts';
+import type { DriverEvents } from '../../replica/driver/driver-types.ts';
+import { type NodeReport, Replica, type ReplicaParts } from '../../replica/replica.ts';
+import { ELECTION_MS } from '../../replica/settings.ts';
+import type { Doorkeeper } from '../../transport/transport.ts';
 import { openReplica, type ReplicaOptions, type Surroundings } from '../open-node.ts';
-import { Router, type RouterHost } from './guests/router.ts';
-import { type KeptState, writeBootstrapSnapshot } from './kept-state.ts';
+import { followersOf } from './followers.ts';
+import { Guest } from './guests/guest.ts';
+import { GuestCalls } from './guests/guest-calls.ts';
+import { GuestServer } from './guests/guest-server.ts';
+import type { GuestMessage } from './guests/messages.ts';
+import type { Caller } from './guests/requests.ts';
+import { SharedLinks } from './guests/shared-links.ts';
+import { type KeptState, type StateView, storageFor, viewOf } from './kept-state.ts';
+import { receiveStatus, type StatusExchange, withStatus } from './peer-port.ts';
 
 export interface IncarnationParts {
   readonly options: Omit<ReplicaOptions, 'id' | 'peers' | 'storage'>;
@@ -23,175 +30,271 @@ export interface IncarnationParts {
   readonly log: Log;
 }
 
-interface IncarnationHost extends RouterHost {
-  heard(card: InstanceStatus): void;
+interface IncarnationHost extends StatusExchange {
+  readonly events: DriverEvents;
+  leaderChanged(leader: NodeId, term: Term): void;
+  membershipChanged(): void;
+  stateChanged(event: StateEvent): void;
+  needsState(): void;
   removed(): void;
 }
 
-/**
- * Pings are much of an idle instance's work, so they are infrequent. A leader detects silence through its heartbeats.
- */
-const PING_MS = 2000;
-const SEGMENT_BYTES = 256 * 1024;
-/** Two heartbeats: a follower that is silent for longer may have died, and is not promoted to voter. */
-const SILENT_TICKS_MAX = 10;
-
 export class Incarnation {
   readonly replica: Replica;
-  readonly router: Router;
   readonly #parts: ReplicaParts;
   readonly #host: IncarnationHost;
+  readonly #own: Pick<InstanceStatus, 'id' | 'birth'>;
   readonly #state: KeptState;
+  readonly #view: StateView;
+  readonly #links: SharedLinks;
+  readonly #guestServer: GuestServer;
+  readonly #guest: Guest;
+  readonly #calls: GuestCalls;
+  readonly #hasSnapshot = (): boolean => this.#view.founded !== 0;
+  #lastReported = { leader: NO_NODE, term: 0 };
+  #hasStopped = false;
 
   static async open(
     { options, surroundings, machine, log }: IncarnationParts,
     host: IncarnationHost,
-    founding: BootstrapPlan | null,
+    plan: BootstrapPlan | null,
   ): Promise<Incarnation> {
-    const { id, birth, address } = host.card();
-    const member = {
-      id,
-      peers: { [id]: address },
-      join: true,
-      storage: storageFor(machine, founding),
-    };
-    const transport: TransportKind = {
-      // Links close whenever instances stop, which is routine. health() reports those that block an instance.
-      create: request =>
-        options.transport.create({ ...request, pingMs: PING_MS, peerLogLevel: 'debug' }),
-    };
-    const parts = await openReplica({ ...options, ...member, transport }, surroundings, log, birth);
+    const { id, birth, address } = host.status();
+    const member = { id, peers: { [id]: address }, join: true, storage: storageFor(machine, plan) };
+    const parts = await openReplica({ ...options, ...member }, surroundings, log, birth);
     const owner = {
-      wrapValidator: (keeper: Doorkeeper) => withCards(keeper, host),
+      wrapValidator: (keeper: Doorkeeper) => withStatus(keeper, host),
       removed: host.removed,
     };
     return new Incarnation({ ...parts, owner }, machine, host);
   }
 
   private constructor(parts: ReplicaParts, state: KeptState, host: IncarnationHost) {
+    const { clock, requestTimeoutMs } = parts;
+    const { raft, tickMs } = parts.driver;
     this.#parts = parts;
     this.#host = host;
+    this.#own = host.status();
     this.#state = state;
+    this.#view = viewOf(state, firstIndex => host.stateChanged({ kind: 'restored', firstIndex }));
+    this.#links = this.#createLinks(parts);
     // A non-voting instance starts no election, so its ticks need not be on time.
-    const batchesTicks = () =>
-      this.router.isGuest || this.router.page.config.learners.includes(parts.driver.raft.id);
-    this.router = new Router({ ...parts, driver: { ...parts.driver, batchesTicks } }, state, host);
-    this.replica = this.router.replica;
+    const batchesTicks = () => this.#isGuest || this.membership.config.learners.includes(raft.id);
+    this.replica = new Replica(
+      { ...parts, driver: { ...parts.driver, batchesTicks }, transport: this.#links },
+      this.#view,
+      this.#driverEvents(),
+    );
+    const common = { clock, state, links: this.#links, driver: this.replica.driver };
+    const exposed = (index: LogIndex) =>
+      host.stateChanged({ kind: 'exposed', firstIndex: this.#guest.founded, index });
+    this.#guestServer = new GuestServer({
+      ...common,
+      page: () => this.membership,
+      founded: () => this.#view.founded,
+    });
+    this.#guest = new Guest({
+      ...common,
+      exposed,
+      silentMs: 2 * Math.max(raft.electionTicks * tickMs, ELECTION_MS),
+      pageChanged: () => this.#membershipChanged(),
+    });
+    this.#calls = new GuestCalls({
+      ...common,
+      exposed,
+      requestTimeoutMs,
+      entryBytesMax: raft.entryBytesMax,
+      guest: this.#guest,
+      birth: this.#own.birth,
+      hasState: this.#hasSnapshot,
+    });
+  }
+
+  /**
+   * The target for calls. On a guest, its read() waits only for the lock and schedule tables, not for the whole state.
+   */
+  get caller(): Caller {
+    return this.#calls.caller;
+  }
+
+  get leader(): NodeId {
+    return (this.#isGuest ? this.#guest : this.replica.driver).leader;
+  }
+
+  get term(): Term {
+    return (this.#isGuest ? this.#guest : this.replica.driver).term;
+  }
+
+  /** The first index of the cluster; 0 until the replica has its state, or is its guest. */
+  get firstIndex(): LogIndex {
+    return (this.#isGuest ? this.#guest : this.#view).founded;
+  }
+
+  /** The newest committed configuration. */
+  get membership(): MembershipVersion {
+    return this.#newerOf(this.replica.membership.committedVersion());
+  }
+
+  get newestMembership(): MembershipVersion {
+    return this.#newerOf(this.replica.membership.newestVersion());
   }
 
   get facts(): Facts {
     const { clock, transport } = this.#parts;
-    const { leader, founded, newestPage: page } = this.router;
+    const { driver } = this.replica;
     const { index } = this.#state.applied;
-    const { isLeader } = this.replica.driver;
+    const { isLeader } = driver;
+    const guests = [...(isLeader ? this.membership.guests.keys() : [])];
+    const silence = new Map(guests.map(id => [id, this.#guestServer.silentMs(id)]));
     return {
       now: clock.now(),
       wall: wallOf(clock),
-      membership: page,
-      firstIndex: founded,
-      hasLeader: isLeader || (leader !== NO_NODE && transport.isUp(leader)),
+      membership: this.newestMembership,
+      firstIndex: this.firstIndex,
+      hasLeader: isLeader || (this.leader !== NO_NODE && transport.isUp(this.leader)),
       copy: { index, token: this.#state.locks.tokenAt(Math.max(index, this.#state.sharedIndex)) },
-      followers: isLeader ? this.#followers() : null,
+      followers: isLeader ? followersOf(this.#parts, driver.report(), silence) : null,
     };
   }
 
-  /** A new cluster has no leader to disrupt, so the bootstrapping instance does not wait for an election timeout. */
-  callFirstElection(): void {
-    const { driver } = this.replica;
-    if (driver.term === 1 && this.router.founded !== 0) driver.campaign();
+  /** Guests count as learners: any of them may become one. */
+  report(): NodeReport {
+    const report = this.#withCalls(this.replica.report());
+    const { membership, leader, term: currentTerm } = this;
+    const { config } = membership.index > report.raft.configIndex ? membership : report.raft;
+    const learners = [...new Set([...config.learners, ...membership.guests.keys()])];
+    const raft = { ...report.raft, config: { ...config, learners } };
+    if (!this.#isGuest) return { ...report, raft };
+    return { ...report, raft: { ...raft, leader, currentTerm }, isComing: false, isBehind: false };
   }
 
-  ask(address: string, answered: (problem: string | null) => void): void {
+  tick(): void {
+    const { driver } = this.replica;
+    this.reportAdmission();
+    this.#guestServer.tick();
+    this.#guest.sendHeartbeat();
+    this.#advance();
+    // A new cluster has no leader to disrupt, so the bootstrapping instance does not wait for an election timeout.
+    if (driver.term === 1 && this.firstIndex !== 0) driver.campaign();
+  }
+
+  /** Tells the core if the applied membership lists this replica. Earlier entries are replayed history. */
+  reportAdmission(): void {
+    const committed = this.replica.membership.committedVersion();
+    if (!this.#hasStopped && listsReplica(committed, this.#own.id, this.#own.birth))
+      this.#host.stateChanged({ kind: 'admitted', index: committed.index });
+  }
+
+  probe(address: string, answered: (result: ProbeResult) => void): void {
+    const end = (problem: string | null, isRefused = false) =>
+      answered({ kind: 'answered', address, problem, isRefused });
     this.#parts.transport.ask(address, answer => {
-      if (answer.problem !== null) return answered(answer.problem);
-      if (answer.doubt) return answered(answer.doubt);
+      if (answer.problem !== null) return end(answer.problem, answer.isRefused);
+      if (answer.doubt) return end(answer.doubt);
       // A member that was away for long may know none of the present members.
       this.replica.membership.onProbeAnswer(answer.node, answer.introduction);
-      const card = receiveStatus(this.#host, answer.node, answer.introduction);
-      if (card === null) return answered('the node there is not an instance');
-      answered(card.address === address ? null : `it advertises the address ${card.address}`);
+      const status = receiveStatus(this.#host, answer.node, answer.introduction);
+      if (status === null) return end('the node there is not an instance');
+      end(status.address === address ? null : `it advertises the address ${status.address}`);
     });
   }
 
-  #unlinkedMs(link: PeerLink | undefined): number {
-    return link === undefined || link.state === 'connected'
-      ? 0
-      : this.#parts.clock.now() - link.since;
+  get #isGuest(): boolean {
+    return this.#guest.isServed;
   }
 
-  #followers(): Follower[] | null {
-    const { driver, transport } = this.#parts;
-    const { raft, links } = this.replica.driver.report();
-    const { id: self, config, configIndex, appliedIndex, last, progress } = raft;
-    if (isJoint(config) || configIndex > appliedIndex) return null;
-    const enough = last.index - driver.raft.promoteLagMax;
-    const members = progress
-      .filter(({ id }) => id !== self)
-      .map(({ id, matchIndex, ticksSinceContact }) => ({
-        id,
-        silentMs: ticksSinceContact * driver.tickMs,
-        unlinkedMs: this.#unlinkedMs(links.find(link => link.id === id)),
-        isCaughtUp:
-          matchIndex >= enough && ticksSinceContact <= SILENT_TICKS_MAX && transport.isUp(id),
-      }));
-    return [...members, ...this.#guests(links)];
+  #withCalls(report: NodeReport): NodeReport {
+    const { proposals, reads } = this.#calls.pending;
+    const pendingProposals = report.pendingProposals + proposals;
+    return { ...report, pendingProposals, pendingReads: report.pendingReads + reads };
   }
 
-  #guests(links: readonly PeerLink[]): Follower[] {
-    return [...this.router.page.guests.keys()].map(id => ({
-      id,
-      silentMs: this.router.guestServer.silentMs(id),
-      unlinkedMs: this.#unlinkedMs(links.find(link => link.id === id)),
-      isCaughtUp: false,
-    }));
+  /** While it catches up, a former guest knows a newer membership than its log has. */
+  #newerOf(own: MembershipVersion): MembershipVersion {
+    const heard = this.#guest.page;
+    return heard !== null && heard.index > own.index ? heard : own;
   }
-}
 
-function storageFor(state: KeptState, founding: BootstrapPlan | null): StorageKind {
-  return {
-    async open(identity, { trailingEntries }) {
-      const parts = {
-        disk: new MemoryDisk(),
-        identity,
-        options: { trailingEntries, segmentBytes: SEGMENT_BYTES },
-      };
-      const store = await openLogStore(parts);
-      if (founding === null) return store;
-      await writeBootstrapSnapshot(store, state, founding).finally(() => store.close());
-      return openLogStore(parts);
-    },
-  };
-}
+  #membershipChanged(): void {
+    this.#links.redial();
+    this.#host.membershipChanged();
+  }
 
-function withCards(keeper: Doorkeeper, host: IncarnationHost): Doorkeeper {
-  return {
-    get introduction() {
-      return { card: cardText(host.card()), ...keeper.introduction };
-    },
-    addressesOf: peer => keeper.addressesOf(peer),
-    refusal: (peer, theirs) => keeper.refusal(peer, theirs),
-    met(peer, theirs, refusal) {
-      receiveStatus(host, peer, theirs);
-      keeper.met(peer, theirs, refusal);
-    },
-  };
-}
+  #createLinks({ transport, clock }: ReplicaParts): SharedLinks {
+    return new SharedLinks(transport, {
+      clock,
+      card: this.#host.status,
+      page: () => this.membership,
+      hasState: this.#hasSnapshot,
+      received: (from, guestMessage, data) => this.#received(from, guestMessage, data),
+      connected: peer => this.#connected(peer),
+      unreachable: peer => this.#calls.linkLost(peer),
+    });
+  }
 
-const texts = new WeakMap<InstanceStatus, string>();
+  #connected(peer: NodeId): void {
+    this.#guestServer.connected(peer);
+    this.#guest.sendHeartbeat();
+    this.#advance();
+  }
 
-function cardText(card: InstanceStatus): string {
-  if (!texts.has(card)) texts.set(card, JSON.stringify(card));
-  return texts.get(card)!;
-}
+  #received(from: NodeId, guestMessage: GuestMessage, data: Uint8Array): void {
+    if (this.#hasStopped) return;
+    switch (guestMessage.kind) {
+      case 'here':
+        return this.#guestServer.heartbeat(from, guestMessage);
+      case 'call':
+        return this.#guestServer.call(from, guestMessage, data);
+      case 'applied':
+      case 'failed':
+        return this.#calls.answer(guestMessage, data);
+      case 'tooLarge':
+        return this.#host.needsState();
+      case 'news':
+        this.#guest.update(from, guestMessage);
+        return this.#advance();
+      case 'tables':
+        this.#guest.tables(guestMessage, data);
+        return this.#advance();
+    }
+  }
 
-/** A certificate vouches for the id and the address in the handshake, so the card has to name the same. */
-function receiveStatus(
-  host: IncarnationHost,
-  peer: number,
-  theirs: Introduction,
-): InstanceStatus | null {
-  const card = parseStatus(theirs.card ?? '');
-  if (card?.id !== peer || card.address !== theirs.address) return null;
-  host.heard(card);
-  return card;
+  #advance(): void {
+    if (this.#hasStopped) return;
+    this.#reportLeader();
+    this.#calls.advance();
+  }
+
+  #reportLeader(): void {
+    const { leader, term } = this;
+    if (
+      leader === this.#lastReported.leader &&
+      (leader === NO_NODE || term === this.#lastReported.term)
+    )
+      return;
+    this.#lastReported = { leader, term };
+    if (leader !== NO_NODE) this.#calls.leaderChanged(leader);
+    this.#host.leaderChanged(leader, term);
+  }
+
+  #driverEvents(): DriverEvents {
+    const { events } = this.#host;
+    return {
+      ...events,
+      leaderChanged: () => this.#reportLeader(),
+      configApplied: entry => {
+        this.reportAdmission();
+        events.configApplied?.(entry);
+      },
+      restored: meta => {
+        this.reportAdmission();
+        events.restored?.(meta);
+      },
+      stopped: error => {
+        this.#hasStopped = true;
+        events.stopped?.(error);
+        this.#calls.stop();
+      },
+    };
+  }
 }

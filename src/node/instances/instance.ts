@@ -2,7 +2,7 @@
 
 import type { Clock, Timer } from '../../base/clock.ts';
 import { KontikiError, stoppedError } from '../../base/errors.ts';
-import { membersAndGuests } from '../../members/address-book.ts';
+import { EMPTY_CONFIG, membersAndGuests } from '../../members/address-book.ts';
 import { InstanceCore } from '../../members/instances/core.ts';
 import type {
   BootstrapPlan,
@@ -11,8 +11,9 @@ import type {
   InstanceSettings,
   RestartReason,
 } from '../../members/instances/io.ts';
+import { isReadable, pastIndex } from '../../members/instances/local-state.ts';
 import { unreachable } from '../../raft/assert.ts';
-import { type LogIndex, NO_NODE, type NodeId } from '../../raft/types.ts';
+import { NO_NODE, type NodeId } from '../../raft/types.ts';
 import { type DriverEvents, IGNORING_SINK } from '../../replica/driver/driver-types.ts';
 import { startError } from '../../replica/driver/errors.ts';
 import type {
@@ -23,16 +24,19 @@ import type {
   ReplicaEvents,
 } from '../../replica/replica.ts';
 import { REQUEST_TIMEOUT_MS } from '../../replica/settings.ts';
+import type { CheckpointSettings } from '../backups/checkpoint-options.ts';
 import { internalCommandData } from '../machine/envelope.ts';
+import { Checkpoints } from './checkpoints.ts';
 import type { Discovery } from './discovery.ts';
 import { type DriverFacade, driverFacade } from './driver-facade.ts';
 import { Incarnation, type IncarnationParts } from './incarnation.ts';
 import { membershipFacade } from './membership-facade.ts';
+import { PeerPort } from './peer-port.ts';
+import { ProgressLog } from './progress-log.ts';
 import {
   alarmText,
   outdatedText,
   RESTART_REASONS,
-  roleText,
   STATE_LOST,
   STATE_PARTIAL,
   splitBrainText,
@@ -54,13 +58,15 @@ export interface InstanceParts extends IncarnationParts {
   readonly addressWait?: AddressWait | undefined;
   readonly source: Discovery;
   readonly handOverMs: number;
+  readonly checkpoint: CheckpointSettings | undefined;
+  /** The instance is never a guest. */
+  readonly needsState: boolean;
   readonly events: ReplicaEvents;
   /** Reports a problem that needs an operator, even when there is no logger. */
   alarm(text: string): void;
   yielded(): void;
 }
 
-const REMIND_MS = 10_000;
 const IGNORE_RESULT = { ready() {}, failed() {} };
 
 export class Instance implements NodeReplica {
@@ -70,6 +76,9 @@ export class Instance implements NodeReplica {
   readonly keptAnswers = '';
   readonly #parts: InstanceParts;
   readonly #clock: Clock;
+  readonly #port: PeerPort;
+  readonly #progress: ProgressLog;
+  readonly #checkpoints: Checkpoints | null;
   /** The calls that wait for the next replica. */
   readonly #deferredCalls: (() => void)[] = [];
   #core!: InstanceCore;
@@ -79,14 +88,6 @@ export class Instance implements NodeReplica {
   #next: { readonly at: number; readonly timer: Timer } | null = null;
   /** While set, the core gets no ticks, so it neither looks up nor probes its peers. */
   #addressWait: AddressWait | undefined;
-  #remindAt: number;
-  #loggedRole = '';
-  /**
-   * The index that the instance had seen as a guest, if it left its last cluster before its state reached that index.
-   */
-  #unfetched: { readonly founded: LogIndex; readonly index: LogIndex } | null = null;
-  /** Whether earlier replicas have left a state that the application may read. */
-  #keptState = false;
   #end: { readonly error: KontikiError | null } | null = null;
   #settleReady!: { resolve(): void; reject(error: KontikiError): void };
   #closed!: (error: KontikiError | null) => void;
@@ -95,12 +96,14 @@ export class Instance implements NodeReplica {
     this.#parts = parts;
     this.#addressWait = parts.addressWait;
     this.#clock = parts.surroundings.clock;
-    this.#remindAt = this.#clock.now() + REMIND_MS;
+    this.#port = new PeerPort(parts.options.transport);
+    this.#progress = new ProgressLog(this.#clock, parts.log);
+    this.#checkpoints = this.#createCheckpoints();
     const ready = new Promise<void>((resolve, reject) => {
       this.#settleReady = { resolve, reject };
     });
     this.membership = membershipFacade(
-      () => this.#incarnation.router,
+      () => this.#incarnation,
       ready,
       () => this.#waitsFor,
     );
@@ -108,7 +111,7 @@ export class Instance implements NodeReplica {
     this.guest = {
       read: this.driver.readTables,
       fetchState: () => this.#fetchState(),
-      pastIndex: () => this.#pastIndex,
+      pastIndex: () => pastIndex(this.#core.state),
     };
   }
 
@@ -118,6 +121,7 @@ export class Instance implements NodeReplica {
       await this.#parts.source.register?.enter(this.#core.status.address);
     } catch (error) {
       await this.#incarnation?.replica.driver.stop();
+      await this.#port.close();
       throw error;
     }
     this.#switched();
@@ -128,18 +132,19 @@ export class Instance implements NodeReplica {
   }
 
   report(): NodeReport {
-    const report = this.#incarnation.router.report();
+    const report = this.#incarnation.report();
     const alarms = [...(report.alarms ?? []), ...this.#core.rivals.slice(0, 1).map(splitBrainText)];
     const error = this.#end?.error ?? null;
     const ended = error === null ? 'stopped' : 'failed';
     const state = this.#end === null ? 'running' : ended;
-    return { ...report, state, error, alarms, waitsFor: this.#waitsFor };
+    const checkpoints = this.#checkpoints && { checkpoints: this.#checkpoints.counts };
+    return { ...report, ...checkpoints, state, error, alarms, waitsFor: this.#waitsFor };
   }
 
   versions(): ReadonlyMap<NodeId, number> | null {
-    const { newestPage, founded } = this.#incarnation.router;
-    const all = membersAndGuests(newestPage);
-    if (founded === 0 || this.#switching !== null || !all.has(this.driver.id)) return null;
+    const { newestMembership, firstIndex } = this.#incarnation;
+    const all = membersAndGuests(newestMembership);
+    if (firstIndex === 0 || this.#switching !== null || !all.has(this.driver.id)) return null;
     return new Map([...all].map(([id, { instance }]) => [id, instance?.version ?? 1]));
   }
 
@@ -154,7 +159,7 @@ export class Instance implements NodeReplica {
         'warn',
         `no other instance took over this instance's membership within ${handOverMs} ms.`,
       );
-      void this.#finish(null);
+      void this.#finish(null, true);
     });
     this.#step({ kind: 'leave' });
     await this.driver.closed;
@@ -163,7 +168,18 @@ export class Instance implements NodeReplica {
 
   /** A replica that stops does not notify its peers, and its log is in memory, so the others see a crash. */
   kill(): Promise<void> {
+    this.#checkpoints?.stop();
     return this.#finish(null);
+  }
+
+  #createCheckpoints(): Checkpoints | null {
+    const { checkpoint, machine, log, alarm } = this.#parts;
+    const cluster = () => ({
+      cluster: this.membership.cluster,
+      formats: Math.max(this.membership.formats, this.#core.stateFormats),
+    });
+    const host = { clock: this.#clock, machine, log, alarm, cluster };
+    return checkpoint === undefined ? null : new Checkpoints(host, checkpoint);
   }
 
   #createDriver(): DriverFacade {
@@ -172,7 +188,7 @@ export class Instance implements NodeReplica {
       closed: new Promise(resolve => {
         this.#closed = resolve;
       }),
-      router: () => this.#incarnation.router,
+      incarnation: () => this.#incarnation,
       lacksState: () => this.#lacksState,
       clock: this.#clock,
       requestTimeoutMs: this.#parts.options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS,
@@ -193,32 +209,15 @@ export class Instance implements NodeReplica {
   }
 
   get #lacksState(): boolean {
-    const { admission, hasRestored } = this.#incarnation.router;
-    const isWhole = admission !== 0 || (this.#keptState && !hasRestored);
-    return !isWhole || this.driver.appliedIndex < this.#exposedIndex;
-  }
-
-  get #pastIndex(): LogIndex {
-    const { admission } = this.#incarnation.router;
-    return admission === 0 ? Number.POSITIVE_INFINITY : Math.max(admission, this.#exposedIndex);
-  }
-
-  /**
-   * The highest index exposed to callers. That of an earlier replica counts until the instance is in another cluster.
-   */
-  get #exposedIndex(): LogIndex {
-    const { founded, exposedIndex } = this.#incarnation.router;
-    const earlier = this.#unfetched;
-    const counts = earlier !== null && (founded === 0 || founded === earlier.founded);
-    return counts ? Math.max(exposedIndex, earlier.index) : exposedIndex;
+    return !isReadable(this.#core.state, this.driver.appliedIndex);
   }
 
   get #waitsFor(): string | null {
     if (this.#addressWait !== undefined) return this.#addressWait.problem;
-    const { wait, status: card } = this.#core;
+    const { wait, status } = this.#core;
     const { source, settings } = this.#parts;
     if (wait === null) return null;
-    return source.problem ?? waitText(wait, { ...settings, address: card.address });
+    return source.problem ?? waitText(wait, { ...settings, address: status.address });
   }
 
   // -------------------------------------------------------------------------- the core
@@ -234,20 +233,21 @@ export class Instance implements NodeReplica {
     const { driver } = this.#incarnation.replica;
     switch (effect.kind) {
       case 'lookUp':
-        return void this.#parts.source
-          .list()
-          .then(addresses => this.#step({ kind: 'listed', addresses }));
+        return void this.#lookUp();
       case 'probe':
-        return this.#incarnation.ask(effect.address, problem =>
-          this.#step({ ...effect, kind: 'answered', problem }),
-        );
+        return this.#incarnation.probe(effect.address, result => this.#step(result));
       case 'restart':
         return this.#restart(effect.reason);
+      case 'loadCheckpoint':
+        return void this.#checkpoints!.load().then(result =>
+          this.#step({ ...effect, ...result, kind: 'checkpointLoaded' }),
+        );
+      case 'claim':
+        return void this.#checkpoints!.claim(effect.plan, effect.replacesUpTo).then(outcome =>
+          this.#step({ kind: 'claimed', plan: effect.plan, outcome }),
+        );
       case 'bootstrap':
-        if (effect.hasLostState) this.#parts.alarm(STATE_LOST);
-        else if (this.#lacksState && this.#parts.machine.applied.index !== 0)
-          this.#parts.alarm(STATE_PARTIAL);
-        return this.#bootstrap(effect.founding);
+        return this.#bootstrap(effect.plan);
       case 'propose':
         return driver.changeMembership(
           effect.changes,
@@ -262,7 +262,7 @@ export class Instance implements NodeReplica {
           internalCommandData({ kind: 'lock', order: { do: 'lift', above: effect.above } }),
         );
       case 'confirm':
-        return this.#incarnation.router.caller.read({
+        return this.#incarnation.caller.read({
           ...IGNORE_RESULT,
           ready: () => this.#step({ ...effect, kind: 'confirmed' }),
         });
@@ -272,10 +272,16 @@ export class Instance implements NodeReplica {
       case 'outdated':
         return this.#parts.alarm(outdatedText(effect.address, effect.formats));
       case 'left':
-        return void this.#finish(null);
+        return void this.#finish(null, !effect.isRemoved);
       default:
         return unreachable(effect);
     }
+  }
+
+  async #lookUp(): Promise<void> {
+    const { source } = this.#parts;
+    const addresses = await source.list();
+    this.#step({ kind: 'listed', addresses, mayBeCapped: source.mayBeCapped(addresses) });
   }
 
   #tickWithin(ms: number): void {
@@ -288,36 +294,25 @@ export class Instance implements NodeReplica {
   #tick(): void {
     this.#next = null;
     if (this.#switching !== null || this.#addressWait !== undefined) return;
-    this.#incarnation.router.tick();
-    this.#incarnation.callFirstElection();
+    this.#incarnation.tick();
     this.#step({ kind: 'tick', facts: this.#incarnation.facts });
-    const { members, guests } = this.#incarnation.router.page;
-    const isListed = members.has(this.driver.id) || guests.has(this.driver.id);
-    if (this.#core.status.founded !== 0 && isListed) this.#settleReady.resolve();
-    this.#warnIfWaiting();
-    if (isListed) this.#logRole();
-  }
-
-  #logRole(): void {
-    const text = roleText(this.#incarnation.router.page, this.driver.id);
-    if (text !== this.#loggedRole) this.#parts.log('info', text);
-    this.#loggedRole = text;
-  }
-
-  #warnIfWaiting(): void {
-    const waitsFor = this.#waitsFor;
-    if (waitsFor !== null && this.#clock.now() < this.#remindAt) return;
-    this.#remindAt = this.#clock.now() + REMIND_MS;
-    if (waitsFor !== null)
-      this.#parts.log('warn', `this instance is waiting to join a cluster: ${waitsFor}.`);
+    const { membership } = this.#incarnation;
+    const { id, isLeader } = this.driver;
+    const { founded, isLeaving } = this.#core.status;
+    const isListed = membership.members.has(id) || membership.guests.has(id);
+    if (founded !== 0 && isListed) this.#settleReady.resolve();
+    if (founded !== 0 && this.#end === null) this.#checkpoints?.tick(isLeader, isLeaving);
+    this.#progress.waiting(this.#waitsFor);
+    if (isListed) this.#progress.role(membership, id);
   }
 
   // -------------------------------------------------------------------------- replicas
 
   async #listen([address, ...others]: readonly string[]): Promise<void> {
-    const needsState = this.#core !== undefined && this.#core.status.state !== 'unwanted';
+    const wasAsked = this.#core !== undefined && this.#core.status.state !== 'unwanted';
     this.#core = new InstanceCore({ ...this.#parts.settings, address: address! });
-    if (needsState) this.#fetchState();
+    if (wasAsked || this.#parts.needsState) this.#step({ kind: 'needsState' });
+    await this.#port.close();
     try {
       await this.#startIncarnation(null);
     } catch (error) {
@@ -334,25 +329,27 @@ export class Instance implements NodeReplica {
     });
   }
 
-  async #startIncarnation(founding: BootstrapPlan | null): Promise<void> {
+  async #startIncarnation(plan: BootstrapPlan | null): Promise<void> {
     const incarnation = await Incarnation.open(
-      this.#parts,
+      { ...this.#parts, options: { ...this.#parts.options, transport: this.#port } },
       {
         events: this.#driverEvents(),
-        card: () => this.#core.status,
+        status: () => this.#core.status,
         leaderChanged: (leader, term) => {
           this.#tickWithin(0);
           this.#parts.events.leaderChanged(leader, term);
         },
-        pageChanged: () => this.#tickWithin(0),
+        membershipChanged: () => this.#tickWithin(0),
+        stateChanged: event => this.#core.step(event),
         needsState: () => this.#fetchState(),
-        heard: card => this.#step({ kind: 'status', status: card }),
+        heard: status => this.#step({ kind: 'status', status }),
         removed: () => this.#step({ kind: 'removed' }),
       },
-      founding,
+      plan,
     );
     await incarnation.replica.start();
     this.#incarnation = incarnation;
+    incarnation.reportAdmission();
   }
 
   #driverEvents(): DriverEvents {
@@ -370,18 +367,30 @@ export class Instance implements NodeReplica {
     };
   }
 
-  #bootstrap(founding: BootstrapPlan): void {
-    const voters = [...founding.voters.values()].map(({ address }) => address);
-    this.#parts.log('info', `bootstrapping a cluster with these voters: ${voters.join(', ')}`);
-    this.#switchIncarnation(() => this.#startIncarnation(founding));
+  #bootstrap(plan: BootstrapPlan): void {
+    const { log, alarm, machine } = this.#parts;
+    const voters = [...plan.voters.values()].map(({ address }) => address);
+    const isPartial = this.#lacksState && machine.applied.index !== 0;
+    if (plan.source === 'lost') alarm(STATE_LOST);
+    else if (plan.source === 'memory' && isPartial) alarm(STATE_PARTIAL);
+    log('info', `bootstrapping a cluster with these voters: ${voters.join(', ')}`);
+    this.#switchIncarnation(async () => {
+      if (plan.source === 'checkpoint') await this.#restoreCheckpoint();
+      await this.#startIncarnation(plan);
+    });
+  }
+
+  async #restoreCheckpoint(): Promise<void> {
+    const { events, machine } = this.#parts;
+    this.#core.step({ kind: 'discarded' });
+    await this.#checkpoints!.restore();
+    events.restored({ last: machine.applied, config: EMPTY_CONFIG, configIndex: 0 });
   }
 
   #restart(reason: RestartReason): void {
     const { events, log, alarm, yielded } = this.#parts;
     const { leader, term } = this.driver;
-    const { founded } = this.#incarnation.router;
     const lacksState = this.#lacksState;
-    if (founded !== 0) this.#unfetched = lacksState ? { founded, index: this.#exposedIndex } : null;
     this.#switchIncarnation(() => this.#startIncarnation(null));
     events.displaced?.(`was lost because ${RESTART_REASONS[reason]}`);
     const text = `${RESTART_REASONS[reason]}. This instance gives up its locks and joins a cluster again.`;
@@ -392,13 +401,13 @@ export class Instance implements NodeReplica {
   }
 
   /**
-   * Replaces the replica. The old one is silent before this returns, because the card already says that it has ended.
+   * Replaces the replica. The old one is silent before this returns, because the status already says that it has ended.
    */
   #switchIncarnation(startNext: () => Promise<void>): void {
     const { driver } = this.#incarnation.replica;
     this.#switching = driver.closed
       .then(() => {
-        this.#keptState = !this.#lacksState;
+        this.#core.step({ kind: 'stopped', appliedIndex: driver.appliedIndex });
         return startNext();
       })
       .then(
@@ -423,7 +432,8 @@ export class Instance implements NodeReplica {
     void this.#finish(error);
   }
 
-  async #finish(error: KontikiError | null): Promise<void> {
+  /** @param mayBeLast No other instance may have the state, so it is saved before the port closes. */
+  async #finish(error: KontikiError | null, mayBeLast = false): Promise<void> {
     if (this.#end !== null) return void (await this.driver.closed);
     const { source, events } = this.#parts;
     this.#end = { error };
@@ -434,6 +444,9 @@ export class Instance implements NodeReplica {
     events.stopped(error);
     if (this.#switching !== null) await this.#switching;
     await this.#incarnation.replica.driver.stop();
+    if (mayBeLast && !this.#lacksState) await this.#checkpoints?.saveState();
+    this.#checkpoints?.stop();
+    await this.#port.close();
     // A failure is harmless: the others drop the registration of a process that has exited.
     await source.register?.leave(this.#core.status.address).catch(() => {});
     this.#closed(error);

@@ -8,7 +8,10 @@ import { type LogIndex, NO_NODE, ORIGIN } from '../../raft/types.ts';
 import { CONFIG_DATA } from '../../replica/driver/apply/apply-batch.ts';
 import { STATE_MARK } from '../../replica/driver/apply/state-mark.ts';
 import type { Machine } from '../../replica/driver/machine.ts';
+import type { StorageKind } from '../../replica/kinds.ts';
 import type { LogStore } from '../../storage/log-store.ts';
+import { MemoryDisk } from '../../storage/memory/disk.ts';
+import { openLogStore } from '../../storage/open.ts';
 import type { AnyStateMachine } from '../machine/state-machine.ts';
 import type { TypedMachine } from '../machine/typed-machine.ts';
 
@@ -21,7 +24,10 @@ export interface StateView extends Machine {
 
 const FOUNDED = 'founded';
 
-export function viewOf(state: KeptState): StateView {
+const SEGMENT_BYTES = 256 * 1024;
+
+/** @param restored Called with the cluster's first index whenever a snapshot has replaced the state. */
+export function viewOf(state: KeptState, restored: (firstIndex: LogIndex) => void): StateView {
   const view: StateView = {
     founded: 0,
     durable: ORIGIN,
@@ -33,6 +39,7 @@ export function viewOf(state: KeptState): StateView {
       await state.restore(last, content);
       const [kept] = state.bookkeeping(FOUNDED);
       view.founded = Number(new TextDecoder().decode(kept?.[1]));
+      restored(view.founded);
     },
     apply: commands => state.apply(commands),
     commit: (last, names) => state.commit(last, names),
@@ -45,17 +52,34 @@ export function viewOf(state: KeptState): StateView {
   return view;
 }
 
+/** A log in memory. It is empty, or begins the cluster of `plan`. */
+export function storageFor(state: KeptState, plan: BootstrapPlan | null): StorageKind {
+  return {
+    async open(identity, { trailingEntries }) {
+      const parts = {
+        disk: new MemoryDisk(),
+        identity,
+        options: { trailingEntries, segmentBytes: SEGMENT_BYTES },
+      };
+      const store = await openLogStore(parts);
+      if (plan === null) return store;
+      await writeBootstrapSnapshot(store, state, plan).finally(() => store.close());
+      return openLogStore(parts);
+    },
+  };
+}
+
 /** Makes the state the first snapshot of a new cluster, in a new store. */
-export async function writeBootstrapSnapshot(
+async function writeBootstrapSnapshot(
   store: LogStore,
   state: KeptState,
-  founding: BootstrapPlan,
+  plan: BootstrapPlan,
 ): Promise<void> {
-  const { index, voters } = founding;
+  const { index, voters } = plan;
   const config = { ...EMPTY_CONFIG, voters: [...voters.keys()].sort((a, b) => a - b) };
   const snapshot = { last: { term: 1, index }, config, configIndex: index };
   state.locks.lift({ index, above: index });
-  state.commit(snapshot.last, initialBookkeeping(founding));
+  state.commit(snapshot.last, initialBookkeeping(plan));
   const writer = await store.createSnapshot(snapshot);
   for await (const piece of state.snapshot().content()) await writer.write(piece);
   await writer.finish();

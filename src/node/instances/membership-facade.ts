@@ -5,10 +5,10 @@ import { type MembershipVersion, membersAndGuests } from '../../members/address-
 import type { MemberInfo } from '../../replica/members/members.ts';
 import type { InstanceInfo, NodeMembership } from '../../replica/replica.ts';
 import { FORMATS_PREVIOUS } from '../../wire/message.ts';
-import type { Router } from './guests/router.ts';
+import type { Incarnation } from './incarnation.ts';
 
 export function membershipFacade(
-  current: () => Router,
+  current: () => Incarnation,
   ready: Promise<void>,
   waitsFor: () => string | null,
 ): NodeMembership {
@@ -17,24 +17,24 @@ export function membershipFacade(
   return {
     ready,
     get formats() {
-      return Math.max(FORMATS_PREVIOUS, current().page.formats);
+      return Math.max(FORMATS_PREVIOUS, current().membership.formats);
     },
     change: refuse,
     members: {
-      list: () => membersIn(current().page),
+      list: () => membersIn(current().membership),
       add: refuse,
       replace: refuse,
       remove: refuse,
       move: refuse,
     },
     get cluster() {
-      return current().replica.membership.cluster || current().page.cluster;
+      return current().replica.membership.cluster || current().membership.cluster;
     },
     get waitsFor() {
       return waitsFor();
     },
     get instances() {
-      return instancesIn(current().page);
+      return instancesIn(current().membership);
     },
   };
 }
@@ -45,8 +45,8 @@ async function refuse(): Promise<never> {
   throw new KontikiError('MEMBERSHIP_INVALID', 'not-applied', text);
 }
 
-function membersIn(page: MembershipVersion): MemberInfo[] {
-  const all = instancesIn(page).map(({ id, address, votes }) => ({
+function membersIn(membership: MembershipVersion): MemberInfo[] {
+  const all = instancesIn(membership).map(({ id, address, votes }) => ({
     id,
     address,
     votes,
@@ -55,16 +55,16 @@ function membersIn(page: MembershipVersion): MemberInfo[] {
   return all.sort((a, b) => a.id - b.id);
 }
 
-function instancesIn(page: MembershipVersion): InstanceInfo[] {
-  const all = [...membersAndGuests(page)].map(([id, { address, instance }]) => {
+function instancesIn(membership: MembershipVersion): InstanceInfo[] {
+  const all = [...membersAndGuests(membership)].map(([id, { address, instance }]) => {
     const { zone = '', since = 0 } = instance ?? {};
     return {
       id,
       address,
       zone,
       since: new Date(since),
-      votes: page.config.voters.includes(id),
-      isGuest: page.guests.has(id),
+      votes: membership.config.voters.includes(id),
+      isGuest: membership.guests.has(id),
     };
   });
   return all.sort((a, b) => a.since.getTime() - b.since.getTime());

@@ -63,6 +63,8 @@ function partsOf<M extends AnyStateMachine>(
     settings,
     source,
     handOverMs,
+    checkpoint: options.checkpoint,
+    needsState: options.stateOnEveryInstance === true,
     log,
     alarm,
     yielded,
@@ -76,7 +78,8 @@ function settingsOf<M extends AnyStateMachine>(
 ): InstanceParts['settings'] {
   const usual =
     source.register === undefined ? EXTERNAL_DISCOVERY_DEFAULTS : SELF_REGISTRATION_DEFAULTS;
-  const { foundersMin = usual.foundersMin, lostAfterMs = usual.lostAfterMs } = options;
+  const { anyReplicaCount = false, lostAfterMs = usual.lostAfterMs } = options;
+  const { foundersMin = anyReplicaCount ? 1 : usual.foundersMin } = options;
   const { cluster: name = '', zone = '', voters: votersMax = 5 } = options;
   // Instances probe each other once a second, however short the election timeout is.
   const electionMs = Math.max(options.electionMs ?? 0, ELECTION_MS);
@@ -88,6 +91,8 @@ function settingsOf<M extends AnyStateMachine>(
     random,
     version: options.machine.commandVersion ?? 1,
     holdsUpgrade: options.finishUpgrade === false,
+    trustsRefusals: anyReplicaCount,
+    hasCheckpoints: options.checkpoint !== undefined,
     votersMax,
     foundersMin,
     lostAfterMs,

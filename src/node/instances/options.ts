@@ -2,6 +2,7 @@
 
 import { checkNumber, invalid, wrongValue } from '../../base/check-options.ts';
 import { hostOf } from '../../transport/address.ts';
+import { type CheckpointSettings, checkCheckpointSettings } from '../backups/checkpoint-options.ts';
 import { checkNodeOptions } from '../check-node-options.ts';
 import type { AnyStateMachine } from '../machine/state-machine.ts';
 import { OPEN_OPTIONS, type OpenOptions } from '../open-node.ts';
@@ -41,7 +42,16 @@ export interface InstanceOptions<M extends AnyStateMachine>
   readonly zone?: string | undefined;
   /** The number of voters when five or more instances run. Default 5. */
   readonly voters?: 3 | 5;
-  /** The minimum number of instances needed to bootstrap a cluster. Default 3; 1 with localInstances(). */
+  /**
+   * Any number of instances works, also one or two: a single instance may bootstrap a cluster, and a voter whose address
+   * refuses connections counts as dead at once. A firewall that rejects connections then causes a split brain. Default false.
+   */
+  readonly anyReplicaCount?: boolean;
+  /** Saves the state in a store, from which a new cluster starts after all instances have stopped. */
+  readonly checkpoint?: CheckpointSettings;
+  /** No instance is a guest, so localRead() and changes() work on each once it is ready. Default false. */
+  readonly stateOnEveryInstance?: boolean;
+  /** The number of instances needed to bootstrap a cluster. Default 3; 1 with `anyReplicaCount` or localInstances(). */
   readonly foundersMin?: number;
   /** A voter that is silent and unlisted for this long counts as dead. Default 30,000; 5000 with localInstances(). */
   readonly lostAfterMs?: number;
@@ -57,6 +67,9 @@ const INSTANCE_OPTIONS = [
   'address',
   'zone',
   'voters',
+  'anyReplicaCount',
+  'checkpoint',
+  'stateOnEveryInstance',
   'foundersMin',
   'lostAfterMs',
   'handOverMs',
@@ -75,6 +88,11 @@ export function checkInstanceOptions<M extends AnyStateMachine>(options: Instanc
   checkNoRestore(options);
   checkAddressOptions(options);
   checkNumbers(options);
+  if (options.checkpoint !== undefined) checkCheckpointSettings(options.checkpoint);
+  for (const name of ['anyReplicaCount', 'stateOnEveryInstance'] as const) {
+    const { [name]: value = false } = options;
+    if (typeof value !== 'boolean') throw wrongValue(name, value, 'true or false');
+  }
   checkVersion(options.machine);
   const { onYield = () => {} } = options;
   if (typeof onYield !== 'function') throw wrongValue('onYield', onYield, 'a function');
@@ -89,7 +107,7 @@ function checkNoRestore(
     );
   if (options.backups === undefined || options.backups.restore === false) return;
   throw invalid(
-    "instances can make backups, but can't start from one. Set backups.restore to false.",
+    'instances start from their `checkpoint` store, not from `backups`. Set backups.restore to false.',
   );
 }
 
@@ -121,7 +139,7 @@ function checkAddressOptions<M extends AnyStateMachine>({
   }
 }
 
-/** Other instances reject a status (`Card`) whose version is not a positive integer. */
+/** Other instances reject a status whose version is not a positive integer. */
 function checkVersion(machine: AnyStateMachine): void {
   const version = machine.commandVersion ?? 1;
   const isWhole = Number.isSafeInteger(version) && version > 0;

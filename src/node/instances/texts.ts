@@ -14,7 +14,7 @@ export const RESTART_REASONS: Readonly<Record<RestartReason, string>> = {
 
 export const STATE_LOST =
   'only guests survived the previous cluster, so the new cluster starts with an empty state machine and empty maps. ' +
-  'An instance holds a copy of the state only after its first read().';
+  'The options `checkpoint` and `stateOnEveryInstance` prevent this.';
 
 export const STATE_PARTIAL =
   'the previous cluster ended while this instance was fetching the state, and no survivor has more of it. ' +
@@ -44,6 +44,11 @@ export function outdatedText(address: string, formats: number): string {
   return `the instance at ${address} is refused: its release of Kontiki can't read cluster format ${formats}. The upgrade is finished and can't be rolled back, so deploy the newer release there.`;
 }
 
+function refusingText(addresses: readonly string[]): string {
+  if (addresses.length === 0) return '';
+  return ` (without those that refuse connections: ${addresses.join(', ')})`;
+}
+
 export function waitText(
   wait: WaitReason,
   own: Pick<InstanceSettings, 'address' | 'foundersMin' | 'lostAfterMs'>,
@@ -57,7 +62,9 @@ export function waitText(
     case 'unlisted':
       return `its address ${own.address} is not among the listed instances (${names})`;
     case 'tooFew':
-      return `a new cluster needs ${own.foundersMin} instances (foundersMin), and only these are listed: ${names}`;
+      return `a new cluster needs ${own.foundersMin} instances (foundersMin), and only these are listed: ${names}${refusingText(wait.refusing)}. To run fewer, set anyReplicaCount`;
+    case 'checkpoint':
+      return `a new cluster starts from the checkpoint, which the instance at ${wait.address} can't load: ${wait.problem}`;
     case 'noAnswer':
       return `a new cluster needs every listed instance, and there is no answer from ${names} (${wait.problem ?? 'request pending'})`;
     case 'disagree':

@@ -122,6 +122,11 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     return this.#applied;
   }
 
+  /** Whether the state is exactly that of `applied`. */
+  get isSettled(): boolean {
+    return !this.#isChanging;
+  }
+
   get durable(): LogId {
     return ORIGIN;
   }

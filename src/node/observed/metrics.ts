@@ -41,11 +41,23 @@ const METRICS = {
     'last_backup_timestamp_seconds',
     "The time of the cluster's last good timed backup, in seconds since 1970; 0 if none is known.",
   ],
+  checkpoints: ['counter', 'checkpoints', 'Checkpoints that this instance has saved.'],
+  checkpointsFailed: [
+    'counter',
+    'checkpoints_failed',
+    'Checkpoints that this instance could not save.',
+  ],
+  lastCheckpointTime: [
+    'gauge',
+    'last_checkpoint_timestamp_seconds',
+    'When this instance last saved a checkpoint, in seconds since 1970; 0 if it never has.',
+  ],
 } as const satisfies Record<string, readonly [Kind, string, string]>;
 
 /** A node's metrics. Counters start at 0 with each process. */
 export type Metrics = Readonly<Record<keyof typeof METRICS, number>>;
 
+const NO_CHECKPOINTS = { checkpoints: 0, checkpointsFailed: 0, lastCheckpointTime: 0 };
 const NO_BACKUPS: BackupCounts = { backups: 0, backupsFailed: 0, lastBackupTime: 0 };
 
 export function metricsOf(report: NodeReport, meter: Meter, backups = NO_BACKUPS): Metrics {
@@ -74,6 +86,7 @@ export function metricsOf(report: NodeReport, meter: Meter, backups = NO_BACKUPS
     sentBytes: sum('sentBytes'),
     receivedBytes: sum('receivedBytes'),
     ...backups,
+    ...(report.checkpoints ?? NO_CHECKPOINTS),
   };
 }
 

@@ -24,6 +24,8 @@ export interface CallsParts {
   readonly requestTimeoutMs: number;
   readonly entryBytesMax: number;
   hasState(): boolean;
+  /** A caller is about to get the result of this entry, before the replica has the state. */
+  exposed(index: LogIndex): void;
 }
 
 interface Pending extends PendingCall {
@@ -39,8 +41,6 @@ const TIMER_MS_MAX = 2 ** 31 - 1;
 const RETRY_ADVICE = 'Check `outcome` before retrying, or use a session, which retries safely.';
 
 export class GuestCalls {
-  /** The last entry whose result a caller got before the replica had the state. */
-  exposedIndex: LogIndex = 0;
   readonly #parts: CallsParts;
   readonly #queue = callerOf(pendingCall => this.#take(pendingCall));
   readonly #all = new Map<string, Pending>();
@@ -165,7 +165,7 @@ export class GuestCalls {
       this.#answered.delete(call);
       driver.whenApplied(Math.max(index, sharedIndex), { ready, failed() {} });
     } else if (guest.index >= sharedIndex) {
-      this.exposedIndex = Math.max(this.exposedIndex, index);
+      this.#parts.exposed(index);
       ready();
     } else this.#answered.set(call, answer);
   }

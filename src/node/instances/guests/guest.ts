@@ -16,6 +16,8 @@ export interface GuestParts {
   /** A leader that is silent for this long no longer counts as the leader. */
   readonly silentMs: number;
   pageChanged(): void;
+  /** The application can now see the tables as of this index. */
+  exposed(index: LogIndex): void;
 }
 
 const NEVER = Number.NEGATIVE_INFINITY;
@@ -73,6 +75,7 @@ export class Guest {
     this.index = index;
     this.#hasGap = false;
     this.#askedAt = NEVER;
+    this.#parts.exposed(index);
     this.#parts.state.loadShared(index, image);
   }
 
@@ -95,6 +98,7 @@ export class Guest {
     for (const note of notes) {
       if (note.index <= this.index) continue;
       this.index = note.index;
+      this.#parts.exposed(note.index);
       this.#parts.state.applyShared(note);
     }
   }

@@ -38,6 +38,8 @@ export class SharedLinks implements GuardedTransport, GuestLinks {
   readonly #owner: LinksOwner;
   readonly #outbox: Message[] = [];
   #replicaPeers: readonly PeerAddress[] = [];
+  /** Set once the replica has stopped. The inner transport then belongs to the next replica. */
+  #closed: Promise<void> | null = null;
 
   constructor(inner: GuardedTransport, owner: LinksOwner) {
     this.#inner = inner;
@@ -77,6 +79,7 @@ export class SharedLinks implements GuardedTransport, GuestLinks {
 
   /** Guests are linked to all voters, so a new leader reaches them at once. */
   redial(): void {
+    if (this.#closed !== null) return;
     const page = this.#owner.page();
     const { id: self } = this.#owner.card();
     const voters = [...page.members].filter(([id]) => isVoter(page.config, id));
@@ -99,11 +102,11 @@ export class SharedLinks implements GuardedTransport, GuestLinks {
   }
 
   send(messages: readonly Message[]): void {
-    this.#inner.send(messages);
+    if (this.#closed === null) this.#inner.send(messages);
   }
 
   ask(address: string, answered: (answer: Answer) => void): void {
-    this.#inner.ask(address, answered);
+    if (this.#closed === null) this.#inner.ask(address, answered);
   }
 
   isUp(peer: NodeId): boolean {
@@ -116,7 +119,8 @@ export class SharedLinks implements GuardedTransport, GuestLinks {
 
   close(): Promise<void> {
     this.#outbox.length = 0;
-    return this.#inner.close();
+    this.#closed ??= this.#inner.suspend?.() ?? this.#inner.close();
+    return this.#closed;
   }
 
   #receive(messages: readonly Message[], replica: TransportEvents): void {

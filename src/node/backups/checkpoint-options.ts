@@ -1,0 +1,53 @@
+// The public types of checkpoints, and the validation of the `checkpoint` option. A checkpoint is a backup that
+// instances save and load by themselves, with a condition on each save.
+
+import { checkNames, checkNumber, wrongValue } from '../../base/check-options.ts';
+import type { CheckpointVersion } from '../../members/instances/io.ts';
+import type { Backup, BackupSaveOptions, BackupStore } from './options.ts';
+
+/** The state of a cluster of instances. Iterate over it, once, to get its bytes. */
+export interface Checkpoint extends Backup, CheckpointVersion {}
+
+export interface CheckpointSaveOptions extends BackupSaveOptions {
+  /** The newest version that may be replaced. Compare the generations, and the indexes if those are equal. */
+  readonly replacesUpTo: CheckpointVersion;
+}
+
+/** A place for checkpoints that all instances can reach, such as a database table. One service per store. */
+export interface CheckpointStore extends Pick<BackupStore, 'load'> {
+  /**
+   * Compare-and-set, in one atomic step: if the store is empty or its newest checkpoint is at most `replacesUpTo`, it
+   * stores this one with its `generation` and `index`, and returns true. Otherwise it returns false.
+   */
+  save(checkpoint: Checkpoint, options: CheckpointSaveOptions): Promise<boolean>;
+}
+
+export interface CheckpointSettings {
+  /** backupDirectory(path), or your own `save` and `load`. */
+  readonly store: CheckpointStore;
+  /** The interval at which the leader saves a changed state, at least 1000. Default 10,000. */
+  readonly everyMs?: number;
+  /** The time limit for saving or loading one checkpoint. Default 60,000. */
+  readonly timeoutMs?: number;
+}
+
+export const CHECKPOINT_DEFAULTS = { everyMs: 10_000, timeoutMs: 60_000 } as const;
+const EVERY_MS_MIN = 1000;
+
+export function isNewer(a: CheckpointVersion, b: CheckpointVersion): boolean {
+  return (a.generation - b.generation || a.index - b.index) > 0;
+}
+
+/** Throws INVALID_OPTION. */
+export function checkCheckpointSettings(settings: CheckpointSettings): void {
+  if (typeof settings !== 'object' || settings === null || 'save' in settings)
+    throw wrongValue('checkpoint', settings, 'an object: { store: backupDirectory(path) }');
+  checkNames(settings, ['store', 'everyMs', 'timeoutMs']);
+  const { store, everyMs = EVERY_MS_MIN, timeoutMs = 1 } = settings;
+  if (typeof store?.save !== 'function' || typeof store.load !== 'function')
+    throw wrongValue('checkpoint.store', store, 'backupDirectory(path), or have save() and load()');
+  const isInterval = everyMs >= EVERY_MS_MIN && Number.isFinite(everyMs);
+  checkNumber('checkpoint.everyMs', everyMs, isInterval, `at least ${EVERY_MS_MIN}, and finite`);
+  const isTimeout = timeoutMs > 0 && timeoutMs < 2 ** 31;
+  checkNumber('checkpoint.timeoutMs', timeoutMs, isTimeout, 'positive, and less than 2^31');
+}

@@ -59,6 +59,7 @@ const PARTS = {
     node('sim.mjs', '--plan', 'instances', '--seeds', '1-2000', '--workers', '2'),
     tsx('proof/instances.ts', 'deployment', 'cluster', 'pm2'),
     vitest('test/instances/deployment.proof.test.ts'),
+    vitest('test/instances/drained-jobs.proof.test.ts'),
   ],
   client: [tsx('proof/typescript-client.ts')],
   snapshots: [tsx('proof/snapshot-round-trip.ts', '--etcd', 'newest')],

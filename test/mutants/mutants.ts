@@ -4,6 +4,7 @@
 // in `trap` are those of the collected traps of other systems and of the students' guide.
 
 import { HISTORY_MUTANTS } from './history-mutants.ts';
+import { JOB_MUTANTS } from './job-mutants.ts';
 import { LOSS_MUTANTS } from './loss-mutants.ts';
 import type { Edit, Mutant } from './mutant.ts';
 import { NODE_MUTANTS } from './node-mutants.ts';
@@ -614,6 +615,7 @@ export const MUTANTS: readonly Mutant[] = [
     plan: 'repair',
   },
   ...NODE_MUTANTS,
+  ...JOB_MUTANTS,
   ...STORE_MUTANTS,
   ...WATCH_MUTANTS,
 ];

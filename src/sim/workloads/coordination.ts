@@ -1,17 +1,16 @@
 // Background work on each node: taking locks, leader elections, scheduled jobs and a counter in a shared map.
 // coordination-model.ts checks the results.
 
-import { KontikiError } from '../../base/errors.ts';
 import type { Fence } from '../../coordination/locks/lock-table.ts';
 import type { ScheduledRun } from '../../coordination/schedules/definition.ts';
-import type { KontikiNode } from '../../node/node.ts';
 import type { Incarnation } from '../cluster/member.ts';
 import type { Judge } from '../oracles/judge.ts';
 import { Prng } from '../time/prng.ts';
 import { CoordinationModel } from './coordination-model.ts';
-import type { Journal, JournalCommand, JournalInParts } from './journal.ts';
+import { JobWorkload } from './jobs.ts';
+import type { JournalCommand } from './journal.ts';
+import { type Node, Task } from './task.ts';
 
-type Node = KontikiNode<Journal | JournalInParts>;
 type Held = Pick<ScheduledRun, 'name' | 'token' | 'signal' | 'check'>;
 
 /** The share of runs with this background work. */
@@ -20,8 +19,6 @@ const TTL_MS = 1000;
 const JOB_EVERY_MS = 1000;
 const STEPS_MAX = 3;
 const STEP_MS_MAX = 300;
-/** Short enough to cause contention. */
-const PAUSE_MS_MAX = 500;
 /** The share of steps after which the event loop is blocked for about a lock's TTL. */
 const BLOCK_SHARE = 0.06;
 const BLOCK_MS = [500, 3000] as const;
@@ -30,6 +27,7 @@ const FIRST_OPERATION = 2 ** 30;
 
 export class CoordinationWorkload {
   readonly model: CoordinationModel;
+  readonly #jobs: JobWorkload;
   readonly #seed: number;
   readonly #isOn: boolean;
   readonly #missed: 'run-once' | 'skip' | 'run-all';
@@ -47,6 +45,7 @@ export class CoordinationWorkload {
     this.#crashed = chance.pick(['run-again', 'run-again', 'skip'] as const);
     const plan = { everyMs: JOB_EVERY_MS, missed: this.#missed, crashed: this.#crashed };
     this.model = new CoordinationModel(judge, plan);
+    this.#jobs = new JobWorkload(seed, judge, mayBlock);
   }
 
   /** Starts the background work on a node, for as long as the node runs. */
@@ -68,6 +67,7 @@ export class CoordinationWorkload {
       },
     };
     node.schedule('job', options, run => this.#work(works!, run));
+    this.#jobs.attach(hand);
   }
 
   /** Whether this run has background work, so that nodes write even without clients. */
@@ -77,7 +77,8 @@ export class CoordinationWorkload {
 
   /** Whether a job has run that was due after the first call of this method. */
   isUpToDate(now: number): boolean {
-    return !this.#isOn || this.model.hasRunSince(now);
+    if (!this.#isOn) return true;
+    return [this.model.hasRunSince(now), this.#jobs.isUpToDate(now)].every(Boolean);
   }
 
   async #pay(hand: Task): Promise<void> {
@@ -138,46 +139,5 @@ export class CoordinationWorkload {
   #command({ name, token }: Fence): JournalCommand {
     const operation = this.#nextOperation++;
     return { operation, text: `under ${name}`, fence: { name, token } };
-  }
-}
-
-/** A background task in a node's process. */
-class Task {
-  readonly node: Node;
-  readonly chance: Prng;
-  readonly #incarnation: Incarnation;
-
-  constructor(node: Node, incarnation: Incarnation, chance: Prng) {
-    this.node = node;
-    this.#incarnation = incarnation;
-    this.chance = chance;
-  }
-
-  /** Repeats the task until the node stops. */
-  async repeat(duty: () => Promise<void>): Promise<void> {
-    const { process } = this.#incarnation;
-    process.requests += 1;
-    while (this.node.report().state === 'running') {
-      await this.pause(this.chance.float() * PAUSE_MS_MAX);
-      try {
-        await duty();
-      } catch (error) {
-        if (!(error instanceof KontikiError)) throw error;
-      }
-    }
-    process.requests -= 1;
-  }
-
-  pause(ms: number): Promise<void> {
-    return new Promise(resolve => void this.#incarnation.clock.after(ms, resolve));
-  }
-
-  /** Pauses the whole process. It resumes here, before it handles any event that arrived meanwhile. */
-  async block(ms: number): Promise<void> {
-    const { process } = this.#incarnation;
-    const { world } = process;
-    const goesOn = this.pause(0);
-    world.pause(process, Math.max(process.pausedUntil, world.now + 1000 * ms));
-    await goesOn;
   }
 }

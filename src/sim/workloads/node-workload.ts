@@ -214,6 +214,11 @@ export class NodeWorkload implements Workload {
     return this.#coordination.isUpToDate(this.#surroundings.world.nowMs);
   }
 
+  /** Roll calls take up to 25 seconds to remove a canary release that has crashed. */
+  catchUpUs(): number {
+    return 25_000_000;
+  }
+
   finish(): void {
     this.#coordination.model.finish();
   }

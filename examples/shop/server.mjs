@@ -68,7 +68,8 @@ async function chargeCard(order, { token, signal }) {
 const instances = node.map('instances');
 app.get('/instances', async () => Object.fromEntries(await instances.entries()));
 
-node.schedule('report', { cron: REPORT, timeZone: 'Europe/Berlin' }, async run => {
+const times = { cron: REPORT, timeZone: 'Europe/Berlin', drainMs: 20_000 };
+node.schedule('report', times, async run => {
   const orders = await node.read(({ charges }) => charges.size);
   await appendFile(`${FOLDER}/reports.txt`, `${run.key}: ${orders} orders\n`);
 });

@@ -22,6 +22,8 @@ const LIBRARY: readonly Row[] = [
   ['coordination/schedules/definition', 'the name of a schedule', '{NAME_LENGTH_MAX} characters', INVALID],
   ['node/instances/options', 'the options `cluster` and `zone`', '{NAME_LENGTH_MAX} characters', INVALID],
   ['coordination/schedules/run-queue', "missed runs that a schedule keeps with `missed: 'run-all'`", '{WAITING_MAX}', 'the oldest are dropped'],
+  ['coordination/schedules/run-queue', 'attempts in the history of a schedule', '{HISTORY_MAX}', 'the oldest are dropped'],
+  ['node/check-node-options', 'the option `name`', '{NAME_LENGTH_MAX} characters', INVALID],
   ['coordination/schedules/failure', 'the recorded error of a scheduled run', '{TEXT_LENGTH_MAX} characters', 'cut off'],
   ['node/machine/envelope', '`tracestate` of a command', '{TRACESTATE_LENGTH_MAX} characters', 'left out'],
   ['wire/introduction', "a member's address", '512 bytes; in the server, a host name of 255', '`INVALID_OPTION`; the server refuses the URL'],

@@ -30,7 +30,7 @@ for (const [job, stops] of Object.entries(STOPS)) {
   node.schedule(job, options, async ({ due, signal }) => {
     const from = Date.now();
     for (let unit = 0; unit < units && !stops(signal); unit++) {
-      await pause(from + ((unit + 1) * 8000) / units - Date.now());
+      await pause(Math.max(0, from + ((unit + 1) * 8000) / units - Date.now()));
       record({ job, due: due.getTime(), unit });
     }
   });

@@ -1,5 +1,5 @@
-// Create the secret once, because all processes of all releases must share it:
-//   (umask 077; openssl rand -hex 32 > secret)
+// Create the secret and the directory for the checkpoint once, because all processes of all releases share them:
+//   (umask 077; openssl rand -hex 32 > secret; mkdir checkpoint)
 //   pm2 start ecosystem.config.cjs, and for each release: pm2 reload orders
 // The file `secret` and the directories `checkpoint` and `.instances` must stay the same from release to release.
 

@@ -1,15 +1,16 @@
 // A web service with any number of replicas, of which one makes the invoices. The files beside it run it under
 // Kubernetes, Compose and PM2. With PEERS the replicas find each other by that name in DNS, otherwise by a directory.
+// To try it: mkdir checkpoint; SECRET='at least 16 characters' node server.mjs
 
 // Process 1 of a container ignores signals that have no handler, so the handlers come before the imports.
 let stop = () => process.exit();
 for (const signal of ['SIGTERM', 'SIGINT']) process.on(signal, () => stop());
 
 const { default: fastify } = await import('fastify');
-const { dnsInstances, localInstances, tcpTransport } = await import('kontiki');
+const { backupDirectory, dnsInstances, localInstances, tcpTransport } = await import('kontiki');
 const { fastifyKontiki } = await import('kontiki/fastify');
 
-const { PEERS, SECRET, SECRET_FILE, ZONE } = process.env;
+const { PEERS, SECRET, SECRET_FILE, ZONE, CHECKPOINT_DIR = 'checkpoint' } = process.env;
 const { HOST = '127.0.0.1', PORT = 3000, CRON = '0 3 * * *' } = process.env;
 
 // The plugin adds /ready and /live. It waits neither for DNS nor for the cluster.
@@ -19,6 +20,9 @@ await app.register(fastifyKontiki, {
   instances: PEERS ? dnsInstances(PEERS, 7000) : localInstances('.instances'),
   zone: ZONE,
   transport: tcpTransport({ secret: SECRET_FILE ? { file: SECRET_FILE } : SECRET }),
+  anyReplicaCount: true,
+  stateOnEveryInstance: true,
+  checkpoint: { store: backupDirectory(CHECKPOINT_DIR) },
 });
 const node = app.kontiki;
 node.closed.catch(() => process.exit(1));

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { mkdirSync, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { expect, test } from 'vitest';
 import { parseAllDocuments } from 'yaml';
@@ -24,10 +24,12 @@ test('the job of the manual runs once on five copies, and goes on until the last
   expect(copies.map(({ log }) => log).join('')).toBe('');
 }, 180_000);
 
-test('the Fastify server runs its job, answers the probe of its Deployment, and ends in order', async () => {
+test('the Fastify server runs its job, answers the probes of its Deployment, and keeps its state over a restart', async () => {
   await using sandbox = new Sandbox();
   const [port] = await freePorts(1);
-  const env = { CRON, PORT: `${port}`, SECRET: 'the secret of this test' };
+  sandbox.write('secret', 'the secret of this test\n');
+  mkdirSync(`${sandbox.folder}/checkpoint`);
+  const env = { CRON, PORT: `${port}`, SECRET_FILE: 'secret' };
   const server = sandbox.start(resolve('examples/instances/server.mjs'), [], env);
   await server.says('making invoices@');
   const manifest = parseAllDocuments(readFileSync('examples/instances/deployment.yaml', 'utf8'));
@@ -36,8 +38,14 @@ test('the Fastify server runs its job, answers the probe of its Deployment, and 
     const status = async () => (await fetch(`http://127.0.0.1:${port}${httpGet.path}`)).status;
     await expect.poll(status, PATIENT).toBe(200);
   }
+  const setting = `http://127.0.0.1:${port}/settings/colour`;
+  expect((await fetch(setting, { method: 'PUT', body: 'blue' })).status).toBe(204);
   await server.kill('SIGTERM');
   await server.ended();
+  const next = sandbox.start(resolve('examples/instances/server.mjs'), [], env);
+  await next.says('making invoices@');
+  const read = async () => (await fetch(setting)).json();
+  await expect.poll(read, PATIENT).toEqual({ value: 'blue' });
 }, 120_000);
 
 test('the NestJS application runs its job', async () => {

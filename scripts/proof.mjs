@@ -60,6 +60,7 @@ const PARTS = {
     tsx('proof/instances.ts', 'deployment', 'cluster', 'pm2'),
     vitest('test/instances/deployment.proof.test.ts'),
     vitest('test/instances/drained-jobs.proof.test.ts'),
+    vitest('test/instances/slow-start.proof.test.ts'),
   ],
   client: [tsx('proof/typescript-client.ts')],
   snapshots: [tsx('proof/snapshot-round-trip.ts', '--etcd', 'newest')],

@@ -42,6 +42,8 @@ export interface TransportRequest {
   readonly address: string;
   /** The interval between pings on an idle link. Default: chosen by the transport. */
   readonly pingMs?: number;
+  /** The time limit for connecting and exchanging handshakes. Default: chosen by the transport. */
+  readonly handshakeMs?: number;
   /** The name of a node in log lines. Default: its id. */
   readonly nameOf?: (node: NodeId) => string;
   readonly log: (level: LogLevel, message: string) => void;

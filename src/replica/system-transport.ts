@@ -72,7 +72,7 @@ export function tcpLinks(options: TcpTransportOptions, more: Partial<TcpOptions>
   const sockets = socketsFor(options, problem => warnOf(problem));
   return {
     recipe: options,
-    create({ clusterId, nodeId, address, log, pingMs, nameOf = String, warn, peerLogLevel }) {
+    create({ clusterId, nodeId, address, log, nameOf = String, warn, peerLogLevel, ...times }) {
       warnOf = problem => void log('warn', problem);
       const alert = warn ?? warnOf;
       for (const problem of startWarnings.splice(0)) alert(problem);
@@ -85,7 +85,10 @@ export function tcpLinks(options: TcpTransportOptions, more: Partial<TcpOptions>
         nameOf,
         sockets,
         log: linkLog(log, peerLogLevel),
-        ...(pingMs !== undefined && { limits: { pingIntervalMs: pingMs } }),
+        limits: {
+          ...(times.pingMs !== undefined && { pingIntervalMs: times.pingMs }),
+          ...(times.handshakeMs !== undefined && { handshakeTimeoutMs: times.handshakeMs }),
+        },
         ...more,
       });
     },

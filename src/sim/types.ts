@@ -84,7 +84,8 @@ export type PastFaultClass = (typeof PAST_FAULT_CLASSES)[number];
 
 /**
  * Fault classes for interchangeable instances. No seed draws them; a plan that names one gets a special kind of run
- * (instances/episodes.ts). With `wrongList`, discovery lags, fails and returns stale answers.
+ * (instances/episodes.ts). With `wrongList`, discovery lags, fails and returns stale answers. With `refusingAddress`,
+ * it lists pods that have not started. With `checkpointFault`, the checkpoint store fails or is slow.
  */
 export const INSTANCE_FAULT_CLASSES = [
   'roughStart',
@@ -95,6 +96,10 @@ export const INSTANCE_FAULT_CLASSES = [
   'cutOff',
   'totalLoss',
   'splitList',
+  'refusingAddress',
+  'fewReplicas',
+  'scaleToZero',
+  'checkpointFault',
 ] as const;
 export type InstanceFaultClass = (typeof INSTANCE_FAULT_CLASSES)[number];
 export type FaultClass =

@@ -48,7 +48,7 @@ class Actor {
     this.pass(1);
   }
 
-  pass(ms: number, stepMs = 500): void {
+  pass(ms: number, stepMs = 250): void {
     for (let left = ms; left > 0; left -= stepMs) {
       this.facts = { ...this.facts, now: this.facts.now + Math.min(left, stepMs) };
       this.core.step({ kind: 'tick', facts: this.facts });

@@ -17,8 +17,11 @@ import { nextStep } from './votes.ts';
 
 const TICK_MS = { afterInput: 5, busy: 200, idle: 1000 };
 const DISCOVERY_EVERY_MS = { leaderless: 500, voter: 900, other: 5000 };
-/** A paused process has not listened, so that time does not count as the silence of others. */
-const ELAPSED_MS_MAX = 1500;
+/**
+ * A tick counts at most this many of its intervals. A paused or busy process has not listened, so that time is not the
+ * silence of others; and its timeouts and probes slow down with it, instead of adding to its load.
+ */
+const LATENESS_MAX = 1.5;
 /** The last instance stays this long, to tell the others of their removal and to look for a successor. */
 const LINGER_MS = 600;
 
@@ -31,6 +34,7 @@ export class InstanceCore {
   #facts: Facts | null = null;
   /** Time since the last discovery lookup returned; null while a lookup is in flight. */
   #sinceLookupMs: number | null = Number.POSITIVE_INFINITY;
+  #tickMs = TICK_MS.busy;
   #aloneMs = 0;
   #isRemoved = false;
   /** The last cluster in which this instance has seen a leader. */
@@ -168,12 +172,13 @@ export class InstanceCore {
     if (!self.effects.some(({ kind }) => kind === 'restart' || kind === 'bootstrap'))
       this.#prober.tick(this.#probeTargets(facts), this.#status.serial, passedMs);
     const isIdle = this.#hasLeader && facts.followers === null && !self.isLeaving;
-    self.emit({ kind: 'tickWithin', ms: isIdle ? TICK_MS.idle : TICK_MS.busy });
+    this.#tickMs = isIdle ? TICK_MS.idle : TICK_MS.busy;
+    self.emit({ kind: 'tickWithin', ms: this.#tickMs });
   }
 
   #advanceTime(facts: Facts): number {
     const self = this.#self;
-    const ms = Math.min(facts.now - (this.#facts ?? facts).now, ELAPSED_MS_MAX);
+    const ms = Math.min(facts.now - (this.#facts ?? facts).now, LATENESS_MAX * this.#tickMs);
     this.#facts = facts;
     self.leaderlessMs = facts.hasLeader ? 0 : self.leaderlessMs + ms;
     this.#aloneMs = facts.followers?.length === 0 ? this.#aloneMs + ms : 0;
@@ -263,9 +268,9 @@ export class InstanceCore {
     const { membership } = facts;
     const voters = addressesOf(knownVoters);
     if (!this.#hasLeader) {
-      if (this.#hearsOfLeader) return { urgent: voters, others: [] };
-      const awaited = isLeaving ? peers.listed : this.#joiner.awaited(this.#status);
-      return { urgent: [...voters, ...awaited], others: peers.listed };
+      if (this.#hearsOfLeader) return { urgent: isLeaving ? voters : [], others: voters };
+      const all = [...new Set([...voters, ...peers.listed])];
+      return { urgent: isLeaving ? all : this.#joiner.awaited(this.#status), others: all };
     }
     const members = new Set(addressesOf([...membersAndGuests(membership).values()]));
     const { name } = this.#self.settings;

@@ -75,11 +75,12 @@ export class Joiner {
     return this.#claimed > copy.token ? { ...copy, token: this.#claimed } : copy;
   }
 
-  /** The addresses, apart from voters, whose answers the next step depends on. */
+  /** The addresses whose answers the next step depends on, while no leader is known. */
   awaited(own: InstanceStatus): readonly string[] {
-    const { peers, voterSets } = this.#self;
+    const { peers, knownVoters } = this.#self;
     if (own.proposes) return own.list;
-    if (voterSets.size > 0) return [];
+    if (this.#stage.kind === 'promised' && own.pledge !== 0) return [this.#stage.proposer.address];
+    if (knownVoters.length > 0) return knownVoters.map(({ address }) => address);
     const proposer = proposerOf(this.#self, own);
     if (proposer === own.address) return peers.listed;
     // To arrive at the proposer's list, it checks the addresses that either of them leaves out.

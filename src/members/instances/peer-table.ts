@@ -100,6 +100,12 @@ export class PeerTable {
     return this.#contacts.get(address)?.sinceProbeMs ?? Number.POSITIVE_INFINITY;
   }
 
+  /** Whether a probe is in flight to an address that answered the last one. */
+  isProbing(address: string): boolean {
+    const contact = this.#contacts.get(address);
+    return contact !== undefined && contact.probe !== null && contact.problem === null;
+  }
+
   isRefusing(address: string): boolean {
     return (this.#contacts.get(address)?.refusedFor ?? null) !== null;
   }

@@ -9,14 +9,15 @@ export interface ProbeTargets {
   readonly others: readonly string[];
 }
 
-/** Up to this many other addresses are probed like the urgent ones. */
-const FEW = 8;
-/** More are probed one at a time, at this interval. */
-const TURN_MS = 250;
+/** While at most this many addresses are listed, all targets are probed like the urgent ones. */
+const FEW = 9;
+/** With more, the other targets are probed one at a time, at this interval. */
+const TURN_MS = 400;
 
 export class Prober {
   readonly #self: LocalInstance;
   #sinceTurnMs = 0;
+  #lastInTurn = '';
 
   constructor(self: LocalInstance) {
     this.#self = self;
@@ -27,7 +28,8 @@ export class Prober {
     const { address: own } = self.settings;
     const urgent = new Set(targets.urgent);
     const others = targets.others.filter(address => address !== own && !urgent.has(address));
-    const due = others.length <= FEW ? others : this.#nextInTurn(others, passedMs);
+    const isSmall = others.length === 0 || self.peers.listed.length <= FEW;
+    const due = isSmall ? others : this.#nextInTurn(others, passedMs);
     const voters = self.knownVoters;
     for (const address of [...urgent, ...due]) {
       if (address !== own && self.peers.tryStartProbe(address, serial, voters))
@@ -39,10 +41,13 @@ export class Prober {
   #nextInTurn(addresses: readonly string[], passedMs: number): string[] {
     const { peers, settings } = this.#self;
     this.#sinceTurnMs += passedMs;
-    if (this.#sinceTurnMs < TURN_MS) return [];
+    if (this.#sinceTurnMs < TURN_MS || peers.isProbing(this.#lastInTurn)) return [];
     this.#sinceTurnMs = 0;
     const start = addresses.findIndex(address => address > settings.address);
     const inTurn = [...addresses.slice(start), ...addresses.slice(0, start)];
-    return [inTurn.reduce((a, b) => (peers.sinceProbeMs(b) > peers.sinceProbeMs(a) ? b : a))];
+    this.#lastInTurn = inTurn.reduce((a, b) =>
+      peers.sinceProbeMs(b) > peers.sinceProbeMs(a) ? b : a,
+    );
+    return [this.#lastInTurn];
   }
 }

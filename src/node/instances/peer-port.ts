@@ -10,6 +10,8 @@ import type { Introduction } from '../../wire/introduction.ts';
  * Pings are much of an idle instance's work, so they are infrequent. A leader detects silence through its heartbeats.
  */
 const PING_MS = 2000;
+/** A handshake takes about ten turns of the event loop, and those are long in a service that warms up. */
+const HANDSHAKE_MS = 8000;
 
 /** Gives each replica the same transport. A replica suspends it when it stops; close() closes it. */
 export class PeerPort implements TransportKind {
@@ -23,7 +25,12 @@ export class PeerPort implements TransportKind {
   create(request: TransportRequest): GuardedTransport {
     if (this.#transport?.suspend !== undefined) return this.#transport;
     // Links close whenever instances stop, which is routine. health() reports those that block an instance.
-    this.#transport = this.#kind.create({ ...request, pingMs: PING_MS, peerLogLevel: 'debug' });
+    this.#transport = this.#kind.create({
+      ...request,
+      pingMs: PING_MS,
+      handshakeMs: HANDSHAKE_MS,
+      peerLogLevel: 'debug',
+    });
     return this.#transport;
   }
 

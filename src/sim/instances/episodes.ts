@@ -5,17 +5,27 @@ import { majority } from '../../raft/quorum.ts';
 import type { Prng } from '../time/prng.ts';
 import type { InstanceFaultClass } from '../types.ts';
 import type { Platform } from './platform.ts';
-import { LOST_AFTER_MS, TTL_MS } from './pod.ts';
+import { CHECKPOINT_MS, LOST_AFTER_MS, TTL_MS } from './pod.ts';
 
 type Episode = (platform: Platform, chance: Prng) => Promise<void>;
 
-export const EPISODES = { scale, rollOut, vanish, cutOff, totalLoss, splitList } satisfies Partial<
-  Record<InstanceFaultClass, Episode>
->;
+export const EPISODES = {
+  scale,
+  rollOut,
+  vanish,
+  cutOff,
+  totalLoss,
+  splitList,
+  fewReplicas,
+  scaleToZero,
+} satisfies Partial<Record<InstanceFaultClass, Episode>>;
 
 const FOUNDERS_MIN = 3;
 /** The pace at which voters may be killed: each is replaced after five seconds. */
 const KILL_EVERY_MS = 6000;
+
+/** From the crash of one of two instances until the survivor works again. Without refusals it takes `lostAfterMs`. */
+const TAKE_OVER_MS_MAX = 8000;
 
 /** Instances start, crash, pause and are partitioned while the first ones try to bootstrap. */
 export async function roughStart(platform: Platform, chance: Prng): Promise<void> {
@@ -96,20 +106,70 @@ async function cutOff(platform: Platform, chance: Prng): Promise<void> {
 }
 
 async function totalLoss(platform: Platform, chance: Prng): Promise<void> {
-  const { watch } = platform.parts;
+  const { watch, checkpoints } = platform.parts;
   watch.expectedFailure = 'loss';
-  // Let the writes so far reach every voter, so that any survivor must preserve them.
-  await platform.pass(2000);
+  // Let the writes so far reach every voter and the checkpoint, so that either must preserve them.
+  await platform.pass(2000 + CHECKPOINT_MS.everyMs);
   const { pods, voters } = platform;
   const dead = chance.chance(0.3) ? pods : chance.shuffle(voters).slice(0, majority(voters.length));
-  if (dead === pods) watch.forgetWrites();
+  if (dead === pods && checkpoints?.fault !== null) watch.forgetWrites();
   for (const pod of dead) pod.kill();
   platform.start(dead.length);
 }
 
+/** The service shrinks to one or two instances. Of two, one is cut off for long, or crashes. */
+async function fewReplicas(platform: Platform, chance: Prng): Promise<void> {
+  const { watch, listing, checkpoints, anyReplicaCount } = platform.parts;
+  if (!anyReplicaCount) return;
+  platform.deleteIdle();
+  for (const pod of chance.shuffle(platform.pods).slice(chance.between(1, 2))) pod.stop();
+  await platform.settle();
+  await platform.audit();
+  const [victim, survivor] = chance.shuffle(platform.pods);
+  if (survivor !== undefined && chance.chance(0.4)) await cutOff(platform, chance);
+  else if (survivor !== undefined) {
+    watch.expectedFailure = 'loss';
+    // Discovery forgets the stopped instances, and the writes so far reach the survivor.
+    await platform.pass(2000);
+    platform.crash(victim!, chance.chance(0.5) ? null : chance.below(6000));
+    const hasTakenOver = () =>
+      survivor.isReady && !survivor.node!.instances.some(({ id }) => id === victim!.id);
+    if (!listing.isWrong && !checkpoints?.fault)
+      await platform.until('the survivor', hasTakenOver, TAKE_OVER_MS_MAX);
+    platform.deleteIdle();
+  } else await rollOut(platform, chance);
+  await platform.settle();
+  await platform.audit();
+  platform.start(FOUNDERS_MIN - platform.pods.length);
+}
+
+/** All instances stop gracefully, and new ones start later. The store may be unreadable at first. */
+async function scaleToZero(platform: Platform, chance: Prng): Promise<void> {
+  const { watch, checkpoints, judge } = platform.parts;
+  if (checkpoints === null) return;
+  const { fault } = checkpoints;
+  checkpoints.heal();
+  platform.deleteIdle();
+  await platform.settle();
+  watch.expectsRestart = true;
+  for (const pod of chance.shuffle(platform.pods)) {
+    pod.stop();
+    if (chance.chance(0.3)) await platform.pass(chance.below(1500));
+  }
+  await platform.until('the last exit', () => platform.isEmpty);
+  await platform.pass(chance.below(10_000));
+  checkpoints.fault = fault;
+  const fresh = platform.start(chance.between(FOUNDERS_MIN, 6));
+  if (fault !== 'unreadable' && fault !== 'damaged') return;
+  await platform.pass(chance.below(20_000));
+  const isBlocked = fresh.every(({ node }) => !node?.cluster);
+  judge.check('handOver', 0, isBlocked, () => 'a cluster has started without its checkpoint');
+}
+
 /** New instances that see only each other bootstrap a second cluster; then discovery lists all instances again. */
 async function splitList(platform: Platform, chance: Prng): Promise<void> {
-  const { watch, listing, judge } = platform.parts;
+  const { watch, listing, judge, checkpoints } = platform.parts;
+  checkpoints?.heal();
   const older = platform.pods[0]!.node!.cluster;
   watch.expectedFailure = 'split';
   watch.alarmed.clear();

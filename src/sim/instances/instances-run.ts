@@ -18,11 +18,39 @@ import {
 import { BatchedNetwork } from './batched-network.ts';
 import { EPISODES, roughStart } from './episodes.ts';
 import { Platform } from './platform.ts';
+import type { PodParts } from './pod.ts';
 import { ServiceInvariants } from './service-invariants.ts';
+import { CHECKPOINT_FAULTS, SimCheckpoints } from './sim-checkpoints.ts';
 import { SimDiscovery } from './sim-discovery.ts';
 
 export function hasInstanceFaults({ classes }: Plan): boolean {
   return INSTANCE_FAULT_CLASSES.some(name => classes.includes(name));
+}
+
+export function createPlatform(
+  { seed, properties }: SimulateOptions,
+  plan: Plan,
+  more: Partial<PodParts> = {},
+): Platform {
+  const world = new World();
+  const judge = new Judge(world, properties ?? null);
+  const network = createNetwork(world, seed, plan);
+  const chance = Prng.stream(seed, 'instance options');
+  const parts: PodParts = {
+    seed,
+    plan,
+    world,
+    judge,
+    listing: new SimDiscovery(world, Prng.stream(seed, 'listing')),
+    wires: new BatchedNetwork(world, network),
+    watch: new ServiceInvariants(judge),
+    refusing: new Set(),
+    // With three voters more instances are guests.
+    voters: Prng.stream(seed, 'voters').pick([3, 5] as const),
+    anyReplicaCount: chance.chance(0.6),
+    checkpoints: chance.chance(0.6) ? new SimCheckpoints(world, chance) : null,
+  };
+  return new Platform({ ...parts, ...more }, network);
 }
 
 export class InstancesRun {
@@ -31,19 +59,8 @@ export class InstancesRun {
   readonly #faults: FaultRecord[] = [];
 
   constructor(options: SimulateOptions, plan: Plan) {
-    const { seed } = options;
-    const world = new World();
-    const judge = new Judge(world, options.properties ?? null);
-    const network = createNetwork(world, seed, plan);
-    const listing = new SimDiscovery(world, Prng.stream(seed, 'listing'));
-    const wires = new BatchedNetwork(world, network);
-    // With three voters more instances are guests.
-    const voters = Prng.stream(seed, 'voters').pick([3, 5] as const);
     this.#options = options;
-    this.#platform = new Platform(
-      { seed, plan, voters, world, judge, listing, wires, watch: new ServiceInvariants(judge) },
-      network,
-    );
+    this.#platform = createPlatform(options, plan);
   }
 
   async run(): Promise<SimResult> {
@@ -68,7 +85,7 @@ export class InstancesRun {
 
   async #start(chance: Prng): Promise<void> {
     const platform = this.#platform;
-    platform.parts.listing.isWrong = chance.chance(0.5) && this.#strikes(0, 'wrongList');
+    this.#setConditions(0, chance);
     if (chance.chance(0.6) && this.#strikes(0, 'roughStart')) await roughStart(platform, chance);
     else platform.start(chance.between(3, 9));
     await platform.settle();
@@ -78,10 +95,24 @@ export class InstancesRun {
   async #episode(number: number, chance: Prng): Promise<void> {
     const platform = this.#platform;
     const name = chance.pick(Object.keys(EPISODES)) as keyof typeof EPISODES;
-    platform.parts.listing.isWrong = chance.chance(0.5) && this.#strikes(number, 'wrongList');
+    this.#setConditions(number, chance);
     if (this.#strikes(number, name)) await EPISODES[name](platform, chance);
     await platform.settle();
     await platform.audit();
+  }
+
+  /** The faults that last for an episode, whatever happens in it. Only the first may have pods that start late. */
+  #setConditions(number: number, chance: Prng): void {
+    const platform = this.#platform;
+    const { listing, checkpoints } = platform.parts;
+    listing.isWrong = chance.chance(0.5) && this.#strikes(number, 'wrongList');
+    platform.deleteIdle();
+    if (chance.chance(0.4) && this.#strikes(number, 'refusingAddress')) {
+      for (let left = chance.between(1, 3); left > 0; left--)
+        platform.listIdle(number === 0 && chance.chance(0.6) ? chance.below(6000) : null);
+    }
+    if (checkpoints !== null && chance.chance(0.5) && this.#strikes(number, 'checkpointFault'))
+      checkpoints.fault = chance.pick(CHECKPOINT_FAULTS);
   }
 
   /** Records the fault, unless the plan or the caller leaves it out. */

@@ -8,6 +8,7 @@ const POLL_MS = 250;
 const SETTLE_MS_MAX = 90_000;
 /** Few, so that a new instance often gets the address of a dead one. */
 const ADDRESSES = Array.from({ length: 40 }, (_, i) => `10.0.0.${i}:7000`);
+const MORE_ADDRESSES = Array.from({ length: 40 }, (_, i) => `10.0.1.${i}:7000`);
 const ZONES = ['a', 'b', 'c'];
 
 export class Platform {
@@ -16,6 +17,8 @@ export class Platform {
   started = 0;
   readonly #chance: Prng;
   #listed: Pod[] = [];
+  /** The addresses of listed pods whose container is not running. */
+  #idle: string[] = [];
 
   constructor(parts: PodParts, network: SimNetwork) {
     this.parts = parts;
@@ -38,6 +41,36 @@ export class Platform {
     return Array.from({ length: count }, () => this.#startOne());
   }
 
+  /** Whether all pods have exited. */
+  get isEmpty(): boolean {
+    return this.#listed.length === 0;
+  }
+
+  /** Lists a pod whose container does not start, or only after `ms`. */
+  listIdle(ms: number | null, address = this.#freeAddress()): void {
+    const { world, refusing } = this.parts;
+    this.#idle.push(address);
+    refusing.add(address);
+    this.#list(this.#listed);
+    if (ms === null) return;
+    world.after(ms * 1000, 'check', null, () => {
+      if (!this.#idle.includes(address)) return;
+      this.#idle = this.#idle.filter(other => other !== address);
+      this.#startOne(address);
+    });
+  }
+
+  /** Kills the process of a pod that stays listed. */
+  crash(pod: Pod, restartMs: number | null): void {
+    this.listIdle(restartMs, pod.address);
+    pod.kill();
+  }
+
+  deleteIdle(): void {
+    for (const address of this.#idle.splice(0)) this.parts.refusing.delete(address);
+    this.#list(this.#listed);
+  }
+
   cut(some: readonly Pod[]): void {
     for (const { id: a } of some) {
       for (const { id: b } of this.#listed.filter(pod => !some.includes(pod))) {
@@ -57,9 +90,9 @@ export class Platform {
     }
   }
 
-  async until(what: string, isSo: () => boolean): Promise<void> {
+  async until(what: string, isSo: () => boolean, msMax = SETTLE_MS_MAX): Promise<void> {
     const { world, judge } = this.parts;
-    const end = world.nowMs + SETTLE_MS_MAX;
+    const end = world.nowMs + msMax;
     while (!world.halted && world.nowMs < end && !isSo()) await this.pass(POLL_MS);
     judge.check(
       'settles',
@@ -74,12 +107,13 @@ export class Platform {
     this.network.healAll();
     this.parts.listing.isWrong = false;
     this.parts.listing.apart.clear();
+    this.parts.checkpoints?.heal();
     await this.until('rest', () => this.#listed.every(pod => this.#isInPlace(pod)));
   }
 
   /** Compares the state with what was acknowledged. */
   async audit(): Promise<void> {
-    const { watch } = this.parts;
+    const { watch, checkpoints } = this.parts;
     const { node, process } = this.#chance.pick(this.pods);
     const expected = watch.acknowledged;
     let state: number[] | null = null;
@@ -91,6 +125,8 @@ export class Platform {
       return state !== null;
     });
     if (state !== null) watch.settled(node!.cluster, expected, state);
+    if (checkpoints !== null)
+      await this.until('a checkpoint', () => checkpoints.newest?.cluster === node!.cluster);
   }
 
   #isInPlace({ node, isReady, isStopping, process }: Pod): boolean {
@@ -109,10 +145,14 @@ export class Platform {
     );
   }
 
-  #startOne(): Pod {
-    const address = this.#chance.pick(
-      ADDRESSES.filter(one => !this.#listed.some(pod => pod.address === one)),
-    );
+  #freeAddress(): string {
+    const used = [...this.#listed.map(pod => pod.address), ...this.#idle];
+    const all = used.length < ADDRESSES.length ? ADDRESSES : MORE_ADDRESSES;
+    return this.#chance.pick(all.filter(one => !used.includes(one)));
+  }
+
+  #startOne(address = this.#freeAddress()): Pod {
+    this.parts.refusing.add(address);
     const place = { id: ++this.started, address, zone: this.#chance.pick(ZONES) };
     const pod: Pod = new Pod(place, this.parts, () =>
       this.#list(this.#listed.filter(other => other !== pod)),
@@ -123,7 +163,8 @@ export class Platform {
 
   #list(pods: Pod[]): void {
     this.#listed = pods;
-    this.parts.listing.publish(pods.map(({ address }) => address));
+    const running = pods.map(({ address }) => address);
+    this.parts.listing.publish([...new Set([...running, ...this.#idle])]);
   }
 }
 

@@ -2,10 +2,11 @@
 
 import { pause } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
+import type { Logger } from '../../base/log.ts';
 import { openInstance } from '../../node/instances/open-instance.ts';
 import type { KontikiNode } from '../../node/node.ts';
 import type { TransportRequest } from '../../replica/kinds.ts';
-import type { GuardedTransport } from '../../transport/transport.ts';
+import type { Answer, GuardedTransport } from '../../transport/transport.ts';
 import type { Judge } from '../oracles/judge.ts';
 import { Prng } from '../time/prng.ts';
 import { Process } from '../time/process.ts';
@@ -15,12 +16,20 @@ import type { Plan } from '../types.ts';
 import { plainCalendar } from '../workloads/plain-calendar.ts';
 import type { BatchedNetwork } from './batched-network.ts';
 import { DUE_EVERY_MS, type ServiceInvariants } from './service-invariants.ts';
+import type { SimCheckpoints } from './sim-checkpoints.ts';
 import { LAG_MS_MAX, type SimDiscovery } from './sim-discovery.ts';
 
 export interface PodParts {
   readonly seed: number;
   readonly plan: Plan;
   readonly voters: 3 | 5;
+  readonly anyReplicaCount: boolean;
+  readonly checkpoints: SimCheckpoints | null;
+  /** The listed addresses at which no process listens. Others without a process are silent. */
+  readonly refusing: Set<string>;
+  /** Each pod blocks its event loop for up to this long, again and again. */
+  readonly busyMsMax?: number;
+  readonly logger?: Logger;
   readonly world: World;
   readonly wires: BatchedNetwork;
   readonly listing: SimDiscovery;
@@ -30,6 +39,7 @@ export interface PodParts {
 
 export const LOST_AFTER_MS = LAG_MS_MAX + 1000;
 export const TTL_MS = 3000;
+export const CHECKPOINT_MS = { everyMs: 2000, timeoutMs: 5000 };
 
 class Writes {
   all: number[] = [];
@@ -69,6 +79,7 @@ export class Pod {
     const failed = (error: unknown) =>
       this.process.isDead || parts.judge.fail('A-53', this.id, messageOf(error));
     this.#clock.after(this.#chance.below(500), () => void this.#live().catch(failed));
+    if (parts.busyMsMax !== undefined) this.#keepBusy(parts.busyMsMax);
   }
 
   get isReady(): boolean {
@@ -87,7 +98,15 @@ export class Pod {
     this.#ended();
   }
 
+  #keepBusy(msMax: number): void {
+    const { world } = this.#parts;
+    const us = this.#chance.between(1, msMax) * 1000;
+    world.pause(this.process, world.now + us);
+    world.after(us + 100, 'check', null, () => this.process.isDead || this.#keepBusy(msMax));
+  }
+
   async #live(): Promise<void> {
+    this.#parts.refusing.delete(this.address);
     const node = await this.#open();
     this.node = node;
     const options = { cron: `every ${DUE_EVERY_MS}`, missed: 'run-all', ttlMs: TTL_MS } as const;
@@ -98,7 +117,7 @@ export class Pod {
   }
 
   #open(): Promise<KontikiNode<Writes>> {
-    const { plan, listing, voters } = this.#parts;
+    const { plan, listing, voters, anyReplicaCount, checkpoints, logger } = this.#parts;
     const options = {
       instances: () => listing.seenBy(this.address),
       transport: { create: (request: TransportRequest) => this.#connect(request) },
@@ -106,7 +125,11 @@ export class Pod {
       zone: this.zone,
       voters,
       lostAfterMs: LOST_AFTER_MS,
-
+      anyReplicaCount,
+      ...(checkpoints && {
+        checkpoint: { store: checkpoints.for(this.process), ...CHECKPOINT_MS },
+      }),
+      ...(logger && { logger }),
       heartbeatMs: plan.tickMs * plan.heartbeatTicks,
       electionMs: plan.tickMs * plan.electionTicks,
       snapshotCount: plan.snapshotCount,
@@ -131,7 +154,16 @@ export class Pod {
     });
     const ask = transport.ask.bind(transport);
     const later = (run: () => void) => void this.#clock.after(this.#chance.logUniform(1, 300), run);
-    transport.ask = (to, answered) => later(() => ask(to, answer => later(() => answered(answer))));
+    // A handshake takes a busy process several turns of its event loop.
+    const slowly =
+      this.#parts.busyMsMax === undefined ? later : (run: () => void) => later(() => later(run));
+    transport.ask = (to, answered) =>
+      slowly(() => {
+        const isRefused = this.#parts.refusing.has(to);
+        const withRefusal = (answer: Answer) =>
+          answer.problem === null ? answer : { ...answer, isRefused };
+        ask(to, answer => slowly(() => answered(withRefusal(answer))));
+      });
     // Connections must end with their transport, and never carry over to the instance's next replica.
     const close = transport.close.bind(transport);
     transport.close = () => {

@@ -10,6 +10,8 @@ export const DUE_EVERY_MS = 4000;
 export class ServiceInvariants {
   /** `loss`: the cluster may begin again. `split`: the source hides instances, so there may be two. */
   expectedFailure: 'loss' | 'split' | null = 'loss';
+  /** The next cluster starts from the checkpoint of a graceful stop, so it is another one but has lost nothing. */
+  expectsRestart = false;
   readonly counts = { operations: 0, acknowledged: 0 };
   /** The clusters that have reported a split brain. */
   readonly alarmed = new Set<number>();
@@ -102,7 +104,7 @@ export class ServiceInvariants {
     this.#judge.check(
       'handOver',
       0,
-      this.expectedFailure !== null || cluster === this.#cluster,
+      this.expectedFailure !== null || this.expectsRestart || cluster === this.#cluster,
       () => 'the cluster was lost',
     );
     this.#judge.check(
@@ -120,5 +122,6 @@ export class ServiceInvariants {
     if (this.expectedFailure !== null) this.#lastRun = null;
     this.#cluster = cluster;
     this.expectedFailure = null;
+    this.expectsRestart = false;
   }
 }

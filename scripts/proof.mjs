@@ -61,6 +61,7 @@ const PARTS = {
     vitest('test/instances/deployment.proof.test.ts'),
     vitest('test/instances/drained-jobs.proof.test.ts'),
     vitest('test/instances/slow-start.proof.test.ts'),
+    vitest('test/instances/postgres.proof.test.ts'),
   ],
   client: [tsx('proof/typescript-client.ts')],
   snapshots: [tsx('proof/snapshot-round-trip.ts', '--etcd', 'newest')],

@@ -23,6 +23,7 @@ const OPTIONS: Readonly<Record<string, readonly string[]>> = {
   'readiness()': ['node/system-readiness ReadinessOptions'],
   'the probes of kontiki/fastify': ['frameworks/fastify ProbeRoutes'],
   backups: ['node/backups/options BackupSettings'],
+  checkpoint: ['node/backups/checkpoint-options CheckpointSettings'],
   'backup()': ['node/backups/options BackupCallOptions'],
   'dnsInstances()': ['replica/system-dns DnsOptions'],
   'createNode() and devCluster()': ['replica/settings Timing', 'replica/settings Settings'],

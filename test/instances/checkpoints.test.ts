@@ -1,5 +1,6 @@
 // State that outlives all instances, and services of one or two, in virtual time.
 
+import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { isNewer } from '../../src/node/backups/checkpoint-options.ts';
 import type { CheckpointStore } from '../../src/node/index.ts';
@@ -133,6 +134,17 @@ test.each([
   store.load = load;
   await service.done(nodes[1].ready);
   expect(await sumOn(nodes[1])).toBe(4);
+});
+
+test('the stored sample of a checkpoint opens', async () => {
+  const { service, store, options, sumOn } = setUp();
+  const bytes = readFileSync(new URL('../samples/backups/checkpoint-1.kbackup', import.meta.url));
+  store.newest = { generation: 0, index: 0, bytes };
+  const [node] = await service.start(1, options);
+  expect(await sumOn(node)).toBe(5);
+  expect(await service.done(node.map('stock').get('apples'))).toBe(7);
+  const paused = (await service.done(node.schedules.list())).filter(({ isPaused }) => isPaused);
+  expect(paused.map(({ name }) => name)).toEqual(['paused']);
 });
 
 test('a store that ignores the condition is reported', async () => {

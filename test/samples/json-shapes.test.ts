@@ -234,6 +234,7 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
   'instance status': [
     INSTANCE_STATUS,
     { ...INSTANCE_STATUS, reads: 5, holdsUpgrade: true } satisfies InstanceStatus,
+    { ...INSTANCE_STATUS, checkpointProblem: 'p' } satisfies InstanceStatus,
   ].map(status => JSON.stringify(status)),
   'status of an empty node': [encodeEmptyNodeStatus({ repair: true })],
   'server member': [
@@ -255,6 +256,14 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
   'access record': accessRecords(),
   'backup header': [
     JSON.stringify({ cluster: 1, index: 2, token: 3, time: 4 } satisfies BackupHeader),
+    JSON.stringify({
+      cluster: 1,
+      index: 2,
+      token: 3,
+      time: 4,
+      generation: 5,
+      formats: 6,
+    } satisfies BackupHeader),
   ],
   'card of a named node': RESTORE_STATUSES.map(restore => encodeEmptyNodeStatus({ restore })),
 };

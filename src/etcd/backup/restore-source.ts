@@ -20,8 +20,11 @@ const PROGRESS_MS = 5000;
 const CHECKED = { skipHashCheck: false };
 const REVISION_EPOCH = Date.UTC(2025, 0, 1);
 const REVISIONS_PER_MS = 100;
-/** The step for a backup whose revision is ahead of the clock. */
-const REVISION_BUMP = 1_000_000_000;
+/**
+ * The number of revisions to skip when writes may be lost: in a salvage, and for a backup whose revision is ahead of the
+ * clock. etcd's documentation recommends the same for a restore.
+ */
+export const REVISION_BUMP = 1_000_000_000;
 
 export interface RestoreSourceParts {
   readonly backupDir: string;

@@ -24,6 +24,7 @@ import {
 } from '../../replica/salvage.ts';
 import { fileStorage, givenCluster } from '../../replica/system-storage.ts';
 import { type MemberProof, tcpLinks } from '../../replica/system-transport.ts';
+import { REVISION_BUMP } from '../backup/restore-source.ts';
 import { ConfigError } from '../config/config.ts';
 import { hasMemberFiles, memberDir } from './data-dir.ts';
 import { queryOnlyLinks } from './peer-keys.ts';
@@ -31,7 +32,6 @@ import {
   bookInSnapshot,
   type ExaminedDatabase,
   examineDatabase,
-  REVISION_BUMP,
   salvageDatabase,
 } from './salvage-database.ts';
 import { claimLog } from './wal-dir.ts';

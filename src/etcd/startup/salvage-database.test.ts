@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { restoredRevision } from '../backup/restore-source.ts';
-import { REVISION_BUMP, revisionBumpAt } from './salvage-database.ts';
+import { REVISION_BUMP, restoredRevision } from '../backup/restore-source.ts';
+import { revisionBumpAt } from './salvage-database.ts';
 
 const NOW = Date.UTC(2027, 0, 1);
 

@@ -23,13 +23,11 @@ import {
   type SalvagedLog,
   type SalvagePlan,
 } from '../../replica/salvage.ts';
-import { restoredRevision } from '../backup/restore-source.ts';
+import { REVISION_BUMP, restoredRevision } from '../backup/restore-source.ts';
 import { ServerMachine } from '../member/machine.ts';
 import { decodeMember, MEMBER_PREFIX } from '../member/members.ts';
 import { renameDurably } from './durable-files.ts';
 
-/** The revision skips this many if writes may be lost. etcd's documentation recommends the same for a restore. */
-export const REVISION_BUMP = 1_000_000_000;
 /** The replay waits for the disk if this much is unflushed, and checks that after each step. */
 const BACKLOG_BYTES_MAX = 16 * 1024 * 1024;
 const ENTRIES_PER_STEP = 1024;

@@ -12,6 +12,8 @@ export interface Clock {
    * reads are off, and each read contacts a quorum.
    */
   wall?(): number;
+  /** Milliseconds of CPU time used so far. It distinguishes a slow command from a busy machine, for warnings only. */
+  cpu?(): number;
   /** Calls `fire` once, not before `delayMs` from now. */
   after(delayMs: number, fire: () => void): Timer;
   /** Calls `run` at the end of this event loop turn, after all input that has already arrived was delivered. */

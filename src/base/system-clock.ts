@@ -8,6 +8,12 @@ const TIMER_MS_MAX = 2 ** 31 - 1;
 export const systemClock: Clock = {
   now: () => performance.now(),
   wall: () => Date.now(),
+  cpu() {
+    // Node 20 can only measure the whole process.
+    const usage: { cpuUsage(): NodeJS.CpuUsage; threadCpuUsage?(): NodeJS.CpuUsage } = process;
+    const { user, system } = usage.threadCpuUsage?.() ?? usage.cpuUsage();
+    return (user + system) / 1000;
+  },
   after(delayMs, fire) {
     if (delayMs > TIMER_MS_MAX) return afterLong(delayMs, fire);
     const timer = setTimeout(fire, delayMs);

@@ -111,7 +111,7 @@ export class Applier {
     this.#replies = parts.replies;
     this.#tracker = parts.tracker;
     this.#host = host;
-    this.#batchSize = new BatchSize(parts.limits, parts.events.log);
+    this.#batchSize = new BatchSize(parts.limits, parts.events.log, parts.clock);
     this.#sessions = new SessionTable(parts.limits.sessionsMax);
     this.#sessions.load(parts.machine.bookkeeping(SESSION_PREFIX));
     this.#configs = new ConfigHistory(parts.state, parts.machine.applied.index);
@@ -272,6 +272,7 @@ export class Applier {
     slice.admit(entries);
     this.#tracker.applyingTo(entries[entries.length - 1]!.index);
     let results: readonly unknown[] | null;
+    this.#batchSize.begin();
     const from = this.#clock.now();
     try {
       results = this.#callMachine(slice.commands);

@@ -68,9 +68,10 @@ export async function openWithRepair<T>(open: () => Promise<T>, parts: RepairPar
 async function repair(failure: KontikiError, parts: RepairParts): Promise<void> {
   const store = await parts.openDamaged();
   try {
+    const damage = failure.message.replace(DAMAGE_ADVICE, 'Wait for the result of the repair');
     parts.log(
       'warn',
-      `the data is damaged, so this node asks its cluster to replace it: ${failure.message}`,
+      `the data is damaged, so this node asks its cluster to replace it: ${damage}`,
     );
     const links = await parts.connect(store.identity);
     const birth = randomId(parts.random);

@@ -64,6 +64,18 @@ test('every node in turn is damaged and repaired, and keeps its old files', asyn
   }
 });
 
+test('a node that repairs itself names the damage, and does not advise a repair or a recovery', async () => {
+  await bootstrap(1, 2, 3);
+  await damage(1);
+  const lines: string[] = [];
+  const log = (line: string) => void lines.push(line);
+  const logger = { debug: log, info: log, warn: log, error: log };
+  await cluster.start(1, { options: { autoRepair: true, logger } });
+  const line = lines.find(line => line.includes('asks its cluster to replace it'));
+  expect(line).toMatch(/STORAGE_CORRUPT: .*\.log/);
+  expect(line).not.toMatch(/with automatic repair|kontiki recover/);
+});
+
 test('a node whose settings list no peer is found by the others, and bootstraps nothing', async () => {
   await bootstrap(1, 2, 3);
   await damage(1);

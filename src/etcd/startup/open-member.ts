@@ -275,7 +275,7 @@ function wordsFor(config: ServerConfig, nameOf: (member: number) => string): Wor
     ...(config.peerAutoTls !== null && AUTO_TLS_WORDS),
     nameOf,
     list: '--initial-cluster',
-    add: id => `Its members have to add ${nameOf(id)} first. Was it started with the right flags?`,
+    add: id => `Its members have to add ${nameOf(id)} first. If they have, check its flags`,
     replace: id => `The members have to replace ${nameOf(id)}`,
     afterRemoval:
       'If a new replica has taken its place, stop that one first. Then empty --data-dir and start the ' +

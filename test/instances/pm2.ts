@@ -13,7 +13,7 @@ const [EXAMPLE] = createRequire(import.meta.url)(
 ).apps;
 
 export async function pm2(folder: string): Promise<Platform> {
-  const command = await install(folder);
+  const command = await installPm2(folder);
   const pids = async () =>
     (await command('pid', EXAMPLE.name)).split('\n').map(Number).filter(Boolean);
   return {
@@ -36,7 +36,7 @@ export async function pm2(folder: string): Promise<Platform> {
   };
 }
 
-async function install(folder: string): Promise<(...args: string[]) => Promise<string>> {
+export async function installPm2(folder: string): Promise<(...args: string[]) => Promise<string>> {
   await run('npm', ['install', '--prefix', folder, '--ignore-scripts', '--no-audit', 'pm2@7']);
   // The file and the variables keep PM2 from asking its makers for a newer release.
   mkdirSync(`${folder}/pm2`);

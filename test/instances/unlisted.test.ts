@@ -32,6 +32,13 @@ test('an unlisted instance names the obstacle, and completes its early calls onc
   expect(node.instances.map(({ address }) => address)).toEqual([OWN]);
 }, 60_000);
 
+test('an instance with an address of its own points to a Service that is not headless', async () => {
+  const transport = memoryTransport(new MemoryNetwork({ schedule: setImmediate }));
+  await using node = await createNode({ instances: () => [FOREIGN], address: OWN, transport });
+  await expect.poll(() => node.health().problem, PATIENT).toContain(`(${FOREIGN})`);
+  expect(node.health().problem).toContain('clusterIP: None');
+}, 60_000);
+
 test('an unlisted instance closes without waiting for a look-up', async () => {
   const node = await open(() => new Promise(() => {}));
   const signal = readiness(node);

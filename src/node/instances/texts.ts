@@ -60,7 +60,7 @@ export function waitText(
     case 'founding':
       return 'the instances are bootstrapping a cluster';
     case 'unlisted':
-      return `its address ${own.address} is not among the listed instances (${names})`;
+      return `its address ${own.address} is not among the listed instances (${names}). On Kubernetes, the Service must be headless (\`clusterIP: None\`) and set \`publishNotReadyAddresses\``;
     case 'tooFew':
       return `a new cluster needs ${own.foundersMin} instances (foundersMin), and only these are listed: ${names}${refusingText(wait.refusing)}. To run fewer, set anyReplicaCount`;
     case 'checkpoint':

@@ -63,6 +63,7 @@ const PARTS = {
     vitest('test/instances/slow-start.proof.test.ts'),
     vitest('test/instances/postgres.proof.test.ts'),
   ],
+  deployment: [tsx('proof/deployment.ts')],
   client: [tsx('proof/typescript-client.ts')],
   snapshots: [tsx('proof/snapshot-round-trip.ts', '--etcd', 'newest')],
   backups: [

@@ -15,7 +15,9 @@ const WITHOUT_KONTIKI = `
   process.on('SIGTERM', () => process.exit());
   require('node:http').createServer((_, response) => response.end('{}')).listen(3000);`;
 const CRASHING = { command: ['node', '-e', "throw new Error('a setting is missing')"] };
-const WRONG_SECRET = { env: [{ name: 'SECRET', value: 'not the secret of the others', valueFrom: null }] };
+const WRONG_SECRET = {
+  env: [{ name: 'SECRET', value: 'not the secret of the others', valueFrom: null }],
+};
 /** The peers' Service lists this pod, but its container never starts. */
 const STUCK_POD = {
   apiVersion: 'v1',
@@ -64,10 +66,10 @@ export async function liveOnKubernetes(lab: Lab, example: string) {
   });
   await step('scale to 0 beside that pod', () => orders.scaleToZero());
   await scale(2);
-  await traffic.during(() =>
-    change('a release with another secret', 2, () => orders.release(WRONG_SECRET)),
+  await traffic.during(
+    () => change('a release with another secret', 2, () => orders.release(WRONG_SECRET)),
+    { mayLackLeader: true },
   );
-  await orders.scaleToZero();
   return { ...traffic.judge(), ...journal.judge() };
 }
 

@@ -17,20 +17,26 @@ interface Answer {
 export class Traffic {
   readonly #lab: Lab;
   readonly #origin: string;
-  readonly #answers: Answer[] = [];
+  readonly #failures: Answer[] = [];
+  readonly #counts = { requests: 0, readsWithoutLeader: 0 };
 
   constructor(lab: Lab, origin: string) {
     this.#lab = lab;
     this.#origin = origin;
   }
 
-  /** Sends requests for as long as `work` takes. */
-  async during(work: () => Promise<void>): Promise<void> {
+  /**
+   * Requests a static page and the map entry for as long as `work` takes.
+   * @param mayLackLeader Some replicas can't reach a leader meanwhile, so they may answer a read of the map with 500.
+   */
+  async during(work: () => Promise<void>, { mayLackLeader = false } = {}): Promise<void> {
     const urls = ['/', ENTRY_PATH].map(path => this.#origin + path);
     const script = join(import.meta.dirname, 'requests.mjs');
     const client = this.#lab.spawn([process.execPath, script, ...urls]);
     const closed = once(client, 'close');
-    createInterface(client.stdout!).on('line', line => this.#answers.push(JSON.parse(line)));
+    createInterface(client.stdout!).on('line', line =>
+      this.#count(JSON.parse(line), mayLackLeader),
+    );
     try {
       await work();
     } finally {
@@ -39,13 +45,17 @@ export class Traffic {
     assert.deepEqual(await closed, [0, null], 'the client ran until the end');
   }
 
-  /** A read of the map may fail while there is no leader. The other route must never fail. */
+  /** Throws if a request failed, and returns the figures. */
   judge() {
-    const failed = this.#answers.filter(({ status }) => status !== 200);
-    const isExcused = ({ path, status }: Answer) => path === ENTRY_PATH && status === 500;
-    const text = ({ path, time, status }: Answer) =>
-      `${new Date(time).toISOString()} ${path} ${status}`;
-    assert.deepEqual(failed.filter(answer => !isExcused(answer)).map(text), []);
-    return { requests: this.#answers.length, failedMapReads: failed.map(text) };
+    assert.deepEqual(this.#failures, []);
+    assert.ok(this.#counts.requests > 0);
+    return this.#counts;
+  }
+
+  #count(answer: Answer, mayLackLeader: boolean): void {
+    const { path, status } = answer;
+    this.#counts.requests++;
+    if (mayLackLeader && path === ENTRY_PATH && status === 500) this.#counts.readsWithoutLeader++;
+    else if (status !== 200) this.#failures.push(answer);
   }
 }

@@ -15,6 +15,7 @@ mkdir "$group"
 outer=$!
 echo $outer >"$dir/pid"
 trap 'kill -9 $outer 2>/dev/null || true' INT TERM HUP
-wait $outer 2>/dev/null || true
+# A signal interrupts the first wait.
+wait $outer 2>/dev/null || wait $outer 2>/dev/null || true
 for _ in $(seq 600); do grep -q 'populated 0' "$group/cgroup.events" && break; sleep 0.2; done
 find "$group" -depth -type d -delete

@@ -88,7 +88,10 @@ export class Lab implements AsyncDisposable {
 
   /** Starts a command in the lab's network. The caller ends it. */
   spawn(command: readonly string[]): ChildProcess {
-    return spawn('nsenter', this.#inside(command), { ...this.#options, stdio: ['pipe', 'pipe', 2] });
+    return spawn('nsenter', this.#inside(command), {
+      ...this.#options,
+      stdio: ['pipe', 'pipe', 2],
+    });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

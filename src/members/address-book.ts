@@ -15,8 +15,14 @@ export interface MemberRecord {
   readonly address: string;
   /** The replica id, created with the member's data directory; 0 until the member has joined. */
   readonly birth: number;
-  /** Set for interchangeable instances: their zone, when they started, and their `commandVersion`. */
-  readonly instance?: { readonly zone: string; readonly since: number; readonly version: number };
+  /** Set for interchangeable instances: their zone, when they started, their `commandVersion` and their name. */
+  readonly instance?: {
+    readonly zone: string;
+    readonly since: number;
+    readonly version: number;
+    /** Needs cluster format 5. */
+    readonly host?: string;
+  };
 }
 
 /**
@@ -301,14 +307,16 @@ function encodeRecord([id, { address, birth, instance }]: [NodeId, MemberRecord]
     address,
     birth,
     ...(instance ? [instance.zone, instance.since, instance.version] : []),
+    ...(instance?.host === undefined ? [] : [instance.host]),
   ];
 }
 
 function parseMember(value: unknown): [NodeId, MemberRecord] {
   const [id, record] = parseRecord(value);
-  const [zone, since, version] = (value as unknown[]).slice(3);
+  const [zone, since, version, host] = (value as unknown[]).slice(3);
+  const name = typeof host === 'string' && { host };
   const isInstance = typeof zone === 'string' && isId(since) && isId(version);
-  return [id, isInstance ? { ...record, instance: { zone, since, version } } : record];
+  return [id, isInstance ? { ...record, instance: { zone, since, version, ...name } } : record];
 }
 
 function parseOrigin(value: unknown): Origin {

@@ -11,6 +11,8 @@ const FIRST_FORMAT = {
   batchedRenewals: 4,
   /** Nodes take turns at snapshots that block their event loop. */
   staggeredSnapshots: 4,
+  /** The names of nodes in lock requests and in the address book, and the age of a lock request. */
+  nodeNames: 5,
   /** Server: the command that compares the members' stores. */
   storeCheck: 4,
   /** Server: users, roles, and the header that names the caller of a command. */

@@ -10,6 +10,7 @@ export type { Codec } from '../base/json-codec.ts';
 export type { Logger } from '../base/log.ts';
 export type { ElectOptions } from '../coordination/locks/election.ts';
 export type { Lock, LockOptions } from '../coordination/locks/lock.ts';
+export type { LockControl, LockInfo, LockRequestInfo } from '../coordination/locks/lock-list.ts';
 export type { Fence } from '../coordination/locks/lock-table.ts';
 export type { MapEntry, SharedMap } from '../coordination/maps/shared-map.ts';
 export type { ScheduleControl } from '../coordination/schedules/control.ts';
@@ -44,10 +45,10 @@ export {
 } from '../replica/system-transport.ts';
 export { MemoryNetwork } from '../transport/memory.ts';
 export type {
-  Checkpoint,
   CheckpointSaveOptions,
   CheckpointSettings,
   CheckpointStore,
+  InstanceCheckpoint,
 } from './backups/checkpoint-options.ts';
 export type { BackupBytes } from './backups/format.ts';
 export type {
@@ -82,6 +83,7 @@ export { KontikiNode, type LeaderChange, type ProposeOptions } from './node.ts';
 export type { Health } from './observed/health.ts';
 export type { LeaderEvent, ProposeEvent } from './observed/meter.ts';
 export { type Metrics, OPEN_METRICS_TYPE, openMetrics } from './observed/metrics.ts';
+export type { RunEndEvent, RunStartEvent, ScheduleMetrics } from './observed/schedule-meter.ts';
 export { type RecoverOptions, recoverCluster } from './recover-cluster.ts';
 export { type BackupDirectory, backupDirectory } from './system-backup-directory.ts';
 export { localInstances } from './system-local-instances.ts';

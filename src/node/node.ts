@@ -9,8 +9,9 @@ import { KontikiError, messageOf } from '../base/errors.ts';
 import type { Codec } from '../base/json-codec.ts';
 import type { ElectOptions } from '../coordination/locks/election.ts';
 import type { Lock, LockOptions } from '../coordination/locks/lock.ts';
+import { type LockControl, listLocks, userLockName } from '../coordination/locks/lock-list.ts';
 import type { Fence } from '../coordination/locks/lock-table.ts';
-import { Locks, userLockName } from '../coordination/locks/log-locks.ts';
+import { Locks } from '../coordination/locks/log-locks.ts';
 import { logMap } from '../coordination/maps/log-map.ts';
 import { SharedMap } from '../coordination/maps/shared-map.ts';
 import type { CreateCalendar } from '../coordination/schedules/calendar.ts';
@@ -69,8 +70,9 @@ import {
 } from './machine/state-machine.ts';
 import { TypedMachine } from './machine/typed-machine.ts';
 import { type Health, healthOf } from './observed/health.ts';
-import type { Meter } from './observed/meter.ts';
+import { type Channel, Meter } from './observed/meter.ts';
 import { type Metrics, metricsOf } from './observed/metrics.ts';
+import { ScheduleMeter, type ScheduleMetrics } from './observed/schedule-meter.ts';
 
 export interface LeaderChange {
   /** The leader's id, or 0 if no leader is known. */
@@ -104,7 +106,8 @@ export interface NodeParts<M extends AnyStateMachine> {
   readonly devChecks?: DevChecksParts | undefined;
   readonly log: NonNullable<DriverEvents['log']>;
   readonly createCalendar: CreateCalendar;
-  readonly meter: Meter;
+  /** Returns the diagnostics channel with this name. */
+  readonly channel: (name: string) => Channel;
   readonly backups?: BackupSettings | undefined;
   /** Logs errors of the user's functions that no caller receives. */
   readonly failed: (text: string) => void;
@@ -141,6 +144,7 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
   readonly #staggeredSnapshots: StaggeredSnapshots;
   readonly #timedBackups: TimedBackups | null;
   readonly #meter: Meter;
+  readonly #scheduleMeter: ScheduleMeter;
   readonly #warn: (text: string) => void;
   readonly #command: Codec<unknown>;
   readonly #result: Codec<unknown>;
@@ -155,7 +159,7 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
     this.id = parts.id;
     this.name = parts.name;
     this.#clock = clock;
-    this.#meter = parts.meter;
+    this.#meter = new Meter(parts);
     this.#warn = parts.failed;
     this.#advancesClock = parts.advancesClock;
     this.#command = (codecs.command as Codec<unknown> | undefined) ?? jsonCodec;
@@ -180,11 +184,14 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
     this.commands = new TypedDriver(this.driver, this.#result, clock);
     const propose = proposerFor(this.commands);
     const canBatch = () => supports(this.#replica.membership.formats, 'batchedRenewals');
-    this.#locks = new Locks({ ...parts, propose, canBatch, table: this.#machine.locks });
+    const host = () => (supports(this.clusterFormat, 'nodeNames') ? this.name : undefined);
+    this.#locks = new Locks({ ...parts, propose, canBatch, host, table: this.#machine.locks });
     const table = this.#machine.schedules;
+    this.#scheduleMeter = new ScheduleMeter(parts, table);
     const read = <R>(query: () => R) => this.#readOn(this.#replica.guest ?? this.driver, query, {});
     this.#schedules = new Schedules({
       ...{ ...parts, propose, table, read, locks: this.#locks },
+      observer: this.#scheduleMeter,
       isLeader: () => this.isLeader,
       isUpgraded: () => supports(this.#replica.membership.formats, 'jobRuns'),
     });
@@ -260,6 +267,12 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
    */
   lock(name: string, options: LockOptions = {}): Promise<Lock> {
     return this.#locks.lock(userLockName(name), options);
+  }
+
+  /** Lists the locks and elections of the whole cluster, with their holders and waiters. */
+  get locks(): LockControl {
+    const reader = this.#replica.guest ?? this.driver;
+    return { list: () => this.#readOn(reader, () => listLocks(this.#machine.locks), {}) };
   }
 
   /**
@@ -381,12 +394,17 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
 
   /** Returns the node's health, for liveness and readiness probes. */
   health(): Health {
-    return healthOf(this.report(), this.#schedules.alarms);
+    return healthOf(this.report(), this.#schedules.alarms, () => this.instances);
   }
 
   /** Returns the metrics as plain numbers; openMetrics(node) formats the same metrics as text. */
   metrics(): Metrics {
-    return metricsOf(this.report(), this.#meter, this.#timedBackups?.counts);
+    return metricsOf(this.report(), this.#meter, this.#locks.counts, this.#timedBackups?.counts);
+  }
+
+  /** Returns the metrics of each schedule of the cluster. openMetrics(node) includes them. */
+  scheduleMetrics(): ScheduleMetrics[] {
+    return this.#scheduleMeter.metrics(supports(this.clusterFormat, 'jobRuns'));
   }
 
   report(): NodeReport {

@@ -31,7 +31,7 @@ import { checkNodeOptions } from './check-node-options.ts';
 import type { DevChecksParts } from './machine/dev-checks.ts';
 import type { AnyStateMachine, Codecs } from './machine/state-machine.ts';
 import { KontikiNode, type NodeParts } from './node.ts';
-import { type Channel, Meter, NO_CHANNEL } from './observed/meter.ts';
+import { type Channel, NO_CHANNEL } from './observed/meter.ts';
 import { adaptToTransport } from './plain-transport.ts';
 
 export interface OpenOptions<M extends AnyStateMachine> extends Settings {
@@ -267,7 +267,6 @@ export function createNodeOn<M extends AnyStateMachine>(
   const log = logTo(options.logger);
   const isHeard = options.logger?.error !== undefined || warn === undefined;
   const failed = isHeard ? (text: string) => log('error', text) : warn;
-  const meter = new Meter({ id, clock, channel: channel ?? (() => NO_CHANNEL) });
   const user = {
     machine,
     codecs,
@@ -281,7 +280,8 @@ export function createNodeOn<M extends AnyStateMachine>(
   };
   const logWarning = logOrWarn(options, log, warn);
   const system = {
-    ...{ clock, random, log, createCalendar, failed, meter },
+    ...{ clock, random, log, createCalendar, failed },
+    channel: channel ?? (() => NO_CHANNEL),
     warn: (text: string) => logWarning('warn', text),
   };
   return new KontikiNode({ id, ...user, ...system, createReplica, advancesClock });

@@ -64,6 +64,8 @@ export type NodeDriver = Pick<
 /** One of the interchangeable instances of a service. */
 export interface InstanceInfo {
   readonly id: NodeId;
+  /** Its option `name`, or its host name. The address stands in if it joined before the cluster's upgrade to 0.4. */
+  readonly name: string;
   readonly address: string;
   /** Empty if the instance has no `zone`. */
   readonly zone: string;

@@ -6,10 +6,11 @@ import { chmodSync, existsSync, mkdirSync, readdirSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { postgresCheckpoints, SCHEMA } from '../../examples/instances/postgres-checkpoints.mjs';
 import { createNode, localInstances, tcpTransport } from '../../src/node/index.ts';
 import { removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
 
+const EXAMPLE = '../../examples/instances/postgres-checkpoints.mjs';
+const { postgresCheckpoints, SCHEMA } = await import(EXAMPLE);
 const DEBIAN = '/usr/lib/postgresql';
 const NOBODY = 65_534;
 const dir = temporaryDirectory();

@@ -62,6 +62,7 @@ const INTERNAL_COMMANDS: InternalCommand[] = [
     isKept: true,
   },
   { kind: 'lock', order: { do: 'claim', name: 'l', id: 'c', ttlMs: 1000 } },
+  { kind: 'lock', order: { do: 'claim', name: 'l', id: 'c', ttlMs: 1000, host: 'h' } },
   { kind: 'lock', order: { do: 'renew', name: 'l', id: 'c' } },
   { kind: 'lock', order: { do: 'renewMany', tokens: [1, 2] } },
   { kind: 'lock', order: { do: 'release', name: 'l', id: 'c' } },

@@ -21,7 +21,14 @@ export const LOCKS = 'locks';
 
 export type LockCommand =
   /** Joins the wait queue. A repeated request is renewed and keeps its position. Returns the fencing token. */
-  | { readonly do: 'claim'; readonly name: string; readonly id: string; readonly ttlMs: number }
+  | {
+      readonly do: 'claim';
+      readonly name: string;
+      readonly id: string;
+      readonly ttlMs: number;
+      /** The name of the requesting node; needs cluster format 5. */
+      readonly host?: string;
+    }
   /** Restarts the TTL. Returns the token, or 0 if the request has expired. */
   | { readonly do: 'renew'; readonly name: string; readonly id: string }
   /** Renews several requests; needs cluster format 4 or later. Returns the tokens of those that have expired. */
@@ -38,13 +45,16 @@ export interface Fence {
   readonly token: number;
 }
 
-interface QueuedRequest {
+export interface QueuedRequest {
   /** A unique id chosen by the requester. */
   readonly id: string;
   readonly token: LogIndex;
   readonly ttlMs: number;
   /** The expiry time on the replicated clock. */
   endsAt: number;
+  readonly host?: string;
+  /** When it was queued or, if it holds the lock, when it got it, on the replicated clock. Only set with `host`. */
+  since?: number;
 }
 
 interface SnapshotImage {
@@ -74,6 +84,16 @@ export class LockTable {
 
   get isEmpty(): boolean {
     return this.#queues.size === 0;
+  }
+
+  /** The replicated clock, in milliseconds. */
+  get clock(): number {
+    return this.#clock;
+  }
+
+  /** For each lock that is held, the holder and then the waiters. */
+  get queues(): ReadonlyMap<string, readonly Readonly<QueuedRequest>[]> {
+    return this.#queues;
   }
 
   /** The value of the last lift(). It grows with each cluster of instances, and serves as their checkpoint generation. */
@@ -156,8 +176,9 @@ export class LockTable {
   }
 
   #enqueue(token: LogIndex, command: LockCommand & { readonly do: 'claim' }): number {
-    const { name, id, ttlMs } = command;
-    const request = this.#extend({ id, token, ttlMs, endsAt: 0 });
+    const { name, id, ttlMs, host } = command;
+    const owner = host === undefined ? {} : { host, since: this.#clock };
+    const request = this.#extend({ id, token, ttlMs, endsAt: 0, ...owner });
     const queue = this.#queues.get(name);
     if (queue === undefined) this.#queues.set(name, [request]);
     else queue.push(request);
@@ -201,6 +222,8 @@ export class LockTable {
     const queue = before.filter(stays);
     if (queue.length === 0) return void this.#queues.delete(name);
     this.#queues.set(name, queue);
-    this.moved(queue[0]!.id);
+    const holder = queue[0]!;
+    if (holder !== before[0] && holder.since !== undefined) holder.since = this.#clock;
+    this.moved(holder.id);
   }
 }

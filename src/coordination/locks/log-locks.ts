@@ -5,6 +5,7 @@ import { checkSignal } from '../../base/call.ts';
 import { checkNames, invalid } from '../../base/check-options.ts';
 import type { Clock, Random } from '../../base/clock.ts';
 import { endedError, KontikiError, stoppedError } from '../../base/errors.ts';
+import { nodeLabel } from '../../base/node-label.ts';
 import type { LeaderProposer } from '../host.ts';
 import { type ElectOptions, runElected } from './election.ts';
 import {
@@ -19,6 +20,7 @@ import {
   WAIT_MS,
 } from './lock.ts';
 import { LockClock } from './lock-clock.ts';
+import { ELECTION_PREFIX, publicLock, requestInfo } from './lock-list.ts';
 import { LockRequest, type LockRequestHost } from './lock-request.ts';
 import type { LockTable } from './lock-table.ts';
 import { OpenGrants } from './open-grants.ts';
@@ -28,15 +30,20 @@ interface LocksParts extends RenewalParts {
   readonly id: number;
   readonly random: Random;
   readonly table: LockTable;
+  /** The node's name; undefined while the cluster's format can't store it. */
+  host(): string | undefined;
 }
 
 const OPTIONS = ['ttlMs', 'waitMs', 'signal'];
-/** Name prefixes reserved for the locks of elections, schedules and the node itself. */
-const RESERVED_PREFIX = /^(?:elections|schedules|locks)\//;
 
-/** A user's lock never collides with an election's, even under the same name. */
-export function userLockName(name: string): string {
-  return typeof name === 'string' && RESERVED_PREFIX.test(name) ? `locks/${name}` : name;
+/** The use of locks and elections by this node. Those of schedules are left out. */
+export interface LockCounts {
+  readonly locksHeld: number;
+  readonly locksWaiting: number;
+  readonly locksAcquired: number;
+  readonly locksRefused: number;
+  readonly locksLost: number;
+  readonly lockWaitSeconds: number;
 }
 
 export class Locks {
@@ -47,6 +54,7 @@ export class Locks {
   readonly #host: LockRequestHost;
   /** The error with which new lock requests fail; null while the node runs. */
   #end: KontikiError | null = null;
+  readonly #counts = { locksAcquired: 0, locksRefused: 0, locksLost: 0, lockWaitSeconds: 0 };
 
   constructor(parts: LocksParts) {
     this.#parts = parts;
@@ -57,6 +65,14 @@ export class Locks {
       for (const { grant } of this.#requests.values()) grant.checkExpiry();
     };
     parts.table.moved = id => this.#moved(id);
+  }
+
+  get counts(): LockCounts {
+    const open = [...this.#requests.values()].filter(
+      ({ name, grant }) => grant.error === null && publicLock(name) !== null,
+    );
+    const locksHeld = open.filter(request => this.#parts.table.isHeldBy(request)).length;
+    return { locksHeld, locksWaiting: open.length - locksHeld, ...this.#counts };
   }
 
   /** Called once the node has started. */
@@ -72,16 +88,18 @@ export class Locks {
     checkSignal(signal);
     if (isAborted(signal)) throw aborted(signal);
     const request = this.#newRequest(name, ttlMs);
-    const until = this.#parts.clock.now() + waitMs;
+    const askedAt = this.#parts.clock.now();
+    const until = askedAt + waitMs;
     try {
-      if (await this.#tryAcquire(request, waitMs, signal)) return handleOf(request);
+      if (await this.#tryAcquire(request, waitMs, signal)) return this.#acquired(request, askedAt);
     } catch (error) {
       // A waiter held nothing that forfeit() could take away, so it joins the wait queue again.
       if (!(error instanceof KontikiError) || error.code !== 'LOCK_LOST') throw error;
       return this.lock(name, { ...options, waitMs: Math.max(0, until - this.#parts.clock.now()) });
     }
     if (isAborted(signal)) throw aborted(signal);
-    throw request.lastError ?? lockHeldError(name, this.#parts.table.holder(name)?.id);
+    if (publicLock(name) !== null) this.#counts.locksRefused += 1;
+    throw request.lastError ?? lockHeldError(name, this.#parts.table);
   }
 
   async elect<T>(
@@ -93,7 +111,7 @@ export class Locks {
     if (typeof name !== 'string' || name === '') throw invalid('an election needs a name.');
     if (typeof run !== 'function') throw invalid('an election needs a function to run.');
     const wait = { ...options, waitMs: Number.POSITIVE_INFINITY };
-    const campaign = () => this.lock(`elections/${name}`, wait);
+    const campaign = () => this.lock(ELECTION_PREFIX + name, wait);
     const isClosed = () => this.isClosed;
     return runElected(
       { signal: options.signal, campaign, isClosed, isLost: lock => !isHeld(lock) },
@@ -128,6 +146,17 @@ export class Locks {
     return this.#end !== null && this.#end.cause === undefined;
   }
 
+  #acquired(request: LockRequest, askedAt: number): Lock {
+    const lock = handleOf(request);
+    if (publicLock(request.name) === null) return lock;
+    this.#counts.locksAcquired += 1;
+    this.#counts.lockWaitSeconds += (this.#parts.clock.now() - askedAt) / 1000;
+    onAbort(lock.signal, () => {
+      if (this.#end === null) this.#counts.locksLost += 1;
+    });
+    return lock;
+  }
+
   #endWith(error: KontikiError): void {
     this.#end ??= error;
     this.#renewals.stop();
@@ -139,7 +168,11 @@ export class Locks {
     return {
       clock,
       table,
-      propose: (order, timeoutMs) => propose({ kind: 'lock', order }, { timeoutMs }),
+      propose: (command, timeoutMs) => {
+        const host = command.do === 'claim' ? this.#parts.host() : undefined;
+        const order = host === undefined ? command : { ...command, host };
+        return propose({ kind: 'lock', order }, { timeoutMs });
+      },
       renew: request => this.#renewals.renew(request),
       ended: id => this.#requests.ended(id),
     };
@@ -188,8 +221,10 @@ function handleOf({ name, token, grant }: LockRequest): Lock {
   return { name, token, signal: grant.signal, check, release, [Symbol.asyncDispose]: release };
 }
 
-function lockHeldError(name: string, request: string | undefined): KontikiError {
-  const holder = request === undefined ? undefined : `node ${request.split('/')[0]}`;
+function lockHeldError(name: string, table: LockTable): KontikiError {
+  const request = table.holder(name);
+  const info = request && requestInfo(table, request);
+  const holder = info && nodeLabel(info.node, info.host);
   return new KontikiError('LOCK_HELD', 'not-applied', lockHeldMessage(name, holder));
 }
 

@@ -110,8 +110,10 @@ function change(
 }
 
 function recordsOf(
-  { guests }: MembershipVersion,
+  { guests, formats }: MembershipVersion,
   some: readonly Candidate[],
 ): Map<NodeId, MemberRecord> {
-  return new Map(some.map(one => [one.id, 'birth' in one ? recordOf(one) : guests.get(one.id)!]));
+  return new Map(
+    some.map(one => [one.id, 'birth' in one ? recordOf(one, formats) : guests.get(one.id)!]),
+  );
 }

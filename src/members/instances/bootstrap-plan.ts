@@ -81,7 +81,7 @@ export function planOf(
 ): BootstrapPlan {
   const known = Math.max(checkpoint?.token ?? 0, ...participants.map(({ copy }) => copy.token));
   const index = Math.max(Math.floor(wall * 1000), known + TOKEN_MARGIN);
-  const records = new Map(voters.map(status => [status.id, recordOf(status)]));
+  const records = new Map(voters.map(status => [status.id, recordOf(status, formats)]));
   const ownIndex = participants[0]!.copy.index;
   // Only a former guest knows a token and has no state.
   const fallback = known > 0 && ownIndex === 0 ? 'lost' : 'memory';

@@ -313,6 +313,7 @@ export class InstanceCore {
       founded: this.#hasLeader ? this.#facts!.firstIndex : 0,
       outlives: this.#rivals.outlived,
       reads: WIRE_VERSION,
+      ...(settings.host !== undefined && { host: settings.host }),
       ...(settings.holdsUpgrade === true && { holdsUpgrade: true }),
     };
   }

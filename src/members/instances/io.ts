@@ -15,7 +15,7 @@ import type { StateEvent } from './local-state.ts';
 import type { InstanceStatus, StateCopy } from './status.ts';
 
 export interface InstanceSettings
-  extends Pick<InstanceStatus, 'name' | 'id' | 'address' | 'zone' | 'since' | 'version'> {
+  extends Pick<InstanceStatus, 'name' | 'id' | 'address' | 'zone' | 'since' | 'version' | 'host'> {
   readonly votersMax: number;
   readonly foundersMin: number;
   /** Initial members must agree this long before bootstrap, so that a running but unlisted cluster can find them. */

@@ -2,6 +2,7 @@
 
 import type { ConfigChange, NodeId } from '../../raft/types.ts';
 import { encodeAddressBook, type MemberRecord, type MembershipVersion } from '../address-book.ts';
+import { supports } from '../features.ts';
 import type { Effect, Follower } from './io.ts';
 import type { LocalInstance } from './local-instance.ts';
 import type { InstanceStatus } from './status.ts';
@@ -15,8 +16,10 @@ export interface InstanceView extends Placement, Follower {
   readonly isDeparting: boolean;
 }
 
-export function recordOf({ address, birth, zone, since, version }: InstanceStatus): MemberRecord {
-  return { address, birth, instance: { zone, since, version } };
+export function recordOf(status: InstanceStatus, formats: number): MemberRecord {
+  const { address, birth, zone, since, version, host } = status;
+  const name = host !== undefined && supports(formats, 'nodeNames') && { host };
+  return { address, birth, instance: { zone, since, version, ...name } };
 }
 
 /** Extends `first` to `count`, preferring the least used zone, then the least used host, then the earlier candidate. */

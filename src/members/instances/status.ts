@@ -57,6 +57,8 @@ export interface InstanceStatus {
   readonly reads?: number;
   /** The instance keeps an upgrade unfinished (`finishUpgrade: false`). */
   readonly holdsUpgrade?: boolean;
+  /** The readable name of the instance. Release 0.3 omits it. */
+  readonly host?: string;
   /** Why the instance can't load the checkpoint, which it needs to bootstrap a cluster. */
   readonly checkpointProblem?: string;
 }
@@ -94,7 +96,7 @@ function isStatus(status: InstanceStatus): boolean {
     ) &&
     [status.name, status.address, status.zone, status.state].every(isString) &&
     isNonNegativeInteger(formatsReadBy(status)) &&
-    isString(status.checkpointProblem ?? '') &&
+    [status.checkpointProblem ?? '', status.host ?? ''].every(isString) &&
     outlives.every(isNonNegativeInteger) &&
     list.every(isString) &&
     bonds.every(

@@ -6,7 +6,7 @@ import type { CheckpointVersion } from '../../members/instances/io.ts';
 import type { Backup, BackupSaveOptions, BackupStore } from './options.ts';
 
 /** The state of a cluster of instances. Iterate over it, once, to get its bytes. */
-export interface Checkpoint extends Backup, CheckpointVersion {}
+export interface InstanceCheckpoint extends Backup, CheckpointVersion {}
 
 export interface CheckpointSaveOptions extends BackupSaveOptions {
   /** The newest version that may be replaced. Compare the generations, and the indexes if those are equal. */
@@ -19,7 +19,7 @@ export interface CheckpointStore extends Pick<BackupStore, 'load'> {
    * Compare-and-set, in one atomic step: if the store is empty or its newest checkpoint is at most `replacesUpTo`, it
    * stores this one with its `generation` and `index`, and returns true. Otherwise it returns false.
    */
-  save(checkpoint: Checkpoint, options: CheckpointSaveOptions): Promise<boolean>;
+  save(checkpoint: InstanceCheckpoint, options: CheckpointSaveOptions): Promise<boolean>;
 }
 
 export interface CheckpointSettings {

@@ -16,8 +16,8 @@ import type { CheckpointCounts } from '../../replica/replica.ts';
 import { WIRE_VERSION } from '../../wire/message.ts';
 import {
   CHECKPOINT_DEFAULTS,
-  type Checkpoint,
   type CheckpointSettings,
+  type InstanceCheckpoint,
 } from '../backups/checkpoint-options.ts';
 import { type BackupHeader, BackupReader, writeBackup } from '../backups/format.ts';
 import { loadFrom, saveWhole, withAdvice } from '../backups/store-calls.ts';
@@ -168,7 +168,7 @@ export class Checkpoints {
       const bytes = writeBackup({ ...header, time }, paced(image(), clock));
       const { cluster, index, generation } = header;
       const facts = { cluster, index, generation, createdAt: new Date(time), isCurrent: false };
-      const checkpoint: Checkpoint = { ...facts, [Symbol.asyncIterator]: () => bytes };
+      const checkpoint: InstanceCheckpoint = { ...facts, [Symbol.asyncIterator]: () => bytes };
       const options = { keep: KEPT, signal: limit.signal, replacesUpTo };
       const isSaved = await saveWhole(checkpoint, limit, async watched =>
         checked(await this.#settings.store.save(watched, options)),

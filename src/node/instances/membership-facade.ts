@@ -57,9 +57,10 @@ function membersIn(membership: MembershipVersion): MemberInfo[] {
 
 function instancesIn(membership: MembershipVersion): InstanceInfo[] {
   const all = [...membersAndGuests(membership)].map(([id, { address, instance }]) => {
-    const { zone = '', since = 0 } = instance ?? {};
+    const { zone = '', since = 0, host: name = address } = instance ?? {};
     return {
       id,
+      name,
       address,
       zone,
       since: new Date(since),

@@ -74,7 +74,7 @@ function partsOf<M extends AnyStateMachine>(
 function settingsOf<M extends AnyStateMachine>(
   options: InstanceOptions<M> & { readonly id: number },
   source: Discovery,
-  { clock, random }: Surroundings,
+  { clock, random, hostName }: Surroundings,
 ): InstanceParts['settings'] {
   const usual =
     source.register === undefined ? EXTERNAL_DISCOVERY_DEFAULTS : SELF_REGISTRATION_DEFAULTS;
@@ -87,6 +87,7 @@ function settingsOf<M extends AnyStateMachine>(
     name,
     zone,
     id: options.id,
+    host: options.name ?? hostName ?? `node ${options.id}`,
     since: Math.floor(wallOf(clock)),
     random,
     version: options.machine.commandVersion ?? 1,

@@ -1,5 +1,6 @@
 // An instance's messages for the operator.
 
+import { nodeLabel } from '../../base/node-label.ts';
 import type { MembershipVersion } from '../../members/address-book.ts';
 import type { InstanceSettings, RestartReason, WaitReason } from '../../members/instances/io.ts';
 import type { InstanceStatus } from '../../members/instances/status.ts';
@@ -26,7 +27,7 @@ export function roleText(
 ): string {
   const without = guests.has(id) ? 'is a guest' : 'does not vote';
   const role = voters.includes(id) ? 'votes' : without;
-  return `cluster ${cluster}: ${voters.length} of ${members.size + guests.size} instances vote; this one, node ${id}, ${role}.`;
+  return `cluster ${cluster}: ${voters.length} of ${members.size + guests.size} instances vote; this one, ${nodeLabel(id, (members.get(id) ?? guests.get(id))?.instance?.host)}, ${role}.`;
 }
 
 export function splitBrainText({ address }: InstanceStatus): string {

@@ -1,7 +1,8 @@
 // A node's health, in terms of liveness and readiness probes.
 
+import { nodeLabel } from '../../base/node-label.ts';
 import { leaderProblem } from '../../replica/driver/leader-link.ts';
-import type { NodeReport } from '../../replica/replica.ts';
+import type { InstanceInfo, NodeReport } from '../../replica/replica.ts';
 
 export interface Health {
   /** False if the node has stopped; only a restart of the process brings it back. */
@@ -20,14 +21,20 @@ export interface Health {
   readonly alarms?: readonly string[];
 }
 
-export function healthOf(report: NodeReport, otherAlarms: readonly string[] = []): Health {
+export function healthOf(
+  report: NodeReport,
+  otherAlarms: readonly string[],
+  instances: () => readonly InstanceInfo[],
+): Health {
   const isLive = report.state === 'running' || report.state === 'new';
-  const problem = problemOf(report);
+  const problem = problemOf(report, id =>
+    nodeLabel(id, instances().find(one => one.id === id)?.name),
+  );
   const alarms = [...(report.alarms ?? []), ...otherAlarms];
   return { isLive, isReady: problem === null, problem, ...(alarms.length > 0 && { alarms }) };
 }
 
-function problemOf(report: NodeReport): string | null {
+function problemOf(report: NodeReport, labelOf: (id: number) => string): string | null {
   const { state, error, waitsFor, isComing, isBehind, isSilent, raft, stalled, links } = report;
   if (error !== null) return `the node has failed: ${error.message}`;
   if (state !== 'running') return `the node is ${state}`;
@@ -36,6 +43,6 @@ function problemOf(report: NodeReport): string | null {
   if (isComing) return 'the node is catching up before it becomes a full member';
   if (stalled) return 'the disk is not responding';
   // A leader that can reach this node but gets no replies continues without it, and never receives its proposals.
-  const problem = leaderProblem(raft.id, raft.leader, links);
+  const problem = leaderProblem(raft.id, raft.leader, links, labelOf);
   return problem ?? (isBehind ? 'the node is catching up with the others' : null);
 }

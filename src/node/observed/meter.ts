@@ -5,6 +5,7 @@ import type { KontikiError } from '../../base/errors.ts';
 import type { LogIndex, NodeId, Term } from '../../raft/types.ts';
 import type { ProposalSink } from '../../replica/driver/driver-types.ts';
 import type { TraceContext } from '../machine/envelope.ts';
+import { RunningTotal } from './running-total.ts';
 
 /** The part of a node:diagnostics_channel channel that is used here. */
 export interface Channel {
@@ -40,6 +41,11 @@ export const NO_CHANNEL: Channel = { hasSubscribers: false, publish() {} };
 
 export class Meter {
   readonly id: NodeId;
+  readonly totals = {
+    sentBytes: new RunningTotal<NodeId>(),
+    receivedBytes: new RunningTotal<NodeId>(),
+    ticksSkipped: new RunningTotal<NodeId>(),
+  };
   readonly #clock: Clock;
   readonly #proposals: Channel;
   readonly #leaders: Channel;

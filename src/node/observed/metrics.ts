@@ -1,12 +1,14 @@
 // A node's metrics, as plain numbers and in the OpenMetrics text format that Prometheus scrapes.
 
+import type { LockCounts } from '../../coordination/locks/log-locks.ts';
 import type { NodeReport } from '../../replica/replica.ts';
 import type { BackupCounts } from '../backups/timed-backups.ts';
 import type { AnyStateMachine } from '../machine/state-machine.ts';
 import type { KontikiNode } from '../node.ts';
 import type { Meter } from './meter.ts';
+import type { ScheduleMetrics } from './schedule-meter.ts';
 
-type Kind = 'gauge' | 'counter';
+type Definition = readonly [kind: 'gauge' | 'counter', name: string, help: string];
 
 const METRICS = {
   hasLeader: ['gauge', 'has_leader', 'Whether a leader is known.'],
@@ -52,7 +54,34 @@ const METRICS = {
     'last_checkpoint_timestamp_seconds',
     'When this instance last saved a checkpoint, in seconds since 1970; 0 if it never has.',
   ],
-} as const satisfies Record<string, readonly [Kind, string, string]>;
+  locksHeld: ['gauge', 'locks_held', 'Locks and elections that this node holds.'],
+  locksWaiting: ['gauge', 'locks_waiting', 'Locks and elections that this node waits for.'],
+  locksAcquired: ['counter', 'locks_acquired', 'Locks and elections that this node has acquired.'],
+  locksRefused: ['counter', 'locks_refused', 'Calls of lock() that did not get the lock in time.'],
+  locksLost: ['counter', 'locks_lost', 'Locks and elections that were lost before their release.'],
+  lockWaitSeconds: ['counter', 'lock_wait_seconds', 'The total wait for all acquired locks.'],
+} as const satisfies Record<string, Definition>;
+
+const SCHEDULE_METRICS = {
+  runs: ['counter', 'runs', 'Attempts that have ended on this node.'],
+  runsFailed: ['counter', 'runs_failed', 'Attempts on this node that threw or timed out.'],
+  runSeconds: ['counter', 'run_seconds', 'The total duration of those attempts.'],
+  latenessSeconds: ['counter', 'lateness_seconds', 'The total time from due time to start.'],
+  running: ['gauge', 'running', 'Attempts in progress on this node.'],
+  lastSuccessTime: [
+    'gauge',
+    'last_success_timestamp_seconds',
+    'The end of the last successful run on any node; 0 if none is known.',
+  ],
+  lastRunFailed: ['gauge', 'last_run_failed', 'Whether the last run failed after all retries.'],
+  overdueSeconds: ['gauge', 'overdue_seconds', 'The time since the oldest unfinished run was due.'],
+  isPaused: ['gauge', 'paused', 'Whether the schedule is paused.'],
+  lacksFunction: [
+    'gauge',
+    'lacks_function',
+    'Whether a run is due that no node has a function for.',
+  ],
+} as const satisfies Record<Exclude<keyof ScheduleMetrics, 'schedule'>, Definition>;
 
 /** A node's metrics. Counters start at 0 with each process. */
 export type Metrics = Readonly<Record<keyof typeof METRICS, number>>;
@@ -60,11 +89,16 @@ export type Metrics = Readonly<Record<keyof typeof METRICS, number>>;
 const NO_CHECKPOINTS = { checkpoints: 0, checkpointsFailed: 0, lastCheckpointTime: 0 };
 const NO_BACKUPS: BackupCounts = { backups: 0, backupsFailed: 0, lastBackupTime: 0 };
 
-export function metricsOf(report: NodeReport, meter: Meter, backups = NO_BACKUPS): Metrics {
+export function metricsOf(
+  report: NodeReport,
+  meter: Meter,
+  locks: LockCounts,
+  backups = NO_BACKUPS,
+): Metrics {
   const { raft, links, logBytes, sessions, pendingProposals, pendingReads, ticksSkipped } = report;
   const { leaderChanges, proposals, proposalsFailed, proposalSeconds } = meter;
   const sum = (bytes: 'sentBytes' | 'receivedBytes') =>
-    links.reduce((total, link) => total + link[bytes], 0);
+    meter.totals[bytes].update(links.map(link => [link.id, link[bytes]]));
   // A stopped node's last view of the cluster is out of date.
   const runs = report.state === 'running';
   return {
@@ -78,7 +112,8 @@ export function metricsOf(report: NodeReport, meter: Meter, backups = NO_BACKUPS
     sessions,
     pendingProposals,
     pendingReads,
-    ticksSkipped,
+    // An instance counts from zero with each replica.
+    ticksSkipped: meter.totals.ticksSkipped.update([[raft.id, ticksSkipped]]),
     leaderChanges,
     proposals,
     proposalsFailed,
@@ -87,6 +122,7 @@ export function metricsOf(report: NodeReport, meter: Meter, backups = NO_BACKUPS
     receivedBytes: sum('receivedBytes'),
     ...backups,
     ...(report.checkpoints ?? NO_CHECKPOINTS),
+    ...locks,
   };
 }
 
@@ -97,14 +133,29 @@ export const OPEN_METRICS_TYPE = 'application/openmetrics-text; version=1.0.0; c
 export function openMetrics<M extends AnyStateMachine>(
   ...nodes: readonly KontikiNode<M>[]
 ): string {
-  const numbers = nodes.map(node => ({ id: node.id, metrics: node.metrics() }));
-  const lines = Object.entries(METRICS).flatMap(([key, [kind, name, help]]) => {
-    const family = `kontiki_node_${name}`;
-    const sample = kind === 'counter' ? `${family}_total` : family;
-    const values = numbers.map(
-      ({ id, metrics }) => `${sample}{node="${id}"} ${metrics[key as keyof Metrics]}`,
-    );
-    return [`# TYPE ${family} ${kind}`, `# HELP ${family} ${help}`, ...values];
-  });
+  const own = nodes.map(node => ({ labels: `node="${node.id}"`, values: node.metrics() }));
+  const schedules = nodes.flatMap(node =>
+    node.scheduleMetrics().map(({ schedule, ...values }) => {
+      const label = schedule.replace(/[\\"]/g, '\\$&').replaceAll('\n', '\\n');
+      return { labels: `node="${node.id}",schedule="${label}"`, values };
+    }),
+  );
+  const lines = [
+    ...families('kontiki_node', METRICS, own),
+    ...(schedules.length > 0 ? families('kontiki_schedule', SCHEDULE_METRICS, schedules) : []),
+  ];
   return `${[...lines, '# EOF'].join('\n')}\n`;
+}
+
+function families(
+  prefix: string,
+  definitions: Readonly<Record<string, Definition>>,
+  series: readonly { readonly labels: string; readonly values: Readonly<Record<string, number>> }[],
+): string[] {
+  return Object.entries(definitions).flatMap(([key, [kind, name, help]]) => {
+    const family = `${prefix}_${name}`;
+    const sample = kind === 'counter' ? `${family}_total` : family;
+    const samples = series.map(({ labels, values }) => `${sample}{${labels}} ${values[key]}`);
+    return [`# TYPE ${family} ${kind}`, `# HELP ${family} ${help}`, ...samples];
+  });
 }

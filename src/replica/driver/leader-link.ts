@@ -9,20 +9,21 @@ export function leaderProblem(
   self: NodeId,
   leader: NodeId,
   links: readonly PeerLink[],
+  labelOf: (id: NodeId) => string = id => `node ${id}`,
 ): string | null {
-  if (leader === NO_NODE) return `no leader is known${unreachablePeers(links)}`;
+  if (leader === NO_NODE) return `no leader is known${unreachablePeers(links, labelOf)}`;
   if (leader === self) return null;
   const link = links.find(({ id }) => id === leader);
   if (link?.state === 'connected') return null;
   const why = link?.problem ?? 'not connected yet';
-  return `the leader, node ${leader}, can't be reached from here: ${why}`;
+  return `the leader, ${labelOf(leader)}, can't be reached from here: ${why}`;
 }
 
 /** Lists the peers that have no link. One of them may be the leader, for example if the secrets differ. */
-function unreachablePeers(links: readonly PeerLink[]): string {
+function unreachablePeers(links: readonly PeerLink[], labelOf: (id: NodeId) => string): string {
   const down = links.filter(({ state, problem }) => state !== 'connected' && problem !== null);
   if (down.length === 0) return '';
-  return `, and this node cannot reach ${down.map(({ id, problem }) => `node ${id} (${problem})`).join(', ')}`;
+  return `, and this node cannot reach ${down.map(({ id, problem }) => `${labelOf(id)} (${problem})`).join(', ')}`;
 }
 
 /** The error for a call that could not reach a leader in time; null if the leader is reachable. */

@@ -46,7 +46,7 @@ function union(tag: string, shapes: Readonly<Record<string, Shape>>): Check {
 }
 
 const nodeIds = listOf(whole);
-const instance = object({ zone: string, since: number, version: number });
+const instance = object({ zone: string, since: number, version: number, host: optional(string) });
 const members = byNodeId(object({ address: string, birth: whole, instance: optional(instance) }));
 const membership = object({
   index: whole,

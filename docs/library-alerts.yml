@@ -1,0 +1,53 @@
+# Alert rules for Prometheus, for services that embed Kontiki and serve openMetrics(node). Each `job` is one service.
+groups:
+  - name: kontiki-library
+    rules:
+      - alert: KontikiNoLeader
+        expr: max by (job) (kontiki_node_has_leader) == 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: No node has a leader, so no job runs and no lock is granted. health().problem says why.
+      - alert: KontikiSplitBrain
+        expr: sum by (job) (kontiki_node_is_leader) > 1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: The nodes are in several clusters, so a job runs in each. Check service discovery.
+      - alert: KontikiLeaderChangesOften
+        expr: max by (job) (increase(kontiki_node_leader_changes_total[15m])) > 20
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Elections are frequent. Look for a blocked event loop or network trouble.
+      - alert: KontikiScheduleFails
+        expr: max by (job, schedule) (kontiki_schedule_last_run_failed) == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: The last run of {{ $labels.schedule }} has failed. schedules.history() has the error.
+      - alert: KontikiScheduleOverdue
+        # Raise the limit above the duration of your longest job with its retries.
+        expr: min by (job, schedule) (kontiki_schedule_overdue_seconds) > 3600
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: A run of {{ $labels.schedule }} was due an hour ago and has not finished.
+      - alert: KontikiScheduleLacksFunction
+        expr: min by (job, schedule) (kontiki_schedule_lacks_function) == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: No running node has a function for {{ $labels.schedule }}. Deploy one, or remove the schedule.
+      - alert: KontikiLocksLost
+        expr: sum by (job) (increase(kontiki_node_locks_lost_total[10m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: A holder lost its lock before it released it, after a pause or an outage.
+      - alert: KontikiSavesFail
+        expr: >-
+          sum by (job) (increase(kontiki_node_checkpoints_failed_total[10m]) + increase(kontiki_node_backups_failed_total[10m])) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: Checkpoints or backups are not saved. The leader's log has the error.

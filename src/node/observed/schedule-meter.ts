@@ -1,0 +1,144 @@
+// The metrics of each schedule, and the diagnostics events of runs. Counters describe this process. Most gauges come
+// from the replicated table, so every node reports them, and a deployment does not reset them.
+
+import { type Clock, wallOf } from '../../base/clock.ts';
+import type { RunEnded, RunObserver, RunStarted } from '../../coordination/schedules/observer.ts';
+import type { ScheduleTable } from '../../coordination/schedules/schedule-table.ts';
+import type { Schedule } from '../../coordination/schedules/state.ts';
+import type { NodeId } from '../../raft/types.ts';
+import type { Channel, MeterParts } from './meter.ts';
+
+/** The event published on `kontiki.run.start` when an attempt of a scheduled run starts on this node. */
+export interface RunStartEvent extends RunStarted {
+  readonly node: NodeId;
+}
+
+/** The event published on `kontiki.run.end` when it has ended. */
+export interface RunEndEvent extends RunEnded {
+  readonly node: NodeId;
+}
+
+interface Counters {
+  runs: number;
+  runsFailed: number;
+  runSeconds: number;
+  latenessSeconds: number;
+  running: number;
+}
+
+interface Gauges {
+  readonly lastSuccessTime: number;
+  readonly lastRunFailed: number;
+  readonly overdueSeconds: number;
+  readonly isPaused: number;
+  readonly lacksFunction: number;
+}
+
+/** The metrics of one schedule: docs/reference/metrics.md. */
+export interface ScheduleMetrics extends Readonly<Counters>, Gauges {
+  /** The schedule's name; empty for the sum of those beyond the first hundred. */
+  readonly schedule: string;
+}
+
+/** Bounds the number of time series. No schedule has an empty name. */
+const NAMES_MAX = 100;
+const OTHERS = '';
+
+export class ScheduleMeter implements RunObserver {
+  readonly #id: NodeId;
+  readonly #clock: Clock;
+  readonly #table: ScheduleTable;
+  readonly #starts: Channel;
+  readonly #ends: Channel;
+  readonly #counters = new Map<string, Counters>();
+  /** The counters of the runs in progress, by key and attempt. */
+  readonly #running = new Map<string, Counters>();
+  /** The history is short, so a success is remembered after it has left it. */
+  #lastSuccess = new Map<string, number>();
+
+  constructor({ id, clock, channel }: MeterParts, table: ScheduleTable) {
+    this.#id = id;
+    this.#clock = clock;
+    this.#table = table;
+    this.#starts = channel('kontiki.run.start');
+    this.#ends = channel('kontiki.run.end');
+  }
+
+  started(run: RunStarted): void {
+    const counters = this.#counters.get(this.#labelOf(run.name))!;
+    this.#running.set(`${run.attempt} ${run.key}`, counters);
+    counters.running += 1;
+    if (this.#starts.hasSubscribers) this.#starts.publish({ node: this.#id, ...run });
+  }
+
+  ended(run: RunEnded): void {
+    const id = `${run.attempt} ${run.key}`;
+    const counters = this.#running.get(id) ?? this.#counters.get(this.#labelOf(run.name))!;
+    this.#running.delete(id);
+    counters.running -= 1;
+    counters.runs += 1;
+    counters.runSeconds += run.durationMs / 1000;
+    counters.latenessSeconds += Math.max(0, run.startedAt.getTime() - run.due.getTime()) / 1000;
+    if (run.outcome === 'failed' || run.outcome === 'timed-out') counters.runsFailed += 1;
+    if (this.#ends.hasSubscribers) this.#ends.publish({ node: this.#id, ...run });
+  }
+
+  /** @param hasFunctions Whether the table says which nodes have a schedule's function. */
+  metrics(hasFunctions: boolean): ScheduleMetrics[] {
+    for (const [name, { running }] of this.#counters)
+      if (name !== OTHERS && running === 0 && !this.#table.get(name)) this.#counters.delete(name);
+    const gauges = new Map<string, Gauges>();
+    const remembered = this.#lastSuccess;
+    this.#lastSuccess = new Map();
+    for (const [name, schedule] of this.#table.all()) {
+      const lastSuccessTime = Math.max(remembered.get(name) ?? 0, lastSuccessOf(schedule));
+      this.#lastSuccess.set(name, lastSuccessTime);
+      const own = { lastSuccessTime, ...this.#gaugesOf(schedule, hasFunctions) };
+      const label = this.#labelOf(name);
+      gauges.set(label, worstOf(own, gauges.get(label) ?? own));
+    }
+    return [...gauges].map(([schedule, own]) => ({
+      schedule,
+      ...this.#counters.get(schedule)!,
+      ...own,
+    }));
+  }
+
+  #gaugesOf(
+    { runs: [next], last, isPaused, versions = [] }: Readonly<Schedule>,
+    hasFunctions: boolean,
+  ): Omit<Gauges, 'lastSuccessTime'> {
+    const isOpen = next !== undefined && (!isPaused || next.token !== 0);
+    return {
+      lastRunFailed: Number(last?.end === 'failed' || last?.end === 'crashed'),
+      overdueSeconds: isOpen ? Math.max(0, wallOf(this.#clock) - next.due) / 1000 : 0,
+      isPaused: Number(isPaused),
+      lacksFunction: Number(hasFunctions && next !== undefined && versions.length === 0),
+    };
+  }
+
+  #labelOf(name: string): string {
+    const named = this.#counters.size - Number(this.#counters.has(OTHERS));
+    const label = this.#counters.has(name) || named < NAMES_MAX ? name : OTHERS;
+    const none = { runs: 0, runsFailed: 0, runSeconds: 0, latenessSeconds: 0, running: 0 };
+    if (!this.#counters.has(label)) this.#counters.set(label, none);
+    return label;
+  }
+}
+
+/** In seconds since 1970. Before cluster format 5 only the due time is known. */
+function lastSuccessOf({ history = [], last }: Readonly<Schedule>): number {
+  const done = history.findLast(({ outcome }) => outcome === 'done');
+  if (done !== undefined) return ((done.at ?? done.due) + (done.ms ?? 0)) / 1000;
+  return last?.end === 'done' ? last.due / 1000 : 0;
+}
+
+function worstOf(a: Gauges, b: Gauges): Gauges {
+  return {
+    lastSuccessTime: Math.min(a.lastSuccessTime, b.lastSuccessTime),
+    lastRunFailed: Math.max(a.lastRunFailed, b.lastRunFailed),
+    overdueSeconds: Math.max(a.overdueSeconds, b.overdueSeconds),
+    isPaused: Math.max(a.isPaused, b.isPaused),
+    lacksFunction: Math.max(a.lacksFunction, b.lacksFunction),
+  };
+}

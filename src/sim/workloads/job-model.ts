@@ -52,6 +52,11 @@ export class JobModel {
     this.#abandonedToken = Math.max(this.#abandonedToken, token);
   }
 
+  /** A function that ignores its timeout has had its time to stop. */
+  timedOut(node: NodeId, { key }: ScheduledRun, hasFailed: boolean): void {
+    this.#check(node, hasFailed, `${key} has timed out, but its node still waits for it`);
+  }
+
   promised(key: string): void {
     if (this.#run(key).begun.size === 0) this.#promised.add(key);
   }

@@ -18,7 +18,9 @@ const STABLE = 'every 1500';
 const CANARY = 'every 1000000000';
 const CANARY_MS_MAX = 3000;
 const STEP_MS_MAX = 400;
-const OPTIONS = { ttlMs: 1000, timeoutMs: 300, retries: 2, retryDelayMs: 400, onError() {} };
+const OPTIONS = { ttlMs: 1000, timeoutMs: 300, retries: 2, retryDelayMs: 400 };
+/** The time that a function gets to stop after its timeout. */
+const STOP_MS = 1000;
 
 export class JobWorkload {
   readonly #model: JobModel;
@@ -26,6 +28,8 @@ export class JobWorkload {
   readonly #isOperated: boolean;
   /** False in a run without faults, and in the liveness phase. */
   readonly #mayDisturb: () => boolean;
+  /** The runs whose failure onError has reported. */
+  readonly #reported = new WeakSet<ScheduledRun>();
   #askedAt: number | null = null;
 
   constructor(seed: number, judge: Judge, mayDisturb: () => boolean) {
@@ -40,8 +44,10 @@ export class JobWorkload {
     if (!this.#isOn) return;
     const [works, operates, deploys] = [task('chores'), task('operates'), task('deploys')];
     const drain = works.chance.chance(0.5) && { drainMs: 200 };
+    const onError = (_: unknown, run: ScheduledRun) => void this.#reported.add(run);
+    const options = { ...OPTIONS, ...drain, onError };
     const register = (cron: string) =>
-      works.node.schedule(NAME, { ...OPTIONS, ...drain, cron }, run => this.#work(works, run));
+      works.node.schedule(NAME, { ...options, cron }, run => this.#work(works, run));
     let handle: ScheduleHandle = register(STABLE);
     const release = async (cron: string) => {
       await handle.stop();
@@ -62,11 +68,21 @@ export class JobWorkload {
     if (!this.#mayDisturb()) return;
     const how = task.chance.pick(['returns', 'returns', 'throws', 'throws', 'throws', 'hangs']);
     if (how === 'hangs') {
-      onAbort(run.signal, () => this.#model.hangs(run));
+      onAbort(run.signal, () => void this.#ignoreAbort(task, run));
       return new Promise(() => {});
     }
     await task.pause(task.chance.float() * STEP_MS_MAX);
     if (how === 'throws') throw new Error('a slip of the user');
+  }
+
+  async #ignoreAbort(task: Task, run: ScheduledRun): Promise<void> {
+    this.#model.hangs(run);
+    if ((run.signal.reason as KontikiError).code !== 'TIMEOUT') return;
+    // Two timers, because after a pause of the process the first may fire together with the node's own.
+    await task.pause(STOP_MS);
+    await task.pause(STOP_MS);
+    if (task.node.report().state === 'running')
+      this.#model.timedOut(task.node.id, run, this.#reported.has(run));
   }
 
   async #operate(task: Task): Promise<void> {

@@ -20,6 +20,8 @@ process.once('SIGTERM', async () => {
   process.exit(0);
 });
 
+process.once('disconnect', () => process.exit(1));
+
 const STOPS = {
   ignores: () => false,
   returns: signal => signal.aborted,

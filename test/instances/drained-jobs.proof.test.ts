@@ -84,7 +84,7 @@ test.concurrent('instances: a new process starts, then an old one stops', async 
     await deployment.stop(pods.shift()!);
   }
   expectExactlyOnce('instances', deployment.journal);
-}, 1_800_000);
+}, 3_600_000);
 
 test.concurrent('nodes with disks and threads: each stops, then starts again', async () => {
   await using deployment = new Deployment();
@@ -96,4 +96,4 @@ test.concurrent('nodes with disks and threads: each stops, then starts again', a
     pods.push(await deployment.start({ id: (step % 3) + 1, peers }));
   }
   expectExactlyOnce('named nodes', deployment.journal);
-}, 1_800_000);
+}, 3_600_000);

@@ -19,15 +19,18 @@ export const JOB_MUTANTS: readonly Mutant[] = [
     'a run that ignores its timeout still blocks the schedule',
     ['execution.ts', '      this.#settle(verdict);\n', ''],
   ),
-  planted(
-    'hung-run-keeps-its-token',
-    'the next run shares its token with a function that has timed out',
-    [
-      'runner.ts',
-      "result.outcome === 'failed' ? 'continue' : 'release'",
-      "result.outcome !== 'interrupted' ? 'continue' : 'release'",
-    ],
-  ),
+  {
+    ...planted(
+      'hung-run-keeps-its-token',
+      'the next run shares its token with a function that has timed out',
+      [
+        'runner.ts',
+        "result.outcome === 'failed' ? 'continue' : 'release'",
+        "result.outcome !== 'interrupted' ? 'continue' : 'release'",
+      ],
+    ),
+    scene: [SCENES, 'a hung run times out'],
+  },
   planted('retries-not-counted', 'a run that keeps failing is retried for ever', [
     'run-queue.ts',
     '    run.failures = (run.failures ?? 0) + 1;\n',

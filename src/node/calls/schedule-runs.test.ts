@@ -112,9 +112,10 @@ describe('shutdown', () => {
 describe('timeouts and retries', () => {
   test('a hung run times out, loses its token, and the schedule continues', async () => {
     await start();
-    scheduleAll({ ...EVERY_SECOND, timeoutMs: 1500 }, () => runs.length === 1 && hang());
+    scheduleOn(2, { ...EVERY_SECOND, timeoutMs: 1500 }, () => runs.length === 1 && hang());
     await started(3);
-    const [hung] = runs as [Run];
+    const [hung, next] = runs as [Run, Run];
+    expect(next.token).toBeGreaterThan(hung.token);
     expect(hung.signal.reason).toMatchObject({ code: 'TIMEOUT' });
     expect(() => hung.check()).toThrow('timeoutMs (1500 ms)');
     const late = cluster.run(cluster.node(1).propose(1, { lock: hung }));

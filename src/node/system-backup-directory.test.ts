@@ -107,6 +107,18 @@ test('a checkpoint is saved only over the versions that it may replace, and is l
   expect(readdirSync(dir)).toHaveLength(3);
 });
 
+test("a checkpoint does not replace another service's", async () => {
+  const store = backupDirectory(directory());
+  const save = (service: string, index: number) => {
+    const header = { cluster: 1, index, token: 1, time: 1, generation: 1, formats: 5, service };
+    const bytes = writeBackup(header, image(false));
+    const checkpoint = { ...backup(index, 1), [Symbol.asyncIterator]: () => bytes };
+    return store.save(checkpoint, { replacesUpTo: { generation: 1, index } });
+  };
+  expect(await save('a', 1)).toBe(true);
+  await expect(save('b', 2)).rejects.toThrow('Give each service its own store');
+});
+
 test('of concurrent claims one wins, and of concurrent saves the newest stays', async () => {
   const dir = directory();
   const eight = [3, 8, 1, 6, 2, 7, 4, 5];

@@ -10,8 +10,13 @@ import { checkNumber, wrongValue } from '../base/check-options.ts';
 import { KontikiError, messageOf } from '../base/errors.ts';
 import { syncDirectory } from '../base/system-directory.ts';
 import type { CheckpointVersion } from '../members/instances/io.ts';
-import { type CheckpointSaveOptions, isNewer } from './backups/checkpoint-options.ts';
-import { type BackupBytes, BackupReader, verifyBackup } from './backups/format.ts';
+import { type CheckpointSaveOptions, checkService, isNewer } from './backups/checkpoint-options.ts';
+import {
+  type BackupBytes,
+  type BackupHeader,
+  BackupReader,
+  verifyBackup,
+} from './backups/format.ts';
 import type { Backup, BackupStore } from './backups/options.ts';
 
 /** The store that backupDirectory() returns. Its methods can be called without options. */
@@ -55,9 +60,9 @@ async function save(
   const temporary = join(dir, `.${randomBytes(8).toString('hex')}${EXTENSION}.tmp`);
   try {
     await writeFile(temporary, backup, signal);
-    await verifyBackup(createReadStream(temporary) as BackupBytes);
+    const { service } = await verifyBackup(createReadStream(temporary) as BackupBytes);
     if (replacesUpTo === undefined) await rename(temporary, join(dir, name));
-    else if (!(await linkCheckpoint(dir, temporary, replacesUpTo))) return false;
+    else if (!(await linkCheckpoint(dir, temporary, replacesUpTo, service))) return false;
   } finally {
     await rm(temporary, { force: true });
   }
@@ -72,13 +77,16 @@ async function linkCheckpoint(
   dir: string,
   file: string,
   replacesUpTo: CheckpointVersion,
+  service: string | undefined,
 ): Promise<boolean> {
   for (;;) {
     const names = checkpointsOf(await readdir(dir));
     const number = Number(names.at(-1)?.replace(/\D/g, '') ?? 0) + 1;
     const name = `checkpoint-${String(number).padStart(12, '0')}${EXTENSION}`;
     try {
-      if (isNewer(await newestVersion(dir, names), replacesUpTo)) return false;
+      const { generation = 0, index = 0, service: stored } = await newestHeader(dir, names);
+      checkService(stored, service);
+      if (isNewer({ generation, index }, replacesUpTo)) return false;
       await link(file, join(dir, name));
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException;
@@ -92,19 +100,18 @@ async function linkCheckpoint(
 }
 
 /** A checkpoint whose header is damaged is passed over, so that a running cluster can replace it. */
-async function newestVersion(dir: string, names: readonly string[]): Promise<CheckpointVersion> {
+async function newestHeader(dir: string, names: readonly string[]): Promise<Partial<BackupHeader>> {
   for (const name of names.toReversed()) {
     const reader = new BackupReader(contentOf(join(dir, name)));
     try {
-      const { generation = 0, index } = await reader.header();
-      return { generation, index };
+      return await reader.header();
     } catch (error) {
       if (!(error instanceof KontikiError) || error.code !== 'STORAGE_CORRUPT') throw error;
     } finally {
       await reader.close();
     }
   }
-  return { generation: 0, index: 0 };
+  return {};
 }
 
 function checkpointsOf(names: readonly string[]): string[] {

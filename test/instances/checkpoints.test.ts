@@ -1,10 +1,10 @@
 // State that outlives all instances, and services of one or two, in virtual time.
 
 import { readFileSync } from 'node:fs';
-import { expect, test } from 'vitest';
+import { assert, expect, test } from 'vitest';
 import { isNewer } from '../../src/node/backups/checkpoint-options.ts';
 import type { CheckpointStore } from '../../src/node/index.ts';
-import { type Node, Service } from './virtual-service.ts';
+import { type Node, Service, Sum } from './virtual-service.ts';
 
 class Store implements CheckpointStore {
   newest: { generation: number; index: number; bytes: Buffer } | null = null;
@@ -114,7 +114,9 @@ test('a failing or hanging save is reported, and blocks no call', async () => {
   expect(await service.done(node.propose(1))).toBe(1);
   await service.clock.advance(3000);
   expect(errors.at(-1)).toContain('within 3000 ms (checkpoint.timeoutMs)');
-  expect(node.health().isReady).toBe(true);
+  expect(node.health()).toMatchObject({ isReady: true, alarms: [errors.at(-1)] });
+  store.gate = async () => {};
+  await service.clock.until(() => node.health().alarms === undefined, 20_000);
   await service.done(node.close());
 });
 
@@ -145,6 +147,34 @@ test('the stored sample of a checkpoint opens', async () => {
   expect(await service.done(node.map('stock').get('apples'))).toBe(7);
   const paused = (await service.done(node.schedules.list())).filter(({ isPaused }) => isPaused);
   expect(paused.map(({ name }) => name)).toEqual(['paused']);
+});
+
+test('a service does not start from the checkpoint of another, or from one that it cannot restore', async () => {
+  const { service, options, closeAll } = setUp();
+  await closeAll(await service.start(1, { ...options, cluster: 'a' }));
+  const other = await service.done(service.open({ ...options, cluster: 'b' }));
+  await service.clock.advance(4000);
+  expect(other.health().problem).toContain('checkpoint of the service "a", and this is "b"');
+  await closeAll([other]);
+  const machine = new Sum();
+  machine.restore = () => assert.fail('bad shape');
+  const broken = await service.done(service.open({ ...options, cluster: 'a', machine }));
+  await expect(service.done(broken.ready)).rejects.toThrow(
+    /restore\(\).* the checkpoint.*bad shape/,
+  );
+});
+
+test.each([
+  ['does not wait', async () => {}, false],
+  ['waits, if its saves fail,', () => Promise.reject(new Error('disk full')), true],
+])('the last instance %s for a listed pod that has not started', async (_, gate, waits) => {
+  const { service, store, options, closeAll } = setUp();
+  store.gate = gate;
+  service.listed.add('starting:1');
+  const nodes = await service.start(1, { ...options, handOverMs: 5000 });
+  const from = service.clock.now();
+  await closeAll(nodes);
+  expect(service.clock.now() - from >= 5000).toBe(waits);
 });
 
 test('a store that ignores the condition is reported', async () => {

@@ -264,6 +264,7 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
       time: 4,
       generation: 5,
       formats: 6,
+      service: 's',
     } satisfies BackupHeader),
   ],
   'card of a named node': RESTORE_STATUSES.map(restore => encodeEmptyNodeStatus({ restore })),

@@ -243,12 +243,16 @@ export class InstanceCore {
     return this.#sinceFinalLookupMs < LINGER_MS || this.#expectsSuccessor;
   }
 
-  /** An address that is listed and has never answered may be an instance that is starting. */
+  /**
+   * An address that is listed and has never answered may be an instance that is starting. It is not worth waiting for
+   * if it can start from the checkpoint.
+   */
   get #expectsSuccessor(): boolean {
     const { peers, settings } = this.#self;
     const isStarting = (address: string) =>
       address !== settings.address && peers.lastStatusAt(address) === null;
-    return peers.listed.some(isStarting) || peers.statuses.some(({ isLeaving }) => !isLeaving);
+    const awaitsStart = this.#facts?.savesCheckpoints !== true && peers.listed.some(isStarting);
+    return awaitsStart || peers.statuses.some(({ isLeaving }) => !isLeaving);
   }
 
   #lookUpIfDue({ membership }: Facts): void {

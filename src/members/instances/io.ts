@@ -49,6 +49,8 @@ export interface Facts {
   readonly copy: StateCopy;
   /** Includes the guests. Null unless this replica leads and no membership change is in progress. */
   readonly followers: readonly Follower[] | null;
+  /** The instance's last save of a checkpoint has succeeded. */
+  readonly savesCheckpoints?: boolean;
 }
 
 export interface Follower {

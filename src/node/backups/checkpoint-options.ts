@@ -1,7 +1,7 @@
 // The public types of checkpoints, and the validation of the `checkpoint` option. A checkpoint is a backup that
 // instances save and load by themselves, with a condition on each save.
 
-import { checkNames, checkNumber, wrongValue } from '../../base/check-options.ts';
+import { checkNames, checkNumber, invalid, wrongValue } from '../../base/check-options.ts';
 import type { CheckpointVersion } from '../../members/instances/io.ts';
 import type { Backup, BackupSaveOptions, BackupStore } from './options.ts';
 
@@ -38,10 +38,20 @@ export function isNewer(a: CheckpointVersion, b: CheckpointVersion): boolean {
   return (a.generation - b.generation || a.index - b.index) > 0;
 }
 
+/** Throws unless a stored checkpoint belongs to this service. A backup names none, and may serve any. */
+export function checkService(stored: string | undefined, own: string | undefined): void {
+  if (stored === undefined || stored === own) return;
+  throw new Error(
+    `the store holds a checkpoint of the service ${JSON.stringify(stored)}, and this is ${JSON.stringify(own)} (the option \`cluster\`). Give each service its own store`,
+  );
+}
+
 /** Throws INVALID_OPTION. */
 export function checkCheckpointSettings(settings: CheckpointSettings): void {
-  if (typeof settings !== 'object' || settings === null || 'save' in settings)
+  if (typeof settings !== 'object' || settings === null)
     throw wrongValue('checkpoint', settings, 'an object: { store: backupDirectory(path) }');
+  if ('save' in settings)
+    throw invalid('checkpoint is a store. Pass it as `checkpoint: { store }`.');
   checkNames(settings, ['store', 'everyMs', 'timeoutMs']);
   const { store, everyMs = EVERY_MS_MIN, timeoutMs = 1 } = settings;
   if (typeof store?.save !== 'function' || typeof store.load !== 'function')

@@ -21,9 +21,10 @@ export interface BackupHeader {
   readonly token: number;
   /** Milliseconds since 1970. */
   readonly time: number;
-  /** Only in a checkpoint: its generation, and the format version of its cluster. */
+  /** Only in a checkpoint: its generation, the format version of its cluster, and the option `cluster`. */
   readonly generation?: number;
   readonly formats?: number;
+  readonly service?: string;
 }
 
 /** The bytes of a backup, whole or as a stream. */
@@ -166,11 +167,12 @@ async function* piecesOf(content: BackupBytes): AsyncGenerator<Uint8Array, void>
 function parseHeader(bytes: Uint8Array): BackupHeader {
   try {
     const fields = JSON.parse(new TextDecoder().decode(bytes));
-    const { cluster, index, token, time, generation, formats } = fields;
+    const { cluster, index, token, time, generation, formats, service } = fields;
     const more = generation === undefined ? {} : { generation, formats };
     const header = { cluster, index, token, time, ...more };
     const isCount = (value: number) => Number.isSafeInteger(value) && value >= 0;
-    if (Object.values(header).every(isCount) && time <= TIME_MAX) return header;
+    if (Object.values(header).every(isCount) && time <= TIME_MAX)
+      return typeof service === 'string' ? { ...header, service } : header;
   } catch {
     // Reported below, like a header with wrong values.
   }

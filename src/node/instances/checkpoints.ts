@@ -2,7 +2,7 @@
 // the save of an instance that stops with the last copy. The store is the user's code, and may fail or hang.
 
 import { type Clock, wallOf } from '../../base/clock.ts';
-import { messageOf } from '../../base/errors.ts';
+import { KontikiError, messageOf } from '../../base/errors.ts';
 import type { Log } from '../../base/log.ts';
 import { paced } from '../../base/pace.ts';
 import type {
@@ -17,6 +17,7 @@ import { WIRE_VERSION } from '../../wire/message.ts';
 import {
   CHECKPOINT_DEFAULTS,
   type CheckpointSettings,
+  checkService,
   type InstanceCheckpoint,
 } from '../backups/checkpoint-options.ts';
 import { type BackupHeader, BackupReader, writeBackup } from '../backups/format.ts';
@@ -26,6 +27,8 @@ import type { KeptState } from './kept-state.ts';
 
 export interface CheckpointsHost {
   readonly clock: Clock;
+  /** The option `cluster`. */
+  readonly service: string;
   readonly machine: KeptState;
   readonly log: Log;
   /** Reports a problem that needs an operator, even when there is no logger. */
@@ -34,7 +37,7 @@ export interface CheckpointsHost {
   cluster(): { readonly cluster: number; readonly formats: number };
 }
 
-type Header = Omit<Required<BackupHeader>, 'time'>;
+type Header = Omit<Required<BackupHeader>, 'time' | 'service'>;
 
 /** A platform may kill a leaving instance at any moment, so it saves more often. */
 const LEAVING_EVERY_MS = 1000;
@@ -46,6 +49,8 @@ const CONFLICT =
   'the store holds a checkpoint of a newer cluster. Make sure that only one cluster of one service uses it. If the other cluster is gone, remove its checkpoints';
 
 export class Checkpoints {
+  /** Why the last save failed; null if it succeeded. */
+  problem: string | null = null;
   readonly #host: CheckpointsHost;
   readonly #settings: Required<CheckpointSettings>;
   readonly #stopped = new AbortController();
@@ -70,6 +75,11 @@ export class Checkpoints {
     return this.#counts;
   }
 
+  /** Whether this instance's last save has succeeded. */
+  get isWorking(): boolean {
+    return this.#counts.checkpoints > 0 && this.problem === null && this.#conflicts === 0;
+  }
+
   /** Reads and verifies the newest checkpoint. Never rejects. */
   async load(): Promise<Pick<CheckpointLoaded, 'found' | 'problem'>> {
     try {
@@ -86,18 +96,21 @@ export class Checkpoints {
   async #read(): Promise<CheckpointInfo | null> {
     const load = ++this.#loads;
     const limit = this.#limit();
+    let reader: BackupReader | undefined;
     try {
       const bytes = await loadFrom(this.#settings.store, limit, this.#host.clock);
       if (bytes === null) return null;
-      const reader = new BackupReader(bytes);
+      reader = new BackupReader(bytes);
       const header = await reader.header();
+      checkService(header.service, this.#host.service);
       const info = infoOf(header);
-      if (info.index <= this.#host.machine.applied.index) return reader.close().then(() => info);
+      if (info.index <= this.#host.machine.applied.index) return info;
       const image: Uint8Array[] = [];
       for await (const block of reader.image()) image.push(block.slice());
       if (load === this.#loads) this.#loaded = { header, image };
       return info;
     } finally {
+      await reader?.close();
       limit.end();
     }
   }
@@ -117,8 +130,14 @@ export class Checkpoints {
     const { machine, clock, log } = this.#host;
     const { header, image } = this.#loaded!;
     this.#loaded = null;
-    log('info', `starting from the checkpoint of ${new Date(header.time).toISOString()}`);
-    await machine.restore({ term: 1, index: header.index }, paced(streamOf(image), clock));
+    const name = `the checkpoint of ${new Date(header.time).toISOString()}`;
+    log('info', `starting from ${name}`);
+    try {
+      await machine.restore({ term: 1, index: header.index }, paced(streamOf(image), clock));
+    } catch (cause) {
+      const text = `the state machine's restore() or codec failed on ${name}: ${messageOf(cause)}. The checkpoint is intact: deploy a release that can read it.`;
+      throw new KontikiError('MACHINE_FAILED', 'not-applied', text, { cause });
+    }
   }
 
   /** Called regularly while the instance is in a cluster. The leader saves if the state has changed. */
@@ -127,6 +146,8 @@ export class Checkpoints {
     const { everyMs } = this.#settings;
     const intervalMs = isLeaving ? Math.min(everyMs, LEAVING_EVERY_MS) : everyMs;
     this.#loaded = null;
+    // Only the leader finds out when the store works again.
+    if (!isLeader) this.problem = null;
     if (!isLeader || this.#isSaving || clock.now() - this.#triedAt < intervalMs) return;
     this.#isSaving = true;
     void this.saveState().then(outcome => {
@@ -161,11 +182,11 @@ export class Checkpoints {
     image: () => AsyncIterable<Uint8Array>,
     replacesUpTo: CheckpointVersion,
   ): Promise<SaveOutcome> {
-    const { clock } = this.#host;
+    const { clock, service } = this.#host;
     const time = Math.floor(wallOf(clock));
     const limit = this.#limit();
     try {
-      const bytes = writeBackup({ ...header, time }, paced(image(), clock));
+      const bytes = writeBackup({ ...header, time, service }, paced(image(), clock));
       const { cluster, index, generation } = header;
       const facts = { cluster, index, generation, createdAt: new Date(time), isCurrent: false };
       const checkpoint: InstanceCheckpoint = { ...facts, [Symbol.asyncIterator]: () => bytes };
@@ -174,6 +195,7 @@ export class Checkpoints {
         checked(await this.#settings.store.save(watched, options)),
       );
       if (!isSaved) return 'conflict';
+      this.problem = null;
       const checkpoints = this.#counts.checkpoints + 1;
       this.#counts = { ...this.#counts, checkpoints, lastCheckpointTime: time / 1000 };
       return 'saved';
@@ -187,9 +209,8 @@ export class Checkpoints {
 
   #failed(why: string): void {
     this.#counts = { ...this.#counts, checkpointsFailed: this.#counts.checkpointsFailed + 1 };
-    this.#host.alarm(
-      `a checkpoint was not saved, so later writes are lost if all instances stop: ${why}`,
-    );
+    this.problem = `a checkpoint was not saved, so later writes are lost if all instances stop: ${why}`;
+    this.#host.alarm(this.problem);
   }
 
   #limit(): TimeLimit {

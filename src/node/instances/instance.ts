@@ -134,6 +134,7 @@ export class Instance implements NodeReplica {
   report(): NodeReport {
     const report = this.#incarnation.report();
     const alarms = [...(report.alarms ?? []), ...this.#core.rivals.slice(0, 1).map(splitBrainText)];
+    if (this.#checkpoints?.problem) alarms.push(this.#checkpoints.problem);
     const error = this.#end?.error ?? null;
     const ended = error === null ? 'stopped' : 'failed';
     const state = this.#end === null ? 'running' : ended;
@@ -178,7 +179,8 @@ export class Instance implements NodeReplica {
       cluster: this.membership.cluster,
       formats: Math.max(this.membership.formats, this.#core.stateFormats),
     });
-    const host = { clock: this.#clock, machine, log, alarm, cluster };
+    const service = this.#parts.settings.name;
+    const host = { clock: this.#clock, service, machine, log, alarm, cluster };
     return checkpoint === undefined ? null : new Checkpoints(host, checkpoint);
   }
 
@@ -295,7 +297,8 @@ export class Instance implements NodeReplica {
     this.#next = null;
     if (this.#switching !== null || this.#addressWait !== undefined) return;
     this.#incarnation.tick();
-    this.#step({ kind: 'tick', facts: this.#incarnation.facts });
+    const savesCheckpoints = this.#checkpoints?.isWorking === true;
+    this.#step({ kind: 'tick', facts: { ...this.#incarnation.facts, savesCheckpoints } });
     const { membership } = this.#incarnation;
     const { id, isLeader } = this.driver;
     const { founded, isLeaving } = this.#core.status;
@@ -454,7 +457,9 @@ export class Instance implements NodeReplica {
 
   #rejectReady({ code, text }: KontikiError): void {
     const why =
-      this.#waitsFor === null ? '' : ` It had not joined a cluster yet: ${this.#waitsFor}.`;
+      this.#waitsFor === null || code !== 'STOPPED'
+        ? ''
+        : ` It had not joined a cluster yet: ${this.#waitsFor}.`;
     this.#settleReady.reject(new KontikiError(code, 'not-applied', `${text}${why}`));
   }
 }

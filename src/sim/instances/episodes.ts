@@ -109,7 +109,8 @@ async function totalLoss(platform: Platform, chance: Prng): Promise<void> {
   const { watch, checkpoints } = platform.parts;
   watch.expectedFailure = 'loss';
   // Let the writes so far reach every voter and the checkpoint, so that either must preserve them.
-  await platform.pass(2000 + CHECKPOINT_MS.everyMs);
+  // A slow save from before may delay the next one.
+  await platform.pass(2000 + (checkpoints ? CHECKPOINT_MS.timeoutMs + CHECKPOINT_MS.everyMs : 0));
   const { pods, voters } = platform;
   const dead = chance.chance(0.3) ? pods : chance.shuffle(voters).slice(0, majority(voters.length));
   if (dead === pods && checkpoints?.fault !== null) watch.forgetWrites();

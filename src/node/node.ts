@@ -7,6 +7,7 @@ import type { Clock, Random } from '../base/clock.ts';
 import { wallOf } from '../base/clock.ts';
 import { KontikiError, messageOf } from '../base/errors.ts';
 import type { Codec } from '../base/json-codec.ts';
+import type { Propose } from '../coordination/host.ts';
 import type { ElectOptions } from '../coordination/locks/election.ts';
 import type { Lock, LockOptions } from '../coordination/locks/lock.ts';
 import { type LockControl, listLocks, userLockName } from '../coordination/locks/lock-list.ts';
@@ -307,11 +308,10 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
 
   /** Returns the replicated map with this name, shared by all nodes. Meant for settings and other small values. */
   map<T>(name: string): SharedMap<T> {
-    const host = {
-      table: this.#machine.maps,
-      propose: proposerFor(this.commands),
-      clock: this.#clock,
-    };
+    const write = proposerFor(this.commands);
+    const propose: Propose = (command, options) =>
+      withWaitReason(this.#replica.membership, write(command, options));
+    const host = { table: this.#machine.maps, propose, clock: this.#clock };
     const encode = (value: unknown) => encodeCommand(value, jsonCodec);
     const read = <R>(query: () => R, options: CallOptions) => this.read(query, options);
     const isFetching = () => this.#end === null && this.#replica.guest?.fetchState() === true;

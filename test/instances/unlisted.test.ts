@@ -39,6 +39,18 @@ test('an instance with an address of its own points to a Service that is not hea
   expect(node.health().problem).toContain('clusterIP: None');
 }, 60_000);
 
+test('reads and writes of a map say why the instance has no cluster', async () => {
+  await using node = await open(() => [FOREIGN]);
+  await expect.poll(() => node.health().problem, PATIENT).toContain(FOREIGN);
+  const map = node.map('m');
+  const options = { timeoutMs: 1 };
+  const message = expect.stringContaining(FOREIGN);
+  const error = { code: 'NO_LEADER', outcome: 'not-applied', message };
+  await expect(map.get('k', options)).rejects.toMatchObject(error);
+  await expect(map.set('k', 1, options)).rejects.toMatchObject(error);
+  await expect(map.delete('k', options)).rejects.toMatchObject(error);
+}, 60_000);
+
 test('an unlisted instance closes without waiting for a look-up', async () => {
   const node = await open(() => new Promise(() => {}));
   const signal = readiness(node);

@@ -52,10 +52,11 @@ export function checkNames(options: unknown, known: readonly string[]): void {
   }
 }
 
-/** Whether one name is a prefix of the other, or they differ by one added, missing or wrong letter. */
+/** Whether one name is a prefix or the plural of the other, or they differ by one added, missing or wrong letter. */
 function isNear(a: string, b: string): boolean {
   if (Math.min(a.length, b.length) < 3) return false;
   if (a.startsWith(b) || b.startsWith(a)) return true;
+  if (a.replace(/ies$/, 'y') === b.replace(/ies$/, 'y')) return true;
   const withoutOne = (text: string) =>
     Array.from(text, (_, i) => text.slice(0, i) + text.slice(i + 1)).concat(text);
   const shortened = new Set(withoutOne(a));

@@ -9,6 +9,7 @@ import { op, prefixRange, when } from '../operations.ts';
 import { warn } from '../options.ts';
 import type { CallSettings } from '../rpc/caller.ts';
 import { isCompacted } from '../watch/watch.ts';
+import { keySegment } from './key-segment.ts';
 import { invalid } from './lock-error.ts';
 
 export interface MapOptions {
@@ -30,7 +31,7 @@ export class PrefixMapStore implements MapStore {
 
   constructor(host: KeyValueCalls, name: string) {
     this.#host = host;
-    this.#prefix = `maps/${encodeURIComponent(name)}/`;
+    this.#prefix = `maps/${keySegment(name)}/`;
   }
 
   async get(key: string, options: MapOptions): Promise<Stored> {

@@ -10,11 +10,12 @@ import { SCHEDULES, ScheduleTable } from '../../coordination/schedules/schedule-
 import { lockNameOf, type Schedule } from '../../coordination/schedules/state.ts';
 import type { KeyValueCalls } from '../key-value-calls.ts';
 import { kvAt, op, when } from '../operations.ts';
+import { keySegment } from './key-segment.ts';
 import type { Lock } from './lock.ts';
 
 /** The key of a schedule's state, and the name of its election. */
 export function scheduleKey(name: string): string {
-  return lockNameOf(encodeURIComponent(name));
+  return lockNameOf(keySegment(name));
 }
 
 export class StoredSchedule {

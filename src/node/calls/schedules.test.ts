@@ -255,6 +255,7 @@ test('options that make no schedule are refused at once, in words', async () => 
   expect(add({ cron: '0 3 * * *', timeZone: 'Mars/North' })).toThrow('Mars/North');
   expect(add({ cron: '0 0 31 2 *' })).toThrow('is never due');
   expect(add({ cron: '0 3 * * *', timezone: 'UTC' })).toThrow('Did you mean timeZone?');
+  expect(add({ cron: '0 3 * * *', retry: 3 })).toThrow('Did you mean retries?');
   expect(add({ cron: '0 3 * * *', missed: 'once' })).toThrow('run-once, skip, run-all');
   expect(add({ cron: '0 3 * * *', ttlMs: 10 })).toThrow('at least 1000');
   expect(add({ cron: '0 3 * * *' }, '')).toThrow('name');

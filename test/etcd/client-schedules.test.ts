@@ -162,3 +162,22 @@ test('a change is refused while a client of release 0.3 campaigns for the schedu
   await there.delete('schedules/shared/1f');
   await there.schedules.pause('shared');
 }, 90_000);
+
+test('with drainMs, stop() does not wait for a function that ignores its signal', async () => {
+  let finish: (() => void) | undefined;
+  const work = () => new Promise<void>(resolve => (finish = resolve));
+  const handle = here.schedule('deaf', { cron: '* * * * * *', drainMs: 0 }, work);
+  await until('it has begun', () => finish !== undefined, 30_000);
+  await handle.stop();
+  expect(
+    (await there.schedules.list()).find(({ name }) => name === 'deaf')!.running,
+  ).not.toBeNull();
+  finish!();
+});
+
+test('a name that no key can hold is refused', async () => {
+  const name = 'cut \ud83d';
+  expect(() => here.schedule(name, { cron: '@daily' }, () => {})).toThrow('lone surrogate');
+  expect(() => here.map(name)).toThrow('lone surrogate');
+  await expect(here.schedules.history(name)).rejects.toThrow('lone surrogate');
+});

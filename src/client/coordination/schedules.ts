@@ -79,10 +79,7 @@ export function schedule(
   const job = new ClientJob(host, { name, policy, work, onError });
   runners.add(job.runner);
   const serving = job.serve().finally(() => runners.delete(job.runner));
-  const stop = async () => {
-    void job.runner.drain(undefined);
-    await serving;
-  };
+  const stop = () => job.runner.stop(undefined, serving);
   return { name, stop, [Symbol.asyncDispose]: stop };
 }
 

@@ -51,7 +51,7 @@ export interface ScheduleHandle extends AsyncDisposable {
   readonly name: string;
   /**
    * Starts no more runs in this process, and aborts the signal of a run in progress after `drainMs`. Resolves when that
-   * run has ended.
+   * run has ended or, if `drainMs` is set, when its function has ignored the signal for a second.
    */
   stop(): Promise<void>;
 }

@@ -10,8 +10,8 @@ import { keyOf, type Run } from './state.ts';
 
 export type RunResult = Pick<RunEnded, 'outcome' | 'error'>;
 
-/** How long a function gets to stop after a timeout or a cancellation, before the schedule continues without it. */
-const STOP_MS = 1000;
+/** How long a function gets to stop after a timeout, a cancellation or the drain of stop(). */
+export const STOP_MS = 1000;
 
 export class Execution {
   readonly run: ScheduledRun;

@@ -10,7 +10,16 @@ const ERRORS_MAX = 8;
 
 /** The text that is stored for an error. */
 export function errorText(error: unknown): string {
-  return messageOf(error).slice(0, TEXT_LENGTH_MAX);
+  const causes = () => withCauses(error).slice(1).map(textOf).filter(Boolean).join('; ');
+  // Node reports a failed connection as an AggregateError without a message.
+  const text = textOf(error) || causes() || messageOf(propertyOf(error, 'name') ?? '');
+  return text.slice(0, TEXT_LENGTH_MAX);
+}
+
+/** Some libraries throw plain objects, and an error of another realm is no instance of Error. */
+function textOf(error: unknown): string {
+  const message = propertyOf(error, 'message');
+  return typeof message === 'string' ? message : messageOf(error);
 }
 
 /** The log line for a failed run, with the error's stack and those of its causes. */
@@ -34,10 +43,10 @@ function withCauses(error: unknown): unknown[] {
 
 function stackOf(error: unknown): string {
   const stack = propertyOf(error, 'stack');
-  const message = errorText(error);
+  const message = textOf(error).slice(0, TEXT_LENGTH_MAX);
   if (typeof stack !== 'string') return message;
   // A long message must not push the frames out of the line.
-  const short = stack.replace(messageOf(error), () => message).slice(0, STACK_LENGTH_MAX);
+  const short = stack.replace(textOf(error), () => message).slice(0, STACK_LENGTH_MAX);
   return (short.includes(message) ? short : `${message} ${short}`).replace(/\n +at /g, ' at ');
 }
 

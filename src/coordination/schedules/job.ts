@@ -62,8 +62,14 @@ export class Job {
     return this.runner.drain(reason);
   }
 
+  /** Drains, and waits as handle.stop() does. `onIdle` is called once the lock is released, which may be later. */
+  stop(reason: Error, onIdle: () => void): Promise<void> {
+    void this.drain(reason);
+    return this.runner.stop(reason, this.#idle().then(onIdle));
+  }
+
   /** Resolves when this node has no run of the schedule in progress, and has released the lock. */
-  async idle(): Promise<void> {
+  async #idle(): Promise<void> {
     await this.#serving;
   }
 

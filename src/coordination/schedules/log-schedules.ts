@@ -108,6 +108,11 @@ export class Schedules {
   ): ScheduleHandle {
     const policy = parsePolicy(name, options, this.#parts);
     if (typeof work !== 'function') throw invalid('a schedule needs a function to run.');
+    if (this.#jobs.get(name)?.runner.isStopping === true && this.#takesRuns) {
+      throw invalid(
+        `the schedule ${JSON.stringify(name)} is still stopping on this node. Register it again once its run has ended.`,
+      );
+    }
     if (this.#jobs.has(name)) {
       throw invalid(`the schedule ${JSON.stringify(name)} is already registered on this node.`);
     }
@@ -135,11 +140,11 @@ export class Schedules {
     };
   }
 
-  async #remove(name: string, job: Job): Promise<void> {
+  #remove(name: string, job: Job): Promise<void> {
     if (this.#jobs.get(name) === job) this.#registrar.remove(name);
-    void job.drain(stoppedError('not-applied'));
-    await job.idle();
-    if (this.#jobs.get(name) === job) this.#jobs.delete(name);
+    return job.stop(stoppedError('not-applied'), () => {
+      if (this.#jobs.get(name) === job) this.#jobs.delete(name);
+    });
   }
 
   /**

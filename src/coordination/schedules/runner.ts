@@ -6,7 +6,7 @@ import { KontikiError, messageOf } from '../../base/errors.ts';
 import { isHeld } from '../locks/lock.ts';
 import type { EndCommand, ScheduleCommand } from './commands.ts';
 import { retryDelayMs, type ScheduledRun } from './definition.ts';
-import { Execution, type RunResult } from './execution.ts';
+import { Execution, type RunResult, STOP_MS } from './execution.ts';
 import { errorText, failureMessage } from './failure.ts';
 import type { HeldLock, RunParts } from './run-parts.ts';
 import { keyOf, type LastRun, type Run, type RunEnd, type Schedule } from './state.ts';
@@ -38,6 +38,8 @@ export class Runner {
   /** True from the claim of a run until its outcome is committed. */
   #isBusy = false;
   #execution: Execution | null = null;
+  /** The key of the run whose function has not ended. Unlike `#execution`, it outlasts the host. */
+  #runningKey: string | null = null;
   #drained: Promise<void> | null = null;
   #endDrain: () => void = () => {};
 
@@ -71,6 +73,26 @@ export class Runner {
       };
     });
     return this.#drained;
+  }
+
+  /**
+   * Drains, and waits for `idle`, which resolves when the lock is released. With `drainMs`, a function that ignores its
+   * signal ends the wait after a second. Its run keeps the lock, so that no other run overlaps it.
+   */
+  async stop(reason: unknown, idle: Promise<void>): Promise<void> {
+    const { clock, policy, warn } = this.#parts;
+    await this.drain(reason);
+    if (policy.drainMs === null || this.#runningKey === null) return idle;
+    await new Promise<void>((resolve, reject) => {
+      const timer = clock.after(STOP_MS, () => {
+        if (this.#runningKey === null) return;
+        warn(
+          `the run ${this.#runningKey} has ignored its signal, and stop() no longer waits for it. It blocks its schedule until it ends, is cancelled, or loses its lock. Pass run.signal to the calls that it waits for.`,
+        );
+        resolve();
+      });
+      idle.finally(() => timer.cancel()).then(resolve, reject);
+    });
   }
 
   /** Called when the host has ended. A function that never returns must not keep the process alive by a timer. */
@@ -162,11 +184,13 @@ export class Runner {
     const started = { name, key, due, attempt, startedAt: new Date(wallOf(clock)) };
     const from = clock.now();
     this.#execution = execution;
+    this.#runningKey = key;
     if (policy.timeoutMs === null)
       execution.after(BLOCKING_MS, () => this.#checkBlocking(execution, started.startedAt));
     observer?.started(started);
     const result = { ...(await execution.result()), durationMs: Math.round(clock.now() - from) };
     this.#execution = null;
+    this.#runningKey = null;
     this.alarm = null;
     observer?.ended({ ...started, ...result });
     return result;

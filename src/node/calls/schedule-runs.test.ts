@@ -77,6 +77,31 @@ describe('shutdown', () => {
     expect(logged('job')).toEqual([]);
   });
 
+  test('stop() ends a second after the drain, and a run that continues keeps its lock', async () => {
+    await start();
+    const work: Work = run => run.attempt === 1 && pause(cluster.clock, 10_000);
+    const handles = [1, 2, 3].map(id => scheduleOn(id, { ...ONCE, drainMs: 2000 }, work));
+    await started(1);
+    const { node, at } = runs[0]!;
+    await cluster.run(handles[node - 1]!.stop());
+    expect(cluster.clock.now() - at).toBeGreaterThanOrEqual(3000);
+    expect(cluster.clock.now() - at).toBeLessThan(3500);
+    expect(logged('stop() no longer waits')).toHaveLength(1);
+    expect(() => scheduleOn(node, ONCE)).toThrow('is still stopping');
+    await started(2);
+    expect(runs[1]!.at - at).toBeGreaterThanOrEqual(10_000);
+    await cluster.clock.advance(100);
+    expect(() => scheduleOn(node, ONCE)).not.toThrow();
+  });
+
+  test('without drainMs, stop() waits until the function has ended', async () => {
+    await start(1);
+    const handle = scheduleOn(1, ONCE, () => pause(cluster.clock, 5000));
+    await started(1);
+    await cluster.run(handle.stop());
+    expect(cluster.clock.now() - runs[0]!.at).toBeGreaterThanOrEqual(5000);
+  });
+
   test('a draining node takes no run of any schedule', async () => {
     await start();
     scheduleOn(1, { ...ONCE, drainMs: 20_000 }, () => pause(cluster.clock, 5000), 'long');
@@ -153,6 +178,17 @@ describe('timeouts and retries', () => {
       expect(runs[i + 1]!.at - runs[i]!.at).toBeLessThan(delayMs + 1500);
     }
     expect(await info()).toMatchObject({ retry: null, waiting: 0, last: { end: 'failed' } });
+  });
+
+  test.each([
+    [new AggregateError([new Error('refused ::1'), new Error('refused')]), 'refused ::1; refused'],
+    [{ message: 'no such row', code: 5 }, 'no such row'],
+    [new RangeError(), 'RangeError'],
+  ])('the history has a text for the error %o', async (error, text) => {
+    await start(1);
+    scheduleAll(ONCE, () => Promise.reject(error));
+    await cluster.clock.advance(6000);
+    expect(await history()).toMatchObject([{ error: text }]);
   });
 
   test('a failure is logged with its stack and causes, and recorded with its host', async () => {

@@ -75,7 +75,8 @@ async function scale(platform: Platform, chance: Prng): Promise<void> {
 async function rollOut(platform: Platform, chance: Prng): Promise<void> {
   const old = chance.shuffle(platform.pods);
   const surge = chance.pick([1, 2, old.length]);
-  const unavailable = chance.below(2);
+  // A Deployment rounds its 25 % down, so it never stops its only pod first.
+  const unavailable = chance.below(Math.min(2, old.length));
   while (old.length > 0) {
     const going = old.splice(0, surge);
     const fresh = platform.start(going.length);

@@ -125,7 +125,7 @@ export class Platform {
       return state !== null;
     });
     if (state !== null) watch.settled(node!.cluster, expected, state);
-    if (checkpoints !== null)
+    if (checkpoints !== null && state !== null)
       await this.until('a checkpoint', () => checkpoints.newest?.cluster === node!.cluster);
   }
 

@@ -71,6 +71,8 @@ export function waitText(
     case 'disagree':
       return `these instances see a different list of instances, or are waiting for a previous cluster: ${names}`;
     case 'voters':
+      if (wait.addresses.length === 0)
+        return 'its cluster has no leader, although the remaining voters answer. They may be overloaded';
       return `its cluster has no leader. Silent voters (${names}) count as dead once they are unlisted for ${own.lostAfterMs} ms`;
     default:
       return unreachable(wait);

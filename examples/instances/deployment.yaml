@@ -44,8 +44,8 @@ spec:
     metadata:
       labels: { app: orders }
     spec:
-      # 5 s for preStop, 20 s for running jobs (drainMs), 20 s for the handover (handOverMs), and the last checkpoint.
-      terminationGracePeriodSeconds: 60
+      # 20 s for preStop, 20 s for running jobs (drainMs), 20 s for the handover (handOverMs), and the last checkpoint.
+      terminationGracePeriodSeconds: 80
       securityContext: { runAsNonRoot: true, fsGroup: 1000 }
       topologySpreadConstraints:
         - maxSkew: 1
@@ -81,10 +81,11 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          # Keeps serving until the Service has stopped sending requests to this pod.
+          # Keeps serving until the Service has stopped sending requests to this pod. On a busy cluster that can take
+          # more than 10 s.
           lifecycle:
             preStop:
-              exec: { command: [sleep, "5"] }
+              exec: { command: [sleep, "20"] }
       volumes:
         - name: checkpoint
           persistentVolumeClaim: { claimName: orders-checkpoint }

@@ -91,6 +91,7 @@ test('an instance that yields brings the schedules that the older cluster lacks'
   const seen = ['host2:1'];
   const [younger] = await service.start(1, { foundersMin: 1, instances: () => seen });
   older.schedule('both', { cron: '1 1 * * *' }, () => {});
+  await service.clock.advance(100);
   for (const name of ['both', 'own', 'paused', 'removed'])
     younger.schedule(name, { cron: '2 2 * * *' }, () => {});
   await service.done(younger.schedules.remove('removed'));
@@ -98,7 +99,8 @@ test('an instance that yields brings the schedules that the older cluster lacks'
   seen.push('host1:1');
   await service.clock.advance(6000);
   expect(await service.done(older.schedules.list())).toMatchObject([
-    { name: 'both', cron: '1 1 * * *', isPaused: false },
+    // The definition that appeared last is in effect, as in any cluster with two releases.
+    { name: 'both', cron: '2 2 * * *', isPaused: false },
     { name: 'own', isPaused: false },
     { name: 'paused', isPaused: true },
   ]);

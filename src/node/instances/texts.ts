@@ -59,7 +59,7 @@ export function waitText(
     case 'entering':
       return 'it has found a cluster, and is waiting to receive the state';
     case 'founding':
-      return 'the instances are bootstrapping a cluster';
+      return 'the instances are looking for a cluster, or bootstrapping one';
     case 'unlisted':
       return `its address ${own.address} is not among the listed instances (${names}). On Kubernetes, the Service must be headless (\`clusterIP: None\`) and set \`publishNotReadyAddresses\``;
     case 'tooFew':

@@ -102,14 +102,21 @@ test(
 );
 
 test(
-  'docs/operate/running.md: a member comes and goes',
+  'docs/operate/running.md: a member comes and goes, and another is replaced',
   async () => {
-    const [add, serve, ...lines] = commandsOf('docs/operate/running.md');
+    const [removeOld, addNew, add, serve, ...lines] = commandsOf('docs/operate/running.md');
     await start(add!).ended();
     const member = start(serve!);
     await member.says('ready to serve');
     for (const line of lines) await start(line).ended();
     await member.says('was removed');
+    await start(removeOld!).ended();
+    // The removed member may have been the leader.
+    const isAdded = () =>
+      start(addNew!)
+        .ended()
+        .then(Boolean, () => false);
+    await until('the new member is added', isAdded);
   },
   TEST_MS,
 );

@@ -191,7 +191,11 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
     this.#scheduleMeter = new ScheduleMeter(parts, table);
     const read = <R>(query: () => R) => this.#readOn(this.#replica.guest ?? this.driver, query, {});
     this.#schedules = new Schedules({
-      ...{ ...parts, propose, table, read, locks: this.#locks },
+      ...parts,
+      propose,
+      table,
+      read,
+      locks: this.#locks,
       observer: this.#scheduleMeter,
       isLeader: () => this.isLeader,
       isUpgraded: () => supports(this.#replica.membership.formats, 'jobRuns'),

@@ -280,7 +280,11 @@ export function createNodeOn<M extends AnyStateMachine>(
   };
   const logWarning = logOrWarn(options, log, warn);
   const system = {
-    ...{ clock, random, log, createCalendar, failed },
+    clock,
+    random,
+    log,
+    createCalendar,
+    failed,
     channel: channel ?? (() => NO_CHANNEL),
     warn: (text: string) => logWarning('warn', text),
   };

@@ -112,8 +112,15 @@ class ClientJob {
     this.#policy = policy;
     this.#stored = new StoredSchedule(host, name);
     this.runner = new Runner({
-      ...{ name, policy, warn, failed: warn, node: 0, host: hostname() },
-      ...{ clock: systemClock, createCalendar: systemCalendar, table: this.#stored.table },
+      name,
+      policy,
+      warn,
+      failed: warn,
+      node: 0,
+      host: hostname(),
+      clock: systemClock,
+      createCalendar: systemCalendar,
+      table: this.#stored.table,
       work: run => work(Object.assign(run, { lock: this.#lock })),
       onError:
         onError && ((error, run) => onError(error, Object.assign(run, { lock: this.#lock }))),

@@ -133,7 +133,15 @@ export class Schedules {
     const { id: node, name: host, clock, createCalendar, table, observer } = this.#parts;
     const { warn, failed, isUpgraded } = this.#parts;
     return {
-      ...{ node, host, clock, createCalendar, table, observer, warn, failed, isUpgraded },
+      node,
+      host,
+      clock,
+      createCalendar,
+      table,
+      observer,
+      warn,
+      failed,
+      isUpgraded,
       error: (code, text) => new KontikiError(code, 'unknown', text),
       propose: (command, timeoutMs) =>
         this.#propose<boolean>(command, timeoutMs).finally(() => this.#jobHost.steps.pass()),

@@ -163,7 +163,10 @@ function finish(schedule: Schedule, end: RunEnd, error?: string): void {
 function record(schedule: Schedule, outcome: RunOutcome, ms?: number, error?: string): void {
   const { due, attempt, node, start, isManual } = schedule.runs[0]!;
   append(schedule, {
-    ...{ due, attempt, outcome, node },
+    due,
+    attempt,
+    outcome,
+    node,
     ...start,
     ...(ms !== undefined && { ms }),
     ...(error !== undefined && { error }),

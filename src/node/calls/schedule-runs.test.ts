@@ -204,9 +204,16 @@ describe('timeouts and retries', () => {
     const { node } = runs[0]!;
     expect(await history()).toEqual([
       {
-        ...{ key: KEY, due: new Date(5000), attempt: 1, outcome: 'failed', isManual: false },
-        ...{ startedAt: expect.any(Date), durationMs: 250, error: 'fetch failed' },
-        ...{ node, host: `pod-${node}` },
+        key: KEY,
+        due: new Date(5000),
+        attempt: 1,
+        outcome: 'failed',
+        isManual: false,
+        startedAt: expect.any(Date),
+        durationMs: 250,
+        error: 'fetch failed',
+        node,
+        host: `pod-${node}`,
       },
     ]);
   });

@@ -92,7 +92,7 @@ test('the start and the end of a run are published', () => {
   ]);
 });
 
-test('a total does not fall when a link goes or begins anew', () => {
+test('a total does not fall when a link is removed or its count is reset', () => {
   const total = new RunningTotal<string>();
   const steps = [{ a: 5, b: 7 }, { a: 6 }, { a: 2, b: 1 }];
   expect(steps.map(counts => total.update(Object.entries(counts)))).toEqual([12, 13, 16]);

@@ -41,6 +41,12 @@ export const INSTANCE_MUTANTS: readonly DirectedMutant[] = [
     [TRANSCRIPTS, 'refusal-is-no-proof'],
   ),
   bug(
+    'refusal-predates-the-voter',
+    'a voter counts as dead because its address refused before it started',
+    ['members/instances/peer-table', '?.includes(id) === true', '?.includes !== undefined'],
+    ['src/members/instances/peer-table.test.ts', 'after the voter was known'],
+  ),
+  bug(
     'port-closes-before-the-last-save',
     'the next cluster starts from an older checkpoint',
     ['node/instances/guests/shared-links', 'this.#inner.suspend?.() ?? ', ''],

@@ -1,0 +1,59 @@
+// The status that a member reports about itself to its peers, for the console. It is sent as JSON, so the property names
+// are a wire format: add optional ones, and rename none.
+
+export type MemberRole = 'leader' | 'follower' | 'candidate' | 'learner' | 'guest';
+
+/** A member's connection for sending to one peer. */
+export interface LinkStatus {
+  readonly to: number;
+  /** `reversed`: the member cannot connect to the peer, and sends on a connection that the peer has opened. */
+  readonly state: 'up' | 'reversed' | 'down';
+  /** The reason why the last attempt to connect failed; null if the link is up, or the first attempt is in flight. */
+  readonly problem: string | null;
+  readonly roundTripMs: number | null;
+  /** For how long the link has been connected, or not connected. */
+  readonly ageMs: number;
+}
+
+/** A condition that a member has detected itself, such as a full database. `name` is the name of a problem. */
+export interface LocalProblem {
+  readonly name: string;
+  /** A sentence with the particulars, such as sizes or an error message. */
+  readonly detail: string;
+}
+
+/** The part that the server or the library supplies. */
+export interface ProcessStatus {
+  readonly name: string;
+  /** The release of Kontiki. */
+  readonly version: string;
+  readonly uptimeMs: number;
+  readonly memoryBytes: number;
+  /** The limit of the container, if it has one. */
+  readonly memoryLimitBytes: number | null;
+  /** The size of the server's database, or of a node's log. Null if nothing is on disk. */
+  readonly diskBytes: number | null;
+  /** The server's quota. */
+  readonly diskLimitBytes: number | null;
+  /** The newest backup or checkpoint that this member knows of, in milliseconds since 1970. */
+  readonly lastBackupAt: number | null;
+  readonly problems: readonly LocalProblem[];
+}
+
+export interface MemberStatus extends ProcessStatus {
+  readonly id: number;
+  readonly role: MemberRole;
+  /** 0 if the member knows no leader. */
+  readonly leader: number;
+  readonly term: number;
+  readonly commitIndex: number;
+  readonly appliedIndex: number;
+  readonly links: readonly LinkStatus[];
+}
+
+/** A status as another member has received it. */
+export interface ReceivedStatus {
+  readonly status: MemberStatus;
+  /** 0 for the local member. */
+  readonly ageMs: number;
+}

@@ -1,0 +1,322 @@
+// The console's JSON API, shared by the page, the command line, the server and the library's handler.
+//
+// A request goes to `<mount path>/_api/<name>`. Reads are GET requests with their arguments in the query string.
+// Actions are POST requests with a JSON body and the header `X-Kontiki-Console: 1`. A signed-in user of the server sends
+// `Authorization: Bearer <token>`. Times are milliseconds since 1970, and member ids are strings.
+
+import type { LinkStatus, MemberRole } from '../base/member-status.ts';
+
+/** Standard base64 of a key or value, which need not be text. */
+export type Base64 = string;
+
+export interface Reads {
+  /** Needs no sign-in and no quorum. */
+  session: { args: object; answer: Session };
+  /** Needs no quorum, and answers at once with what this member knows. */
+  cluster: { args: object; answer: ClusterReport };
+  schedules: { args: object; answer: Listing<ScheduleRow> };
+  locks: { args: object; answer: Listing<LockRow> };
+  maps: { args: object; answer: Listing<MapRow> };
+  /** Lists the keys and folders directly below `prefix`, or with `flat` all keys that start with it. */
+  keys: {
+    args: { map?: string; prefix: Base64; after?: Base64; flat?: boolean };
+    answer: KeyPage;
+  };
+  key: { args: { map?: string; key: Base64 }; answer: KeyDetail };
+  /** Lists a key's earlier versions, newest first, below the revision `before`. */
+  'key-history': { args: { key: Base64; before?: number }; answer: KeyHistory };
+  /** Lists the changes below `prefix` since `cursor`. Without a cursor, returns only the current one. */
+  changes: { args: { map?: string; prefix: Base64; cursor?: number }; answer: ChangePage };
+  leases: { args: object; answer: Listing<LeaseRow> };
+}
+
+export interface Actions {
+  /** Allowed in read-only mode. */
+  'sign-in': { args: { name: string; password: string }; answer: { token: string } };
+  run: { args: { name: string }; answer: { key: string } };
+  pause: { args: { name: string }; answer: object };
+  resume: { args: { name: string }; answer: object };
+  /** The answer's `key` is null if that run had ended already. */
+  cancel: { args: { name: string; key?: string }; answer: { key: string | null } };
+  /** Fails with CONFLICT unless the key still has the `tag` that was read; null expects that it does not exist. */
+  put: { args: { map?: string; key: Base64; value: Base64; tag: string | null }; answer: object };
+  delete: { args: { map?: string; key: Base64; tag: string }; answer: object };
+}
+
+export const ERROR_STATUS = {
+  BAD_REQUEST: 400,
+  SIGN_IN_REQUIRED: 401,
+  FORBIDDEN: 403,
+  READ_ONLY: 403,
+  NOT_FOUND: 404,
+  CONFLICT: 409,
+  TOO_LARGE: 413,
+  BUSY: 429,
+  INTERNAL: 500,
+  /** No quorum; an action has not taken effect. */
+  UNAVAILABLE: 503,
+  /** An action timed out, and may still take effect. */
+  OUTCOME_UNKNOWN: 504,
+} as const;
+
+export type ApiErrorCode = keyof typeof ERROR_STATUS;
+
+/** The body of every failed request. */
+export interface ApiFailure {
+  readonly error: { readonly code: ApiErrorCode; readonly message: string };
+}
+
+export interface Session {
+  readonly schema: 'kontiki.console/1';
+  readonly kind: 'server' | 'library';
+  /** The name of the member that answers. */
+  readonly member: string;
+  /** The reads that this console has. */
+  readonly reads: readonly (keyof Reads)[];
+  /** Whether actions are switched on for this caller. */
+  readonly canAct: boolean;
+  /** Authentication is on, and the request carried no valid token or client certificate. */
+  readonly needsSignIn: boolean;
+  readonly user: string | null;
+}
+
+export interface Listing<Row> {
+  readonly rows: readonly Row[];
+  /** More than `rows.length` if the list was cut off. */
+  readonly total: number;
+  /** No quorum has confirmed the answer, which is this member's last known state. */
+  readonly isStale: boolean;
+  /** The time on the member that answers. */
+  readonly now: number;
+}
+
+// ---------------------------------------------------------------------------- cluster
+
+export type ProblemName =
+  | 'NO_QUORUM'
+  | 'NO_LEADER'
+  | 'NOT_JOINED'
+  | 'MEMBER_STOPPED'
+  | 'MEMBER_UNREACHABLE'
+  | 'LINK_DOWN'
+  | 'LINK_ONE_WAY'
+  | 'MEMBER_LAGGING'
+  | 'LEADER_FLAPPING'
+  | 'DISK_STALLED'
+  | 'DATABASE_FULL'
+  | 'DATABASE_NEARLY_FULL'
+  | 'DISK_NEARLY_FULL'
+  | 'DATA_DIVERGED'
+  | 'BACKUP_FAILING'
+  | 'CERTIFICATE_EXPIRING'
+  | 'VERSIONS_MIXED'
+  | 'SIZE_MISMATCH'
+  | 'JOB_FAILING'
+  | 'JOB_HUNG'
+  | 'JOB_NOT_RUNNING'
+  | 'ALARM';
+
+export interface Problem {
+  readonly name: ProblemName;
+  readonly severity: 'critical' | 'warning';
+  /** The member or job that has the problem; for a link, the member that cannot connect. Empty for the cluster. */
+  readonly subject: string;
+  /** The other end of a link. */
+  readonly peer?: string;
+  /** What is wrong and what follows from it, in English. */
+  readonly meaning: string;
+  /** The particulars, such as an error message; may be empty. */
+  readonly detail: string;
+  /** What to do, in English. */
+  readonly advice: string;
+  /** The shell command that fixes or explains the problem, with names quoted; null if there is none. */
+  readonly command: string | null;
+}
+
+/** `fragile`: works, but cannot lose another voter. `impaired`: has a quorum, but refuses writes. */
+export type ClusterState = 'healthy' | 'fragile' | 'impaired' | 'unavailable';
+
+export interface ClusterReport {
+  readonly state: ClusterState;
+  /** The summary in English. */
+  readonly sentence: string;
+  readonly voters: number;
+  /** The voters that this member knows to be running and connected. */
+  readonly votersUp: number;
+  /** The number of voters that may still fail. */
+  readonly canLose: number;
+  /** The id of the member that answers. */
+  readonly self: string;
+  readonly leader: string | null;
+  readonly term: number;
+  readonly members: readonly MemberRow[];
+  /** Critical ones first. */
+  readonly problems: readonly Problem[];
+  readonly lastBackupAt: number | null;
+  /** The last ten minutes, oldest first. */
+  readonly samples: readonly Sample[];
+  readonly now: number;
+}
+
+export interface MemberRow {
+  readonly id: string;
+  readonly name: string;
+  readonly address: string;
+  readonly role: MemberRole;
+  readonly isReachable: boolean;
+  /** The age of the following values, which are the last known ones. Null, like them, if no status has arrived. */
+  readonly statusAgeMs: number | null;
+  /** The number of committed entries that the member has not applied. */
+  readonly lag: number | null;
+  readonly version: string | null;
+  readonly uptimeMs: number | null;
+  readonly memoryBytes: number | null;
+  readonly memoryLimitBytes: number | null;
+  readonly diskBytes: number | null;
+  readonly diskLimitBytes: number | null;
+  /** Empty unless the status is recent. Guests and learners may have no link to each other. */
+  readonly links: readonly LinkRow[];
+}
+
+export interface LinkRow extends Pick<LinkStatus, 'state' | 'problem' | 'roundTripMs'> {
+  readonly to: string;
+}
+
+/** The measurements of the five seconds before `at`. */
+export interface Sample {
+  readonly at: number;
+  /** In the whole cluster. */
+  readonly writesPerSecond: number;
+  /** The mean duration of the writes that this member has served; null if there were none. */
+  readonly latencyMs: number | null;
+  readonly leaderChanges: number;
+}
+
+// ---------------------------------------------------------------------------- jobs and locks
+
+export interface ScheduleRow {
+  readonly name: string;
+  readonly cron: string;
+  readonly timeZone: string;
+  readonly isPaused: boolean;
+  readonly nextAt: number | null;
+  readonly running: RunningRow | null;
+  /** Runs that are due and have not started. */
+  readonly waiting: number;
+  readonly retryAt: number | null;
+  /** Newest first; at most ten. */
+  readonly history: readonly RunRow[];
+  readonly problem: Problem | null;
+}
+
+export interface RunningRow {
+  readonly key: string;
+  readonly attempt: number;
+  readonly host: string;
+  readonly startedAt: number | null;
+}
+
+export interface RunRow {
+  readonly key: string;
+  readonly dueAt: number;
+  readonly attempt: number;
+  /** A `RunOutcome` of the library. */
+  readonly outcome: string;
+  readonly isManual: boolean;
+  readonly startedAt: number | null;
+  readonly durationMs: number | null;
+  readonly host: string | null;
+  readonly error: string | null;
+}
+
+export interface LockRow {
+  readonly name: string;
+  readonly kind: 'lock' | 'election';
+  readonly holder: LockRequestRow;
+  /** The first twenty of `waiting`. */
+  readonly waiters: readonly LockRequestRow[];
+  readonly waiting: number;
+}
+
+export interface LockRequestRow {
+  /** The name of the node, or the lease on a server. */
+  readonly owner: string;
+  readonly token: number;
+  readonly ageMs: number | null;
+}
+
+// ---------------------------------------------------------------------------- data
+
+export interface MapRow {
+  readonly name: string;
+  readonly keys: number;
+}
+
+export interface KeyPage {
+  /** In byte order; at most 200. */
+  readonly rows: readonly KeyRow[];
+  /** The `after` of the next page; null on the last one. */
+  readonly next: Base64 | null;
+  readonly isStale: boolean;
+}
+
+export interface KeyRow {
+  /** The whole key, or the prefix of a folder, which ends with a slash. */
+  readonly key: Base64;
+  readonly isFolder: boolean;
+  /** The size of the value; null for a folder. */
+  readonly valueBytes: number | null;
+}
+
+export interface KeyVersion {
+  /** The first 256 KiB. A longer value cannot be edited. */
+  readonly value: Base64;
+  readonly valueBytes: number;
+  /** Identifies this version for `put` and `delete`. */
+  readonly tag: string;
+  /** Only on a server. `lease` is hexadecimal. */
+  readonly revision?: number;
+  readonly createRevision?: number;
+  readonly version?: number;
+  readonly lease?: string | null;
+}
+
+export interface KeyDetail {
+  /** Null if the key does not exist. */
+  readonly current: KeyVersion | null;
+  readonly isStale: boolean;
+}
+
+export interface KeyHistory {
+  /** At most ten. */
+  readonly versions: readonly KeyVersion[];
+  /** `more`: ask again with the last revision as `before`. */
+  readonly end: 'more' | 'created' | 'compacted';
+}
+
+export interface ChangePage {
+  /** Oldest first; at most 200. */
+  readonly rows: readonly ChangeRow[];
+  readonly cursor: number;
+  /** Changes were left out, because there were too many or they are compacted. */
+  readonly hasGap: boolean;
+}
+
+export interface ChangeRow {
+  readonly key: Base64;
+  /** The first 200 bytes of the new value; null for a deletion. */
+  readonly value: Base64 | null;
+  /** The revision on a server, and a counter in a service. */
+  readonly revision: number;
+}
+
+export interface LeaseRow {
+  /** Hexadecimal. */
+  readonly id: string;
+  readonly grantedSeconds: number;
+  /** Null if this member does not know it. */
+  readonly remainingSeconds: number | null;
+  /** The first five of `keyCount`. */
+  readonly keys: readonly Base64[];
+  readonly keyCount: number;
+}

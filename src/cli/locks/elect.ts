@@ -1,6 +1,7 @@
 // `kontiki elect`: campaigns in a leader election, or observes one.
 
 import { buildCommand } from '@stricli/core';
+import { shellWord } from '../../base/shell-word.ts';
 import type { Leader } from '../../client/coordination/election.ts';
 import type { Lock } from '../../client/coordination/lock.ts';
 import type { CliContext } from '../terminal/context.ts';
@@ -16,7 +17,6 @@ import {
 } from '../terminal/session.ts';
 import { interruption } from '../terminal/signals.ts';
 import { printable, printableBytes } from '../terminal/table.ts';
-import { shellWord } from '../terminal/values.ts';
 import { checkReachable, ttlFlag } from './lock.ts';
 import { runUnderLock } from './run-under-lock.ts';
 

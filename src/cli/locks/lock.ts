@@ -1,6 +1,7 @@
 // `kontiki lock`: holds a lock while a command runs, or until it is interrupted.
 
 import { buildCommand } from '@stricli/core';
+import { shellWord } from '../../base/shell-word.ts';
 import type { Lock } from '../../client/coordination/lock.ts';
 import { LockError } from '../../client/coordination/lock-error.ts';
 import { prefixRange } from '../../client/operations.ts';
@@ -17,7 +18,7 @@ import {
 } from '../terminal/session.ts';
 import { interruption } from '../terminal/signals.ts';
 import { printable } from '../terminal/table.ts';
-import { parseDuration, shellWord } from '../terminal/values.ts';
+import { parseDuration } from '../terminal/values.ts';
 import { lostError, runUnderLock } from './run-under-lock.ts';
 
 interface LockFlags extends ClientFlags {

@@ -1,5 +1,6 @@
 // The output of `kontiki sim`, except for failure reports, which the simulator formats.
 
+import { shellWord } from '../../base/shell-word.ts';
 import {
   LONG_SWEEP_SEEDS,
   type SimResult,
@@ -10,7 +11,7 @@ import {
 import type { Environment } from '../terminal/context.ts';
 import type { Style } from '../terminal/style.ts';
 import { printable, shortened } from '../terminal/table.ts';
-import { formatCount, formatDuration, shellWord } from '../terminal/values.ts';
+import { formatCount, formatDuration } from '../terminal/values.ts';
 
 const SIM_SCHEMA = 'kontiki.sim/1';
 const MESSAGE_CHARS = 80;

@@ -1,6 +1,7 @@
 // `kontiki append`: appends to the value of a key.
 
 import { buildCommand } from '@stricli/core';
+import { shellWord } from '../../base/shell-word.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { KV_SCHEMA } from '../terminal/kv-output.ts';
@@ -12,7 +13,7 @@ import {
   runClientCommand,
 } from '../terminal/session.ts';
 import { readInput } from '../terminal/stdin.ts';
-import { formatBytes, shellWord } from '../terminal/values.ts';
+import { formatBytes } from '../terminal/values.ts';
 
 async function append(
   this: CliContext,

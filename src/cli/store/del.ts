@@ -1,6 +1,7 @@
 // `kontiki del`: deletes a key, or all keys with a prefix.
 
 import { buildCommand } from '@stricli/core';
+import { shellWord } from '../../base/shell-word.ts';
 import { prefixRange } from '../../client/operations.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
@@ -15,7 +16,7 @@ import {
   runClientCommand,
   type Session,
 } from '../terminal/session.ts';
-import { formatCount, shellWord } from '../terminal/values.ts';
+import { formatCount } from '../terminal/values.ts';
 
 interface DelFlags extends ClientFlags {
   readonly prefix: boolean;

@@ -2,6 +2,7 @@
 
 import { buildCommand } from '@stricli/core';
 import type { Member } from '../../api/cluster.ts';
+import { shellWord } from '../../base/shell-word.ts';
 import type { EtcdClient } from '../../client/client.ts';
 import { connect } from '../terminal/connect.ts';
 import type { CliContext } from '../terminal/context.ts';
@@ -17,7 +18,7 @@ import {
   type Session,
 } from '../terminal/session.ts';
 import { printable } from '../terminal/table.ts';
-import { closest, shellWord } from '../terminal/values.ts';
+import { closest } from '../terminal/values.ts';
 import { viewCluster } from './cluster-view.ts';
 
 const SCHEMA = 'kontiki.members/1';

@@ -2,6 +2,7 @@
 
 import { buildCommand } from '@stricli/core';
 import type { KeyValue } from '../../api/common.ts';
+import { shellWord } from '../../base/shell-word.ts';
 import { op, when } from '../../client/operations.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
@@ -19,7 +20,7 @@ import {
 } from '../terminal/session.ts';
 import { readInput } from '../terminal/stdin.ts';
 import { printable } from '../terminal/table.ts';
-import { parseCount, parseLease, shellWord } from '../terminal/values.ts';
+import { parseCount, parseLease } from '../terminal/values.ts';
 
 interface PutFlags extends ClientFlags {
   readonly ifVersion?: number;

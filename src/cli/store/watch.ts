@@ -2,6 +2,7 @@
 
 import { spawn } from 'node:child_process';
 import { buildCommand } from '@stricli/core';
+import { shellWord } from '../../base/shell-word.ts';
 import { ClientError } from '../../client/client-error.ts';
 import { prefixRange } from '../../client/operations.ts';
 import type { WatchEvent } from '../../client/watch/watch.ts';
@@ -20,7 +21,7 @@ import {
   type Session,
 } from '../terminal/session.ts';
 import { printableBytes, shortened } from '../terminal/table.ts';
-import { parseCount, shellWord } from '../terminal/values.ts';
+import { parseCount } from '../terminal/values.ts';
 
 interface WatchFlags extends ClientFlags {
   readonly prefix: boolean;

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { shellWord } from '../../base/shell-word.ts';
 import {
   closest,
   formatBytes,
@@ -6,7 +7,6 @@ import {
   formatDuration,
   parseCount,
   parseDuration,
-  shellWord,
   utf8OrNull,
 } from './values.ts';
 

@@ -1,7 +1,5 @@
 // Values on a command line, to and from text: durations, whole numbers, sizes, bytes, words.
 
-import { escapeControls } from '../../base/escape.ts';
-
 const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000 };
 const DURATION_MAX_HOURS = 24;
 
@@ -80,22 +78,6 @@ export function utf8OrNull(bytes: Uint8Array): string | null {
   } catch {
     return null;
   }
-}
-
-/** Quotes a word for the shell, for use in a suggested command. */
-export function shellWord(word: string): string {
-  if (/^[\w@%+=:,./-]+$/.test(word)) return word;
-  if (escapeControls(word) !== word) return `$'${ansiQuoted(word)}'`;
-  return `'${word.replaceAll("'", "'\\''")}'`;
-}
-
-/** For `$'...'`. Control characters are written as bytes, which every shell with such quotes reads. */
-function ansiQuoted(word: string): string {
-  return word.replace(/[^ -~]|['\\]/gu, char => {
-    if (char === "'" || char === '\\') return `\\${char}`;
-    if (escapeControls(char) === char) return char;
-    return Buffer.from(char).toString('hex').replace(/../g, '\\x$&');
-  });
 }
 
 const DISTANCE_MAX = 3;

@@ -1,0 +1,320 @@
+// Turns the members' statuses into the report of the cluster page: its state, summary, members and problems. Pure.
+
+import type { LocalProblem, MemberRole, ReceivedStatus } from '../base/member-status.ts';
+import type { ClusterReport, ClusterState, MemberRow, Problem, Sample } from './api.ts';
+import { criticalFirst, isProblemName, makeProblem, type ProblemContext } from './problems.ts';
+import { linkTo, Reachability } from './reachability.ts';
+
+/** The gap between commit and apply at which etcd refuses proposals. */
+export const LAGGING_ENTRIES = 5000;
+/** More changes than a rolling restart of three members causes. */
+const FLAPPING = { changes: 5, windowMs: 5 * 60_000 };
+/** A peer that is connected for this long has been asked for its status twice. */
+const STATUS_OVERDUE_MS = 12_000;
+
+export interface KnownMember {
+  readonly id: number;
+  /** Used until the member's status names it. */
+  readonly name: string;
+  readonly address: string;
+  readonly votes: boolean;
+  readonly isGuest: boolean;
+}
+
+/** The local member's knowledge of its cluster. */
+export interface ClusterFacts {
+  readonly context: ProblemContext;
+  /** Empty before the member has joined. The local member is added if it is missing. */
+  readonly members: readonly KnownMember[];
+  /** The local member first. */
+  readonly statuses: readonly ReceivedStatus[];
+  /** Problems that are in no status, such as those of jobs. */
+  readonly problems: readonly Problem[];
+  formatId(id: number): string;
+}
+
+export interface History {
+  readonly now: number;
+  readonly samples: readonly Sample[];
+  /** An index that the local member knew to be committed `ageMs` ago. */
+  commitIndexBefore(ageMs: number): number;
+}
+
+/** A member with the conclusions about it. */
+interface Assessed extends KnownMember {
+  readonly isReachable: boolean;
+  readonly last: ReceivedStatus | undefined;
+  readonly recent: ReceivedStatus | undefined;
+  readonly lag: number | null;
+}
+
+export function clusterReport(facts: ClusterFacts, history: History): ClusterReport {
+  const { context, statuses, formatId } = facts;
+  const local = statuses[0]!.status;
+  const reach = new Reachability(statuses);
+  const members = withSelf(facts).map(member => assess(member, statuses, reach, history));
+  const voters = members.filter(({ votes }) => votes);
+  const up = voters.filter(one => one.isReachable && !reports(one, 'MEMBER_STOPPED', 'NOT_JOINED'));
+  const leader = members.find(({ id, isReachable }) => id === local.leader && isReachable);
+  const found = [
+    ...members.flatMap(member => memberProblems(context, member, statuses[0]!)),
+    ...members.flatMap(member => linkProblems(context, member, members, reach)),
+    ...versionProblems(context, members, statuses[0]!),
+    ...flappingProblems(context, history),
+    ...facts.problems,
+  ];
+  const self = members.find(({ id }) => id === local.id)!;
+  const outage = outageOf(context, { self, leader, members, voters, up }, found);
+  const problems = criticalFirst(outage ? [outage, ...found.filter(one => one !== outage)] : found);
+  const spare = up.length - quorumOf(voters) - cutOffCount(up, reach);
+  const numbers = { voters: voters.length, votersUp: up.length };
+  const canLose = outage ? 0 : Math.max(0, spare);
+  const backups = statuses.flatMap(({ status }) => status.lastBackupAt ?? []);
+  return {
+    ...summaryOf(context, { outage, canLose, ...numbers }, problems),
+    ...numbers,
+    canLose,
+    self: formatId(local.id),
+    leader: leader ? formatId(leader.id) : null,
+    term: local.term,
+    members: members.map(member => rowOf(member, leader, members, formatId)),
+    problems,
+    lastBackupAt: backups.length === 0 ? null : Math.max(...backups),
+    samples: history.samples,
+    now: history.now,
+  };
+}
+
+function withSelf({ members, statuses }: ClusterFacts): readonly KnownMember[] {
+  const { id, name, role } = statuses[0]!.status;
+  if (members.some(member => member.id === id)) return members;
+  return [...members, { id, name, address: '', votes: false, isGuest: role === 'guest' }];
+}
+
+function assess(
+  member: KnownMember,
+  statuses: readonly ReceivedStatus[],
+  reach: Reachability,
+  history: History,
+): Assessed {
+  const last = statuses.find(({ status }) => status.id === member.id);
+  // A guest may have a link only to the leader, and learns about the other members from it.
+  const isReachable = reach.isRunning(member.id) ?? statuses[0]!.status.leader !== 0;
+  const name = last?.status.name || member.name;
+  const lag = last === undefined || member.isGuest ? null : lagOf(last, statuses, history);
+  return { ...member, name, isReachable, last, recent: reach.recent(member.id), lag };
+}
+
+/** Compares only with commit indexes that are as old as the status; otherwise the age of a status would count as lag. */
+function lagOf(of: ReceivedStatus, statuses: readonly ReceivedStatus[], history: History): number {
+  const known = statuses.filter(({ ageMs }) => ageMs >= of.ageMs).map(s => s.status.commitIndex);
+  const committed = Math.max(history.commitIndexBefore(of.ageMs), ...known);
+  return Math.max(0, committed - of.status.appliedIndex);
+}
+
+function reports({ recent }: Assessed, ...names: readonly string[]): boolean {
+  return recent?.status.problems.some(({ name }) => names.includes(name)) ?? false;
+}
+
+function quorumOf(voters: readonly Assessed[]): number {
+  return Math.floor(voters.length / 2) + 1;
+}
+
+function memberProblems(
+  context: ProblemContext,
+  { id, name: subject, isReachable, recent, lag }: Assessed,
+  local: ReceivedStatus,
+): Problem[] {
+  if (!isReachable) {
+    const detail = linkTo(local, id)?.problem ?? '';
+    return [makeProblem(context, 'MEMBER_UNREACHABLE', { subject, detail })];
+  }
+  if (recent === undefined) return [];
+  const own = recent.status.problems.map(problem => reportedProblem(context, subject, problem));
+  if (lag === null || lag < LAGGING_ENTRIES) return own;
+  const detail = `It has not applied ${lag} committed entries.`;
+  return [...own, makeProblem(context, 'MEMBER_LAGGING', { subject, detail })];
+}
+
+/** A problem that only a newer release knows is shown as a warning with its own text. */
+function reportedProblem(context: ProblemContext, subject: string, local: LocalProblem): Problem {
+  const { name, detail } = local;
+  if (isProblemName(name)) return makeProblem(context, name, { subject, detail });
+  return {
+    name: 'ALARM',
+    severity: 'warning',
+    subject,
+    meaning: 'The member runs a newer release, and reports a problem that this one does not know.',
+    detail: `${name}: ${detail}`,
+    advice: "Open that member's console, or read its log.",
+    command: null,
+  };
+}
+
+function linkProblems(
+  context: ProblemContext,
+  from: Assessed,
+  members: readonly Assessed[],
+  reach: Reachability,
+): Problem[] {
+  const { recent } = from;
+  return (recent?.status.links ?? []).flatMap(link => {
+    const to = members.find(({ id }) => id === link.to);
+    // Members without a vote need no link to each other.
+    if (to === undefined || !(from.votes || to.votes) || !reach.isBroken(recent!, link)) return [];
+    const name = link.state === 'reversed' ? 'LINK_ONE_WAY' : 'LINK_DOWN';
+    const detail = link.problem ?? '';
+    return makeProblem(context, name, {
+      subject: from.name,
+      peer: to.name,
+      detail,
+      address: to.address,
+    });
+  });
+}
+
+/** Counts the voters that must be left out so that all remaining ones can send to each other. */
+function cutOffCount(up: readonly Assessed[], reach: Reachability): number {
+  let cuts = up.flatMap(({ id, recent }) =>
+    (recent?.status.links ?? [])
+      .filter(link => link.state === 'down' && reach.isBroken(recent!, link))
+      .filter(link => up.some(other => other.id === link.to))
+      .map(link => [id, link.to]),
+  );
+  let count = 0;
+  for (; cuts.length > 0; count++) {
+    const ends = cuts.flat();
+    const cutsOf = (id: number) => ends.filter(end => end === id).length;
+    const worst = ends.reduce((a, b) => (cutsOf(b) > cutsOf(a) ? b : a));
+    cuts = cuts.filter(cut => !cut.includes(worst));
+  }
+  return count;
+}
+
+function versionProblems(
+  context: ProblemContext,
+  members: readonly Assessed[],
+  local: ReceivedStatus,
+): Problem[] {
+  const namesByVersion = new Map<string, string[]>();
+  for (const { id, name, last, recent } of members) {
+    const link = linkTo(local, id);
+    const isSilent = !last && link?.state === 'up' && link.ageMs > STATUS_OVERDUE_MS;
+    const version = isSilent ? 'an older release that sends no status' : recent?.status.version;
+    if (version) namesByVersion.set(version, [...(namesByVersion.get(version) ?? []), name]);
+  }
+  if (namesByVersion.size < 2) return [];
+  const groups = [...namesByVersion].map(([version, names]) => `${names.join(', ')}: ${version}`);
+  return [makeProblem(context, 'VERSIONS_MIXED', { detail: `${groups.join('; ')}.` })];
+}
+
+function flappingProblems(context: ProblemContext, { samples, now }: History): Problem[] {
+  const recent = samples.filter(({ at }) => at > now - FLAPPING.windowMs);
+  const changes = recent.reduce((sum, { leaderChanges }) => sum + leaderChanges, 0);
+  if (changes < FLAPPING.changes) return [];
+  const detail = `The leader has changed ${changes} times in five minutes.`;
+  return [makeProblem(context, 'LEADER_FLAPPING', { detail })];
+}
+
+interface Roster {
+  readonly self: Assessed;
+  readonly leader: Assessed | undefined;
+  readonly members: readonly Assessed[];
+  readonly voters: readonly Assessed[];
+  readonly up: readonly Assessed[];
+}
+
+/** Returns the reason why this member cannot serve, if there is one. */
+function outageOf(
+  context: ProblemContext,
+  { self, leader, members, voters, up }: Roster,
+  found: readonly Problem[],
+): Problem | null {
+  const own = found.find(
+    ({ name, subject }) =>
+      (name === 'MEMBER_STOPPED' || name === 'NOT_JOINED') &&
+      subject === self.name &&
+      reports(self, name),
+  );
+  if (own !== undefined) return own;
+  if (voters.length === 0) return makeProblem(context, 'NOT_JOINED', { subject: self.name });
+  if (up.length < quorumOf(voters)) {
+    const detail = `${self.name} reaches ${up.length} of ${voters.length} voters, and a leader needs ${quorumOf(voters)}.`;
+    return makeProblem(context, 'NO_QUORUM', { detail });
+  }
+  if (leader !== undefined) return null;
+  const followed = members.find(
+    ({ id, isReachable }) => isReachable && members.some(m => m.recent?.status.leader === id),
+  );
+  const detail = followed
+    ? `Other members follow ${followed.name}, but ${self.name} does not hear from it.`
+    : '';
+  return makeProblem(context, 'NO_LEADER', { detail });
+}
+
+interface Capacity extends Pick<ClusterReport, 'voters' | 'votersUp' | 'canLose'> {
+  readonly outage: Problem | null;
+}
+
+function summaryOf(
+  context: ProblemContext,
+  { outage, voters, votersUp, canLose }: Capacity,
+  problems: readonly Problem[],
+): { state: ClusterState; sentence: string } {
+  if (outage !== null) return { state: 'unavailable', sentence: outageSentence(outage) };
+  if (problems.some(({ name }) => name === 'DATABASE_FULL'))
+    return { state: 'impaired', sentence: 'Writes are refused: the database is full.' };
+  const isAlarm = ({ name, severity }: Problem) => name === 'ALARM' && severity === 'critical';
+  if (context.kind === 'server' && problems.some(isAlarm))
+    return { state: 'impaired', sentence: 'Writes are refused: an alarm is active.' };
+  const count = `${votersUp} of ${voters} voters are up`;
+  if (canLose > 0)
+    return { state: 'healthy', sentence: `Healthy: ${count}, and ${canLose} may fail.` };
+  if (voters === 1)
+    return { state: 'fragile', sentence: 'Healthy, but the cluster cannot lose its only voter.' };
+  return { state: 'fragile', sentence: `Healthy, but cannot lose another member: ${count}.` };
+}
+
+function outageSentence({ name, detail }: Problem): string {
+  if (name === 'NO_QUORUM') return `Unavailable: ${detail}`;
+  if (name === 'NO_LEADER') return 'Unavailable: this member knows no leader.';
+  if (name === 'NOT_JOINED') return 'Unavailable: this member has not joined a cluster yet.';
+  return 'Unavailable: this member has stopped.';
+}
+
+function rowOf(
+  member: Assessed,
+  leader: Assessed | undefined,
+  members: readonly Assessed[],
+  formatId: (id: number) => string,
+): MemberRow {
+  const { last, recent } = member;
+  const links = (recent?.status.links ?? []).filter(({ to }) => members.some(m => m.id === to));
+  return {
+    id: formatId(member.id),
+    name: member.name,
+    address: member.address,
+    role: member === leader ? 'leader' : roleOf(member),
+    isReachable: member.isReachable,
+    statusAgeMs: last ? Math.round(last.ageMs) : null,
+    lag: member.lag,
+    version: last?.status.version ?? null,
+    uptimeMs: last?.status.uptimeMs ?? null,
+    memoryBytes: last?.status.memoryBytes ?? null,
+    memoryLimitBytes: last?.status.memoryLimitBytes ?? null,
+    diskBytes: last?.status.diskBytes ?? null,
+    diskLimitBytes: last?.status.diskLimitBytes ?? null,
+    links: links.map(({ to, state, problem, roundTripMs }) => ({
+      to: formatId(to),
+      state,
+      problem,
+      roundTripMs,
+    })),
+  };
+}
+
+/** The role of a member that is not the known leader. Its own last status may still claim that role. */
+function roleOf({ votes, isGuest, recent }: Assessed): MemberRole {
+  if (!votes) return isGuest ? 'guest' : 'learner';
+  return recent?.status.role === 'candidate' ? 'candidate' : 'follower';
+}

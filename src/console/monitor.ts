@@ -1,0 +1,142 @@
+// Watches the cluster from one member: samples its counters for the charts, and logs problems when they begin and end.
+
+import { type Clock, type Timer, wallOf } from '../base/clock.ts';
+import { messageOf } from '../base/errors.ts';
+import { escapeControls } from '../base/escape.ts';
+import type { ClusterReport, Problem, Sample } from './api.ts';
+import { type ClusterFacts, clusterReport } from './cluster-report.ts';
+import { problemTitle } from './problems.ts';
+
+export const SAMPLE_MS = 5000;
+const SAMPLES_MAX = 120;
+/** The local commit index is remembered for at least eight seconds, longer than a status counts as recent. */
+const COMMIT_READING_MS = 250;
+const COMMIT_READINGS_MAX = 32;
+
+/** Totals since any fixed moment. A total that falls, as when a replica is replaced, counts as no change. */
+export interface Counters {
+  /** The writes of the whole cluster, such as the revision or the commit index. */
+  readonly writes: number;
+  /** The number and the total duration of the writes that this member has served and timed. */
+  readonly timedWrites: number;
+  readonly timedWritesMs: number;
+  readonly leaderChanges: number;
+}
+
+type MonitorClock = Pick<Clock, 'now' | 'wall' | 'after'>;
+
+export interface MonitorOptions {
+  facts(): ClusterFacts;
+  counters(): Counters;
+  /** @param message One escaped line with the problem's name, meaning, advice and command. */
+  log(level: 'info' | 'warn' | 'error', message: string, problem: Problem | null): void;
+  /** By default the system's clock, with timers that keep no process alive. */
+  readonly clock?: MonitorClock;
+}
+
+const backgroundClock: MonitorClock = {
+  now: () => performance.now(),
+  wall: () => Date.now(),
+  after(delayMs, fire) {
+    const timer = setTimeout(fire, delayMs).unref();
+    return { cancel: () => clearTimeout(timer) };
+  },
+};
+
+interface CommitReading {
+  readonly atMs: number;
+  readonly index: number;
+}
+
+export class ClusterMonitor {
+  readonly #options: MonitorOptions;
+  readonly #clock: MonitorClock;
+  #samples: readonly Sample[] = [];
+  #previous: { readonly atMs: number; readonly counters: Counters };
+  #commits: readonly CommitReading[] = [];
+  /** The titles of the problems that the last sample found. */
+  #seen: ReadonlySet<string> = new Set();
+  readonly #logged = new Map<string, Problem>();
+  #timer: Timer;
+
+  /** Starts sampling. */
+  constructor(options: MonitorOptions) {
+    this.#options = options;
+    this.#clock = options.clock ?? backgroundClock;
+    this.#previous = { atMs: this.#clock.now(), counters: options.counters() };
+    this.#timer = this.#clock.after(SAMPLE_MS, this.#tick);
+  }
+
+  /** Answers the read `cluster`. */
+  report(): ClusterReport {
+    const facts = this.#options.facts();
+    const nowMs = this.#clock.now();
+    const reading = { atMs: nowMs, index: facts.statuses[0]!.status.commitIndex };
+    if (nowMs - (this.#commits.at(-1)?.atMs ?? -Infinity) >= COMMIT_READING_MS)
+      this.#commits = [...this.#commits.slice(1 - COMMIT_READINGS_MAX), reading];
+    return clusterReport(facts, {
+      now: wallOf(this.#clock),
+      samples: this.#samples,
+      commitIndexBefore: ageMs => this.#commits.findLast(c => c.atMs <= nowMs - ageMs)?.index ?? 0,
+    });
+  }
+
+  stop(): void {
+    this.#timer.cancel();
+  }
+
+  readonly #tick = (): void => {
+    this.#timer = this.#clock.after(SAMPLE_MS, this.#tick);
+    try {
+      this.#sample();
+      this.#logChanges(this.report().problems);
+    } catch (error) {
+      // Monitoring is no reason to end the process.
+      const reason = escapeControls(messageOf(error));
+      this.#options.log('warn', `could not check the cluster for problems: ${reason}`, null);
+    }
+  };
+
+  #sample(): void {
+    const before = this.#previous;
+    const current = { atMs: this.#clock.now(), counters: this.#options.counters() };
+    const rise = (name: keyof Counters) =>
+      Math.max(0, current.counters[name] - before.counters[name]);
+    const timed = rise('timedWrites');
+    const sample: Sample = {
+      at: Math.round(wallOf(this.#clock)),
+      writesPerSecond: rounded((1000 * rise('writes')) / Math.max(1, current.atMs - before.atMs)),
+      latencyMs: timed === 0 ? null : rounded(rise('timedWritesMs') / timed),
+      leaderChanges: rise('leaderChanges'),
+    };
+    this.#samples = [...this.#samples.slice(1 - SAMPLES_MAX), sample];
+    this.#previous = current;
+  }
+
+  /** Logs a problem that two samples in a row have found, so that an election or a quick restart logs nothing. */
+  #logChanges(problems: readonly Problem[]): void {
+    const { log } = this.#options;
+    const current = new Map(problems.map(problem => [problemTitle(problem), problem]));
+    for (const [title, problem] of this.#logged) {
+      if (current.has(title)) continue;
+      this.#logged.delete(title);
+      log('info', escapeControls(`problem ${title} is over`), problem);
+    }
+    for (const [title, problem] of current) {
+      if (!this.#seen.has(title) || this.#logged.has(title)) continue;
+      this.#logged.set(title, problem);
+      log(problem.severity === 'critical' ? 'error' : 'warn', logLineOf(problem), problem);
+    }
+    this.#seen = new Set(current.keys());
+  }
+}
+
+function logLineOf(problem: Problem): string {
+  const { meaning, detail, advice, command } = problem;
+  const parts = [meaning, detail && `(${detail})`, advice, command && `Command: ${command}`];
+  return escapeControls(`problem ${problemTitle(problem)}: ${parts.filter(Boolean).join(' ')}`);
+}
+
+function rounded(value: number): number {
+  return Math.round(value * 100) / 100;
+}

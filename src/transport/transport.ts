@@ -31,6 +31,8 @@ export interface PeerLink {
   readonly state: PeerState;
   /** The reason why the link is not connected, as a message; null if it is connected. */
   readonly problem: string | null;
+  /** Set while messages go over a connection that the peer has opened, and dialing it fails for this reason. */
+  readonly dialProblem?: string;
   /** The time at which the current state began, in the clock's milliseconds. */
   readonly since: number;
   /** Whether the peer has an incoming connection to this node. */

@@ -36,9 +36,19 @@ const TLS_HANDSHAKE = 0x0316;
 
 /** `messages`: consensus traffic. `snapshot`: bulk chunks on a connection of their own. */
 export type LinkPurpose = 'messages' | 'snapshot';
+/** A connection on which the accepting side sends, because it has failed to dial the other side. */
+export type ReversePurpose = `reverse-${LinkPurpose}`;
+/** The first version that knows reverse connections. */
+export const REVERSE_VERSION_MIN = 5;
 /** `question`: a probe, in which only the two hellos are exchanged. */
-export type HelloPurpose = LinkPurpose | 'question';
-const PURPOSES: readonly HelloPurpose[] = ['messages', 'snapshot', 'question'];
+export type HelloPurpose = LinkPurpose | ReversePurpose | 'question';
+const PURPOSES: readonly HelloPurpose[] = [
+  'messages',
+  'snapshot',
+  'question',
+  'reverse-messages',
+  'reverse-snapshot',
+];
 
 /**
  * The reason why the accepting side refuses a connection; it closes after sending this.

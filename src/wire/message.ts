@@ -24,7 +24,7 @@ import { beginFrame, endFrame } from './frame.ts';
  * - 2: appends carry the highest index that the follower has acknowledged.
  * - 3: their replies carry the follower's election timeout, and whether it needs a snapshot.
  * - 4: the cluster records its format version, and leaderships have marks.
- * - 5: no message changes; the log may have more schedule commands.
+ * - 5: reverse connections and status requests between peers; the log may have more schedule commands.
  */
 export const WIRE_VERSION = 5;
 /** The newest format version of the previous release, 0.3. Instances have used it from their start. */

@@ -128,10 +128,16 @@ export class Publisher {
     const voters = raft.config.voters.length;
     const have = voters - missing.length;
     const need = Math.floor(voters / 2) + 1;
-    const message =
-      have < need
-        ? `waiting for quorum: have ${have} of ${voters}; need ${need - have} more of ${missing.join(', ')}`
-        : 'waiting for an election to end';
-    logger.warn(message, { name: config.name, term: raft.currentTerm });
+    const silent = links.filter(link => link.state === 'connected' && !link.hears);
+    const fields = { name: config.name, term: raft.currentTerm };
+    if (have < need) {
+      const message = `waiting for quorum: have ${have} of ${voters}; need ${need - have} more of ${missing.join(', ')}`;
+      logger.warn(message, fields);
+    } else if (raft.leader === 0 && silent.length > 0) {
+      const names = silent.map(link => members.nameOf(link.id)).join(', ');
+      const message = `waiting for ${names} to connect to this member, which reaches them. Check that its advertised peer URL resolves to its current address, and that no firewall is in between`;
+      logger.warn(message, fields);
+    } else if (raft.leader === 0) logger.warn('waiting for an election to end', fields);
+    else logger.warn(`waiting to catch up with the leader, ${members.nameOf(raft.leader)}`, fields);
   }
 }

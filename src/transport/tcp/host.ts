@@ -23,6 +23,8 @@ export interface TcpLimits extends SendLimits {
   readonly backoff: BackoffLimits;
   /** A peer that dials us is dialed back at once, but not more often than this. */
   readonly redialMinMs: number;
+  /** A peer that has not dialed this node so long after this node has reached it is offered a reverse connection. */
+  readonly reverseAfterMs: number;
   /** The maximum number of connections without a completed handshake. A further one evicts the oldest. */
   readonly unidentifiedMax: number;
   /** The interval at which the receiver of a large message signals progress to the sender. */
@@ -40,6 +42,7 @@ export const TCP_LIMITS: TcpLimits = {
   snapshotIdleIntervals: 10,
   backoff: { minMs: 10, maxMs: 1000 },
   redialMinMs: 50,
+  reverseAfterMs: 250,
   unidentifiedMax: 256,
   progressIntervalMs: 100,
   logIntervalMs: 5000,

@@ -1,6 +1,6 @@
-// A connection that a peer dialed to us, and on which we only receive (and answer pings). Until the
-// handshake has shown who is there, at most one hello is read; afterwards every message must come
-// from that peer and be meant for us, or the connection is closed.
+// A connection on which this node only receives (and answers pings): one that a peer has dialed, or a reverse
+// connection (reverse.ts). Until the handshake has shown who is there, at most one hello is read; afterwards every
+// message must come from that peer and be meant for this node, or the connection is closed.
 
 import type { Socket } from 'node:net';
 import type { Message } from '../../raft/messages.ts';
@@ -23,6 +23,8 @@ import { FIRST_RELEASE } from './problems.ts';
 export interface InboundEvents {
   /** The handshake has succeeded, and the peer may send messages. */
   accepted(link: InboundLink): void;
+  /** A verified peer offers a reverse connection. Returns the function that takes the socket, or null to decline. */
+  offered(theirs: Hello, purpose: LinkPurpose): ((socket: Socket) => void) | null;
   ended(link: InboundLink): void;
 }
 
@@ -47,11 +49,17 @@ export class InboundLink {
   /** The messages decoded from the current chunk, which are delivered together. */
   #arrived: Message[] = [];
   readonly #onFrame = (body: Uint8Array): void => this.#frame(body);
+  /** Passes on a plain view: entry data must not be a Buffer, whose slice() is a view and not a copy. */
+  readonly #onData = (chunk: Uint8Array): void =>
+    this.#data(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length));
+  readonly #onClose = (): void => this.#end();
   /** NO_NODE before the handshake. */
   peer: NodeId = NO_NODE;
   purpose: LinkPurpose = 'messages';
   /** The random id of the peer's process (`Introduction.run`); 0 if it sent none. */
   run = 0;
+  /** This node has dialed the connection. */
+  isReverse = false;
   receivedBytes = 0;
 
   constructor(host: LinkHost, events: InboundEvents, socket: Socket) {
@@ -59,14 +67,18 @@ export class InboundLink {
     this.#events = events;
     this.#socket = socket;
     this.#remote = `${socket.remoteAddress ?? 'unknown'}:${socket.remotePort ?? 0}`;
-    host.track(socket);
+
     this.#deadline = host.clock.after(host.limits.handshakeTimeoutMs, () => this.#end());
-    // A plain view: entry data must not be a Buffer, whose slice() is a view and not a copy.
-    socket.on('data', (chunk: Uint8Array) => {
-      this.#data(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length));
-    });
-    socket.on('error', () => this.#end());
-    socket.on('close', () => this.#end());
+    socket.on('data', this.#onData);
+    socket.on('error', this.#onClose);
+    socket.on('close', this.#onClose);
+  }
+
+  /** Starts to receive on a reverse connection, whose handshake is complete. */
+  openReverse(theirs: Hello, purpose: LinkPurpose, rest: Uint8Array): void {
+    this.isReverse = true;
+    this.#open(theirs, purpose);
+    this.#onData(rest);
   }
 
   /** The peer is known, and was heard within the last two ping intervals. */
@@ -132,20 +144,39 @@ export class InboundLink {
     const doubt = this.#identityProblem(theirs);
     if (doubt !== null) return this.#rejectUnproven(doubt);
     const refusal = this.#host.refusalOf(theirs);
+    const { purpose } = theirs;
+    if (purpose === 'reverse-messages') return this.#answerOffer(theirs, 'messages', refusal);
+    if (purpose === 'reverse-snapshot') return this.#answerOffer(theirs, 'snapshot', refusal);
     this.#socket.write(this.#answer(theirs, refusal));
     if (refusal !== null) this.#refuse(theirs, refusal);
     // Ignore the handshake of a duplicate process: its address must not be mistaken for the member's.
     if (refusal !== 'twin') this.#host.onHello(theirs);
     if (refusal !== null) return;
-    if (theirs.purpose === 'question') return this.#hangUp();
+    if (purpose === 'question') return this.#hangUp();
+    this.#open(theirs, purpose);
+    this.#splitter.push(read.rest, this.#onFrame);
+  }
+
+  /** An offer is declined without an answer: the peer's own connection reports any refusal. */
+  #answerOffer(theirs: Hello, purpose: LinkPurpose, refusal: HelloRefusal | null): void {
+    const adopt = refusal === null ? this.#events.offered(theirs, purpose) : null;
+    if (adopt === null) return this.#end();
+    const socket = this.#socket;
+    socket.write(this.#answer(theirs, null));
+    socket.off('data', this.#onData).off('error', this.#onClose).off('close', this.#onClose);
+    this.#deadline?.cancel();
+    this.#end(false);
+    adopt(socket);
+  }
+
+  #open(theirs: Hello, purpose: LinkPurpose): void {
     this.#deadline?.cancel();
     this.#deadline = null;
     this.#phase = 'open';
     this.peer = theirs.nodeId;
-    this.purpose = theirs.purpose;
+    this.purpose = purpose;
     this.run = theirs.introduction?.run ?? 0;
     this.#events.accepted(this);
-    this.#splitter.push(read.rest, this.#onFrame);
   }
 
   /**

@@ -1,6 +1,7 @@
 // The connection that we dial to one peer, and on which we only send: its states, its handshake,
 // its pings and its redials. A peer has one for messages, always wanted, and one for snapshot
-// chunks, dialed when the first chunk comes and closed when no more do.
+// chunks, dialed when the first chunk comes and closed when no more do. A link that is not open can
+// also adopt a reverse connection from the peer (reverse.ts).
 //
 //   idle ──dial──> dialing ──hello, hello──> open
 //    ^                │ failed                 │ lost
@@ -11,12 +12,13 @@ import type { Message } from '../../raft/messages.ts';
 import type { NodeId } from '../../raft/types.ts';
 import { WireError } from '../../wire/bytes.ts';
 import { FrameSplitter } from '../../wire/frame.ts';
-import { decodeHello, encodeHello, type LinkPurpose } from '../../wire/handshake.ts';
+import { decodeHello, encodeHello, type Hello, type LinkPurpose } from '../../wire/handshake.ts';
 import { type HostPort, parseAddress } from '../address.ts';
 import { Backoff } from '../backoff.ts';
 import type { PeerState } from '../transport.ts';
 import { HelloReader, hasCluster, hello, problemOf, versionOfLink } from './handshake.ts';
 import type { LinkHost } from './host.ts';
+import { probe } from './probe.ts';
 import {
   FIRST_RELEASE,
   formatProblem,
@@ -62,6 +64,10 @@ export class OutboundLink {
   #messagesAtLastTick = 0;
   /** A message was dropped in this turn because the queue is full. */
   #overflowed = false;
+  /** The peer's hello on the open connection. */
+  #theirs: Hello | null = null;
+  /** Set while the open connection is a reverse one. It is kept even if dialing works again: a switch loses messages. */
+  #reverse: { probe: 'due' | 'sent' | 'passed'; problem: string | null } | null = null;
   roundTripMs: number | null = null;
   receivedBytes = 0;
   droppedMessages = 0;
@@ -96,7 +102,20 @@ export class OutboundLink {
   }
   get description(): string {
     const detour = this.#route === this.address ? '' : ` (dialed at ${this.#route})`;
-    return this.#host.describe(this.peer) + detour;
+    const how = this.#reverse === null ? detour : ' (on a connection that it has opened)';
+    return this.#host.describe(this.peer) + how;
+  }
+  /** The reason why the peer can't be dialed, while a reverse connection is in use. */
+  get dialProblem(): string | null {
+    return this.#reverse?.problem ?? null;
+  }
+  /** The address that is dialed now. */
+  get route(): string {
+    return this.#route;
+  }
+  /** The wire version of the open connection; 0 without one. */
+  get version(): number {
+    return this.#theirs === null ? 0 : versionOfLink(this.#theirs);
   }
   get since(): number {
     return this.#since;
@@ -139,6 +158,27 @@ export class OutboundLink {
     this.#dialAfter(Math.max(0, this.#dialedAtMs + limits.redialMinMs - clock.now()));
   }
 
+  /**
+   * Whether to adopt a reverse connection from this peer. A peer with another address has moved, and the membership
+   * must see its link fail in order to record that. An open connection to an earlier process of the peer is dead.
+   */
+  wantsReverse({ introduction }: Hello): boolean {
+    const address = introduction?.address || this.address;
+    if (this.#phase === 'closed' || !this.#host.routesTo(this.address).includes(address))
+      return false;
+    return this.#theirs === null || this.#theirs.introduction?.run !== introduction?.run;
+  }
+
+  /** Sends on a reverse connection, whose handshake is complete. */
+  adopt(socket: Socket, theirs: Hello): void {
+    if (this.#phase === 'open') this.#fail('the peer has restarted');
+    this.#socket?.destroy();
+    this.#socket = socket;
+    this.#listen(socket);
+    this.#reverse = { probe: this.purpose === 'messages' ? 'due' : 'passed', problem: null };
+    this.#open(socket, theirs);
+  }
+
   markAsFirstRelease(): void {
     this.#isOfFirstRelease = true;
   }
@@ -165,13 +205,14 @@ export class OutboundLink {
   /** Called once per ping interval: sends a ping, or closes a connection that is dead or unused. */
   tick(): void {
     if (this.#phase !== 'open') return;
+    this.#probeAddress();
     const unanswered = this.#pingedAtMs !== null || !this.#buffer.idle;
     if (unanswered && ++this.#missedPings > this.#host.limits.missedPingsMax) {
       this.#fail(`no answer to pings for ${this.#missedPings - 1} intervals`);
       return;
     }
     if (unanswered) return;
-    if (this.purpose === 'snapshot' && this.#isUnused()) {
+    if (this.purpose === 'snapshot' && this.#reverse === null && this.#isUnused()) {
       this.#hangUp();
       return;
     }
@@ -182,6 +223,21 @@ export class OutboundLink {
   close(): void {
     this.#phase = 'closed';
     this.#hangUp();
+  }
+
+  /** Finds out whether the peer can be dialed by now, so that a firewall or a wrong name does not go unnoticed. */
+  #probeAddress(): void {
+    const reverse = this.#reverse;
+    if (reverse?.probe !== 'due') return;
+    reverse.probe = 'sent';
+    probe(this.#host, this.address, answer => {
+      if (reverse !== this.#reverse) return;
+      const isFirst = reverse.problem === null;
+      if (answer.problem !== null) reverse.problem = answer.problem;
+      else reverse.problem = answer.node === this.peer ? null : `that is node ${answer.node}`;
+      reverse.probe = reverse.problem === null ? 'passed' : 'due';
+      if (isFirst && reverse.problem !== null) this.#report('PEER_UNREACHABLE', reverse.problem);
+    });
   }
 
   #parseTarget(): HostPort | null {
@@ -247,15 +303,20 @@ export class OutboundLink {
       this.#fail(problem, 'refused', theirs.refusal !== 'undecided');
       return;
     }
+    splitter.push(read.rest, () => {});
+    this.#open(socket, theirs);
+  }
+
+  #open(socket: Socket, theirs: Hello): void {
     this.#timer?.cancel();
     this.#phase = 'open';
+    this.#theirs = theirs;
     this.#isOfFirstRelease = false;
     this.#problem = null;
     this.#missedPings = 0;
     this.#pingedAtMs = null;
     this.#idleIntervals = 0;
     this.#setState('connected');
-    splitter.push(read.rest, () => this.#pong());
     this.droppedMessages += this.#buffer.attach(socket, versionOfLink(theirs));
     this.#events.up(this);
   }
@@ -280,8 +341,7 @@ export class OutboundLink {
   #hangUp(): void {
     this.#timer?.cancel();
     this.#timer = null;
-    const socket = this.#socket;
-    this.#socket = null;
+    const socket = this.#takeSocket();
     this.#buffer.detach();
     socket?.destroy();
     if (this.#phase === 'closed') return;
@@ -289,12 +349,18 @@ export class OutboundLink {
     this.#setState('connecting');
   }
 
+  #takeSocket(): Socket | null {
+    const socket = this.#socket;
+    this.#socket = null;
+    this.#theirs = null;
+    this.#reverse = null;
+    return socket;
+  }
+
   #fail(why: Problem | string, state: PeerState = 'connecting', shouldLog = true): void {
     const problem = typeof why === 'string' ? { code: null, text: why } : why;
     const wasOpen = this.#phase === 'open';
-    const socket = this.#socket;
-    this.#socket = null;
-    socket?.destroy();
+    this.#takeSocket()?.destroy();
     const lost = this.#buffer.detach();
     this.droppedMessages += lost;
     this.#problem = problem;

@@ -1,11 +1,11 @@
-// Peer links over TCP. A node listens once and dials every peer. It sends only on connections that it dialed, and
-// receives only on those that it accepted. So each direction is an independent ordered stream, and simultaneous dials
-// need no tie-break.
+// Peer links over TCP. A node listens once and dials every peer. It sends on connections that it dialed, and receives
+// on those that it accepted. So each direction is an independent ordered stream, and simultaneous dials need no
+// tie-break. If only one side can dial, it also opens the connections for the other direction (reverse.ts).
 
 import type { AddressInfo, Server, Socket } from 'node:net';
 import type { Message } from '../../raft/messages.ts';
 import { NO_NODE, type NodeId } from '../../raft/types.ts';
-import type { Hello, HelloRefusal } from '../../wire/handshake.ts';
+import type { Hello, HelloRefusal, LinkPurpose } from '../../wire/handshake.ts';
 import type { PeerAddress } from '../../wire/introduction.ts';
 import { formatAddress, type HostPort, hostOf, parseAddress } from '../address.ts';
 import { EventLimiter } from '../event-limiter.ts';
@@ -28,6 +28,7 @@ import { listenAtAll } from './listen.ts';
 import { OutboundLink } from './outbound.ts';
 import { probe } from './probe.ts';
 import { formatProblemOf, listenError, socketProblem } from './problems.ts';
+import { ReverseOffers } from './reverse.ts';
 import { plainSockets, type SocketLayer } from './sockets.ts';
 
 export interface TcpOptions {
@@ -63,6 +64,7 @@ interface Peer {
   readonly address: string;
   readonly messages: OutboundLink;
   readonly snapshot: OutboundLink;
+  readonly offers: ReverseOffers;
   inboundBytes: number;
 }
 
@@ -84,6 +86,10 @@ export class TcpTransport implements GuardedTransport {
   };
   readonly #inboundEvents = {
     accepted: (link: InboundLink) => this.#accepted(link),
+    offered: (theirs: Hello, purpose: LinkPurpose) => {
+      const link = this.#peers.get(theirs.nodeId)?.[purpose];
+      return link?.wantsReverse(theirs) ? (socket: Socket) => link.adopt(socket, theirs) : null;
+    },
     ended: (link: InboundLink) => this.#ended(link),
   };
   /** One server for each listen address and address family (listen.ts). */
@@ -247,10 +253,7 @@ export class TcpTransport implements GuardedTransport {
   #closeLinks(): void {
     this.#events = null;
     this.#pingTimer?.cancel();
-    for (const peer of this.#peers.values()) {
-      peer.messages.close();
-      peer.snapshot.close();
-    }
+    for (const peer of this.#peers.values()) closePeer(peer);
     for (const link of this.#inbound) link.close();
   }
 
@@ -263,20 +266,19 @@ export class TcpTransport implements GuardedTransport {
   #addPeer(id: NodeId, address: string): void {
     const link = (purpose: 'messages' | 'snapshot') =>
       new OutboundLink(this.#host, this.#outboundEvents, { peer: id, address, purpose });
-    const peer = {
-      address,
-      messages: link('messages'),
-      snapshot: link('snapshot'),
-      inboundBytes: 0,
-    };
+    const messages = link('messages');
+    const offers = new ReverseOffers(this.#host, messages, {
+      inbound: purpose => this.#inboundFrom(id, purpose),
+      receiveOn: socket => this.#receiveOn(socket),
+    });
+    const peer = { address, messages, snapshot: link('snapshot'), offers, inboundBytes: 0 };
     this.#peers.set(id, peer);
     if (this.#events !== null) peer.messages.dial();
   }
 
   #removePeer(id: NodeId, peer: Peer, moved: boolean): void {
     if (peer.messages.state === 'connected') this.#eventQueue.add('unreachable', id);
-    peer.messages.close();
-    peer.snapshot.close();
+    closePeer(peer);
     this.#peers.delete(id);
     // A peer that moved may keep the connections that it dialed: they prove who it is.
     if (moved) return;
@@ -287,13 +289,22 @@ export class TcpTransport implements GuardedTransport {
     // A peer accounts for four connections, and for as many again while dead ones linger.
     const socketsMax = this.#limits.unidentifiedMax + 8 * this.#peers.size;
     const isFull = this.#sockets.size >= socketsMax && !this.#evictUnidentified();
-    if (this.#closing !== null || this.#isSuspended || isFull) {
-      socket.on('error', () => {});
-      this.#track(socket);
-      socket.destroy();
-      return;
-    }
-    this.#inbound.add(new InboundLink(this.#host, this.#inboundEvents, socket));
+    this.#track(socket);
+    if (this.#closing !== null || this.#isSuspended || isFull)
+      socket.on('error', () => {}).destroy();
+    else this.#receiveOn(socket);
+  }
+
+  #receiveOn(socket: Socket): InboundLink {
+    const link = new InboundLink(this.#host, this.#inboundEvents, socket);
+    this.#inbound.add(link);
+    return link;
+  }
+
+  #inboundFrom(peer: NodeId, purpose: LinkPurpose): InboundLink | undefined {
+    for (const link of this.#inbound)
+      if (link.peer === peer && link.purpose === purpose) return link;
+    return undefined;
   }
 
   /**
@@ -385,13 +396,16 @@ export class TcpTransport implements GuardedTransport {
   #ended(link: InboundLink): void {
     this.#inbound.delete(link);
     const peer = this.#peers.get(link.peer);
-    if (peer !== undefined) peer.inboundBytes += link.receivedBytes;
+    if (peer === undefined) return;
+    peer.inboundBytes += link.receivedBytes;
+    peer.offers.checkSoon();
   }
 
   #linkUp(link: OutboundLink): void {
     if (link.purpose === 'snapshot') return;
     this.#log.emit('PEER_CONNECTED', link.peer, link.description);
     this.#eventQueue.add('connected', link.peer);
+    this.#peers.get(link.peer)?.offers.checkSoon();
   }
 
   #schedulePings(): void {
@@ -426,6 +440,7 @@ export class TcpTransport implements GuardedTransport {
       address: peer.address,
       state: messages.state,
       problem: messages.problem,
+      ...(messages.dialProblem !== null && { dialProblem: messages.dialProblem }),
       since: messages.since,
       hears,
       roundTripMs: messages.roundTripMs,
@@ -436,6 +451,12 @@ export class TcpTransport implements GuardedTransport {
       queuedBytes: messages.queuedBytes + snapshot.queuedBytes,
     };
   }
+}
+
+function closePeer({ messages, snapshot, offers }: Peer): void {
+  messages.close();
+  snapshot.close();
+  offers.close();
 }
 
 function closed(handle: Server | Socket): Promise<void> {

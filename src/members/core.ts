@@ -163,6 +163,10 @@ export class MembersCore {
     return this.#admission?.wait ?? this.#member?.waitsFor(leader, now) ?? null;
   }
 
+  formatReadBy(peer: NodeId): number {
+    return this.#node.releases.of(peer)?.reads ?? 0;
+  }
+
   upgrade(links: readonly Link[]): UpgradeState {
     return upgradeState(this.#node, links);
   }

@@ -24,7 +24,7 @@ import type {
 } from '../coordination/schedules/definition.ts';
 import { Schedules } from '../coordination/schedules/log-schedules.ts';
 import { supports } from '../members/features.ts';
-import type { Configuration, Entry, LogIndex, NodeId } from '../raft/types.ts';
+import type { Configuration, LogIndex, NodeId } from '../raft/types.ts';
 import type { DriverEvents } from '../replica/driver/driver-types.ts';
 import { handOver } from '../replica/hand-over.ts';
 import type { MemberChange } from '../replica/members/changes.ts';
@@ -45,22 +45,15 @@ import {
 } from './backups/options.ts';
 import { takeBackup } from './backups/take-backup.ts';
 import { LAST_BACKUP, TimedBackups } from './backups/timed-backups.ts';
-import { type Change, ChangeStream } from './calls/changes.ts';
+import { ChangeFeed } from './calls/change-feed.ts';
+import type { Change } from './calls/changes.ts';
 import { SessionClient, type SessionOptions } from './calls/session-client.ts';
 import { encodeCommand, leaderProposer, proposerFor, TypedDriver } from './calls/typed-driver.ts';
 import { versionGate } from './calls/version-gate.ts';
 import { Announcer } from './consistency/announcer.ts';
 import type { DevChecksParts } from './machine/dev-checks.ts';
-import {
-  commandData,
-  contentOf,
-  fencedData,
-  type TraceContext,
-  tracedData,
-  type UserCommand,
-} from './machine/envelope.ts';
+import { commandData, fencedData, type TraceContext, tracedData } from './machine/envelope.ts';
 import type { NoMachine } from './machine/no-machine.ts';
-import { resultOf, tookEffect } from './machine/reply.ts';
 import { StaggeredSnapshots, type StaggerHost } from './machine/staggered-snapshots.ts';
 import {
   type AnyStateMachine,
@@ -71,6 +64,7 @@ import {
 } from './machine/state-machine.ts';
 import { TypedMachine } from './machine/typed-machine.ts';
 import { type Health, healthOf } from './observed/health.ts';
+import type { Inspector } from './observed/inspector.ts';
 import { type Channel, Meter } from './observed/meter.ts';
 import { type Metrics, metricsOf } from './observed/metrics.ts';
 import { ScheduleMeter, type ScheduleMetrics } from './observed/schedule-meter.ts';
@@ -118,9 +112,6 @@ export interface NodeParts<M extends AnyStateMachine> {
   readonly scheduledRunsMax: number | null;
 }
 
-type Changes<M extends AnyStateMachine> = ChangeStream<Change<CommandOf<M>, ResultOf<M>>>;
-
-const CHANGES_BUFFER_MAX = 1024;
 const PROPOSE_OPTIONS = ['lock', 'trace', 'timeoutMs', 'signal'];
 /** Keeps locks and schedules from advancing the replicated clock when the replica does that itself. */
 const FOLLOWER = { isLeader: false, term: 0, propose() {} };
@@ -136,6 +127,8 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
   readonly driver: NodeDriver;
   /** The driver wrapped to decode results. Used by sessions. */
   readonly commands: TypedDriver;
+  /** Used by `kontiki/console`. */
+  readonly inspector: Inspector;
   readonly #clock: Clock;
   readonly #replica: NodeReplica;
   readonly #advancesClock: boolean;
@@ -148,11 +141,9 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
   readonly #scheduleMeter: ScheduleMeter;
   readonly #warn: (text: string) => void;
   readonly #command: Codec<unknown>;
-  readonly #result: Codec<unknown>;
+  readonly #changes: ChangeFeed<CommandOf<M>, ResultOf<M>>;
   #closing: Promise<void> | null = null;
-  /** Null until the node has ended. */
-  #end: { readonly error: KontikiError | null } | null = null;
-  readonly #streams = new Set<Changes<M>>();
+  #hasEnded = false;
   readonly #leaderListeners = new Set<(change: LeaderChange) => void>();
 
   constructor(parts: NodeParts<M>) {
@@ -164,7 +155,8 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
     this.#warn = parts.failed;
     this.#advancesClock = parts.advancesClock;
     this.#command = (codecs.command as Codec<unknown> | undefined) ?? jsonCodec;
-    this.#result = (codecs.result as Codec<unknown> | undefined) ?? jsonCodec;
+    const result = (codecs.result as Codec<unknown> | undefined) ?? jsonCodec;
+    this.#changes = new ChangeFeed(this.#command, result);
     const { log, skipCommands, devChecks } = parts;
     const now = () => clock.now();
     const version = machine.commandVersion ?? 1;
@@ -182,7 +174,7 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
     this.#timedBackups = this.#createTimedBackups(parts);
     this.#replica = parts.createReplica(this.#machine, this.#replicaEvents(log));
     this.driver = this.#replica.driver;
-    this.commands = new TypedDriver(this.driver, this.#result, clock);
+    this.commands = new TypedDriver(this.driver, result, clock);
     const propose = proposerFor(this.commands);
     const canBatch = () => supports(this.#replica.membership.formats, 'batchedRenewals');
     const host = () => (supports(this.clusterFormat, 'nodeNames') ? this.name : undefined);
@@ -200,6 +192,7 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
       isLeader: () => this.isLeader,
       isUpgraded: () => supports(this.#replica.membership.formats, 'jobRuns'),
     });
+    this.inspector = this.#createInspector(log);
     this.#staggeredSnapshots = new StaggeredSnapshots(this.#staggerHost(parts.electionMs));
     this.#machine.isReadyForSnapshot = () => this.#staggeredSnapshots.maySnapshotNow();
     this.closed = this.driver.closed.then(error => {
@@ -216,7 +209,7 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
    */
   async start(): Promise<void> {
     await this.#replica.start();
-    if (this.#end === null) this.#beginTimers();
+    if (!this.#hasEnded) this.#beginTimers();
     await this.#recovered();
   }
 
@@ -318,7 +311,7 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
     const host = { table: this.#machine.maps, propose, clock: this.#clock };
     const encode = (value: unknown) => encodeCommand(value, jsonCodec);
     const read = <R>(query: () => R, options: CallOptions) => this.read(query, options);
-    const isFetching = () => this.#end === null && this.#replica.guest?.fetchState() === true;
+    const isFetching = () => !this.#hasEnded && this.#replica.guest?.fetchState() === true;
     const store = logMap({ ...host, encode, read, isFetching, warn: this.#warn }, name);
     return new SharedMap<T>(store, name);
   }
@@ -387,12 +380,8 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
   changes(
     options: { readonly bufferMax?: number } = {},
   ): AsyncIterableIterator<Change<CommandOf<M>, ResultOf<M>>, undefined> {
-    const stream: Changes<M> = new ChangeStream(options.bufferMax ?? CHANGES_BUFFER_MAX, ended =>
-      this.#streams.delete(ended),
-    );
-    this.#streams.add(stream);
+    const stream = this.#changes.open(options.bufferMax ?? undefined);
     this.#replica.guest?.fetchState();
-    if (this.#end !== null) stream.endWith(this.#end.error);
     return stream;
   }
 
@@ -535,6 +524,19 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
     return new TimedBackups(host, backups, due);
   }
 
+  #createInspector(log: Inspector['log']): Inspector {
+    const reader = this.#replica.guest ?? this.driver;
+    return {
+      clock: this.#clock,
+      log,
+      maps: this.#machine.maps,
+      statuses: () => this.#replica.statuses.all(),
+      syncTables: timeoutMs => this.#readOn(reader, () => {}, { timeoutMs }),
+      locks: () => listLocks(this.#machine.locks),
+      schedules: () => this.#schedules.details(),
+    };
+  }
+
   #staggerHost(electionMs: number): StaggerHost {
     return {
       clock: this.#clock,
@@ -566,11 +568,11 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
       },
       applied: (commands, results) => {
         this.#announcer.applied();
-        this.#publish(commands, results);
+        this.#changes.publish(commands, results, this.#replica.guest?.pastIndex() ?? 0);
       },
       restored: meta => {
         this.#staggeredSnapshots.endTurn();
-        for (const stream of [...this.#streams]) stream.fail(skipped(meta.last.index));
+        this.#changes.restored(meta.last.index);
       },
       displaced: why => {
         this.#locks.forfeit(why);
@@ -580,30 +582,6 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
     };
   }
 
-  #publish(commands: readonly Entry[], replies: readonly unknown[]): void {
-    if (this.#streams.size === 0) return;
-    const pastIndex = this.#replica.guest?.pastIndex() ?? 0;
-    for (let i = 0; i < commands.length; i++) {
-      const reply = replies[i] as Uint8Array;
-      if (!tookEffect(reply) || commands[i]!.index <= pastIndex) continue;
-      // Each reader gets its own decoded command, because it may change it.
-      for (const stream of [...this.#streams]) this.#push(stream, commands[i]!, reply);
-    }
-  }
-
-  #push(stream: Changes<M>, { index, term, data }: Entry, reply: Uint8Array): void {
-    try {
-      const { command: written, trace } = contentOf(data) as UserCommand;
-      const command = this.#command.decode(written) as CommandOf<M>;
-      const result = resultOf(reply, this.#result) as ResultOf<M>;
-      const change = { index, term, command, result };
-      stream.push(trace === undefined ? change : { ...change, trace });
-    } catch (error) {
-      const text = `the result at index ${index} can't be decoded: ${messageOf(error)}.`;
-      stream.fail(new KontikiError('INVALID_RESULT', 'unknown', text, { cause: error }));
-    }
-  }
-
   #stopped(error: KontikiError | null): void {
     if (error === null) this.#announcer.saveChecksums();
     this.#announcer.stop();
@@ -611,9 +589,9 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
     this.#timedBackups?.stop();
     this.#machine.stopped();
     this.#locks.stop(error);
-    this.#end = { error };
+    this.#hasEnded = true;
     this.#machine.maps.end(error);
-    for (const stream of [...this.#streams]) stream.endWith(error);
+    this.#changes.end(error);
   }
 }
 
@@ -621,9 +599,4 @@ function guestError(): KontikiError {
   const text =
     'this instance holds no state yet, and is fetching it. Await one read() before localRead().';
   return new KontikiError('NO_LEADER', 'not-applied', text);
-}
-
-function skipped(index: LogIndex): KontikiError {
-  const text = `the node restored a snapshot at index ${index}, so the stream has missed earlier changes. Read the state again, then open a new stream.`;
-  return new KontikiError('READER_TOO_SLOW', 'not-applied', text);
 }

@@ -5,6 +5,7 @@ import { checkNumber, invalid, wrongValue } from '../base/check-options.ts';
 import { type Clock, type Random, randomId } from '../base/clock.ts';
 import { KontikiError } from '../base/errors.ts';
 import { type Log, logTo } from '../base/log.ts';
+import type { ProcessStatus } from '../base/member-status.ts';
 import type { CreateCalendar } from '../coordination/schedules/calendar.ts';
 import type { LogIndex, NodeId } from '../raft/types.ts';
 import type { CreateCore, ReplyCodec } from '../replica/driver/driver-types.ts';
@@ -13,7 +14,7 @@ import type { StorageKind, TransportKind } from '../replica/kinds.ts';
 import type { RestoreSource } from '../replica/members/restorer.ts';
 import { LIBRARY_WORDING } from '../replica/members/texts.ts';
 import { openWithRepair, type RepairParts } from '../replica/repair.ts';
-import { Replica, type ReplicaParts } from '../replica/replica.ts';
+import { type NodeReport, Replica, type ReplicaParts } from '../replica/replica.ts';
 import {
   COMPARE_MS,
   driverSettings,
@@ -32,6 +33,7 @@ import type { DevChecksParts } from './machine/dev-checks.ts';
 import type { AnyStateMachine, Codecs } from './machine/state-machine.ts';
 import { KontikiNode, type NodeParts } from './node.ts';
 import { type Channel, NO_CHANNEL } from './observed/meter.ts';
+import { processStatusOf } from './observed/process-status.ts';
 import { adaptToTransport } from './plain-transport.ts';
 
 export interface OpenOptions<M extends AnyStateMachine> extends Settings {
@@ -126,6 +128,8 @@ export interface Surroundings {
   readonly createCalendar: CreateCalendar;
   /** The default of the option `name`. If omitted, the node is named after its id. */
   readonly hostName?: string;
+  /** The uptime and memory of the process, for the console. */
+  readonly processFacts?: () => Partial<ProcessStatus>;
   /** Returns the diagnostics channel with this name. If omitted, no events are published. */
   readonly channel?: (name: string) => Channel;
   /** Reports security warnings and errors in the user's own functions when there is no logger. */
@@ -186,7 +190,9 @@ export async function openReplica(
     createCore,
     warn,
     signal,
-  }: Pick<Surroundings, 'clock' | 'random' | 'createCore' | 'warn' | 'signal'>,
+    hostName,
+    processFacts,
+  }: Omit<Surroundings, 'createCalendar'>,
   log: Log,
   birth?: number,
 ): Promise<ReplicaParts> {
@@ -218,7 +224,12 @@ export async function openReplica(
     const place = { peers, address, join, returns, words: LIBRARY_WORDING, ...upgrades };
     const { restoreSource, refuseEmptyCluster: refusesEmpty = false } = options;
     const system = { clock, random, store, transport, log, restoreSource, refusesEmpty };
-    return adaptToTransport({ ...place, ...system, driver, requestTimeoutMs });
+    const describe = (report: NodeReport) => ({
+      name: options.name ?? hostName ?? `node ${id}`,
+      ...processFacts?.(),
+      ...processStatusOf(report, options.storage.recipe !== undefined),
+    });
+    return adaptToTransport({ ...place, ...system, driver, requestTimeoutMs, describe });
   });
 }
 

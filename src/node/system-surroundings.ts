@@ -4,6 +4,7 @@ import { channel } from 'node:diagnostics_channel';
 import { hostname } from 'node:os';
 import { escapeControls } from '../base/escape.ts';
 import { systemClock } from '../base/system-clock.ts';
+import { processFacts } from '../base/system-memory.ts';
 import { systemCalendar } from '../coordination/system-calendar.ts';
 import type { Surroundings } from './open-node.ts';
 
@@ -12,6 +13,7 @@ export const systemSurroundings: Surroundings = {
   random: Math.random,
   createCalendar: systemCalendar,
   hostName: hostname(),
+  processFacts,
   channel,
   warn: text => process.emitWarning(escapeControls(text), 'KontikiWarning'),
 };

@@ -2,6 +2,7 @@
 // server and simulator all run this class, each with its own state machine.
 
 import type { KontikiError } from '../base/errors.ts';
+import type { ProcessStatus } from '../base/member-status.ts';
 import { listsReplica, type MembershipVersion } from '../members/address-book.ts';
 import { supports } from '../members/features.ts';
 import type { Configuration, Entry, LogIndex, NodeId, SnapshotMeta, Term } from '../raft/types.ts';
@@ -16,6 +17,8 @@ import type { MemberCalls } from './members/members.ts';
 import { Membership } from './members/membership.ts';
 import { hasUnfinishedRestore } from './members/restorer.ts';
 import { ReadBarrier } from './read-barrier.ts';
+import { PeerStatuses } from './status/peer-statuses.ts';
+import { STATUS_VERSION_MIN } from './status/status-message.ts';
 
 export interface NodeReport extends DriverReport {
   /** What a node that has not joined a cluster is waiting for; null once it has joined. */
@@ -102,6 +105,7 @@ export interface GuestAccess {
 export interface NodeReplica extends ChecksumFile {
   readonly driver: NodeDriver;
   readonly membership: NodeMembership;
+  readonly statuses: Pick<PeerStatuses, 'all'>;
   /** Set only on an instance, which may be a guest without the state. */
   readonly guest?: GuestAccess;
   /**
@@ -140,6 +144,10 @@ export interface ReplicaParts
    * members, so it says nothing about one that missed the bootstrap. Default: true.
    */
   hasRunBefore?(): boolean;
+  /** Supplies the facts about this process for its status. */
+  describe?(report: NodeReport): Partial<ProcessStatus>;
+  /** The report that the status is made from. Default: the replica's own. */
+  statusReport?(): NodeReport;
 }
 
 /** The owner of a replica receives the driver's events after the membership does. */
@@ -149,6 +157,7 @@ export class Replica implements NodeReplica {
   readonly driver: Driver;
   readonly membership: Membership;
   readonly barrier: ReadBarrier;
+  readonly statuses: PeerStatuses;
   readonly #parts: ReplicaParts;
   readonly #isListedIn: (membership: MembershipVersion) => boolean;
   readonly #events: Events;
@@ -158,7 +167,16 @@ export class Replica implements NodeReplica {
   constructor(parts: ReplicaParts, machine: Machine, events: Events) {
     this.#parts = parts;
     this.#events = events;
-    const { store, transport, clock } = parts;
+    const { store, clock } = parts;
+    this.statuses = new PeerStatuses({
+      id: parts.driver.raft.id,
+      clock,
+      transport: parts.transport,
+      report: parts.statusReport ?? (() => this.report()),
+      canAnswer: peer => this.membership.formatReadBy(peer) >= STATUS_VERSION_MIN,
+    });
+    if (parts.describe !== undefined) this.statuses.describe(parts.describe);
+    const { transport } = this.statuses;
     const inner = { store, transport, clock, machine, events: this.#driverEvents() };
     const driver = new Driver({ ...parts.driver, ...inner, awaitsEligibility: true });
     const { birth = 0, clusterId } = store.identity;

@@ -34,8 +34,8 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'src/node/node.ts',
-        find: 'for (const stream of [...this.#streams]) stream.fail(skipped(meta.last.index));',
-        replace: 'skipped(meta.last.index);',
+        find: 'this.#changes.restored(meta.last.index);',
+        replace: 'void meta;',
       },
     ],
   },

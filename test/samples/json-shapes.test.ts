@@ -31,6 +31,7 @@ import {
   tracedData,
 } from '../../src/node/machine/envelope.ts';
 import { refusalReply, resultReply } from '../../src/node/machine/reply.ts';
+import type { StatusMessage } from '../../src/replica/status/status-message.ts';
 
 const bytes = Uint8Array.of(1, 2, 3, 4);
 const definition = {
@@ -113,6 +114,35 @@ const MEMBERSHIP: MembershipVersion = {
   formats: 4,
   isGiven: false,
 };
+
+const STATUS_MESSAGES: StatusMessage[] = [
+  { ask: 'all' },
+  {
+    statuses: [
+      {
+        ageMs: 1,
+        status: {
+          name: 'n',
+          version: 'v',
+          uptimeMs: 2,
+          memoryBytes: 3,
+          memoryLimitBytes: 4,
+          diskBytes: 5,
+          diskLimitBytes: 6,
+          lastBackupAt: 7,
+          problems: [{ name: 'ALARM', detail: 'd' }],
+          id: 8,
+          role: 'leader',
+          leader: 8,
+          term: 9,
+          commitIndex: 10,
+          appliedIndex: 11,
+          links: [{ to: 12, state: 'reversed', problem: 'p', roundTripMs: 13, ageMs: 14 }],
+        },
+      },
+    ],
+  },
+];
 
 const GUEST_MESSAGES: GuestMessage[] = [
   { kind: 'here', pageIndex: 1, lacksTables: true },
@@ -238,6 +268,7 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
     { ...INSTANCE_STATUS, checkpointProblem: 'p' } satisfies InstanceStatus,
   ].map(status => JSON.stringify(status)),
   'status of an empty node': [encodeEmptyNodeStatus({ repair: true })],
+  'status message': STATUS_MESSAGES.map(message => jsonCodec.encode(message)),
   'server member': [
     encodeMember({
       id: 1,

@@ -35,6 +35,11 @@ export class MapTable {
     return [...(this.#maps.get(map)?.keys() ?? [])];
   }
 
+  /** The name of each map, and its number of keys. */
+  sizes(): [string, number][] {
+    return [...this.#maps].map(([name, entries]) => [name, entries.size]);
+  }
+
   /** The encoded values, in the order of keys(). */
   texts(map: string): string[] {
     return [...(this.#maps.get(map)?.values() ?? [])];

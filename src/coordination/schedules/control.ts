@@ -44,6 +44,10 @@ export interface ScheduleControl {
   remove(name: string): Promise<void>;
 }
 
+export interface ScheduleDetail extends ScheduleInfo {
+  readonly history: readonly RunRecord[];
+}
+
 export interface ControlParts {
   readonly clock: Clock;
   readonly createCalendar: CreateCalendar;
@@ -87,13 +91,30 @@ export function scheduleControl(parts: ControlParts): ScheduleControl {
   };
 }
 
+/** The schedules with their histories, from the local table, which may be stale. */
+export function scheduleDetails(parts: ControlParts): Promise<ScheduleDetail[]> {
+  const details = localInfos(parts).map(info => ({
+    ...info,
+    history: historyOf(info.name, parts.table.get(info.name)!),
+  }));
+  return withNextTimes(parts, details);
+}
+
 async function list(parts: ControlParts): Promise<ScheduleInfo[]> {
-  const { table, clock, createCalendar } = parts;
-  const all = await parts.read(() =>
-    [...table.all()].map(([name, schedule]) =>
-      infoOf(name, schedule, parts.isUpgraded() ? nodesOf(parts, schedule) : null, wallOf(clock)),
-    ),
+  return withNextTimes(parts, await parts.read(() => localInfos(parts)));
+}
+
+function localInfos(parts: ControlParts): ScheduleInfo[] {
+  const now = wallOf(parts.clock);
+  return [...parts.table.all()].map(([name, schedule]) =>
+    infoOf(name, schedule, parts.isUpgraded() ? nodesOf(parts, schedule) : null, now),
   );
+}
+
+function withNextTimes<Info extends ScheduleInfo>(
+  { clock, createCalendar }: ControlParts,
+  all: readonly Info[],
+): Promise<Info[]> {
   return mapPaced(all, new Pace(clock, CALENDARS_PER_TURN), info =>
     withNext(info, createCalendar, wallOf(clock)),
   );

@@ -100,7 +100,11 @@ export function infoOf(
   };
 }
 
-export function withNext(info: ScheduleInfo, calendar: CreateCalendar, now: number): ScheduleInfo {
+export function withNext<Info extends ScheduleInfo>(
+  info: Info,
+  calendar: CreateCalendar,
+  now: number,
+): Info {
   const next = info.isPaused ? null : calendar(info.cron, info.timeZone).next(now);
   return next === null ? info : { ...info, next: new Date(next) };
 }

@@ -7,7 +7,12 @@ import { Turnstile } from '../../base/pace.ts';
 import type { LeaderProposer, Propose } from '../host.ts';
 import type { Locks } from '../locks/log-locks.ts';
 import type { ScheduleCommand } from './commands.ts';
-import { type ScheduleControl, scheduleControl } from './control.ts';
+import {
+  type ScheduleControl,
+  type ScheduleDetail,
+  scheduleControl,
+  scheduleDetails,
+} from './control.ts';
 import {
   parsePolicy,
   type ScheduledRun,
@@ -38,6 +43,7 @@ const STEPS_PER_TURN = 32;
 
 export class Schedules {
   readonly control: ScheduleControl;
+  readonly details: () => Promise<ScheduleDetail[]>;
   readonly #parts: SchedulesParts;
   readonly #dueTimes: DueTimeAnnouncer;
   readonly #registrar: Registrar;
@@ -52,6 +58,7 @@ export class Schedules {
       this.#propose<boolean | number>(command, PROPOSE_TIMEOUT_MS);
     this.#parts = parts;
     this.control = scheduleControl({ ...parts, propose });
+    this.details = () => scheduleDetails({ ...parts, propose });
     this.#dueTimes = new DueTimeAnnouncer(parts);
     this.#registrar = new Registrar(parts, propose);
     this.#registrar.onDefined = name => this.#jobs.get(name)?.serve();

@@ -36,6 +36,8 @@ interface IncarnationHost extends StatusExchange {
   membershipChanged(): void;
   stateChanged(event: StateEvent): void;
   needsState(): void;
+  /** The report of the whole instance; null while its replica is being replaced. */
+  report(): NodeReport | null;
   removed(): void;
 }
 
@@ -80,8 +82,9 @@ export class Incarnation {
     this.#links = this.#createLinks(parts);
     // A non-voting instance starts no election, so its ticks need not be on time.
     const batchesTicks = () => this.#isGuest || this.membership.config.learners.includes(raft.id);
+    const statusReport = () => host.report() ?? this.report();
     this.replica = new Replica(
-      { ...parts, driver: { ...parts.driver, batchesTicks }, transport: this.#links },
+      { ...parts, driver: { ...parts.driver, batchesTicks }, transport: this.#links, statusReport },
       this.#view,
       this.#driverEvents(),
     );

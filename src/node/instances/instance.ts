@@ -73,6 +73,7 @@ export class Instance implements NodeReplica {
   readonly driver: DriverFacade;
   readonly guest: GuestAccess;
   readonly membership: NodeMembership;
+  readonly statuses = { all: () => this.#incarnation.replica.statuses.all() };
   readonly keptAnswers = '';
   readonly #parts: InstanceParts;
   readonly #clock: Clock;
@@ -345,6 +346,7 @@ export class Instance implements NodeReplica {
         membershipChanged: () => this.#tickWithin(0),
         stateChanged: event => this.#core.step(event),
         needsState: () => this.#fetchState(),
+        report: () => (this.#switching === null ? this.report() : null),
         heard: status => this.#step({ kind: 'status', status }),
         removed: () => this.#step({ kind: 'removed' }),
       },

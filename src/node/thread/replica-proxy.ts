@@ -50,6 +50,10 @@ export class ReplicaProxy implements NodeReplica, NodeMembership, ReplicaNotific
   readonly ready: Promise<void>;
   readonly closed: Promise<KontikiError | null>;
   readonly members: MemberCalls;
+  /** Empty once the thread has ended, or while it does not answer. */
+  readonly statuses = {
+    all: () => (this.#mayAnswer ? this.#thread.querySync('statuses') : undefined) ?? [],
+  };
   keptAnswers = '';
   #hasClosed = false;
   readonly #thread: ReplicaThread;
@@ -93,10 +97,13 @@ export class ReplicaProxy implements NodeReplica, NodeMembership, ReplicaNotific
     }
   }
 
+  get #mayAnswer(): boolean {
+    return !this.#isOver && !this.#watchdog.isSilent;
+  }
+
   report(): NodeReport {
     const { isSilent } = this.#watchdog;
-    const mayAnswer = !this.#isOver && !isSilent;
-    const report = mayAnswer ? this.#thread.querySync('report') : undefined;
+    const report = this.#mayAnswer ? this.#thread.querySync('report') : undefined;
     this.#lastReport = report ?? this.#lastReport;
     if (this.#lastReport !== null) return { ...this.#lastReport, isSilent };
     throw new KontikiError('STOPPED', 'not-applied', 'the node has not started.');

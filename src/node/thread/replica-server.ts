@@ -64,6 +64,7 @@ export class ReplicaServer extends SnapshotStreams implements LifecycleCalls {
       report: () => ({ ...this.#replica.report(), error: null }),
       cluster: () => membership.cluster,
       members: () => membership.members.list(),
+      statuses: () => this.#replica.statuses.all(),
       entryAt: index => this.#replica.driver.entryAt(index),
     };
   }

@@ -96,6 +96,11 @@ export class Membership {
 
   // -------------------------------------------------------------------------- formats
 
+  /** The newest format version that the peer's release reads; 0 before its first handshake. */
+  formatReadBy(peer: NodeId): number {
+    return this.#host.core.formatReadBy(peer);
+  }
+
   get upgrade(): UpgradeState {
     return this.#host.core.upgrade(this.#parts.transport.links());
   }

@@ -6,6 +6,7 @@ import { jsonCodec } from '../../../base/json-codec.ts';
 import type { MembershipVersion } from '../../../members/address-book.ts';
 import type { ForwardProposals, Message } from '../../../raft/messages.ts';
 import { type LogIndex, NO_DATA, type NodeId, type Term } from '../../../raft/types.ts';
+import { isStatusMessage } from '../../../replica/status/status-message.ts';
 import type { GuestCommand } from '../../machine/typed-machine.ts';
 import { isValidGuestMessage } from './message-shape.ts';
 import type { Request } from './requests.ts';
@@ -81,7 +82,7 @@ export interface GuestLinks {
 }
 
 export function isGuestMessage(message: Message): message is ForwardProposals {
-  return message.kind === 'forward' && message.term === 0;
+  return message.kind === 'forward' && message.term === 0 && !isStatusMessage(message);
 }
 
 export function encodeGuestMessage(

@@ -1,0 +1,20 @@
+// The console's access to a node. Its reads are local, so they also work without a quorum.
+
+import type { Clock } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import type { ReceivedStatus } from '../../base/member-status.ts';
+import type { LockInfo } from '../../coordination/locks/lock-list.ts';
+import type { MapTable } from '../../coordination/maps/map-table.ts';
+import type { ScheduleDetail } from '../../coordination/schedules/control.ts';
+
+/** Not a stable interface: only `kontiki/console` of the same release uses it. */
+export interface Inspector {
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly maps: Pick<MapTable, 'get' | 'keys' | 'sizes' | 'listen'>;
+  statuses(): ReceivedStatus[];
+  /** Resolves once the local locks and schedules are up to date. Rejects without a quorum. */
+  syncTables(timeoutMs: number): Promise<void>;
+  locks(): LockInfo[];
+  schedules(): Promise<ScheduleDetail[]>;
+}

@@ -1,0 +1,23 @@
+// The facts about a node's process in the status that it reports to its peers.
+
+import type { LocalProblem, ProcessStatus } from '../../base/member-status.ts';
+import type { NodeReport } from '../../replica/replica.ts';
+
+export function processStatusOf(report: NodeReport, hasDisk: boolean): Partial<ProcessStatus> {
+  const checkpointTime = report.checkpoints?.lastCheckpointTime ?? 0;
+  return {
+    diskBytes: hasDisk ? report.logBytes : null,
+    lastBackupAt: checkpointTime === 0 ? null : Math.round(1000 * checkpointTime),
+    problems: problemsOf(report),
+  };
+}
+
+function problemsOf({ state, error, waitsFor, stalled, alarms = [] }: NodeReport): LocalProblem[] {
+  if (state === 'stopped' || state === 'failed')
+    return [{ name: 'MEMBER_STOPPED', detail: error?.message ?? 'The node was closed.' }];
+  return [
+    ...(waitsFor === null ? [] : [{ name: 'NOT_JOINED', detail: waitsFor }]),
+    ...(stalled ? [{ name: 'DISK_STALLED', detail: '' }] : []),
+    ...alarms.map(detail => ({ name: 'ALARM', detail })),
+  ];
+}

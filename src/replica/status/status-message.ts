@@ -1,0 +1,85 @@
+// The messages by which peers exchange their status. Each travels as a forwarded batch of term 0 with one proposal,
+// which no replica sends, so every transport carries it unchanged.
+
+import { jsonCodec } from '../../base/json-codec.ts';
+import type { LinkStatus, MemberStatus, ReceivedStatus } from '../../base/member-status.ts';
+import type { ForwardProposals, Message } from '../../raft/messages.ts';
+import type { NodeId } from '../../raft/types.ts';
+
+/** The first format version whose releases know these messages. */
+export const STATUS_VERSION_MIN = 5;
+
+/** `all` also asks for the statuses that the peer has received. */
+export type StatusMessage =
+  | { readonly ask: 'own' | 'all' }
+  | { readonly statuses: readonly ReceivedStatus[] };
+
+export function isStatusMessage(message: Message): boolean {
+  return message.kind === 'forward' && message.term === 0 && message.proposals.length === 1;
+}
+
+export function encodeStatusMessage(from: NodeId, to: NodeId, content: StatusMessage): Message {
+  const data = jsonCodec.encode(content);
+  const proposal = { kind: 'command', data, session: 0, sequence: 0 } as const;
+  return { kind: 'forward', from, to, term: 0, batch: 0, proposals: [proposal] };
+}
+
+/** Null for a malformed message. Statuses of an unknown shape are left out. */
+export function decodeStatusMessage(message: Message): StatusMessage | null {
+  try {
+    const { data } = (message as ForwardProposals).proposals[0]!;
+    const { ask, statuses } = jsonCodec.decode(data) as { ask?: unknown; statuses?: unknown };
+    if (ask === 'own' || ask === 'all') return { ask };
+    return Array.isArray(statuses) ? { statuses: statuses.filter(isReceivedStatus) } : null;
+  } catch {
+    return null;
+  }
+}
+
+type Check = (value: unknown) => boolean;
+
+const isText: Check = value => typeof value === 'string';
+const isNumber: Check = value => Number.isFinite(value);
+const orNull = (check: Check) => (value: unknown) => value === null || check(value);
+const listOf = (check: Check) => (value: unknown) => Array.isArray(value) && value.every(check);
+const oneOf =
+  (...known: string[]) =>
+  (value: unknown) =>
+    known.includes(value as string);
+
+function shape<T>(checks: Record<keyof T, Check>): Check {
+  const all: [string, Check][] = Object.entries(checks);
+  return value =>
+    typeof value === 'object' &&
+    value !== null &&
+    all.every(([name, check]) => check((value as Record<string, unknown>)[name]));
+}
+
+const isLink = shape<LinkStatus>({
+  to: isNumber,
+  state: oneOf('up', 'reversed', 'down'),
+  problem: orNull(isText),
+  roundTripMs: orNull(isNumber),
+  ageMs: isNumber,
+});
+
+const isStatus = shape<MemberStatus>({
+  id: isNumber,
+  role: oneOf('leader', 'follower', 'candidate', 'learner', 'guest'),
+  leader: isNumber,
+  term: isNumber,
+  commitIndex: isNumber,
+  appliedIndex: isNumber,
+  links: listOf(isLink),
+  name: isText,
+  version: isText,
+  uptimeMs: isNumber,
+  memoryBytes: isNumber,
+  memoryLimitBytes: orNull(isNumber),
+  diskBytes: orNull(isNumber),
+  diskLimitBytes: orNull(isNumber),
+  lastBackupAt: orNull(isNumber),
+  problems: listOf(shape({ name: isText, detail: isText })),
+});
+
+const isReceivedStatus = shape<ReceivedStatus>({ status: isStatus, ageMs: isNumber });

@@ -83,6 +83,9 @@ export const methods = {
     append: unary('/kontiki.v1.Store/Append'),
     openSession: unary('/kontiki.v1.Store/OpenSession'),
   },
+  members: {
+    declare: unary('/kontiki.v1.Members/Declare'),
+  },
   upgrades: {
     upgrade: unary('/kontiki.v1.Upgrades/Upgrade'),
   },

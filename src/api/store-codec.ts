@@ -6,6 +6,7 @@ import type { ProtoWriter } from './proto-writer.ts';
 import type {
   AppendRequest,
   AppendResponse,
+  DeclareRequest,
   OpenSessionResponse,
   UpgradeRequest,
   UpgradeResponse,
@@ -79,6 +80,21 @@ export function decodeOpenSessionResponse(source: Uint8Array | ProtoReader): Ope
       default:
         r.skip();
     }
+  }
+  return m;
+}
+
+export function encodeDeclareRequest(m: DeclareRequest, w: ProtoWriter): void {
+  w.strings(1, m.names);
+}
+
+export function decodeDeclareRequest(source: Uint8Array | ProtoReader): DeclareRequest {
+  const r = readerOf(source);
+  const m: DeclareRequest = { names: [] };
+  let field: number;
+  while ((field = r.next()) !== 0) {
+    if (field === 1) m.names.push(r.string());
+    else r.skip();
   }
   return m;
 }

@@ -18,6 +18,10 @@ export interface OpenSessionResponse {
   session: number;
 }
 
+export interface DeclareRequest {
+  names: string[];
+}
+
 export interface UpgradeRequest {
   finish: boolean;
 }

@@ -56,6 +56,14 @@ export class Members {
     return this.#caller.call(calls.memberRemove, { id }, settings);
   }
 
+  /**
+   * Kontiki only, with `--auto-members`: declares the members by name, ahead of the rollout that gives them the new
+   * list. Other members stay out once they are removed.
+   */
+  declare(names: readonly string[], settings: CallSettings = {}): Promise<HeaderOnlyResponse> {
+    return this.#caller.call(calls.memberDeclare, { names: [...names] }, settings);
+  }
+
   /** Transfers leadership. The request must go to the leader, so set `endpoint` to the leader's client address. */
   transferLeadership(
     to: bigint,

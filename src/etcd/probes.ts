@@ -22,6 +22,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
     const votes = member.driver.report().raft.config.voters.includes(member.id);
     return votes ? null : 'does not vote. To probe a learner, add ?exclude=non_learner';
   },
+  declared_members: member => declaredMembers(member),
   stopping: async member => (member.stopping ? 'the server is stopping' : null),
 };
 export const LIVEZ = ['serializable_read'];
@@ -30,6 +31,7 @@ export const READYZ = [
   'serializable_read',
   'linearizable_read',
   'non_learner',
+  'declared_members',
   'stopping',
 ];
 
@@ -57,10 +59,11 @@ export async function health(member: Member, url: URL): Promise<HttpResponse> {
 
 export async function checks(
   member: Member,
-  names: readonly string[],
+  all: readonly string[],
   only: string | undefined,
   url: URL,
 ): Promise<HttpResponse> {
+  const names = all.filter(name => name !== 'declared_members' || member.config.autoMembers);
   if (only !== undefined && !names.includes(only)) return NOT_FOUND;
   const excluded = new Set(url.searchParams.getAll('exclude').flatMap(e => e.split(',')));
   const chosen = only === undefined ? names.filter(name => !excluded.has(name)) : [only];
@@ -87,6 +90,16 @@ function corruptionOf({ storeCheck, alarms, id }: Member): string | null {
     return 'alarm activated: CORRUPT';
   const alarm = storeCheck.alarms.get(id);
   return alarm?.isOutvoted ? alarm.text : null;
+}
+
+/** Keeps a rollout from stopping the next member while removals are pending, which could cost the quorum. */
+async function declaredMembers(member: Member): Promise<string | null> {
+  if (member.hasSettled) return null;
+  if (member.driver.leader === 0) return 'no leader is known';
+  // After the read, this member has the membership that was committed when the probe began.
+  const problem = (await linearizableRead(member)) ?? member.membership.rolloutWait;
+  member.hasSettled ||= problem === null;
+  return problem;
 }
 
 function linearizableRead(member: Member): Promise<string | null> {

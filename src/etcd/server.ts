@@ -7,6 +7,7 @@ import type { KontikiError } from '../base/errors.ts';
 import { systemClock } from '../base/system-clock.ts';
 import { FlushQueue } from '../grpc/http2/flush-queue.ts';
 import { createGrpcServer, type GrpcServer } from '../grpc/server/server.ts';
+import { isRemoval } from '../replica/driver/errors.ts';
 import { handOver } from '../replica/hand-over.ts';
 import { BackupScheduler } from './backup/scheduled/scheduler.ts';
 import { checkConfig, GRPC_OVERHEAD_BYTES, isSecure, type ServerConfig } from './config/config.ts';
@@ -21,7 +22,8 @@ import type { Member } from './member/member.ts';
 import { grpcMetricsText, socketMetricsText, watchMetricsText } from './metrics/metrics.ts';
 import { SecureSockets } from './secure-sockets.ts';
 import { createServices, type Services } from './services/services.ts';
-import { openOrRepair } from './startup/auto-repair.ts';
+import { checkAutoMembers } from './startup/auto-members.ts';
+import { type OpenOptions, openOrRepair } from './startup/auto-repair.ts';
 import { memberDir } from './startup/data-dir.ts';
 import { Publisher } from './startup/publisher.ts';
 import { recoverAtStart } from './startup/recover-at-start.ts';
@@ -69,16 +71,17 @@ export class EtcdServer {
   static async start(
     config: ServerConfig,
     logger: Logger,
-    signal?: AbortSignal,
+    options: OpenOptions = {},
   ): Promise<EtcdServer> {
     checkConfig(config);
+    checkAutoMembers(config);
     if (releaseReserve(memberDir(config.dataDir)))
       logger.warn('the volume is nearly full: released the space that was reserved for this case');
     const { clientTls } = config;
     const secure = clientTls === null ? null : new SecureSockets(config, clientTls, logger);
     await recoverAtStart(config, logger);
     const flusher = new FlushQueue();
-    const { member, abandon } = await openOrRepair(config, logger, flushingClock(flusher), signal);
+    const { member, abandon } = await openOrRepair(config, logger, flushingClock(flusher), options);
     try {
       return new EtcdServer(await serve(member, secure, flusher), abandon);
     } catch (error) {
@@ -128,7 +131,9 @@ export class EtcdServer {
   async #ending(): Promise<KontikiError | null> {
     const error = await this.member.driver.closed;
     if (error === null) return null;
-    this.member.logger.error('the node has failed', { error: error.message });
+    const { config, logger } = this.member;
+    if (config.autoMembers && isRemoval(error)) logger.info(error.text);
+    else logger.error('the node has failed', { error: error.message });
     this.#publisher.stop();
     this.#release();
     await Promise.all(this.#listeners.map(listener => listener.close()));

@@ -16,6 +16,7 @@ const NOBODY_SEEN: Omit<LeaderView, 'currentRecord'> = {
   newcomers: new Map(),
   isConnected: () => true,
   isGone: () => false,
+  followDeclared: () => null,
   formats: 0,
 };
 

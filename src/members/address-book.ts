@@ -7,6 +7,7 @@ import type { Configuration, Entry, LogIndex, NodeId } from '../raft/types.ts';
 import { derivedBirth, derivedCluster } from '../wire/derived-identity.ts';
 import type { KnownMember, Origin } from '../wire/introduction.ts';
 import { FORMATS_DEFAULT } from '../wire/message.ts';
+import { type Declarations, onlyOf, parseDeclarations } from './declarations.ts';
 
 export type ConfigEntry = Pick<Entry, 'index' | 'config' | 'data'>;
 
@@ -50,11 +51,13 @@ export interface MembershipVersion {
   readonly formats: number;
   /** The book is derived and not in the log yet, because the cluster was created by the first release. */
   readonly isGiven: boolean;
+  /** Set while the cluster uses automatic membership. Needs cluster format 5. */
+  readonly declared?: Declarations | undefined;
 }
 
 type StoredBook = Pick<
   MembershipVersion,
-  'cluster' | 'members' | 'wishes' | 'guests' | 'origin' | 'formats'
+  'cluster' | 'members' | 'wishes' | 'guests' | 'origin' | 'formats' | 'declared'
 >;
 type Changes<T> = ReadonlyMap<NodeId, T | null>;
 
@@ -159,6 +162,7 @@ export function encodeAddressBook(
     ...(membership.guests?.size ? { guests: [...membership.guests].map(encodeRecord) } : {}),
     ...(membership.origin ? { origin: [membership.origin.birth, membership.origin.index] } : {}),
     ...((membership.formats ?? 0) > FORMATS_DEFAULT ? { formats: membership.formats } : {}),
+    ...(membership.declared ? { declared: membership.declared } : {}),
   };
   return new TextEncoder().encode(JSON.stringify(book));
 }
@@ -204,7 +208,10 @@ function nextVersion(
     if (record !== undefined) members.set(id, record);
   }
   const { cluster, wishes, guests, origin, formats } = stored ?? before;
-  return { index, config, cluster, members, wishes, guests, origin, formats, isGiven };
+  const { declared } = stored ?? before;
+  const version = { index, config, cluster, members, wishes, guests, origin, formats, isGiven };
+  if (declared === undefined) return version;
+  return { ...version, declared: onlyOf(declared, id => members.has(id) || wishes.has(id)) };
 }
 
 function isBlank({ cluster }: MembershipVersion): boolean {
@@ -289,6 +296,7 @@ function parse(data: Uint8Array): StoredBook | null {
       guests: new Map((book.guests ?? []).map(parseMember)),
       origin: origin === undefined ? null : parseOrigin(origin),
       formats,
+      declared: parseDeclarations(book.declared),
     };
   } catch {
     return null;

@@ -5,6 +5,7 @@
 
 import type { NodeId } from '../raft/types.ts';
 import type { Introduction, KnownMember } from '../wire/introduction.ts';
+import { Application } from './application.ts';
 import { type Context, idsOf } from './context.ts';
 import { encodeEmptyNodeStatus } from './empty-node-status.ts';
 import type { Goal, SilentPeer, WaitReason } from './notices.ts';
@@ -21,6 +22,8 @@ export class Admission {
   readonly restore: Restore;
   readonly #node: Context;
   readonly #goal: Goal;
+  /** Null without automatic membership. */
+  readonly #application: Application | null;
   readonly #answers = new Map<NodeId, Introduction>();
   readonly #problems = new Map<NodeId, Pick<SilentPeer, 'problem' | 'isOtherCluster'>>();
 
@@ -28,6 +31,8 @@ export class Admission {
   constructor(node: Context, lacksState: boolean) {
     this.#node = node;
     this.restore = new Restore(node);
+    const { declares } = node.settings;
+    this.#application = declares === undefined || lacksState ? null : new Application(declares);
     if (lacksState) this.#goal = 'regainState';
     else this.#goal = node.settings.join ? 'join' : 'bootstrap';
   }
@@ -45,8 +50,11 @@ export class Admission {
   get introduction(): Pick<Introduction, 'members' | 'card'> {
     const members = this.initialMembers;
     const restore = this.restore.status;
-    if (members.length === 0 || restore === undefined) return { members };
-    return { members: [...members, members[0]!], card: encodeEmptyNodeStatus({ restore }) };
+    const status = this.#application?.status;
+    if (members.length === 0 || restore === undefined)
+      return { members, ...(status && { card: encodeEmptyNodeStatus(status) }) };
+    const card = encodeEmptyNodeStatus({ ...status, restore });
+    return { members: [...members, members[0]!], card };
   }
 
   /** The answers of nodes that belong to a cluster, the newest configuration first. */
@@ -62,6 +70,9 @@ export class Admission {
 
   probeAll(): void {
     for (const peer of this.#node.settings.peers) this.#node.probe(peer);
+    // The leader has to hear the application, and the new list may leave the leader out.
+    if (this.#application !== null)
+      for (const member of this.members[0]?.members ?? []) this.#node.probe(member);
   }
 
   /** Asks the empty peers again, for a decision that must not rest on earlier answers. */
@@ -73,6 +84,7 @@ export class Admission {
   recordAnswer(peer: NodeId, theirs: Introduction): void {
     if (peer === this.#node.settings.id) return;
     if (theirs.cluster !== 0) this.firstSeen ??= theirs;
+    this.#application?.recordAnswer(theirs);
     this.#answers.set(peer, theirs);
     this.#problems.delete(peer);
   }
@@ -126,9 +138,14 @@ export class Admission {
     if (member === undefined) return null;
     const members = idsOf(member.members);
     if (this.#isExpectedBy(member)) return { code: 'expected', members };
-    if (!this.#wasMemberOf(member)) return { code: 'notAdded', members };
+    if (!this.#wasMemberOf(member)) return this.#waitToBeAdded(members);
     if (!returns && this.#hasQuorumAnswered(member)) return { code: 'notReplaced', members };
     return { code: 'dataGone', members, returns };
+  }
+
+  #waitToBeAdded(members: readonly NodeId[]): WaitReason {
+    if (this.#application === null) return { code: 'notAdded', members };
+    return { code: 'notAdmitted', members, isOutdated: this.#application.isOutdated };
   }
 
   /** A node that asks to rejoin is also recognised by its address. */

@@ -33,6 +33,8 @@ export function tryBootstrap(node: Context, admission: Admission): Member | null
   if (others === null) return null;
   // A member that was added later is not among the initial ones, and may have newer data than the backup.
   if (node.settings.restores === true && admission.members.length > 0) return null;
+  // A list may declare only newcomers. A cluster that has answered adds them.
+  if (node.settings.declares !== undefined && admission.members.length > 0) return null;
   admission.restore.advance(others, admission.isFounder);
   if (!admission.isFounder || !admission.restore.allowsEmptyCluster(others)) return null;
   if (node.settings.restores === true) node.notify({ code: 'noBackup' });

@@ -73,7 +73,7 @@ export class MembersCore {
         book.commitTo(input.index);
         this.#committed();
         // The leader's next change need not wait for the next tick.
-        if (facts.isLeader) this.#tickAfter(0);
+        if (facts.isLeader || this.#member?.auto.isUnrecorded) this.#tickAfter(0);
         return;
       case 'restored':
         book.restore(input.entry);
@@ -143,6 +143,7 @@ export class MembersCore {
       formats: requiredFormats(book.newest),
       reads: WIRE_VERSION,
       ...(settings.holdsUpgrade === true && { holdsUpgrade: true }),
+      ...this.#member?.card,
       ...this.#admission?.introduction,
     };
   }
@@ -174,6 +175,11 @@ export class MembersCore {
   /** Empty nodes that have probed this one; null until this node has joined. */
   get newcomers(): Pick<Member['newcomers'], 'get' | 'present'> | null {
     return this.#member?.newcomers ?? null;
+  }
+
+  /** Automatic membership; null until this node has joined. */
+  get auto(): Pick<Member['auto'], 'rolloutWait' | 'compare' | 'problem'> | null {
+    return this.#member?.auto ?? null;
   }
 
   get #lastState(): State {

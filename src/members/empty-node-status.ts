@@ -2,6 +2,7 @@
 // ignore it.
 
 import type { Introduction } from '../wire/introduction.ts';
+import { isAddressList } from './declarations.ts';
 
 /** Set by a node that does not agree to an empty cluster (restore.ts). */
 export type RestoreStatus =
@@ -13,6 +14,10 @@ export interface EmptyNodeStatus {
   /** The node has damaged data, and keeps it until the cluster has replaced its former replica. */
   readonly repair?: true;
   readonly restore?: RestoreStatus;
+  /** With automatic membership: the addresses with which the node was started (application.ts). */
+  readonly declares?: readonly string[];
+  /** The process has run while the cluster had replaced that list. */
+  readonly outdated?: true;
 }
 
 const CHECKSUM = /^[\w-]{1,128}$/;
@@ -24,10 +29,12 @@ export function encodeEmptyNodeStatus(status: EmptyNodeStatus): string {
 /** Returns an empty status if the handshake has none, or a malformed one. */
 export function emptyNodeStatusOf({ card = '{}' }: Introduction): EmptyNodeStatus {
   try {
-    const { repair, restore } = JSON.parse(card) as Record<string, unknown>;
+    const { repair, restore, declares, outdated } = JSON.parse(card) as Record<string, unknown>;
     return {
       ...(repair === true && { repair }),
       ...(restore !== undefined && { restore: parseRestore(restore) }),
+      ...(isAddressList(declares) && { declares }),
+      ...(outdated === true && { outdated }),
     };
   } catch {
     return {};

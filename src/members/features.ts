@@ -25,6 +25,8 @@ const FIRST_FORMAT = {
   wideMemberIds: 4,
   /** Schedule commands for timeouts, retries, run-now, cancellation and run history. */
   jobRuns: 5,
+  /** Server: the declared members in the address book, for `--auto-members`. */
+  autoMembers: 5,
 } as const;
 
 export type Feature = keyof typeof FIRST_FORMAT;

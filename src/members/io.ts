@@ -38,6 +38,8 @@ export interface MembersSettings {
   readonly restores?: boolean;
   /** The node never takes part in the bootstrap of an empty cluster. Default false. */
   readonly refusesEmpty?: boolean;
+  /** Turns automatic membership on (auto-members.ts): the addresses of all members, including `address`. */
+  readonly declares?: readonly string[] | undefined;
   readonly random: Random;
 }
 

@@ -14,6 +14,8 @@ import {
   type MemberRecord,
   membersAndGuests,
 } from './address-book.ts';
+import { memberCard } from './application.ts';
+import { AutoMembers } from './auto-members.ts';
 import { type Context, idsOf } from './context.ts';
 import { ExclusionCheck } from './exclusion-check.ts';
 import { upgradeState } from './formats.ts';
@@ -35,6 +37,7 @@ export class Member {
   /** The identity of the cluster. */
   cluster: number;
   readonly newcomers = new Newcomers();
+  readonly auto: AutoMembers;
   readonly recovered: RecoveredCluster;
   readonly removal: Removal;
   readonly reports: ReportedConfigs;
@@ -59,6 +62,7 @@ export class Member {
     this.#addresses = new LastAddresses(node);
     this.#exclusion = new ExclusionCheck(node);
     this.recovered = new RecoveredCluster(node);
+    this.auto = new AutoMembers(node);
     this.removal = new Removal(node);
     this.reports = new ReportedConfigs(node);
   }
@@ -72,6 +76,10 @@ export class Member {
     // Pass on the news of a recovery: members that have not heard it could elect a leader of the old cluster.
     const origin = this.recovered.replacedBy ?? newest.origin;
     return { cluster: this.cluster, index: newest.index, members: knownMembers(newest), origin };
+  }
+
+  get card(): Pick<Introduction, 'card'> {
+    return memberCard(this.#node.book.committed.declared);
   }
 
   refusal(peer: NodeId, theirs: Introduction): HelloRefusal | null {
@@ -167,6 +175,7 @@ export class Member {
     this.recovered.onMemberHandshake(peer, theirs);
     this.recovered.decide(this.cluster);
     this.reports.recordHandshake(theirs);
+    this.auto.scaleUp.recordContact(peer);
     this.#addresses.recordHandshake(peer, theirs, this.reports.newest);
     this.dial();
   }
@@ -219,7 +228,17 @@ export class Member {
     this.reports.tick();
     if (node.settings.confirmsRemoval) this.#exclusion.tick();
     for (const peer of formerMembers(node.book.newest)) node.probe(peer);
+    if (node.settings.declares !== undefined) this.#endIfExcluded();
+    this.auto.tick();
+    if (this.auto.recordOwnList()) return;
     if (node.facts.isLeader) this.#proposeNextChange();
+  }
+
+  /** No peer notifies a node whose own log has its removal. It has to end all the same, to join as a new replica. */
+  #endIfExcluded(): void {
+    const { isExcluded, index } = this.#exclusion;
+    const known = (this.reports.newest ?? this.#node.book.newest).index;
+    if (isExcluded && index >= known && this.removal.stays) this.removal.reportedByPeer(index);
   }
 
   /** A new cluster has no leader to disrupt, so the bootstrapping node campaigns as soon as it reaches a majority. */
@@ -239,7 +258,8 @@ export class Member {
     const next = nextChange(newest, this.#leaderView());
     if (next === null) return;
     const { changes, members, pendingMembers, formats = newest.formats } = next;
-    const data = encodeAddressBook({ ...newest, formats }, members, pendingMembers);
+    const declared = next.declared ?? newest.declared;
+    const data = encodeAddressBook({ ...newest, formats, declared }, members, pendingMembers);
     this.#node.emit({ kind: 'propose', changes, data, expectedConfigIndex: newest.index });
   }
 
@@ -251,6 +271,7 @@ export class Member {
       isConnected: id => node.isConnected(id),
       isGone: id => this.#isGone(id),
       formats: this.#formatsToUse(),
+      followDeclared: (membership, view) => this.auto.nextChange(membership, view),
     };
   }
 

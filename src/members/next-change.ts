@@ -10,6 +10,7 @@ import { isMember } from '../raft/quorum.ts';
 import type { ConfigChange, NodeId } from '../raft/types.ts';
 import type { Introduction } from '../wire/introduction.ts';
 import type { MemberRecord, MembershipVersion, PendingMember } from './address-book.ts';
+import type { Declarations } from './declarations.ts';
 import { emptyNodeStatusOf } from './empty-node-status.ts';
 
 export interface Change {
@@ -18,6 +19,8 @@ export interface Change {
   readonly pendingMembers: ReadonlyMap<NodeId, PendingMember | null>;
   /** The new cluster format version; unchanged if omitted. */
   readonly formats?: number;
+  /** The new declarations; unchanged if omitted. */
+  readonly declared?: Declarations;
 }
 
 /** The leader's view of the other nodes. */
@@ -31,12 +34,15 @@ export interface LeaderView {
   isGone(id: NodeId): boolean;
   /** The format version to use from now on: all members can read it, and none is to be downgraded. */
   readonly formats: number;
+  /** The next change of automatic membership (auto-members.ts). */
+  followDeclared(membership: MembershipVersion, view: LeaderView): Change | null;
 }
 
 /** The next membership change to propose; null when there is nothing to do. */
 export function nextChange(membership: MembershipVersion, view: LeaderView): Change | null {
   return (
     recordAddresses(membership, view) ??
+    view.followDeclared(membership, view) ??
     readmitRejoining(membership, view) ??
     matchPendingByAddress(membership, view) ??
     addPendingMembers(membership, view) ??
@@ -141,7 +147,7 @@ function finishUpgrade({ formats }: MembershipVersion, view: LeaderView): Change
   return { changes: [], members: new Map(), pendingMembers: new Map(), formats: view.formats };
 }
 
-function remove(id: NodeId, pendingMembers: Change['pendingMembers'] = new Map()): Change {
+export function remove(id: NodeId, pendingMembers: Change['pendingMembers'] = new Map()): Change {
   return single({ kind: 'remove', node: id }, new Map([[id, null]]), pendingMembers);
 }
 

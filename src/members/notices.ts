@@ -10,6 +10,8 @@ export type WaitReason =
   /** This node is a pending member, and the cluster needs a leader to add it. */
   | { readonly code: 'expected'; readonly members: Ids }
   | { readonly code: 'notAdded'; readonly members: Ids }
+  /** With automatic membership. `isOutdated`: the cluster has replaced the list with which this node was started. */
+  | { readonly code: 'notAdmitted'; readonly members: Ids; readonly isOutdated: boolean }
   /** This node seems to have been removed, but that is not certain enough for it to stop. */
   | { readonly code: 'excluded' }
   /** This node was a member and has lost its data; the operator has to replace it. */
@@ -76,8 +78,32 @@ export type Notice =
   | { readonly code: 'restoring'; readonly members: Ids; readonly backup: string }
   /** The backup location is empty, so the new cluster is empty too. */
   | { readonly code: 'noBackup' }
+  | DeclaredNotice
   | UpgradeNotice
   | SplitBrainNotice;
+
+/** About automatic membership (auto-members.ts). */
+export type DeclaredNotice =
+  | { readonly code: 'addingDeclared'; readonly address: string }
+  | { readonly code: 'removingUndeclared'; readonly node: NodeId }
+  /** The cluster's upgrade is not finished. */
+  | { readonly code: 'autoMembersUnused' }
+  | ({ readonly code: 'membersDiffer' } & Mismatch);
+
+/** A comparison of the members with the list in force. */
+export interface Mismatch {
+  /** The length of that list. */
+  readonly declared: number;
+  /** The declared addresses at which no member is connected. */
+  readonly absent: readonly string[];
+  readonly undeclared: Ids;
+  readonly isOwnListInForce: boolean;
+}
+
+/** The reason why a member that has just started is not ready. */
+export type DeclaredWait =
+  | { readonly code: 'listUnrecorded' }
+  | { readonly code: 'removalsPending'; readonly members: Ids };
 
 /** From the leader of a cluster that finishes upgrades by itself. `nodes` keep it in the format `formats`. */
 export type UpgradeNotice =

@@ -4,9 +4,12 @@
 // and its files stay in place. The leader commits the request in the full configuration, then removes the old replica,
 // and only then adds the new one (members/next-change.ts). A member that lists the new replica id therefore proves that
 // a quorum of the others has every committed entry. Only then are the damaged files set aside.
+//
+// With automatic membership, a removed member joins again in the same way, once it is declared (docs/adr/0033).
 
 import { type Clock, pause, type Random, randomId } from '../base/clock.ts';
 import type { KontikiError } from '../base/errors.ts';
+import { Application } from '../members/application.ts';
 import { encodeEmptyNodeStatus } from '../members/empty-node-status.ts';
 import type { NodeId } from '../raft/types.ts';
 import { DAMAGE_ADVICE, type Identity } from '../storage/log-store.ts';
@@ -15,11 +18,14 @@ import type { GuardedTransport } from '../transport/transport.ts';
 import type { Introduction, PeerAddress } from '../wire/introduction.ts';
 import { WIRE_VERSION, WIRE_VERSION_MIN } from '../wire/message.ts';
 import { isRemoval, LostLogError, NotRepairedError, startError } from './driver/errors.ts';
+import { AWAITING_LEADER, LIST_OUTDATED } from './members/auto-members-texts.ts';
 
 /** The time to wait for the replacement. After it the start fails, and a supervisor's next start tries again. */
 export const REPAIR_WAIT_MS = 30_000;
 /** A node that knows no peers waits this long for one to connect. Without any, it may be the only member. */
 const FIRST_CONTACT_MS = 5000;
+/** A removed member logs why it waits after this long, and then at doubling intervals. */
+const FIRST_LOG_MS = 5000;
 const PROBE_MS = 250;
 const ADDRESSES_MAX = 64;
 /** Replaces the usual advice, which is to turn automatic repair on. */
@@ -34,6 +40,8 @@ export interface RepairLinks {
   readonly transport: GuardedTransport;
   readonly address: string;
   readonly peers: readonly PeerAddress[];
+  /** With automatic membership: the addresses that the node declares as the members, including its own. */
+  readonly declares?: readonly string[] | undefined;
 }
 
 export interface RepairParts {
@@ -88,19 +96,64 @@ async function repair(failure: KontikiError, parts: RepairParts): Promise<void> 
   }
 }
 
+/**
+ * Calls `open`. If that fails because the node was removed, waits without a time limit until automatic membership adds
+ * the node again, sets its data aside, and calls `open` again. Rejects with the original error after `signal`.
+ *
+ * @param hasServed This process was a working member before its removal, so its list is not a new one.
+ */
+export async function openWithRejoin<T>(
+  open: () => Promise<T>,
+  parts: RepairParts,
+  hasServed: boolean,
+): Promise<T> {
+  try {
+    return await open();
+  } catch (error) {
+    if (!isRemoval(error) || !(await rejoin(startError(error), parts, hasServed))) throw error;
+    return open();
+  }
+}
+
+async function rejoin(
+  removal: KontikiError,
+  parts: RepairParts,
+  hasServed: boolean,
+): Promise<boolean> {
+  const store = await parts.openDamaged();
+  try {
+    parts.log('info', 'this node was removed. It keeps its data, and waits to be declared again');
+    const links = await parts.connect(store.identity);
+    const birth = randomId(parts.random);
+    const request = new ReplacementRequest(links, birth, parts, hasServed);
+    if ((await request.wait('unlimited')) !== null) return false;
+    const { clusterId, nodeId } = links.identity;
+    const kept = await store.setAside({ clusterId, nodeId, birth }, removal.message);
+    parts.log(
+      'warn',
+      `the cluster has added this node again, which now fetches the data. Its files from before the removal are kept in ${kept}. Delete them once the node is healthy.`,
+    );
+    return true;
+  } finally {
+    await store.close();
+  }
+}
+
 /** Probes the members with the handshake of a new, empty replica, until one of them lists that replica. */
 class ReplacementRequest {
   readonly #links: RepairLinks;
   readonly #parts: RepairParts;
   readonly #introduction: Introduction;
+  readonly #application: Application | null;
   /** From the settings and from handshakes: the leader must be probed, and the settings may not list it. */
   readonly #addresses = new Map<NodeId, string>();
   readonly #probing = new Set<string>();
   #lastMember: Introduction | null = null;
   #isConfirmed = false;
 
-  constructor(links: RepairLinks, birth: number, parts: RepairParts) {
+  constructor(links: RepairLinks, birth: number, parts: RepairParts, isOutdated = false) {
     this.#links = links;
+    this.#application = links.declares ? new Application(links.declares, isOutdated) : null;
     this.#parts = parts;
     this.#introduction = {
       cluster: 0,
@@ -115,17 +168,22 @@ class ReplacementRequest {
       origin: null,
       formats: WIRE_VERSION_MIN,
       reads: WIRE_VERSION,
-      card: encodeEmptyNodeStatus({ repair: true }),
     };
     for (const peer of links.peers) this.#addPeer(peer);
   }
 
   /** Resolves to null once the replacement is confirmed, or to the reason why it was not. */
-  async wait(): Promise<string | null> {
+  async wait(time: 'limited' | 'unlimited' = 'limited'): Promise<string | null> {
     const { transport } = this.#links;
-    const { clock, signal } = this.#parts;
+    const { clock, signal, log } = this.#parts;
+    const introduce = (): Introduction => {
+      const card = encodeEmptyNodeStatus({ repair: true, ...this.#application?.status });
+      return { ...this.#introduction, card };
+    };
     transport.guard({
-      introduction: this.#introduction,
+      get introduction() {
+        return introduce();
+      },
       addressesOf: id => [this.#addresses.get(id) ?? ''].filter(address => address !== ''),
       refusal: () => 'undecided',
       met: (id, theirs) => this.#onHandshake(id, theirs),
@@ -133,10 +191,16 @@ class ReplacementRequest {
     try {
       await transport.start({ receive() {}, unreachable() {} });
       const startedAt = clock.now();
+      let logAfterMs = FIRST_LOG_MS;
       while (!this.#isConfirmed) {
         if (signal?.aborted === true) return 'the node was told to stop';
         const limitMs = this.#addresses.size === 0 ? FIRST_CONTACT_MS : REPAIR_WAIT_MS;
-        if (clock.now() - startedAt >= limitMs) return this.#obstacle();
+        const waitedMs = clock.now() - startedAt;
+        if (time === 'limited' && waitedMs >= limitMs) return this.#obstacle();
+        if (time === 'unlimited' && waitedMs >= logAfterMs) {
+          logAfterMs *= 2;
+          log('warn', `waiting to join the cluster again: ${this.#obstacle()}.`);
+        }
         for (const [id, address] of this.#addresses) this.#probe(id, address);
         await pause(clock, PROBE_MS);
       }
@@ -162,6 +226,7 @@ class ReplacementRequest {
     const { nodeId } = this.#links.identity;
     const { birth } = this.#introduction;
     this.#lastMember = theirs;
+    this.#application?.recordAnswer(theirs);
     for (const member of [...theirs.members, { id: peer, address: theirs.address }])
       this.#addPeer(member);
     if (theirs.members.some(member => member.id === nodeId && member.birth === birth))
@@ -174,11 +239,16 @@ class ReplacementRequest {
       this.#addresses.set(id, address);
   }
 
+  #advice(): string {
+    if (this.#application === null) return '';
+    return `: ${this.#application.isOutdated ? LIST_OUTDATED : AWAITING_LEADER}`;
+  }
+
   #obstacle(): string {
     const member = this.#lastMember;
     if (member === null) return 'no other member with intact data answers';
     if (!member.members.some(({ id }) => id === this.#links.identity.nodeId))
-      return 'the cluster does not list this node as a member';
+      return `the cluster does not list this node as a member${this.#advice()}`;
     return member.isLed
       ? 'the leader has not replaced this node. Another process may be running with its id'
       : 'the other members have no leader, because too few of them are running with intact data';

@@ -6,6 +6,7 @@
 //   diverged       why this node's history conflicts with its cluster's, if so (notes.ts)
 //   answers        checksums of the state machine's recent results (notes.ts)
 //   damaged-N/     the files of a former replica, after an automatic repair (set-aside.ts)
+//   removed-N/     the files of a removed replica, after automatic membership has added the node again
 //   salvaged-N/    the files that a recovery from damage has replaced (salvage/rewrite.ts)
 //   lock           held while the store is open
 //   log/           segments of the write-ahead log (log/segment.ts, log/recovery.ts)

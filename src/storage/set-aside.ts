@@ -1,18 +1,22 @@
 // Sets the files of a damaged replica aside, so that its data directory can hold a new replica. They move into
-// `damaged-N/` with their layout unchanged, and are never deleted.
+// `damaged-N/` with their layout unchanged, and are never deleted. Those of a removed replica move into `removed-N/`.
 //
 // A data-loss marker exists throughout the move. After a crash the directory is therefore refused as damaged again, and
 // the next repair continues in the same `damaged-N/`, whose README is written last.
 
-import { MARKER_FILE, removeDataLossMarker, writeDataLossMarker } from './data-loss-marker.ts';
+import {
+  isRemovalReason,
+  MARKER_FILE,
+  removeDataLossMarker,
+  writeDataLossMarker,
+} from './data-loss-marker.ts';
 import type { Disk, Path } from './disk.ts';
 import { IDENTITY_FILE, readIdentity, replaceFile, writeIdentity } from './identity.ts';
 import { LOG_DIR } from './log/segment.ts';
 import { type Identity, StorageError } from './log-store.ts';
 import { SNAPSHOT_DIR } from './snapshots/files.ts';
 
-const PREFIX = 'damaged-';
-const SET_ASIDE = /^damaged-(\d{1,9})$/;
+const SET_ASIDE = /^(?:damaged|removed)-(\d{1,9})$/;
 const README = 'README';
 const IDENTITY_BYTES_MAX = 4096;
 const MARKER_REASON =
@@ -62,7 +66,11 @@ async function readableIdentity(disk: Disk): Promise<Identity | null> {
 async function setAside(disk: Disk, next: Identity, reason: string): Promise<string> {
   const names = await disk.list('');
   if (!names.includes(MARKER_FILE)) await writeDataLossMarker(disk, MARKER_REASON);
-  const target = await targetDirectory(disk, names);
+  const target = await targetDirectory(
+    disk,
+    names,
+    isRemovalReason(reason) ? 'removed-' : 'damaged-',
+  );
   await disk.makeDir(target);
   await disk.syncDir('');
   for (const name of REPLICA_FILES.filter(name => names.includes(name))) {
@@ -80,10 +88,15 @@ async function setAside(disk: Disk, next: Identity, reason: string): Promise<str
 }
 
 /** The directory of an interrupted move, or else a new one. */
-async function targetDirectory(disk: Disk, names: readonly string[]): Promise<Path> {
-  const last = Math.max(0, ...names.map(name => Number(SET_ASIDE.exec(name)?.[1] ?? 0)));
-  const isInterrupted = last > 0 && !(await disk.list(PREFIX + last)).includes(README);
-  return PREFIX + (isInterrupted ? last : last + 1);
+async function targetDirectory(
+  disk: Disk,
+  names: readonly string[],
+  prefix: string,
+): Promise<Path> {
+  const earlier = names.filter(name => name.startsWith(prefix));
+  const last = Math.max(0, ...earlier.map(name => Number(SET_ASIDE.exec(name)?.[1] ?? 0)));
+  const isInterrupted = last > 0 && !(await disk.list(prefix + last)).includes(README);
+  return prefix + (isInterrupted ? last : last + 1);
 }
 
 async function move(disk: Disk, from: Path, to: Path): Promise<void> {

@@ -91,6 +91,7 @@ const TABLE: Row[] = [
   ['see a user', 'auth/user/get', { name: 'guest' }, ['root', 'guest']],
   ['see a role', 'auth/role/get', { role: 'guest' }, ['root', 'guest']],
   ['open a session', OPEN_SESSION, {}, USERS],
+  ['declare the members', grpcOnly(methods.members.declare, 'Declare'), { names: ['a'] }, ROOT],
   ['finish an upgrade', grpcOnly(methods.upgrades.upgrade, 'Upgrade'), { finish: true }, ROOT],
   ...plain(ALL, /auth\/(status|authenticate)/),
   ...plain(USERS, /maintenance\/(status|alarm)/),

@@ -34,6 +34,7 @@ const FORMERLY_IGNORED: Checks = {
 const FORMERLY_UNKNOWN: Checks = {
   debug: booleanOf,
   'auto-defrag': booleanOf,
+  'auto-members': booleanOf,
   'auto-repair': booleanOf,
   'allow-insecure-peers': booleanOf,
   'memory-mlock': value => checkSupported('memory-mlock', value),

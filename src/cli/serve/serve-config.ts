@@ -12,6 +12,7 @@ import {
   socketFileOf,
 } from '../../etcd/config/config.ts';
 import { sharePort } from '../../etcd/shared-port.ts';
+import { checkAutoMembers } from '../../etcd/startup/auto-members.ts';
 import {
   hasMember,
   holdsEtcdData,
@@ -113,6 +114,7 @@ function serverConfig(given: Given): ServerConfig {
     memberProof: memberProof(given),
     peerAutoTls: peerAutoTls(given),
     autoRepair: mapped(given.get('auto-repair'), booleanOf, false),
+    autoMembers: mapped(given.get('auto-members'), booleanOf, false),
     allowInsecurePeers: mapped(given.get('allow-insecure-peers'), booleanOf, false),
     heartbeatIntervalMs: count('heartbeat-interval', defaults.heartbeatIntervalMs),
     electionTimeoutMs: count('election-timeout', defaults.electionTimeoutMs),
@@ -214,6 +216,7 @@ function check(config: ServerConfig): void {
   refuseForeignData(config.dataDir);
   usage(() => {
     checkConfig(config);
+    checkAutoMembers(config);
     if (!hasMember(config.dataDir)) initialCluster(config);
   });
   const listeners = [

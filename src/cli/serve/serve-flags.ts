@@ -168,6 +168,11 @@ export const USED_FLAGS: readonly UsedFlag[] = [
     brief: 'Accept only members with a certificate for one of these hosts',
   },
   {
+    name: 'auto-members',
+    placeholder: '',
+    brief: 'Add and remove members as --initial-cluster changes [false]',
+  },
+  {
     name: 'auto-repair',
     placeholder: '',
     brief: 'If the data is damaged, set it aside and fetch it from the other members [false]',
@@ -310,6 +315,7 @@ export const USED_FLAGS: readonly UsedFlag[] = [
 const BOOLEANS = [
   'allow-insecure-peers',
   'auto-defrag',
+  'auto-members',
   'auto-repair',
   'refuse-empty-cluster',
   'debug',

@@ -123,7 +123,7 @@ function describeLag({ errors, raftAppliedIndex }: StatusResponse): string {
 }
 
 /** Fetches a member's status. `known` is an endpoint at which it just answered, and overrides its advertised URLs. */
-async function fetchStatus(
+export async function fetchStatus(
   session: ConnectionSettings,
   member: Member,
   known: string | undefined,

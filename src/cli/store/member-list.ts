@@ -13,6 +13,7 @@ import {
 } from '../terminal/session.ts';
 import { formatTable, printable } from '../terminal/table.ts';
 import { changeRoutes } from './member-changes.ts';
+import { scaleDownCommand } from './scale-down.ts';
 
 async function memberList(this: CliContext, flags: ClientFlags): Promise<void> {
   await runClientCommand(this, flags, async session => {
@@ -65,7 +66,7 @@ const listCommand = buildCommand<ClientFlags, [], CliContext>({
 });
 
 export const memberRoutes = buildRouteMap({
-  routes: { list: listCommand, ...changeRoutes },
+  routes: { list: listCommand, ...changeRoutes, 'scale-down': scaleDownCommand },
   aliases: { ls: 'list' },
   docs: { brief: 'List and change the members of the cluster' },
 });

@@ -97,6 +97,8 @@ export const calls = {
   memberUpdate: write(methods.cluster.memberUpdate, cluster.encodeMemberUpdateRequest, members),
   memberPromote: write(methods.cluster.memberPromote, cluster.encodeMemberPromoteRequest, members),
 
+  memberDeclare: repeatable(methods.members.declare, store.encodeDeclareRequest, nothing),
+
   moveLeader: write(methods.maintenance.moveLeader, maintenance.encodeMoveLeaderRequest, nothing),
   /** Safe to retry: finishing an upgrade is idempotent. */
   upgrade: repeatable(

@@ -103,6 +103,8 @@ export interface ServerConfig {
   readonly peerAutoTls: TlsLimits | null;
   /** If the data is damaged, the member has itself replaced and fetches the data again. */
   readonly autoRepair: boolean;
+  /** The membership follows initialCluster. */
+  readonly autoMembers: boolean;
   /** Suppresses the warning about unauthenticated peers, for networks where only members can reach listenPeerUrls. */
   readonly allowInsecurePeers: boolean;
   /** The common name of a client's certificate is the name of its user. */
@@ -160,6 +162,7 @@ export const CONFIG_DEFAULTS: ServerConfig = {
   memberProof: {},
   peerAutoTls: null,
   autoRepair: false,
+  autoMembers: false,
   allowInsecurePeers: false,
   clientCertAuth: false,
   tokens: { jwt: null, ttlMs: 300_000 },

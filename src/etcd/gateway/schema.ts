@@ -135,6 +135,8 @@ export const MESSAGES: Readonly<Record<string, string>> = {
   UnlockResponse: '1 ResponseHeader header',
   HealthCheckRequest: '1 string service',
   HealthCheckResponse: '1 ServingStatus status',
+  DeclareRequest: '1 string names repeated',
+  DeclareResponse: '1 ResponseHeader header',
   UpgradeRequest: '1 bool finish',
   UpgradeResponse:
     '1 ResponseHeader header, 2 int64 formats, 3 int64 newest, 4 string behind repeated',

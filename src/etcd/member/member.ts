@@ -95,6 +95,8 @@ export class Member {
   readonly watches: WatchHub;
   /** Set during graceful shutdown. The server finishes its calls, and health checks report it as not ready. */
   stopping = false;
+  /** Set once the readiness check `declared_members` has passed. It does not fail again in this process. */
+  hasSettled = false;
   readonly size: StoreSize;
   readonly keyCount: KeyCount;
   readonly diskSpace: DiskSpace;

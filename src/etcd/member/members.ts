@@ -118,6 +118,11 @@ export class MemberTable {
     return this.#members.get(id);
   }
 
+  /** A current or former member that has published this name. */
+  named(name: string): MemberInfo | undefined {
+    return [...this.#members.values()].findLast(member => name !== '' && member.name === name);
+  }
+
   /**
    * Whether all these members can apply this release's commands. A member that has never started counts as updated: it
    * has no state to fall behind with, and stops if it meets an unknown command.

@@ -3,6 +3,7 @@
 import type { MethodStats, ServerStats } from '../../grpc/calls.ts';
 import { statusName } from '../../grpc/status.ts';
 import type { WatchHub } from '../../kv/watch/hub.ts';
+import { differs } from '../../members/auto-members.ts';
 import type { DriverReport } from '../../replica/driver/driver-types.ts';
 import { alarmName } from '../access/alarm-table.ts';
 import { hexId } from '../config/identity.ts';
@@ -15,6 +16,7 @@ export function metricsText(member: Member): string {
   const text = new MetricsText();
   const report = member.driver.report();
   raftMetrics(text, member, report);
+  declaredMetrics(text, member);
   storeMetrics(text, member);
   operationMetrics(text, member);
   linkMetrics(text, member, report);
@@ -56,6 +58,17 @@ function raftMetrics(text: MetricsText, member: Member, report: DriverReport): v
   );
   gauge('kontiki_raft_term', 'The current term.', raft.currentTerm);
   gauge('kontiki_log_bytes', 'Bytes of the log on disk.', report.logBytes);
+}
+
+function declaredMetrics(text: MetricsText, { membership: { mismatch } }: Member): void {
+  if (mismatch === null) return;
+  const gauge = (name: string, help: string, value: number) => text.one(name, 'gauge', help, value);
+  const { declared, absent, undeclared } = mismatch;
+  gauge('kontiki_members_declared', 'Members in the declared list.', declared);
+  gauge('kontiki_members_absent', 'Declared members that are not connected.', absent.length);
+  gauge('kontiki_members_undeclared', 'Members that are not declared.', undeclared.length);
+  const help = 'Whether the members, or the list of this member, differ from the declared list.';
+  gauge('kontiki_members_mismatch', help, differs(mismatch) ? 1 : 0);
 }
 
 function storeMetrics(text: MetricsText, member: Member): void {

@@ -56,7 +56,11 @@ export class MaintenanceService {
       storageVersion: STORAGE_VERSION,
       dbSizeQuota: config.quotaBackendBytes,
       downgradeInfo: { enabled: false, targetVersion: '' },
-      notices: [...openPeersWarnings(config), ...upgradeNotices(membership.upgrade)],
+      notices: [
+        ...openPeersWarnings(config),
+        ...upgradeNotices(membership.upgrade),
+        ...[membership.declaredProblem ?? []].flat(),
+      ],
     };
     replies.send(
       call,

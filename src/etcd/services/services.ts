@@ -15,6 +15,7 @@ import type { Member } from '../member/member.ts';
 import { alarm } from './alarm-service.ts';
 import { AuthService } from './auth-service.ts';
 import { ClusterService } from './cluster-service.ts';
+import { declareMembers } from './declare-service.ts';
 import { ElectionService } from './election-service.ts';
 import { asyncHandler, type Handle, scheduled } from './handlers.ts';
 import { HealthService } from './health-service.ts';
@@ -165,6 +166,7 @@ function routeMembers(routes: Routes, member: Member): void {
       requires.root,
       whenCurrent(member, cluster[name].bind(cluster)),
     );
+  routes.unary(methods.members.declare, requires.root, declareMembers.bind(null, member));
 }
 
 function routeMaintenance(routes: Routes, member: Member): void {

@@ -26,7 +26,8 @@ type Found = Extract<Answer, { problem: null }>;
 
 /** Determines the member's id and initial cluster from its flags and from the running members. */
 export function findIdentity(config: ServerConfig): Promise<InitialCluster> {
-  return config.initialClusterState === 'existing'
+  // With --auto-members no operator adds the member, so it is not listed yet.
+  return config.initialClusterState === 'existing' && !config.autoMembers
     ? findOwnMember(config)
     : findInitialMembers(config);
 }
@@ -73,7 +74,10 @@ async function findInitialMembers(config: ServerConfig): Promise<InitialCluster>
   const found = await askBriefly(config, others);
   const [newest] = found
     .filter(
-      one => one.clusterId === initial.clusterId || one.introduction.members.some(isInitialMember),
+      one =>
+        config.initialClusterState === 'existing' ||
+        one.clusterId === initial.clusterId ||
+        one.introduction.members.some(isInitialMember),
     )
     .sort((a, b) => b.introduction.index - a.introduction.index);
   if (newest === undefined) return initial;

@@ -37,6 +37,7 @@ import { Member } from '../member/member.ts';
 import { MemberTable } from '../member/members.ts';
 import { Replies } from '../member/replies.ts';
 import { Measures } from '../metrics/measures.ts';
+import { declaredAddresses } from './auto-members.ts';
 import { findIdentity } from './bootstrap.ts';
 import { hasMember, importingDir, isRestored, memberDir } from './data-dir.ts';
 import { logLimits } from './log-limits.ts';
@@ -177,6 +178,7 @@ function replicaSettings(
     random: Math.random,
     join: config.initialClusterState === 'existing',
     returns: true,
+    declares: declaredAddresses(config),
     refusesEmpty: config.refuseEmptyCluster,
     finishesUpgrades: false,
     requestTimeoutMs: timing(config).requestTimeoutMs,
@@ -277,9 +279,10 @@ function wordsFor(config: ServerConfig, nameOf: (member: number) => string): Wor
     list: '--initial-cluster',
     add: id => `Its members have to add ${nameOf(id)} first. If they have, check its flags`,
     replace: id => `The members have to replace ${nameOf(id)}`,
-    afterRemoval:
-      'If a new replica has taken its place, stop that one first. Then empty --data-dir and start the ' +
-      'server again: it is taken back, or says who has to add it.',
+    afterRemoval: config.autoMembers
+      ? 'With --auto-members it joins again once it is declared.'
+      : 'If a new replica has taken its place, stop that one first. Then empty --data-dir and start the ' +
+        'server again: it is taken back, or says who has to add it.',
     recovery: '`kontiki recover`',
     backups: '--backup-dir',
     refuseEmpty: '--refuse-empty-cluster',

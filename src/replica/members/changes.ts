@@ -129,7 +129,8 @@ export class Changes implements MembersHost {
     }
     if (remove === undefined) {
       checkAdditions(membership, [...(members ?? []), ...(pendingMembers ?? [])]);
-      const next = formats === undefined ? membership : { ...membership, formats };
+      const declared = asked.declared ?? membership.declared;
+      const next = { ...membership, formats: formats ?? membership.formats, declared };
       return this.#write({
         membership,
         configChanges: [],

@@ -11,6 +11,7 @@ import {
   type MembershipVersion,
   type PendingMember,
 } from '../../members/address-book.ts';
+import type { Declarations } from '../../members/declarations.ts';
 import { isMember } from '../../raft/quorum.ts';
 import { type Configuration, NO_NODE, type NodeId } from '../../raft/types.ts';
 
@@ -43,6 +44,8 @@ export interface MembersChange {
   readonly pendingMembers?: ReadonlyMap<NodeId, PendingMember>;
   /** The new cluster format version (formats.ts). */
   readonly formats?: number;
+  /** The new declarations of automatic membership. */
+  readonly declared?: Declarations;
 }
 
 /** The interface to the running node that these calls need. */

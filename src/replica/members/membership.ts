@@ -2,8 +2,10 @@
 
 import { type ErrorCode, KontikiError, stoppedError } from '../../base/errors.ts';
 import { listsReplica, type MembershipVersion } from '../../members/address-book.ts';
+import { afterKeep } from '../../members/declarations.ts';
 import { supports } from '../../members/features.ts';
 import type { UpgradeState } from '../../members/formats.ts';
+import type { Mismatch } from '../../members/notices.ts';
 import {
   type Configuration,
   type Entry,
@@ -16,6 +18,7 @@ import type { Introduction } from '../../wire/introduction.ts';
 import { FORMATS_DEFAULT } from '../../wire/message.ts';
 import { startError } from '../driver/errors.ts';
 import type { Machine } from '../driver/machine.ts';
+import { declaredText, rolloutWaitText } from './auto-members-texts.ts';
 import { Changes, type MemberChange } from './changes.ts';
 import { CoreHost, type MembershipParts } from './core-host.ts';
 import { Members } from './members.ts';
@@ -92,6 +95,43 @@ export class Membership {
 
   change(changes: readonly MemberChange[]): Promise<Configuration> {
     return this.#changes.change(changes);
+  }
+
+  // -------------------------------------------------------------------------- automatic membership
+
+  /** The reason why a rollout must not go on from this member to the next; null if it may. */
+  get rolloutWait(): string | null {
+    const { driver, transport, words } = this.#parts;
+    const wait = this.#host.core.auto?.rolloutWait(driver.leader, transport.links()) ?? null;
+    return wait === null ? null : rolloutWaitText(wait, words.nameOf);
+  }
+
+  /** The current comparison of the members with the list in force; null while automatic membership is not in use. */
+  get mismatch(): Mismatch | null {
+    return this.#host.core.auto?.compare(this.#parts.transport.links()) ?? null;
+  }
+
+  /** A lasting problem of automatic membership, with its remedy; null if there is none. */
+  get declaredProblem(): string | null {
+    const { clock, transport, words } = this.#parts;
+    const problem = this.#host.core.auto?.problem(transport.links(), clock.now()) ?? null;
+    return problem === null ? null : declaredText(problem, words.nameOf)[1];
+  }
+
+  /**
+   * Puts a list of addresses in force before the members are restarted with it (see `afterKeep`). Resolves once that is
+   * committed, and at once if the cluster does not use automatic membership. The caller must have caught up.
+   */
+  async keep(list: readonly string[], expectsMore: boolean): Promise<void> {
+    const next = () => {
+      const { declared } = this.committedVersion();
+      return declared && afterKeep(declared, list, expectsMore);
+    };
+    if (JSON.stringify(next()) === JSON.stringify(this.committedVersion().declared)) return;
+    await this.members.edit(() => {
+      const declared = next();
+      return declared === undefined ? {} : { declared };
+    });
   }
 
   // -------------------------------------------------------------------------- formats

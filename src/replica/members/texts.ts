@@ -10,6 +10,7 @@ import type {
 } from '../../members/notices.ts';
 import { unreachable } from '../../raft/assert.ts';
 import type { NodeId } from '../../raft/types.ts';
+import { AWAITING_LEADER, declaredText, LIST_OUTDATED } from './auto-members-texts.ts';
 import { restoreWaitText } from './restore-texts.ts';
 
 /** The wording that differs between the messages of the library and of the server. */
@@ -88,6 +89,11 @@ export function noticeText(notice: Notice, self: NodeId, words: Wording): [LogLe
         'info',
         `finishing the upgrade: the cluster switches to format ${notice.formats}, which older releases can't read.`,
       ];
+    case 'addingDeclared':
+    case 'removingUndeclared':
+    case 'autoMembersUnused':
+    case 'membersDiffer':
+      return declaredText(notice, words.nameOf);
     case 'clusterLost':
       return ['error', clusterLost(notice.members, words)];
     case 'worksElsewhere':
@@ -109,6 +115,8 @@ export function waitText(wait: WaitReason, self: NodeId, words: Wording): string
       return expected(name, wait.members, words);
     case 'notAdded':
       return `there is a cluster of ${names(wait.members, words)}, and ${name} is not in it. ${words.add(self)}`;
+    case 'notAdmitted':
+      return `there is a cluster of ${names(wait.members, words)}, and ${name} is not in it: ${wait.isOutdated ? LIST_OUTDATED : AWAITING_LEADER}`;
     case 'excluded':
       return `${name} is no longer a member, according to its peers. Stop it if the others have a leader and do not list it`;
     case 'notReplaced':

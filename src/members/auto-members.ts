@@ -1,0 +1,189 @@
+// Automatic membership, as a member runs it (docs/adr/0033). Each member records the list with which it was started.
+// The leader admits declared newcomers, and removes members that are both undeclared and unreachable.
+
+import { NO_NODE, type NodeId } from '../raft/types.ts';
+import type { Introduction } from '../wire/introduction.ts';
+import { AbandonedScaleUp } from './abandoned-scale-up.ts';
+import { encodeAddressBook, knownMembers, type MembershipVersion } from './address-book.ts';
+import { type Context, isConnected } from './context.ts';
+import {
+  afterAdmission,
+  afterOptOut,
+  afterStart,
+  type Declarations,
+  listId,
+  startedWith,
+} from './declarations.ts';
+import { emptyNodeStatusOf } from './empty-node-status.ts';
+import { supports } from './features.ts';
+import type { Link } from './io.ts';
+import { type Change, type LeaderView, remove } from './next-change.ts';
+import type { DeclaredNotice, DeclaredWait, Mismatch } from './notices.ts';
+
+/** A difference that lasts this long is reported. A restart or a resize causes shorter ones. */
+const REPORT_AFTER_MS = 10_000;
+const REPORT_AGAIN_MS = 600_000;
+
+export class AutoMembers {
+  readonly scaleUp: AbandonedScaleUp;
+  readonly #node: Context;
+  /** The addresses with which this node was started; null if it runs without automatic membership. */
+  readonly #list: readonly string[] | null;
+  /** The start of the current difference; null while there is none. */
+  #differsSince: number | null = null;
+  #reportAt = 0;
+  /** The last change that this leader has logged, so that a retry is not logged again. */
+  #logged = '';
+
+  constructor(node: Context) {
+    this.#node = node;
+    this.scaleUp = new AbandonedScaleUp(node);
+    this.#list = node.settings.declares ?? null;
+  }
+
+  // -------------------------------------------------------------------------- every member
+
+  /** Whether the address book has to be told of this node's list, or that it has none any more. */
+  get isUnrecorded(): boolean {
+    const { book, settings } = this.#node;
+    const recorded = startedWith(book.committed.declared, settings.id);
+    if (this.#list === null) return recorded !== undefined;
+    if (this.scaleUp.isCertain) return true;
+    return supports(book.committed.formats, 'autoMembers') && recorded !== listId(this.#list);
+  }
+
+  /** Proposes the record. It names the configuration that it replaces, so the proposal of a former process is refused. */
+  recordOwnList(): boolean {
+    const node = this.#node;
+    const { newest, committed } = node.book;
+    const isQuiet = newest === committed && newest.config.outgoing.length === 0;
+    if (!isQuiet || node.facts.leader === NO_NODE) return false;
+    if (!this.isUnrecorded || !node.isListedIn(committed)) return false;
+    const declared =
+      this.#list === null
+        ? afterOptOut(newest.declared!, node.settings.id)
+        : afterStart(newest.declared, node.settings.id, this.#list);
+    const data = encodeAddressBook({ ...newest, declared });
+    node.emit({ kind: 'propose', changes: [], data, expectedConfigIndex: newest.index });
+    return true;
+  }
+
+  /** The reason why a rollout must not go on to the next member yet; null if it may. */
+  rolloutWait(leader: NodeId, links: readonly Link[]): DeclaredWait | null {
+    if (this.#list === null) return null;
+    if (this.isUnrecorded || this.scaleUp.isSuspected) return { code: 'listUnrecorded' };
+    const { book, settings } = this.#node;
+    // A leader without automatic membership removes no member, and the rollout has yet to reach it.
+    if (startedWith(book.committed.declared, leader) === undefined) return null;
+    const members = removable(book.committed).filter(
+      id => id !== settings.id && !isConnected(links, id),
+    );
+    return members.length === 0 ? null : { code: 'removalsPending', members };
+  }
+
+  /** Compares the members with the list in force. Null while automatic membership is not in use. */
+  compare(links: readonly Link[]): Mismatch | null {
+    const { book, settings } = this.#node;
+    const { declared, members } = book.committed;
+    if (this.#list === null || declared === undefined) return null;
+    const running = [...members].filter(([id]) => id === settings.id || isConnected(links, id));
+    const known = knownMembers(book.committed);
+    return {
+      declared: declared.list.length,
+      absent: declared.list.filter(one => running.every(([, { address }]) => address !== one)),
+      undeclared: known.filter(one => !declared.list.includes(one.address)).map(({ id }) => id),
+      isOwnListInForce: listId(this.#list) === listId(declared.list),
+    };
+  }
+
+  /** The lasting problem that the operator has to fix; null if there is none. */
+  problem(links: readonly Link[], now: number): DeclaredNotice | null {
+    const isLasting = now - (this.#differsSince ?? now) >= REPORT_AFTER_MS;
+    return isLasting ? this.#difference(links) : null;
+  }
+
+  tick(): void {
+    this.scaleUp.tick();
+    this.#report();
+  }
+
+  #report(): void {
+    const { links, now } = this.#node.facts;
+    const difference = this.#difference(links);
+    if (difference === null) {
+      this.#differsSince = null;
+      this.#reportAt = now;
+      return;
+    }
+    this.#differsSince ??= now;
+    if (now < this.#reportAt || this.problem(links, now) === null) return;
+    this.#reportAt = now + REPORT_AGAIN_MS;
+    this.#node.notify(difference);
+  }
+
+  #difference(links: readonly Link[]): DeclaredNotice | null {
+    if (this.#list === null) return null;
+    const { cluster, formats } = this.#node.book.newest;
+    if (cluster !== 0 && !supports(formats, 'autoMembers')) return { code: 'autoMembersUnused' };
+    const mismatch = this.compare(links);
+    return mismatch !== null && differs(mismatch) ? { code: 'membersDiffer', ...mismatch } : null;
+  }
+
+  // -------------------------------------------------------------------------- the leader
+
+  /** The next removal or admission; null if there is none. */
+  nextChange(membership: MembershipVersion, view: LeaderView): Change | null {
+    const { declared } = membership;
+    if (this.#list === null || declared === undefined) return null;
+    const gone = removable(membership).find(id => view.isGone(id));
+    if (gone !== undefined) {
+      this.#log(membership, { code: 'removingUndeclared', node: gone });
+      return remove(gone, new Map([[gone, null]]));
+    }
+    for (const [id, newcomer] of view.newcomers) {
+      const change = admission(membership, declared, id, newcomer);
+      if (change === null) continue;
+      this.#log(membership, { code: 'addingDeclared', address: newcomer.address });
+      return change;
+    }
+    return null;
+  }
+
+  #log({ index }: MembershipVersion, notice: DeclaredNotice): void {
+    const key = `${index} ${notice.code}`;
+    if (key !== this.#logged) this.#node.notify(notice);
+    this.#logged = key;
+  }
+}
+
+export function differs({ absent, undeclared, isOwnListInForce }: Mismatch): boolean {
+  return absent.length > 0 || undeclared.length > 0 || !isOwnListInForce;
+}
+
+/** The undeclared members without which the cluster still has the declared size. */
+function removable({ declared, config, members }: MembershipVersion): NodeId[] {
+  if (declared === undefined) return [];
+  const sizeWith = (id: NodeId) =>
+    config.voters.includes(id) ? config.voters.length : members.size;
+  return [...members]
+    .filter(([, { address }]) => !declared.list.includes(address))
+    .map(([id]) => id)
+    .filter(id => sizeWith(id) > declared.list.length);
+}
+
+/** Makes a newcomer a pending member. One that takes the place of a member is left to next-change.ts. */
+function admission(
+  membership: MembershipVersion,
+  before: Declarations,
+  id: NodeId,
+  newcomer: Introduction,
+): Change | null {
+  const { address, birth } = newcomer;
+  const { declares: list, outdated: isOutdated = false } = emptyNodeStatusOf(newcomer);
+  const isKnown = knownMembers(membership).some(one => one.id === id || one.address === address);
+  if (list === undefined || isKnown) return null;
+  const declared = afterAdmission(before, { id, address, list, isOutdated });
+  if (declared === null) return null;
+  const pendingMembers = new Map([[id, { address, birth, votes: true }]]);
+  return { changes: [], members: new Map(), pendingMembers, declared };
+}

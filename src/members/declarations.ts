@@ -1,0 +1,129 @@
+// The declared members of a cluster with automatic membership (docs/adr/0033). Each node is started with a list of peer
+// addresses. The address book records which list is in force, so the log orders the lists, and no clock does.
+
+import type { NodeId } from '../raft/types.ts';
+import { crc32c } from '../wire/crc32c.ts';
+
+/** The longest list. A handshake has to carry it. */
+export const DECLARED_MAX = 25;
+
+/** The checksum of a list of addresses, whatever their order. */
+export type ListId = number;
+
+/** The field names are stored in the address book, and must not change. */
+export interface Declarations {
+  /** The list in force: the peer addresses that are to be members, sorted. */
+  readonly list: readonly string[];
+  /** The list with which each member was last started. A restart with the same list is no new declaration. */
+  readonly started: readonly (readonly [NodeId, ListId])[];
+  /** The lists that a scale-down has overruled. They stay without effect until a member starts with another list. */
+  readonly overruled: readonly ListId[];
+}
+
+export function listId(addresses: readonly string[]): ListId {
+  return crc32c(new TextEncoder().encode(addresses.toSorted().join('\n')));
+}
+
+export function startedWith(declared: Declarations | undefined, id: NodeId): ListId | undefined {
+  return declared?.started.find(([member]) => member === id)?.[1];
+}
+
+/** The lists that were replaced, but with which a node may still be restarted because their rollout is not over. */
+export function outdatedLists({ list, started, overruled }: Declarations): ListId[] {
+  const lists = new Set([...started.map(([, theirs]) => theirs), ...overruled]);
+  lists.delete(listId(list));
+  return [...lists];
+}
+
+/**
+ * Records that a member runs with `list`. That list comes into force only if the member had a record before. A first
+ * declaration may be of any age, so it replaces nothing.
+ */
+export function afterStart(
+  declared: Declarations | undefined,
+  id: NodeId,
+  list: readonly string[],
+): Declarations {
+  if (declared === undefined) return withStart(inForce(list, []), id, list);
+  const isChange = startedWith(declared, id) !== undefined;
+  const isOverruled = declared.overruled.includes(listId(list));
+  const next = isChange && !isOverruled ? inForce(list, declared.started) : declared;
+  return withStart(next, id, list);
+}
+
+/** Forgets a member that runs without automatic membership. The last one turns it off for the cluster. */
+export function afterOptOut(declared: Declarations, id: NodeId): Declarations | undefined {
+  const started = declared.started.filter(([member]) => member !== id);
+  return started.length === 0 ? undefined : { ...declared, started };
+}
+
+/** A node without data that asks to join. */
+export interface Applicant {
+  readonly id: NodeId;
+  readonly address: string;
+  readonly list: readonly string[];
+  /** The process has run while its list was outdated, so it was not started after the list in force. */
+  readonly isOutdated: boolean;
+}
+
+/** The declarations once the applicant is admitted; null if it has to wait. */
+export function afterAdmission(declared: Declarations, applicant: Applicant): Declarations | null {
+  const { id, address, list } = applicant;
+  if (!list.includes(address)) return null;
+  const isOutdated = applicant.isOutdated || outdatedLists(declared).includes(listId(list));
+  const isNew = !isOutdated && listId(list) !== listId(declared.list);
+  const next = isNew ? inForce(list, declared.started) : declared;
+  return next.list.includes(address) ? withStart(next, id, list) : null;
+}
+
+/**
+ * Puts the operator's list in force, ahead of the rollout that gives it to the members.
+ *
+ * @param expectsMore The operator has named nodes whose addresses are not known yet. Their list must be free to follow.
+ */
+export function afterKeep(
+  declared: Declarations,
+  list: readonly string[],
+  expectsMore: boolean,
+): Declarations {
+  const next = inForce(list, declared.started);
+  if (expectsMore) return next;
+  if (listId(list) === listId(declared.list)) return declared;
+  const overruled = new Set([listId(declared.list), ...declared.started.map(([, its]) => its)]);
+  overruled.delete(listId(list));
+  return { ...next, overruled: [...overruled] };
+}
+
+/** Drops the records of former members. */
+export function onlyOf(declared: Declarations, isKnown: (id: NodeId) => boolean): Declarations {
+  return { ...declared, started: declared.started.filter(([id]) => isKnown(id)) };
+}
+
+/** Returns undefined for a malformed value. */
+export function parseDeclarations(value: unknown): Declarations | undefined {
+  const { list, started, overruled } = Object(value) as Record<string, unknown>;
+  const isPair = (pair: unknown) => isListIds(pair) && pair.length === 2;
+  const isValid =
+    isAddressList(list) && Array.isArray(started) && started.every(isPair) && isListIds(overruled);
+  return isValid ? { list, started, overruled } : undefined;
+}
+
+export function isAddressList(value: unknown): value is string[] {
+  if (!Array.isArray(value) || value.length === 0 || value.length > DECLARED_MAX) return false;
+  return (
+    value.every(address => typeof address === 'string') && new Set(value).size === value.length
+  );
+}
+
+export function isListIds(value: unknown): value is ListId[] {
+  return Array.isArray(value) && value.every(Number.isSafeInteger);
+}
+
+function inForce(list: readonly string[], started: Declarations['started']): Declarations {
+  return { list: list.toSorted(), started, overruled: [] };
+}
+
+function withStart(declared: Declarations, id: NodeId, list: readonly string[]): Declarations {
+  const others = declared.started.filter(([member]) => member !== id);
+  return { ...declared, started: [...others, [id, listId(list)]] };
+}

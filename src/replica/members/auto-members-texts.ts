@@ -1,0 +1,55 @@
+// The operator's messages about automatic membership. Only the server offers it, so they name its flags.
+
+import type { LogLevel } from '../../base/log.ts';
+import type { DeclaredNotice, DeclaredWait, Mismatch } from '../../members/notices.ts';
+import { unreachable } from '../../raft/assert.ts';
+import type { NodeId } from '../../raft/types.ts';
+
+type NameOf = (id: NodeId) => string;
+
+const KEEP = '`kontiki member scale-down --keep NAME,NAME,...`';
+
+export const LIST_OUTDATED = `the cluster has replaced the --initial-cluster of this node by a list without it. Stop this node if the cluster is being scaled down. To bring it back, run ${KEEP} with the names of all members, including this one`;
+
+export const AWAITING_LEADER =
+  'its --initial-cluster declares it, so a leader that runs with --auto-members adds it, provided that the upgrade of the cluster is finished (`kontiki upgrade`)';
+
+export function declaredText(notice: DeclaredNotice, nameOf: NameOf): [LogLevel, string] {
+  switch (notice.code) {
+    case 'addingDeclared':
+      return ['info', `adding the node at ${notice.address}, which --initial-cluster declares`];
+    case 'removingUndeclared':
+      return [
+        'info',
+        `removing ${nameOf(notice.node)}, which is unreachable and no longer in --initial-cluster`,
+      ];
+    case 'autoMembersUnused':
+      return [
+        'warn',
+        '--auto-members is not in use until the upgrade is finished. Once all members run this release: kontiki upgrade --finish',
+      ];
+    case 'membersDiffer':
+      return [
+        'warn',
+        `the members differ from --initial-cluster: ${differences(notice, nameOf).join('; ')}. Start the declared members. To resize the cluster, run ${KEEP} and give every member the new --initial-cluster (helm upgrade does both, kubectl scale neither)`,
+      ];
+    default:
+      return unreachable(notice);
+  }
+}
+
+export function rolloutWaitText(wait: DeclaredWait, nameOf: NameOf): string {
+  return wait.code === 'listUnrecorded'
+    ? 'the cluster has not recorded the --initial-cluster of this member yet'
+    : `waiting for the removal of ${wait.members.map(nameOf).join(', ')}`;
+}
+
+function differences(mismatch: Mismatch, nameOf: NameOf): string[] {
+  const { declared, absent, undeclared, isOwnListInForce } = mismatch;
+  return [
+    `${declared} declared`,
+    absent.length > 0 && `not connected: ${absent.join(', ')}`,
+    undeclared.length > 0 && `not declared: ${undeclared.map(nameOf).join(', ')}`,
+    !isOwnListInForce && 'this member was started with another list',
+  ].filter(text => text !== false);
+}

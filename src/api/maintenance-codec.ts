@@ -13,6 +13,7 @@ import type {
   HashResponse,
   MoveLeaderRequest,
   SnapshotResponse,
+  StatusProblem,
   StatusResponse,
 } from './maintenance.ts';
 import { EMPTY_BYTES, type ProtoReader, readerOf } from './proto-reader.ts';
@@ -119,6 +120,7 @@ export function decodeDowngradeInfo(source: Uint8Array | ProtoReader): Downgrade
 }
 
 export function encodeStatusResponse(m: StatusResponse, w: ProtoWriter): void {
+  w.messages(1001, m.problems, encodeStatusProblem);
   w.strings(1000, m.notices);
   w.message(13, m.downgradeInfo, encodeDowngradeInfo);
   w.int(12, m.dbSizeQuota);
@@ -152,6 +154,7 @@ export function decodeStatusResponse(source: Uint8Array | ProtoReader): StatusRe
     dbSizeQuota: 0,
     downgradeInfo: null,
     notices: [],
+    problems: [],
   };
   let field: number;
   while ((field = r.next()) !== 0) {
@@ -197,6 +200,45 @@ export function decodeStatusResponse(source: Uint8Array | ProtoReader): StatusRe
         break;
       case 1000:
         m.notices.push(r.string());
+        break;
+      case 1001:
+        m.problems.push(r.message(decodeStatusProblem));
+        break;
+      default:
+        r.skip();
+    }
+  }
+  return m;
+}
+
+export function encodeStatusProblem(m: StatusProblem, w: ProtoWriter): void {
+  w.string(5, m.detail);
+  w.string(4, m.peerAddress);
+  w.string(3, m.peer);
+  w.string(2, m.subject);
+  w.string(1, m.name);
+}
+
+export function decodeStatusProblem(source: Uint8Array | ProtoReader): StatusProblem {
+  const r = readerOf(source);
+  const m: StatusProblem = { name: '', subject: '', peer: '', peerAddress: '', detail: '' };
+  let field: number;
+  while ((field = r.next()) !== 0) {
+    switch (field) {
+      case 1:
+        m.name = r.string();
+        break;
+      case 2:
+        m.subject = r.string();
+        break;
+      case 3:
+        m.peer = r.string();
+        break;
+      case 4:
+        m.peerAddress = r.string();
+        break;
+      case 5:
+        m.detail = r.string();
         break;
       default:
         r.skip();

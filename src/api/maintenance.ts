@@ -51,6 +51,19 @@ export interface StatusResponse {
   downgradeInfo: DowngradeInfo | null;
   /** Warnings for operators that are not errors. A Kontiki extension. */
   notices: string[];
+  /** The problems of the cluster as this member sees them. A Kontiki extension since 0.4. */
+  problems: StatusProblem[];
+}
+
+export interface StatusProblem {
+  /** A name from the table in docs/operate/troubleshooting.md, such as `LINK_DOWN`. */
+  name: string;
+  /** The member that has the problem; empty for the cluster. */
+  subject: string;
+  /** The member at the other end of a link, and its host:port. */
+  peer: string;
+  peerAddress: string;
+  detail: string;
 }
 
 export type DefragmentRequest = EmptyRequest;

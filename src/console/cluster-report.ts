@@ -1,8 +1,8 @@
 // Turns the members' statuses into the report of the cluster page: its state, summary, members and problems. Pure.
 
-import type { LocalProblem, MemberRole, ReceivedStatus } from '../base/member-status.ts';
+import type { MemberRole, ReceivedStatus } from '../base/member-status.ts';
 import type { ClusterReport, ClusterState, MemberRow, Problem, Sample } from './api.ts';
-import { criticalFirst, isProblemName, makeProblem, type ProblemContext } from './problems.ts';
+import { criticalFirst, makeProblem, type ProblemContext, reportedProblem } from './problems.ts';
 import { linkTo, Reachability } from './reachability.ts';
 
 /** The gap between commit and apply at which etcd refuses proposals. */
@@ -130,25 +130,12 @@ function memberProblems(
     return [makeProblem(context, 'MEMBER_UNREACHABLE', { subject, detail })];
   }
   if (recent === undefined) return [];
-  const own = recent.status.problems.map(problem => reportedProblem(context, subject, problem));
-  if (lag === null || lag < LAGGING_ENTRIES) return own;
+  const own = recent.status.problems.map(({ name, detail }) =>
+    reportedProblem(context, name, { subject, detail }),
+  );
+  if ((lag ?? 0) < LAGGING_ENTRIES || own.some(({ name }) => name === 'MEMBER_LAGGING')) return own;
   const detail = `It has not applied ${lag} committed entries.`;
   return [...own, makeProblem(context, 'MEMBER_LAGGING', { subject, detail })];
-}
-
-/** A problem that only a newer release knows is shown as a warning with its own text. */
-function reportedProblem(context: ProblemContext, subject: string, local: LocalProblem): Problem {
-  const { name, detail } = local;
-  if (isProblemName(name)) return makeProblem(context, name, { subject, detail });
-  return {
-    name: 'ALARM',
-    severity: 'warning',
-    subject,
-    meaning: 'The member runs a newer release, and reports a problem that this one does not know.',
-    detail: `${name}: ${detail}`,
-    advice: "Open that member's console, or read its log.",
-    command: null,
-  };
 }
 
 function linkProblems(

@@ -249,7 +249,7 @@ const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
 
 export const PROBLEM_NAMES = Object.keys(CATALOGUE) as readonly ProblemName[];
 
-export function isProblemName(name: string): name is ProblemName {
+function isProblemName(name: string): name is ProblemName {
   return Object.hasOwn(CATALOGUE, name);
 }
 
@@ -269,6 +269,24 @@ export function makeProblem(
     detail: facts.detail ?? '',
     advice: typeof advice === 'string' ? advice : advice[kind],
     command: (typeof command === 'function' ? command : command[kind])(context, facts),
+  };
+}
+
+/** Like makeProblem(), for a name from another process. One that only a newer release knows becomes a warning. */
+export function reportedProblem(
+  context: ProblemContext,
+  name: string,
+  facts: ProblemFacts,
+): Problem {
+  if (isProblemName(name)) return makeProblem(context, name, facts);
+  return {
+    name: 'ALARM',
+    severity: 'warning',
+    subject: facts.subject ?? '',
+    meaning: 'The member runs a newer release, and reports a problem that this one does not know.',
+    detail: `${name}: ${facts.detail ?? ''}`,
+    advice: "Open that member's console, or read its log.",
+    command: null,
   };
 }
 

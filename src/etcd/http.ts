@@ -1,4 +1,4 @@
-// Routes plain HTTP requests to the JSON gateway, the health probes, /version or /metrics.
+// Routes plain HTTP requests to the JSON gateway, the console, the health probes, /version or /metrics.
 
 import type { HttpExchange, HttpHandler } from '../grpc/server/http-call.ts';
 import { API_VERSION, CLUSTER_VERSION, STORAGE_VERSION } from './config/version.ts';
@@ -31,12 +31,18 @@ export interface HttpSources {
   readonly clientMetrics: () => string;
 }
 
-/** The handler for client ports. `gateway` is null if the gateway is disabled. */
-export function clientHttpHandler(sources: HttpSources, gateway: Gateway | null): HttpHandler {
+/** The handler for client ports. `gateway` and `ui` are null if they are disabled. */
+export function clientHttpHandler(
+  sources: HttpSources,
+  gateway: Gateway | null,
+  ui: HttpHandler | null = null,
+): HttpHandler {
   const { http } = sources.member.config;
   const pages = httpHandler(sources);
   return exchange => {
     if (!isKnownHost(exchange, http)) return send(exchange, FOREIGN_HOST);
+    // Before admitOrigin(), because --cors does not open the console to other origins.
+    if (ui !== null && /^\/ui([/?]|$)/.test(exchange.path)) return ui(exchange);
     const isOriginAllowed = admitOrigin(exchange, http);
     const route = /^\/v3(?:beta)?\/(.*)/.exec(urlOf(exchange)?.pathname ?? '')?.[1];
     const isForGateway = route !== undefined && gateway !== null;

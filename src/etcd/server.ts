@@ -5,6 +5,7 @@ import type { Socket } from 'node:net';
 import type { Clock } from '../base/clock.ts';
 import type { KontikiError } from '../base/errors.ts';
 import { systemClock } from '../base/system-clock.ts';
+import type { ClusterMonitor } from '../console/monitor.ts';
 import { FlushQueue } from '../grpc/http2/flush-queue.ts';
 import { createGrpcServer, type GrpcServer } from '../grpc/server/server.ts';
 import { isRemoval } from '../replica/driver/errors.ts';
@@ -12,6 +13,9 @@ import { handOver } from '../replica/hand-over.ts';
 import { BackupScheduler } from './backup/scheduled/scheduler.ts';
 import { checkConfig, GRPC_OVERHEAD_BYTES, isSecure, type ServerConfig } from './config/config.ts';
 import type { Logger } from './config/logger.ts';
+import { consoleEndpoint } from './console/endpoint.ts';
+import { startMonitor } from './console/monitor.ts';
+import { ServerSource } from './console/source.ts';
 import { ConnectionLimiter, clientSocketsMax } from './descriptors.ts';
 import { Gateway } from './gateway/gateway.ts';
 import { clientHttpHandler, httpHandler } from './http.ts';
@@ -47,6 +51,7 @@ export class EtcdServer {
   readonly #listeners: readonly Listener[];
   readonly #publisher: Publisher;
   readonly #backups: BackupScheduler | null;
+  readonly #monitor: ClusterMonitor;
   readonly #abandon: () => Promise<void>;
   #stopping: Promise<void> | null = null;
 
@@ -60,6 +65,7 @@ export class EtcdServer {
     this.#listeners = parts.listeners;
     this.#publisher = parts.publisher;
     this.#backups = parts.backups;
+    this.#monitor = parts.monitor;
     this.ready = parts.publisher.done;
     this.closed = this.#ending();
     this.clientUrls = parts.listeners
@@ -142,6 +148,7 @@ export class EtcdServer {
 
   #release(): void {
     void this.#backups?.stop();
+    this.#monitor.stop();
     this.#services.close();
     this.#grpc.close();
     for (const sockets of this.#http) sockets.close();
@@ -158,6 +165,7 @@ interface ServerParts {
   readonly listeners: readonly Listener[];
   readonly publisher: Publisher;
   readonly backups: BackupScheduler | null;
+  readonly monitor: ClusterMonitor;
 }
 
 /** Returns a clock that flushes the responses produced in a replica's turn at the end of that same turn. */
@@ -171,10 +179,11 @@ async function serve(
   flusher: FlushQueue,
 ): Promise<ServerParts> {
   const { config, logger, held } = member;
-  const services = createServices(member);
+  let backups: BackupScheduler | null = null;
+  const monitor = startMonitor(member, () => backups?.failure ?? null);
+  const services = createServices(member, monitor);
   member.gate.accounts.onChange = () => queueMicrotask(() => services.watch.checkRights());
   const limiter = new ConnectionLimiter(clientSocketsMax());
-  let backups: BackupScheduler | null = null;
   const clientMetrics = () =>
     (backups?.metricsText() ?? '') +
     grpcMetricsText(grpc.stats()) +
@@ -199,7 +208,9 @@ async function serve(
       logger.error('a handler failed', { path, error: String(error) }),
   });
   const gateway = config.http.hasGateway ? new Gateway(member, grpc) : null;
-  const endpoints = clientHttpHandler({ member, clientMetrics }, gateway);
+  const ui =
+    config.ui === 'off' ? null : consoleEndpoint(member, new ServerSource(member, grpc, monitor));
+  const endpoints = clientHttpHandler({ member, clientMetrics }, gateway, ui);
   const clients = httpSockets(endpoints, held);
   const probes = httpSockets(httpHandler({ member, clientMetrics }), held);
   const listeners: Listener[] = [];
@@ -219,13 +230,15 @@ async function serve(
     );
     for await (const listener of forMetrics) listeners.push(listener);
   } catch (error) {
+    monitor.stop();
     await Promise.all(listeners.map(listener => listener.close()));
     throw error;
   }
   startAutoCompaction(member);
   backups = BackupScheduler.start(member);
   const publisher = new Publisher(member);
-  return { member, grpc, services, http: [clients, probes], secure, listeners, publisher, backups };
+  const http = [clients, probes];
+  return { member, grpc, services, http, secure, listeners, publisher, backups, monitor };
 }
 
 type SocketHandler = (socket: Socket) => void;

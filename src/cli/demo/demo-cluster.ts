@@ -138,6 +138,7 @@ function demoConfigs(ports: readonly NodePorts[], dir: string): ServerConfig[] {
       advertiseClientUrls: clientUrls,
       listenPeerUrls: [peerUrls[i]!],
       initialAdvertisePeerUrls: [peerUrls[i]!],
+      ui: 'actions',
       initialCluster,
       initialClusterToken: `demo-${dir}`,
     };

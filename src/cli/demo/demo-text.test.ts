@@ -40,6 +40,7 @@ describe('the banner', () => {
   Leader elected in 214 ms (term 1). Can lose 1 of 3.
   Try    export KONTIKI_ENDPOINTS=127.0.0.1:2379,127.0.0.1:22379,127.0.0.1:32379
          kontiki put greeting hello      kontiki status      etcdctl get greeting
+  Open   http://127.0.0.1:2379/ui   (the web console; every node serves it)
   Learn  http://127.0.0.1:4000/
   Keys   k kill leader · r restart · o playground · h help · q quit
 `);

@@ -49,6 +49,7 @@ export function banner(facts: BannerFacts, style: Style): string {
     ...moved,
     `  Leader elected in ${facts.electedMs} ms (term ${facts.term}). Can lose ${facts.canLose} of ${nodes.length}.`,
     ...exampleCommands(facts).map((line, i) => `  ${(i === 0 ? 'Try' : '').padEnd(7)}${line}`),
+    `  Open   ${nodes[0]!.clientUrl}/ui   (the web console; every node serves it)`,
     ...(facts.playground === null ? [] : [`  Learn  ${facts.playground}`]),
     `  ${facts.hasKeys ? `Keys   ${KEYS}` : 'Stop   with SIGTERM or SIGINT (Ctrl-C)'}`,
     '',

@@ -33,6 +33,8 @@ const FORMERLY_IGNORED: Checks = {
 /** An earlier release did not know these settings: it refused the flag, but ignored the variable. */
 const FORMERLY_UNKNOWN: Checks = {
   debug: booleanOf,
+  ui: booleanOf,
+  'ui-actions': booleanOf,
   'auto-defrag': booleanOf,
   'auto-members': booleanOf,
   'auto-repair': booleanOf,

@@ -1,6 +1,6 @@
 // Parses the flags for HTTP access, the audit log and password hashing.
 
-import type { AuditConfig, HttpConfig } from '../../etcd/config/config.ts';
+import type { AuditConfig, HttpConfig, ServerConfig } from '../../etcd/config/config.ts';
 import { usageError } from '../terminal/report.ts';
 import { type GivenValue, integerOf, isOn, listOf } from './go-flags.ts';
 import type { Given } from './serve-flags.ts';
@@ -18,6 +18,13 @@ export function httpConfig(given: Given): HttpConfig {
     origins: list('cors').map(origin => origin.toLowerCase().replace(/\/$/, '')),
     hosts: list('host-whitelist').map(host => host.toLowerCase()),
   };
+}
+
+/** --ui-actions implies --ui, unless that is switched off explicitly. */
+export function uiMode(given: Given): ServerConfig['ui'] {
+  const hasActions = isOn(given, 'ui-actions');
+  if (given.has('ui') ? !isOn(given, 'ui') : !hasActions) return 'off';
+  return hasActions ? 'actions' : 'read-only';
 }
 
 export function auditConfig(given: Given): AuditConfig | null {

@@ -30,7 +30,7 @@ import { type LogSettings, logSettings, logWarnings } from './log-settings.ts';
 import { checkSupported, IGNORED_FLAGS } from './other-flags.ts';
 import { recoverFrom } from './recover-setting.ts';
 import { dropInvalidLegacyValues } from './released-settings.ts';
-import { auditConfig, bcryptCost, httpConfig } from './serve-access.ts';
+import { auditConfig, bcryptCost, httpConfig, uiMode } from './serve-access.ts';
 import type { Given } from './serve-flags.ts';
 import { clientTls, memberProof, peerAutoTls, tlsWarnings } from './serve-tls.ts';
 import { tokenConfig } from './serve-tokens.ts';
@@ -100,6 +100,7 @@ function serverConfig(given: Given): ServerConfig {
     backup: backupConfig(given),
     refuseEmptyCluster: mapped(given.get('refuse-empty-cluster'), booleanOf, false),
     http: httpConfig(given),
+    ui: uiMode(given),
     timesAllCalls: text('metrics', 'basic') === 'extensive',
     slowCallMs: mapped(
       given.get('warning-unary-request-duration'),

@@ -88,6 +88,12 @@ export const USED_FLAGS: readonly UsedFlag[] = [
     placeholder: '',
     brief: 'Serve the API as JSON under /v3/ [true]',
   },
+  { name: 'ui', placeholder: '', brief: 'Serve the web console under /ui, read-only [false]' },
+  {
+    name: 'ui-actions',
+    placeholder: '',
+    brief: 'Serve the web console, and allow it to change keys [false]',
+  },
   { name: 'cors', placeholder: 'ORIGINS', brief: 'Origins allowed by CORS, or * [none]' },
   {
     name: 'host-whitelist',
@@ -325,6 +331,8 @@ const BOOLEANS = [
   'pre-vote',
   'enable-pprof',
   'enable-grpc-gateway',
+  'ui',
+  'ui-actions',
   'enable-log-rotation',
   'strict-reconfig-check',
   'unsafe-no-fsync',

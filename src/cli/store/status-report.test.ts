@@ -1,8 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import type { StatusResponse } from '../../api/maintenance.ts';
+import { problemTitle } from '../../console/problems.ts';
 import { formatReport } from '../terminal/report.ts';
 import { NO_STYLE } from '../terminal/style.ts';
 import type { ClusterView, MemberView } from './cluster-view.ts';
+import { formatProblems, problemsOf } from './status-problems.ts';
 import {
   assess,
   formatStatus,
@@ -28,6 +30,7 @@ function status(fields: Partial<StatusResponse>): StatusResponse {
     dbSizeQuota: 0,
     downgradeInfo: null,
     notices: [],
+    problems: [],
     ...fields,
   };
 }
@@ -53,6 +56,48 @@ const DOWN = 'connection refused';
 const HEALTHY = view(member(1, {}), member(2, {}), member(3, { raftAppliedIndex: 102_377 }));
 const DEGRADED = view(member(1, {}), member(2, {}), member(3, DOWN));
 const NO_QUORUM = view(member(1, { leader: 0n }), member(2, DOWN), member(3, DOWN));
+
+describe('the problems', () => {
+  const problemsIn = (cluster: ClusterView) => problemsOf(cluster, assess(cluster), {});
+  const said = (name: string, subject = '', peer = '') => {
+    return { name, subject, peer, peerAddress: peer && `${peer}:2380`, detail: '' };
+  };
+
+  test('are derived from the status if no member reports any', () => {
+    expect(problemsIn(HEALTHY)).toEqual([]);
+    expect(problemsIn(NO_QUORUM).map(problemTitle)).toEqual([
+      'NO_QUORUM',
+      'MEMBER_UNREACHABLE (b)',
+      'MEMBER_UNREACHABLE (c)',
+    ]);
+  });
+
+  test("in a partition are those of the leader's side, and each member's own", () => {
+    const cutOff = [said('NO_QUORUM'), said('MEMBER_UNREACHABLE', 'a'), said('DISK_STALLED', 'c')];
+    const cluster = view(
+      member(1, { problems: [said('MEMBER_UNREACHABLE', 'c'), said('DATABASE_FULL', 'b')] }),
+      member(2, { problems: [said('MEMBER_UNREACHABLE', 'c'), said('LINK_ONE_WAY', 'b', 'a')] }),
+      member(3, { leader: 0n, problems: cutOff }),
+    );
+    expect(problemsIn(cluster).map(problemTitle)).toEqual([
+      'NO_QUORUM (c)',
+      'DISK_STALLED (c)',
+      'MEMBER_UNREACHABLE (c)',
+      'LINK_ONE_WAY (b -> a)',
+    ]);
+  });
+
+  test('are printed with meaning, advice and command, and without control characters', () => {
+    const cluster = view(member(1, {}), member(2, {}), { ...member(3, DOWN), name: 'c\x1b[2J' });
+    const problems = problemsOf(cluster, assess(cluster), { flags: ' --endpoints a:1' });
+    const text = formatProblems(problems, NO_STYLE);
+    expect(text).not.toContain('\x1b');
+    expect(text).toMatch(
+      /^\nMEMBER_UNREACHABLE \(c.*\) {2}connection refused\n {2}The member does not/,
+    );
+    expect(text).toContain("\n  $ kontiki member remove $'c\\x1b[2J' --endpoints a:1\n");
+  });
+});
 
 describe('the sentence', () => {
   test('a healthy cluster says how many it can lose', () => {

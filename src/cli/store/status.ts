@@ -11,6 +11,7 @@ import {
   runClientCommand,
 } from '../terminal/session.ts';
 import { viewCluster } from './cluster-view.ts';
+import { formatProblems, problemsOf } from './status-problems.ts';
 import {
   assess,
   formatStatus,
@@ -28,15 +29,23 @@ async function status(this: CliContext, flags: ClientFlags): Promise<void> {
       throw new CliError(unknownStateReport(view, connectionAdvice(session, problems)));
     }
     const assessment = assess(view);
+    // etcdctl does not read KONTIKI_ENDPOINTS, so a suggested command names the endpoints.
+    const isFromEnvironment = session.endpointsGiven && flags.endpoints === undefined;
+    const problems = problemsOf(view, assessment, {
+      flags: session.endpointsFlag,
+      ...(isFromEnvironment && { target: session.client.endpoints.join(',') }),
+    });
     switch (session.format) {
       case 'json':
-        session.printJson(jsonStatus(view, assessment));
+        session.printJson({ ...jsonStatus(view, assessment), problems });
         break;
       case 'plain':
         session.print(plainStatus(view, assessment));
         break;
       case 'table':
-        session.print(formatStatus(view, assessment, session.style));
+        session.print(
+          formatStatus(view, assessment, session.style) + formatProblems(problems, session.style),
+        );
     }
     return HEALTH_EXIT[assessment.health];
   });
@@ -51,6 +60,7 @@ export const statusCommand = buildCommand<ClientFlags, [], CliContext>({
       'Fetches the member list, then the status of every member, waiting at most a second for each.',
       'With --user each has the whole --timeout, since a sign-in takes time.',
       'Endpoints that belong to different clusters count as degraded.',
+      'Each problem is listed with its name, meaning and remedy.',
       'Exit codes: 0 healthy, 1 degraded, 2 unavailable (no leader), 3 no server reachable.',
     ].join('\n'),
   },

@@ -3,6 +3,7 @@
 import { type ErrorStatus, etcdErrors, kontikiErrors } from '../../api/errors.ts';
 import type { ServerCall } from '../../grpc/calls.ts';
 import { taggedInPlace } from '../../grpc/http2/headroom.ts';
+import { EMPTY } from '../../kv/bytes.ts';
 import { type CommandTag, encodeCommand } from '../../kv/commands/command.ts';
 import type { KvMachine } from '../../kv/kv-machine.ts';
 import type { ServerConfig } from '../config/config.ts';
@@ -16,7 +17,7 @@ import {
   NAME_BYTES_MAX,
 } from './caller-header.ts';
 import type { Gate } from './gate.ts';
-import { authorize, namesKeys, type PermissionCheck } from './permission-checks.ts';
+import { authorize, namesKeys, type PermissionCheck, requires } from './permission-checks.ts';
 import type { Rights } from './rights.ts';
 import { SessionNames } from './session-names.ts';
 import { Tokens, type VerifiedToken } from './tokens.ts';
@@ -107,6 +108,18 @@ export class Callers {
     return this.isAuthEnabled ? this.accounts.rightsOf(this.#identityOf(call).user) : null;
   }
 
+  /**
+   * The rights of a caller that makes no gRPC call, or null if it has to sign in. Authentication must be enabled, and
+   * `tokens.check()` must have seen the token.
+   */
+  rightsOfClient(commonName: string, token: string | undefined, readsKeys: boolean): Rights | null {
+    const pass = token === undefined ? undefined : this.tokens.lookUp(token);
+    if (pass !== undefined && this.tokens.refusalOf(pass, readsKeys) !== null) return null;
+    const rights = this.accounts.rightsOf(this.#userOf(commonName, token, pass));
+    const { view } = this.#parts.kv;
+    return authorize(rights, pass?.signedAt ?? 0, requires.user, EMPTY, view) ? null : rights;
+  }
+
   /** The caller's session id mapping, or null if authentication is disabled. */
   sessionsOf(call: ServerCall): SessionNames | null {
     const { isOn, secret } = this.accounts.settings;
@@ -189,14 +202,18 @@ export class Callers {
   }
 
   /** A call with a token never takes the name in its certificate, which may be a proxy's. */
+  #userOf(commonName: string, token: string | undefined, pass: VerifiedToken | undefined): string {
+    const isCertified = token === undefined && this.#parts.config.clientCertAuth;
+    const name = isCertified ? commonName : (pass?.user ?? '');
+    return Buffer.byteLength(name) > NAME_BYTES_MAX ? '' : name;
+  }
+
   #newIdentity(
     call: ServerCall,
     token: string | undefined,
     pass: VerifiedToken | undefined,
   ): Identity {
-    const isCertified = token === undefined && this.#parts.config.clientCertAuth;
-    const name = isCertified ? call.connection.commonName : (pass?.user ?? '');
-    const user = Buffer.byteLength(name) > NAME_BYTES_MAX ? '' : name;
+    const user = this.#userOf(call.connection.commonName, token, pass);
     const header = { user, signedAt: pass?.signedAt ?? 0, address: call.peer, isMember: false };
     const { signedAt, address, isMember } = header;
     return {

@@ -43,6 +43,16 @@ class KeyRanges {
     return this.#rangeContaining(bytes, start, end) !== null;
   }
 
+  /** The covered parts of `[from, to)`, in order. */
+  *rangesWithin(from: Uint8Array, to: Uint8Array | null): Iterable<Readonly<Range>> {
+    for (const range of this.#ranges) {
+      if (to !== null && compareBytes(range.from, to) >= 0) return;
+      const start = compareBytes(range.from, from) > 0 ? range.from : from;
+      const end = reaches(range, to) ? to : range.to;
+      if (end === null || compareBytes(start, end) < 0) yield { from: start, to: end };
+    }
+  }
+
   /** Whether all keys of the lease are covered. Reads one key per range, however many keys the lease has. */
   hasKeysOf(lease: bigint, view: View): boolean {
     if (lease === 0n || this.#rangeContaining(EMPTY)?.to === null) return true;

@@ -112,6 +112,8 @@ export interface ServerConfig {
   readonly tokens: TokenConfig;
   readonly bcryptCost: number;
   readonly http: HttpConfig;
+  /** The web console under /ui. */
+  readonly ui: 'off' | 'read-only' | 'actions';
   readonly timesAllCalls: boolean;
   /** Calls slower than this are logged. */
   readonly slowCallMs: number;
@@ -168,6 +170,7 @@ export const CONFIG_DEFAULTS: ServerConfig = {
   tokens: { jwt: null, ttlMs: 300_000 },
   bcryptCost: 10,
   http: { hasGateway: true, gatewayUrls: [], origins: [], hosts: [] },
+  ui: 'off',
   timesAllCalls: false,
   slowCallMs: 300,
   slowApplyMs: 100,

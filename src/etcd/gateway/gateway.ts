@@ -4,8 +4,7 @@
 import { etcdErrors } from '../../api/errors.ts';
 import { SESSION_METADATA } from '../../api/store.ts';
 import type { CallerConnection, CallOptions } from '../../grpc/calls.ts';
-import { GrpcChannel } from '../../grpc/client/channel.ts';
-import { socketPair } from '../../grpc/http2/pipe.ts';
+import type { GrpcChannel } from '../../grpc/client/channel.ts';
 import { isMetadataValue } from '../../grpc/metadata.ts';
 import type { HttpClient, HttpExchange } from '../../grpc/server/http-call.ts';
 import { parseTimeout } from '../../grpc/server/request-head.ts';
@@ -15,13 +14,12 @@ import { GRPC_OVERHEAD_BYTES } from '../config/config.ts';
 import type { Member } from '../member/member.ts';
 import type { Caller } from '../scheduling/request-scheduler.ts';
 import { badRequest } from './from-json.ts';
+import { connectAs } from './in-memory-channel.ts';
 import { sendError } from './json-errors.ts';
 import { Relay } from './relay.ts';
 import { ROUTES, type Route } from './routes.ts';
 
 const IDLE_MS = 1000;
-/** Disables timeouts: an in-memory connection is never lost, however long the process is paused. */
-const NEVER_MS = 2 ** 30;
 const FORWARDED_HEADERS = ['token', 'authorization', 'hasleader', SESSION_METADATA];
 
 export class Gateway {
@@ -69,16 +67,12 @@ class Bridge implements Caller {
   ).unref();
 
   constructor(member: Member, grpc: GrpcServer, client: HttpClient) {
-    const [near, far] = socketPair();
+    const { channel, socket, connection } = connectAs(grpc, client);
     this.#member = member;
-    this.#connection = grpc.acceptFor(far, client);
-    this.channel = GrpcChannel.connect('gateway:1', {
-      connect: () => near,
-      connectMs: NEVER_MS,
-      keepAliveMs: NEVER_MS,
-    });
+    this.#connection = connection;
+    this.channel = channel;
     // The server closes a connection that holds too much memory. Abort its partly written responses too.
-    near.once('close', () => {
+    socket.once('close', () => {
       for (const relay of this.#relays) relay.abort();
     });
   }

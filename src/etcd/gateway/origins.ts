@@ -21,11 +21,13 @@ export function admitOrigin(exchange: HttpExchange, { origins }: HttpConfig): bo
 /**
  * Checks the Host header against --host-whitelist. With TLS the client has already checked it against the certificate.
  */
-export function isKnownHost(
-  { connection, metadata }: HttpExchange,
-  { hosts }: HttpConfig,
-): boolean {
-  if (connection.isSecure || hosts.length === 0 || hosts.includes('*')) return true;
+export function isKnownHost(exchange: HttpExchange, { hosts }: HttpConfig): boolean {
+  if (exchange.connection.isSecure || hosts.length === 0 || hosts.includes('*')) return true;
+  return hosts.includes(hostNameOf(exchange));
+}
+
+/** The host that the request names, in lower case and without port or brackets. */
+export function hostNameOf({ metadata }: HttpExchange): string {
   const host = metadata.get(':authority') ?? metadata.get('host') ?? '';
-  return hosts.includes(host.toLowerCase().replace(/:\d+$|[[\]]/g, ''));
+  return host.toLowerCase().replace(/:\d+$|[[\]]/g, '');
 }

@@ -24,6 +24,8 @@ const PROGRESS_MS = 5000;
 const DISK_BYTES_PER_BYTE = 3;
 
 export class DiskSpace {
+  /** As last measured. */
+  volume: Volume = { totalBytes: Infinity, freeBytes: Infinity };
   readonly #member: Member;
   readonly #directory: string;
   readonly #timer = setInterval(() => this.#poll(), POLL_MS).unref();
@@ -104,6 +106,7 @@ export class DiskSpace {
   #checkVolume(): void {
     const { driver, logger } = this.#member;
     const volume = volumeOf(this.#directory);
+    this.volume = volume;
     const isReserved = hasReserve(this.#directory);
     const isScarce = !isReserved && !hasRoomForReserve(volume);
     this.#allowedBytes = isScarce ? this.#roomIn(volume) / DISK_BYTES_PER_BYTE : Infinity;

@@ -8,6 +8,7 @@ import { type Feature, supports } from '../../members/features.ts';
 import type { Driver } from '../../replica/driver/driver.ts';
 import type { Membership } from '../../replica/members/membership.ts';
 import type { ReadBarrier } from '../../replica/read-barrier.ts';
+import type { PeerStatuses } from '../../replica/status/peer-statuses.ts';
 import { Callers } from '../access/callers.ts';
 import type { Gate } from '../access/gate.ts';
 import type { BackupRecord } from '../backup/scheduled/record.ts';
@@ -57,6 +58,7 @@ export interface MemberParts {
   readonly driver: Driver;
   readonly barrier: ReadBarrier;
   readonly membership: Membership;
+  readonly statuses: PeerStatuses;
   readonly members: MemberTable;
   readonly replies: Replies;
   readonly logger: Logger;
@@ -75,6 +77,7 @@ export class Member {
   readonly driver: Driver;
   readonly barrier: ReadBarrier;
   readonly membership: Membership;
+  readonly statuses: PeerStatuses;
   readonly members: MemberTable;
   readonly replies: Replies;
   readonly logger: Logger;
@@ -109,6 +112,7 @@ export class Member {
     this.driver = parts.driver;
     this.barrier = parts.barrier;
     this.membership = parts.membership;
+    this.statuses = parts.statuses;
     this.members = parts.members;
     this.replies = parts.replies;
     this.logger = parts.logger;

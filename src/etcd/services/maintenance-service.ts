@@ -5,6 +5,7 @@ import type {
   AlarmMember,
   HashKVResponse,
   HashResponse,
+  StatusProblem,
   StatusResponse,
 } from '../../api/maintenance.ts';
 import {
@@ -15,6 +16,7 @@ import {
   encodeStatusResponse,
 } from '../../api/maintenance-codec.ts';
 import { messageOf } from '../../base/errors.ts';
+import type { ClusterMonitor } from '../../console/monitor.ts';
 import type { UnaryCall } from '../../grpc/calls.ts';
 import type { HashResult } from '../../kv/mvcc/hash.ts';
 import { diskProblemOf } from '../../replica/driver/errors.ts';
@@ -33,9 +35,11 @@ const NO_REVISION = 0;
 
 export class MaintenanceService {
   readonly #member: Member;
+  readonly #monitor: ClusterMonitor;
 
-  constructor(member: Member) {
+  constructor(member: Member, monitor: ClusterMonitor) {
     this.#member = member;
+    this.#monitor = monitor;
   }
 
   status(call: UnaryCall): void {
@@ -61,6 +65,7 @@ export class MaintenanceService {
         ...upgradeNotices(membership.upgrade),
         ...[membership.declaredProblem ?? []].flat(),
       ],
+      problems: this.#problems(),
     };
     replies.send(
       call,
@@ -124,6 +129,14 @@ export class MaintenanceService {
     const corrupt = storeCheck.alarms.get(id);
     if (corrupt !== undefined) errors.push(corrupt.text);
     return [...errors, ...(driver.report().alarms ?? [])];
+  }
+
+  #problems(): StatusProblem[] {
+    const { problems, members } = this.#monitor.report();
+    return problems.map(({ name, subject, peer = '', detail }) => {
+      const peerAddress = members.find(one => one.name === peer)?.address ?? '';
+      return { name, subject, peer, peerAddress, detail };
+    });
   }
 
   get #revision(): number {

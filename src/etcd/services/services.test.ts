@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import type { ClusterMonitor } from '../../console/monitor.ts';
 import type { StreamCall, UnaryCall } from '../../grpc/calls.ts';
 import { Status } from '../../grpc/status.ts';
 import type { Member } from '../member/member.ts';
@@ -13,7 +14,10 @@ test('every request waits when the turn has had its time, on the account of its 
     enqueue: (_: object, run: () => void) => waiting.push(run),
   };
   const config = { watchProgressNotifyIntervalMs: 1000, electionTimeoutMs: 1000 };
-  const { handlers, close } = createServices({ work, config } as unknown as Member);
+  const { handlers, close } = createServices(
+    { work, config } as unknown as Member,
+    {} as ClusterMonitor,
+  );
   let held = 0;
   const connection = { isHeldUp: false, holdUnsent: (bytes: number) => (held += bytes) };
   const call = { connection } as unknown as UnaryCall & StreamCall;
@@ -40,7 +44,10 @@ test('a member whose store is closed, since its node has failed, sends every cal
   const work = { hasTimeFor: () => true };
   const config = { watchProgressNotifyIntervalMs: 1000, electionTimeoutMs: 1000 };
   const kv = { isClosed: true };
-  const { handlers, close } = createServices({ work, config, kv } as unknown as Member);
+  const { handlers, close } = createServices(
+    { work, config, kv } as unknown as Member,
+    {} as ClusterMonitor,
+  );
   const refused: unknown[] = [];
   const call = { connection: {}, fail: (...status: unknown[]) => refused.push(status) };
   let calls = 0;

@@ -1,6 +1,7 @@
 // Routes each gRPC method to its service, with the permission it requires when authentication is enabled.
 
 import { type Method, methods } from '../../api/methods.ts';
+import type { ClusterMonitor } from '../../console/monitor.ts';
 import type {
   Handlers,
   MethodHandler,
@@ -41,7 +42,7 @@ export interface Services {
   close(): void;
 }
 
-export function createServices(member: Member): Services {
+export function createServices(member: Member, monitor: ClusterMonitor): Services {
   const routes = new Routes(member);
   const watch = new WatchService(member);
   const election = new ElectionService(member);
@@ -52,7 +53,7 @@ export function createServices(member: Member): Services {
   routeLeases(routes, new LeaseService(member));
   routeLocks(routes, new LockService(member), election);
   routeMembers(routes, member);
-  routeMaintenance(routes, member);
+  routeMaintenance(routes, member, monitor);
   routeAuth(routes, auth);
   routes.bidi(methods.watch.watch, call => watch.watch(call));
   routes.early.unary(methods.health.check, ANYBODY, health.check.bind(health));
@@ -169,8 +170,8 @@ function routeMembers(routes: Routes, member: Member): void {
   routes.unary(methods.members.declare, requires.root, declareMembers.bind(null, member));
 }
 
-function routeMaintenance(routes: Routes, member: Member): void {
-  const service = new MaintenanceService(member);
+function routeMaintenance(routes: Routes, member: Member, monitor: ClusterMonitor): void {
+  const service = new MaintenanceService(member, monitor);
   for (const name of ['moveLeader', 'defragment', 'hash', 'hashKv'] as const)
     routes.unary(methods.maintenance[name], requires.root, service[name].bind(service));
   routes.early.unary(methods.maintenance.status, requires.user, service.status.bind(service));

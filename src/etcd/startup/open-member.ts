@@ -145,6 +145,7 @@ export async function openMember(
   return {
     member: new Member({
       ...parts,
+      statuses: replica.statuses,
       key: keys?.fingerprint,
       storeCheck,
       gate: machine.gate,

@@ -6,6 +6,7 @@ import { methods } from '../../../src/api/methods.ts';
 import { MISSING_FLAGS, OLD_NAMES, REFUSED_FLAGS } from '../../../src/cli/serve/other-flags.ts';
 import { serveSettings } from '../../../src/cli/serve/serve-config.ts';
 import { SERVE_FLAGS, USED_FLAGS } from '../../../src/cli/serve/serve-flags.ts';
+import type { ClusterMonitor } from '../../../src/console/monitor.ts';
 import type { Member } from '../../../src/etcd/member/member.ts';
 import { createServices } from '../../../src/etcd/services/services.ts';
 
@@ -57,7 +58,7 @@ test('each flag has one row, with its state and the reason that the server gives
 
 test('each call is listed as served or as missing', () => {
   const config = { watchProgressNotifyIntervalMs: 1000, electionTimeoutMs: 1000 };
-  const { handlers, close } = createServices({ config } as Member);
+  const { handlers, close } = createServices({ config } as Member, {} as ClusterMonitor);
   close();
   const paths = Object.values(methods).flatMap(service =>
     Object.values(service).map(({ path }) => path),

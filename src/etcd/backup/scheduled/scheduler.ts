@@ -32,6 +32,8 @@ export class BackupScheduler {
   readonly #startedAt = Date.now();
   #attempt: { readonly abort: AbortController; readonly done: Promise<void> } | null = null;
   #failures = 0;
+  /** The last error, and the cluster's last good backup at that time. */
+  #lastFailure: { readonly text: string; readonly after: number | undefined } | null = null;
 
   /** Returns null if this member makes no backups. */
   static start(member: Member): BackupScheduler | null {
@@ -53,6 +55,13 @@ export class BackupScheduler {
     if (this.#attempt === null) return;
     this.#attempt.abort.abort(new Cancelled('the server is stopping'));
     await Promise.race([this.#attempt.done, sleep(STOP_MS_MAX, undefined, { ref: false })]);
+  }
+
+  /** The error of this member's last attempt, until any member has made a backup. */
+  get failure(): string | null {
+    const failure = this.#lastFailure;
+    const isCurrent = failure?.after === this.#member.backupRecord().last?.time;
+    return failure !== null && isCurrent ? failure.text : null;
   }
 
   metricsText(): string {
@@ -150,6 +159,7 @@ export class BackupScheduler {
       return null;
     }
     this.#failures += 1;
+    this.#lastFailure = { text: messageOf(error), after: this.#member.backupRecord().last?.time };
     this.#policy.failed(clocks());
     logger.error('a backup failed, and will be retried. Check --backup-dir and --backup-command', {
       dir: this.#job.config.dir,

@@ -1,0 +1,88 @@
+// Connects a member to the cluster monitor. Every member has one, with or without --ui: it answers its peers' requests
+// for its status, logs problems, and supplies them to `kontiki status`.
+
+import { methods } from '../../api/methods.ts';
+import { processFacts } from '../../base/system-memory.ts';
+import type { Problem } from '../../console/api.ts';
+import type { ClusterFacts, KnownMember } from '../../console/cluster-report.ts';
+import { ClusterMonitor, type Counters } from '../../console/monitor.ts';
+import { makeProblem, type ProblemContext } from '../../console/problems.ts';
+
+import { hexId } from '../config/identity.ts';
+import type { Member } from '../member/member.ts';
+import { LocalProblems, manualAlarms } from './local-problems.ts';
+
+const WRITE_PATHS = [methods.kv.put, methods.kv.deleteRange, methods.kv.txn].map(m => m.path);
+
+export function startMonitor(member: Member, backupFailure: () => string | null): ClusterMonitor {
+  const { config, statuses, kv, size, logger } = member;
+  const problems = new LocalProblems(member, backupFailure);
+  statuses.describe(report => ({
+    ...processFacts(),
+    name: config.name,
+    diskBytes: kv.isClosed ? null : size.get().inUseBytes,
+    diskLimitBytes: config.quotaBackendBytes,
+    lastBackupAt: member.backupRecord().last?.time ?? null,
+    problems: problems.list(report),
+  }));
+  return new ClusterMonitor({
+    facts: () => factsOf(member),
+    counters: () => countersOf(member),
+    log: (level, message, problem) =>
+      logger[level](message, problem ? { problem: problem.name, subject: problem.subject } : {}),
+  });
+}
+
+function factsOf(member: Member): ClusterFacts {
+  const { config, kv, statuses, members } = member;
+  const target = config.advertiseClientUrls[0];
+  const context: ProblemContext = {
+    kind: 'server',
+    revision: kv.store.revision,
+    ...(target !== undefined && { target }),
+  };
+  return {
+    context,
+    members: knownMembers(member),
+    statuses: statuses.all(),
+    problems: clusterProblems(member, context),
+    formatId: id => hexId(members.shownId(id)),
+  };
+}
+
+/** Includes the members that are being added, and before the bootstrap those of --initial-cluster. */
+function knownMembers({ membership, members: table, driver, id: self }: Member): KnownMember[] {
+  const { config, members, wishes } = membership.newestVersion();
+  const expected = members.size > 0 ? [] : driver.report().links;
+  const addresses = new Map([
+    ...expected.map(({ id, address }) => [id, address] as const),
+    ...[...wishes, ...members].map(([id, { address }]) => [id, address] as const),
+  ]);
+  if (members.size === 0) addresses.set(self, '');
+  return [...addresses]
+    .map(([id, address]) => {
+      const votes = members.size === 0 ? table.isInitial(id) : config.voters.includes(id);
+      return { id, name: table.nameOf(id), address, votes, isGuest: false };
+    })
+    .sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
+}
+
+function clusterProblems(member: Member, context: ProblemContext): Problem[] {
+  const alarms = manualAlarms(member);
+  const detail = `Raised: ${alarms.join(', ')}.`;
+  const stopped = member.driver.report().alarms ?? [];
+  return [
+    ...(alarms.length === 0 ? [] : [makeProblem(context, 'ALARM', { detail })]),
+    ...stopped.map(text => makeProblem(context, 'DATA_DIVERGED', { detail: `${text}.` })),
+  ];
+}
+
+function countersOf({ kv, measures }: Member): Counters {
+  const timed = WRITE_PATHS.flatMap(path => measures.calls.get(path) ?? []);
+  return {
+    writes: kv.store.revision,
+    timedWrites: timed.flatMap(({ counts }) => counts).reduce((sum, count) => sum + count, 0),
+    timedWritesMs: timed.reduce((sum, { seconds }) => sum + 1000 * seconds, 0),
+    leaderChanges: measures.leaderChanges,
+  };
+}

@@ -9,6 +9,7 @@ import { DEFAULTS } from '../../src/raft/config.ts';
 import { LIMITS } from '../../src/replica/driver/driver-types.ts';
 import { alternativesOf, membersOf, type Row } from './comments.ts';
 import { bytes, count, libraryLimits, serverAndToolLimits } from './fixed-limits.ts';
+import { problemRows } from './problem-rows.ts';
 
 const MARKER =
   '<!-- From here on `npm run generate -- docs` writes this page from the sources. -->';
@@ -51,6 +52,9 @@ export function referencePages(): [file: string, text: string][] {
   ]);
   return [
     page('docs/reference/errors.md', [table(['code', 'meaning, and what to do'], codes)]),
+    page('docs/operate/troubleshooting.md', [
+      table(['problem', 'meaning', 'what to do', 'command'], problemRows()),
+    ]),
     page('docs/reference/options.md', [
       ...options,
       '## Limits',

@@ -27,6 +27,8 @@ type Command = (context: ProblemContext, facts: ProblemFacts) => string | null;
 type ByKind<Value> = Value | { readonly server: Value; readonly library: Value };
 
 interface Entry {
+  /** Set if the other kind of cluster cannot have the problem. */
+  readonly only?: ProblemContext['kind'];
   readonly severity: Problem['severity'];
   readonly meaning: ByKind<string>;
   readonly advice: ByKind<string>;
@@ -148,18 +150,20 @@ const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     command: () => 'iostat -x 1 5',
   },
   DATABASE_FULL: {
+    only: 'server',
     severity: 'critical',
     meaning: 'The database has filled its quota or its volume, so writes that add data fail.',
     advice:
       'Delete keys that you do not need, then discard the history with the command. Writes resume by themselves. To prevent this, set --auto-compaction-retention or raise --quota-backend-bytes.',
-    command: { server: compact, library: none },
+    command: compact,
   },
   DATABASE_NEARLY_FULL: {
+    only: 'server',
     severity: 'warning',
     meaning: 'The database is close to its quota, at which writes fail.',
     advice:
       'Discard the history with the command. To prevent this, set --auto-compaction-retention or raise --quota-backend-bytes.',
-    command: { server: compact, library: none },
+    command: compact,
   },
   DISK_NEARLY_FULL: {
     severity: 'warning',
@@ -208,24 +212,28 @@ const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     command: { server: plain('kontiki upgrade'), library: none },
   },
   SIZE_MISMATCH: {
+    only: 'server',
     severity: 'warning',
     meaning: 'The members of the cluster differ from the declared ones.',
     advice: 'Start the missing members, or correct the declared list.',
     command: { server: plain('kontiki member list'), library: none },
   },
   JOB_FAILING: {
+    only: 'library',
     severity: 'warning',
     meaning: "The job's last run has failed.",
     advice: 'The command shows the errors of the last runs. Fix the cause, then run the job again.',
     command: onSubject('kontiki schedules history'),
   },
   JOB_HUNG: {
+    only: 'library',
     severity: 'warning',
     meaning: 'A run of the job has outlasted its next due time, and holds up all later runs.',
     advice: 'Cancel the run with the command. To prevent this, give the schedule a timeoutMs.',
     command: onSubject('kontiki schedules cancel'),
   },
   JOB_NOT_RUNNING: {
+    only: 'library',
     severity: 'warning',
     meaning: "No running node has the job's function, so its runs do not start.",
     advice:
@@ -248,6 +256,11 @@ const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
 };
 
 export const PROBLEM_NAMES = Object.keys(CATALOGUE) as readonly ProblemName[];
+
+export function kindsWith(name: ProblemName): ProblemContext['kind'][] {
+  const { only } = CATALOGUE[name];
+  return only === undefined ? ['server', 'library'] : [only];
+}
 
 function isProblemName(name: string): name is ProblemName {
   return Object.hasOwn(CATALOGUE, name);

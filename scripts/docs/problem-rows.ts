@@ -1,0 +1,27 @@
+// The rows of the table of problems in docs/operate/troubleshooting.md, from the catalogue.
+
+import type { Problem } from '../../src/console/api.ts';
+import { kindsWith, makeProblem, PROBLEM_NAMES } from '../../src/console/problems.ts';
+
+const LABELS = { server: '**Server:**', library: '**Library:**' };
+/** Options, calls and names of options in the catalogue's plain text. */
+const CODE = /--[a-z-]+|[\w.]+\(\)(\.\w+)?|\b[a-z]+Ms\b|rejoin: true/g;
+
+export function problemRows(): string[][] {
+  return PROBLEM_NAMES.map(name => {
+    const kinds = kindsWith(name);
+    const facts = { subject: 'NAME', address: 'HOST:PORT' };
+    const problems = kinds.map(kind => makeProblem({ kind }, name, facts));
+    const cell = (textOf: (problem: Problem) => string): string => {
+      const texts = problems.map(textOf);
+      if (new Set(texts).size === 1) return texts[0]!;
+      return texts.flatMap((text, i) => (text ? `${LABELS[kinds[i]!]} ${text}` : [])).join(' ');
+    };
+    return [
+      `\`${name}\``,
+      cell(({ meaning }) => meaning.replace(CODE, '`$&`')),
+      cell(({ advice }) => advice.replace(CODE, '`$&`')),
+      cell(({ command }) => (command === null ? '' : `\`${command}\``)),
+    ];
+  });
+}

@@ -17,7 +17,7 @@ const LIBRARY: readonly Row[] = [
   ['node/instances/guests/messages', 'bytes of the calls that wait in a guest', '{GUEST_MESSAGE_BYTES_MAX bytes}', '`OVERLOADED`'],
   ['node/instances/guests/messages', 'a result that is sent to a guest', '{GUEST_MESSAGE_BYTES_MAX bytes}', '`RESULT_LOST`'],
   ['base/json-codec', 'nesting of a command, result or state in the default codec', '{DEPTH_MAX} levels', "it can't be encoded; for a command, `INVALID_COMMAND`"],
-  ['node/node', 'unread changes of a stream (`bufferMax`)', '{CHANGES_BUFFER_MAX}', '`READER_TOO_SLOW`'],
+  ['node/calls/change-feed', 'unread changes of a stream (`bufferMax`)', '{BUFFER_MAX}', '`READER_TOO_SLOW`'],
   ['coordination/locks/lock', 'the name of a lock or an election', '{NAME_LENGTH_MAX} characters', INVALID],
   ['coordination/schedules/definition', 'the name of a schedule', '{NAME_LENGTH_MAX} characters', INVALID],
   ['node/instances/options', 'the options `cluster` and `zone`', '{NAME_LENGTH_MAX} characters', INVALID],

@@ -58,7 +58,7 @@ function onSubject(words: string): Command {
 }
 
 const connectToPeer: Command = (_, { address = '' }) => {
-  const [, host, port] = /^\[?(\w[\w.:%-]*)\]?:(\w+)$/.exec(address) ?? [];
+  const [, host, port] = /^\[?([\w:][\w.:%-]*)\]?:(\w+)$/.exec(address) ?? [];
   return host === undefined ? null : `nc -vz ${host} ${port}`;
 };
 

@@ -64,7 +64,9 @@ export class LocalProblems {
   #certificateProblems(): readonly LocalProblem[] {
     if (performance.now() - this.#certificatesReadAt >= CERTIFICATE_CHECK_MS) {
       this.#certificatesReadAt = performance.now();
-      const details = certificateFilesOf(this.#member.config).flatMap(expiryOf);
+      const details = certificateFilesOf(this.#member.config).flatMap(file =>
+        expiryOf(file, Date.now()),
+      );
       this.#certificates = problem('CERTIFICATE_EXPIRING', details.join(' ') || null);
     }
     return this.#certificates;
@@ -93,14 +95,12 @@ function certificateFilesOf({ clientTls, memberProof }: ServerConfig): string[] 
   ];
 }
 
-function expiryOf(file: string): string[] {
+export function expiryOf(file: string, now: number): string[] {
   try {
     const { validFrom, validTo } = new X509Certificate(readFileSync(file));
     const [from, to] = [Date.parse(validFrom), Date.parse(validTo)];
     const warningMs = Math.min(EXPIRY_WARNING.ms, EXPIRY_WARNING.shareOfLife * (to - from));
-    return to - Date.now() < warningMs
-      ? [`${file} is valid until ${new Date(to).toISOString()}.`]
-      : [];
+    return to - now < warningMs ? [`${file} is valid until ${new Date(to).toISOString()}.`] : [];
   } catch {
     // The TLS layer logs a file that it cannot read, and keeps the certificate that it has.
     return [];

@@ -1,0 +1,17 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { selfSignedFiles } from '../../tls/self-signed.ts';
+import { expiryOf } from './local-problems.ts';
+
+test('a certificate of a year is reported in its last two weeks, and an unreadable one never', () => {
+  const directory = mkdtempSync(join(tmpdir(), 'kontiki-expiry-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const { certFile, keyFile } = selfSignedFiles(directory, ['localhost'], 1);
+  const afterDays = (days: number) => Date.now() + days * 86_400_000;
+  expect([0, 345, 355, 400].map(days => expiryOf(certFile, afterDays(days)).length)).toEqual([
+    0, 0, 1, 1,
+  ]);
+  expect(expiryOf(keyFile, afterDays(400))).toEqual([]);
+});

@@ -120,6 +120,13 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: The alarm {{ $labels.alarm_type }} is on for {{ $labels.server_id }}.
+      - alert: kontikiMembersMismatch
+        expr: >-
+          max without (instance, pod) (kontiki_members_mismatch{job=~".*etcd.*"}) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: The members differ from --initial-cluster, as after kubectl scale. kontiki status names the remedy.
       - alert: kontikiAuditLogFails
         expr: >-
           increase(kontiki_audit_failures_total{job=~".*etcd.*"}[5m]) + increase(kontiki_audit_dropped_total{job=~".*etcd.*"}[5m]) > 0

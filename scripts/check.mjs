@@ -31,6 +31,7 @@ const SEEDS = [
   ['seeds with embedded nodes', ...seeds('1-20', '--stack', 'node')],
   ['seeds with old disks', ...seeds('1-40', '--plan', 'yesterday')],
   ['seeds with automatic repair', ...seeds('1-10', '--plan', 'repair', '--stack', 'kv')],
+  ['seeds with resizing', ...seeds('1-3', '--plan', 'resize')],
   ['seeds with instances', ...seeds('1-10', '--plan', 'instances')],
 ];
 

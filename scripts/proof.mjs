@@ -55,6 +55,10 @@ const PARTS = {
     vitest('test/chaos/salvage.proof.test.ts'),
     vitest('test/chaos/disk-space.proof.test.ts'),
   ],
+  resize: [
+    node('sim.mjs', '--plan', 'resize', '--seeds', '1-300', '--workers', '2'),
+    vitest('test/etcd/auto-members.proof.test.ts'),
+  ],
   instances: [
     node('sim.mjs', '--plan', 'instances', '--seeds', '1-2000', '--workers', '2'),
     tsx('proof/instances.ts', 'deployment', 'cluster', 'pm2'),

@@ -14,14 +14,21 @@ export class Application {
   /** Never reset: a process that has outlived its list must not pass for a later scale-up with the same list. */
   isOutdated: boolean;
   readonly #list: readonly string[];
+  readonly #hasServed: boolean;
 
-  constructor(list: readonly string[], isOutdated = false) {
+  /** @param hasServed This process was a member until its removal, so its list is older than that. */
+  constructor(list: readonly string[], hasServed = false) {
     this.#list = list;
-    this.isOutdated = isOutdated;
+    this.#hasServed = hasServed;
+    this.isOutdated = hasServed;
   }
 
   get status(): EmptyNodeStatus {
-    return { declares: this.#list, ...(this.isOutdated && { outdated: true }) };
+    return {
+      declares: this.#list,
+      ...(this.isOutdated && { outdated: true }),
+      ...(this.#hasServed && { served: true }),
+    };
   }
 
   recordAnswer(theirs: Introduction): void {

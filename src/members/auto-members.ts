@@ -6,14 +6,7 @@ import type { Introduction } from '../wire/introduction.ts';
 import { AbandonedScaleUp } from './abandoned-scale-up.ts';
 import { encodeAddressBook, knownMembers, type MembershipVersion } from './address-book.ts';
 import { type Context, isConnected } from './context.ts';
-import {
-  afterAdmission,
-  afterOptOut,
-  afterStart,
-  type Declarations,
-  listId,
-  startedWith,
-} from './declarations.ts';
+import { afterAdmission, afterOptOut, afterStart, listId, startedWith } from './declarations.ts';
 import { emptyNodeStatusOf } from './empty-node-status.ts';
 import { supports } from './features.ts';
 import type { Link } from './io.ts';
@@ -23,6 +16,9 @@ import type { DeclaredNotice, DeclaredWait, Mismatch } from './notices.ts';
 /** A difference that lasts this long is reported. A restart or a resize causes shorter ones. */
 const REPORT_AFTER_MS = 10_000;
 const REPORT_AGAIN_MS = 600_000;
+/** A rollout that makes no progress for this long, while a removed node applies with the old list, was rolled back. */
+const ROLLBACK_MS = 30_000;
+const WAITING_MAX = 256;
 
 export class AutoMembers {
   readonly scaleUp: AbandonedScaleUp;
@@ -34,6 +30,8 @@ export class AutoMembers {
   #reportAt = 0;
   /** The last change that this leader has logged, so that a retry is not logged again. */
   #logged = '';
+  /** When this leader first saw each newcomer under the configuration at `index`. */
+  #waiting = { index: 0, since: new Map<NodeId, number>() };
 
   constructor(node: Context) {
     this.#node = node;
@@ -133,20 +131,34 @@ export class AutoMembers {
 
   /** The next removal or admission; null if there is none. */
   nextChange(membership: MembershipVersion, view: LeaderView): Change | null {
-    const { declared } = membership;
-    if (this.#list === null || declared === undefined) return null;
+    if (this.#list === null || membership.declared === undefined) return null;
     const gone = removable(membership).find(id => view.isGone(id));
     if (gone !== undefined) {
       this.#log(membership, { code: 'removingUndeclared', node: gone });
       return remove(gone, new Map([[gone, null]]));
     }
     for (const [id, newcomer] of view.newcomers) {
-      const change = admission(membership, declared, id, newcomer);
+      const change = admission(
+        membership,
+        id,
+        newcomer,
+        this.#waitedMs(membership, id) >= ROLLBACK_MS,
+      );
       if (change === null) continue;
       this.#log(membership, { code: 'addingDeclared', address: newcomer.address });
       return change;
     }
     return null;
+  }
+
+  /** The time continues across restarts of the newcomer, which fails its liveness probe while it waits. */
+  #waitedMs({ index }: MembershipVersion, id: NodeId): number {
+    const { now } = this.#node.facts;
+    if (this.#waiting.index !== index || this.#waiting.since.size > WAITING_MAX)
+      this.#waiting = { index, since: new Map() };
+    const since = this.#waiting.since.get(id) ?? now;
+    this.#waiting.since.set(id, since);
+    return now - since;
   }
 
   #log({ index }: MembershipVersion, notice: DeclaredNotice): void {
@@ -174,15 +186,21 @@ function removable({ declared, config, members }: MembershipVersion): NodeId[] {
 /** Makes a newcomer a pending member. One that takes the place of a member is left to next-change.ts. */
 function admission(
   membership: MembershipVersion,
-  before: Declarations,
   id: NodeId,
   newcomer: Introduction,
+  hasWaitedLong: boolean,
 ): Change | null {
   const { address, birth } = newcomer;
-  const { declares: list, outdated: isOutdated = false } = emptyNodeStatusOf(newcomer);
+  const { declares: list, outdated: isOutdated = false, served } = emptyNodeStatusOf(newcomer);
   const isKnown = knownMembers(membership).some(one => one.id === id || one.address === address);
   if (list === undefined || isKnown) return null;
-  const declared = afterAdmission(before, { id, address, list, isOutdated });
+  const declared = afterAdmission(membership.declared!, {
+    id,
+    address,
+    list,
+    isOutdated,
+    blocksRollout: hasWaitedLong && served !== true,
+  });
   if (declared === null) return null;
   const pendingMembers = new Map([[id, { address, birth, votes: true }]]);
   return { changes: [], members: new Map(), pendingMembers, declared };

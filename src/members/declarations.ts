@@ -64,6 +64,8 @@ export interface Applicant {
   readonly list: readonly string[];
   /** The process has run while its list was outdated, so it was not started after the list in force. */
   readonly isOutdated: boolean;
+  /** The process was started after its removal, and the rollout has made no progress since it began to wait. */
+  readonly blocksRollout: boolean;
 }
 
 /** The declarations once the applicant is admitted; null if it has to wait. */
@@ -71,7 +73,8 @@ export function afterAdmission(declared: Declarations, applicant: Applicant): De
   const { id, address, list } = applicant;
   if (!list.includes(address)) return null;
   const isOutdated = applicant.isOutdated || outdatedLists(declared).includes(listId(list));
-  const isNew = !isOutdated && listId(list) !== listId(declared.list);
+  const isNew =
+    (!isOutdated || isRollback(declared, applicant)) && listId(list) !== listId(declared.list);
   const next = isNew ? inForce(list, declared.started) : declared;
   return next.list.includes(address) ? withStart(next, id, list) : null;
 }
@@ -117,6 +120,14 @@ export function isAddressList(value: unknown): value is string[] {
 
 export function isListIds(value: unknown): value is ListId[] {
   return Array.isArray(value) && value.every(Number.isSafeInteger);
+}
+
+/** A StatefulSet that is rolled back creates the removed pods again, and waits for them before it restarts any other. */
+function isRollback({ started, overruled }: Declarations, applicant: Applicant): boolean {
+  const id = listId(applicant.list);
+  return (
+    applicant.blocksRollout && started.some(([, its]) => its === id) && !overruled.includes(id)
+  );
 }
 
 function inForce(list: readonly string[], started: Declarations['started']): Declarations {

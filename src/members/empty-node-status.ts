@@ -18,6 +18,8 @@ export interface EmptyNodeStatus {
   readonly declares?: readonly string[];
   /** The process has run while the cluster had replaced that list. */
   readonly outdated?: true;
+  /** The process was a member with that list, until it was removed. */
+  readonly served?: true;
 }
 
 const CHECKSUM = /^[\w-]{1,128}$/;
@@ -29,12 +31,16 @@ export function encodeEmptyNodeStatus(status: EmptyNodeStatus): string {
 /** Returns an empty status if the handshake has none, or a malformed one. */
 export function emptyNodeStatusOf({ card = '{}' }: Introduction): EmptyNodeStatus {
   try {
-    const { repair, restore, declares, outdated } = JSON.parse(card) as Record<string, unknown>;
+    const { repair, restore, declares, outdated, served } = JSON.parse(card) as Record<
+      string,
+      unknown
+    >;
     return {
       ...(repair === true && { repair }),
       ...(restore !== undefined && { restore: parseRestore(restore) }),
       ...(isAddressList(declares) && { declares }),
       ...(outdated === true && { outdated }),
+      ...(served === true && { served }),
     };
   } catch {
     return {};

@@ -151,9 +151,9 @@ class ReplacementRequest {
   #lastMember: Introduction | null = null;
   #isConfirmed = false;
 
-  constructor(links: RepairLinks, birth: number, parts: RepairParts, isOutdated = false) {
+  constructor(links: RepairLinks, birth: number, parts: RepairParts, hasServed = false) {
     this.#links = links;
-    this.#application = links.declares ? new Application(links.declares, isOutdated) : null;
+    this.#application = links.declares ? new Application(links.declares, hasServed) : null;
     this.#parts = parts;
     this.#introduction = {
       cluster: 0,

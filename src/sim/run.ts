@@ -16,6 +16,7 @@ import { Judge } from './oracles/judge.ts';
 import { Shadow } from './oracles/shadow.ts';
 import { Traffic } from './oracles/traffic.ts';
 import { PastRun, pastFaultsOf } from './past/past-run.ts';
+import { ResizeRun } from './resize/resize-run.ts';
 import { Prng } from './time/prng.ts';
 import { World } from './time/world.ts';
 import { TraceRing } from './trace-ring.ts';
@@ -32,8 +33,8 @@ export function simulate(options: SimulateOptions): Promise<SimResult> {
 }
 
 /**
- * Like simulate(), with the caller's workload and state machine. Plans with backup or instance faults use their own
- * workload.
+ * Like simulate(), with the caller's workload and state machine. Plans with backup, instance or resize faults use
+ * their own workload.
  */
 export async function simulateWorkload(
   options: SimulateOptions,
@@ -41,6 +42,7 @@ export async function simulateWorkload(
 ): Promise<SimResult> {
   const plan = drawPlan(options);
   if (hasInstanceFaults(plan)) return new InstancesRun(options, plan).run();
+  if (plan.classes.includes('resize')) return new ResizeRun(options, plan).run();
   if (pastFaultsOf(plan).length > 0) {
     return new PastRun(options, plan, new TraceRing(options.traceMax ?? TRACE_MAX)).run();
   }

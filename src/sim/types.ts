@@ -102,7 +102,14 @@ export const INSTANCE_FAULT_CLASSES = [
   'checkpointFault',
 ] as const;
 export type InstanceFaultClass = (typeof INSTANCE_FAULT_CLASSES)[number];
+
+/**
+ * Fault classes for servers with automatic membership. No seed draws them; a plan that names `resize` gets a special kind
+ * of run (resize/resize-run.ts), in which a StatefulSet changes its size. `rollBack` undoes that in mid-rollout.
+ */
+export const RESIZE_FAULT_CLASSES = ['resize', 'rollBack'] as const;
 export type FaultClass =
+  | (typeof RESIZE_FAULT_CLASSES)[number]
   | InstanceFaultClass
   | PastFaultClass
   | (typeof FAULT_CLASSES)[number]

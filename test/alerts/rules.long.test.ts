@@ -48,9 +48,19 @@ const HOURS: [hour: string, fired: string[], lasting: string[]][] = [
   ['restless-leader', ['etcdHighNumberOfLeaderChanges'], []],
   ['broken-audit-log', ['kontikiAuditLogFails'], []],
   ['broken-backup-dir', ['kontikiBackupFails', 'kontikiBackupOverdue'], []],
+  ['rollout', [], []],
+  ['kubectl-scale', ['kontikiMembersMismatch'], []],
 ];
 
+/** Hours that are not recorded: the values of kontiki_members_mismatch on one member. */
+const MISMATCHES: Readonly<Record<string, string>> = {
+  rollout: '0x10 1x5 0x45',
+  'kubectl-scale': '0x10 1x30 0x20',
+};
+
 function seriesOf(hour: string): object[] {
+  const values = MISMATCHES[hour];
+  if (values) return [{ series: 'kontiki_members_mismatch{job="etcd",instance="a"}', values }];
   const text = gunzipSync(
     readFileSync(new URL(`hours/${hour}.tsv.gz`, import.meta.url)),
   ).toString();
@@ -93,7 +103,11 @@ test("today's server has every metric that a rule reads, and fills its histogram
   await using cluster = await ProcessCluster.create({ size: 2 });
   for (const member of cluster.members) mkdirSync(`${member.dataDir}.backups`);
   for (const member of cluster.members)
-    member.spawn([`--audit-log=${member.dataDir}.audit`, `--backup-dir=${member.dataDir}.backups`]);
+    member.spawn([
+      '--auto-members',
+      `--audit-log=${member.dataDir}.audit`,
+      `--backup-dir=${member.dataDir}.backups`,
+    ]);
   await cluster.ready();
   const { endpoint, clientUrl } = cluster.member(0);
   await must({ way: 'gRPC', endpoint }, 'kv/put', { key: b64('k') });

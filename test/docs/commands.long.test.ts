@@ -105,6 +105,7 @@ test(
   'docs/operate/running.md: a member comes and goes, and another is replaced',
   async () => {
     const [removeOld, addNew, add, serve, ...lines] = commandsOf('docs/operate/running.md');
+    // The last line scales down to the three members that are left.
     await start(add!).ended();
     const member = start(serve!);
     await member.says('ready to serve');

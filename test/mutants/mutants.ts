@@ -8,6 +8,7 @@ import { JOB_MUTANTS } from './job-mutants.ts';
 import { LOSS_MUTANTS } from './loss-mutants.ts';
 import type { Edit, Mutant } from './mutant.ts';
 import { NODE_MUTANTS } from './node-mutants.ts';
+import { RESIZE_MUTANTS } from './resize-mutants.ts';
 import { STORE_MUTANTS } from './store-mutants.ts';
 import { WATCH_MUTANTS } from './watch-mutants.ts';
 
@@ -614,6 +615,7 @@ export const MUTANTS: readonly Mutant[] = [
     stack: 'kv',
     plan: 'repair',
   },
+  ...RESIZE_MUTANTS,
   ...NODE_MUTANTS,
   ...JOB_MUTANTS,
   ...STORE_MUTANTS,

@@ -18,6 +18,8 @@ import { encodeHistory } from '../../src/etcd/member/compaction-history.ts';
 import { encodeMember } from '../../src/etcd/member/members.ts';
 import { MemoryBackend } from '../../src/kv/backend/memory.ts';
 import { encodeAddressBook, type MembershipVersion } from '../../src/members/address-book.ts';
+import { Application, memberCard } from '../../src/members/application.ts';
+import { afterKeep, afterStart } from '../../src/members/declarations.ts';
 import type { RestoreStatus } from '../../src/members/empty-node-status.ts';
 import { encodeEmptyNodeStatus } from '../../src/members/empty-node-status.ts';
 import type { InstanceStatus } from '../../src/members/instances/status.ts';
@@ -40,6 +42,8 @@ const definition = {
   missed: 'run-all',
   crashed: 'run-again',
 } as const;
+
+const DECLARED = afterKeep(afterStart(undefined, 1, ['b:1', 'a:1']), ['a:1'], false);
 
 const RESTORE_STATUSES: RestoreStatus[] = [
   { state: 'found', checksum: 'a-1' },
@@ -299,6 +303,11 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
     } satisfies BackupHeader),
   ],
   'card of a named node': RESTORE_STATUSES.map(restore => encodeEmptyNodeStatus({ restore })),
+  'automatic membership': [
+    encodeAddressBook({ cluster: 1, members: new Map(), formats: 5, declared: DECLARED }),
+    encodeEmptyNodeStatus(new Application(['a:1', 'b:1'], true).status),
+    memberCard(DECLARED).card!,
+  ],
 };
 
 /** Writes each byte that is not printable ASCII as `%xx`. */

@@ -9,7 +9,7 @@ import {
 
 /** What speaks only when something is broken, and what other stacks look at. */
 const ELSEWHERE =
-  /^(A-24 undecided|history|caughtUp|repair|A-30|A-3[2-37-9]|A-4[0-5]|A-51|A-53|corruption|own|once|answer|intime|changes|stopped|holder|due|map|founding|handOver|settles)$/;
+  /^(A-24 undecided|history|caughtUp|repair|A-30|A-3[2-37-9]|A-4[0-5]|A-51|A-53|corruption|own|once|answer|intime|changes|stopped|holder|due|map|founding|handOver|settles|declared|flapping|resized)$/;
 const NEED_CRASH: readonly string[] = ['held', 'tornWrites'];
 const SHORT = { durationMs: 5000 } as const;
 

@@ -18,10 +18,12 @@ export interface StatefulSetOptions {
 }
 
 export class StatefulSet implements AsyncDisposable {
+  /** The flags of the pods that are created from now on. */
+  readonly flags: string[];
   readonly #directory = temporaryDirectory();
   readonly #command: readonly string[];
   readonly #ports: readonly number[];
-  readonly #flags: readonly string[];
+
   readonly #peerScheme: string;
   /** By ordinal, with the number of replicas in the pod's --initial-cluster. */
   readonly #pods = new Map<
@@ -36,7 +38,7 @@ export class StatefulSet implements AsyncDisposable {
   ) {
     this.#command = command;
     this.#ports = ports;
-    this.#flags = ['--auto-members', ...(options.flags?.(this.#directory) ?? [])];
+    this.flags = ['--auto-members', ...(options.flags?.(this.#directory) ?? [])];
     this.#peerScheme = options.peerScheme ?? 'http';
   }
 
@@ -66,7 +68,8 @@ export class StatefulSet implements AsyncDisposable {
     }
   }
 
-  create(n: number, replicas: number): void {
+  /** @param released The command of a release without automatic membership. */
+  create(n: number, replicas: number, released?: readonly string[]): void {
     const peerUrl = (i: number) => `${this.#peerScheme}://127.0.0.1:${this.#ports[PODS_MAX + i]}`;
     const flags = {
       name: `m${n}`,
@@ -78,7 +81,12 @@ export class StatefulSet implements AsyncDisposable {
         .join(','),
       token: 'stateful-set',
     };
-    const launch = { command: this.#command, flags, extraFlags: this.#flags, environment: {} };
+    const launch = {
+      command: released ?? this.#command,
+      flags,
+      extraFlags: released ? [] : [...this.flags],
+      environment: {},
+    };
     const process = new MemberProcess(launch, this.#directory);
     this.#pods.set(n, { process, replicas });
     process.spawn();

@@ -8,6 +8,7 @@ import {
   NODE_FAULT_CLASSES,
   PAST_FAULT_CLASSES,
   type Plan,
+  RESIZE_FAULT_CLASSES,
   type SimulateOptions,
 } from '../../sim/index.ts';
 import type { CliContext } from '../terminal/context.ts';
@@ -100,6 +101,7 @@ function checkClasses(classes: readonly string[]): void {
     ...NODE_FAULT_CLASSES,
     ...PAST_FAULT_CLASSES,
     ...INSTANCE_FAULT_CLASSES,
+    ...RESIZE_FAULT_CLASSES,
   ];
   for (const name of classes) {
     if (known.includes(name)) continue;

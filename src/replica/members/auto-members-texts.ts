@@ -9,7 +9,7 @@ type NameOf = (id: NodeId) => string;
 
 const KEEP = '`kontiki member scale-down --keep NAME,NAME,...`';
 
-export const LIST_OUTDATED = `the cluster has replaced the --initial-cluster of this node by a list without it. Stop this node if the cluster is being scaled down. To bring it back, run ${KEEP} with the names of all members, including this one`;
+export const LIST_OUTDATED = `the cluster has replaced the --initial-cluster of this node by a list without it. Stop this node if the cluster is being scaled down. If it does not join within a minute although it should, run ${KEEP} with the names of all members, including this one`;
 
 export const AWAITING_LEADER =
   'its --initial-cluster declares it, so a leader that runs with --auto-members adds it, provided that the upgrade of the cluster is finished (`kontiki upgrade`)';
@@ -31,7 +31,7 @@ export function declaredText(notice: DeclaredNotice, nameOf: NameOf): [LogLevel,
     case 'membersDiffer':
       return [
         'warn',
-        `the members differ from --initial-cluster: ${differences(notice, nameOf).join('; ')}. Start the declared members. To resize the cluster, run ${KEEP} and give every member the new --initial-cluster (helm upgrade does both, kubectl scale neither)`,
+        `the members differ from --initial-cluster: ${differences(notice, nameOf).join('; ')}. That is normal during a rollout. Otherwise start the declared members; or, to resize the cluster, run ${KEEP} and give every member the new --initial-cluster (helm upgrade does both, kubectl scale neither)`,
       ];
     default:
       return unreachable(notice);

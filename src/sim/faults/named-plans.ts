@@ -1,7 +1,13 @@
 // Named plans, for comparable runs: `kontiki sim --plan usual`. Each seed still draws its own faults and their rates.
 
 import { BATCH_BYTES_TARGET } from '../../storage/open.ts';
-import { INSTANCE_FAULT_CLASSES, PAST_FAULT_CLASSES, type Plan, type Stack } from '../types.ts';
+import {
+  INSTANCE_FAULT_CLASSES,
+  PAST_FAULT_CLASSES,
+  type Plan,
+  RESIZE_FAULT_CLASSES,
+  type Stack,
+} from '../types.ts';
 
 /** Three nodes with etcd's default timing, which every fault class can affect. */
 const USUAL: Partial<Plan> = {
@@ -57,9 +63,26 @@ const REPAIR: Partial<Plan> = {
   ],
 };
 
+/** Servers with automatic membership in a StatefulSet: about five changes of its size. */
+const RESIZE: Partial<Plan> = {
+  ...USUAL,
+  tickMs: 50,
+  heartbeatTicks: 4,
+  electionTicks: 20,
+  delayMs: 3,
+  syncMs: 2,
+  bytesPerMs: 0,
+  queueMessagesMax: 4096,
+  requestTimeoutMs: 5000,
+  snapshotCount: 60,
+  durationMs: 150_000,
+  classes: [...RESIZE_FAULT_CLASSES, 'crash', 'partition', 'lostDisk'],
+};
+
 export const NAMED_PLANS: Readonly<Record<string, (stack: Stack) => Partial<Plan>>> = {
   usual: stack => ({ ...USUAL, operationsPerSecond: stack === 'kv' ? 50 : 10 }),
   yesterday: () => YESTERDAY,
   instances: () => INSTANCES,
   repair: () => REPAIR,
+  resize: () => RESIZE,
 };

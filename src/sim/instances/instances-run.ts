@@ -132,36 +132,41 @@ export class InstancesRun {
 
   #stats(): SimStats {
     const { parts, network, started: restarts } = this.#platform;
-    const { checks, faults, marks } = parts.judge;
-    const { operations, acknowledged } = parts.watch.counts;
-    const uncounted = {
-      steps: 0,
-      elections: 0,
-      failed: 0,
-      snapshotsTaken: 0,
-      snapshotsInstalled: 0,
-      membershipChanges: 0,
-    };
-    return {
-      ...uncounted,
-      checks,
-      faults,
-      marks,
-      restarts,
-      operations,
-      acknowledged,
-
-      committed: acknowledged,
-      unknown: operations - acknowledged,
-      messages: network.delivered,
-      simulatedMs: parts.world.nowMs,
-      events: parts.world.events,
-    };
+    return episodeStats(parts.world, parts.judge, network, { ...parts.watch.counts, restarts });
   }
 }
 
+/** The statistics of a run in episodes, which does not observe the Raft cores. */
+export function episodeStats(
+  world: World,
+  { checks, faults, marks }: Judge,
+  network: SimNetwork,
+  counts: Pick<SimStats, 'operations' | 'acknowledged' | 'restarts'> & Partial<SimStats>,
+): SimStats {
+  const { operations, acknowledged, restarts, membershipChanges = 0 } = counts;
+  return {
+    steps: 0,
+    elections: 0,
+    failed: 0,
+    snapshotsTaken: 0,
+    snapshotsInstalled: 0,
+    membershipChanges,
+    checks,
+    faults,
+    marks,
+    restarts,
+    operations,
+    acknowledged,
+    committed: acknowledged,
+    unknown: operations - acknowledged,
+    messages: network.delivered,
+    simulatedMs: world.nowMs,
+    events: world.events,
+  };
+}
+
 /** A network with TCP's behaviour: links can be cut, but otherwise lose nothing. */
-function createNetwork(world: World, seed: number, plan: Plan): SimNetwork {
+export function createNetwork(world: World, seed: number, plan: Plan): SimNetwork {
   const rates = { lossRate: 0, duplicateRate: 0, reorderRate: 0, corruptRate: 0 };
   const links = {
     encode: false,

@@ -77,6 +77,10 @@ export const PROPERTIES = {
     'instances are one cluster; two clusters report the split brain, and the younger joins the older',
   handOver: 'instances that are told to stop, or killed while a majority survives, lose no data',
   settles: 'instances settle in one cluster, with three or five voters spread over the zones',
+  declared:
+    'automatic membership removes no member that every list declares, stays at the declared size or above, and keeps one cluster',
+  flapping: 'a member is added or removed at most once for each resize or rollback',
+  resized: 'after a rollout the voters are the declared members',
   own: "the user's state machine is deterministic",
 } as const;
 export type PropertyId = keyof typeof PROPERTIES;

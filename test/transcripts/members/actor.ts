@@ -49,6 +49,7 @@ export class Actor {
   readonly #said = new Map([
     ['dial', 'dials no peer'],
     ['wait', 'waits no more'],
+    ['ready', 'is ready'],
   ]);
 
   constructor(stage: Stage, name: string, disk: Disk, settings: MembersSettings) {
@@ -122,6 +123,11 @@ export class Actor {
   sayWait(): void {
     const wait = this.core.waitsFor(this.leader, this.#stage.now);
     this.#sayChange('wait', wait === null ? 'waits no more' : `waits: ${describeFacts(wait)}`);
+    const rollout = this.core.auto?.rolloutWait(this.leader, this.transport.links()) ?? null;
+    this.#sayChange(
+      'ready',
+      rollout === null ? 'is ready' : `is not ready: ${describeFacts(rollout)}`,
+    );
   }
 
   say(text: string): void {
@@ -133,6 +139,15 @@ export class Actor {
     this.disk.log.push({ ...NO_ENTRY, index: 1 }, entry);
     this.disk.commitIndex = entry.index;
     this.step({ kind: 'restored', entry });
+  }
+
+  /** A follower's proposal goes to its leader, which refuses one that is based on another configuration. */
+  #forward(proposal: Proposal): void {
+    if (this.leader === this.id) return this.propose(proposal);
+    const leader = this.#stage.actors.get(String(this.leader));
+    const { newest, committed } = leader?.core.book ?? {};
+    if (newest === committed && newest?.index === proposal.expectedConfigIndex)
+      leader!.propose(proposal);
   }
 
   #sayChange(topic: string, text: string): void {
@@ -171,7 +186,7 @@ export class Actor {
       case 'campaign':
         return this.#stage.elect(this);
       case 'propose':
-        return this.propose(effect);
+        return this.#forward(effect);
       case 'barrier':
         return this.step({ kind: 'barrierEnded', passed: this.#stage.isCurrent(this) });
       case 'abstain':

@@ -2,7 +2,7 @@
 
 import type { MembershipVersion } from '../../../src/members/address-book.ts';
 import type { Effect } from '../../../src/members/io.ts';
-import type { Notice, WaitReason } from '../../../src/members/notices.ts';
+import type { DeclaredWait, Notice, WaitReason } from '../../../src/members/notices.ts';
 import type { PeerAddress } from '../../../src/wire/introduction.ts';
 
 export function homeOf(id: number): string {
@@ -39,7 +39,7 @@ export function describeEffect(effect: Effect): string | null {
   }
 }
 
-export function describeFacts({ code, ...facts }: Notice | WaitReason): string {
+export function describeFacts({ code, ...facts }: Notice | WaitReason | DeclaredWait): string {
   const shown = (value: unknown) =>
     Array.isArray(value) ? value.map(item => item.id ?? item).join(' ') || 'none' : value;
   return [code, ...Object.entries(facts).map(([name, value]) => `${name} ${shown(value)}`)].join(
@@ -47,14 +47,23 @@ export function describeFacts({ code, ...facts }: Notice | WaitReason): string {
   );
 }
 
-export function describePage({ index, config, members, wishes }: MembershipVersion): string {
+export function describePage({
+  index,
+  config,
+  members,
+  wishes,
+  declared,
+}: MembershipVersion): string {
   const peer = (id: number) => describePeer({ id, ...(members.get(id) ?? wishes.get(id))! });
   const lists: [string, readonly number[]][] = Object.entries({
     ...config,
     wished: [...wishes.keys()],
   });
   const filled = lists.filter(([, ids]) => ids.length > 0);
-  return `entry ${index}: ${filled.map(([name, ids]) => `${name} ${ids.map(peer).join(' ')}`).join(', ')}`;
+  const parts = filled.map(([name, ids]) => `${name} ${ids.map(peer).join(' ')}`);
+  if (declared !== undefined)
+    parts.push(`declared ${declared.list.join(' ').replaceAll('home-', '')}`);
+  return `entry ${index}: ${parts.join(', ')}`;
 }
 
 function describePeer({ id, address }: PeerAddress): string {

@@ -2,6 +2,7 @@
 // seconds pass after each line, and below it stands what each node did. `>>` sets the scene without showing that.
 
 import { encodeAddressBook } from '../../../src/members/address-book.ts';
+import { afterKeep } from '../../../src/members/declarations.ts';
 import { listOf } from '../../../src/replica/members/members.ts';
 import type { Actor } from './actor.ts';
 import { describePage, homeOf } from './describe.ts';
@@ -14,7 +15,8 @@ type Command = (stage: Stage, names: string[], options: Options) => unknown;
 const LINE_MS = 3000;
 
 const COMMANDS: Readonly<Record<string, Command>> = {
-  // Machines. `start` and `listen` take the options join, rejoin, restore, refuse-empty, at=ADDRESS and peers=1,2.
+  // Machines. `start` and `listen` take the options join, rejoin, restore, refuse-empty, hold-upgrade, at=ADDRESS,
+  // peers=1,2 and declare=1,2 (automatic membership).
   founders: (stage, names) => {
     stage.founders = names.map(Number);
   },
@@ -80,6 +82,13 @@ const COMMANDS: Readonly<Record<string, Command>> = {
     const actor = stage.actor(leader!);
     const data = encodeAddressBook(actor.core.book.newest, new Map([[node, residence]]));
     actor.propose({ changes: [{ kind: 'addLearner', node }], data });
+  },
+  // The first step of `kontiki member scale-down`.
+  keep: (stage, [leader, ...names]) => {
+    const actor = stage.actor(leader!);
+    const { newest } = actor.core.book;
+    const declared = afterKeep(newest.declared!, names.map(Number).map(homeOf), false);
+    actor.propose({ changes: [], data: encodeAddressBook({ ...newest, declared }) });
   },
   remove: (stage, [leader, ...names]) => {
     const actor = stage.actor(leader!);

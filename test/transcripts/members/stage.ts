@@ -66,15 +66,18 @@ export class Stage {
   #settings(name: string, options: ReadonlyMap<string, string>): MembersSettings {
     const id = Number.parseInt(name, 10);
     const address = options.get('at') ?? homeOf(id);
-    const ids = new Set([...(options.get('peers')?.split(',').map(Number) ?? this.founders), id]);
+    const listed = options.get('declare') ?? options.get('peers');
+    const ids = new Set([...(listed?.split(',').map(Number) ?? this.founders), id]);
     const peers = [...ids].map(peer => ({
       id: peer,
       address: peer === id ? address : homeOf(peer),
     }));
     return {
       ...{ id, address, peers, birth: this.disk(name).birth, clusterId: 1, random: this.random },
-      ...{ join: options.has('join'), returns: options.has('rejoin') },
+      ...{ join: options.has('join'), returns: options.has('rejoin') || options.has('declare') },
       ...{ restores: options.has('restore'), refusesEmpty: options.has('refuse-empty') },
+      declares: options.has('declare') ? peers.map(peer => peer.address) : undefined,
+      holdsUpgrade: options.has('hold-upgrade'),
       ...{ requestTimeoutMs: 5000, finishesUpgrades: false, confirmsRemoval: true },
     };
   }

@@ -20,6 +20,7 @@ import type { RecoverFlags } from './serve/recover.ts';
 import { simCommand } from './sim/sim-command.ts';
 import { snapshotRoutes } from './snapshot/snapshot-commands.ts';
 import { appendCommand } from './store/append.ts';
+import { authRoutes } from './store/auth.ts';
 import { delCommand } from './store/del.ts';
 import { getCommand } from './store/get.ts';
 import { transferCommand } from './store/member-changes.ts';
@@ -164,6 +165,7 @@ const root = buildRouteMap({
     member: memberRoutes,
     'transfer-leader': transferCommand,
     upgrade: upgradeCommand,
+    auth: authRoutes,
     snapshot: snapshotRoutes,
     recover: recoverCommand,
     sim: simCommand,

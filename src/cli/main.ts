@@ -2,6 +2,7 @@
 // The `kontiki` command.
 
 import { runCli } from './app.ts';
+import { exitOnUnhandledSignals } from './terminal/process-one.ts';
 
 /** The time after which the process exits even if a leaked handle keeps the event loop alive. */
 const LINGER_MS = 1000;
@@ -13,6 +14,8 @@ for (const stream of [process.stdout, process.stderr]) {
     process.exit();
   });
 }
+
+exitOnUnhandledSignals(process);
 
 const { argv, env, stdin, stdout, stderr } = process;
 process.exitCode = await runCli(argv.slice(2), { stdin, process: { stdout, stderr, env } });

@@ -25,6 +25,7 @@ function sections() {
 export default defineConfig({
   title: 'Kontiki',
   description: 'Raft for TypeScript: a library, a server and a playground',
+  base: process.env['KONTIKI_SITE_BASE'] ?? '/',
   srcDir: 'pages',
   cleanUrls: true,
   // Files outside docs/ are not part of the site, and the default URLs of the server are not links.

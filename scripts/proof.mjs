@@ -68,6 +68,8 @@ const PARTS = {
     vitest('test/instances/postgres.proof.test.ts'),
   ],
   deployment: [tsx('proof/deployment.ts')],
+  chart: [tsx('proof/server.ts', 'kubernetes', 'kubernetes-dns-cache')],
+  compose: [tsx('proof/server.ts', 'compose')],
   client: [tsx('proof/typescript-client.ts')],
   snapshots: [tsx('proof/snapshot-round-trip.ts', '--etcd', 'newest')],
   backups: [

@@ -19,6 +19,9 @@ const env: NodeJS.ProcessEnv = { PATH: `${sandbox.folder}:${process.env['PATH']}
 const running: RunningProgram[] = [];
 /** test/install.proof.test.ts installs, and this is a run of the tests. */
 const tried = new Set(['npm install', 'npm install /path/to/kontiki', 'npm test']);
+// The README repeats this install, which scripts/proof/server.ts runs.
+for (const line of commandsIn(samplesOf('docs/operate/kubernetes.md', 'sh').slice(0, 1)))
+  tried.add(line);
 
 script('kontiki', `exec "${process.execPath}" "${resolve('dist/cli/main.js')}" "$@"`);
 script('npx', 'exec "$@"');

@@ -9,7 +9,7 @@ export const PAGES = ['.', 'docs', ...SECTIONS].flatMap(folder => {
   return names.map(name => (folder === '.' ? name : `${folder}/${name}`));
 });
 
-/** Their samples need an etcd or damaged data, and are run by the tests of their subject. */
+/** Their samples need an etcd, damaged data or a platform, and belong to the tests and proofs of their subject. */
 export const WITH_OWN_TESTS = [
   'operate/backup',
   'guide/client',
@@ -18,6 +18,8 @@ export const WITH_OWN_TESTS = [
   'guide/from-etcd3',
   'reference/gateway',
   'operate/permissions',
+  'operate/kubernetes',
+  'operate/compose-and-systemd',
 ].map(name => `docs/${name}.md`);
 
 export interface Sample {

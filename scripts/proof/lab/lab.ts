@@ -4,7 +4,7 @@
 import { type ChildProcess, execFile, execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
+import { delimiter, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { pause } from '../../../test/support/process-wait.ts';
 import { root } from '../../lib.mjs';
@@ -33,11 +33,17 @@ function ensurePrograms(): void {
   execFileSync('micromamba', args, { stdio: 'inherit' });
 }
 
-/** Builds the Dockerfile in `context`, and writes the image to the directory `images`, from which a lab loads it. */
-export function buildImage(context: string, tag: string, images: string): void {
+/** Builds a Dockerfile in `context`, and writes the image to the directory `images`, from which a lab loads it. */
+export function buildImage(
+  context: string,
+  tag: string,
+  images: string,
+  file = 'Dockerfile',
+): void {
   ensurePrograms();
   mkdirSync(images, { recursive: true });
-  const args = [script('image.sh'), CACHE, process.execPath, context, tag, images];
+  const dockerfile = resolve(context, file);
+  const args = [script('image.sh'), CACHE, process.execPath, context, dockerfile, tag, images];
   execFileSync('bash', args, { stdio: ['ignore', 'ignore', 'inherit'] });
 }
 

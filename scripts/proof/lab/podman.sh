@@ -27,4 +27,9 @@ for image in "$1"/*.tar; do podman load -q -i "$image" >/dev/null; done
 podman system service --time=0 "unix://$PWD/podman.sock" 2>podman.log &
 until [ -S podman.sock ]; do kill -0 $!; sleep 0.2; done
 touch ready
-wait
+# podman leaves the timing of health checks to systemd, which does not run here.
+while sleep 3; do
+  for container in $(podman ps -q --filter health=starting --filter health=unhealthy); do
+    podman healthcheck run "$container" >/dev/null 2>&1 || true
+  done
+done

@@ -1,0 +1,7 @@
+# A backup every six hours, kept for a week. The volume must support ReadWriteMany: name its class in storageClass.
+backup:
+  enabled: true
+  schedule: "0 */6 * * *"
+  keep: 28
+# A volume that failed to mount must not look like a new cluster. Leave this out at the first install.
+refuseEmptyCluster: true

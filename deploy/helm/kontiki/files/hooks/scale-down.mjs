@@ -1,0 +1,14 @@
+// Runs `kontiki member scale-down` with the members of the revision that is being installed. Only a smaller
+// StatefulSet depends on its success: any other upgrade or rollback may be the repair of a cluster that is down.
+
+import { spawnSync } from 'node:child_process';
+import { call, fail, statefulSet } from './api.mjs';
+
+const [name, keep] = process.argv.slice(2);
+const live = await call('GET', statefulSet(name));
+if (live !== null) {
+  const isShrinking = live.spec.replicas > keep.split(',').length;
+  const args = ['member', 'scale-down', '--keep', keep, `--timeout=${isShrinking ? 60 : 15}s`];
+  const { status } = spawnSync('kontiki', args, { stdio: 'inherit' });
+  if (status !== 0 && isShrinking) fail('The members were not removed, so their pods stay.');
+}

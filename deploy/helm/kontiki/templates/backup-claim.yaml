@@ -1,0 +1,16 @@
+{{- if and .Values.backup.enabled (not .Values.backup.existingClaim) }}
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  {{- include "kontiki.metadata" (list . "-backups") | nindent 2 }}
+  annotations:
+    helm.sh/resource-policy: keep
+spec:
+  accessModes: {{ toJson .Values.backup.accessModes }}
+  {{- with .Values.backup.storageClass }}
+  storageClassName: {{ . | quote }}
+  {{- end }}
+  resources:
+    requests:
+      storage: {{ .Values.backup.size | quote }}
+{{- end }}

@@ -1,0 +1,39 @@
+{{- /* Refuses values that contradict each other or the running cluster. values.schema.json checks each value alone. */}}
+{{- $live := include "kontiki.live" . | fromJson }}
+{{- with .Values }}
+{{- if and .tls.enabled (eq (empty .tls.existingSecret) (empty .tls.certManager.issuerRef)) }}
+{{- fail "tls.enabled needs either tls.existingSecret or tls.certManager.issuerRef" }}
+{{- end }}
+{{- if and .tls.requireClientCertificate (not .tls.enabled) }}
+{{- fail "tls.requireClientCertificate needs tls.enabled" }}
+{{- end }}
+{{- if and .ui.actions (not .ui.enabled) }}
+{{- fail "ui.actions needs ui.enabled" }}
+{{- end }}
+{{- if and .metrics.prometheusRule.enabled (not .metrics.podMonitor.enabled) }}
+{{- fail "metrics.prometheusRule.enabled needs metrics.podMonitor.enabled, because the rules select its job" }}
+{{- end }}
+{{- if and .backup.timeZone (regexMatch "^[0-9.a-z]+$" .backup.schedule) }}
+{{- fail "backup.timeZone needs a cron expression in backup.schedule" }}
+{{- end }}
+{{- if ne (empty .restore.id) (empty .restore.file) }}
+{{- fail "restore.id and restore.file go together" }}
+{{- end }}
+{{- if and .restore.id (not .backup.enabled) }}
+{{- fail "a restore needs backup.enabled, because restore.file is in the backup volume" }}
+{{- end }}
+{{- if and .restore.id $.Release.IsInstall (not .backup.existingClaim) }}
+{{- fail "a restore at an install needs backup.existingClaim: the volume that holds restore.file" }}
+{{- end }}
+{{- if and $live.restoreId (not .restore.id) }}
+{{- fail (printf "this cluster was restored with restore.id=%s. Keep that value: without it the members would return to their data from before the restore" $live.restoreId) }}
+{{- end }}
+{{- if and $live.replicas (not .autoMembers) (ne (int $live.replicas) (int .replicas)) (eq $live.restoreId .restore.id) }}
+{{- fail "a change of replicas needs autoMembers" }}
+{{- end }}
+{{- if and .recovery.from (ne .recovery.from ($live.recoveryFrom | default "")) }}
+{{- if not (has (splitList ":" .recovery.from | first) (include "kontiki.members" $ | splitList ",")) }}
+{{- fail (printf "recovery.from must begin with one of %s" (include "kontiki.members" $)) }}
+{{- end }}
+{{- end }}
+{{- end }}

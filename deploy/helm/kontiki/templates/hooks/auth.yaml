@@ -1,0 +1,24 @@
+{{- if .Values.auth.enabled }}
+apiVersion: batch/v1
+kind: Job
+metadata:
+  {{- include "kontiki.hookMetadata" (list . "-auth" "post-install,post-upgrade" 0) | nindent 2 }}
+spec:
+  backoffLimit: 4
+  activeDeadlineSeconds: {{ int .Values.hooks.timeoutSeconds }}
+  template:
+    metadata:
+      labels:
+        {{- include "kontiki.releaseLabels" . | nindent 8 }}
+        app.kubernetes.io/component: auth
+    spec:
+      {{- include "kontiki.pod" . | nindent 6 }}
+      automountServiceAccountToken: false
+      restartPolicy: Never
+      containers:
+        {{- include "kontiki.commandContainer" (list . "auth" (list "auth" "enable" "--timeout=60s")) | nindent 8 }}
+      {{- with include "kontiki.tlsVolume" (list . false) }}
+      volumes:
+        {{- . | nindent 8 }}
+      {{- end }}
+{{- end }}

@@ -1,0 +1,123 @@
+// Steps that install something of their own, each in a new namespace, and remove it again.
+
+import assert from 'node:assert/strict';
+import { mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { parse } from 'yaml';
+import { commandsIn, samplesOf } from '../../../test/docs/pages.ts';
+import { Authority } from '../../../test/support/certificates.ts';
+import { packageJson, root } from '../../lib.mjs';
+import { step, TIMEOUT_SECONDS } from '../deployment/steps.ts';
+import type { Lab } from '../lab/lab.ts';
+import { CHART, Release } from './release.ts';
+
+const example = (name: string) => `--values=${join(CHART, 'examples', name)}`;
+/** The lab lacks the custom resources of these. */
+const WITH_CUSTOM_RESOURCES = ['cert-manager.yaml', 'monitoring.yaml'];
+
+export const INSTALLS: Record<string, (lab: Lab) => Promise<unknown>> = {
+  manual: lab => step('the commands of the manual', () => manual(lab)),
+  examples: lab => step('the API server accepts the examples', () => examples(lab)),
+  secure: lab => step('client certificates and authentication', () => secure(lab)),
+  upgrade,
+  simulator: lab => step("the simulator's Job", () => simulator(lab)),
+};
+
+/** Runs the Kubernetes page from the install to the first backup. The lab's nodes have the image already. */
+async function manual(lab: Lab): Promise<void> {
+  symlinkSync(join(root, 'deploy'), join(lab.directory, 'deploy'));
+  const lines = commandsIn(samplesOf(join(root, 'docs/operate/kubernetes.md'), 'sh'));
+  const last = lines.findIndex(line => line.includes('ls /backups'));
+  let output = '';
+  for (const line of lines.slice(0, last + 1).filter(line => /^(helm|kubectl) /.test(line)))
+    output += await lab.run(['env', 'REGISTRY=docker.io/library', 'CLASS=local', 'sh', '-c', line]);
+  assert.match(output, /put greeting hello.*OK.*Succeeded.*kontiki-\w+-\w+-\d+\.db/s);
+  await new Release(lab, 'default').uninstall();
+}
+
+async function examples(lab: Lab): Promise<void> {
+  const { namespace } = await Release.inNewNamespace(lab, 'examples');
+  for (const name of readdirSync(join(CHART, 'examples'))) {
+    if (WITH_CUSTOM_RESOURCES.includes(name)) continue;
+    const objects = await lab.run([
+      'helm',
+      'template',
+      'kontiki',
+      CHART,
+      '-n',
+      namespace,
+      example(name),
+    ]);
+    const check = ['--dry-run=server', '--validate=strict', '--warnings-as-errors'];
+    await lab.run(['kubectl', 'create', ...check, '-f-'], objects);
+  }
+}
+
+async function secure(lab: Lab): Promise<void> {
+  const release = await Release.inNewNamespace(lab, 'secure');
+  const directory = join(lab.directory, 'certificates');
+  mkdirSync(directory);
+  const ca = new Authority(directory);
+  const { certFile, keyFile } = ca.issue('server', ['*.kontiki-peers.secure.svc.cluster.local']);
+  const files = [`tls.crt=${certFile}`, `tls.key=${keyFile}`, `ca.crt=${ca.certFile}`];
+  await release.kubectl(
+    'create',
+    'secret',
+    'generic',
+    'kontiki-tls',
+    ...files.map(file => `--from-file=${file}`),
+  );
+  await release.install(example('tls-and-auth.yaml'));
+  await release.helm('test');
+  const putWithout = (...variables: string[]) => {
+    const env = ['env', ...variables.map(name => `--unset=${name}`)];
+    return release.kubectl('exec', 'kontiki-0', '--', ...env, 'kontiki', 'put', 'a', '1');
+  };
+  await putWithout();
+  await assert.rejects(putWithout('ETCDCTL_USER'), /user/);
+  await assert.rejects(putWithout('KONTIKI_CERT', 'KONTIKI_KEY'), /certificate/);
+  // Both hooks sign in, with the password that the install has generated.
+  await release.upgrade('replicas=1');
+  await release.healthy(1);
+  await release.helm('test');
+  await release.uninstall();
+}
+
+async function upgrade(lab: Lab): Promise<void> {
+  const release = await Release.inNewNamespace(lab, 'upgrade');
+  await step('install 0.3', () => release.install(example('release-0.3.yaml')));
+  assert.match(await release.kontiki('--version'), /^kontiki 0\.1\.0/);
+  await release.helm('test');
+  const writes = await release.startWriter();
+  await writes.during('upgrade from 0.3', async () => {
+    await release.upgrade(`image.tag=${packageJson().version}`);
+    await release.healthy();
+    await release.kontiki('upgrade', '--finish', '--timeout=60s');
+  });
+  await writes.during('turn the new features on', async () => {
+    await release.upgrade('autoMembers=true', 'autoRepair=true');
+    await release.healthy();
+  });
+  await release.uninstall();
+}
+
+async function simulator(lab: Lab): Promise<void> {
+  const release = await Release.inNewNamespace(lab, 'simulator');
+  const job = parse(readFileSync(join(root, 'deploy/simulator/job.yaml'), 'utf8'));
+  job.spec.completions = 2;
+  job.spec.template.spec.containers[0].env[1].value = '3';
+  await release.apply(job);
+  await release.kubectl(
+    'wait',
+    '--for=condition=Complete',
+    'job/kontiki-sim',
+    `--timeout=${TIMEOUT_SECONDS}s`,
+  );
+  for (const [index, seeds] of ['1.3', '4.6'].entries()) {
+    const log = await release.kubectl(
+      'logs',
+      `--selector=batch.kubernetes.io/job-completion-index=${index}`,
+    );
+    assert.match(log, new RegExp(seeds));
+  }
+}

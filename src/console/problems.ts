@@ -214,8 +214,10 @@ const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
   SIZE_MISMATCH: {
     only: 'server',
     severity: 'warning',
-    meaning: 'The members of the cluster differ from the declared ones.',
-    advice: 'Start the missing members, or correct the declared list.',
+    meaning:
+      'The members differ from --initial-cluster. That is normal during a rollout; otherwise a member is down, or kubectl scale was used.',
+    advice:
+      'Start the declared members. To resize, run `kontiki member scale-down --keep NAME,...` and give every member the new list, as helm upgrade does.',
     command: { server: plain('kontiki member list'), library: none },
   },
   JOB_FAILING: {

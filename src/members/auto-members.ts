@@ -14,8 +14,8 @@ import { type Change, type LeaderView, remove } from './next-change.ts';
 import type { DeclaredNotice, DeclaredWait, Mismatch } from './notices.ts';
 
 /** A difference that lasts this long is reported. A restart or a resize causes shorter ones. */
-const REPORT_AFTER_MS = 10_000;
-const REPORT_AGAIN_MS = 600_000;
+const LASTING_MS = 10_000;
+const REMIND_MS = 600_000;
 /** A rollout that makes no progress for this long, while a removed node applies with the old list, was rolled back. */
 const ROLLBACK_MS = 30_000;
 const WAITING_MAX = 256;
@@ -27,7 +27,7 @@ export class AutoMembers {
   readonly #list: readonly string[] | null;
   /** The start of the current difference; null while there is none. */
   #differsSince: number | null = null;
-  #reportAt = 0;
+  #remindAt = Number.NEGATIVE_INFINITY;
   /** The last change that this leader has logged, so that a retry is not logged again. */
   #logged = '';
   /** When this leader first saw each newcomer under the configuration at `index`. */
@@ -94,37 +94,30 @@ export class AutoMembers {
     };
   }
 
-  /** The lasting problem that the operator has to fix; null if there is none. */
-  problem(links: readonly Link[], now: number): DeclaredNotice | null {
-    const isLasting = now - (this.#differsSince ?? now) >= REPORT_AFTER_MS;
-    return isLasting ? this.#difference(links) : null;
+  /** The comparison, once it has shown a difference for longer than a restart takes; otherwise null. */
+  lastingMismatch(links: readonly Link[], now: number): Mismatch | null {
+    const mismatch = this.compare(links);
+    const isLasting = now - (this.#differsSince ?? now) >= LASTING_MS;
+    return isLasting && mismatch !== null && differs(mismatch) ? mismatch : null;
+  }
+
+  /** The node has a list, but the cluster's upgrade is not finished. */
+  get isUnused(): boolean {
+    const { newest } = this.#node.book;
+    // A new member replays the configurations from before the upgrade, which do not list it.
+    if (this.#list === null || !this.#node.isListedIn(newest)) return false;
+    return !supports(newest.formats, 'autoMembers');
   }
 
   tick(): void {
-    this.scaleUp.tick();
-    this.#report();
-  }
-
-  #report(): void {
     const { links, now } = this.#node.facts;
-    const difference = this.#difference(links);
-    if (difference === null) {
-      this.#differsSince = null;
-      this.#reportAt = now;
-      return;
-    }
-    this.#differsSince ??= now;
-    if (now < this.#reportAt || this.problem(links, now) === null) return;
-    this.#reportAt = now + REPORT_AGAIN_MS;
-    this.#node.notify(difference);
-  }
-
-  #difference(links: readonly Link[]): DeclaredNotice | null {
-    if (this.#list === null) return null;
-    const { cluster, formats } = this.#node.book.newest;
-    if (cluster !== 0 && !supports(formats, 'autoMembers')) return { code: 'autoMembersUnused' };
+    this.scaleUp.tick();
     const mismatch = this.compare(links);
-    return mismatch !== null && differs(mismatch) ? { code: 'membersDiffer', ...mismatch } : null;
+    this.#differsSince =
+      mismatch !== null && differs(mismatch) ? (this.#differsSince ?? now) : null;
+    if (!this.isUnused || now < this.#remindAt) return;
+    this.#remindAt = now + REMIND_MS;
+    this.#node.notify({ code: 'autoMembersUnused' });
   }
 
   // -------------------------------------------------------------------------- the leader

@@ -178,7 +178,10 @@ export class MembersCore {
   }
 
   /** Automatic membership; null until this node has joined. */
-  get auto(): Pick<Member['auto'], 'rolloutWait' | 'compare' | 'problem'> | null {
+  get auto(): Pick<
+    Member['auto'],
+    'rolloutWait' | 'compare' | 'lastingMismatch' | 'isUnused'
+  > | null {
     return this.#member?.auto ?? null;
   }
 

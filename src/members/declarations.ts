@@ -90,7 +90,9 @@ export function afterKeep(
   expectsMore: boolean,
 ): Declarations {
   const next = inForce(list, declared.started);
-  if (expectsMore) return next;
+  // The list in force may be that of a scale-up in progress, which has the missing addresses.
+  const isCovered = list.every(address => declared.list.includes(address));
+  if (expectsMore) return isCovered ? inForce(declared.list, declared.started) : next;
   if (listId(list) === listId(declared.list)) return declared;
   const overruled = new Set([listId(declared.list), ...declared.started.map(([, its]) => its)]);
   overruled.delete(listId(list));

@@ -87,8 +87,7 @@ export type DeclaredNotice =
   | { readonly code: 'addingDeclared'; readonly address: string }
   | { readonly code: 'removingUndeclared'; readonly node: NodeId }
   /** The cluster's upgrade is not finished. */
-  | { readonly code: 'autoMembersUnused' }
-  | ({ readonly code: 'membersDiffer' } & Mismatch);
+  | { readonly code: 'autoMembersUnused' };
 
 /** A comparison of the members with the list in force. */
 export interface Mismatch {

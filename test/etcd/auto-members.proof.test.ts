@@ -132,12 +132,7 @@ test(
     await using set = await StatefulSet.create();
     await set.apply(3);
     await set.delete(2);
-    await set
-      .pod(0)
-      .waitForOutput(
-        'the members differ from --initial-cluster: 3 declared; not connected',
-        60_000,
-      );
+    await set.pod(0).waitForOutput('kontiki member scale-down', 60_000);
     await until(
       'the status names the remedy',
       async () => (await set.cli('status', '-o=table')).stdout.includes('scale-down'),

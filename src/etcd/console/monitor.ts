@@ -71,7 +71,9 @@ function clusterProblems(member: Member, context: ProblemContext): Problem[] {
   const alarms = manualAlarms(member);
   const detail = `Raised: ${alarms.join(', ')}.`;
   const stopped = member.driver.report().alarms ?? [];
+  const mismatch = member.membership.lastingMismatch;
   return [
+    ...(mismatch === null ? [] : [makeProblem(context, 'SIZE_MISMATCH', { detail: mismatch })]),
     ...(alarms.length === 0 ? [] : [makeProblem(context, 'ALARM', { detail })]),
     ...stopped.map(text => makeProblem(context, 'DATA_DIVERGED', { detail: `${text}.` })),
   ];

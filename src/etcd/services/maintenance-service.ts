@@ -63,7 +63,7 @@ export class MaintenanceService {
       notices: [
         ...openPeersWarnings(config),
         ...upgradeNotices(membership.upgrade),
-        ...[membership.declaredProblem ?? []].flat(),
+        ...membership.declaredNotices,
       ],
       problems: this.#problems(),
     };

@@ -14,6 +14,9 @@ export const LIST_OUTDATED = `the cluster has replaced the --initial-cluster of 
 export const AWAITING_LEADER =
   'its --initial-cluster declares it, so a leader that runs with --auto-members adds it, provided that the upgrade of the cluster is finished (`kontiki upgrade`)';
 
+export const UNUSED =
+  '--auto-members is not in use until the upgrade is finished. Once all members run this release: kontiki upgrade --finish';
+
 export function declaredText(notice: DeclaredNotice, nameOf: NameOf): [LogLevel, string] {
   switch (notice.code) {
     case 'addingDeclared':
@@ -24,15 +27,7 @@ export function declaredText(notice: DeclaredNotice, nameOf: NameOf): [LogLevel,
         `removing ${nameOf(notice.node)}, which is unreachable and no longer in --initial-cluster`,
       ];
     case 'autoMembersUnused':
-      return [
-        'warn',
-        '--auto-members is not in use until the upgrade is finished. Once all members run this release: kontiki upgrade --finish',
-      ];
-    case 'membersDiffer':
-      return [
-        'warn',
-        `the members differ from --initial-cluster: ${differences(notice, nameOf).join('; ')}. That is normal during a rollout. Otherwise start the declared members; or, to resize the cluster, run ${KEEP} and give every member the new --initial-cluster (helm upgrade does both, kubectl scale neither)`,
-      ];
+      return ['warn', UNUSED];
     default:
       return unreachable(notice);
   }
@@ -44,12 +39,13 @@ export function rolloutWaitText(wait: DeclaredWait, nameOf: NameOf): string {
     : `waiting for the removal of ${wait.members.map(nameOf).join(', ')}`;
 }
 
-function differences(mismatch: Mismatch, nameOf: NameOf): string[] {
+export function mismatchText(mismatch: Mismatch, nameOf: NameOf): string {
   const { declared, absent, undeclared, isOwnListInForce } = mismatch;
-  return [
-    `${declared} declared`,
-    absent.length > 0 && `not connected: ${absent.join(', ')}`,
-    undeclared.length > 0 && `not declared: ${undeclared.map(nameOf).join(', ')}`,
-    !isOwnListInForce && 'this member was started with another list',
-  ].filter(text => text !== false);
+  const parts = [
+    `Declared members: ${declared}.`,
+    absent.length > 0 && `Not connected: ${absent.join(', ')}.`,
+    undeclared.length > 0 && `Not declared: ${undeclared.map(nameOf).join(', ')}.`,
+    !isOwnListInForce && 'A member was started with another list.',
+  ];
+  return parts.filter(part => part !== false).join(' ');
 }

@@ -18,7 +18,7 @@ import type { Introduction } from '../../wire/introduction.ts';
 import { FORMATS_DEFAULT } from '../../wire/message.ts';
 import { startError } from '../driver/errors.ts';
 import type { Machine } from '../driver/machine.ts';
-import { declaredText, rolloutWaitText } from './auto-members-texts.ts';
+import { mismatchText, rolloutWaitText, UNUSED } from './auto-members-texts.ts';
 import { Changes, type MemberChange } from './changes.ts';
 import { CoreHost, type MembershipParts } from './core-host.ts';
 import { Members } from './members.ts';
@@ -111,11 +111,16 @@ export class Membership {
     return this.#host.core.auto?.compare(this.#parts.transport.links()) ?? null;
   }
 
-  /** A lasting problem of automatic membership, with its remedy; null if there is none. */
-  get declaredProblem(): string | null {
+  /** Describes a mismatch that has lasted longer than a restart; null if there is none. */
+  get lastingMismatch(): string | null {
     const { clock, transport, words } = this.#parts;
-    const problem = this.#host.core.auto?.problem(transport.links(), clock.now()) ?? null;
-    return problem === null ? null : declaredText(problem, words.nameOf)[1];
+    const mismatch = this.#host.core.auto?.lastingMismatch(transport.links(), clock.now()) ?? null;
+    return mismatch === null ? null : mismatchText(mismatch, words.nameOf);
+  }
+
+  /** A status notice, if automatic membership waits for the end of an upgrade. */
+  get declaredNotices(): string[] {
+    return this.#host.core.auto?.isUnused === true ? [UNUSED] : [];
   }
 
   /**

@@ -92,7 +92,6 @@ export function noticeText(notice: Notice, self: NodeId, words: Wording): [LogLe
     case 'addingDeclared':
     case 'removingUndeclared':
     case 'autoMembersUnused':
-    case 'membersDiffer':
       return declaredText(notice, words.nameOf);
     case 'clusterLost':
       return ['error', clusterLost(notice.members, words)];

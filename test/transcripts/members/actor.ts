@@ -50,6 +50,7 @@ export class Actor {
     ['dial', 'dials no peer'],
     ['wait', 'waits no more'],
     ['ready', 'is ready'],
+    ['mismatch', 'reports no mismatch'],
   ]);
 
   constructor(stage: Stage, name: string, disk: Disk, settings: MembersSettings) {
@@ -123,7 +124,12 @@ export class Actor {
   sayWait(): void {
     const wait = this.core.waitsFor(this.leader, this.#stage.now);
     this.#sayChange('wait', wait === null ? 'waits no more' : `waits: ${describeFacts(wait)}`);
-    const rollout = this.core.auto?.rolloutWait(this.leader, this.transport.links()) ?? null;
+    const links = this.transport.links();
+    const mismatch = this.core.auto?.lastingMismatch(links, this.#stage.now) ?? null;
+    const report =
+      mismatch === null ? 'no mismatch' : describeFacts({ code: 'a mismatch', ...mismatch });
+    this.#sayChange('mismatch', `reports ${report}`);
+    const rollout = this.core.auto?.rolloutWait(this.leader, links) ?? null;
     this.#sayChange(
       'ready',
       rollout === null ? 'is ready' : `is not ready: ${describeFacts(rollout)}`,

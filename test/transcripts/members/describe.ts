@@ -2,7 +2,6 @@
 
 import type { MembershipVersion } from '../../../src/members/address-book.ts';
 import type { Effect } from '../../../src/members/io.ts';
-import type { DeclaredWait, Notice, WaitReason } from '../../../src/members/notices.ts';
 import type { PeerAddress } from '../../../src/wire/introduction.ts';
 
 export function homeOf(id: number): string {
@@ -39,7 +38,10 @@ export function describeEffect(effect: Effect): string | null {
   }
 }
 
-export function describeFacts({ code, ...facts }: Notice | WaitReason | DeclaredWait): string {
+export function describeFacts<Facts extends { readonly code: string }>({
+  code,
+  ...facts
+}: Facts): string {
   const shown = (value: unknown) =>
     Array.isArray(value) ? value.map(item => item.id ?? item).join(' ') || 'none' : value;
   return [code, ...Object.entries(facts).map(([name, value]) => `${name} ${shown(value)}`)].join(

@@ -99,13 +99,13 @@ export class ResizeRun {
     this.#strikes('rollBack', `to ${from}`);
     this.#checker.allowChange();
     // A pod that starts between the hook and the change of the StatefulSet is a newcomer like any other.
-    if (to > from) await this.#until('the new pods join', () => this.#hasJoined(set.replicas));
+    if (to > from) await this.#until('a new pod joins', () => this.#isInForce(set.replicas));
     if (hasHook || to > from || chance.chance(0.5)) await this.#hook(from);
     set.replicas = from;
   }
 
-  #hasJoined(replicas: number): boolean {
-    return podIds(replicas).every(id => this.#checker.newest!.members.has(id));
+  #isInForce(replicas: number): boolean {
+    return this.#checker.newest!.declared!.list.length >= replicas;
   }
 
   async #hook(keep: number): Promise<void> {

@@ -87,7 +87,8 @@ async function cpuShares(cluster: ProcessCluster, pages: (() => Promise<unknown>
   const seconds = Number(flags.seconds);
   const open = pages.map(async (poll, page) => {
     for (let second = 0; second < seconds; second++) {
-      await sleep(startedAt + 1000 * (second + page / pages.length) - performance.now());
+      const dueAt = startedAt + 1000 * (second + page / pages.length);
+      await sleep(Math.max(0, dueAt - performance.now()));
       await poll();
     }
   });

@@ -78,6 +78,7 @@ const PARTS = {
   ],
   damage: [vitest('test/chaos/damage-matrix.proof.test.ts')],
   advice: [vitest('test/cli/advice.proof.test.ts')],
+  problems: [vitest('test/console/server-problems.proof.test.ts')],
   audit: [tsx('proof/audit-log.ts', '--minutes', LENGTH.minutes)],
   storms: [
     storms(3, '1-1000'),

@@ -11,6 +11,8 @@ import {
   text_en,
 } from '@stricli/core';
 import { API_VERSION } from '../etcd/config/version.ts';
+import { locksCommand } from './console/locks.ts';
+import { scheduleRoutes } from './console/schedules.ts';
 import type { DemoFlags } from './demo/demo.ts';
 import type { PlaygroundFlags } from './demo/playground.ts';
 import { electCommand } from './locks/elect.ts';
@@ -162,6 +164,8 @@ const root = buildRouteMap({
     lease: leaseRoutes,
     lock: lockCommand,
     elect: electCommand,
+    locks: locksCommand,
+    schedules: scheduleRoutes,
     member: memberRoutes,
     'transfer-leader': transferCommand,
     upgrade: upgradeCommand,

@@ -1,34 +1,12 @@
-// The server's console, `kontiki status` and the log while members are down.
+// The server's console and its status while members are down.
 
-import { execFile } from 'node:child_process';
 import { expect, test } from 'vitest';
-import type { Problem } from '../../src/console/api.ts';
 import { problemTitle } from '../../src/console/problems.ts';
 import { ConsoleClient } from '../support/console-client.ts';
-import { addUser, b64, type Door, must } from '../support/json-calls.ts';
-import { serverCommand } from '../support/process-program.ts';
+import { addUser, b64, type Door, must, signedIn } from '../support/json-calls.ts';
 import { ProcessCluster } from '../support/processes.ts';
 
 const PATIENT = { timeout: 60_000, interval: 100 };
-
-async function statusOf(endpoint: string): Promise<{ code: unknown; problems: Problem[] }> {
-  const [program, ...args] = (await serverCommand()).filter(word => word !== 'serve');
-  const flags = [
-    '--endpoints',
-    endpoint,
-    '--user',
-    'root:secret',
-    '--timeout',
-    '30s',
-    '-o',
-    'json',
-  ];
-  return new Promise(resolve =>
-    execFile(program!, [...args, 'status', ...flags], (error, stdout) =>
-      resolve({ code: error?.code, problems: JSON.parse(stdout).problems }),
-    ),
-  );
-}
 
 test('a member without a quorum signs users in, shows its data, and names the problems', async () => {
   await using cluster = await ProcessCluster.start({ flags: ['--ui-actions', '--bcrypt-cost=4'] });
@@ -57,12 +35,6 @@ test('a member without a quorum signs users in, shows its data, and names the pr
   ui = await page.signIn('root');
   expect(await ui.read('keys', { prefix: '' })).toMatchObject({ rows: [{ key }], isStale: true });
   await expect(ui.act('delete', { key, tag: '2' })).rejects.toThrow(/^UNAVAILABLE/);
-
-  const { problems } = await ui.read('cluster');
-  const { meaning, advice, command } = problems[0]!;
-  const status = await statusOf(survivor.endpoint);
-  expect(status.code).toBe(2);
-  expect(status.problems.map(problemTitle)).toEqual(expect.arrayContaining(titles));
-  expect(status.problems[0]).toMatchObject({ meaning, advice, command });
-  await survivor.waitForOutput(`problem NO_QUORUM: ${meaning}`, PATIENT.timeout);
+  const status = await must(await signedIn(door, 'root'), 'maintenance/status');
+  expect(status.problems[0]).toMatchObject({ name: 'NO_QUORUM' });
 }, 240_000);

@@ -3,6 +3,7 @@
 
 import { etcdErrors } from '../../api/errors.ts';
 import type { StatusProblem } from '../../api/maintenance.ts';
+import { escapeControls } from '../../base/escape.ts';
 import type { Problem } from '../../console/api.ts';
 import {
   criticalFirst,
@@ -92,8 +93,8 @@ function formatGroup(group: readonly Problem[], style: Style): string[] {
     ...group.map(one =>
       `${paint(printable(problemTitle(one)))}  ${printable(one.detail)}`.trimEnd(),
     ),
-    ...wrapped(`${meaning} ${advice}`).map(line => `  ${line}`),
-    ...[...commands].map(command => `  $ ${command}`),
+    ...wrapped(escapeControls(`${meaning} ${advice}`)).map(line => `  ${line}`),
+    ...[...commands].map(command => `  $ ${escapeControls(command)}`),
   ];
 }
 

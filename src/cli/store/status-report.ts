@@ -105,13 +105,17 @@ const HEALTH_LABELS: Readonly<Record<Health, string>> = {
   unavailable: '○ UNAVAILABLE',
 };
 
+export function healthLabel(health: Health, style: Style): string {
+  const paint = { healthy: style.green, degraded: style.yellow, unavailable: style.red }[health];
+  return paint(HEALTH_LABELS[health]);
+}
+
 /** Formats the summary line, the reasons and the member table for a terminal. */
 export function formatStatus(view: ClusterView, assessment: Assessment, style: Style): string {
   const { health, term, revision, reasons, notices } = assessment;
-  const paint = { healthy: style.green, degraded: style.yellow, unavailable: style.red }[health];
   const where = `term ${formatCount(term)} · revision ${formatCount(revision)} · seen by ${view.seenBy}`;
   const lines = [
-    `${paint(HEALTH_LABELS[health])}  ${abilities(assessment, alarmsOf(view, REFUSING_ALARM))}     ${style.dim(where)}`,
+    `${healthLabel(health, style)}  ${abilities(assessment, alarmsOf(view, REFUSING_ALARM))}     ${style.dim(where)}`,
   ];
   for (const reason of reasons) lines.push(`  ${reason}`);
   for (const notice of notices) lines.push(`  ${style.yellow('Warning')}  ${notice}`);

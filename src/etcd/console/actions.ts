@@ -1,6 +1,7 @@
 // The console's actions. Each is a gRPC call in the name of the HTTP client, so it passes the same permission checks,
 // quota and audit log as any other call.
 
+import { setTimeout as sleep } from 'node:timers/promises';
 import { decodeAuthenticateResponse, encodeAuthenticateRequest } from '../../api/auth-codec.ts';
 import { Code, etcdErrors } from '../../api/errors.ts';
 import { type Compare, CompareResult, CompareTarget, type RequestOp } from '../../api/kv.ts';
@@ -20,6 +21,7 @@ import { remove } from '../services/log-requests.ts';
 import { confirmWithQuorum } from './store-reader.ts';
 
 const QUORUM_WAIT_MS = 3000;
+const LEADER_CHECK_MS = 300;
 /** Longer than the request timeout, for which a sign-in may wait for a leader that has just died. */
 const CALL_DEADLINE_MS = 20_000;
 
@@ -35,10 +37,21 @@ export async function signIn(
   scope: ActionScope,
   { name, password }: Actions['sign-in']['args'],
 ): Promise<{ token: string }> {
+  await leaderSettled(scope.member);
   const request = toBytes(encodeAuthenticateRequest, { name, password });
   const anonymous = { ...scope, token: undefined };
   const answer = await call(anonymous, methods.auth.authenticate, request, 'UNAVAILABLE');
   return { token: decodeAuthenticateResponse(answer).token };
+}
+
+/** Authenticate would wait for the whole request timeout if the quorum is lost and the member has not noticed yet. */
+async function leaderSettled(member: Member): Promise<void> {
+  const endsAt = performance.now() + QUORUM_WAIT_MS;
+  while (member.driver.leader !== 0 && performance.now() < endsAt) {
+    if (await confirmWithQuorum(member, LEADER_CHECK_MS)) return;
+    // A read may also fail at once.
+    await sleep(LEADER_CHECK_MS / 10, undefined, { ref: false });
+  }
 }
 
 export function putKey(scope: ActionScope, args: Actions['put']['args']): Promise<object> {

@@ -1,0 +1,98 @@
+// `kontiki status --url`: shows the cluster as the member behind a console sees it.
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { ClusterReport, MemberRow, Problem, Session } from '../../console/api.ts';
+import { reportedProblem } from '../../console/problems.ts';
+import { formatProblems } from '../store/status-problems.ts';
+import { HEALTH_EXIT, type Health, healthLabel } from '../store/status-report.ts';
+import type { CliContext } from '../terminal/context.ts';
+import { ExitCode } from '../terminal/exit-codes.ts';
+import type { Style } from '../terminal/style.ts';
+import { formatTable, printable } from '../terminal/table.ts';
+import { formatBytes, formatCount } from '../terminal/values.ts';
+import { type ConsoleConnection, type ConsoleFlags, runConsoleCommand } from './connection.ts';
+import { formatAge } from './listing.ts';
+
+/** A console answers with the statuses that it has, and asks its peers for new ones. */
+const FRESH_MS = 1000;
+const PEERS_ANSWER_MS = 200;
+
+export function consoleStatus(context: CliContext, flags: ConsoleFlags): Promise<void> {
+  const show = async (connection: ConsoleConnection, { kind }: Session) => {
+    const { samples: _, ...seen } = await freshReport(connection);
+    const problems = seen.problems.map(problem => withUrl(problem, kind, connection.url));
+    const report = { ...seen, problems };
+    const health = healthOf(report);
+    if (connection.format === 'json')
+      connection.printJson({ schema: 'kontiki.console-status/1', health, ...report });
+    else if (connection.format === 'plain') connection.print(plainStatus(report, health));
+    else connection.print(formatStatus(report, health, connection.style));
+    return HEALTH_EXIT[health];
+  };
+  return runConsoleCommand(context, flags, show, ExitCode.UNDETERMINED);
+}
+
+type Report = Omit<ClusterReport, 'samples'>;
+
+async function freshReport(connection: ConsoleConnection): Promise<ClusterReport> {
+  const report = await connection.read('cluster');
+  const isOld = (row: MemberRow) => row.isReachable && (row.statusAgeMs ?? Infinity) > FRESH_MS;
+  if (!report.members.some(isOld)) return report;
+  await sleep(PEERS_ANSWER_MS);
+  return connection.read('cluster');
+}
+
+/** A service does not know the address under which its console is reached. */
+function withUrl(problem: Problem, kind: Session['kind'], target: string): Problem {
+  if (kind !== 'library' || !problem.command?.startsWith('kontiki ')) return problem;
+  const { command } = reportedProblem({ kind, target }, problem.name, problem);
+  return { ...problem, command: command ?? problem.command };
+}
+
+/** As for a server, a warning does not degrade a cluster whose members all work. */
+function healthOf({ state, members, problems }: Report): Health {
+  if (state === 'unavailable') return 'unavailable';
+  const isCritical = problems.some(({ severity }) => severity === 'critical');
+  const isMissing = members.some(({ isReachable, role }) => !isReachable && role !== 'guest');
+  const isCut = problems.some(({ name }) => name === 'LINK_DOWN');
+  return isCritical || isMissing || isCut ? 'degraded' : 'healthy';
+}
+
+function stateOf({ isReachable }: MemberRow): string {
+  return isReachable ? 'ok' : 'no answer';
+}
+
+function plainStatus({ canLose, term, members, problems }: Report, health: Health): string {
+  const names = [...new Set(problems.map(({ name }) => `problem=${name}`))];
+  const lines = [
+    [health, `can-lose=${canLose}`, `term=${term}`, ...names],
+    ...members.map(member => [member.name, member.role, member.address || '-', stateOf(member)]),
+  ];
+  return lines.map(cells => `${cells.map(printable).join('\t')}\n`).join('');
+}
+
+function formatStatus(report: Report, health: Health, style: Style): string {
+  const { sentence, term, self, members, problems } = report;
+  const seenBy = members.find(({ id }) => id === self)?.name ?? self;
+  const where = style.dim(printable(`term ${formatCount(term)} · seen by ${seenBy}`));
+  const summary = `${healthLabel(health, style)}  ${printable(sentence)}     ${where}`;
+  const titles = ['MEMBER', 'ROLE', 'STATE', 'LAG', 'UP', 'MEMORY', 'DISK', 'VERSION', 'ADDRESS'];
+  const table = formatTable(titles, members.map(cellsOf));
+  return `${summary}\n\n${table}${formatProblems(problems, style)}`;
+}
+
+function cellsOf(member: MemberRow): string[] {
+  const shown = (value: number | null, format: (value: number) => string) =>
+    value === null || !member.isReachable ? '-' : format(value);
+  return [
+    member.name,
+    member.isReachable ? member.role : '-',
+    stateOf(member),
+    shown(member.lag, formatCount),
+    shown(member.uptimeMs, formatAge),
+    shown(member.memoryBytes, formatBytes),
+    shown(member.diskBytes, formatBytes),
+    member.version ?? '-',
+    member.address || '-',
+  ].map(printable);
+}

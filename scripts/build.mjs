@@ -7,6 +7,7 @@ import { build } from 'esbuild';
 import { bin, packageJson, root, run } from './lib.mjs';
 import { buildCommonJsClient } from './package/client-bundles.mjs';
 import { buildCommonJsLibrary } from './package/commonjs-library.mjs';
+import { buildConsolePage } from './package/console-page.mjs';
 import { pruneDeclarations } from './package/declarations.mjs';
 import { noticesOf } from './package/notices.mjs';
 
@@ -41,9 +42,14 @@ const moduleUrl = {
   },
 };
 
+const consolePage = await buildConsolePage();
+
 const bundling = {
   external: [...Object.keys({ ...dependencies, ...peerDependencies }), 'msgpackr-extract'],
-  define: { LMDB_VERSION: JSON.stringify(devDependencies.lmdb) },
+  define: {
+    LMDB_VERSION: JSON.stringify(devDependencies.lmdb),
+    CONSOLE_PAGE: JSON.stringify(consolePage.html),
+  },
   plugins: [binaryOfLmdb, moduleUrl],
 };
 
@@ -78,11 +84,19 @@ const { metafile } = await build({
   ...bundling,
   logLevel: 'error',
 });
-const bundled = Object.keys(metafile.inputs).map(file => join(root, file));
+// For tests that run the sources.
+writeFileSync(join(dist, 'console.html'), consolePage.html);
+const bundled = [...Object.keys(metafile.inputs), ...consolePage.inputs].map(file =>
+  join(root, file),
+);
 writeFileSync(join(dist, 'NOTICES.md'), noticesOf(bundled));
 
 await buildCommonJsClient(dist);
-const commonJs = ['node/index', 'testing/index', 'frameworks/fastify', 'frameworks/nest'];
+const commonJs = [
+  'node/index',
+  'testing/index',
+  ...['fastify', 'nest', 'console'].map(name => `frameworks/${name}`),
+];
 await buildCommonJsLibrary(dist, commonJs, bundling);
 
 // The playground, which `kontiki playground` and `kontiki demo` serve.
@@ -102,4 +116,5 @@ if (size > CORE_GZIP_BYTES_MAX) {
   process.exit(1);
 }
 console.error(`kontiki/raft: ${(size / 1000).toFixed(1)} kB gzipped as a browser bundle`);
+console.error(`the console: ${(consolePage.gzipBytes / 1000).toFixed(1)} kB gzipped`);
 writeFileSync(join(dist, '.built'), '');

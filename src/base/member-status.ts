@@ -51,6 +51,9 @@ export interface MemberStatus extends ProcessStatus {
   readonly links: readonly LinkStatus[];
 }
 
+/** The members whose status is wanted. */
+export type StatusScope = 'cluster' | 'leader';
+
 /** A status as another member has received it. */
 export interface ReceivedStatus {
   readonly status: MemberStatus;

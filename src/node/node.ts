@@ -529,8 +529,9 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
     return {
       clock: this.#clock,
       log,
+      logError: this.#warn,
       maps: this.#machine.maps,
-      statuses: () => this.#replica.statuses.all(),
+      statuses: scope => this.#replica.statuses.all(scope),
       syncTables: timeoutMs => this.#readOn(reader, () => {}, { timeoutMs }),
       locks: () => listLocks(this.#machine.locks),
       schedules: () => this.#schedules.details(),

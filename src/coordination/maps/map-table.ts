@@ -15,8 +15,8 @@ export interface MapCommand {
 }
 
 export interface MapListener {
-  /** Called when a key has changed. `map` is null after a restore, when any key may have changed. */
-  changed(map: string | null, key: string): void;
+  /** Called when the entry at `index` has changed a key. `map` is null after a restore, when any key may have changed. */
+  changed(map: string | null, key: string, index: number): void;
   /** Called when the node has stopped. */
   ended(error: Error | null): void;
 }
@@ -58,12 +58,12 @@ export class MapTable {
   }
 
   /** Applies a command, and returns false if its comparison failed. */
-  apply({ map, key, text, expected }: MapCommand): boolean {
+  apply({ map, key, text, expected }: MapCommand, index = 0): boolean {
     const before = this.get(map, key);
     if (expected !== undefined && (before ?? null) !== expected) return false;
     if (text !== undefined) this.#put(map, key, text);
     else this.#remove(map, key);
-    if (before !== text) this.#notify(map, key);
+    if (before !== text) this.#notify(map, key, index);
     return true;
   }
 
@@ -74,7 +74,7 @@ export class MapTable {
 
   load(maps: Maps): void {
     this.#maps = maps;
-    this.#notify(null, '');
+    this.#notify(null, '', 0);
   }
 
   #put(map: string, key: string, text: string): void {
@@ -89,7 +89,7 @@ export class MapTable {
     if (entries?.size === 0) this.#maps.delete(map);
   }
 
-  #notify(map: string | null, key: string): void {
-    for (const listener of this.#listeners) listener.changed(map, key);
+  #notify(map: string | null, key: string, index: number): void {
+    for (const listener of this.#listeners) listener.changed(map, key, index);
   }
 }

@@ -46,6 +46,8 @@ export interface ScheduleControl {
 
 export interface ScheduleDetail extends ScheduleInfo {
   readonly history: readonly RunRecord[];
+  /** The first due time after the start of the run in progress, from which on that run holds up others. */
+  readonly blocksFrom: number | null;
 }
 
 export interface ControlParts {
@@ -96,8 +98,14 @@ export function scheduleDetails(parts: ControlParts): Promise<ScheduleDetail[]> 
   const details = localInfos(parts).map(info => ({
     ...info,
     history: historyOf(info.name, parts.table.get(info.name)!),
+    blocksFrom: blocksFrom(parts, info),
   }));
   return withNextTimes(parts, details);
+}
+
+function blocksFrom(parts: ControlParts, { running, cron, timeZone }: ScheduleInfo): number | null {
+  if (running === null) return null;
+  return parts.createCalendar(cron, timeZone).next((running.startedAt ?? running.due).getTime());
 }
 
 async function list(parts: ControlParts): Promise<ScheduleInfo[]> {

@@ -73,7 +73,9 @@ export class Instance implements NodeReplica {
   readonly driver: DriverFacade;
   readonly guest: GuestAccess;
   readonly membership: NodeMembership;
-  readonly statuses = { all: () => this.#incarnation.replica.statuses.all() };
+  readonly statuses: NodeReplica['statuses'] = {
+    all: scope => this.#incarnation.replica.statuses.all(scope),
+  };
   readonly keptAnswers = '';
   readonly #parts: InstanceParts;
   readonly #clock: Clock;

@@ -285,7 +285,7 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
   #applyInternal(entry: LogId, note: InternalCommand): Uint8Array {
     if (GUEST_KINDS.has(note.kind)) this.#publishToGuests(entry, note);
     if (note.kind === 'lock') return coordinationReply(this.locks.apply(entry, note.order));
-    if (note.kind === 'map') return coordinationReply(this.maps.apply(note.order));
+    if (note.kind === 'map') return coordinationReply(this.maps.apply(note.order, entry.index));
     if (note.kind === 'schedule') {
       const isHeld = (fence: Fence) => this.locks.isHeldBy(fence);
       return coordinationReply(this.schedules.apply(entry, note.order, isHeld));

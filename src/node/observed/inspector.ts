@@ -2,7 +2,7 @@
 
 import type { Clock } from '../../base/clock.ts';
 import type { Log } from '../../base/log.ts';
-import type { ReceivedStatus } from '../../base/member-status.ts';
+import type { ReceivedStatus, StatusScope } from '../../base/member-status.ts';
 import type { LockInfo } from '../../coordination/locks/lock-list.ts';
 import type { MapTable } from '../../coordination/maps/map-table.ts';
 import type { ScheduleDetail } from '../../coordination/schedules/control.ts';
@@ -11,8 +11,10 @@ import type { ScheduleDetail } from '../../coordination/schedules/control.ts';
 export interface Inspector {
   readonly clock: Clock;
   readonly log: Log;
+  /** Logs an error even if the node has no logger. */
+  logError(text: string): void;
   readonly maps: Pick<MapTable, 'get' | 'keys' | 'sizes' | 'listen'>;
-  statuses(): ReceivedStatus[];
+  statuses(scope?: StatusScope): ReceivedStatus[];
   /** Resolves once the local locks and schedules are up to date. Rejects without a quorum. */
   syncTables(timeoutMs: number): Promise<void>;
   locks(): LockInfo[];

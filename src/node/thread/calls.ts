@@ -3,7 +3,7 @@
 
 import type { KontikiError } from '../../base/errors.ts';
 import type { LogLevel } from '../../base/log.ts';
-import type { ReceivedStatus } from '../../base/member-status.ts';
+import type { ReceivedStatus, StatusScope } from '../../base/member-status.ts';
 import type { Entry, LogId, LogIndex, NodeId, SnapshotMeta, Term } from '../../raft/types.ts';
 import type { BookkeepingChanges } from '../../replica/driver/machine.ts';
 import type { MemberInfo } from '../../replica/members/members.ts';
@@ -59,6 +59,6 @@ export interface SyncQueries {
   report(): NodeReport;
   cluster(): number;
   members(): MemberInfo[];
-  statuses(): ReceivedStatus[];
+  statuses(scope?: StatusScope): ReceivedStatus[];
   entryAt(index: LogIndex): Entry | undefined;
 }

@@ -51,8 +51,8 @@ export class ReplicaProxy implements NodeReplica, NodeMembership, ReplicaNotific
   readonly closed: Promise<KontikiError | null>;
   readonly members: MemberCalls;
   /** Empty once the thread has ended, or while it does not answer. */
-  readonly statuses = {
-    all: () => (this.#mayAnswer ? this.#thread.querySync('statuses') : undefined) ?? [],
+  readonly statuses: NodeReplica['statuses'] = {
+    all: scope => (this.#mayAnswer ? this.#thread.querySync('statuses', scope) : undefined) ?? [],
   };
   keptAnswers = '';
   #hasClosed = false;

@@ -64,7 +64,7 @@ export class ReplicaServer extends SnapshotStreams implements LifecycleCalls {
       report: () => ({ ...this.#replica.report(), error: null }),
       cluster: () => membership.cluster,
       members: () => membership.members.list(),
-      statuses: () => this.#replica.statuses.all(),
+      statuses: scope => this.#replica.statuses.all(scope),
       entryAt: index => this.#replica.driver.entryAt(index),
     };
   }

@@ -8,6 +8,7 @@ import type {
   MemberStatus,
   ProcessStatus,
   ReceivedStatus,
+  StatusScope,
 } from '../../base/member-status.ts';
 import { VERSION } from '../../base/version.ts';
 import type { Message } from '../../raft/messages.ts';
@@ -41,7 +42,7 @@ export class PeerStatuses {
   readonly #parts: StatusParts;
   readonly #received = new Map<NodeId, { readonly status: MemberStatus; readonly at: number }>();
   #describe: (report: NodeReport) => Partial<ProcessStatus> = () => ({});
-  #askedAt = Number.NEGATIVE_INFINITY;
+  readonly #askedAt = { cluster: Number.NEGATIVE_INFINITY, leader: Number.NEGATIVE_INFINITY };
 
   constructor(parts: StatusParts) {
     this.#parts = parts;
@@ -98,11 +99,11 @@ export class PeerStatuses {
     };
   }
 
-  /** Returns the local status first, then the last one of each other member, and asks the peers for newer ones. */
-  all(): ReceivedStatus[] {
+  /** Returns the local status first, then the last one of each other member, and asks for newer ones in the scope. */
+  all(scope: StatusScope = 'cluster'): ReceivedStatus[] {
     const status = this.local();
     const now = this.#parts.clock.now();
-    if (now - this.#askedAt >= ASK_INTERVAL_MS) this.#ask(status);
+    if (now - this.#askedAt[scope] >= ASK_INTERVAL_MS) this.#ask(status, scope);
     const others = [...this.#received.values()].map(one => ({
       status: one.status,
       ageMs: Math.round(now - one.at),
@@ -110,17 +111,19 @@ export class PeerStatuses {
     return [{ status, ageMs: 0 }, ...others];
   }
 
-  #ask({ id, leader, links }: MemberStatus): void {
+  #ask({ id, leader, links }: MemberStatus, scope: StatusScope): void {
     const { clock, transport, canAnswer } = this.#parts;
-    this.#askedAt = clock.now();
+    this.#askedAt[scope] = clock.now();
     for (const [peer, { at }] of this.#received)
-      if (this.#askedAt - at > KEEP_MS) this.#received.delete(peer);
+      if (clock.now() - at > KEEP_MS) this.#received.delete(peer);
     const peers = links.filter(({ to, state }) => state !== 'down' && canAnswer(to));
     const isRelayed = peers.length > DIRECT_PEERS_MAX && peers.some(({ to }) => to === leader);
-    const asked = isRelayed ? [leader] : peers.map(({ to }) => to);
+    const isAsked = (peer: NodeId) => peer === leader || (scope === 'cluster' && !isRelayed);
+    const asked = peers.map(({ to }) => to).filter(isAsked);
+    const ofLeader = scope === 'cluster' ? 'all' : 'own';
     if (asked.length === 0) return;
     transport.send(
-      asked.map(to => encodeStatusMessage(id, to, { ask: to === leader ? 'all' : 'own' })),
+      asked.map(to => encodeStatusMessage(id, to, { ask: to === leader ? ofLeader : 'own' })),
     );
   }
 

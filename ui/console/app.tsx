@@ -1,0 +1,184 @@
+// The frame of the console: header, tabs, sign-in, and the cluster's state above every page.
+
+import type { JSX } from 'preact';
+import { useEffect, useState } from 'preact/hooks';
+import type { ClusterReport, Session } from '../../src/console/api.ts';
+import { switchTheme } from '../page/theme.ts';
+import { act, type CallError, hasToken, type Polled, setToken, usePoll } from './api.ts';
+import { visible } from './bytes.ts';
+import { ClusterPage } from './cluster.tsx';
+import { DataPage } from './data.tsx';
+import { Schedules } from './jobs.tsx';
+import { clockTime, language, relative, switchLanguage, words } from './language.ts';
+import { Leases, Locks } from './locks.tsx';
+import { Confirmation, errorText, Outcome } from './parts.tsx';
+import { href, route } from './route.ts';
+import type { Words } from './words/en.ts';
+
+type Tab = keyof Words['tabs'];
+
+const SESSION_MS = 10_000;
+const MARKS = { healthy: '✓', fragile: '!', impaired: '!', unavailable: '✕', unknown: '?' };
+
+function tabsOf({ kind, reads }: Session): Tab[] {
+  if (kind === 'library') return ['jobs', 'cluster', 'data'];
+  return ['cluster', 'data', ...(['locks', 'leases'] as const).filter(tab => reads.includes(tab))];
+}
+
+export function App(): JSX.Element {
+  const cluster = usePoll('cluster', {});
+  const { data: session, error } = usePoll('session', {}, cluster.error ? 1000 : SESSION_MS);
+  const w = words.value;
+  const tabs = session === null ? [] : tabsOf(session);
+  const tab = tabs.find(one => one === route.value.tab) ?? tabs[0];
+  const needsSignIn = session?.needsSignIn === true;
+  const isRefused = cluster.error?.code === 'SIGN_IN_REQUIRED';
+  return (
+    <>
+      <header>
+        <p class="brand">
+          <b>Kontiki</b> {w.console}
+        </p>
+        <nav aria-label={w.pages}>
+          {tabs.map(one => (
+            <a key={one} href={href({ tab: one })} aria-current={one === tab ? 'page' : undefined}>
+              {w.tabs[one]}
+            </a>
+          ))}
+        </nav>
+        <Tools session={session} />
+      </header>
+      <main>
+        {!isRefused && <Summary cluster={cluster} isLarge={tab === 'cluster'} />}
+        {session === null && error !== null && cluster.error === null && (
+          <p class="notice">{errorText(error)}</p>
+        )}
+        {needsSignIn && (isRefused || tab !== 'cluster') ? (
+          <SignIn isAlone={isRefused} />
+        ) : (
+          session !== null && <Page tab={tab!} session={session} report={cluster.data} />
+        )}
+        <Outcome />
+        <Confirmation />
+      </main>
+    </>
+  );
+}
+
+function Page(props: {
+  tab: Tab;
+  session: Session;
+  report: ClusterReport | null;
+}): JSX.Element | null {
+  const { tab, session, report } = props;
+  switch (tab) {
+    case 'jobs':
+      return (
+        <>
+          <Schedules session={session} />
+          <Locks />
+        </>
+      );
+    case 'cluster':
+      return report && <ClusterPage report={report} kind={session.kind} />;
+    case 'data':
+      return <DataPage session={session} />;
+    case 'locks':
+      return <Locks />;
+    case 'leases':
+      return <Leases />;
+  }
+}
+
+function Tools({ session }: { readonly session: Session | null }): JSX.Element {
+  const w = words.value;
+  return (
+    <div class="tools">
+      {session?.canAct === false && !session.needsSignIn && <span class="tag">{w.readOnly}</span>}
+      {session?.user && <span class="soft">{visible(session.user)}</span>}
+      {session?.user && hasToken() && (
+        <button type="button" onClick={() => setToken('')}>
+          {w.signOut}
+        </button>
+      )}
+      <button
+        type="button"
+        lang={language.value === 'zh' ? 'en' : 'zh-CN'}
+        onClick={switchLanguage}
+      >
+        {w.otherLanguage}
+      </button>
+      <button type="button" aria-label={w.theme} title={w.theme} onClick={switchTheme}>
+        ◐
+      </button>
+    </div>
+  );
+}
+
+function Summary(props: { cluster: Polled<ClusterReport>; isLarge: boolean }): JSX.Element {
+  const { data: report, error, at } = props.cluster;
+  const w = words.value;
+  const state = error === null && report !== null ? report.state : 'unknown';
+  const sentence = error ? errorText(error) : report ? visible(w.sentence(report)) : w.loading;
+  useEffect(() => {
+    document.title = `${MARKS[state]} ${sentence} · Kontiki`;
+  }, [state, sentence]);
+  const self = report?.members.find(({ id }) => id === report.self);
+  const backup = report?.lastBackupAt ? relative(report.lastBackupAt, report.now) : null;
+  const problems = report?.problems ?? [];
+  return (
+    <div class={`summary ${error ? 'unavailable' : state} ${props.isLarge ? 'large' : ''}`}>
+      <span class="mark" aria-hidden="true">
+        {MARKS[state]}
+      </span>
+      <div>
+        <h1 aria-live="polite">{sentence}</h1>
+        {report !== null && (props.isLarge || error !== null) && (
+          <p class="soft">
+            {error
+              ? w.lastKnown(clockTime(at))
+              : `${w.seenBy(visible(self?.name ?? ''), report.term)} · ${w.lastBackup(backup)}`}
+          </p>
+        )}
+      </div>
+      {!props.isLarge && problems.length > 0 && (
+        <a class={`tag ${problems[0]!.severity}`} href={href({ tab: 'cluster' })}>
+          {w.problemCount(problems.length)}
+        </a>
+      )}
+    </div>
+  );
+}
+
+function SignIn({ isAlone }: { readonly isAlone: boolean }): JSX.Element {
+  const [error, setError] = useState<CallError | null>(null);
+  const w = words.value;
+  const Title = isAlone ? 'h1' : 'h2';
+  const submit = (event: SubmitEvent) => {
+    event.preventDefault();
+    const form = new FormData(event.currentTarget as HTMLFormElement);
+    const [name, password] = [String(form.get('name')), String(form.get('password'))];
+    setError(null);
+    act('sign-in', { name, password }).then(({ token }) => setToken(token), setError);
+  };
+  return (
+    <form class="sign-in card" onSubmit={submit}>
+      <Title>{w.signIn}</Title>
+      <p class="soft">{w.signInHint}</p>
+      <label>
+        {w.userName}
+        <input name="name" autocomplete="username" autocapitalize="off" required />
+      </label>
+      <label>
+        {w.password}
+        <input name="password" type="password" autocomplete="current-password" required />
+      </label>
+      <p role="alert" class="bad">
+        {error && errorText(error)}
+      </p>
+      <button type="submit" class="primary">
+        {w.signIn}
+      </button>
+    </form>
+  );
+}

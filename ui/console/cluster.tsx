@@ -1,0 +1,97 @@
+// The cluster page below its summary: problems, members, links and charts.
+
+import type { JSX } from 'preact';
+import type { ClusterReport, MemberRow, Session } from '../../src/console/api.ts';
+import { visible } from './bytes.ts';
+import { Charts } from './charts.tsx';
+import { count, roughDuration, size, words } from './language.ts';
+import { LinkMatrix, Ring } from './links.tsx';
+import { Table } from './parts.tsx';
+import { ProblemCard } from './problem.tsx';
+
+const PROBLEMS_MAX = 20;
+const RANKS = { leader: 0, follower: 0, candidate: 0, learner: 1, guest: 2 };
+
+export function ClusterPage({
+  report,
+  kind,
+}: {
+  report: ClusterReport;
+  kind: Session['kind'];
+}): JSX.Element {
+  const w = words.value;
+  const { problems } = report;
+  const members = report.members.toSorted(
+    (a, b) =>
+      RANKS[a.role] - RANKS[b.role] || a.name.localeCompare(b.name, 'en', { numeric: true }),
+  );
+  return (
+    <>
+      {problems.length > 0 && (
+        <section aria-labelledby="problems">
+          <h2 id="problems">{w.problems}</h2>
+          <div class="problems">
+            {problems.slice(0, PROBLEMS_MAX).map((problem, i) => (
+              <ProblemCard key={i} problem={problem} kind={kind} />
+            ))}
+          </div>
+          {problems.length > PROBLEMS_MAX && (
+            <p class="soft">{w.cutOff(PROBLEMS_MAX, problems.length)}</p>
+          )}
+        </section>
+      )}
+      <section aria-labelledby="members">
+        <h2 id="members">{w.members}</h2>
+        <div class="members card">
+          <Ring members={members} term={report.term} />
+          <Table
+            label={w.members}
+            columns={[w.member, w.role, w.lag, w.disk, w.memory, w.version, w.uptime]}
+            rows={members.map(member => memberCells(member, report.self))}
+          />
+        </div>
+      </section>
+      <div class="pair">
+        {members.length > 1 && <LinkMatrix members={members} />}
+        <Charts samples={report.samples} now={report.now} />
+      </div>
+    </>
+  );
+}
+
+function memberCells(member: MemberRow, self: string) {
+  const { id, name, address, role, isReachable, statusAgeMs, lag, version, uptimeMs } = member;
+  const w = words.value;
+  return [
+    id,
+    <>
+      <b>{visible(name)}</b> {id === self && <span class="tag">{w.thisMember}</span>}
+      <p class="soft small">{visible(address)}</p>
+    </>,
+    isReachable ? (
+      <span class={role === 'leader' ? 'strong' : ''}>{w.roles[role]}</span>
+    ) : (
+      <>
+        <span class="bad strong">{w.unreachable}</span>
+        {statusAgeMs !== null && (
+          <p class="soft small">{w.lastSeen(w.ago(roughDuration(statusAgeMs)))}</p>
+        )}
+      </>
+    ),
+    lag === null || !isReachable ? null : count(lag),
+    usage(member.diskBytes, member.diskLimitBytes),
+    isReachable ? usage(member.memoryBytes, member.memoryLimitBytes) : null,
+    version && visible(version),
+    uptimeMs === null || !isReachable ? null : roughDuration(uptimeMs),
+  ] as const;
+}
+
+function usage(bytes: number | null, limit: number | null): JSX.Element | null {
+  if (bytes === null) return null;
+  return (
+    <>
+      <span class={limit !== null && bytes >= 0.9 * limit ? 'bad strong' : ''}>{size(bytes)}</span>
+      {limit !== null && <p class="soft small">{words.value.ofLimit(size(limit))}</p>}
+    </>
+  );
+}

@@ -1,0 +1,113 @@
+// The meanings and advice of src/console/problems.ts in Chinese.
+
+import type { Problem, ProblemName, Session } from '../../../src/console/api.ts';
+
+/** The advice for a library follows that for a server, where they differ. */
+type Entry = readonly [meaning: string, advice: string, libraryAdvice?: string];
+
+const COMPACT = '为避免再次发生，请设置 --auto-compaction-retention 或调大 --quota-backend-bytes。';
+const ON_MACHINE = '请在该成员所在的机器上运行命令。';
+
+const PROBLEMS: Record<ProblemName, Entry> = {
+  NO_QUORUM: [
+    '无法连通多数投票成员，写入和线性一致读都会失败。',
+    '请启动已停止的成员，或修复网络。如果多数磁盘已永久丢失，请停止一个幸存成员，并对它的数据目录运行命令：它不会做任何改动，只会说明如何恢复。',
+    '请启动已停止的节点，或修复网络。当服务发现不再列出丢失的实例后，其余实例会自动组成新集群。固定 id 的节点在多数磁盘永久丢失时需要调用 recoverCluster()。',
+  ],
+  NO_LEADER: [
+    '多数投票成员在运行，但没有已知的领导者，写入会失败。',
+    '选举通常需要一两秒。如果持续更久，请检查成员之间的连接和它们的日志。',
+  ],
+  NOT_JOINED: [
+    '该成员尚未加入集群，不处理任何请求。',
+    '请用相同的 --initial-cluster 启动所有初始成员。该成员的日志会说明它在等待什么。',
+    '请启动所有初始节点，并确认服务发现或 peers 选项列出了它们。该节点的日志会说明它在等待什么。',
+  ],
+  MEMBER_STOPPED: ['该成员因错误而停止，不再参与集群。', '请排除日志中指出的原因，然后重启进程。'],
+  MEMBER_UNREACHABLE: [
+    '该成员没有响应：它已停止，或与网络断开。',
+    '请启动该成员，或修复它的网络。只有在它永久丢失时，才用命令移除它并添加新成员。',
+    '请启动该节点，或修复它的网络。丢失的实例会被自动替换。固定 id 的节点永久丢失时，请调用 node.members.remove()。',
+  ],
+  LINK_DOWN: [
+    '该成员无法向一个正在运行的对端发送消息，因此双方都不能领导对方。',
+    `请检查防火墙、网络策略、对端地址，以及双方的密钥或证书。${ON_MACHINE}`,
+  ],
+  LINK_ONE_WAY: [
+    '该成员无法连接对端，正在使用对端建立的连接。',
+    `请在防火墙或网络策略中放行对端的端口，并检查它的地址。${ON_MACHINE}`,
+  ],
+  MEMBER_LAGGING: [
+    '该成员远远落后于领导者，它的读取会变慢或过时。',
+    '刚启动的成员会自行追上。否则请检查它的磁盘、CPU 和网络。',
+  ],
+  LEADER_FLAPPING: [
+    '领导者频繁变更，每次变更时写入都会暂停。',
+    '请排查磁盘过慢、CPU 限流和丢包。网络较慢时请调大 --election-timeout。',
+    '请排查事件循环阻塞、CPU 限流和丢包。可以让节点使用独立线程，或调大 electionMs。',
+  ],
+  DISK_STALLED: [
+    '该成员的一次磁盘写入迟迟没有完成，因此它不再确认新条目。',
+    `请检查存储卷。${ON_MACHINE}它会显示磁盘延迟。`,
+  ],
+  DATABASE_FULL: [
+    '数据库已占满配额或存储卷，增加数据的写入会失败。',
+    `请删除不需要的键，再用命令丢弃历史。写入会自动恢复。${COMPACT}`,
+  ],
+  DATABASE_NEARLY_FULL: ['数据库接近配额，达到配额后写入会失败。', `请用命令丢弃历史。${COMPACT}`],
+  DISK_NEARLY_FULL: [
+    '该成员的存储卷快满了。没有可用空间时它无法写入。',
+    `请扩容存储卷，或删除其中的其他文件。${ON_MACHINE}`,
+  ],
+  DATA_DIVERGED: [
+    '该成员的数据与其他成员不一致，它的应答可能是错误的。',
+    '请先从两边各复制一份数据目录。若以其他成员的数据为准，请停止该成员，移走它的目录，再重新启动。',
+    '请确认 apply() 是确定性的。然后移走该节点的数据目录，并用 rejoin: true 启动它。',
+  ],
+  BACKUP_FAILING: [
+    '备份持续失败，恢复时丢失的写入会比计划的更多。',
+    '请检查 --backup-dir 和 --backup-command；备份会自动重试。在此期间可以用命令手动备份。',
+    '请确认存储可以访问且有剩余空间。保存会自动重试。',
+  ],
+  CERTIFICATE_EXPIRING: [
+    '该成员的证书即将过期或已经过期，届时新连接会失败。',
+    '请续签证书并替换证书文件。',
+  ],
+  VERSIONS_MIXED: [
+    '成员运行的版本不同，新功能暂不启用。',
+    '请逐个更新其余成员。命令会显示进度，加上 --finish 则完成升级。',
+    '部署期间这是正常的。否则请更新其余节点。',
+  ],
+  SIZE_MISMATCH: [
+    '集群的成员与声明的成员不一致。',
+    '请启动缺少的成员，或修正声明的列表。在 Kubernetes 上请用 helm upgrade 而不是 kubectl scale 调整规模。',
+  ],
+  JOB_FAILING: [
+    '该任务的上次运行失败了。',
+    '命令会显示最近几次运行的错误。排除原因后请再次运行任务。',
+  ],
+  JOB_HUNG: [
+    '该任务的一次运行已超过下一个触发时间，阻塞了之后的所有运行。',
+    '请用命令取消这次运行。为避免再次发生，请为任务设置 timeoutMs。',
+  ],
+  JOB_NOT_RUNNING: [
+    '没有任何运行中的节点注册了该任务的函数，因此它不会运行。',
+    '请启动一个用此名称调用 schedule() 的节点。如果任务已废弃，请调用 node.schedules.remove()。命令会显示它上次在哪里运行。',
+  ],
+  ALARM: [
+    '该成员报告了一个告警。',
+    '请查明告警的原因。在告警解除之前写入可能被拒绝；原因消除后请用命令解除告警。',
+    '请按照告警内容处理。该节点的日志中有更多信息。',
+  ],
+};
+
+/** A problem that only a newer member knows stays in English. */
+export function explain(
+  problem: Problem,
+  kind: Session['kind'],
+): Pick<Problem, 'meaning' | 'advice'> {
+  const entry = PROBLEMS[problem.name] as Entry | undefined;
+  if (entry === undefined) return problem;
+  const [meaning, advice, libraryAdvice = advice] = entry;
+  return { meaning, advice: kind === 'library' ? libraryAdvice : advice };
+}

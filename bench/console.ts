@@ -1,7 +1,7 @@
 // The server's console over a million keys: how long a folder and a prefix search take, whether they cause an election,
 // and how much of a core five open pages cost. Needs Linux.
 //
-//   npm run bench -- console [--keys 1000000] [--seconds 30]
+//   npm run bench -- console [--keys 1000000] [--rounds 3]
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
@@ -16,11 +16,15 @@ const KEYS_PER_TXN = 100;
 const WRITERS = 4;
 const LOCKS = 20;
 const REPEATS = 20;
+const ROUND_SECONDS = 10;
+/** As many as the pages make in their first five minutes. */
+const WARM_UP_POLLS = 300;
+const REQUESTS_PER_PAGE = [2, 2, 3, 3, 3];
 
 const { values: flags } = parseArgs({
   options: {
     keys: { type: 'string', default: '1000000' },
-    seconds: { type: 'string', default: '30' },
+    rounds: { type: 'string', default: '3' },
   },
 });
 const total = Number(flags.keys);
@@ -46,7 +50,7 @@ async function load(client: EtcdClient): Promise<void> {
   await Promise.all(Array.from({ length: WRITERS }, writer));
 }
 
-async function timeReads(ui: ConsoleClient): Promise<void> {
+async function timeReads(ui: ConsoleClient, client: EtcdClient): Promise<void> {
   const reads = {
     'the folder above all keys': { prefix: b64('/') },
     'a folder with half of the keys': { prefix: b64('/flat/') },
@@ -58,6 +62,8 @@ async function timeReads(ui: ConsoleClient): Promise<void> {
     const times: number[] = [];
     let rows = 0;
     for (let i = 0; i < REPEATS; i++) {
+      // After a write, the server cannot reuse its last answer.
+      await client.put(keyOf(0), '');
       const startedAt = performance.now();
       rows = (await ui.read('keys', args)).rows.length;
       times.push(performance.now() - startedAt);
@@ -68,33 +74,50 @@ async function timeReads(ui: ConsoleClient): Promise<void> {
   }
 }
 
-/** The reads that each of five pages makes once a second, in addition to `cluster`. */
-function tabsOf(ui: ConsoleClient, cursor: number): (() => Promise<unknown>)[][] {
-  const changes = () => ui.read('changes', { prefix: b64('/'), cursor });
-  return [
+type Page = () => Promise<unknown>;
+
+/** Five pages on different tabs. Each polls the cluster and the reads of its tab once a second. */
+async function pagesOf(ui: ConsoleClient): Promise<Page[]> {
+  const prefix = b64('/');
+  const start = await ui.read('changes', { prefix });
+  const follow = () => {
+    let { cursor } = start;
+    return async () => ({ cursor } = await ui.read('changes', { prefix, cursor }));
+  };
+  const tabs: Page[][] = [
     [() => ui.read('locks')],
     [() => ui.read('leases')],
-    [() => ui.read('keys', { prefix: b64('/flat/') }), changes],
-    [() => ui.read('keys', { prefix: b64('/tree/') }), changes],
-    [() => ui.read('key', { key: b64(keyOf(0)) }), changes],
+    [() => ui.read('keys', { prefix: b64('/flat/') }), follow()],
+    [() => ui.read('keys', { prefix: b64('/tree/') }), follow()],
+    [() => ui.read('key', { key: b64(keyOf(0)) }), follow()],
   ];
+  return tabs.map(reads => () => Promise.all([ui.read('cluster'), ...reads.map(read => read())]));
 }
 
-/** Returns each member's use of a core in percent, while `pages` poll. */
-async function cpuShares(cluster: ProcessCluster, pages: (() => Promise<unknown>)[]) {
-  const used = () => cluster.members.map(({ pid }) => cpuSeconds(pid));
-  const [before, startedAt] = [used(), performance.now()];
-  const seconds = Number(flags.seconds);
-  const open = pages.map(async (poll, page) => {
-    for (let second = 0; second < seconds; second++) {
-      const dueAt = startedAt + 1000 * (second + page / pages.length);
+/** Returns the member's use of a core in percent, while each of `tasks` runs once a second. */
+async function cpuShare(pid: number, tasks: readonly Page[]): Promise<number> {
+  const [before, startedAt] = [cpuSeconds(pid), performance.now()];
+  const running = tasks.map(async (task, i) => {
+    for (let second = 0; second < ROUND_SECONDS; second++) {
+      const dueAt = startedAt + 1000 * (second + i / tasks.length);
       await sleep(Math.max(0, dueAt - performance.now()));
-      await poll();
+      await task();
     }
   });
-  await Promise.all([...open, sleep(1000 * seconds)]);
-  const elapsed = (performance.now() - startedAt) / 1000;
-  return used().map((now, member) => (100 * (now - before[member]!)) / elapsed);
+  await Promise.all([...running, sleep(1000 * ROUND_SECONDS)]);
+  return (100_000 * (cpuSeconds(pid) - before)) / (performance.now() - startedAt);
+}
+
+/** Alternates between rounds with and without the pages, because the machine's speed drifts. */
+async function printCost(name: string, pid: number, pages: Page[], background: Page[]) {
+  const rounds = Number(flags.rounds);
+  let [without, withPages] = [0, 0];
+  for (let round = 0; round < rounds; round++) {
+    without += (await cpuShare(pid, background)) / rounds;
+    withPages += (await cpuShare(pid, [...background, ...pages])) / rounds;
+  }
+  const [cost, base] = [(withPages - without).toFixed(1), without.toFixed(1)];
+  console.log(`${name}: ${cost} % of a core, in addition to ${base} %`);
 }
 
 async function main(): Promise<void> {
@@ -110,23 +133,18 @@ async function main(): Promise<void> {
   const ui = new ConsoleClient(`${cluster.member(leader).clientUrl}/ui`);
   const termBefore = (await cluster.status(leader, 10_000)).raftTerm;
   console.log(`${total.toLocaleString('en')} keys on three members; all pages are on the leader`);
-  await timeReads(ui);
+  await timeReads(ui, client);
 
-  const { cursor } = await ui.read('changes', { prefix: '' });
-  const pages = tabsOf(ui, cursor).map(
-    reads => () => Promise.all([ui.read('cluster'), ...reads.map(read => read())]),
-  );
-  // The first round warms the code up, and lets the members finish flushing and hashing the new keys.
-  await cpuShares(cluster, pages);
-  const idle = await cpuShares(cluster, []);
-  const busy = await cpuShares(cluster, pages);
-  cluster.members.forEach((_, i) => {
-    const [without, withPages] = [idle[i]!, busy[i]!];
-    const cost = (withPages - without).toFixed(2);
-    console.log(
-      `${i === leader ? 'leader' : 'follower'}: five pages cost ${cost} % of a core (${without.toFixed(2)} % without, ${withPages.toFixed(2)} % with them)`,
-    );
-  });
+  const { pid, clientUrl } = cluster.member(leader);
+  const pages = await pagesOf(ui);
+  // Warms the code up, and lets the members finish flushing the new keys.
+  for (let i = 0; i < WARM_UP_POLLS; i++) await Promise.all(pages.map(poll => poll()));
+  await cpuShare(pid, pages);
+  await printCost('five pages', pid, pages, []);
+  await printCost('five pages, a write each second', pid, pages, [() => client.put(keyOf(0), '')]);
+  const version = () => fetch(`${clientUrl}/version`).then(response => response.text());
+  const trivial = REQUESTS_PER_PAGE.map(n => () => Promise.all(Array.from({ length: n }, version)));
+  await printCost('as many requests for /version', pid, trivial, []);
   const elections = (await cluster.status(leader, 10_000)).raftTerm - termBefore;
   console.log(`elections: ${elections}`);
 }

@@ -53,6 +53,8 @@ test('a folder lists its keys and subfolders in byte order, and a search all key
   });
   const found = await allPages({ prefix: b64('t/a'), flat: true });
   expect(found).toEqual([['t/a', 't/a/1', 't/a/2/x', 't/a0']]);
+  await put('t/a1');
+  expect((await allPages({ prefix: b64('t/a'), flat: true })).flat()).toContain('t/a1');
 });
 
 test('pages continue after a folder and after a key, and repeat nothing', async () => {

@@ -250,7 +250,9 @@ describe('with authentication', () => {
   test('a revoked permission and a new password take effect at once', async () => {
     const [bob, key] = [await anonymous.signIn('bob'), b64('b/one')];
     expect((await bob.read('key', { key })).current).not.toBeNull();
+    expect((await bob.read('keys', { prefix: '' })).rows).toHaveLength(1);
     await must(root, 'auth/role/revoke', { role: 'bob', key });
+    expect((await bob.read('keys', { prefix: '' })).rows).toEqual([]);
     await expect(bob.read('key', { key })).rejects.toThrow('FORBIDDEN');
     await must(root, 'auth/user/changepw', { name: 'bob', password: 'other' });
     await expect(bob.read('cluster')).rejects.toThrow('SIGN_IN_REQUIRED');

@@ -14,15 +14,18 @@ import type {
 } from '../../console/api.ts';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../console/arguments.ts';
 import { ApiError } from '../../console/source.ts';
-import { Table } from '../../kv/backend/backend.ts';
-import { compareBytes, copyOf, prefixEnd, successor } from '../../kv/bytes.ts';
+import { Table, type View } from '../../kv/backend/backend.ts';
+import { compareBytes, prefixEnd, successor } from '../../kv/bytes.ts';
 import type { KvMachine } from '../../kv/kv-machine.ts';
 import { decodeEntry, IndexEntry, type Revision } from '../../kv/mvcc/record.ts';
-import { currentKv, kvAt } from '../../kv/mvcc/version-reader.ts';
+import { currentKv, kvAt, listedKv } from '../../kv/mvcc/version-reader.ts';
 import type { Rights } from '../access/rights.ts';
 import type { Scan } from './store-reader.ts';
 
 export const ROWS_MAX = 200;
+/** A slice lists 64 small keys, or fewer with large values. */
+const SLICE_BYTES = 256 * 1024;
+const ROW_COST_BYTES = 4096;
 const VERSIONS_MAX = 10;
 const HISTORY_BYTES_MAX = 1024 * 1024;
 const PREVIEW_BYTES = 200;
@@ -60,20 +63,52 @@ export function* listKeys(scope: ReadScope, query: KeyQuery): Scan<Omit<KeyPage,
   const { prefix, after } = query;
   if (after !== null && !startsWith(after, prefix))
     throw new ApiError('BAD_REQUEST', 'after must start with the prefix.');
-  const rows: KeyRow[] = [];
-  let last = after;
-  for (let from = after === null ? prefix : afterRow(after, query); from !== null; ) {
-    const key: Uint8Array | null = yield* firstReadable(scope, from, prefixEnd(prefix));
-    if (key === null) break;
-    if (rows.length === ROWS_MAX) return { rows, next: base64(last!.subarray(0, KEY_BYTES_MAX)) };
-    const folder = folderOf(key, query);
-    last = folder ?? key;
-    const valueBytes = folder ? null : readValue(currentKv(scope.kv.view, key)!).length;
-    rows.push({ key: shownKey(last), isFolder: folder !== null, valueBytes });
-    from = afterRow(last, query);
-    yield;
+  const page: PartialPage = { rows: [], from: after === null ? prefix : afterRow(after, query) };
+  // Looking only inside the readable ranges also hides the folders that lead to no readable key.
+  for (const range of scope.rights.read.rangesWithin(prefix, prefixEnd(prefix))) {
+    while (page.from !== null && page.rows.length <= ROWS_MAX) {
+      if (range.to !== null && compareBytes(page.from, range.to) >= 0) break;
+      const from = compareBytes(page.from, range.from) > 0 ? page.from : range.from;
+      const hasMore = addRows(scope.kv.view, { from, to: range.to }, query, page);
+      yield;
+      if (!hasMore) break;
+    }
   }
-  return { rows, next: null };
+  const rows = page.rows.slice(0, ROWS_MAX);
+  if (page.rows.length <= ROWS_MAX) return { rows, next: null };
+  return { rows, next: base64(Buffer.from(rows.at(-1)!.key, 'base64').subarray(0, KEY_BYTES_MAX)) };
+}
+
+interface PartialPage {
+  /** One more than a page, if there is a next one. */
+  readonly rows: KeyRow[];
+  /** The first possible key of the next row; null if there is none. */
+  from: Uint8Array | null;
+}
+
+/** Reads with one cursor, up to the first folder or a slice's worth of keys. Returns false at the end of the range. */
+function addRows(
+  view: View,
+  range: { readonly from: Uint8Array; readonly to: Uint8Array | null },
+  query: KeyQuery,
+  page: PartialPage,
+): boolean {
+  const cursor = view.scan(Table.LIVE, range.from, range.to);
+  try {
+    for (let bytes = 0; cursor.next(); ) {
+      const folder = folderOf(cursor.key, query);
+      const key = folder ?? cursor.key;
+      const valueBytes = folder ? null : readValue(listedKv(view, cursor.value)).length;
+      page.rows.push({ key: shownKey(key), isFolder: folder !== null, valueBytes });
+      page.from = afterRow(key, query);
+      bytes += ROW_COST_BYTES + (valueBytes ?? 0);
+      const mustSeek = folder !== null || key.length >= KEY_BYTES_MAX;
+      if (mustSeek || bytes >= SLICE_BYTES || page.rows.length > ROWS_MAX) return true;
+    }
+    return false;
+  } finally {
+    cursor.close();
+  }
 }
 
 function folderOf(key: Uint8Array, { prefix, isFlat }: KeyQuery): Uint8Array | null {
@@ -86,22 +121,6 @@ function afterRow(key: Uint8Array, query: KeyQuery): Uint8Array | null {
   if (key.length >= KEY_BYTES_MAX) return prefixEnd(key.subarray(0, KEY_BYTES_MAX));
   const folder = folderOf(key, query);
   return folder === null ? successor(key) : prefixEnd(folder);
-}
-
-/** Returns a key that exists in the current turn. Looks only inside the ranges that the caller may read. */
-function* firstReadable(
-  { kv, rights }: ReadScope,
-  start: Uint8Array,
-  end: Uint8Array | null,
-): Scan<Uint8Array | null> {
-  for (const range of rights.read.rangesWithin(start, end)) {
-    const cursor = kv.view.scan(Table.LIVE, range.from, range.to);
-    const key = cursor.next() ? copyOf(cursor.key) : null;
-    cursor.close();
-    if (key !== null) return key;
-    yield;
-  }
-  return null;
 }
 
 function checkMayRead({ rights }: ReadScope, key: Uint8Array): void {

@@ -12,13 +12,21 @@ import { hexId } from '../config/identity.ts';
 import type { Member } from '../member/member.ts';
 import { LocalProblems, manualAlarms } from './local-problems.ts';
 
+/** Measuring the memory reads several files, and every open page asks once a second. */
+const PROCESS_FACTS_MS = 2000;
 const WRITE_PATHS = [methods.kv.put, methods.kv.deleteRange, methods.kv.txn].map(m => m.path);
 
 export function startMonitor(member: Member, backupFailure: () => string | null): ClusterMonitor {
   const { config, statuses, kv, size, logger } = member;
   const problems = new LocalProblems(member, backupFailure);
+  let measured = { at: Number.NEGATIVE_INFINITY, facts: processFacts() };
+  const recentFacts = () => {
+    const at = performance.now();
+    if (at - measured.at >= PROCESS_FACTS_MS) measured = { at, facts: processFacts() };
+    return measured.facts;
+  };
   statuses.describe(report => ({
-    ...processFacts(),
+    ...recentFacts(),
     name: config.name,
     diskBytes: kv.isClosed ? null : size.get().inUseBytes,
     diskLimitBytes: config.quotaBackendBytes,

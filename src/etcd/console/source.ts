@@ -1,6 +1,6 @@
 // The console's calls on a server. Each call identifies its caller, because the page itself needs no sign-in.
 
-import type { LeaseRow, Listing, LockRow, Reads, Session } from '../../console/api.ts';
+import type { KeyPage, LeaseRow, Listing, LockRow, Reads, Session } from '../../console/api.ts';
 import type { ClusterMonitor } from '../../console/monitor.ts';
 import { ApiError, type ConsoleSource } from '../../console/source.ts';
 import { isMetadataValue } from '../../grpc/metadata.ts';
@@ -15,6 +15,8 @@ import { checkReadable, confirmWithQuorum, runScan, type Scan, ScanCache } from 
 
 /** After this time a read is answered from the member's own state, and marked as stale. */
 const QUORUM_WAIT_MS = 750;
+/** Reads share a confirmation for this long, because a round to the followers costs more than the read itself. */
+const CONFIRMED_MS = 1000;
 /** The rights of every caller while authentication is off. */
 const UNRESTRICTED = rightsFrom({ user: '', roles: [ROOT], since: 0 }, []);
 const READS: readonly (keyof Reads)[] = [
@@ -34,15 +36,18 @@ export class ServerSource {
   readonly #member: Member;
   readonly #grpc: GrpcServer;
   readonly #monitor: ClusterMonitor;
+  readonly #keys: ScanCache<Omit<KeyPage, 'isStale'>>;
   readonly #locks: ScanCache<Rows<LockRow>>;
   readonly #leases: ScanCache<Rows<LeaseRow>>;
+  #confirmedAt = Number.NEGATIVE_INFINITY;
 
   constructor(member: Member, grpc: GrpcServer, monitor: ClusterMonitor) {
     this.#member = member;
     this.#grpc = grpc;
     this.#monitor = monitor;
-    this.#locks = new ScanCache(member);
-    this.#leases = new ScanCache(member);
+    this.#keys = new ScanCache(member, { whileUnchanged: true, ifExpensive: false });
+    this.#locks = new ScanCache(member, { whileUnchanged: true, ifExpensive: true });
+    this.#leases = new ScanCache(member, { whileUnchanged: false, ifExpensive: true });
   }
 
   callsOf({ connection: client, metadata }: HttpExchange): ConsoleSource {
@@ -74,10 +79,14 @@ export class ServerSource {
       },
       locks: () => this.#listing(caller, this.#locks, listLocks),
       leases: () => this.#listing(caller, this.#leases, listLeases),
-      keys: async ({ prefix, after, flat: isFlat = false }) => {
+      keys: async args => {
+        const { prefix, after, flat: isFlat = false } = args;
         const { scope, isStale } = await this.#beginRead(caller);
         const query = { prefix: bytesOf(prefix), after: after ? bytesOf(after) : null, isFlat };
-        return { ...(await this.#run(listKeys(scope, query))), isStale };
+        return {
+          ...(await this.#keys.get(scope.rights, args, () => listKeys(scope, query))),
+          isStale,
+        };
       },
       key: async ({ key }) => {
         const { scope, isStale } = await this.#beginRead(caller);
@@ -89,9 +98,11 @@ export class ServerSource {
         return this.#run(readHistory(scope, bytesOf(key), before));
       },
       changes: async ({ prefix, cursor }) => {
+        // Behind a load balancer, the cursor may come from a member that is further ahead.
+        if ((cursor ?? 0) > this.#member.kv.store.revision)
+          this.#confirmedAt = Number.NEGATIVE_INFINITY;
         const { scope, isStale } = await this.#beginRead(caller);
         const { revision } = scope.kv.store;
-        // Behind a load balancer, the cursor may come from a member that is further ahead.
         if (cursor === undefined || (isStale && cursor > revision))
           return { rows: [], cursor: cursor ?? revision, hasGap: false };
         return this.#run(readChanges(scope, bytesOf(prefix), cursor));
@@ -118,16 +129,25 @@ export class ServerSource {
     list: (scope: ReadScope) => Scan<Rows<Row>>,
   ): Promise<Listing<Row>> {
     const { scope, isStale } = await this.#beginRead(caller);
-    return { ...(await cache.get(scope.rights, () => list(scope))), isStale, now: Date.now() };
+    return { ...(await cache.get(scope.rights, {}, () => list(scope))), isStale, now: Date.now() };
   }
 
   async #run<Result>(scan: Scan<Result>): Promise<Result> {
     return (await runScan(this.#member, scan)).result;
   }
 
+  /** Resolves to whether this member has everything that was committed a second ago. */
+  async #isCurrent(): Promise<boolean> {
+    const askedAt = performance.now();
+    if (askedAt - this.#confirmedAt < CONFIRMED_MS && this.#member.driver.leader !== 0) return true;
+    const isConfirmed = await confirmWithQuorum(this.#member, QUORUM_WAIT_MS);
+    if (isConfirmed) this.#confirmedAt = askedAt;
+    return isConfirmed;
+  }
+
   /** Identifies the caller after catching up, so that a permission revoked through another member is respected. */
   async #beginRead(caller: Caller): Promise<{ scope: ReadScope; isStale: boolean }> {
-    const isStale = !(await confirmWithQuorum(this.#member, QUORUM_WAIT_MS));
+    const isStale = !(await this.#isCurrent());
     checkReadable(this.#member);
     const rights = await this.#authenticate(caller, true);
     return { scope: { kv: this.#member.kv, rights }, isStale };

@@ -2,6 +2,7 @@
 // never hold up the event loop.
 
 import { ApiError } from '../../console/source.ts';
+import type { Rights } from '../access/rights.ts';
 import type { Member } from '../member/member.ts';
 import type { Caller, Step } from '../scheduling/request-scheduler.ts';
 
@@ -61,23 +62,48 @@ export function runScan<Result>(
 const REUSE_MS_PER_COST = 1;
 const REUSE_MS_MAX = 30_000;
 const CHEAP_COST = 100;
+const RESULTS_MAX = 16;
 
-/** Reuses the result of an expensive scan, which every open page asks for once a second. */
+export interface Reuse {
+  /** The result depends only on keys, so it holds until the store's revision changes. */
+  readonly whileUnchanged: boolean;
+  /** The result may be somewhat old if its scan is expensive. */
+  readonly ifExpensive: boolean;
+}
+
+interface KnownResult<Result> {
+  readonly result: Result;
+  /** Compared by identity: rights are replaced whenever users or roles change. */
+  readonly rights: Rights;
+  readonly revision: number;
+  readonly untilMs: number;
+}
+
+/** Reuses the results of a scan, which every open page asks for again and again. */
 export class ScanCache<Result> {
   readonly #member: Member;
-  /** By the caller's rights, which are replaced whenever users or roles change. */
-  readonly #results = new WeakMap<object, { result: Result; until: number }>();
+  readonly #reuse: Reuse;
+  readonly #results = new Map<string, KnownResult<Result>>();
 
-  constructor(member: Member) {
+  constructor(member: Member, reuse: Reuse) {
     this.#member = member;
+    this.#reuse = reuse;
   }
 
-  async get(rights: object, scan: () => Scan<Result>): Promise<Result> {
-    const known = this.#results.get(rights);
-    if (known !== undefined && performance.now() < known.until) return known.result;
+  async get(rights: Rights, args: object, scan: () => Scan<Result>): Promise<Result> {
+    const { whileUnchanged, ifExpensive } = this.#reuse;
+    const { revision } = this.#member.kv.store;
+    const id = JSON.stringify([rights.user, args]);
+    const known = this.#results.get(id);
+    const isUnchanged = whileUnchanged && known?.revision === revision;
+    if (known?.rights === rights && (isUnchanged || performance.now() < known.untilMs))
+      return known.result;
     const { result, cost } = await runScan(this.#member, scan());
-    const until = performance.now() + Math.min(cost * REUSE_MS_PER_COST, REUSE_MS_MAX);
-    if (cost > CHEAP_COST) this.#results.set(rights, { result, until });
+    const reuseMs = ifExpensive && cost > CHEAP_COST ? cost * REUSE_MS_PER_COST : 0;
+    const untilMs = performance.now() + Math.min(reuseMs, REUSE_MS_MAX);
+    this.#results.delete(id);
+    this.#results.set(id, { result, rights, revision, untilMs });
+    if (this.#results.size > RESULTS_MAX) this.#results.delete(this.#results.keys().next().value!);
     return result;
   }
 }

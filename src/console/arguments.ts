@@ -48,7 +48,10 @@ const TEXT = text(TEXT_LENGTH_MAX);
 const KEY = base64(KEY_BYTES_MAX);
 const COUNT: ArgumentType = {
   expected: 'a whole number that is not negative',
-  parse: value => (typeof value === 'string' && /^\d{1,15}$/.test(value) ? +value : undefined),
+  parse: value =>
+    typeof value === 'string' && /^\d+$/.test(value) && Number.isSafeInteger(+value)
+      ? +value
+      : undefined,
 };
 const BOOLEAN: ArgumentType = {
   expected: 'true or false',

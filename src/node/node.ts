@@ -175,7 +175,7 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
     this.#replica = parts.createReplica(this.#machine, this.#replicaEvents(log));
     this.driver = this.#replica.driver;
     this.commands = new TypedDriver(this.driver, result, clock);
-    const propose = proposerFor(this.commands);
+    const propose = this.#meter.timed(proposerFor(this.commands));
     const canBatch = () => supports(this.#replica.membership.formats, 'batchedRenewals');
     const host = () => (supports(this.clusterFormat, 'nodeNames') ? this.name : undefined);
     this.#locks = new Locks({ ...parts, propose, canBatch, host, table: this.#machine.locks });
@@ -305,7 +305,7 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
 
   /** Returns the replicated map with this name, shared by all nodes. Meant for settings and other small values. */
   map<T>(name: string): SharedMap<T> {
-    const write = proposerFor(this.commands);
+    const write = this.#meter.timed(proposerFor(this.commands));
     const propose: Propose = (command, options) =>
       withWaitReason(this.#replica.membership, write(command, options));
     const host = { table: this.#machine.maps, propose, clock: this.#clock };
@@ -530,6 +530,7 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
       clock: this.#clock,
       log,
       logError: this.#warn,
+      internalProposals: this.#meter.internalProposals,
       maps: this.#machine.maps,
       statuses: scope => this.#replica.statuses.all(scope),
       syncTables: timeoutMs => this.#readOn(reader, () => {}, { timeoutMs }),

@@ -3,11 +3,11 @@
 import type { JSX } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 import type { Base64, ChangeRow, Session } from '../../src/console/api.ts';
-import { read, usePoll, useRepeat } from './api.ts';
+import { type CallError, read, usePoll, useRepeat } from './api.ts';
 import { base64Of, bytesOf, display, keyText, textOf, visible } from './bytes.ts';
 import { KeyPanel, NewKey } from './key.tsx';
 import { clockTime, size, words } from './language.ts';
-import { Answer } from './parts.tsx';
+import { Answer, errorText } from './parts.tsx';
 import { go, href, type Route, route } from './route.ts';
 
 const LIST_MS = 3000;
@@ -178,14 +178,16 @@ function Changes({
 }): JSX.Element {
   const [entries, setEntries] = useState<readonly Entry[]>([]);
   const [isPaused, setPaused] = useState(false);
+  const [error, setError] = useState<CallError | null>(null);
   const position = useRef<{ cursor?: number }>({});
   const serial = useRef(0);
   const w = words.value;
   useRepeat(String(isPaused), 1000, async isCurrent => {
     if (isPaused) return;
-    // The list of keys reports errors. The next attempt continues from the same cursor.
-    const page = await read('changes', { ...space, prefix, ...position.current }).catch(() => null);
-    if (page === null || !isCurrent()) return;
+    // After an error, the next attempt continues from the same cursor.
+    const page = await read('changes', { ...space, prefix, ...position.current }).catch(setError);
+    if (page === undefined || !isCurrent()) return;
+    setError(null);
     position.current = { cursor: page.cursor };
     const added = [...(page.hasGap ? [null] : []), ...page.rows].slice(-CHANGES_MAX);
     const newest = added
@@ -201,6 +203,7 @@ function Changes({
           {isPaused ? w.resume : w.pause}
         </button>
       </div>
+      {error !== null && error.code !== 'NO_ANSWER' && <p class="notice">{errorText(error)}</p>}
       {entries.length === 0 ? (
         <p class="empty">{w.noChanges}</p>
       ) : (

@@ -34,15 +34,15 @@ const UNITS = [
   ['second', 1000, 1],
 ] as const;
 
-export function duration(ms: number): string {
+export function duration(ms: number, round = (value: number) => value): string {
   const [unit, unitMs] = UNITS.find(([, each, from]) => ms >= from * each) ?? ['millisecond', 1];
-  return `${count(ms / unitMs)} ${words.value.units[unit]}`;
+  return `${count(round(ms / unitMs))} ${words.value.units[unit]}`;
 }
 
-/** An age or a wait, in whole seconds at least. */
+/** An age or a wait, in whole seconds or a larger unit. */
 export function roughDuration(ms: number): string {
   const seconds = Math.max(0, Math.round(ms / 1000));
-  return seconds === 0 ? `0 ${words.value.units.second}` : duration(1000 * seconds);
+  return seconds === 0 ? `0 ${words.value.units.second}` : duration(1000 * seconds, Math.round);
 }
 
 export function relative(at: number, now: number): string {
@@ -54,7 +54,9 @@ export function relative(at: number, now: number): string {
 /** In the browser's time zone, with the date unless that is today. */
 export function clockTime(at: number): string {
   const date = new Date(at);
-  const isToday = date.toDateString() === new Date().toDateString();
-  const day = isToday ? {} : ({ dateStyle: 'medium' } as const);
-  return date.toLocaleString(language.value, { ...day, timeStyle: 'medium', hour12: false });
+  const today = new Date();
+  const time = date.toLocaleTimeString('en-GB');
+  if (date.toDateString() === today.toDateString()) return time;
+  const year = date.getFullYear() === today.getFullYear() ? undefined : 'numeric';
+  return `${date.toLocaleDateString(language.value, { year, month: 'short', day: 'numeric' })} ${time}`;
 }

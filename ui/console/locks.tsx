@@ -31,7 +31,9 @@ export function Locks(): JSX.Element {
                   </>,
                   visible(holder.owner),
                   ageOf(holder),
-                  String(holder.token),
+                  <span key="token" class="token small">
+                    {holder.token}
+                  </span>,
                   waiting === 0 ? null : (
                     <ol>
                       {waiters.map(waiter => (

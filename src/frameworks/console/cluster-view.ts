@@ -73,15 +73,13 @@ export class ClusterView {
   #members(): KnownMember[] {
     const { instances, members } = this.#node;
     if (instances.length > 0) return [...instances];
-    return members
-      .list()
-      .map(({ id, address, votes }) => ({
-        id,
-        name: `node ${id}`,
-        address,
-        votes,
-        isGuest: false,
-      }));
+    return members.list().map(({ id, address, votes }) => ({
+      id,
+      name: `node ${id}`,
+      address,
+      votes,
+      isGuest: false,
+    }));
   }
 
   #counters(): Counters {
@@ -93,7 +91,8 @@ export class ClusterView {
     const index = Math.max(0, ...statuses.map(({ status }) => status.commitIndex));
     if (this.#commitIndex > 0) this.#writes += Math.max(0, index - this.#commitIndex);
     this.#commitIndex = index;
-    const timed = { timedWrites: proposals, timedWritesMs: 1000 * proposalSeconds };
+    const { count, ms } = this.#node.inspector.internalProposals;
+    const timed = { timedWrites: proposals + count, timedWritesMs: 1000 * proposalSeconds + ms };
     return { writes: this.#writes, ...timed, leaderChanges };
   }
 

@@ -3,7 +3,11 @@
 
 import { wallOf } from '../../base/clock.ts';
 import type { Log } from '../../base/log.ts';
-import { listsReplica, type MembershipVersion } from '../../members/address-book.ts';
+import {
+  listsReplica,
+  type MembershipVersion,
+  membersAndGuests,
+} from '../../members/address-book.ts';
 import type { BootstrapPlan, Facts, ProbeResult } from '../../members/instances/io.ts';
 import type { StateEvent } from '../../members/instances/local-state.ts';
 import type { InstanceStatus } from '../../members/instances/status.ts';
@@ -82,7 +86,7 @@ export class Incarnation {
     this.#links = this.#createLinks(parts);
     // A non-voting instance starts no election, so its ticks need not be on time.
     const batchesTicks = () => this.#isGuest || this.membership.config.learners.includes(raft.id);
-    const statusReport = () => host.report() ?? this.report();
+    const statusReport = () => this.#statusReport();
     this.replica = new Replica(
       { ...parts, driver: { ...parts.driver, batchesTicks }, transport: this.#links, statusReport },
       this.#view,
@@ -204,6 +208,13 @@ export class Incarnation {
 
   get #isGuest(): boolean {
     return this.#guest.isServed;
+  }
+
+  /** A member that has lost its quorum also waits for a new cluster, but must not be shown as never having joined. */
+  #statusReport(): NodeReport {
+    const report = this.#host.report() ?? this.report();
+    const isListed = membersAndGuests(this.membership).has(this.#own.id) && this.firstIndex !== 0;
+    return isListed ? { ...report, waitsFor: null } : report;
   }
 
   #withCalls(report: NodeReport): NodeReport {

@@ -13,6 +13,8 @@ export interface Inspector {
   readonly log: Log;
   /** Logs an error even if the node has no logger. */
   logError(text: string): void;
+  /** The number and total duration of this node's writes to locks, schedules and maps. */
+  readonly internalProposals: { readonly count: number; readonly ms: number };
   readonly maps: Pick<MapTable, 'get' | 'keys' | 'sizes' | 'listen'>;
   statuses(scope?: StatusScope): ReceivedStatus[];
   /** Resolves once the local locks and schedules are up to date. Rejects without a quorum. */

@@ -2,6 +2,7 @@
 
 import type { Clock } from '../../base/clock.ts';
 import type { KontikiError } from '../../base/errors.ts';
+import type { Propose } from '../../coordination/host.ts';
 import type { LogIndex, NodeId, Term } from '../../raft/types.ts';
 import type { ProposalSink } from '../../replica/driver/driver-types.ts';
 import type { TraceContext } from '../machine/envelope.ts';
@@ -53,6 +54,8 @@ export class Meter {
   proposalsFailed = 0;
   proposalSeconds = 0;
   leaderChanges = 0;
+  /** The proposals of locks, schedules and maps, which the metrics leave out. */
+  readonly internalProposals = { count: 0, ms: 0 };
 
   constructor({ id, clock, channel }: MeterParts) {
     this.id = id;
@@ -67,6 +70,19 @@ export class Meter {
 
   watched(sink: ProposalSink, trace: TraceContext | undefined): ProposalSink {
     return new WatchedSink(this, sink, trace);
+  }
+
+  timed(propose: Propose): Propose {
+    return <Result>(...args: Parameters<Propose>) => {
+      const from = this.now();
+      const answer = propose<Result>(...args);
+      const count = () => {
+        this.internalProposals.count += 1;
+        this.internalProposals.ms += this.now() - from;
+      };
+      answer.then(count, count);
+      return answer;
+    };
   }
 
   leaderChanged(leader: NodeId, term: Term): void {

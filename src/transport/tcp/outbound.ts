@@ -177,6 +177,7 @@ export class OutboundLink {
     this.#listen(socket);
     this.#reverse = { probe: this.purpose === 'messages' ? 'due' : 'passed', problem: null };
     this.#open(socket, theirs);
+    this.#probeAddress();
   }
 
   markAsFirstRelease(): void {

@@ -93,7 +93,6 @@ describe.each(Object.entries(LAYERS))('%s', (_, layer) => {
 test('the failed dial is reported until the name is right, and the connection is kept', async () => {
   const { one, two } = await pair();
   await one.until(() => one.said('connected 2') === 1);
-  one.clock.advance(TCP_LIMITS.pingIntervalMs);
   await expect.poll(() => one.link(2).dialProblem).toMatch(/refused/i);
   assert.equal(one.link(2).state, 'connected');
 

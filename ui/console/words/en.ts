@@ -17,7 +17,7 @@ export const en = {
   justNow: 'now',
   copy: 'Copy',
   copied: 'Copied',
-  dismiss: 'Dismiss',
+  dismiss: 'Close',
   back: 'Back',
   noAnswer: 'This member does not answer. Open the console of another one.',
   noAnswerToAction: 'No answer came. The action may or may not have taken effect.',
@@ -88,7 +88,7 @@ export const en = {
   paused: 'paused',
   running: 'running',
   runningOn: (host: string, time: string | null) =>
-    `on ${host}${time === null ? '' : ` for ${time}`}`,
+    `${time === null ? '' : `for ${time} `}on ${host}`,
   waiting: (n: number) => `${plural(n, 'run')} waiting`,
   retry: (when: string) => `retry ${when}`,
   outcomes: {

@@ -101,7 +101,7 @@ export const zh: Words = {
   never: '无',
   paused: '已暂停',
   running: '运行中',
-  runningOn: (host, time) => `在 ${host} 上${time === null ? '' : `，已运行 ${time}`}`,
+  runningOn: (host, time) => `${time === null ? '' : `已运行 ${time}，`}在 ${host} 上`,
   waiting: n => `${n} 次运行在等待`,
   retry: when => `${when}重试`,
   outcomes: {

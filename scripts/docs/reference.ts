@@ -23,6 +23,7 @@ const OPTIONS: Readonly<Record<string, readonly string[]>> = {
   ],
   'readiness()': ['node/system-readiness ReadinessOptions'],
   'the probes of kontiki/fastify': ['frameworks/fastify ProbeRoutes'],
+  'createConsole()': ['frameworks/console ConsoleOptions'],
   backups: ['node/backups/options BackupSettings'],
   checkpoint: ['node/backups/checkpoint-options CheckpointSettings'],
   'backup()': ['node/backups/options BackupCallOptions'],

@@ -188,3 +188,52 @@ test.runIf(hasHistory())(
   },
   TEST_MS,
 );
+
+test(
+  'a cluster is resized after 5 to 2, after a recovery, and after a restore',
+  async () => {
+    let backups = '';
+    const flags = (directory: string) => {
+      backups = join(directory, 'backups');
+      mkdirSync(backups);
+      return [`--backup-dir=${backups}`, '--backup-schedule=2s'];
+    };
+    await using set = await StatefulSet.create({ flags });
+    await using client = new EtcdClient({
+      endpoints: set.endpoints.slice(0, 1),
+      deadlineMs: 30_000,
+    });
+    const loseVolume = async (n: number) => {
+      const { dataDir } = set.pod(n);
+      await set.delete(n);
+      rmSync(dataDir, { recursive: true });
+    };
+    await set.apply(5);
+    await client.put('a', '1');
+    expect(JSON.parse((await keep(set, 2)).stdout).removed).toEqual(['m4', 'm3', 'm2']);
+    // A volume that does not know of its removal would stay with the old cluster.
+    for (const n of [2, 3, 4]) await set.pod(n).waitForOutput('waits to be declared again', 60_000);
+    await set.apply(2);
+
+    const { header } = await client.members.list();
+    await loseVolume(1);
+    await set.delete(0);
+    set.flags.push(`--recover-from=m0:${header!.clusterId.toString(16)}`);
+    await set.apply(2);
+    await set.apply(3);
+    await hasVoters(client, 'm0 m1 m2');
+
+    const earlier = readdirSync(backups);
+    await until(
+      'there is a new backup',
+      () => readdirSync(backups).some(name => name.endsWith('.db') && !earlier.includes(name)),
+      60_000,
+    );
+    await Promise.all(ordinals(3).map(loseVolume));
+    await set.apply(3);
+    await set.apply(4);
+    await hasVoters(client, 'm0 m1 m2 m3');
+    expect(await client.get('a')).not.toBeNull();
+  },
+  TEST_MS,
+);

@@ -8,7 +8,7 @@ import { parseBackupName } from '../../../src/etcd/backup/backup-dir.ts';
 import { segmentNumber } from '../../../src/storage/log/segment.ts';
 import { pause } from '../../../test/support/process-wait.ts';
 import { eventually, TIMEOUT_SECONDS } from '../deployment/steps.ts';
-import type { Release } from './release.ts';
+import { CHART, type Release } from './release.ts';
 import type { Writes } from './writes.ts';
 
 /** Longer than the client's retries, and shorter than the time after which Kubernetes notices a lost node. */
@@ -95,6 +95,17 @@ export const FAULTS: Record<string, (release: Release, writes: Writes) => Promis
       await release.upgrade('replicas=5');
       await release.healthy(5);
       await release.helm('rollback', '--wait');
+      await release.healthy();
+    }),
+
+  'kubectl-scale': (release, writes) =>
+    writes.during('kubectl scale, and the way back', async () => {
+      await release.kubectl('scale', 'statefulset/kontiki', '--replicas=2');
+      await eventually('the status reports the mismatch', async () => {
+        const output = await release.kontiki('status', '-o', 'json').catch(error => error.stdout);
+        return output.includes('--initial-cluster');
+      });
+      await release.helm('upgrade', CHART, '--wait', '--reuse-values', '--force-conflicts');
       await release.healthy();
     }),
 

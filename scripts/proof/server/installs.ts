@@ -20,6 +20,7 @@ export const INSTALLS: Record<string, (lab: Lab) => Promise<unknown>> = {
   examples: lab => step('the API server accepts the examples', () => examples(lab)),
   secure: lab => step('client certificates and authentication', () => secure(lab)),
   upgrade,
+  reinstall: lab => step('reinstall, and install from a snapshot', () => reinstall(lab)),
   simulator: lab => step("the simulator's Job", () => simulator(lab)),
 };
 
@@ -75,7 +76,8 @@ async function secure(lab: Lab): Promise<void> {
   };
   await putWithout();
   await assert.rejects(putWithout('ETCDCTL_USER'), /user/);
-  await assert.rejects(putWithout('KONTIKI_CERT', 'KONTIKI_KEY'), /certificate/);
+  await assert.rejects(putWithout('KONTIKI_CERT', 'KONTIKI_KEY'), /NOT applied/);
+  assert.match(await release.kubectl('logs', 'kontiki-0'), /it shows no certificate/);
   // Both hooks sign in, with the password that the install has generated.
   await release.upgrade('replicas=1');
   await release.healthy(1);
@@ -98,6 +100,24 @@ async function upgrade(lab: Lab): Promise<void> {
     await release.upgrade('autoMembers=true', 'autoRepair=true');
     await release.healthy();
   });
+  await release.uninstall();
+}
+
+async function reinstall(lab: Lab): Promise<void> {
+  const release = await Release.inNewNamespace(lab, 'reinstall');
+  const greeting = () => release.kontiki('get', 'greeting', '--value-only');
+  await release.install('--set=replicas=1,backup.enabled=true');
+  await release.kontiki('put', 'greeting', 'hello');
+  await release.kontiki('snapshot', 'save', '/backups/etcd.db');
+  await release.kontiki('put', 'greeting', 'later');
+  await release.uninstall();
+  await release.install('--set=replicas=1,backup.enabled=true');
+  assert.equal(await greeting(), 'later');
+  await release.uninstall();
+  await release.kubectl('delete', 'pvc', 'data-kontiki-0');
+  await release.install(example('restore.yaml'));
+  await release.healthy();
+  assert.equal(await greeting(), 'hello');
   await release.uninstall();
 }
 

@@ -3,13 +3,15 @@
 
 import { EtcdClient } from 'kontiki/client';
 
-const client = new EtcdClient({ endpoints: process.env.ENDPOINTS.split(','), deadlineMs: 15_000 });
+// A Service picks a member for each connection. With ten clients, a fault of any member nearly always hits one.
+const options = { endpoints: process.env.ENDPOINTS.split(','), deadlineMs: 15_000 };
+const clients = Array.from({ length: 10 }, () => new EtcdClient(options));
 let next = 0;
 
 process.on('SIGTERM', () => process.exit());
 setInterval(async () => {
   const [n, at] = [next++, Date.now()];
-  const outcome = await client.put(`w/${n}`, `${n}`).then(
+  const outcome = await clients[n % clients.length].put(`w/${n}`, `${n}`).then(
     ({ header }) => ({ revision: header.revision }),
     error => ({ error: error.message }),
   );

@@ -13,6 +13,7 @@ test.each([
   const given: number[] = [];
   const endpoint = {
     address: 'a',
+    replaceIfSilent() {},
     channel: () => ({
       request: async (_path: string, _bytes: Uint8Array, { deadlineMs }: CallOptions) => {
         given.push(Math.round(deadlineMs! / 100) * 100);

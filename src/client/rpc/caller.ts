@@ -196,6 +196,7 @@ export class Caller {
     signal?: AbortSignal,
   ): Promise<void> {
     if (failure.needsFailover) this.#endpoints.failOver(endpoint);
+    if (failure.isTimeout && this.#endpoints.all.length === 1) endpoint.replaceIfSilent();
     const goesOn = attempts.failed(failure) && !this.#closed;
     const { pauseMs } = attempts;
     if (goesOn && pauseMs > 0) await pause(pauseMs, signal);

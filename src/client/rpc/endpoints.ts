@@ -8,12 +8,17 @@ import { ClientError } from '../client-error.ts';
 import { type ClientTls, secureChannel } from './tls.ts';
 
 const KEEP_ALIVE_MS_MAX = 3_600_000;
+const SILENT_MS_MIN = 1000;
+/** Bounds the connections to a server that is alive but slow, each of which a watch may keep open. */
+const REPLACED_MAX = 8;
 
 export class Endpoint {
   /** host:port, with https:// before it if it is reached by TLS. */
   readonly address: string;
   #options: ChannelOptions;
   #channel: GrpcChannel | null = null;
+  /** Earlier connections that close when their calls have ended. */
+  #replaced: GrpcChannel[] = [];
 
   constructor(address: string, options: ChannelOptions, tls: ClientTls) {
     this.address = address;
@@ -30,6 +35,20 @@ export class Endpoint {
     return this.#channel;
   }
 
+  /**
+   * After a timeout, gives later calls a new connection if the server has sent nothing. Behind a load balancer, that
+   * connection may reach another server. Running calls and streams stay on the old one.
+   */
+  replaceIfSilent(): void {
+    const channel = this.#channel;
+    if (channel === null || channel.silentMs < SILENT_MS_MIN) return;
+    this.#replaced = this.#replaced.filter(old => old.hasCalls);
+    if (this.#replaced.length >= REPLACED_MAX) return;
+    this.#replaced.push(channel);
+    this.#channel = null;
+    channel.closeWhenIdle();
+  }
+
   /** Pings less often after `too_many_pings`. A server does not say which rate it allows. */
   #pingLess(): void {
     const { keepAliveMs = KEEP_ALIVE_MS } = this.#options;
@@ -37,6 +56,7 @@ export class Endpoint {
   }
 
   close(): void {
+    for (const channel of this.#replaced.splice(0)) channel.close();
     this.#channel?.close();
     this.#channel = null;
   }

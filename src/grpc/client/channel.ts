@@ -37,6 +37,7 @@ export class GrpcChannel implements ClientHost {
   #isBusy = true;
   #isReady = false;
   #closing: string | null = null;
+  #receivedAt = 0;
 
   private constructor(address: string, options: ChannelOptions) {
     this.address = address;
@@ -68,6 +69,16 @@ export class GrpcChannel implements ClientHost {
   /** True until the channel is closed, refused, or told to go away. */
   get usable(): boolean {
     return this.#closing === null;
+  }
+
+  /** The time since the server last sent anything; 0 while the connection is being opened. */
+  get silentMs(): number {
+    return this.#isReady ? performance.now() - this.#receivedAt : 0;
+  }
+
+  /** Whether a call or stream is running. */
+  get hasCalls(): boolean {
+    return this.#connection.streams.size > 0;
   }
 
   /** Makes a unary call without allocating a promise. The callback runs exactly once, possibly before this returns. */
@@ -147,6 +158,7 @@ export class GrpcChannel implements ClientHost {
     );
     const events: LinkEvents = {
       receive: chunk => {
+        this.#receivedAt = performance.now();
         keepAlive.dataReceived();
         connection.receive(chunk);
       },

@@ -56,21 +56,21 @@ services:
     <<: *member
     command: [serve, --name=a, "--advertise-client-urls=http://a:2379"]
     ports: ["127.0.0.1:2379:2379"]
-    volumes: ["a:/data", "backups:/backups", "secret:/secret:ro"]
+    volumes: ["data-a:/data", "backups:/backups", "secret:/secret:ro"]
   b:
     <<: *member
     command: [serve, --name=b, "--advertise-client-urls=http://b:2379"]
     ports: ["127.0.0.1:22379:2379"]
-    volumes: ["b:/data", "backups:/backups", "secret:/secret:ro"]
+    volumes: ["data-b:/data", "backups:/backups", "secret:/secret:ro"]
   c:
     <<: *member
     command: [serve, --name=c, "--advertise-client-urls=http://c:2379"]
     ports: ["127.0.0.1:32379:2379"]
-    volumes: ["c:/data", "backups:/backups", "secret:/secret:ro"]
+    volumes: ["data-c:/data", "backups:/backups", "secret:/secret:ro"]
 
 volumes:
-  a:
-  b:
-  c:
+  data-a:
+  data-b:
+  data-c:
   backups:
   secret:

@@ -68,7 +68,7 @@ export class Lab implements AsyncDisposable {
     return new Lab(directory, [script('kubernetes.sh'), ...args]).#ready();
   }
 
-  /** Commands in the lab can use docker-compose, and can reach published ports. */
+  /** Commands in the lab can use docker-compose and `podman --url`, and can reach published ports. */
   static compose(directory: string, images: string): Promise<Lab> {
     return new Lab(directory, [script('podman.sh'), images]).#ready();
   }
@@ -110,6 +110,7 @@ export class Lab implements AsyncDisposable {
       PATH,
       HOME: this.directory,
       KUBECONFIG: join(this.directory, 'kubeconfig'),
+      CONTAINERS_CONF: join(this.directory, 'containers.conf'),
       DOCKER_HOST: `unix://${join(this.directory, 'podman.sock')}`,
     };
     return { env, cwd: this.directory };

@@ -39,7 +39,7 @@ export async function liveOnCompose(lab: Lab): Promise<void> {
     await writes.during('kill a member, and delete its volume', async () => {
       await compose('kill', 'b');
       await compose('rm', '--force', '--stop', 'b');
-      await podman(lab, 'volume', 'rm', 'kontiki_b');
+      await podman(lab, 'volume', 'rm', 'kontiki_data-b');
       await up();
     });
     const downAndUp = () => compose('down').then(up);

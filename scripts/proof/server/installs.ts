@@ -115,9 +115,11 @@ async function reinstall(lab: Lab): Promise<void> {
   assert.equal(await greeting(), 'later');
   await release.uninstall();
   await release.kubectl('delete', 'pvc', 'data-kontiki-0');
-  await release.install(example('restore.yaml'));
+  await release.install(example('restore.yaml'), '--set=ui.enabled=true,ui.actions=true');
   await release.healthy();
   assert.equal(await greeting(), 'hello');
+  const page = "fetch('http://localhost:2379/ui/').then(r => r.text()).then(console.log)";
+  assert.match(await release.kubectl('exec', 'kontiki-0', '--', 'node', '-e', page), /<script/);
   await release.uninstall();
 }
 

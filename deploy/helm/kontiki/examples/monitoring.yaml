@@ -1,4 +1,4 @@
-# Scraping and alert rules for the Prometheus Operator.
+# Scraping and alert rules for the Prometheus Operator, and the read-only web console.
 metrics:
   podMonitor:
     enabled: true
@@ -10,3 +10,5 @@ networkPolicy:
   scrapers:
     - namespaceSelector:
         matchLabels: { kubernetes.io/metadata.name: monitoring }
+ui:
+  enabled: true

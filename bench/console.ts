@@ -62,8 +62,8 @@ async function timeReads(ui: ConsoleClient, client: EtcdClient): Promise<void> {
     const times: number[] = [];
     let rows = 0;
     for (let i = 0; i < REPEATS; i++) {
-      // After a write, the server cannot reuse its last answer.
-      await client.put(keyOf(0), '');
+      // After a write below the prefix, the server cannot reuse its last answer.
+      await client.put(`${Buffer.from(args.prefix, 'base64')}~`, '');
       const startedAt = performance.now();
       rows = (await ui.read('keys', args)).rows.length;
       times.push(performance.now() - startedAt);

@@ -53,8 +53,20 @@ test('a folder lists its keys and subfolders in byte order, and a search all key
   });
   const found = await allPages({ prefix: b64('t/a'), flat: true });
   expect(found).toEqual([['t/a', 't/a/1', 't/a/2/x', 't/a0']]);
-  await put('t/a1');
-  expect((await allPages({ prefix: b64('t/a'), flat: true })).flat()).toContain('t/a1');
+});
+
+test('a listing shows a new key, also behind many other changes or a compaction', async () => {
+  const list = async () => (await allPages({ prefix: b64('n/') })).flat();
+  const others = Array.from({ length: 150 }, (_, i) => `o/${i}`);
+  expect(await list()).toEqual([]);
+  await put('n/1');
+  expect(await list()).toEqual(['n/1']);
+  await putAll([...others, 'n/2']);
+  expect(await list()).toEqual(['n/1', 'n/2']);
+  await must(door, 'kv/deleterange', { key: b64('n/1') });
+  const { header } = await put('o/last');
+  await must(door, 'kv/compaction', { revision: header.revision, physical: true });
+  expect(await list()).toEqual(['n/2']);
 });
 
 test('pages continue after a folder and after a key, and repeat nothing', async () => {

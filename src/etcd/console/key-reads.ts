@@ -20,7 +20,7 @@ import type { KvMachine } from '../../kv/kv-machine.ts';
 import { decodeEntry, IndexEntry, type Revision } from '../../kv/mvcc/record.ts';
 import { currentKv, kvAt, listedKv } from '../../kv/mvcc/version-reader.ts';
 import type { Rights } from '../access/rights.ts';
-import type { Scan } from './store-reader.ts';
+import { type Scan, startsWith } from './store-reader.ts';
 
 export const ROWS_MAX = 200;
 /** A slice lists 64 small keys, or fewer with large values. */
@@ -46,10 +46,6 @@ function base64(bytes: Uint8Array): Base64 {
 /** A longer key is cut off one byte above the limit, so that a call with it is refused and cannot hit another key. */
 export function shownKey(key: Uint8Array): Base64 {
   return base64(key.subarray(0, KEY_BYTES_MAX + 1));
-}
-
-export function startsWith(key: Uint8Array, prefix: Uint8Array): boolean {
-  return compareBytes(key.subarray(0, prefix.length), prefix) === 0;
 }
 
 export interface KeyQuery {

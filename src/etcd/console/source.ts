@@ -6,12 +6,20 @@ import { ApiError, type ConsoleSource } from '../../console/source.ts';
 import { isMetadataValue } from '../../grpc/metadata.ts';
 import type { HttpExchange } from '../../grpc/server/http-call.ts';
 import type { GrpcServer } from '../../grpc/server/server.ts';
+import { EMPTY } from '../../kv/bytes.ts';
 import { type Rights, ROOT, rightsFrom } from '../access/rights.ts';
 import type { Member } from '../member/member.ts';
 import { type ActionScope, deleteKey, putKey, signIn } from './actions.ts';
 import { listKeys, type ReadScope, readChanges, readCurrent, readHistory } from './key-reads.ts';
 import { listLeases, listLocks, type Rows } from './lease-reads.ts';
-import { checkReadable, confirmWithQuorum, runScan, type Scan, ScanCache } from './store-reader.ts';
+import {
+  checkReadable,
+  confirmWithQuorum,
+  type Reuse,
+  runScan,
+  type Scan,
+  ScanCache,
+} from './store-reader.ts';
 
 /** After this time a read is answered from the member's own state, and marked as stale. */
 const QUORUM_WAIT_MS = 750;
@@ -45,9 +53,9 @@ export class ServerSource {
     this.#member = member;
     this.#grpc = grpc;
     this.#monitor = monitor;
-    this.#keys = new ScanCache(member, { whileUnchanged: true, ifExpensive: false });
-    this.#locks = new ScanCache(member, { whileUnchanged: true, ifExpensive: true });
-    this.#leases = new ScanCache(member, { whileUnchanged: false, ifExpensive: true });
+    this.#keys = new ScanCache(member);
+    this.#locks = new ScanCache(member);
+    this.#leases = new ScanCache(member);
   }
 
   callsOf({ connection: client, metadata }: HttpExchange): ConsoleSource {
@@ -77,14 +85,15 @@ export class ServerSource {
         await this.#authenticate(caller, false);
         return this.#monitor.report();
       },
-      locks: () => this.#listing(caller, this.#locks, listLocks),
-      leases: () => this.#listing(caller, this.#leases, listLeases),
+      locks: () => this.#listing(caller, this.#locks, EMPTY, listLocks),
+      leases: () => this.#listing(caller, this.#leases, null, listLeases),
       keys: async args => {
         const { prefix, after, flat: isFlat = false } = args;
         const { scope, isStale } = await this.#beginRead(caller);
         const query = { prefix: bytesOf(prefix), after: after ? bytesOf(after) : null, isFlat };
+        const reuse = { prefix: query.prefix, ifExpensive: false };
         return {
-          ...(await this.#keys.get(scope.rights, args, () => listKeys(scope, query))),
+          ...(await this.#keys.get(scope.rights, args, reuse, () => listKeys(scope, query))),
           isStale,
         };
       },
@@ -126,10 +135,15 @@ export class ServerSource {
   async #listing<Row>(
     caller: Caller,
     cache: ScanCache<Rows<Row>>,
+    prefix: Reuse['prefix'],
     list: (scope: ReadScope) => Scan<Rows<Row>>,
   ): Promise<Listing<Row>> {
     const { scope, isStale } = await this.#beginRead(caller);
-    return { ...(await cache.get(scope.rights, {}, () => list(scope))), isStale, now: Date.now() };
+    return {
+      ...(await cache.get(scope.rights, {}, { prefix, ifExpensive: true }, () => list(scope))),
+      isStale,
+      now: Date.now(),
+    };
   }
 
   async #run<Result>(scan: Scan<Result>): Promise<Result> {

@@ -2,6 +2,7 @@
 // never hold up the event loop.
 
 import { ApiError } from '../../console/source.ts';
+import { compareBytes } from '../../kv/bytes.ts';
 import type { Rights } from '../access/rights.ts';
 import type { Member } from '../member/member.ts';
 import type { Caller, Step } from '../scheduling/request-scheduler.ts';
@@ -64,9 +65,12 @@ const REUSE_MS_MAX = 30_000;
 const CHEAP_COST = 100;
 const RESULTS_MAX = 16;
 
+/** With more changes since a result, scanning again is cheaper than checking them. */
+const CHANGES_CHECKED_MAX = 128;
+
 export interface Reuse {
-  /** The result depends only on keys, so it holds until the store's revision changes. */
-  readonly whileUnchanged: boolean;
+  /** The result depends only on keys with this prefix, and holds until one of them changes. Null if it depends on more. */
+  readonly prefix: Uint8Array | null;
   /** The result may be somewhat old if its scan is expensive. */
   readonly ifExpensive: boolean;
 }
@@ -75,29 +79,35 @@ interface KnownResult<Result> {
   readonly result: Result;
   /** Compared by identity: rights are replaced whenever users or roles change. */
   readonly rights: Rights;
-  readonly revision: number;
+  /** The last revision at which the result is known to hold. */
+  revision: number;
   readonly untilMs: number;
 }
 
 /** Reuses the results of a scan, which every open page asks for again and again. */
 export class ScanCache<Result> {
   readonly #member: Member;
-  readonly #reuse: Reuse;
   readonly #results = new Map<string, KnownResult<Result>>();
 
-  constructor(member: Member, reuse: Reuse) {
+  constructor(member: Member) {
     this.#member = member;
-    this.#reuse = reuse;
   }
 
-  async get(rights: Rights, args: object, scan: () => Scan<Result>): Promise<Result> {
-    const { whileUnchanged, ifExpensive } = this.#reuse;
+  async get(
+    rights: Rights,
+    args: object,
+    { prefix, ifExpensive }: Reuse,
+    scan: () => Scan<Result>,
+  ): Promise<Result> {
+    checkReadable(this.#member);
     const { revision } = this.#member.kv.store;
     const id = JSON.stringify([rights.user, args]);
     const known = this.#results.get(id);
-    const isUnchanged = whileUnchanged && known?.revision === revision;
-    if (known?.rights === rights && (isUnchanged || performance.now() < known.untilMs))
-      return known.result;
+    if (known?.rights === rights) {
+      if (prefix !== null && this.#isUnchanged(prefix, known.revision)) known.revision = revision;
+      const isValid = prefix !== null && known.revision === revision;
+      if (isValid || performance.now() < known.untilMs) return known.result;
+    }
     const { result, cost } = await runScan(this.#member, scan());
     const reuseMs = ifExpensive && cost > CHEAP_COST ? cost * REUSE_MS_PER_COST : 0;
     const untilMs = performance.now() + Math.min(reuseMs, REUSE_MS_MAX);
@@ -106,4 +116,21 @@ export class ScanCache<Result> {
     if (this.#results.size > RESULTS_MAX) this.#results.delete(this.#results.keys().next().value!);
     return result;
   }
+
+  #isUnchanged(prefix: Uint8Array, since: number): boolean {
+    const { kv } = this.#member;
+    const { revision, compactRevision } = kv.store;
+    if (since >= revision) return since === revision;
+    if (prefix.length === 0 || since < compactRevision) return false;
+    const { changes, next } = kv.history(
+      { main: since + 1, sub: 0 },
+      revision,
+      CHANGES_CHECKED_MAX,
+    );
+    return next === null && !changes.some(({ key }) => startsWith(key, prefix));
+  }
+}
+
+export function startsWith(key: Uint8Array, prefix: Uint8Array): boolean {
+  return compareBytes(key.subarray(0, prefix.length), prefix) === 0;
 }

@@ -13,6 +13,7 @@ import { handOver } from '../replica/hand-over.ts';
 import { BackupScheduler } from './backup/scheduled/scheduler.ts';
 import { checkConfig, GRPC_OVERHEAD_BYTES, isSecure, type ServerConfig } from './config/config.ts';
 import type { Logger } from './config/logger.ts';
+import { BUDGET } from './config/memory-budget.ts';
 import { consoleEndpoint } from './console/endpoint.ts';
 import { startMonitor } from './console/monitor.ts';
 import { ServerSource } from './console/source.ts';
@@ -195,6 +196,8 @@ async function serve(
     limits: {
       messageBytesMax: config.maxRequestBytes + GRPC_OVERHEAD_BYTES,
       concurrentStreamsMax: config.maxConcurrentStreams,
+      heldBytesMax: Math.max(BUDGET.connection, 2 * config.maxRequestBytes),
+      unsentBytesMax: BUDGET.unsent,
     },
     held,
     flusher,

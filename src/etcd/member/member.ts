@@ -1,6 +1,5 @@
 // The running member as the services see it: its Raft driver, store, response encoder and configuration.
 
-import { getHeapStatistics } from 'node:v8';
 import { HeldBytes } from '../../grpc/http2/held-bytes.ts';
 import type { KvMachine } from '../../kv/kv-machine.ts';
 import { WatchHub } from '../../kv/watch/hub.ts';
@@ -14,6 +13,7 @@ import type { Gate } from '../access/gate.ts';
 import type { BackupRecord } from '../backup/scheduled/record.ts';
 import type { ServerConfig } from '../config/config.ts';
 import type { Logger } from '../config/logger.ts';
+import { BUDGET } from '../config/memory-budget.ts';
 import type { StoreCheck } from '../corruption/store-check.ts';
 import { KeyCount } from '../metrics/key-count.ts';
 import type { Measures } from '../metrics/measures.ts';
@@ -32,18 +32,8 @@ import { Sweeper } from './sweeper.ts';
 const WATCH_QUEUES = {
   queueEventsMax: 1024,
   queueBytesMax: 1024 * 1024,
-  allBytesMax: Math.min(256 * 1024 * 1024, getHeapStatistics().heap_size_limit / 8),
+  allBytesMax: BUDGET.watchEvents,
 };
-/**
- * The memory limit for all clients together. Open calls and their headers are on the heap, and messages are outside it.
- */
-const HELD_BYTES_MAX = Math.min(1024 * 1024 * 1024, getHeapStatistics().heap_size_limit / 2);
-
-/**
- * The amount of applied but unflushed data at which new writes have to wait. Writes admitted by other members are still
- * applied, so the limit is far below the available memory.
- */
-const BACKLOG_BYTES_MAX = Math.min(128 * 1024 * 1024, getHeapStatistics().heap_size_limit / 4);
 /** The scheduler's caller for lagging watches, which read the history together on behalf of no single connection. */
 const HISTORY: Caller = { isHeldUp: false };
 
@@ -89,7 +79,7 @@ export class Member {
   readonly backupRecord: () => BackupRecord;
   readonly alarms: Alarms = new Alarms(this);
   /** The bytes held for all callers together. */
-  readonly held = new HeldBytes(HELD_BYTES_MAX);
+  readonly held = new HeldBytes(BUDGET.clients);
   /** Shares the event loop fairly among callers. */
   readonly work = new RequestScheduler();
   /** Queues writes while the disk or the store is behind. */
@@ -128,7 +118,7 @@ export class Member {
     this.size = new StoreSize(parts.kv);
     this.keyCount = new KeyCount(parts.kv, this.work);
     this.sweeper = new Sweeper(parts.kv, parts.logger, () => this.size.invalidate());
-    const hasRoom = () => parts.kv.backlogBytes <= BACKLOG_BYTES_MAX;
+    const hasRoom = () => parts.kv.backlogBytes <= BUDGET.unflushed;
     this.admission = new WriteAdmission(this.work, hasRoom);
     // `work` is called while a batch is being applied, so defer the read to a later turn.
     const read = () => this.work.runJob(HISTORY, this.#readHistory);

@@ -6,8 +6,8 @@
 // client and peer timeouts. While there are small writes, the limit for large ones is lower, and small writes overtake
 // large ones that wait only for that limit.
 
-import { getHeapStatistics } from 'node:v8';
 import type { ServerCall } from '../../grpc/calls.ts';
+import { BUDGET } from '../config/memory-budget.ts';
 import type { RequestScheduler } from './request-scheduler.ts';
 
 const RETRY_MS = 10;
@@ -17,7 +17,7 @@ const CONTENDED_LARGE_BYTES_MAX = 512 * 1024;
 const SMALL_BYTES_MAX = 16 * 1024;
 /** The next small write is expected for this long after the last one came or was answered. */
 const SMALL_MS = 50;
-const QUEUE_BYTES_MAX = Math.min(512 * 1024 * 1024, getHeapStatistics().heap_size_limit / 4);
+const QUEUE_BYTES_MAX = BUDGET.waitingWrites;
 /** The maximum number of writes retried at once. The number halves if any was turned back, and doubles otherwise. */
 const RETRIES_MAX = 256;
 

@@ -31,6 +31,7 @@ import {
 } from '../config/config.ts';
 import { hexId } from '../config/identity.ts';
 import type { Logger } from '../config/logger.ts';
+import { BUDGET } from '../config/memory-budget.ts';
 import { StoreCheck } from '../corruption/store-check.ts';
 import { ServerMachine } from '../member/machine.ts';
 import { Member } from '../member/member.ts';
@@ -161,7 +162,8 @@ function replicaSettings(
   words: Wording,
 ): Omit<ReplicaParts, 'address' | 'peers' | 'store' | 'transport' | 'log' | 'clock'> {
   const settings = driverSettings(timing(config), { id, voters: [], random: Math.random });
-  const { compactionBytes } = logLimits(memberDir(config.dataDir));
+  const onVolume = logLimits(memberDir(config.dataDir));
+  const compactionBytes = Math.min(onVolume.compactionBytes, BUDGET.logCompaction);
   return {
     driver: {
       ...settings,
@@ -170,9 +172,17 @@ function replicaSettings(
         preVote: config.preVote,
         hurriesWithoutLink: true,
         trailingBytesMax: compactionBytes,
+        heldBytesMax: BUDGET.logHeld,
+        uncommittedBytesMax: BUDGET.logHeld,
+        inflightBytesMax: BUDGET.replication,
         entryBytesMax: entryBytesMax(config),
       },
-      limits: { ...settings.limits, sessionsMax: SESSIONS_MAX, snapshotBytes: compactionBytes },
+      limits: {
+        ...settings.limits,
+        sessionsMax: SESSIONS_MAX,
+        snapshotBytes: compactionBytes,
+        machineBacklogBytesMax: BUDGET.unflushedHard,
+      },
       replies: responseCacheCodec,
       words: { ...words, rejoining: 'start the server again' },
     },

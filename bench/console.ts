@@ -16,10 +16,9 @@ const KEYS_PER_TXN = 100;
 const WRITERS = 4;
 const LOCKS = 20;
 const REPEATS = 20;
-const ROUND_SECONDS = 10;
+const ROUND_SECONDS = 12;
 /** As many as the pages make in their first five minutes. */
 const WARM_UP_POLLS = 300;
-const REQUESTS_PER_PAGE = [2, 2, 3, 3, 3];
 
 const { values: flags } = parseArgs({
   options: {
@@ -74,9 +73,14 @@ async function timeReads(ui: ConsoleClient, client: EtcdClient): Promise<void> {
   }
 }
 
-type Page = () => Promise<unknown>;
+/** Makes the requests of one second. */
+type Page = (second: number) => Promise<unknown>;
 
-/** Five pages on different tabs. Each polls the cluster and the reads of its tab once a second. */
+function every(seconds: number, read: () => Promise<unknown>): Page {
+  return async second => second % seconds === 0 && read();
+}
+
+/** Five pages on different tabs, which poll at the intervals of ui/console. */
 async function pagesOf(ui: ConsoleClient): Promise<Page[]> {
   const prefix = b64('/');
   const start = await ui.read('changes', { prefix });
@@ -84,14 +88,16 @@ async function pagesOf(ui: ConsoleClient): Promise<Page[]> {
     let { cursor } = start;
     return async () => ({ cursor } = await ui.read('changes', { prefix, cursor }));
   };
+  const folder = (name: string) => every(3, () => ui.read('keys', { prefix: b64(name) }));
   const tabs: Page[][] = [
-    [() => ui.read('locks')],
-    [() => ui.read('leases')],
-    [() => ui.read('keys', { prefix: b64('/flat/') }), follow()],
-    [() => ui.read('keys', { prefix: b64('/tree/') }), follow()],
-    [() => ui.read('key', { key: b64(keyOf(0)) }), follow()],
+    [],
+    [every(2, () => ui.read('locks'))],
+    [every(2, () => ui.read('leases'))],
+    [folder('/tree/'), follow()],
+    [folder('/flat/'), follow(), every(2, () => ui.read('key', { key: b64(keyOf(0)) }))],
   ];
-  return tabs.map(reads => () => Promise.all([ui.read('cluster'), ...reads.map(read => read())]));
+  const always = [every(1, () => ui.read('cluster')), every(10, () => ui.read('session'))];
+  return tabs.map(reads => second => Promise.all([...always, ...reads].map(read => read(second))));
 }
 
 /** Returns the member's use of a core in percent, while each of `tasks` runs once a second. */
@@ -101,7 +107,7 @@ async function cpuShare(pid: number, tasks: readonly Page[]): Promise<number> {
     for (let second = 0; second < ROUND_SECONDS; second++) {
       const dueAt = startedAt + 1000 * (second + i / tasks.length);
       await sleep(Math.max(0, dueAt - performance.now()));
-      await task();
+      await task(second);
     }
   });
   await Promise.all([...running, sleep(1000 * ROUND_SECONDS)]);
@@ -135,16 +141,13 @@ async function main(): Promise<void> {
   console.log(`${total.toLocaleString('en')} keys on three members; all pages are on the leader`);
   await timeReads(ui, client);
 
-  const { pid, clientUrl } = cluster.member(leader);
+  const { pid } = cluster.member(leader);
   const pages = await pagesOf(ui);
   // Warms the code up, and lets the members finish flushing the new keys.
-  for (let i = 0; i < WARM_UP_POLLS; i++) await Promise.all(pages.map(poll => poll()));
+  for (let i = 0; i < WARM_UP_POLLS; i++) await Promise.all(pages.map(poll => poll(i)));
   await cpuShare(pid, pages);
   await printCost('five pages', pid, pages, []);
   await printCost('five pages, a write each second', pid, pages, [() => client.put(keyOf(0), '')]);
-  const version = () => fetch(`${clientUrl}/version`).then(response => response.text());
-  const trivial = REQUESTS_PER_PAGE.map(n => () => Promise.all(Array.from({ length: n }, version)));
-  await printCost('as many requests for /version', pid, trivial, []);
   const elections = (await cluster.status(leader, 10_000)).raftTerm - termBefore;
   console.log(`elections: ${elections}`);
 }

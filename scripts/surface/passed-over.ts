@@ -9,6 +9,8 @@ export const PASSED_OVER: ReadonlySet<string> = new Set([
     SessionTarget PendingBytes Caller LeasesParts LeaseHost MapHost MapStore Renewals Sessions StreamConnector WatchHost`),
   // Arguments and results of methods marked @internal.
   ...names('HeldLease RenewedGrant Claim Wait'),
+  // The type of a property marked @internal.
+  'Inspector',
   // The handshake data, which a transport only passes on.
   'Introduction',
   // The byte-level state machine below the user's.

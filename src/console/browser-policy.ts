@@ -46,16 +46,17 @@ export function refuseCrossSite(request: ConsoleRequest): void {
     throw new ApiError('FORBIDDEN', 'An action needs the header X-Kontiki-Console: 1.');
 }
 
-/** Browsers send Sec-Fetch-Site only over HTTPS and to localhost. Programs send no Origin. */
+/**
+ * Browsers send Sec-Fetch-Site only over HTTPS and to localhost. Programs send no Origin. X-Forwarded-Host is not
+ * trusted, because a page can set it if the service's CORS middleware allows every header.
+ */
 function checkOrigin(request: ConsoleRequest): void {
   const origin = request.header('origin');
   if (origin === undefined) return;
-  const hosts = ['host', ':authority', 'x-forwarded-host'].map(name =>
-    request.header(name)?.split(',')[0]?.trim().toLowerCase(),
-  );
+  const hosts = ['host', ':authority'].map(name => request.header(name)?.toLowerCase());
   if (URL.canParse(origin) && hosts.includes(new URL(origin).host)) return;
   throw new ApiError(
     'FORBIDDEN',
-    'The console refuses requests from other sites. A proxy that serves it without TLS must pass on the Host header, or set X-Forwarded-Host.',
+    'The console refuses requests from other sites. A proxy that serves it without TLS must pass on the Host header.',
   );
 }

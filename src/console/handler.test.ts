@@ -58,7 +58,7 @@ test.each<[Record<string, string>, number]>([
   [{ ...ACTION, origin: 'http://inner', host: 'inner' }, 200],
   [{ ...ACTION, origin: 'http://other' }, 403],
   [{ ...ACTION, origin: 'null' }, 403],
-  [{ ...ACTION, origin: 'http://outer:81', 'x-forwarded-host': 'outer:81, inner' }, 200],
+  [{ ...ACTION, origin: 'http://outer:81', 'x-forwarded-host': 'outer:81' }, 403],
   [{ ...ACTION, origin: 'https://outer', 'sec-fetch-site': 'same-origin' }, 200],
   [{ ...ACTION, 'sec-fetch-site': 'same-site' }, 403],
   [{ ...ACTION, 'sec-fetch-site': 'cross-site' }, 403],

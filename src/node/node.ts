@@ -127,7 +127,7 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
   readonly driver: NodeDriver;
   /** The driver wrapped to decode results. Used by sessions. */
   readonly commands: TypedDriver;
-  /** Used by `kontiki/console`. */
+  /** @internal Used by `kontiki/console`. */
   readonly inspector: Inspector;
   readonly #clock: Clock;
   readonly #replica: NodeReplica;

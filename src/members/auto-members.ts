@@ -57,10 +57,11 @@ export class AutoMembers {
     const isQuiet = newest === committed && newest.config.outgoing.length === 0;
     if (!isQuiet || node.facts.leader === NO_NODE) return false;
     if (!this.isUnrecorded || !node.isListedIn(committed)) return false;
+    const addresses = [...newest.members.values()].map(({ address }) => address);
     const declared =
       this.#list === null
         ? afterOptOut(newest.declared!, node.settings.id)
-        : afterStart(newest.declared, node.settings.id, this.#list);
+        : afterStart(newest.declared, node.settings.id, this.#list, addresses);
     const data = encodeAddressBook({ ...newest, declared });
     node.emit({ kind: 'propose', changes: [], data, expectedConfigIndex: newest.index });
     return true;

@@ -37,14 +37,20 @@ export function outdatedLists({ list, started, overruled }: Declarations): ListI
 
 /**
  * Records that a member runs with `list`. That list comes into force only if the member had a record before. A first
- * declaration may be of any age, so it replaces nothing.
+ * declaration may be of any age, so it replaces nothing, and does not shrink the cluster.
+ *
+ * @param members The addresses of the current members.
  */
 export function afterStart(
   declared: Declarations | undefined,
   id: NodeId,
   list: readonly string[],
+  members: readonly string[],
 ): Declarations {
-  if (declared === undefined) return withStart(inForce(list, []), id, list);
+  if (declared === undefined) {
+    const first = list.length < members.length && isAddressList(members) ? members : list;
+    return withStart(inForce(first, []), id, list);
+  }
   const isChange = startedWith(declared, id) !== undefined;
   const isOverruled = declared.overruled.includes(listId(list));
   const next = isChange && !isOverruled ? inForce(list, declared.started) : declared;
@@ -75,7 +81,9 @@ export function afterAdmission(declared: Declarations, applicant: Applicant): De
   const isOutdated = applicant.isOutdated || outdatedLists(declared).includes(listId(list));
   const isNew =
     (!isOutdated || isRollback(declared, applicant)) && listId(list) !== listId(declared.list);
-  const next = isNew ? inForce(list, declared.started) : declared;
+  // A retired machine may boot with a list of any age, and a shorter one would permit the removal of members.
+  const isShorter = list.length < declared.list.length;
+  const next = isNew && !isShorter ? inForce(list, declared.started) : declared;
   return next.list.includes(address) ? withStart(next, id, list) : null;
 }
 

@@ -43,7 +43,7 @@ const definition = {
   crashed: 'run-again',
 } as const;
 
-const DECLARED = afterKeep(afterStart(undefined, 1, ['b:1', 'a:1']), ['a:1'], false);
+const DECLARED = afterKeep(afterStart(undefined, 1, ['b:1', 'a:1'], []), ['a:1'], false);
 
 const RESTORE_STATUSES: RestoreStatus[] = [
   { state: 'found', checksum: 'a-1' },

@@ -12,7 +12,7 @@ const KEEP = '`kontiki member scale-down --keep NAME,NAME,...`';
 export const LIST_OUTDATED = `the cluster has replaced the --initial-cluster of this node by a list without it. Stop this node if the cluster is being scaled down. If it does not join within a minute although it should, run ${KEEP} with the names of all members, including this one`;
 
 export const AWAITING_LEADER =
-  'its --initial-cluster declares it, so a leader that runs with --auto-members adds it, provided that the upgrade of the cluster is finished (`kontiki upgrade`)';
+  'its --initial-cluster declares it, so a leader that runs with --auto-members adds it, provided that the upgrade of the cluster is finished (`kontiki upgrade`). A list that is shorter than that of the members takes effect only when a member restarts with it';
 
 export const UNUSED =
   '--auto-members is not in use until the upgrade is finished. Once all members run this release: kontiki upgrade --finish';

@@ -49,7 +49,7 @@ async function turnOn(session: Session, password: string): Promise<void> {
   const { users, auth } = session.client;
   const check = `kontiki auth enable --user root${session.endpointsFlag}`;
   const write = (call: (settings: CallSettings) => Promise<void>) =>
-    request(session, { kind: 'write', check }, call);
+    request(session, { kind: 'write', check, isIdempotent: true }, call);
   await write(settings =>
     users.add(ROOT, password, settings).catch(error => {
       if (!(error instanceof ClientError) || error.text !== etcdErrors.userExists.text) throw error;

@@ -60,6 +60,7 @@ async function currentMembers(session: Session, keep: readonly string[]): Promis
     if (!(error instanceof CliError)) throw error;
     const view = await viewCluster(session);
     if ('asked' in view || surplus(view.members, keep).length > 0) throw error;
+    if (view.members.some(({ id, status }) => status?.leader === id)) throw error;
     session.warn('The cluster has no leader. It has no member to remove, so nothing was changed.');
     return null;
   }
@@ -143,7 +144,8 @@ async function declare(
 }
 
 function write({ endpointsFlag }: Session) {
-  return { kind: 'write', check: `kontiki member list${endpointsFlag}` } as const;
+  const check = `kontiki member list${endpointsFlag}`;
+  return { kind: 'write', check, isIdempotent: true } as const;
 }
 
 function refusal(

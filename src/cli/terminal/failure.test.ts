@@ -55,6 +55,13 @@ describe('a write', () => {
     expect(report.exitCode).toBe(6);
   });
 
+  test('that is idempotent has no outcome in the client, and may have been applied', () => {
+    const retried = failed(Code.DEADLINE_EXCEEDED, 'context deadline exceeded', null);
+    const report = unreachableReport(retried, { ...WRITE, isIdempotent: true }, [led], ASKED);
+    expect(formatReport(report)).toMatch(/UNKNOWN.*it is safe to repeat this command/s);
+    expect(report.exitCode).toBe(6);
+  });
+
   test('that reached nobody was not applied', () => {
     const report = unreachableReport(down, WRITE, [refused], ASKED);
     expect(formatReport(report)).toBe(`✗ The server does not answer. This write was NOT applied.

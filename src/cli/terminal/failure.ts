@@ -12,8 +12,8 @@ import { formatDuration } from './values.ts';
 /** The kind of request that failed, which determines the wording of the report. */
 export type Action =
   | { readonly kind: 'read' }
-  /** `check`: a command that shows whether the write took effect. */
-  | { readonly kind: 'write'; readonly check: string };
+  /** `check`: a command that shows whether the write took effect. `isIdempotent`: the whole command may be repeated. */
+  | { readonly kind: 'write'; readonly check: string; readonly isIdempotent?: true };
 
 /** The part of a session that explanations need. */
 export interface FailureContext extends Credentials {
@@ -109,11 +109,16 @@ export function unreachableReport(
     ['asked', probes.map(({ endpoint, words }) => `${endpoint}  ${words}`)],
   ];
   const cause = causeOf(error, probes, asked.timeoutMs);
-  const unknown = error.outcome === 'unknown' && !isNoLeader(error);
+  const isIdempotent = action.kind === 'write' && action.isIdempotent === true;
+  // The client retries an idempotent call like a read, and reports no outcome for it.
+  const mayBeApplied = error.outcome === 'unknown' || (isIdempotent && error.outcome === null);
+  const unknown = mayBeApplied && !isNoLeader(error);
   if (action.kind === 'write' && unknown) {
     const next = [
       `${action.check}     shows whether it was applied`,
-      'a repeated write is safe with --if-version or --if-absent',
+      isIdempotent
+        ? 'it is safe to repeat this command'
+        : 'a repeated write is safe with --if-version or --if-absent',
     ];
     return {
       headline: `${cause} It is UNKNOWN whether this write was applied.`,

@@ -15,7 +15,7 @@ WORKDIR /image/opt/kontiki
 RUN cp -r /source/package.json /source/package-lock.json /source/LICENSE /source/dist . \
  && npm install --omit=dev --ignore-scripts --no-save --no-audit --no-fund \
       --os=linux --cpu="$(echo "$TARGETARCH" | sed s/amd64/x64/)" \
- && test -d node_modules/@lmdb \
+ && test -f node_modules/@lmdb/*/node.napi.glibc.node \
  && find node_modules/@lmdb -name '*.node' ! -name node.napi.glibc.node -delete \
  && find . -type f \( -name '*.ts' -o -name '*.cts' -o -name '*.mts' -o -name '*.map' \) -delete \
  && rm package-lock.json \

@@ -81,8 +81,8 @@ describe('access', () => {
   test.each([
     [undefined, /authorize is undefined/],
     [{ authorize: true }, /authorize is true/],
-    [{ authorize: () => true, action: true }, /action/],
-    [{ authorize: () => true, actions: 'false' }, /actions is "false"/],
+    [{ ...OPEN, action: true }, /action/],
+    [{ ...OPEN, actions: 'false' }, /actions is "false"/],
   ])('the options %j are refused', (options, message) => {
     expect(() => createConsole(node, options as never)).toThrow(message);
   });

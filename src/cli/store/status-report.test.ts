@@ -87,6 +87,13 @@ describe('the problems', () => {
     ]);
   });
 
+  test('of a link that is down between two voters leave no voter to lose', () => {
+    const canLose = (name: string) =>
+      assess(view(member(1, {}), member(2, { problems: [said(name, 'b', 'c')] }), member(3, {})))
+        .canLose;
+    expect([canLose('LINK_DOWN'), canLose('LINK_ONE_WAY')]).toEqual([0, 1]);
+  });
+
   test('are printed with meaning, advice and command, and without control characters', () => {
     const cluster = view(member(1, {}), member(2, {}), { ...member(3, DOWN), name: 'c\x1b[2J' });
     const problems = problemsOf(cluster, assess(cluster), { flags: ' --endpoints a:1' });

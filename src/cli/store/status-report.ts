@@ -33,7 +33,7 @@ export function assess(view: ClusterView): Assessment {
   const revision = Math.max(0, ...answering.map(status => status.header?.revision ?? 0));
   const healthy = voters.filter(({ status }) => status !== null && status.leader !== 0n).length;
   const hasLeader = answering.some(({ leader, raftTerm }) => leader !== 0n && raftTerm === term);
-  const canLose = hasLeader ? Math.max(0, healthy - quorum) : -1;
+  const canLose = hasLeader ? Math.max(0, healthy - cutPairs(voters) - quorum) : -1;
   const troubles = [...otherClustersOf(view), ...members.flatMap(problemsOf).filter(isFirstReport)];
   const numbers = { voters: voters.length, term, revision, notices: noticesOf(members) };
   if (!hasLeader) {
@@ -43,6 +43,18 @@ export function assess(view: ClusterView): Assessment {
   if (troubles.length === 0) return { health: 'healthy', canLose, reasons: [], ...numbers };
   const warning = canLose === 0 ? ['One more failure stops writes.'] : [];
   return { health: 'degraded', canLose, reasons: [...troubles, ...warning], ...numbers };
+}
+
+/** Counts the pairs of working voters that can't reach each other. Only one voter of each pair can be in a quorum. */
+function cutPairs(voters: readonly MemberView[]): number {
+  const working = voters.filter(({ status }) => status !== null && status.leader !== 0n);
+  const unpaired = new Set(working.map(({ name }) => name));
+  for (const { name, subject, peer } of working.flatMap(({ status }) => status!.problems)) {
+    if (name !== 'LINK_DOWN' || !unpaired.has(subject) || !unpaired.has(peer)) continue;
+    unpaired.delete(subject);
+    unpaired.delete(peer);
+  }
+  return Math.floor((working.length - unpaired.size) / 2);
 }
 
 function otherClustersOf({ clusterId, seenBy, otherClusters = [] }: ClusterView): string[] {

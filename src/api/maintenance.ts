@@ -60,8 +60,9 @@ export interface StatusProblem {
   name: string;
   /** The member that has the problem; empty for the cluster. */
   subject: string;
-  /** The member at the other end of a link, and its host:port. */
+  /** The member at the other end of a link. */
   peer: string;
+  /** The host:port of `peer`, or else of the subject. */
   peerAddress: string;
   detail: string;
 }

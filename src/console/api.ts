@@ -133,7 +133,7 @@ export interface Problem {
   readonly command: string | null;
 }
 
-/** `fragile`: works, but cannot lose another voter. `impaired`: has a quorum, but refuses writes. */
+/** `fragile`: works, but cannot lose another voter. `impaired`: has a quorum, but takes no writes or has diverged. */
 export type ClusterState = 'healthy' | 'fragile' | 'impaired' | 'unavailable';
 
 export interface ClusterReport {

@@ -40,7 +40,7 @@ function status(id: number, changes: Partial<MemberStatus> = {}, ageMs = 400): R
 const THREE = [member(1), member(2), member(3)];
 
 function factsOf([local, ...others]: ReceivedStatus[], members = THREE): ClusterFacts {
-  const statuses = [{ status: local!.status, ageMs: 0 }, ...others];
+  const statuses = [{ ...local!, ageMs: 0 }, ...others];
   return { context: { kind: 'server' }, members, statuses, problems: [], formatId: String };
 }
 
@@ -62,7 +62,7 @@ describe('the cluster report', () => {
     const report = reportOf([local, status(2), status(3)]);
     expect(report).toMatchObject({ state: 'fragile', titles: ['MEMBER_UNREACHABLE (c)'] });
     expect(report.members[2]).toMatchObject({ isReachable: false, links: [], version: '0.4.0' });
-    expect(report.problems[0]!.command).toBe('kontiki member remove c');
+    expect(report.problems[0]!.command).toBe('nc -vz 10.0.0.3 2380');
   });
 
   test('a killed leader is not shown as the leader', () => {
@@ -70,6 +70,13 @@ describe('the cluster report', () => {
     const report = reportOf([local, status(1), status(3)]);
     expect(report.titles).toEqual(['NO_LEADER', 'MEMBER_UNREACHABLE (a)']);
     expect(report.members.map(({ role }) => role)).not.toContain('leader');
+  });
+
+  test('during an election, the leader of an earlier term is not said to be followed', () => {
+    const detailAt = (term: number) =>
+      reportOf([status(2, { leader: 0, term }), status(1), status(3)]).problems[0]!.detail;
+    expect(detailAt(2)).toBe('Other members follow a, but b does not hear from it.');
+    expect(detailAt(3)).toBe('');
   });
 
   test('a member without a quorum says what it sees', () => {
@@ -128,10 +135,38 @@ describe('the cluster report', () => {
     ]);
   });
 
-  test('a connected peer that never sends a status is up, and runs an older release', () => {
-    const report = reportOf([status(1), status(2)]);
-    expect(report).toMatchObject({ state: 'healthy', titles: ['VERSIONS_MIXED'] });
-    expect(report.members[2]).toMatchObject({ isReachable: true, version: null });
+  test('a peer of an older release is up, and its status from before a rollback is not shown', () => {
+    const known = [{ ...status(1), olderPeers: [3] }, status(2)];
+    for (const statuses of [known, [...known, status(3, {}, 60_000)]]) {
+      const report = reportOf(statuses);
+      expect(report).toMatchObject({ state: 'healthy', titles: ['VERSIONS_MIXED'] });
+      expect(report.members[2]).toMatchObject({ isReachable: true, version: null });
+    }
+  });
+
+  test('a peer that has not been asked for its status does not count as an older release', () => {
+    expect(reportOf([status(2), status(1)]).titles).toEqual([]);
+  });
+
+  test('an instance that is joining has no problem and no lag, unless it takes long', () => {
+    const joiningFor = (ageMs: number) => {
+      const busy = { commitIndex: 1e15, appliedIndex: 1e15 };
+      const leader = status(1, { ...busy, links: [link(2), link(3), link(4, 'up', ageMs)] });
+      const problems = [{ name: 'NOT_JOINED', detail: '' }];
+      const joining = status(4, { commitIndex: 0, appliedIndex: 0, problems }, 0);
+      return reportOf([leader, joining], [...THREE, member(4, false)]);
+    };
+    expect(joiningFor(900).titles).toEqual([]);
+    expect(joiningFor(900).members[3]!.lag).toBeNull();
+    expect(joiningFor(60_000).titles).toEqual(['NOT_JOINED (d)']);
+  });
+
+  test('stalled disks cost fault tolerance, and diverged data is not healthy', () => {
+    const has = (id: number, name: string) => status(id, { problems: [{ name, detail: '' }] });
+    const stalled = has(3, 'DISK_STALLED');
+    expect(reportOf([status(1), status(2), stalled])).toMatchObject({ state: 'fragile' });
+    expect(reportOf([status(1), has(2, 'DISK_STALLED'), stalled]).sentence).toMatch(/^Writes wait/);
+    expect(reportOf([status(1), status(2), has(3, 'DATA_DIVERGED')]).state).toBe('impaired');
   });
 
   test('the age of a status is not lag, but entries that others had committed by then are', () => {
@@ -155,7 +190,8 @@ describe('the cluster report', () => {
 });
 
 describe('the monitor', () => {
-  function start() {
+  function start(uptimeMs = 600_000) {
+    const role = { isLeader: true };
     const state = { nowMs: 0, fire: null as (() => void) | null, isDown: false, leaderChanges: 0 };
     const lines: string[] = [];
     const after = (_: number, fire: () => void): Timer => {
@@ -166,9 +202,11 @@ describe('the monitor', () => {
       clock: { now: () => state.nowMs, after },
       facts: () => {
         const links = [link(2), link(3, state.isDown ? 'down' : 'up')];
-        const peer = status(2, { links: [link(1), links[1]!] });
-        return factsOf([status(1, { links }), peer, status(3, { name: 'c\nd' }, 60_000)]);
+        const peer = status(2, { uptimeMs, links: [link(1), links[1]!] });
+        const third = status(3, { uptimeMs, name: 'c\nd' }, 60_000);
+        return factsOf([status(1, { uptimeMs, links }), peer, third]);
       },
+      logsProblems: () => role.isLeader,
       counters: () => ({
         writes: state.nowMs / 10,
         timedWrites: state.nowMs / 100,
@@ -183,7 +221,7 @@ describe('the monitor', () => {
         state.fire?.();
       }
     };
-    return { state, lines, monitor, tick };
+    return { state, role, lines, monitor, tick };
   }
 
   test('keeps ten minutes of samples, until it is stopped', () => {
@@ -207,10 +245,30 @@ describe('the monitor', () => {
     }
     expect(lines).toEqual([
       expect.stringMatching(
-        /^warn problem MEMBER_UNREACHABLE \(c\\nd\): The .* remove \$'c\\x0ad'$/,
+        /^warn problem MEMBER_UNREACHABLE \(c\\nd\): The .* nc -vz 10.0.0.3 2380$/,
       ),
       'info problem MEMBER_UNREACHABLE (c\\nd) is over',
     ]);
+  });
+
+  test('a new leader logs a problem that began earlier, and logs its end even as a follower', () => {
+    const { state, role, lines, tick } = start();
+    state.isDown = true;
+    for (const isLeader of [false, true, false]) {
+      role.isLeader = isLeader;
+      tick(3);
+      expect(lines).toHaveLength(state.nowMs > 3 * SAMPLE_MS ? 1 : 0);
+    }
+    state.isDown = false;
+    tick(1);
+    expect(lines[1]).toMatch(/is over$/);
+  });
+
+  test('the leader changes of a rolling restart are no problem', () => {
+    const { state, monitor, tick } = start(100_000);
+    state.leaderChanges = 5;
+    tick(1);
+    expect(monitor.report().problems).toEqual([]);
   });
 
   test('reports frequent leader changes for five minutes', () => {

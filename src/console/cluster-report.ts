@@ -7,10 +7,12 @@ import { linkTo, Reachability } from './reachability.ts';
 
 /** The gap between commit and apply at which etcd refuses proposals. */
 export const LAGGING_ENTRIES = 5000;
-/** More changes than a rolling restart of three members causes. */
+/** Not counting one change for each member that has started in the window, as in a rolling restart. */
 const FLAPPING = { changes: 5, windowMs: 5 * 60_000 };
-/** A peer that is connected for this long has been asked for its status twice. */
-const STATUS_OVERDUE_MS = 12_000;
+/** A peer that is connected for this long has announced its release. */
+const HANDSHAKE_MS = 5000;
+/** A new member without a vote may wait this long for its state before that is a problem. */
+const JOIN_MS = 30_000;
 
 export interface KnownMember {
   readonly id: number;
@@ -43,6 +45,8 @@ export interface History {
 /** A member with the conclusions about it. */
 interface Assessed extends KnownMember {
   readonly isReachable: boolean;
+  /** Its release sends no status. */
+  readonly isOlder: boolean;
   readonly last: ReceivedStatus | undefined;
   readonly recent: ReceivedStatus | undefined;
   readonly lag: number | null;
@@ -59,19 +63,21 @@ export function clusterReport(facts: ClusterFacts, history: History): ClusterRep
   const found = [
     ...members.flatMap(member => memberProblems(context, member, statuses[0]!)),
     ...members.flatMap(member => linkProblems(context, member, members, reach)),
-    ...versionProblems(context, members, statuses[0]!),
-    ...flappingProblems(context, history),
+    ...versionProblems(context, members),
+    ...flappingProblems(context, members, history),
     ...facts.problems,
   ];
   const self = members.find(({ id }) => id === local.id)!;
   const outage = outageOf(context, { self, leader, members, voters, up }, found);
   const problems = criticalFirst(outage ? [outage, ...found.filter(one => one !== outage)] : found);
-  const spare = up.length - quorumOf(voters) - cutOffCount(up, reach);
+  const writing = up.filter(one => !reports(one, 'DISK_STALLED'));
+  const isStalled = writing.length < quorumOf(voters);
+  const spare = writing.length - quorumOf(voters) - cutOffCount(writing, reach);
   const numbers = { voters: voters.length, votersUp: up.length };
   const canLose = outage ? 0 : Math.max(0, spare);
   const backups = statuses.flatMap(({ status }) => status.lastBackupAt ?? []);
   return {
-    ...summaryOf(context, { outage, canLose, ...numbers }, problems),
+    ...summaryOf(context, { outage, isStalled, canLose, ...numbers }, problems),
     ...numbers,
     canLose,
     self: formatId(local.id),
@@ -97,12 +103,19 @@ function assess(
   reach: Reachability,
   history: History,
 ): Assessed {
-  const last = statuses.find(({ status }) => status.id === member.id);
+  const local = statuses[0]!;
+  const connectedMs = linkTo(local, member.id)?.ageMs ?? 0;
+  const isOlder = (local.olderPeers?.includes(member.id) ?? false) && connectedMs > HANDSHAKE_MS;
+  // After a rollback, the last status is that of the newer release.
+  const last = isOlder ? undefined : statuses.find(({ status }) => status.id === member.id);
   // A guest may have a link only to the leader, and learns about the other members from it.
-  const isReachable = reach.isRunning(member.id) ?? statuses[0]!.status.leader !== 0;
+  const isReachable = reach.isRunning(member.id) ?? local.status.leader !== 0;
   const name = last?.status.name || member.name;
-  const lag = last === undefined || member.isGuest ? null : lagOf(last, statuses, history);
-  return { ...member, name, isReachable, last, recent: reach.recent(member.id), lag };
+  // A log need not begin at index 1, so the distance from an empty state is no number of entries.
+  const hasLog = last !== undefined && !member.isGuest && last.status.appliedIndex > 0;
+  const lag = hasLog ? lagOf(last, statuses, history) : null;
+  const recent = last && reach.recent(member.id);
+  return { ...member, name, isReachable, isOlder, last, recent, lag };
 }
 
 /** Compares only with commit indexes that are as old as the status; otherwise the age of a status would count as lag. */
@@ -122,17 +135,19 @@ function quorumOf(voters: readonly Assessed[]): number {
 
 function memberProblems(
   context: ProblemContext,
-  { id, name: subject, isReachable, recent, lag }: Assessed,
+  { id, name: subject, address, votes, isReachable, recent, lag }: Assessed,
   local: ReceivedStatus,
 ): Problem[] {
   if (!isReachable) {
     const detail = linkTo(local, id)?.problem ?? '';
-    return [makeProblem(context, 'MEMBER_UNREACHABLE', { subject, detail })];
+    return [makeProblem(context, 'MEMBER_UNREACHABLE', { subject, detail, address })];
   }
   if (recent === undefined) return [];
-  const own = recent.status.problems.map(({ name, detail }) =>
-    reportedProblem(context, name, { subject, detail }),
-  );
+  const knownForMs = linkTo(local, id)?.ageMs ?? recent.status.uptimeMs;
+  const isJoining = !votes && id !== local.status.id && knownForMs < JOIN_MS;
+  const own = recent.status.problems
+    .filter(({ name }) => !(isJoining && name === 'NOT_JOINED'))
+    .map(({ name, detail }) => reportedProblem(context, name, { subject, detail }));
   if ((lag ?? 0) < LAGGING_ENTRIES || own.some(({ name }) => name === 'MEMBER_LAGGING')) return own;
   const detail = `It has not applied ${lag} committed entries.`;
   return [...own, makeProblem(context, 'MEMBER_LAGGING', { subject, detail })];
@@ -178,16 +193,10 @@ function cutOffCount(up: readonly Assessed[], reach: Reachability): number {
   return count;
 }
 
-function versionProblems(
-  context: ProblemContext,
-  members: readonly Assessed[],
-  local: ReceivedStatus,
-): Problem[] {
+function versionProblems(context: ProblemContext, members: readonly Assessed[]): Problem[] {
   const namesByVersion = new Map<string, string[]>();
-  for (const { id, name, last, recent } of members) {
-    const link = linkTo(local, id);
-    const isSilent = !last && link?.state === 'up' && link.ageMs > STATUS_OVERDUE_MS;
-    const version = isSilent ? 'an older release that sends no status' : recent?.status.version;
+  for (const { name, isOlder, recent } of members) {
+    const version = isOlder ? 'an older release that sends no status' : recent?.status.version;
     if (version) namesByVersion.set(version, [...(namesByVersion.get(version) ?? []), name]);
   }
   if (namesByVersion.size < 2) return [];
@@ -195,10 +204,15 @@ function versionProblems(
   return [makeProblem(context, 'VERSIONS_MIXED', { detail: `${groups.join('; ')}.` })];
 }
 
-function flappingProblems(context: ProblemContext, { samples, now }: History): Problem[] {
+function flappingProblems(
+  context: ProblemContext,
+  members: readonly Assessed[],
+  { samples, now }: History,
+): Problem[] {
   const recent = samples.filter(({ at }) => at > now - FLAPPING.windowMs);
   const changes = recent.reduce((sum, { leaderChanges }) => sum + leaderChanges, 0);
-  if (changes < FLAPPING.changes) return [];
+  const started = members.filter(({ last }) => last && last.status.uptimeMs < FLAPPING.windowMs);
+  if (changes - started.length < FLAPPING.changes) return [];
   const detail = `The leader has changed ${changes} times in five minutes.`;
   return [makeProblem(context, 'LEADER_FLAPPING', { detail })];
 }
@@ -230,8 +244,11 @@ function outageOf(
     return makeProblem(context, 'NO_QUORUM', { detail });
   }
   if (leader !== undefined) return null;
+  const current = members
+    .flatMap(({ recent }) => recent?.status ?? [])
+    .filter(({ term }) => term >= self.last!.status.term);
   const followed = members.find(
-    ({ id, isReachable }) => isReachable && members.some(m => m.recent?.status.leader === id),
+    ({ id, isReachable }) => isReachable && current.some(({ leader }) => leader === id),
   );
   const detail = followed
     ? `Other members follow ${followed.name}, but ${self.name} does not hear from it.`
@@ -241,19 +258,25 @@ function outageOf(
 
 interface Capacity extends Pick<ClusterReport, 'voters' | 'votersUp' | 'canLose'> {
   readonly outage: Problem | null;
+  /** The voters whose disks respond are no majority. */
+  readonly isStalled: boolean;
 }
 
 function summaryOf(
   context: ProblemContext,
-  { outage, voters, votersUp, canLose }: Capacity,
+  { outage, isStalled, voters, votersUp, canLose }: Capacity,
   problems: readonly Problem[],
 ): { state: ClusterState; sentence: string } {
   if (outage !== null) return { state: 'unavailable', sentence: outageSentence(outage) };
   if (problems.some(({ name }) => name === 'DATABASE_FULL'))
     return { state: 'impaired', sentence: 'Writes are refused: the database is full.' };
+  if (problems.some(({ name }) => name === 'DATA_DIVERGED'))
+    return { state: 'impaired', sentence: "Answers may be wrong: the members' data differs." };
   const isAlarm = ({ name, severity }: Problem) => name === 'ALARM' && severity === 'critical';
   if (context.kind === 'server' && problems.some(isAlarm))
     return { state: 'impaired', sentence: 'Writes are refused: an alarm is active.' };
+  if (isStalled)
+    return { state: 'impaired', sentence: 'Writes wait: too many disks do not respond.' };
   const count = `${votersUp} of ${voters} voters are up`;
   if (canLose > 0)
     return { state: 'healthy', sentence: `Healthy: ${count}, and ${canLose} may fail.` };

@@ -30,6 +30,8 @@ export interface MonitorOptions {
   counters(): Counters;
   /** @param message One escaped line with the problem's name, meaning, advice and command. */
   log(level: 'info' | 'warn' | 'error', message: string, problem: Problem | null): void;
+  /** Whether this member logs new problems; by default it does. The end of a logged problem is always logged. */
+  logsProblems?(): boolean;
   /** By default the system's clock, with timers that keep no process alive. */
   readonly clock?: MonitorClock;
 }
@@ -81,6 +83,11 @@ export class ClusterMonitor {
     });
   }
 
+  /** Whether a problem is logged, and its end is not yet. */
+  get hasOpenProblems(): boolean {
+    return this.#logged.size > 0;
+  }
+
   stop(): void {
     this.#timer.cancel();
   }
@@ -122,8 +129,9 @@ export class ClusterMonitor {
       this.#logged.delete(title);
       log('info', escapeControls(`problem ${title} is over`), problem);
     }
+    const isSilent = this.#options.logsProblems?.() === false;
     for (const [title, problem] of current) {
-      if (!this.#seen.has(title) || this.#logged.has(title)) continue;
+      if (isSilent || !this.#seen.has(title) || this.#logged.has(title)) continue;
       this.#logged.set(title, problem);
       log(problem.severity === 'critical' ? 'error' : 'warn', logLineOf(problem), problem);
     }

@@ -105,11 +105,11 @@ const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     meaning: 'The member does not answer: it is down, or cut off from the network.',
     advice: {
       server:
-        'Start the member, or repair its network. Only if it is lost for good, remove it with the command and add a new one.',
+        'Start the member, or repair its network. The command checks its port. Only if it is lost for good, remove it with `kontiki member remove` and add a new one.',
       library:
         'Start the node, or repair its network. A lost instance is replaced automatically. If a node with a fixed id is lost for good, call node.members.remove().',
     },
-    command: { server: onSubject('kontiki member remove'), library: none },
+    command: connectToPeer,
   },
   LINK_DOWN: {
     severity: 'warning',

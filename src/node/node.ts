@@ -532,6 +532,7 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
       logError: this.#warn,
       internalProposals: this.#meter.internalProposals,
       maps: this.#machine.maps,
+      appliedIndex: () => this.#machine.applied.index,
       statuses: scope => this.#replica.statuses.all(scope),
       syncTables: timeoutMs => this.#readOn(reader, () => {}, { timeoutMs }),
       locks: () => listLocks(this.#machine.locks),

@@ -5,7 +5,8 @@ import { Module } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import express from 'express';
 import fastify, { type FastifyRequest } from 'fastify';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { SAMPLE_MS } from '../../src/console/monitor.ts';
 import { type ConsoleOptions, createConsole } from '../../src/frameworks/console.ts';
 import { type DevCluster, devCluster, type KontikiNode } from '../../src/node/index.ts';
 import { ConsoleClient } from '../support/console-client.ts';
@@ -151,6 +152,40 @@ describe('maps', () => {
     expect(await map.get('k')).toEqual({ since: new Date(5), limit: 2 });
   });
 
+  test('an edit that would not be stored as it is written is refused', async () => {
+    const ui = await consoleWith();
+    const [map, at] = [node.map('exact'), { map: 'exact', key: b64('k') }];
+    const stored = { seen: new Set([1n]), until: new Date(5), id: 1 };
+    await map.set('k', stored);
+    const { value, tag } = (await ui.read('key', at)).current!;
+    const edit = (from: string, to: string) =>
+      ui.act('put', { ...at, tag, value: b64(text(value).replace(from, to)) });
+    // One invalid tag makes the codec read all the others as plain objects.
+    await expect(edit('1970-01-01T00:00:00.005Z', '2031-01-01')).rejects.toThrow(/"\$date"/);
+    await expect(edit('"id":1', '"id":{"$ref":"a"}')).rejects.toThrow(/\$plain/);
+    await expect(edit('-01-01', '-13-01')).rejects.toThrow(/^BAD_REQUEST/);
+    for (const number of ['9007199254740993', '1e999'])
+      await expect(edit('"id":1', `"id":${number}`)).rejects.toThrow(number);
+    expect(await map.get('k')).toEqual(stored);
+    await edit('"id":1', '"id":[1.50, 1e3, 1e21, "9007199254740993", {"$plain":{"$ref":"a"}}]');
+    const id = [1.5, 1000, 1e21, '9007199254740993', { $ref: 'a' }];
+    expect(await map.get('k')).toEqual({ ...stored, id });
+  });
+
+  test('changes have no gap when a load balancer alternates between nodes', async () => {
+    await using three = await devCluster(3);
+    const leader = await three.leader();
+    const urls = await Promise.all(three.nodes.map(one => serve(createConsole(one, OPEN))));
+    let cursor: number | undefined;
+    for (const url of [...urls, ...urls]) {
+      await (await leader.lock('advances the log index')).release();
+      const args = { map: 'm', prefix: '', ...(cursor && { cursor }) };
+      const page = await new ConsoleClient(url).read('changes', args);
+      expect(page).toMatchObject({ rows: [], hasGap: false });
+      cursor = page.cursor;
+    }
+  });
+
   test('changes continue from a cursor, and report those that were left out', async () => {
     const ui = await consoleWith();
     const [map, below] = [node.map('live'), { map: 'live', prefix: b64('a/') }];
@@ -181,4 +216,23 @@ test('nodes with one name are told apart, and a closed node says that it has sto
   await own.close();
   expect((await ui.read('cluster')).sentence).toBe('Unavailable: this member has stopped.');
   expect(await ui.read('locks')).toMatchObject({ isStale: true });
+});
+
+test('a handover of the leadership counts as one leader change', async () => {
+  await using three = await devCluster(3);
+  const leader = await three.leader();
+  const next = three.nodes.find(one => one !== leader)!;
+  await leader.read(() => null);
+  const timers = vi.spyOn(globalThis, 'setTimeout');
+  const handler = createConsole(leader, OPEN);
+  const [takeSample] = timers.mock.calls.find(([, delayMs]) => delayMs === SAMPLE_MS)!;
+  timers.mockRestore();
+  const leaders: number[] = [];
+  leader.onLeaderChange(change => void leaders.push(change.leader));
+  await leader.transferLeadership(next.id);
+  takeSample();
+  const changes = leaders.filter(id => id !== 0).length;
+  const { samples } = await new ConsoleClient(await serve(handler)).read('cluster');
+  expect(leaders).toContain(0);
+  expect(samples[0]!.leaderChanges).toBe(changes);
 });

@@ -52,7 +52,8 @@ test('a lost member is shown and logged by the others, and can be removed; a sur
   await shown(cluster, 'MEMBER_UNREACHABLE (n3)', 1);
   const { command, meaning } = await shown(cluster, 'MEMBER_UNREACHABLE (n3)');
   await cluster.member(1).waitForOutput(`problem MEMBER_UNREACHABLE (n3): ${meaning}`, WAIT_MS);
-  await run(cluster, command);
+  expect(command).toMatch(/^nc -vz 127\.0\.0\.1 \d+$/);
+  await run(cluster, `kontiki member remove n3 --endpoints ${cluster.endpoints[0]}`);
   await cluster.member(1).waitForOutput('problem MEMBER_UNREACHABLE (n3) is over', WAIT_MS);
   expect(await reportOn(cluster, 0)).toMatchObject({ state: 'fragile', voters: 2 });
 

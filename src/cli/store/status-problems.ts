@@ -28,7 +28,7 @@ export function problemsOf(
   const context: ProblemContext = { kind: 'server', revision: assessment.revision, ...connection };
   const reported = reportedBy(view.members, assessment).map(
     ({ name, subject, peer, peerAddress: address, detail }) =>
-      reportedProblem(context, name, { subject, detail, ...(peer !== '' && { peer, address }) }),
+      reportedProblem(context, name, { subject, detail, address, ...(peer !== '' && { peer }) }),
   );
   const isReported = (...names: readonly string[]) => reported.some(p => names.includes(p.name));
   const isOutage = assessment.health === 'unavailable' && !isReported(...OUTAGES, 'NOT_JOINED');
@@ -72,8 +72,8 @@ function outageOf(context: ProblemContext, members: readonly MemberView[]): Prob
 
 function derivedFrom(context: ProblemContext, member: MemberView): Problem[] {
   const { name: subject, status, problem } = member;
-  if (status === null)
-    return [makeProblem(context, 'MEMBER_UNREACHABLE', { subject, detail: problem ?? '' })];
+  const facts = { subject, detail: problem ?? '', address: member.address ?? '' };
+  if (status === null) return [makeProblem(context, 'MEMBER_UNREACHABLE', facts)];
   const isFull = status.errors.includes(etcdErrors.noSpace.text);
   return isFull ? [makeProblem(context, 'DATABASE_FULL', { subject })] : [];
 }

@@ -102,7 +102,7 @@ describe('the problems', () => {
     expect(text).toMatch(
       /^\nMEMBER_UNREACHABLE \(c.*\) {2}connection refused\n {2}The member does not/,
     );
-    expect(text).toContain("\n  $ kontiki member remove $'c\\x1b[2J' --endpoints a:1\n");
+    expect(text).toMatch(/\n {2}\$ nc -vz \S+ \d+\n$/);
   });
 });
 

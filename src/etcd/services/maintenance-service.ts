@@ -134,7 +134,7 @@ export class MaintenanceService {
   #problems(): StatusProblem[] {
     const { problems, members } = this.#monitor.report();
     return problems.map(({ name, subject, peer = '', detail }) => {
-      const peerAddress = members.find(one => one.name === peer)?.address ?? '';
+      const peerAddress = members.find(one => one.name === (peer || subject))?.address ?? '';
       return { name, subject, peer, peerAddress, detail };
     });
   }

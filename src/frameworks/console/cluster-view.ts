@@ -21,6 +21,8 @@ export class ClusterView {
   #reportedAt = Number.NEGATIVE_INFINITY;
   #commitIndex = 0;
   #writes = 0;
+  /** The node's metric also counts each loss of the leader, so an election would count twice. */
+  #leaderChanges = 0;
   /** The number of failed backups when the last good one was seen. */
   #backups = { lastTime: 0, failed: 0 };
 
@@ -30,9 +32,11 @@ export class ClusterView {
     this.#monitor = new ClusterMonitor({
       facts: () => this.#facts(),
       counters: () => this.#counters(),
-      log: (level, message, problem) => {
-        if (problem === null || this.#speaksForCluster) node.inspector.log(level, message);
-      },
+      log: (level, message) => node.inspector.log(level, message),
+      logsProblems: () => this.#speaksForCluster,
+    });
+    node.onLeaderChange(({ leader }) => {
+      if (leader !== 0) this.#leaderChanges += 1;
     });
     const stop = () => this.#monitor.stop();
     node.closed.then(stop, stop);
@@ -59,12 +63,12 @@ export class ClusterView {
     const isShown = inspector.clock.now() - this.#reportedAt <= IDLE_MS;
     const members = this.#members();
     const [local, ...others] = inspector.statuses(
-      isShown || this.#speaksForCluster ? 'cluster' : 'leader',
+      isShown || this.#speaksForCluster || this.#monitor.hasOpenProblems ? 'cluster' : 'leader',
     );
     const own = local === undefined ? this.#silentStatus() : this.#withBackups(local.status);
     return {
       context: { kind: 'library' },
-      ...withDistinctNames(members, [{ status: own, ageMs: 0 }, ...others]),
+      ...withDistinctNames(members, [{ ...local, status: own, ageMs: 0 }, ...others]),
       problems: this.#schedules.problems,
       formatId: String,
     };
@@ -83,7 +87,7 @@ export class ClusterView {
   }
 
   #counters(): Counters {
-    const { proposals, proposalSeconds, leaderChanges } = this.#node.metrics();
+    const { proposals, proposalSeconds } = this.#node.metrics();
     // Failures are reported by the next request, which computes the rows again.
     this.#schedules.refreshProblems().catch(() => {});
     // A guest has no log, and learns the commit index from the leader.
@@ -93,7 +97,7 @@ export class ClusterView {
     this.#commitIndex = index;
     const { count, ms } = this.#node.inspector.internalProposals;
     const timed = { timedWrites: proposals + count, timedWritesMs: 1000 * proposalSeconds + ms };
-    return { writes: this.#writes, ...timed, leaderChanges };
+    return { writes: this.#writes, ...timed, leaderChanges: this.#leaderChanges };
   }
 
   /** Timed backups run outside the replica, which therefore does not report them. */
@@ -132,9 +136,9 @@ function withDistinctNames(
     return { ...member, name: `${member.name}${isDistinct ? port : ` #${member.id}`}` };
   });
   const names = new Map(members.map(({ id, name }) => [id, name]));
-  const statuses = received.map(({ status, ageMs }) => ({
+  const statuses = received.map(({ status, ...rest }) => ({
+    ...rest,
     status: { ...status, name: names.get(status.id) ?? status.name },
-    ageMs,
   }));
   return { members, statuses };
 }

@@ -84,6 +84,9 @@ function problemOf(detail: ScheduleDetail, now: number): Problem | null {
   }
   if (nodes?.length === 0 && (next !== null || waiting > 0)) return problem('JOB_NOT_RUNNING', '');
   const { outcome = last?.end, error = last?.error } = history[0] ?? {};
+  // The attempt after a crash is recorded only when it ends; `last` says whether there is one.
+  if (outcome === 'crashed' && last?.end === 'crashed' && running === null)
+    return problem('JOB_FAILING', 'Its node was lost during the run, which is not run again.');
   const hasFailed = outcome === 'failed' || outcome === 'timed-out';
   return hasFailed ? problem('JOB_FAILING', error ?? '') : null;
 }

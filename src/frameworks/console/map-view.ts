@@ -1,7 +1,6 @@
 // The shared maps in the console's form of keys and values. A value is shown as the JSON that the map stores.
 
 import { createHash } from 'node:crypto';
-import { messageOf } from '../../base/errors.ts';
 import { jsonCodec } from '../../base/json-codec.ts';
 import { Pace } from '../../base/pace.ts';
 import type { Base64, ChangePage, KeyPage, KeyVersion, MapRow, Reads } from '../../console/api.ts';
@@ -9,6 +8,7 @@ import { VALUE_BYTES_MAX } from '../../console/arguments.ts';
 import { ApiError } from '../../console/source.ts';
 import type { AnyStateMachine } from '../../node/machine/state-machine.ts';
 import type { KontikiNode } from '../../node/node.ts';
+import { parseValue } from './map-value.ts';
 
 const ROWS_MAX = 200;
 const KEYS_PER_TURN = 20_000;
@@ -27,10 +27,11 @@ export class MapView {
   readonly #node: KontikiNode<AnyStateMachine>;
   #changes: MapChange[] = [];
   /** All changes after this index are kept. Null from a restore until the next request. */
-  #completeAfter: number | null = null;
+  #completeAfter: number | null;
 
   constructor(node: KontikiNode<AnyStateMachine>) {
     this.#node = node;
+    this.#completeAfter = node.inspector.appliedIndex();
     node.inspector.maps.listen({ changed: (...change) => this.#record(...change), ended() {} });
   }
 
@@ -71,8 +72,10 @@ export class MapView {
 
   changes(args: Reads['changes']['args']): ChangePage {
     const [map, prefix] = [mapOf(args), textOf(args.prefix)];
-    this.#completeAfter ??= this.#node.driver.appliedIndex;
-    const newest = Math.max(this.#completeAfter, this.#changes.at(-1)?.revision ?? 0);
+    const applied = this.#node.inspector.appliedIndex();
+    this.#completeAfter ??= applied;
+    // The cursor advances without changes too. Otherwise an instance that has started since would report a gap.
+    const newest = Math.max(applied, this.#changes.at(-1)?.revision ?? 0);
     const { cursor = newest } = args;
     const found = this.#changes.filter(
       change => change.revision > cursor && change.map === map && change.key.startsWith(prefix),
@@ -92,7 +95,7 @@ export class MapView {
     value: Base64 | null,
   ): Promise<object> {
     const [map, key] = [mapOf(args), textOf(args.key)];
-    const wanted = value === null ? undefined : parseValue(value);
+    const wanted = value === null ? undefined : parseValue(textOf(value));
     const text = await this.#node.read(() => this.#node.inspector.maps.get(map, key));
     const isUnchanged = (text === undefined ? null : tagOf(text)) === args.tag;
     const expected = jsonCodec.decode(Buffer.from(text ?? ''));
@@ -151,16 +154,4 @@ function base64Of(text: string): Base64 {
 
 function tagOf(text: string): string {
   return createHash('sha256').update(text).digest('base64url');
-}
-
-function parseValue(value: Base64): unknown {
-  const text = textOf(value);
-  try {
-    // The codec recognizes its tags, such as {"$date": ...}, only in compact JSON.
-    const decoded = jsonCodec.decode(Buffer.from(JSON.stringify(JSON.parse(text))));
-    if (decoded === undefined) throw new Error('it is undefined');
-    return decoded;
-  } catch (error) {
-    throw new ApiError('BAD_REQUEST', `The value of a map must be JSON: ${messageOf(error)}.`);
-  }
 }

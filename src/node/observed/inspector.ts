@@ -16,6 +16,8 @@ export interface Inspector {
   /** The number and total duration of this node's writes to locks, schedules and maps. */
   readonly internalProposals: { readonly count: number; readonly ms: number };
   readonly maps: Pick<MapTable, 'get' | 'keys' | 'sizes' | 'listen'>;
+  /** The maps hold all changes up to this log index. */
+  appliedIndex(): number;
   statuses(scope?: StatusScope): ReceivedStatus[];
   /** Resolves once the local locks and schedules are up to date. Rejects without a quorum. */
   syncTables(timeoutMs: number): Promise<void>;

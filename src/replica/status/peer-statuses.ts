@@ -108,7 +108,10 @@ export class PeerStatuses {
       status: one.status,
       ageMs: Math.round(now - one.at),
     }));
-    return [{ status, ageMs: 0 }, ...others];
+    const olderPeers = status.links
+      .filter(({ to, state }) => state !== 'down' && !this.#parts.canAnswer(to))
+      .map(({ to }) => to);
+    return [{ status, ageMs: 0, olderPeers }, ...others];
   }
 
   #ask({ id, leader, links }: MemberStatus, scope: StatusScope): void {
@@ -142,7 +145,8 @@ export class PeerStatuses {
       for (const received of content.statuses) this.#keep(received);
       return;
     }
-    const statuses = content.ask === 'all' ? this.all() : [{ status: this.local(), ageMs: 0 }];
+    const known = content.ask === 'all' ? this.all() : [{ status: this.local(), ageMs: 0 }];
+    const statuses = known.map(({ status, ageMs }) => ({ status, ageMs }));
     transport.send([encodeStatusMessage(id, from, { statuses })]);
   }
 

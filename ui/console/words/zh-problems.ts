@@ -26,7 +26,7 @@ const PROBLEMS: Record<ProblemName, Entry> = {
   MEMBER_STOPPED: ['该成员因错误而停止，不再参与集群。', '请排除日志中指出的原因，然后重启进程。'],
   MEMBER_UNREACHABLE: [
     '该成员没有响应：它已停止，或与网络断开。',
-    '请启动该成员，或修复它的网络。只有在它永久丢失时，才用命令移除它并添加新成员。',
+    '请启动该成员，或修复它的网络。命令可检查它的端口。只有在它永久丢失时，才用 kontiki member remove 移除它并添加新成员。',
     '请启动该节点，或修复它的网络。丢失的实例会被自动替换。固定 id 的节点永久丢失时，请调用 node.members.remove()。',
   ],
   LINK_DOWN: [

@@ -8,6 +8,13 @@ const OUTAGES: Record<string, string> = {
   MEMBER_STOPPED: '不可用：本成员已停止。',
 };
 
+/** In the order in which the English summary chooses. */
+const IMPAIRMENTS = [
+  ['DATABASE_FULL', '写入被拒绝：数据库已满。'],
+  ['DATA_DIVERGED', '结果可能有误：各成员的数据不一致。'],
+  ['ALARM', '写入被拒绝：有告警未解除。'],
+] as const;
+
 function sentence({ state, voters, votersUp, canLose, problems }: ClusterReport): string {
   const up = `${voters} 个投票成员中有 ${votersUp} 个在线`;
   if (state === 'healthy') return `健康：${up}，还可容忍 ${canLose} 个故障。`;
@@ -15,10 +22,10 @@ function sentence({ state, voters, votersUp, canLose, problems }: ClusterReport)
     return voters === 1
       ? '健康，但唯一的投票成员不能故障。'
       : `健康，但不能再失去任何成员：${up}。`;
-  if (state === 'impaired')
-    return problems.some(({ name }) => name === 'DATABASE_FULL')
-      ? '写入被拒绝：数据库已满。'
-      : '写入被拒绝：有告警未解除。';
+  if (state === 'impaired') {
+    const cause = IMPAIRMENTS.find(([cause]) => problems.some(({ name }) => name === cause));
+    return cause?.[1] ?? '写入在等待：没有响应的磁盘过多。';
+  }
   const quorum = Math.floor(voters / 2) + 1;
   return (
     OUTAGES[problems[0]?.name ?? ''] ??

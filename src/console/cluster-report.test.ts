@@ -161,6 +161,15 @@ describe('the cluster report', () => {
     expect(joiningFor(60_000).titles).toEqual(['NOT_JOINED (d)']);
   });
 
+  test('a new member without a vote is not unreachable while it is being dialed', () => {
+    const dialedFor = (ageMs: number) => {
+      const leader = status(1, { links: [link(2), link(3), link(4, 'down', ageMs)] });
+      return reportOf([leader], [...THREE, member(4, false)]).titles;
+    };
+    expect(dialedFor(300)).toEqual([]);
+    expect(dialedFor(6000)).toEqual(['MEMBER_UNREACHABLE (d)']);
+  });
+
   test('stalled disks cost fault tolerance, and diverged data is not healthy', () => {
     const has = (id: number, name: string) => status(id, { problems: [{ name, detail: '' }] });
     const stalled = has(3, 'DISK_STALLED');

@@ -9,7 +9,7 @@ import { linkTo, Reachability } from './reachability.ts';
 export const LAGGING_ENTRIES = 5000;
 /** Not counting one change for each member that has started in the window, as in a rolling restart. */
 const FLAPPING = { changes: 5, windowMs: 5 * 60_000 };
-/** A peer that is connected for this long has announced its release. */
+/** Enough time to connect to a new peer, and for the peer to announce its release. */
 const HANDSHAKE_MS = 5000;
 /** A new member without a vote may wait this long for its state before that is a problem. */
 const JOIN_MS = 30_000;
@@ -135,15 +135,20 @@ function quorumOf(voters: readonly Assessed[]): number {
 
 function memberProblems(
   context: ProblemContext,
-  { id, name: subject, address, votes, isReachable, recent, lag }: Assessed,
+  { id, name: subject, address, votes, isReachable, last, recent, lag }: Assessed,
   local: ReceivedStatus,
 ): Problem[] {
+  const link = linkTo(local, id);
   if (!isReachable) {
-    const detail = linkTo(local, id)?.problem ?? '';
+    const isConnecting = !votes && !last && link !== undefined && link.ageMs < HANDSHAKE_MS;
+    // A member that has stopped has no links, and so knows nothing about the others.
+    const isBlind = local.status.problems.some(({ name }) => name === 'MEMBER_STOPPED');
+    if (isConnecting || isBlind) return [];
+    const detail = link?.problem ?? '';
     return [makeProblem(context, 'MEMBER_UNREACHABLE', { subject, detail, address })];
   }
   if (recent === undefined) return [];
-  const knownForMs = linkTo(local, id)?.ageMs ?? recent.status.uptimeMs;
+  const knownForMs = link?.ageMs ?? recent.status.uptimeMs;
   const isJoining = !votes && id !== local.status.id && knownForMs < JOIN_MS;
   const own = recent.status.problems
     .filter(({ name }) => !(isJoining && name === 'NOT_JOINED'))

@@ -79,7 +79,7 @@ describe('the handler mounts in', () => {
 });
 
 describe('access', () => {
-  test.each([
+  test.each<[unknown, RegExp]>([
     [undefined, /authorize is undefined/],
     [{ authorize: true }, /authorize is true/],
     [{ ...OPEN, action: true }, /action/],
@@ -214,7 +214,9 @@ test('nodes with one name are told apart, and a closed node says that it has sto
   };
   await expect.poll(names).toBe(3);
   await own.close();
-  expect((await ui.read('cluster')).sentence).toBe('Unavailable: this member has stopped.');
+  const { sentence, problems } = await ui.read('cluster');
+  expect(sentence).toBe('Unavailable: this member has stopped.');
+  expect(problems.map(({ name }) => name)).toEqual(['MEMBER_STOPPED']);
   expect(await ui.read('locks')).toMatchObject({ isStale: true });
 });
 

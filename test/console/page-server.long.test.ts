@@ -148,3 +148,52 @@ test.runIf(hasBrowser && IS_PROOF)(
   },
   300_000,
 );
+
+test.runIf(hasBrowser && IS_PROOF)(
+  "a draft outlasts an expired token and a proxy's error, and no other user sees it",
+  async () => {
+    const flags = ['--ui-actions', '--bcrypt-cost=4'];
+    await using cluster = await ProcessCluster.start({ size: 1, flags });
+    const door: Door = { way: 'gateway', endpoint: cluster.endpoints[0]! };
+    await must(door, 'kv/put', { key: btoa('k'), value: btoa('old') });
+    await addUser(door, 'root');
+    await addUser(door, 'ann', { permType: 'READ', key: btoa('other') });
+    await must(door, 'auth/enable');
+    const page = await open(`${cluster.member(0).clientUrl}/ui#tab=data&key=${btoa('k')}`);
+    const signIn = async (name: string) => {
+      await page.getByLabel('User').fill(name);
+      await page.getByLabel('Password').fill('secret');
+      await page.keyboard.press('Enter');
+      await shows(page, '.tools', name);
+    };
+    const expireToken = async () => {
+      const { authorization } = (await page.waitForRequest('**/_api/cluster*')).headers();
+      await page.route('**/_api/*', route => {
+        const headers = route.request().headers();
+        if (headers['authorization'] !== authorization) return route.fallback();
+        return route.continue({ headers: { ...headers, authorization: 'Bearer expired.1' } });
+      });
+      await shows(page, 'h1', 'Sign in');
+      await page.locator('textarea').waitFor({ state: 'hidden' });
+    };
+    await signIn('root');
+    await press(page, 'Edit');
+    await page.locator('textarea').fill('a long draft');
+    await expireToken();
+    await signIn('root');
+    await page.locator('.key').waitFor();
+    expect(await page.locator('textarea').count()).toBe(1);
+
+    await page.route('**/_api/put', route => route.fulfill({ status: 504, body: 'timeout' }));
+    await press(page, 'Save');
+    await shows(page, '.outcome', 'Close');
+    expect(await page.locator('.outcome').textContent()).toContain('may or may not have taken');
+    expect(await page.locator('textarea').inputValue()).toBe('a long draft');
+
+    await expireToken();
+    await signIn('ann');
+    await shows(page, '.key', 'You may not read this key.');
+    expect(await page.locator('textarea').count()).toBe(0);
+  },
+  300_000,
+);

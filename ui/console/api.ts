@@ -8,6 +8,8 @@ import { recall, remember } from '../page/memory.ts';
 const READ_TIMEOUT_MS = 5000;
 /** Longer than the members' own timeouts, whose errors say more. */
 const ACTION_TIMEOUT_MS = 20_000;
+/** A proxy's answers for a member that is down or slow. */
+const GATEWAY_ERRORS = [502, 503, 504];
 
 /** The console's URL, under whatever path it is mounted. */
 export const consoleUrl = location.origin + location.pathname.replace(/\/+$/, '');
@@ -66,10 +68,15 @@ async function call<Answer>(path: string, init: RequestInit, timeoutMs: number):
   const options = { ...init, headers, signal: AbortSignal.timeout(timeoutMs) };
   const response = await fetch(`${consoleUrl}/_api/${path}`, options).catch(() => null);
   if (response === null) throw new CallError('NO_ANSWER', '');
-  const body: unknown = await response.json().catch(() => null);
+  // Anything but a syntax error means that the connection broke or timed out during the body.
+  const body: unknown = await response.json().catch(error => {
+    if (error instanceof SyntaxError) return null;
+    throw new CallError('NO_ANSWER', '');
+  });
   if (response.ok && body !== null) return body as Answer;
   const { error } = (body ?? {}) as Partial<ApiFailure>;
   if (typeof error?.message === 'string') throw new CallError(error.code, error.message);
+  if (GATEWAY_ERRORS.includes(response.status)) throw new CallError('NO_ANSWER', '');
   throw new CallError('FOREIGN', `HTTP ${response.status}`);
 }
 

@@ -1,7 +1,7 @@
 // The frame of the console: header, tabs, sign-in, and the cluster's state above every page.
 
 import type { JSX } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import type { ClusterReport, Session } from '../../src/console/api.ts';
 import { switchTheme } from '../page/theme.ts';
 import { act, type CallError, hasToken, type Polled, setToken, usePoll } from './api.ts';
@@ -33,6 +33,11 @@ export function App(): JSX.Element {
   const tab = tabs.find(one => one === route.value.tab) ?? tabs[0];
   const needsSignIn = session?.needsSignIn === true;
   const isRefused = cluster.error?.code === 'SIGN_IN_REQUIRED';
+  const showsSignIn = needsSignIn && (isRefused || tab !== 'cluster');
+  // After a token has expired, the page is only hidden, so that the same user gets an unsaved edit back.
+  const user = useRef<string | null>(null);
+  if (!needsSignIn || !hasToken()) user.current = session?.user ?? null;
+  const hasPage = session !== null && (!showsSignIn || user.current !== null);
   return (
     <>
       <header>
@@ -53,10 +58,11 @@ export function App(): JSX.Element {
         {session === null && error !== null && cluster.error === null && (
           <p class="notice">{errorText(error)}</p>
         )}
-        {needsSignIn && (isRefused || tab !== 'cluster') ? (
-          <SignIn isAlone={isRefused} />
-        ) : (
-          session !== null && <Page tab={tab!} session={session} report={cluster.data} />
+        {showsSignIn && <SignIn isAlone={isRefused} />}
+        {hasPage && (
+          <div key={user.current} class="tab-content" hidden={showsSignIn}>
+            <Page tab={tab!} session={session} report={cluster.data} />
+          </div>
         )}
         <Outcome />
         <Confirmation />

@@ -72,9 +72,9 @@ export class MapTable {
     return this.#maps.size === 0 ? null : linesOf(this.#maps);
   }
 
-  load(maps: Maps): void {
+  load(maps: Maps, index = 0): void {
     this.#maps = maps;
-    this.#notify(null, '', 0);
+    this.#notify(null, '', index);
   }
 
   #put(map: string, key: string, text: string): void {

@@ -1,23 +1,24 @@
 import { expect, test } from 'vitest';
 import { ScheduleRows } from './jobs.ts';
 
-async function problemAfter(outcome: string, lastEnd: string) {
-  const due = new Date(0);
-  const detail = {
-    name: 'job',
-    isPaused: false,
-    running: null,
-    waiting: 0,
-    next: null,
-    last: { due, end: lastEnd },
-    history: [{ due, outcome, error: null }],
-  };
-  const inspector = { clock: { now: () => 0 }, schedules: async () => [detail] };
+const due = new Date(0);
+
+async function problemOf(changes: object, now = 0) {
+  const idle = { name: 'job', isPaused: false, running: null, waiting: 0, next: null, last: null };
+  const inspector = { clock: { now: () => now }, schedules: async () => [{ ...idle, ...changes }] };
   const [row] = await new ScheduleRows({ inspector } as never).fresh();
   return row!.problem?.name;
 }
 
 test('a run that was given up after a crash is a failure, and one that runs again is not', async () => {
-  expect(await problemAfter('crashed', 'crashed')).toBe('JOB_FAILING');
-  expect(await problemAfter('crashed', 'done')).toBeUndefined();
+  const history = [{ due, outcome: 'crashed' }];
+  expect(await problemOf({ history, last: { due, end: 'crashed' } })).toBe('JOB_FAILING');
+  expect(await problemOf({ history, last: { due, end: 'done' } })).toBeUndefined();
+});
+
+test('a run that starts just before the next due time and takes as long as usual does not hang', async () => {
+  const history = [{ due, outcome: 'done', durationMs: 60_000 }];
+  const job = { history, running: { due, startedAt: due }, blocksFrom: 5000 };
+  expect(await problemOf(job, 70_000)).toBeUndefined();
+  expect(await problemOf(job, 130_000)).toBe('JOB_HUNG');
 });

@@ -11,6 +11,8 @@ import type { Inspector } from '../../node/observed/inspector.ts';
 const WAITERS_MAX = 20;
 /** A run that ends just after its next due time is not reported. */
 const HUNG_GRACE_MS = 1000;
+/** A run hangs only after this multiple of the longest recent success. */
+const HUNG_FACTOR = 2;
 /** The rows are computed again for the problems at most this often. */
 const REFRESH_MS = 1000;
 
@@ -79,8 +81,14 @@ function problemOf(detail: ScheduleDetail, now: number): Problem | null {
   const problem = (name: Problem['name'], text: string) =>
     makeProblem({ kind: 'library' }, name, { subject, detail: text });
   if (running !== null && blocksFrom !== null && now > blocksFrom + HUNG_GRACE_MS) {
-    const since = (running.startedAt ?? running.due).toISOString();
-    return problem('JOB_HUNG', `It has been running since ${since}.`);
+    const since = running.startedAt ?? running.due;
+    // A manual or late run may overlap the next due time although it takes as long as usual.
+    const usualMs = Math.max(
+      0,
+      ...history.map(run => (run.outcome === 'done' && run.durationMs) || 0),
+    );
+    if (now - since.getTime() > HUNG_FACTOR * usualMs)
+      return problem('JOB_HUNG', `It has been running since ${since.toISOString()}.`);
   }
   if (nodes?.length === 0 && (next !== null || waiting > 0)) return problem('JOB_NOT_RUNNING', '');
   const { outcome = last?.end, error = last?.error } = history[0] ?? {};

@@ -26,8 +26,8 @@ interface MapChange {
 export class MapView {
   readonly #node: KontikiNode<AnyStateMachine>;
   #changes: MapChange[] = [];
-  /** All changes after this index are kept. Null from a restore until the next request. */
-  #completeAfter: number | null;
+  /** All changes after this index are kept. */
+  #completeAfter: number;
 
   constructor(node: KontikiNode<AnyStateMachine>) {
     this.#node = node;
@@ -73,7 +73,6 @@ export class MapView {
   changes(args: Reads['changes']['args']): ChangePage {
     const [map, prefix] = [mapOf(args), textOf(args.prefix)];
     const applied = this.#node.inspector.appliedIndex();
-    this.#completeAfter ??= applied;
     // The cursor advances without changes too. Otherwise an instance that has started since would report a gap.
     const newest = Math.max(applied, this.#changes.at(-1)?.revision ?? 0);
     const { cursor = newest } = args;
@@ -106,13 +105,12 @@ export class MapView {
   #record(map: string | null, key: string, revision: number): void {
     if (map === null) {
       this.#changes = [];
-      this.#completeAfter = null;
+      this.#completeAfter = revision;
       return;
     }
     const text = this.#node.inspector.maps.get(map, key)?.slice(0, PREVIEW_BYTES);
     const value =
       text === undefined ? null : Buffer.from(text).toString('base64', 0, PREVIEW_BYTES);
-    this.#completeAfter ??= revision - 1;
     if (this.#changes.push({ map, key, value, revision }) < 2 * CHANGES_KEPT) return;
     this.#completeAfter = this.#changes.splice(0, CHANGES_KEPT).at(-1)!.revision;
   }

@@ -128,7 +128,8 @@ export class NodeSource {
 }
 
 function apiErrorOf({ code, outcome, text }: KontikiError): ApiError {
-  const message = text.charAt(0).toUpperCase() + text.slice(1);
+  // A first word such as `schedules.runNow()` is code, and keeps its case.
+  const message = text.replace(/^[a-z](?=[a-z]* )/, letter => letter.toUpperCase());
   if (outcome === 'unknown') return new ApiError('OUTCOME_UNKNOWN', message);
   return new ApiError(code.startsWith('INVALID_') ? 'BAD_REQUEST' : 'UNAVAILABLE', message);
 }

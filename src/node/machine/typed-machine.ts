@@ -238,7 +238,7 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     this.#names.clear();
     for (const [name, value] of names) this.#names.set(name, value);
     this.locks.load(names);
-    this.maps.load(maps);
+    this.maps.load(maps, last.index);
     this.schedules.load(names);
     this.#applied = last;
     this.sharedIndex = last.index;

@@ -82,4 +82,7 @@ const isStatus = shape<MemberStatus>({
   problems: listOf(shape({ name: isText, detail: isText })),
 });
 
-const isReceivedStatus = shape<ReceivedStatus>({ status: isStatus, ageMs: isNumber });
+const isReceivedStatus = shape<Omit<ReceivedStatus, 'olderPeers'>>({
+  status: isStatus,
+  ageMs: isNumber,
+});

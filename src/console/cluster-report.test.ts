@@ -170,6 +170,17 @@ describe('the cluster report', () => {
     expect(dialedFor(6000)).toEqual(['MEMBER_UNREACHABLE (d)']);
   });
 
+  test('a server that was added and never started is unreachable', () => {
+    const report = reportOf([status(1), status(2), status(3)], [...THREE, member(4, false)]);
+    expect(report.titles).toEqual(['MEMBER_UNREACHABLE (d)']);
+  });
+
+  test('a member that has stopped does not call the others unreachable', () => {
+    const problems = [{ name: 'MEMBER_STOPPED', detail: '' }];
+    const report = reportOf([status(1, { leader: 0, links: [], problems })]);
+    expect(report.titles).toEqual(['MEMBER_STOPPED (a)']);
+  });
+
   test('stalled disks cost fault tolerance, and diverged data is not healthy', () => {
     const has = (id: number, name: string) => status(id, { problems: [{ name, detail: '' }] });
     const stalled = has(3, 'DISK_STALLED');

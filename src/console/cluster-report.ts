@@ -56,7 +56,7 @@ export function clusterReport(facts: ClusterFacts, history: History): ClusterRep
   const { context, statuses, formatId } = facts;
   const local = statuses[0]!.status;
   const reach = new Reachability(statuses);
-  const members = withSelf(facts).map(member => assess(member, statuses, reach, history));
+  const members = withSelf(facts).map(member => assess(member, facts, reach, history));
   const voters = members.filter(({ votes }) => votes);
   const up = voters.filter(one => one.isReachable && !reports(one, 'MEMBER_STOPPED', 'NOT_JOINED'));
   const leader = members.find(({ id, isReachable }) => id === local.leader && isReachable);
@@ -99,7 +99,7 @@ function withSelf({ members, statuses }: ClusterFacts): readonly KnownMember[] {
 
 function assess(
   member: KnownMember,
-  statuses: readonly ReceivedStatus[],
+  { context, statuses }: ClusterFacts,
   reach: Reachability,
   history: History,
 ): Assessed {
@@ -109,7 +109,9 @@ function assess(
   // After a rollback, the last status is that of the newer release.
   const last = isOlder ? undefined : statuses.find(({ status }) => status.id === member.id);
   // A guest may have a link only to the leader, and learns about the other members from it.
-  const isReachable = reach.isRunning(member.id) ?? local.status.leader !== 0;
+  // A server has a link to every member but those that have never started.
+  const isAssumedUp = context.kind === 'library' && local.status.leader !== 0;
+  const isReachable = reach.isRunning(member.id) ?? isAssumedUp;
   const name = last?.status.name || member.name;
   // A log need not begin at index 1, so the distance from an empty state is no number of entries.
   const hasLog = last !== undefined && !member.isGuest && last.status.appliedIndex > 0;

@@ -148,3 +148,10 @@ test("a server's console signs in with --user, and has no schedules", async () =
     'no schedules',
   );
 });
+
+test('a failed TLS handshake is explained, with the flags that fix it', async () => {
+  const { code, stderr } = await kontiki('locks', '--url', service.url.replace('http:', 'https:'));
+  expect(code).toBe(2);
+  expect(stderr).toContain('it does not speak TLS');
+  expect(stderr).toContain('--cacert');
+});

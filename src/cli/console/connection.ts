@@ -12,6 +12,7 @@ import {
   type Reads,
   type Session,
 } from '../../console/api.ts';
+import { tlsProblem } from '../../tls/problems.ts';
 import { trustedAuthorities } from '../../tls/trust.ts';
 import type { CliContext, Environment } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
@@ -66,6 +67,8 @@ const EXIT_CODES: Readonly<Partial<Record<ApiErrorCode, ExitCode>>> = {
 const SEND_CREDENTIALS =
   "--header 'Authorization: Bearer ...'     sends what the service's authentication needs";
 const CHECK_URL = '--url is the address at which a browser opens the console';
+const CHECK_TLS =
+  '--cacert FILE names the CA to trust, and --cert FILE --key FILE send a client certificate';
 const CHECK_OUTCOME = 'the action may have taken effect: check with kontiki schedules list';
 const ADVICE: Readonly<Partial<Record<ApiErrorCode, string>>> = {
   SIGN_IN_REQUIRED: '--user NAME, with KONTIKI_PASSWORD     signs in',
@@ -146,7 +149,7 @@ export class ConsoleConnection {
       const headline = `The console does not answer: ${printable(reasonOf(error))}.`;
       if (isChange && codeOf(error) !== 'ECONNREFUSED')
         throw this.#failure(headline, ExitCode.OUTCOME_UNKNOWN, CHECK_OUTCOME);
-      throw this.#failure(headline, this.#ifUnreachable, CHECK_URL);
+      throw this.#failure(headline, this.#ifUnreachable, isTlsError(error) ? CHECK_TLS : CHECK_URL);
     });
     if (status === 200 && body !== undefined) return body as Result;
     const { code, message } = (body as Partial<ApiFailure> | null | undefined)?.error ?? {};
@@ -260,7 +263,13 @@ function codeOf(error: Error): string | undefined {
   return (error as NodeJS.ErrnoException).code;
 }
 
+function isTlsError(error: Error): boolean {
+  return tlsProblem(error) !== null || /CERT|SSL|TLS/.test(codeOf(error) ?? '');
+}
+
 function reasonOf(error: Error): string {
   if (codeOf(error) === 'ABORT_ERR') return 'the request has timed out';
-  return error.message || (codeOf(error) ?? error.name);
+  // The explanation of a reset is written for peers.
+  const explained = codeOf(error) === 'ECONNRESET' ? null : tlsProblem(error);
+  return explained || error.message || (codeOf(error) ?? error.name);
 }

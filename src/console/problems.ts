@@ -21,6 +21,8 @@ export interface ProblemFacts {
   readonly peer?: string;
   /** The host:port that cannot be reached. */
   readonly address?: string;
+  /** The key of the run that hangs. */
+  readonly run?: string;
 }
 
 type Command = (context: ProblemContext, facts: ProblemFacts) => string | null;
@@ -232,7 +234,11 @@ const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     severity: 'warning',
     meaning: 'A run of the job has outlasted its next due time, and holds up all later runs.',
     advice: 'Cancel the run with the command. To prevent this, give the schedule a timeoutMs.',
-    command: onSubject('kontiki schedules cancel'),
+    // With its key, a command that is pasted late does not cancel a later run.
+    command(context, { subject = '', run = '' }) {
+      const only = /^[^-]/.test(run) ? ` --run ${shellWord(run)}` : '';
+      return client(`kontiki schedules cancel${only}`, context, subject);
+    },
   },
   JOB_NOT_RUNNING: {
     only: 'library',

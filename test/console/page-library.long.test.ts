@@ -62,7 +62,7 @@ test.runIf(hasBrowser)(
       return once(run.signal as AbortSignal, 'abort');
     });
     await until('the job runs', () => runs.length > 0, 60_000);
-    await allShow('a hung job', [page], ['JOB_HUNG', 'kontiki schedules cancel hangs'], 5000);
+    await allShow('a hung job', [page], ['JOB_HUNG', `cancel --run ${runs[0]!.key} hangs`], 5000);
     await press(page, 'Cancel run', '.job:has-text("hangs")');
     await shows(page, 'dialog', 'Cancel the run hangs@');
     await pressByKeyboard(page, 'Cancel run');

@@ -25,7 +25,7 @@ test('maps are the same after a snapshot, and listeners know that all may have c
   const image = await encodeLines(table.lines()!, pace);
   const copy = new MapTable();
   const heard: unknown[] = [];
-  const stop = copy.listen({ changed: (...what) => heard.push(what), ended() {} });
+  const stop = copy.listen({ changed: (map, key) => heard.push([map, key]), ended() {} });
   copy.apply({ map: 'm', key: 'old', text: '1' });
   copy.load(await decodeMaps(image, pace));
   stop();

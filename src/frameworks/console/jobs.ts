@@ -78,8 +78,8 @@ function lastRunRows({ name, last }: ScheduleDetail): RunRow[] {
 
 function problemOf(detail: ScheduleDetail, now: number): Problem | null {
   const { name: subject, running, blocksFrom, nodes, next, waiting, history, last } = detail;
-  const problem = (name: Problem['name'], text: string) =>
-    makeProblem({ kind: 'library' }, name, { subject, detail: text });
+  const problem = (name: Problem['name'], text: string, run = '') =>
+    makeProblem({ kind: 'library' }, name, { subject, detail: text, run });
   if (running !== null && blocksFrom !== null && now > blocksFrom + HUNG_GRACE_MS) {
     const since = running.startedAt ?? running.due;
     // A manual or late run may overlap the next due time although it takes as long as usual.
@@ -88,7 +88,7 @@ function problemOf(detail: ScheduleDetail, now: number): Problem | null {
       ...history.map(run => (run.outcome === 'done' && run.durationMs) || 0),
     );
     if (now - since.getTime() > HUNG_FACTOR * usualMs)
-      return problem('JOB_HUNG', `It has been running since ${since.toISOString()}.`);
+      return problem('JOB_HUNG', `It has been running since ${since.toISOString()}.`, running.key);
   }
   if (nodes?.length === 0 && (next !== null || waiting > 0)) return problem('JOB_NOT_RUNNING', '');
   const { outcome = last?.end, error = last?.error } = history[0] ?? {};

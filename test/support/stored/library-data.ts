@@ -97,7 +97,7 @@ async function writeCoordination(cluster: Cluster) {
 
 /** Older builds have typed answers at the driver itself. */
 function commandsOf(cluster: Cluster): Cluster['nodes'][number]['commands'] {
-  const leader = cluster.nodes.find(node => node.isLeader)!;
+  const leader = cluster.nodes.find(node => node.isLeader) ?? cluster.nodes[0]!;
   return leader.commands ?? leader.driver;
 }
 

@@ -91,6 +91,7 @@ describe.runIf(hasProgram('helm'))('helm', () => {
   test.each([
     ['replicaCount=3', 'replicaCount'],
     ['replicas=0', 'replicas'],
+    ['fullnameOverride=1st', 'fullnameOverride'],
     ['tls.enabled=true', 'needs either tls.existingSecret or'],
     ['ui.actions=true', 'needs ui.enabled'],
     ['backup.timeZone=CET', 'needs a cron expression'],

@@ -172,11 +172,17 @@ async function goBack(release: Release, writes: Writes): Promise<void> {
     eventually('a backup is made', () => backupsIn(backups).find(one => one.revision >= revision));
   const chosen = await backupWith(await mark(release, 'right'));
   await backupWith(await mark(release, 'wrong'));
+  const history: { revision: number; status: string }[] = JSON.parse(
+    await release.lab.run(['helm', '-n', release.namespace, 'history', 'kontiki', '-o', 'json']),
+  );
+  const before = history.findLast(({ status }) => status === 'deployed')!.revision;
   await release.upgrade('restore.id=first', `restore.file=${chosen.name}`);
   await release.healthy();
   assert.equal(await release.kontiki('get', 'marker', '--value-only'), 'right');
   writes.undo(chosen.revision, await restoredRevision(release, chosen.revision));
   await assert.rejects(release.upgrade('restore.id=', 'restore.file='), /Keep that value/);
+  await assert.rejects(release.helm('rollback', `${before}`), /kontiki-scale-down/);
+  await assert.rejects(release.upgrade('replicas=1', 'persistence.size=9Gi'), /edit their claims/);
   await mark(release, 'after the restore');
   await release.upgrade('log.level=info');
   assert.equal(await release.kontiki('get', 'marker', '--value-only'), 'after the restore');

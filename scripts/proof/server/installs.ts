@@ -7,7 +7,7 @@ import { parse } from 'yaml';
 import { commandsIn, samplesOf } from '../../../test/docs/pages.ts';
 import { Authority } from '../../../test/support/certificates.ts';
 import { packageJson, root } from '../../lib.mjs';
-import { step, TIMEOUT_SECONDS } from '../deployment/steps.ts';
+import { eventually, step, TIMEOUT_SECONDS } from '../deployment/steps.ts';
 import type { Lab } from '../lab/lab.ts';
 import { CHART, Release } from './release.ts';
 
@@ -97,6 +97,7 @@ async function upgrade(lab: Lab): Promise<void> {
     await release.kontiki('upgrade', '--finish', '--timeout=60s');
   });
   await writes.during('turn the new features on', async () => {
+    await assert.rejects(release.upgrade('autoMembers=true', 'replicas=5'), /upgrade of its own/);
     await release.upgrade('autoMembers=true', 'autoRepair=true');
     await release.healthy();
   });
@@ -115,11 +116,23 @@ async function reinstall(lab: Lab): Promise<void> {
   assert.equal(await greeting(), 'later');
   await release.uninstall();
   await release.kubectl('delete', 'pvc', 'data-kontiki-0');
-  await release.install(example('restore.yaml'), '--set=ui.enabled=true,ui.actions=true');
-  await release.healthy();
+  const restore = [example('restore.yaml'), '--set=replicas=1,backup.keep=1,backup.schedule=5s'];
+  await release.install(...restore, '--set=ui.enabled=true,ui.actions=true');
+  await release.healthy(1);
   assert.equal(await greeting(), 'hello');
   const page = "fetch('http://localhost:2379/ui/').then(r => r.text()).then(console.log)";
   assert.match(await release.kubectl('exec', 'kontiki-0', '--', 'node', '-e', page), /<script/);
+
+  const { revision } = JSON.parse(await release.kontiki('put', 'greeting', 'newest', '-o', 'json'));
+  await eventually('the only backup has the newest write', async () => {
+    const list = ['exec', 'kontiki-0', '--', 'sh', '-c', 'ls /backups/restore-*/*.db'];
+    return new RegExp(`^[^\\n]*-${revision}\\.db$`).test(await release.kubectl(...list));
+  });
+  await release.uninstall();
+  await assert.rejects(release.install('--set=replicas=1'), /were restored/);
+  await release.kubectl('delete', 'pvc', 'data-kontiki-0');
+  await release.install(...restore);
+  assert.equal(await greeting(), 'newest');
   await release.uninstall();
 }
 

@@ -84,10 +84,32 @@ labels:
 {{- define "kontiki.live" -}}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "kontiki.name" .) -}}
 {{- $annotations := .metadata.annotations | default dict -}}
-{{- dict "replicas" .spec.replicas "restoreId" (get $annotations "kontiki/restore-id") "recoveryFrom" (get $annotations "kontiki/recovery-from") | toJson -}}
+{{- dict
+  "replicas" .spec.replicas
+  "autoMembers" (has "--auto-members" (first .spec.template.spec.containers).args)
+  "volumes" (get $annotations "kontiki/volumes")
+  "restoreId" (get $annotations "kontiki/restore-id")
+  "recoveryFrom" (get $annotations "kontiki/recovery-from")
+  | toJson -}}
 {{- else -}}
 {}
 {{- end -}}
+{{- end -}}
+
+{{/* The id and file of the last restore as JSON, also after an uninstall. It is {} under `helm template`. */}}
+{{- define "kontiki.restored" -}}
+{{- (lookup "v1" "ConfigMap" .Release.Namespace (print (include "kontiki.name" .) "-restored")).data | default dict | toJson -}}
+{{- end -}}
+
+{{/* The values that Kubernetes can't change in a StatefulSet. */}}
+{{- define "kontiki.volumes" -}}
+{{- pick .Values.persistence "size" "storageClass" "annotations" | toJson -}}
+{{- end -}}
+
+{{/* The annotations of an object that neither Helm nor Argo CD may delete. */}}
+{{- define "kontiki.keep" -}}
+helm.sh/resource-policy: keep
+argocd.argoproj.io/sync-options: Prune=false,Delete=false
 {{- end -}}
 
 {{/* The fields that all pods share. */}}

@@ -4,7 +4,7 @@ kind: PersistentVolumeClaim
 metadata:
   {{- include "kontiki.metadata" (list . "-backups") | nindent 2 }}
   annotations:
-    helm.sh/resource-policy: keep
+    {{- include "kontiki.keep" . | nindent 4 }}
 spec:
   accessModes: {{ toJson .Values.backup.accessModes }}
   {{- with .Values.backup.storageClass }}

@@ -1,5 +1,10 @@
 {{- /* Refuses values that contradict each other or the running cluster. values.schema.json checks each value alone. */}}
 {{- $live := include "kontiki.live" . | fromJson }}
+{{- $restored := include "kontiki.restored" . | fromJson }}
+{{- $name := include "kontiki.name" . }}
+{{- if not (regexMatch "^[a-z]([-a-z0-9]*[a-z0-9])?$" $name) }}
+{{- fail (printf "%s can't be the name of a Service, which begins with a letter and has no dot. Set fullnameOverride" $name) }}
+{{- end }}
 {{- with .Values }}
 {{- if and .tls.enabled (eq (empty .tls.existingSecret) (empty .tls.certManager.issuerRef)) }}
 {{- fail "tls.enabled needs either tls.existingSecret or tls.certManager.issuerRef" }}
@@ -28,8 +33,17 @@
 {{- if and $live.restoreId (not .restore.id) }}
 {{- fail (printf "this cluster was restored with restore.id=%s. Keep that value: without it the members would return to their data from before the restore" $live.restoreId) }}
 {{- end }}
-{{- if and $live.replicas (not .autoMembers) (ne (int $live.replicas) (int .replicas)) (eq $live.restoreId .restore.id) }}
-{{- fail "a change of replicas needs autoMembers" }}
+{{- if and $restored.id (not .restore.id) }}
+{{- fail (printf "the volumes of this release were restored. Set restore.id=%s and restore.file=%s: without them the members would return to their data from before the restore. If you have deleted the volumes, delete the ConfigMap %s-restored too" $restored.id $restored.file $name) }}
+{{- end }}
+{{- /* A restore creates the StatefulSet again. */}}
+{{- if and $live (eq $live.restoreId .restore.id) }}
+{{- if and (ne (int $live.replicas) (int .replicas)) (not (and .autoMembers $live.autoMembers)) }}
+{{- fail "a change of replicas needs autoMembers on the running members. Turn it on in an upgrade of its own, after `kontiki upgrade --finish`" }}
+{{- end }}
+{{- if and $live.volumes (ne $live.volumes (include "kontiki.volumes" $)) }}
+{{- fail (printf "Kubernetes can't change the volumes of a StatefulSet, so persistence must keep %s. To enlarge the volumes, edit their claims" $live.volumes) }}
+{{- end }}
 {{- end }}
 {{- if and .recovery.from (ne .recovery.from ($live.recoveryFrom | default "")) }}
 {{- if not (has (splitList ":" .recovery.from | first) (include "kontiki.members" $ | splitList ",")) }}

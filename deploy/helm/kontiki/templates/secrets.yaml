@@ -12,7 +12,7 @@ kind: Secret
 metadata:
   {{- include "kontiki.metadata" (list $ (index . 1)) | nindent 2 }}
   annotations:
-    helm.sh/resource-policy: keep
+    {{- include "kontiki.keep" $ | nindent 4 }}
 type: Opaque
 data:
   {{ $key }}: {{ dig "data" $key (randAlphaNum 48 | b64enc) $live | quote }}

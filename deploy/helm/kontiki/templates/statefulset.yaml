@@ -8,6 +8,7 @@ kind: StatefulSet
 metadata:
   {{- include "kontiki.metadata" (list . "") | nindent 2 }}
   annotations:
+    kontiki/volumes: {{ include "kontiki.volumes" . | quote }}
     kontiki/restore-id: {{ .Values.restore.id | quote }}
     kontiki/recovery-from: {{ .Values.recovery.from | quote }}
 spec:

@@ -2,7 +2,7 @@
 
 import { call, configMap, fail, pod, waitFor } from './api.mjs';
 
-const [from, setting] = process.argv.slice(2);
+const [from, setting, ...members] = process.argv.slice(2);
 const [name] = from.split(':');
 const isReady = ({ status }) =>
   status.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True');
@@ -16,8 +16,11 @@ if (problem !== null) fail(problem);
 async function restart() {
   const old = await call('GET', pod(name));
   if (old === null) return `There is no pod ${name}.`;
-  if (isReady(old)) {
-    console.log(`${name} is ready, so the cluster has a majority. Nothing was changed.`);
+  // A member that is only cut off can't see that the others serve, and would start a second cluster.
+  for (const member of members) {
+    const other = await call('GET', pod(member));
+    if (other === null || !isReady(other)) continue;
+    console.log(`${member} is ready, so the cluster has a majority. Nothing was changed.`);
     return null;
   }
   await call('DELETE', pod(name));

@@ -2,21 +2,35 @@
 // StatefulSet again with new data directories, and the empty members restore that backup.
 
 import { spawnSync } from 'node:child_process';
-import { copyFileSync, mkdirSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs';
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { basename, join } from 'node:path';
 import { call, fail, pod, statefulSet, waitFor } from './api.mjs';
 
 /** The server ignores files with other names. */
 const BACKUP_NAME = /^kontiki-\d{8}T\d{6}Z-[0-9a-f]+-\d+\.db$/;
 
-const [name, id, file, directory, ...pods] = process.argv.slice(2);
+const [name, id, lastId, file, directory, ...pods] = process.argv.slice(2);
+/** Holds the name under which this hook has put the file into the directory. */
+const marker = join(directory, '.staged');
 const live = await call('GET', statefulSet(name));
 if (live?.metadata.annotations?.['kontiki/restore-id'] !== id) {
   mkdirSync(directory, { recursive: true });
   const backups = readdirSync(directory).filter(entry => BACKUP_NAME.test(entry));
   // A cluster that has run under this id has added a backup of its own. After an uninstall, that cluster continues.
-  if (backups.length < 2) stage(backups);
-  else if (live !== null) fail(`restore.id=${id} was used before. Choose a new one.`);
+  const staged = existsSync(marker) ? readFileSync(marker, 'utf8') : null;
+  if (backups.every(entry => entry === staged)) stage(backups);
+  else if (live !== null || id !== lastId)
+    fail(`restore.id=${id} was used before. Choose a new one.`);
   await stopMembers();
 }
 
@@ -36,6 +50,7 @@ function stage(leftovers) {
     .replace(/[-:]|\.\d+/g, '');
   const staged = BACKUP_NAME.test(basename(file)) ? basename(file) : `kontiki-${time}-0-0.db`;
   for (const entry of leftovers) rmSync(join(directory, entry));
+  writeFileSync(marker, staged, { flush: true });
   renameSync(part, join(directory, staged));
 }
 

@@ -12,6 +12,8 @@ metadata:
 data:
   from: {{ $from | quote }}
 {{- $pod := dict "apiGroups" (list "") "resources" (list "pods") "resourceNames" (list (splitList ":" $from | first)) "verbs" (list "get" "delete") }}
+{{- $members := include "kontiki.members" . | splitList "," }}
+{{- $others := dict "apiGroups" (list "") "resources" (list "pods") "resourceNames" $members "verbs" (list "get") }}
 {{- $setting := dict "apiGroups" (list "") "resources" (list "configmaps") "resourceNames" (list (print (include "kontiki.name" .) "-recovery")) "verbs" (list "delete") }}
 {{- include "kontiki.scriptHook" (dict
   "root" .
@@ -19,7 +21,7 @@ data:
   "events" "pre-upgrade"
   "weight" 10
   "retries" 0
-  "args" (list $from (print (include "kontiki.name" .) "-recovery"))
-  "rules" (list $pod $setting)
+  "args" (concat (list $from (print (include "kontiki.name" .) "-recovery")) $members)
+  "rules" (list $pod $others $setting)
 ) }}
 {{- end }}

@@ -13,7 +13,7 @@
   "events" "pre-install,pre-upgrade"
   "weight" 20
   "retries" 0
-  "args" (concat (list $name .Values.restore.id (print "/backups/" .Values.restore.file | replace "$" "$$") (include "kontiki.backupDir" .)) $pods)
+  "args" (concat (list $name .Values.restore.id ((include "kontiki.restored" . | fromJson).id | default .Values.restore.id) (print "/backups/" .Values.restore.file | replace "$" "$$") (include "kontiki.backupDir" .)) $pods)
   "rules" (list
     (dict "apiGroups" (list "apps") "resources" (list "statefulsets") "resourceNames" (list $name) "verbs" $verbs)
     (dict "apiGroups" (list "") "resources" (list "pods") "resourceNames" $pods "verbs" $verbs))

@@ -12,7 +12,7 @@ one. A rollback runs the hooks that were rendered for its target, so each revisi
   "events" (ternary "pre-rollback" "pre-upgrade,pre-rollback" (not (empty $isRecovering)))
   "weight" 30
   "retries" 2
-  "args" (list $name (include "kontiki.members" .))
+  "args" (list $name (include "kontiki.members" .) .Values.restore.id)
   "rules" (list (dict "apiGroups" (list "apps") "resources" (list "statefulsets") "resourceNames" (list $name) "verbs" (list "get")))
   "env" (include "kontiki.clientEnv" (list . (include "kontiki.endpoints" .) true))
   "mounts" (include "kontiki.tlsMount" .)

@@ -182,6 +182,7 @@ async function goBack(release: Release, writes: Writes): Promise<void> {
   writes.undo(chosen.revision, await restoredRevision(release, chosen.revision));
   await assert.rejects(release.upgrade('restore.id=', 'restore.file='), /Keep that value/);
   await assert.rejects(release.helm('rollback', `${before}`), /kontiki-scale-down/);
+  await release.helm('rollback', `${history.at(-1)!.revision + 1}`);
   await assert.rejects(release.upgrade('replicas=1', 'persistence.size=9Gi'), /edit their claims/);
   await mark(release, 'after the restore');
   await release.upgrade('log.level=info');

@@ -50,15 +50,16 @@ test('a hello comes back as it was, in a fixed number of bytes', () => {
   }
 });
 
-test.each([INTRODUCTION, { ...INTRODUCTION, origin: null }])(
-  'a hello says who its sender is and whom it knows',
-  introduction => {
-    const hello = { ...HELLO, introduction };
-    const bytes = encodeHello(hello);
-    expect(helloBytes(bytes.subarray(0, HELLO_BYTES))).toBe(bytes.length);
-    expect(decodeHello(bytes)).toEqual(hello);
-  },
-);
+test.each([
+  INTRODUCTION,
+  { ...INTRODUCTION, origin: null },
+  { ...INTRODUCTION, origin: null, peerIps: [{ id: 2, address: '10.0.0.2' }] },
+])('a hello says who its sender is and whom it knows', introduction => {
+  const hello = { ...HELLO, introduction };
+  const bytes = encodeHello(hello);
+  expect(helloBytes(bytes.subarray(0, HELLO_BYTES))).toBe(bytes.length);
+  expect(decodeHello(bytes)).toEqual(hello);
+});
 
 test.each([null, INTRODUCTION])(
   'a flipped bit anywhere in a hello is a WireError',

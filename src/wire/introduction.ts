@@ -32,6 +32,8 @@ export interface Introduction {
   readonly card?: string;
   /** The node keeps an upgrade unfinished, so that it can be rolled back (members/formats.ts). */
   readonly holdsUpgrade?: boolean;
+  /** The IP addresses at which the node is connected to its peers, for a dialer whose DNS is stale. Since version 5. */
+  readonly peerIps?: readonly PeerAddress[];
 }
 
 /**
@@ -51,6 +53,7 @@ export interface KnownMember {
 
 export const INTRODUCTION_BYTES_MAX = 256 * 1024;
 const MEMBERS_MAX = 4096;
+export const PEER_IPS_MAX = 32;
 export const ADDRESS_BYTES_MAX = 512;
 /** The rest of the introduction is for the sender's own fields and its card. */
 const MEMBERS_BYTES_MAX = INTRODUCTION_BYTES_MAX - 16 * 1024;
@@ -78,12 +81,19 @@ export function encodeIntroduction(writer: ByteWriter, introduction: Introductio
     writer.varint(member.birth);
   }
   // The remaining fields are optional, because older releases end the record here.
-  const { card, holdsUpgrade = false } = introduction;
-  if (origin === null && card === undefined && !holdsUpgrade) return;
+  const { card, holdsUpgrade = false, peerIps = [] } = introduction;
+  const hasMore = holdsUpgrade || peerIps.length > 0;
+  if (origin === null && card === undefined && !hasMore) return;
   writer.varint(origin?.birth ?? 0);
   writer.varint(origin?.index ?? 0);
-  if (card !== undefined || holdsUpgrade) writer.bytes(utf8.encode(card ?? ''));
-  if (holdsUpgrade) writer.u8(1);
+  if (card !== undefined || hasMore) writer.bytes(utf8.encode(card ?? ''));
+  if (hasMore) writer.u8(holdsUpgrade ? 1 : 0);
+  if (peerIps.length === 0) return;
+  writer.varint(peerIps.length);
+  for (const { id, address } of peerIps) {
+    writer.varint(id);
+    writer.bytes(encodeAddress(address));
+  }
 }
 
 export function decodeIntroduction(reader: ByteReader): Omit<Introduction, 'formats' | 'reads'> {
@@ -104,13 +114,20 @@ export function decodeIntroduction(reader: ByteReader): Omit<Introduction, 'form
   const plain = { cluster, birth, run, address, returns, isLed, index, members, origin };
   if (reader.remaining === 0) return plain;
   const card = text.decode(reader.bytes());
-  const holdsUpgrade = reader.remaining > 0 && reader.bool();
+  const hasMore = reader.remaining > 0;
+  const holdsUpgrade = hasMore && reader.bool();
+  const length = reader.remaining > 0 ? reader.count(2, PEER_IPS_MAX) : 0;
+  const peerIps = Array.from({ length }, () => ({
+    id: reader.varint(),
+    address: decodeAddress(reader),
+  }));
   return {
     ...plain,
     // An empty origin or card only fills the place before a later field.
     origin: origin?.index === 0 ? null : origin,
-    ...((card !== '' || !holdsUpgrade) && { card }),
+    ...((card !== '' || !hasMore) && { card }),
     ...(holdsUpgrade && { holdsUpgrade }),
+    ...(length > 0 && { peerIps }),
   };
 }
 

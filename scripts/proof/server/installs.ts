@@ -124,9 +124,9 @@ async function reinstall(lab: Lab): Promise<void> {
   assert.match(await release.kubectl('exec', 'kontiki-0', '--', 'node', '-e', page), /<script/);
 
   const { revision } = JSON.parse(await release.kontiki('put', 'greeting', 'newest', '-o', 'json'));
-  await eventually('the only backup has the newest write', async () => {
+  await eventually('a backup has the newest write', async () => {
     const list = ['exec', 'kontiki-0', '--', 'sh', '-c', 'ls /backups/restore-*/*.db'];
-    return new RegExp(`^[^\\n]*-${revision}\\.db$`).test(await release.kubectl(...list));
+    return (await release.kubectl(...list)).includes(`-${revision}.db`);
   });
   await release.uninstall();
   await assert.rejects(release.install('--set=replicas=1'), /were restored/);

@@ -4,6 +4,7 @@ import type { Socket } from 'node:net';
 import type { Message } from '../../raft/messages.ts';
 import type { NodeId } from '../../raft/types.ts';
 import type { Hello, HelloRefusal } from '../../wire/handshake.ts';
+import type { PeerAddress } from '../../wire/introduction.ts';
 import type { BackoffLimits } from '../backoff.ts';
 import type { EventLimiter } from '../event-limiter.ts';
 import type { LinkClock } from '../transport.ts';
@@ -65,6 +66,10 @@ export interface LinkHost {
   certificateProblem(socket: Socket, theirs: Hello): string | null;
   /** The reason why the peer's key does not prove its id, or null. Nothing from a peer with a wrong key is used. */
   keyProblem(socket: Socket, theirs: Hello, side: 'dialed' | 'accepted'): string | null;
+  /** The IP addresses of the connected peers that are dialed by name. */
+  peerIps(): PeerAddress[];
+  /** Receives another node's peerIps(). */
+  onPeerIps(ips: readonly PeerAddress[]): void;
   /** Passes a peer's hello on to the membership. */
   onHello(theirs: Hello): void;
   /** Records that the peer's hello shows it to run the first release. */

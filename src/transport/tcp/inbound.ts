@@ -13,6 +13,7 @@ import {
   type Hello,
   type HelloRefusal,
   type LinkPurpose,
+  REVERSE_VERSION_MIN,
   refuseFirstRelease,
 } from '../../wire/handshake.ts';
 import { decodeMessages } from '../../wire/message.ts';
@@ -207,7 +208,12 @@ export class InboundLink {
 
   #answer(theirs: Hello, refusal: HelloRefusal | null): Uint8Array {
     const { nodeId, purpose } = theirs;
-    return encodeHello(hello(this.#host.self, { expected: nodeId, purpose, refusal }));
+    const own = hello(this.#host.self, { expected: nodeId, purpose, refusal });
+    const isLink = refusal === null && purpose === 'messages';
+    if (!isLink || own.introduction === null || theirs.versionMax < REVERSE_VERSION_MIN)
+      return encodeHello(own);
+    const peerIps = this.#host.peerIps();
+    return encodeHello({ ...own, introduction: { ...own.introduction, peerIps } });
   }
 
   #refuse(theirs: Hello, refusal: HelloRefusal): void {

@@ -7,7 +7,7 @@
 //    ^                │ failed                 │ lost
 //    └─ (snapshot) ── waiting <────────────────┘      waiting ──backoff──> dialing
 
-import type { Socket } from 'node:net';
+import { isIP, type Socket } from 'node:net';
 import type { Message } from '../../raft/messages.ts';
 import type { NodeId } from '../../raft/types.ts';
 import { WireError } from '../../wire/bytes.ts';
@@ -15,10 +15,10 @@ import { FrameSplitter } from '../../wire/frame.ts';
 import { decodeHello, encodeHello, type Hello, type LinkPurpose } from '../../wire/handshake.ts';
 import { type HostPort, parseAddress } from '../address.ts';
 import { Backoff } from '../backoff.ts';
-import type { PeerState } from '../transport.ts';
+import type { Answer, PeerState } from '../transport.ts';
 import { HelloReader, hasCluster, hello, problemOf, versionOfLink } from './handshake.ts';
 import type { LinkHost } from './host.ts';
-import { probe } from './probe.ts';
+import { probe, probeRoute } from './probe.ts';
 import {
   FIRST_RELEASE,
   formatProblem,
@@ -113,6 +113,16 @@ export class OutboundLink {
   get route(): string {
     return this.#route;
   }
+  /** The IP address of the open connection; undefined without one, or if the peer is not dialed by name. */
+  get ip(): string | undefined {
+    if (this.#phase !== 'open' || !this.#isNamed) return undefined;
+    return this.#socket?.remoteAddress?.replace(/^::ffff:(?=\d+\.)/, '');
+  }
+  get #isNamed(): boolean {
+    return (
+      this.#target !== null && isIP(this.#target.host) === 0 && this.#target.host !== 'localhost'
+    );
+  }
   /** The wire version of the open connection; 0 without one. */
   get version(): number {
     return this.#theirs === null ? 0 : versionOfLink(this.#theirs);
@@ -131,13 +141,13 @@ export class OutboundLink {
   }
 
   /** Dials now, unless a dial is in flight or the link is up. */
-  dial(): void {
+  dial(ip?: string): void {
     if (this.#target === null || (this.#phase !== 'idle' && this.#phase !== 'waiting')) return;
     this.#timer?.cancel();
     this.#phase = 'dialing';
     this.#dialedAtMs = this.#host.clock.now();
     const { peer, purpose } = this;
-    const target = { ...this.#target, peer, purpose, hasCluster: hasCluster(this.#host.self) };
+    const target = { ...this.#target, ip, peer, purpose, hasCluster: hasCluster(this.#host.self) };
     const socket = this.#host.sockets.dial(target, () => {
       if (socket === this.#socket) socket.write(this.#hello());
     });
@@ -147,6 +157,19 @@ export class OutboundLink {
     this.#timer = this.#host.clock.after(this.#host.limits.handshakeTimeoutMs, () => {
       this.#fail('no answer in time; is a firewall in between, or the peer stalled?');
     });
+  }
+
+  /** Dials an address that another node has reported, if the peer answers a probe there. A wrong one changes nothing. */
+  tryIp(ip: string): void {
+    const isWanted = () => this.#phase === 'waiting' || this.#phase === 'dialing';
+    if (!isWanted() || !this.#isNamed || isIP(ip) === 0) return;
+    const answered = (answer: Answer): void => {
+      if (!isWanted() || answer.problem !== null || answer.node !== this.peer) return;
+      this.#takeSocket()?.destroy();
+      this.#phase = 'waiting';
+      this.dial(ip);
+    };
+    probeRoute(this.#host, this.#route, answered, ip);
   }
 
   /** Skips the backoff, because the peer has just dialed this node and so is running. */
@@ -306,6 +329,7 @@ export class OutboundLink {
     }
     splitter.push(read.rest, () => {});
     this.#open(socket, theirs);
+    this.#host.onPeerIps(theirs.introduction?.peerIps ?? []);
   }
 
   #open(socket: Socket, theirs: Hello): void {

@@ -27,7 +27,13 @@ export function probe(host: LinkHost, address: string, answered: (answer: Answer
   for (const route of routes) probeRoute(host, route, onAnswer);
 }
 
-function probeRoute(host: LinkHost, address: string, answered: (answer: Answer) => void): void {
+/** @param ip Replaces the lookup of the address's host. */
+export function probeRoute(
+  host: LinkHost,
+  address: string,
+  answered: (answer: Answer) => void,
+  ip?: string,
+): void {
   let target: ReturnType<typeof parseAddress>;
   try {
     target = parseAddress(address);
@@ -35,7 +41,7 @@ function probeRoute(host: LinkHost, address: string, answered: (answer: Answer) 
     queueMicrotask(() => answered({ problem: (error as Error).message }));
     return;
   }
-  const dial = { ...target, peer: NO_NODE, hasCluster: hasCluster(host.self) };
+  const dial = { ...target, ip, peer: NO_NODE, hasCluster: hasCluster(host.self) };
   const socket = host.sockets.dial({ ...dial, purpose: 'question' }, () => {
     const question = { expected: NO_NODE, purpose: 'question', refusal: null } as const;
     socket.write(encodeHello(hello(host.self, question)));

@@ -102,6 +102,41 @@ test('the failed dial is reported until the name is right, and the connection is
   assert.deepEqual(one.news, ['connected 2']);
 });
 
+test.each(Object.entries(LAYERS))(
+  'two nodes with stale names find each other through a third: %s',
+  async (_, layer) => {
+    const stale = new Set<string>();
+    // A stale name leads to a closed port, unless the dial has an IP address.
+    const withDns: SocketLayer = {
+      ...layer,
+      dial(target, ready) {
+        if (target.ip !== undefined) return layer.dial(target, ready);
+        const port = stale.has(target.host) ? 1 : target.port;
+        return layer.dial({ ...target, host: '127.0.0.1', port }, ready);
+      },
+    };
+    const nodes = await Promise.all([1, 2, 3].map(id => start(id, withDns, introduction('', id))));
+    const peers = nodes.map(({ node: id, address }) => ({
+      id,
+      address: address.replace('127.0.0.1', `member-${id}`),
+    }));
+    const [one, two, three] = nodes as [(typeof nodes)[0], (typeof nodes)[0], (typeof nodes)[0]];
+    stale.add('member-2').add('member-3');
+    one.transport.setPeers(peers);
+    two.transport.setPeers(peers);
+    await two.until(() => two.said('connected 1') === 1);
+    two.clock.advance(TCP_LIMITS.reverseAfterMs);
+    await one.until(() => one.said('connected 2') === 1);
+
+    three.transport.setPeers(peers);
+    await three.until(() => three.said('connected 2') === 1);
+    three.clock.advance(TCP_LIMITS.reverseAfterMs);
+    await two.until(() => two.said('connected 3') === 1);
+    two.send(heartbeat(2, 3, 1));
+    await three.until(() => three.received.length === 1);
+  },
+);
+
 test('no offer is made to a peer that has dialed in time', async () => {
   const one = await start(1, plainSockets, introduction('', 1));
   const two = await start(2, plainSockets, introduction(NAME, 2));

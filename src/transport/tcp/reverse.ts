@@ -1,6 +1,9 @@
 // Reverse connections to one peer. This node reaches the peer, but the peer does not connect to it, for example because
 // DNS still has this node's old address. So this node dials a second time, and after the handshake the roles are
 // swapped: the peer sends, and this node receives. Both sides verify each other as on any other connection.
+//
+// Two nodes that have both just restarted can't dial each other at all. So a node that accepts a link tells the dialer
+// the IP addresses of its other peers, and the dialer tries them (OutboundLink.tryIp).
 
 import type { Socket } from 'node:net';
 import { WireError } from '../../wire/bytes.ts';
@@ -65,9 +68,9 @@ export class ReverseOffers {
 
   #offer(wanted: LinkPurpose): void {
     const { self, sockets, clock, limits } = this.#host;
-    const { peer, route } = this.#outbound;
+    const { peer, route, ip } = this.#outbound;
     const purpose = `reverse-${wanted}` as const;
-    const target = { ...parseAddress(route), peer, purpose, hasCluster: hasCluster(self) };
+    const target = { ...parseAddress(route), ip, peer, purpose, hasCluster: hasCluster(self) };
     const socket = sockets.dial(target, () => {
       socket.write(encodeHello(hello(self, { expected: peer, purpose, refusal: null })));
     });

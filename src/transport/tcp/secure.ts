@@ -21,7 +21,7 @@ import {
   type DialTarget,
   KEEP_ALIVE_MS,
   type KeyClaim,
-  resolver,
+  lookupFor,
   type SocketLayer,
 } from './sockets.ts';
 
@@ -100,7 +100,7 @@ function secureSockets(
     dial(target, ready) {
       const { watch, ...options } = dialing(target);
       const { host, port } = target;
-      const socket = connect({ host, port, lookup: resolver.lookup, ...options });
+      const socket = connect({ host, port, lookup: lookupFor(target), ...options });
       watch?.(socket);
       socket.once('connect', () => {
         socket.setNoDelay(true);

@@ -13,6 +13,8 @@ export interface DialTarget {
   readonly purpose: HelloPurpose;
   /** The dialing node has joined a cluster. */
   readonly hasCluster?: boolean;
+  /** Used instead of looking up `host`, which the peer's certificate must still name. */
+  readonly ip?: string | undefined;
 }
 
 /** The id that a peer claims, and the key that it has proved to hold. */
@@ -44,12 +46,22 @@ export const KEEP_ALIVE_MS = 10_000;
 /** One resolver for all nodes in the process, because they share its few lookup threads. */
 export const resolver = new CachingResolver();
 
+export function lookupFor({ ip }: DialTarget): net.LookupFunction {
+  if (ip === undefined) return resolver.lookup;
+  const family = net.isIP(ip);
+  return (_, { all }, answer) =>
+    queueMicrotask(() =>
+      all ? answer(null, [{ address: ip, family }]) : answer(null, ip, family),
+    );
+}
+
 export const plainSockets: SocketLayer = {
-  dial({ host, port }, ready) {
+  dial(target, ready) {
+    const { host, port } = target;
     const socket = net.connect({
       host,
       port,
-      lookup: resolver.lookup,
+      lookup: lookupFor(target),
       noDelay: true,
       keepAlive: true,
       keepAliveInitialDelay: KEEP_ALIVE_MS,

@@ -6,7 +6,7 @@ import type { AddressInfo, Server, Socket } from 'node:net';
 import type { Message } from '../../raft/messages.ts';
 import { NO_NODE, type NodeId } from '../../raft/types.ts';
 import type { Hello, HelloRefusal, LinkPurpose } from '../../wire/handshake.ts';
-import type { PeerAddress } from '../../wire/introduction.ts';
+import { PEER_IPS_MAX, type PeerAddress } from '../../wire/introduction.ts';
 import { formatAddress, type HostPort, hostOf, parseAddress } from '../address.ts';
 import { EventLimiter } from '../event-limiter.ts';
 import { LinkEventQueue } from '../link-event-queue.ts';
@@ -130,6 +130,10 @@ export class TcpTransport implements GuardedTransport {
       certificateProblem: (socket, theirs) =>
         this.#certificateProblem(socket, theirs, options.announcedAddresses?.(theirs.nodeId) ?? []),
       keyProblem: (socket, theirs, side) => this.#keyProblem(socket, theirs, side === 'dialed'),
+      peerIps: () => this.#peerIps(),
+      onPeerIps: ips => {
+        for (const { id, address } of ips) this.#peers.get(id)?.messages.tryIp(address);
+      },
       onHello: theirs => this.#onHello(theirs),
       onFirstReleaseHello: peer => this.#peers.get(peer)?.messages.markAsFirstRelease(),
       track: socket => this.#track(socket),
@@ -371,6 +375,14 @@ export class TcpTransport implements GuardedTransport {
   #keyProblem(socket: Socket, { nodeId }: Hello, isDialed: boolean): string | null {
     const claim = { nodeId, isDialed, isPeer: this.#peers.has(nodeId) };
     return this.#host.sockets.keyProblem?.(socket, claim) ?? null;
+  }
+
+  #peerIps(): PeerAddress[] {
+    return [...this.#peers]
+      .flatMap(([id, { messages }]) =>
+        messages.ip === undefined ? [] : { id, address: messages.ip },
+      )
+      .slice(0, PEER_IPS_MAX);
   }
 
   #onHello(theirs: Hello): void {

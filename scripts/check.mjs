@@ -26,9 +26,9 @@ const STATIC_CHECKS = [
 
 /** A hundredth of the seeds run twice. `npm run proof` goes on from these numbers. */
 const SEEDS = [
-  ['seeds of the core', ...seeds('1-400', '--stack', 'core')],
-  ['seeds with the store', ...seeds('1-60', '--stack', 'kv')],
-  ['seeds with embedded nodes', ...seeds('1-20', '--stack', 'node')],
+  ['seeds of the core', ...seeds('1-200', '--stack', 'core')],
+  ['seeds with the store', ...seeds('1-30', '--stack', 'kv')],
+  ['seeds with embedded nodes', ...seeds('1-12', '--stack', 'node')],
   ['seeds with old disks', ...seeds('1-40', '--plan', 'yesterday')],
   ['seeds with automatic repair', ...seeds('1-10', '--plan', 'repair', '--stack', 'kv')],
   ['seeds with resizing', ...seeds('1-3', '--plan', 'resize')],

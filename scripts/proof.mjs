@@ -42,9 +42,9 @@ const PARTS = {
     vitest('test/etcd/leader-deaths.proof.test.ts'),
   ],
   numbered: [
-    node('sim.mjs', '--stack', 'core', '--seeds', '401-6600', '--workers', '2'),
-    node('sim.mjs', '--stack', 'kv', '--seeds', '61-400', '--workers', '2'),
-    node('sim.mjs', '--stack', 'node', '--seeds', '21-300', '--workers', '2'),
+    node('sim.mjs', '--stack', 'core', '--seeds', '201-6600', '--workers', '2'),
+    node('sim.mjs', '--stack', 'kv', '--seeds', '31-400', '--workers', '2'),
+    node('sim.mjs', '--stack', 'node', '--seeds', '13-300', '--workers', '2'),
   ],
   seeds: ['core', 'kv', 'node'].map(seeds),
   yesterday: [node('sim.mjs', '--plan', 'yesterday', '--seeds', '1-5000', '--workers', '2')],

@@ -189,7 +189,7 @@ export class ServerPod {
   #connect(process: Process): RepairLinks {
     const identity = { clusterId: CLUSTER_ID, nodeId: this.id };
     const address = podAddress(this.id);
-    // A start that was under way when the process died must not take the address of the next one.
+    // A start that was in progress when the process died must not take the address of the next one.
     if (process.isDead) throw new Error('the process has died');
     this.#transport = this.#parts.wires.transportFor(process, { ...identity, address });
     const peers = podIds(this.replicas).map(id => ({ id, address: podAddress(id) }));

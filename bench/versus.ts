@@ -37,7 +37,7 @@ if (number('keys') < KEYS_MIN || chosen.some(name => !Object.hasOwn(ROWS, name))
   console.error(`--keys is at least ${KEYS_MIN}, and --rows any of ${Object.keys(ROWS).join()}.`);
   process.exit(64);
 }
-const program = builtByGo('bench-load', 'bench/versus/load.go', 'test/clients/go');
+const program = builtByGo('bench-load', 'bench/versus/load', 'test/clients/go');
 const peer = commandOf(values.peer);
 let version = '';
 const rounds = await pairedRounds(number('rounds'), [() => round(), () => round(peer)]);

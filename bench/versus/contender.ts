@@ -1,14 +1,18 @@
-// A cluster under the loads of load.go.
+// A cluster under the loads of the Go program in load/.
 
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { EtcdClient } from '../../src/client/index.ts';
 import type { ProcessCluster } from '../../test/support/processes.ts';
-import { cpuSeconds, residentMegabytes } from './process-usage.ts';
+import { cpuSeconds, type Resident, residentMegabytes } from './process-usage.ts';
 
 export interface Load {
-  readonly kind: 'fill' | 'put' | 'get' | 'range' | 'list' | 'txn';
+  readonly kind: 'fill' | 'put' | 'get' | 'range' | 'list' | 'txn' | 'fanOut' | 'kubernetes';
   readonly clients: number;
+  /** Calls a second of all clients together. Default: each client calls again as soon as it has an answer. */
+  readonly rate?: number;
+  /** The keys that a fill writes in one transaction. */
+  readonly batchSize?: number;
   readonly keys?: number;
   readonly seconds?: number;
   readonly valueBytes?: number;
@@ -19,6 +23,9 @@ export interface Result {
   readonly rate: number;
   readonly p50Ms: number;
   readonly p99Ms: number;
+  readonly p999Ms: number;
+  readonly p9999Ms: number;
+  readonly maxMs: number;
   /** Processor time of all members for one call. */
   readonly cpuUs: number;
   /** The client's part of all processor time. */
@@ -55,7 +62,7 @@ export class Contender {
     return { ...client, cpuUs: (1e6 * members) / client.calls, clientShare };
   }
 
-  async leaderMegabytes(): Promise<number> {
+  async leaderMemory(): Promise<Resident> {
     return residentMegabytes(this.#cluster.member(await this.#cluster.leader()).pid);
   }
 

@@ -13,7 +13,14 @@ export function cpuSeconds(pid: number): number {
   return (Number(fields[11]) + Number(fields[12])) / TICKS_A_SECOND;
 }
 
-/** Resident memory, mapped files included. */
-export function residentMegabytes(pid: number): number {
-  return Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))![1]) / 1024;
+export interface Resident {
+  readonly anonymous: number;
+  /** Pages of files, such as the program and the database. The kernel can reclaim them. */
+  readonly mapped: number;
+}
+
+export function residentMegabytes(pid: number): Resident {
+  const status = readFileSync(`/proc/${pid}/status`, 'utf8');
+  const field = (name: string) => Number(new RegExp(`${name}:\\s+(\\d+)`).exec(status)![1]) / 1024;
+  return { anonymous: field('RssAnon'), mapped: field('RssFile') + field('RssShmem') };
 }

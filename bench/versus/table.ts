@@ -34,7 +34,7 @@ export async function pairedRounds(
 }
 
 export function tableOf(peer: string, rounds: readonly Pair[]): string {
-  const head = `| | Kontiki | ${peer} | ratio | least to most | ratio of processor time | |`;
+  const head = `| | Kontiki | ${peer} | ratio | range | ratio of processor time | |`;
   const lines = rowsOf(rounds).map(
     ([title, pairs]) => `| ${title} | ${cellsOf(pairs).join(' | ')} |`,
   );
@@ -60,13 +60,17 @@ export function positive(flag: string, text: string): number {
 }
 
 function cellsOf(pairs: readonly Pair<Figure>[]): string[] {
-  const ratios = pairs.map(([a, b]) => a.value / b.value);
+  const ratioOf = ([a, b]: Pair<Figure>) => a.value / b.value;
+  const sorted = pairs.toSorted((a, b) => ratioOf(a) - ratioOf(b));
+  const ratios = sorted.map(ratioOf);
+  // The figures are those of the round or the two rounds with the median ratio, so their quotient is that ratio.
+  const middle = [sorted[(sorted.length - 1) >> 1]!, sorted[sorted.length >> 1]!] as const;
+  const figureOf = (side: 0 | 1) => Math.sqrt(middle[0][side].value * middle[1][side].value);
+  const [ours, theirs] = [figureOf(0), figureOf(1)];
   const cpu = median(pairs.map(([a, b]) => a.cpuUs! / b.cpuUs!));
   return [
-    ...[0, 1].map(side =>
-      Number(median(pairs.map(pair => pair[side]!.value)).toPrecision(3)).toLocaleString('en'),
-    ),
-    median(ratios).toFixed(2),
+    ...[ours, theirs].map(figure => Number(figure.toPrecision(3)).toLocaleString('en')),
+    (ours / theirs).toFixed(2),
     `${Math.min(...ratios).toFixed(2)} to ${Math.max(...ratios).toFixed(2)}`,
     Number.isNaN(cpu) ? '' : cpu.toFixed(2),
     remarkOn(pairs.map(([ours]) => ours)),

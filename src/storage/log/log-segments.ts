@@ -2,22 +2,24 @@
 // removes them.
 //
 // Startup has to wait for a segment, so the first one of a process is small. Each following one is four times as large,
-// up to the full size, and is preallocated in the background once a quarter of the previous one is used. An idle node
-// therefore never writes a large segment.
+// up to the full size, and is preallocated in the background while the middle half of the previous one is written. An
+// idle node therefore never writes a large segment.
 
 import type { LogIndex } from '../../raft/types.ts';
 import { ByteWriter } from '../../wire/bytes.ts';
 import { type Disk, type DiskFile, writeAndSync } from '../disk.ts';
 import { type Identity, StorageError } from '../log-store.ts';
 import { type BatchLink, beginBatch, sealBatch } from './batch.ts';
+import { Preallocation } from './preallocation.ts';
 import { type Checkpoint, writeCheckpointRecord } from './record.ts';
 import type { SegmentSummary } from './recovery.ts';
 import { encodeSegmentHeader, LOG_DIR, segmentPath } from './segment.ts';
 
 const FIRST_BYTES_MAX = 1024 * 1024;
 const GROWTH = 4;
-/** The next segment is preallocated once this fraction of the active one is used. */
+/** The next segment is preallocated while the used fraction of the active one grows from the first to the second. */
 const PREPARE_AT = 1 / 4;
+const PREPARED_AT = 3 / 4;
 /** From this mean batch size on, writing zeros in advance costs more than a metadata update with each batch. */
 const LARGE_BATCH_BYTES = 64 * 1024;
 /** The moving average of the batch size covers about this many batches. */
@@ -65,6 +67,7 @@ export class LogSegments {
   #active: ActiveSegment | null = null;
   /** The next segment: null until preallocation starts, and resolves to null if the disk was full. */
   #prepared: Promise<PreparedSegment | null> | null = null;
+  #preallocation: Preallocation | null = null;
   /** The error that preallocation failed with, unless it was a full disk. */
   #failure: StorageError | null = null;
 
@@ -108,8 +111,10 @@ export class LogSegments {
     const active = this.#active!;
     active.usedBytes += batchBytes;
     this.#meanBatchBytes += (batchBytes - this.#meanBatchBytes) / MEAN_BATCHES;
-    if (this.#prepared !== null || active.usedBytes < active.capacityBytes * PREPARE_AT) return;
-    this.#prepared = this.#prepare();
+    const used = active.usedBytes / active.capacityBytes;
+    if (used < PREPARE_AT) return;
+    this.#prepared ??= this.#prepare();
+    this.#preallocation!.allow((used - PREPARE_AT) / (PREPARED_AT - PREPARE_AT));
   }
 
   /** Switches to the next segment. Its first batch holds the checkpoint, and any records from `addRecords`. */
@@ -181,6 +186,7 @@ export class LogSegments {
   async close({ trim }: { readonly trim: boolean }): Promise<void> {
     await this.#removal;
     const active = this.#active;
+    this.#preallocation?.cancel();
     const prepared = await this.#prepared;
     this.#active = null;
     this.#prepared = null;
@@ -199,7 +205,8 @@ export class LogSegments {
   }
 
   #prepare(): Promise<PreparedSegment | null> {
-    return this.#create(this.#nextBytes()).catch(error => {
+    this.#preallocation = new Preallocation(this.#nextBytes());
+    return this.#create(this.#preallocation).catch(error => {
       // A full disk stops the log only when the space is needed: there may be room by then.
       const failure = asStorageError(error);
       if (failure.code !== 'FULL') this.#giveUp(failure);
@@ -213,14 +220,15 @@ export class LogSegments {
   }
 
   async #takeNext(): Promise<PreparedSegment> {
-    if (this.#prepared === null) return this.#create(this.#nextBytes());
+    if (this.#prepared === null) return this.#createNow(this.#nextBytes());
+    this.#preallocation!.allow(1);
     const prepared = await this.#prepared;
     this.#prepared = null;
     // Create no segment after a failure: the failed file may still be in the middle of its removal, and would be
     // mistaken for a preallocated one.
     if (this.#failure !== null) throw this.#failure;
     // The disk had no room for a large segment. A small one keeps the node running a little longer.
-    return prepared ?? this.#create(this.#firstBytes());
+    return prepared ?? this.#createNow(this.#firstBytes());
   }
 
   #firstBytes(): number {
@@ -232,13 +240,18 @@ export class LogSegments {
     return Math.min(GROWTH * this.#active.capacityBytes, this.#options.segmentBytes);
   }
 
-  async #create(capacityBytes: number): Promise<PreparedSegment> {
+  #createNow(capacityBytes: number): Promise<PreparedSegment> {
+    return this.#create(new Preallocation(capacityBytes).allow(1));
+  }
+
+  async #create(preallocation: Preallocation): Promise<PreparedSegment> {
+    const { capacityBytes } = preallocation;
     const number = this.#nextNumber;
     const path = segmentPath(number);
     const file = await this.#disk.open(path, 'ifMissing');
     try {
       await file.truncate(0);
-      await file.allocate(capacityBytes, this.#meanBatchBytes >= LARGE_BATCH_BYTES);
+      await preallocation.fill(file, this.#meanBatchBytes >= LARGE_BATCH_BYTES);
       await file.sync();
       await this.#disk.syncDir(LOG_DIR);
     } catch (error) {

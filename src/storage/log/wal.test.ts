@@ -41,6 +41,49 @@ async function turns(count: number): Promise<void> {
   for (let i = 0; i < count; i++) await Promise.resolve();
 }
 
+describe('the next segment', () => {
+  const MIB = 1024 * 1024;
+  const options = { segmentBytes: 4 * MIB, alignBytes: 4096, trailingEntries: 0 };
+
+  async function written(count: number, bytes: number) {
+    const disk = new MemoryDisk();
+    const store = await openLogStore({ disk, identity: IDENTITY, options });
+    await store.bootstrap(FIRST_STATE);
+    const ops: DiskOp[] = [];
+    disk.fault = op => {
+      ops.push(op);
+      return null;
+    };
+    for (let i = 1; i <= count; i++) await append(store, { entries: entries(i, i, 1, bytes) });
+    return { disk, store, ops: ops.filter(({ path }) => path.endsWith('3.log')) };
+  }
+
+  test('is zero-filled in small pieces between the writes of the log, and before it is needed', async () => {
+    const { ops } = await written(1300, 100);
+    const pieces = ops.filter(({ kind }) => kind === 'allocate');
+    const sizes = pieces.map(({ offset, length }) => Math.max(offset, length));
+    expect(sizes).toEqual(Array.from({ length: 16 }, (_, i) => ((i + 1) * MIB) / 4));
+    const gaps = pieces.slice(1).map(({ number }, i) => number - pieces[i]!.number);
+    expect(Math.min(...gaps)).toBeGreaterThan(20);
+    const first = (kind: string) => ops.find(op => op.kind === kind)!.number;
+    expect(first('writeAndSync') - first('sync')).toBeGreaterThan(200);
+  });
+
+  test('is completed at once for a batch that does not fit the active one', async () => {
+    const { disk, store } = await written(80, 100);
+    await append(store, { entries: entries(81, 81, 1, MIB - 1000) });
+    expect(await (await disk.open('log/0000000002.log', 'never')).size()).toBe(4 * MIB);
+  });
+
+  test.each(['stop', 'crash'])('may be half filled at a %s', async end => {
+    const { disk, store } = await written(120, 100);
+    if (end === 'stop') await store.close();
+    else disk.crash();
+    const again = await openLogStore({ disk, identity: IDENTITY, options });
+    expect(digest(again.recovered!.entries)).toEqual(digest(entries(1, 120, 1, 100)));
+  });
+});
+
 describe('group commit', () => {
   test('writes and syncs the appends of one turn once', async () => {
     const { disk, store } = await begun();
@@ -275,7 +318,7 @@ describe('a start', () => {
     expect(sizes(disk)).toEqual([1024]);
     await append(store, { entries: entries(1, 1, 1, 300_000) });
     await turns(50);
-    expect(sizes(disk)).toEqual([1024, 4096]);
+    expect(sizes(disk)).toEqual([1024, 512]);
     await append(store, { entries: entries(2, 2, 1, 1_500_000) });
     await turns(50);
     expect(sizes(disk)).toEqual([1024, 4096, 16_384]);

@@ -97,6 +97,7 @@ function answered(run: (call: UnaryCall) => void): Promise<{ answer: Uint8Array;
         const buffer = new Uint8Array(size);
         respond(buffer.subarray(0, (encode as (...args: unknown[]) => number)(value, buffer, 0)));
       },
+      respondInPieces: (pieces: Uint8Array[]) => respond(Buffer.concat(pieces)),
       fail: (_code: number, why: string) => reject(new Error(why)),
     } as unknown as UnaryCall);
   });

@@ -57,6 +57,8 @@ export interface UnaryCall extends ServerCall {
    * on what `encode` writes; more is a bug of the caller and fails the call with INTERNAL.
    */
   respondWith<T>(bytesMax: number, encode: EncodeInto<T>, value: T): void;
+  /** Answers with the concatenation of `pieces`. `copied` is called once they may change, unless the call ends first. */
+  respondInPieces(pieces: readonly Uint8Array[], copied: () => void): void;
 }
 
 /** A call whose answer, and maybe request, is a stream of messages. */

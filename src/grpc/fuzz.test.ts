@@ -83,6 +83,7 @@ function fuzzClient(next: (below: number) => number): number[] {
   const connection = new ClientConnection(
     {
       write() {},
+      hasCopiedAll: () => false,
       pendingBytes: () => 0,
       cork() {},
       uncork() {},

@@ -176,14 +176,34 @@ describe('protocol sniffing', () => {
 });
 
 describe('output buffer', () => {
-  test('bytes handed over are never rewritten', () => {
+  test('a socket that copies at once needs only a few chunks, however much is sent', () => {
+    const out = new OutputBuffer();
+    const chunks = new Set<ArrayBufferLike>();
+    for (let turn = 0; turn < 200; turn++) {
+      for (let frame = 0; frame < 10; frame++) {
+        const at = out.reserve(16_000);
+        out.bytes.fill(turn, at, at + 16_000);
+        out.commit(at + 16_000);
+      }
+      out.take(bytes => {
+        chunks.add(bytes.buffer);
+        expect([bytes[0], bytes.at(-1)]).toEqual([turn, turn]);
+      });
+      out.taken(true);
+    }
+    expect(chunks.size).toBeLessThan(12);
+  });
+
+  test('bytes that a socket has not copied are never rewritten', () => {
     const out = new OutputBuffer();
     const taken: Uint8Array[] = [];
     for (let i = 0; i < 3000; i++) {
       const at = out.reserve(100);
       out.bytes.fill(i & 0xff, at, at + 100);
       out.commit(at + 100);
-      if (i % 7 === 0) out.take(bytes => taken.push(bytes));
+      if (i % 7 !== 0) continue;
+      out.take(bytes => taken.push(bytes));
+      out.taken(false);
     }
     out.take(bytes => taken.push(bytes));
     const all = Buffer.concat(taken);

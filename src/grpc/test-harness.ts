@@ -91,6 +91,7 @@ export class Harness {
       '/t.T/Bidi': { kind: 'bidi', handle: call => void this.streams.push(call) },
     };
     const link: Link = {
+      hasCopiedAll: () => false,
       write: bytes => void this.#written.push(bytes),
       pendingBytes: () => this.pendingBytes,
       cork() {},

@@ -53,6 +53,15 @@ function contentOf(
   const cursor = view.scan(Table.LIVE, from, to);
   while (cursor.next()) found.push(`${text(cursor.key)}=${text(cursor.value)}`);
   cursor.close();
+  const peeked: string[] = [];
+  const peeking = view.peekScan(Table.LIVE, from, to);
+  while (peeking.next()) {
+    // Other reads must not disturb the cursor's entry.
+    view.peek(Table.LIVE, bytes('a'));
+    peeked.push(`${text(peeking.key)}=${text(peeking.value)}`);
+  }
+  peeking.close();
+  expect(peeked).toEqual(found);
   return found;
 }
 
@@ -215,10 +224,8 @@ describe.each(kinds)('a backend in %s', (_name, make) => {
           k => compareBytes(k, from) >= 0 && (to === null || compareBytes(k, to) < 0),
         );
         const found: Uint8Array[] = [];
-        const cursor = backend.scan(Table.LIVE, from, to);
-        while (cursor.next()) {
-          found.push(cursor.key);
-        }
+        const cursor = backend[random(2) === 0 ? 'scan' : 'peekScan'](Table.LIVE, from, to);
+        while (cursor.next()) found.push(cursor.key.slice());
         cursor.close();
         expect(found.length).toBe(expected.length);
         expect(found.every((k, at) => compareBytes(k, expected[at]!) === 0)).toBe(true);

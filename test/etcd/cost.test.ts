@@ -99,11 +99,38 @@ test('a large value takes memory twice on each member, and in the client', async
   expect(copies).toBeLessThan(7.9);
 });
 
+test('a range of large values allocates nothing for them on the server', async () => {
+  const value = new Uint8Array(5000).map((_, i) => i);
+  await puts(value);
+  await client.getAll('keys/');
+  const buffers = vi.spyOn(Buffer, 'allocUnsafeSlow');
+  const [get, ranges] = [vi.spyOn(LmdbView.prototype, 'get'), 20];
+  const bytes = await bytesAllocatedBy(async () => {
+    for (let i = 0; i < ranges; i++) await client.getAll('keys/');
+  });
+  const pooled = buffers.mock.calls.reduce((sum, [size]) => sum + size, 0);
+  // The client allocates each response once.
+  expect((bytes + pooled) / ranges / PUTS / value.length).toBeLessThan(1.9);
+  expect(get.mock.calls.length).toBeLessThan(PUTS);
+});
+
+test('ranges that are sent at the same time keep their own bytes', async () => {
+  const bytesOf = (i: number) => Buffer.alloc(1 + ((i * 7919) % 40_000), i + 1);
+  for (let i = 0; i < 120; i++) await client.put(`mixed/${i % 6}/${100 + i}`, bytesOf(i));
+  const read = async (folder: number) => {
+    const kvs = await client.getAll(`mixed/${folder}/`);
+    const wrong = kvs.filter(({ value }, i) => !bytesOf(6 * i + folder).equals(value));
+    return [kvs.length, wrong.length];
+  };
+  const results = await Promise.all(Array.from({ length: 90 }, (_, i) => read(i % 6)));
+  expect(results).toEqual(Array(90).fill([20, 0]));
+});
+
 test('a range that was read before looks up no record, and sees what has changed since', async () => {
   await puts(new Uint8Array(256));
   await client.getAll('keys/');
   await client.put('keys/0', 'new');
-  const get = vi.spyOn(LmdbView.prototype, 'get');
+  const get = vi.spyOn(LmdbView.prototype, 'peek');
   expect((await client.getAll('keys/')).map(({ value }) => value.length)).toEqual([
     3,
     ...Array(PUTS - 1).fill(256),

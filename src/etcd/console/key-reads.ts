@@ -18,7 +18,7 @@ import { Table, type View } from '../../kv/backend/backend.ts';
 import { compareBytes, prefixEnd, successor } from '../../kv/bytes.ts';
 import type { KvMachine } from '../../kv/kv-machine.ts';
 import { decodeEntry, IndexEntry, type Revision } from '../../kv/mvcc/record.ts';
-import { currentKv, kvAt, listedKv } from '../../kv/mvcc/version-reader.ts';
+import { currentKv, kvAt, newestKv } from '../../kv/mvcc/version-reader.ts';
 import type { Rights } from '../access/rights.ts';
 import { type Scan, startsWith } from './store-reader.ts';
 
@@ -94,7 +94,7 @@ function addRows(
     for (let bytes = 0; cursor.next(); ) {
       const folder = folderOf(cursor.key, query);
       const key = folder ?? cursor.key;
-      const valueBytes = folder ? null : readValue(listedKv(view, cursor.value)).length;
+      const valueBytes = folder ? null : readValue(newestKv(view, cursor.value)).length;
       page.rows.push({ key: shownKey(key), isFolder: folder !== null, valueBytes });
       page.from = afterRow(key, query);
       bytes += ROW_COST_BYTES + (valueBytes ?? 0);

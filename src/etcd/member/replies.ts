@@ -3,13 +3,14 @@
 
 import { type ErrorStatus, EtcdError, etcdErrors, kontikiErrors } from '../../api/errors.ts';
 import { ProtoError } from '../../api/proto-error.ts';
-import { copyWritten, type Encode, ProtoWriter } from '../../api/proto-writer.ts';
+import { copyWritten, type Encode, ProtoWriter, toBytes } from '../../api/proto-writer.ts';
 import { HeaderEncoder } from '../../api/results-codec.ts';
 import { type ErrorCode, KontikiError } from '../../base/errors.ts';
 import type { ServerCall, UnaryCall } from '../../grpc/calls.ts';
 import { Status, type StatusCode, StatusError } from '../../grpc/status.ts';
 import { wideId } from '../config/identity.ts';
 import type { Step } from '../scheduling/request-scheduler.ts';
+import type { PagedList } from './paged-list.ts';
 
 /** The limits for one step of encoding a list, in items and in bytes. */
 const STEP_ITEMS = 1000;
@@ -81,6 +82,18 @@ export class Replies {
     encode(body, writer);
     this.#headers.encode({ revision, raftTerm: this.#term() }, writer);
     call.respondWith(writer.length, copyWritten, writer);
+  }
+
+  /** Sends a response whose list is encoded already, and releases the list. `encode` writes the fields after it. */
+  sendPaged<T>(
+    call: UnaryCall,
+    revision: number,
+    list: PagedList,
+    encode: Encode<T>,
+    body: T,
+  ): void {
+    const header = this.message(revision, encodeNothing, null);
+    call.respondInPieces([header, ...list.pieces(), toBytes(encode, body)], () => list.release());
   }
 
   /**

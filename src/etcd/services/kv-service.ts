@@ -36,6 +36,7 @@ import { ANSWER_BYTES_MAX } from '../../kv/mvcc/response-budget.ts';
 import { isRefusal } from '../../kv/mvcc/store.ts';
 import type { ReadSink } from '../../replica/driver/driver-types.ts';
 import type { Member } from '../member/member.ts';
+import { PagedList } from '../member/paged-list.ts';
 import { bytesOf, encodeNothing, failWith, isLongList, refuse } from '../member/replies.ts';
 import type { Step } from '../scheduling/request-scheduler.ts';
 import type { PendingWrite } from '../scheduling/write-admission.ts';
@@ -313,10 +314,18 @@ function answerRange(member: Member, call: UnaryCall, request: RangeRequest): vo
     if (isRefusal(result)) return refuse(call, result);
     return member.replies.send(call, result.revision, encodeRangeResult, result);
   }
+  const list = new PagedList(RANGE_KVS);
   answerInSteps(work, {
     call,
-    begin: responseBudget => kv.startRange(request, responseBudget),
-    answer: (result, bytes) => sendRange(member, call, result, bytes),
+    begin(responseBudget) {
+      const job = kv.startRange(request, responseBudget);
+      return 'text' in job ? job : job.streamTo(list);
+    },
+    answer(result, bytes) {
+      if (list.isEmpty) return sendRange(member, call, result, bytes);
+      member.replies.sendPaged(call, result.revision, list, encodeRangeResult, result);
+      return null;
+    },
   });
 }
 

@@ -108,6 +108,7 @@ export abstract class FrameWriter {
     if (isInPieces) this.link.cork();
     this.out.take(this.#writeLink);
     if (isInPieces) this.link.uncork();
+    this.out.taken(this.link.hasCopiedAll());
     if (this.congested || this.link.pendingBytes() <= this.limits.socketBytesMax) return;
     this.congested = true;
     this.congestedWith(this.link.pendingBytes());

@@ -1,9 +1,12 @@
 // The socket interface that a connection needs, so that it can run on TCP, on TLS, or in memory.
+import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 
 export interface Link {
-  /** Takes the bytes over; they are never touched again by the connection. */
+  /** The connection does not change the bytes until hasCopiedAll() is true. */
   write(bytes: Uint8Array): void;
+  /** Whether the kernel has all written bytes. Never true for a link in memory, whose reader gets the very bytes. */
+  hasCopiedAll(): boolean;
   /** Bytes written and not yet taken by the operating system. */
   pendingBytes(): number;
   /** Several writes between cork and uncork may go out as one. */
@@ -28,7 +31,9 @@ export interface LinkEvents {
 const LINGER_MS = 1000;
 
 export function socketLink(socket: Duplex): Link {
+  const copies = socket instanceof Socket;
   return {
+    hasCopiedAll: () => copies && socket.writableLength === 0 && !socket.destroyed,
     write: bytes => void socket.write(bytes),
     pendingBytes: () => socket.writableLength,
     cork: () => socket.cork(),

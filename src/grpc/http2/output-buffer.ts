@@ -1,9 +1,13 @@
 // Collects a connection's output during one turn of the event loop, so that it is sent in one write. A chunk is filled
-// from front to back and never rewritten, so bytes handed to the socket stay intact while the next turn fills the rest
-// of the chunk.
+// from front to back, so bytes handed to the socket stay intact while the next turn fills the rest of the chunk. Chunks
+// are reused only after the socket has copied all that it was given.
+
+import { BufferPool } from '../buffer-pool.ts';
 
 const CHUNK_BYTES_MIN = 2 * 1024;
 const CHUNK_BYTES_MAX = 64 * 1024;
+
+const pool = new BufferPool(CHUNK_BYTES_MAX, 32);
 
 export class OutputBuffer {
   /** The chunk being filled. Write at the offset that `reserve` returns, then call `commit`. */
@@ -16,6 +20,8 @@ export class OutputBuffer {
   #start = 0;
   #chunkBytes = CHUNK_BYTES_MIN;
   readonly #full: Uint8Array[] = [];
+  /** The chunks of the pool's size that were filled since the last taken(). */
+  readonly #used: Uint8Array[] = [];
 
   /** Whether take() may write more than once. */
   get isInPieces(): boolean {
@@ -44,9 +50,23 @@ export class OutputBuffer {
     this.length = 0;
   }
 
+  /** Call it after take(). `isCopied` declares that nothing reads any of the bytes that were ever passed on. */
+  taken(isCopied: boolean): void {
+    const mayReuse = isCopied && this.length === 0;
+    while (this.#used.length > 0) {
+      const chunk = this.#used.pop()!;
+      if (mayReuse) pool.give(chunk);
+    }
+    if (!mayReuse) return;
+    this.#start = 0;
+    this.#end = 0;
+  }
+
   #nextChunk(size: number): void {
     if (this.#end > this.#start) this.#full.push(this.bytes.subarray(this.#start, this.#end));
-    this.bytes = Buffer.allocUnsafeSlow(Math.max(this.#chunkBytes, size));
+    if (this.bytes.length === pool.bytes) this.#used.push(this.bytes);
+    const bytes = Math.max(this.#chunkBytes, size);
+    this.bytes = bytes === pool.bytes ? pool.take() : Buffer.allocUnsafeSlow(bytes);
     this.#chunkBytes = Math.min(this.#chunkBytes * 2, CHUNK_BYTES_MAX);
     this.#start = 0;
     this.#end = 0;

@@ -56,6 +56,7 @@ export abstract class Stream implements Timed {
   #queueHead = 0;
   #queueOffset = 0;
   #wantsDrain = false;
+  #onCopied: (() => void) | null = null;
   /** After the queue: a trailing header block (server), or END_STREAM on the last DATA (client). */
   #endBlock: Uint8Array | null = null;
   #endWithData = false;
@@ -266,6 +267,17 @@ export abstract class Stream implements Timed {
     return this.#pumpAll();
   }
 
+  /** Queues one message of `bytes` bytes that lies in pieces. Calls `copied` when the queue is empty again. */
+  protected sendPieces(pieces: readonly Uint8Array[], bytes: number, copied: () => void): void {
+    const prefix = new Uint8Array(MESSAGE_PREFIX_BYTES);
+    writeMessagePrefix(prefix, 0, bytes);
+    this.#queue = [...(this.#queue ?? []), prefix, ...pieces];
+    this.#onCopied = copied;
+    this.queuedBytes += bytes + MESSAGE_PREFIX_BYTES;
+    this.connection.holdUnsent(bytes + MESSAGE_PREFIX_BYTES);
+    this.#pumpAll();
+  }
+
   /** END_STREAM after everything queued: with this header block, or (null) with the last DATA frame. */
   protected finishSending(block: Uint8Array | null): void {
     if (block === null) this.#endWithData = true;
@@ -297,6 +309,7 @@ export abstract class Stream implements Timed {
     this.localClosed = true;
     this.remoteClosed = true;
     this.#queue = null;
+    this.#onCopied = null;
     if (this.queuedBytes > 0) this.connection.holdUnsent(-this.queuedBytes);
     this.queuedBytes = 0;
     this.#inbox = null;
@@ -366,6 +379,8 @@ export abstract class Stream implements Timed {
   #emptied(): void {
     this.#queue = null;
     this.#queueHead = 0;
+    this.#onCopied?.();
+    this.#onCopied = null;
     if (this.#endBlock !== null && !this.localClosed) this.#writeEnd();
     if (!this.#wantsDrain || this.localClosed) return;
     this.#wantsDrain = false;

@@ -147,6 +147,18 @@ export abstract class ServerStream extends Stream implements ServerCall {
   }
 }
 
+/** Up to this size a response fits one frame. It is joined, so that it keeps no larger buffer while it waits. */
+const JOINED_BYTES_MAX = 16_000;
+
+function join(pieces: readonly Uint8Array[], into: Uint8Array, from: number): number {
+  let at = from;
+  for (const piece of pieces) {
+    into.set(piece, at);
+    at += piece.length;
+  }
+  return at;
+}
+
 export class UnaryServerCall extends ServerStream implements UnaryCall {
   #message: Uint8Array | null = null;
   #timed: { readonly times: CallTimes; readonly sinceMs: number } | null = null;
@@ -188,6 +200,20 @@ export class UnaryServerCall extends ServerStream implements UnaryCall {
     } catch (error) {
       this.threw(error);
     }
+  }
+
+  respondInPieces(pieces: readonly Uint8Array[], copied: () => void): void {
+    if (this.ended) return;
+    const bytes = pieces.reduce((sum, piece) => sum + piece.length, 0);
+    if (bytes <= JOINED_BYTES_MAX) {
+      this.respondWith(bytes, join, pieces);
+      return copied();
+    }
+    this.markEnded(Status.OK);
+    this.method.messagesSent += 1;
+    this.connection.writeResponseHeaders(this.id);
+    this.sendPieces(pieces, bytes, copied);
+    this.finishSending(plainTrailers(Status.OK, ''));
   }
 
   protected override messageReceived(message: Uint8Array): void {

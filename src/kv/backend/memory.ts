@@ -44,6 +44,10 @@ class MemoryTables implements View {
     return this.trees[table]!.cursor(from, to);
   }
 
+  peekScan(table: Table, from: Uint8Array, to: Uint8Array | null): Cursor {
+    return this.scan(table, from, to);
+  }
+
   count(table: Table, from: Uint8Array, to: Uint8Array | null, max: number): Count {
     return countTree(this.trees[table]!.cursor(from, to), max);
   }

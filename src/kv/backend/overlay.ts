@@ -144,15 +144,11 @@ export class LayeredView implements View {
   }
 
   scan(table: Table, from: Uint8Array, to: Uint8Array | null): Cursor {
-    let upper: LayerCursor | null = null;
-    for (let i = 0; i < this.#layers.length; i++) {
-      const layer = this.#layers[i]!;
-      if (layer.isEmpty(table)) continue;
-      const lower = layer.cursor(table, from, to);
-      upper = upper === null ? lower : new MergedCursor(upper, lower, true);
-    }
-    const base = this.#base.scan(table, from, to);
-    return upper === null ? base : withoutRemovals(upper, base);
+    return this.#over(this.#base.scan(table, from, to), table, from, to);
+  }
+
+  peekScan(table: Table, from: Uint8Array, to: Uint8Array | null): Cursor {
+    return this.#over(this.#base.peekScan(table, from, to), table, from, to);
   }
 
   count(table: Table, from: Uint8Array, to: Uint8Array | null, max: number): Count {
@@ -160,6 +156,17 @@ export class LayeredView implements View {
     let total = count;
     for (const layer of this.#layers) total += layer.countDelta(table, from, next ?? to);
     return { count: total, next };
+  }
+
+  #over(base: Cursor, table: Table, from: Uint8Array, to: Uint8Array | null): Cursor {
+    let upper: LayerCursor | null = null;
+    for (let i = 0; i < this.#layers.length; i++) {
+      const layer = this.#layers[i]!;
+      if (layer.isEmpty(table)) continue;
+      const lower = layer.cursor(table, from, to);
+      upper = upper === null ? lower : new MergedCursor(upper, lower, true);
+    }
+    return upper === null ? base : withoutRemovals(upper, base);
   }
 
   #find(table: Table, key: Uint8Array): Uint8Array | null | undefined {

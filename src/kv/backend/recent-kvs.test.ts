@@ -1,22 +1,30 @@
 import { expect, test } from 'vitest';
+import { seededRandom } from '../../../test/conformance/storage-fixtures.ts';
 import { RecentKvs } from './recent-kvs.ts';
 
-test('no two changes share a place, up to the last revision', () => {
+const kvOf = (main: number, sub: number) =>
+  Buffer.alloc(20 + ((main + 13 * sub) % 900), `${main}.${sub};`);
+
+test('keeps all changes of a transaction, not only the first', () => {
   const recent = new RecentKvs();
-  const places = [1, 2, 2 ** 48 - 2].flatMap(main =>
-    [0, 1, 31, 32].map(sub => [main, sub] as const),
-  );
-  for (const [i, place] of places.entries()) recent.offer(...place, Uint8Array.of(i));
-  const expected = places.map(([, sub], i) => (sub < 32 ? i : undefined));
-  expect(places.map(place => recent.get(...place)?.[0])).toEqual(expected);
+  const places = Array.from({ length: 10_000 }, (_, i) => [2 + Math.floor(i / 100), i % 100]);
+  for (const [main, sub] of places) recent.offer(main!, sub!, kvOf(main!, sub!));
+  const hits = places.filter(([main, sub]) => recent.get(main!, sub!) !== undefined);
+  expect(hits.length).toBeGreaterThan(9900);
 });
 
-test('a list that is larger than the cache keeps its hits, and newer versions get in after a while', () => {
-  const [recent, kv] = [new RecentKvs(), new Uint8Array(4000)];
-  const hitsFrom = (first: number) => {
-    const mains = Array.from({ length: 6000 }, (_, i) => first + i);
-    return mains.filter(main => recent.get(main, 0) ?? recent.offer(main, 0, kv)).length;
-  };
-  expect([hitsFrom(1), hitsFrom(1)]).toEqual([0, 4043]);
-  expect(Array.from({ length: 8 }, () => hitsFrom(10_000)).at(-1)).toBe(4043);
+test('never returns the bytes of another revision, however often its ring is overwritten', () => {
+  const [recent, random] = [new RecentKvs(64 * 1024), seededRandom(1)];
+  const pick = (from: number[]) => from[Math.floor(random() * from.length)]!;
+  let [hits, wrong] = [0, 0];
+  for (let i = 0; i < 50_000; i++) {
+    const main = pick([2, 2 ** 32, 2 ** 39 - 4, 2 ** 47]) + Math.floor(random() * 8);
+    const sub = pick([0, 2 ** 14 - 4, 2 ** 15]) + Math.floor(random() * 8);
+    const known = recent.get(main, sub);
+    if (known === undefined) recent.offer(main, sub, kvOf(main, sub));
+    else if (kvOf(main, sub).equals(known)) hits += 1;
+    else wrong += 1;
+  }
+  expect(wrong).toBe(0);
+  expect(hits).toBeGreaterThan(5000);
 });

@@ -48,6 +48,10 @@ class Share implements Snapshot {
     return this.#snapshot.scan(table, from, to);
   }
 
+  peekScan(table: Table, from: Uint8Array, to: Uint8Array | null): Cursor {
+    return this.#snapshot.peekScan(table, from, to);
+  }
+
   count(table: Table, from: Uint8Array, to: Uint8Array | null, max: number): Count {
     return this.#snapshot.count(table, from, to, max);
   }

@@ -171,6 +171,10 @@ export class LmdbBackend implements Backend {
     return this.#view.scan(table, from, to);
   }
 
+  peekScan(table: Table, from: Uint8Array, to: Uint8Array | null): Cursor {
+    return this.#view.peekScan(table, from, to);
+  }
+
   count(table: Table, from: Uint8Array, to: Uint8Array | null, max: number): Count {
     return this.#view.count(table, from, to, max);
   }

@@ -6,6 +6,7 @@
 
 import { endianness } from 'node:os';
 import { BackendError } from '../backend/backend.ts';
+import { PrefixViews } from './scratch.ts';
 
 export const CHECKSUM_BYTES = 4;
 /** Signed, so that V8 keeps it as an integer and converts nothing in the loops. */
@@ -39,36 +40,46 @@ function mixedLarge(value: Uint8Array, seed: number): number {
 let source: Uint8Array = new Uint8Array();
 let bytes = source;
 let words: Int32Array = new Int32Array();
+let prefixes = new PrefixViews(bytes);
 
 /** A plain view of what lmdb has read; good until the next read. */
 export function plainView(buffer: Uint8Array): Uint8Array {
   if (buffer === source) return bytes;
   source = buffer;
   bytes = new Uint8Array(buffer.buffer, buffer.byteOffset);
+  prefixes = new PrefixViews(bytes);
   const isAligned = IS_LITTLE_ENDIAN && buffer.byteOffset % 4 === 0;
   words = isAligned ? new Int32Array(buffer.buffer, buffer.byteOffset, bytes.length >>> 2) : NONE;
   return bytes;
 }
 const NONE = new Int32Array();
 
+/** The first bytes of plainView(). */
+export function plainPrefix(buffer: Uint8Array, length: number): Uint8Array {
+  plainView(buffer);
+  return prefixes.of(length);
+}
+
 /** Verifies a record of `size` bytes and returns the length of its value. Throws if the checksum does not match. */
 export function checkedLength(key: Uint8Array, buffer: Uint8Array, size: number): number {
   plainView(buffer);
   const length = size - CHECKSUM_BYTES;
-  let checksum = seedOf(key, length);
-  let at = 0;
-  if (words !== NONE) {
-    const whole = length >> 2;
-    for (; at < whole; at++) {
-      checksum = Math.imul(checksum ^ words[at]!, MULTIPLIER);
-      checksum = (checksum << 13) | (checksum >>> 19);
-    }
-    at *= 4;
-  }
-  if (length < 0 || mixed(bytes, at, length, checksum) !== wordAt(bytes, length)) {
+  const whole = words === NONE ? 0 : length >> 2;
+  const checksum = mixedWords(words, whole, seedOf(key, length));
+  if (length < 0 || mixed(bytes, 4 * whole, length, checksum) !== wordAt(bytes, length)) {
     throw damaged('a record does not match its checksum');
   }
   return length;
+}
+
+/** MULTIPLIER is written out: the bundler turns constants into variables, which would halve this loop's speed. */
+function mixedWords(from: Int32Array, count: number, seed: number): number {
+  let checksum = seed | 0;
+  for (let i = 0; i < count; i++) {
+    checksum = Math.imul(checksum ^ from[i]!, -0x61c8_864f);
+    checksum = (checksum << 13) | (checksum >>> 19);
+  }
+  return checksum;
 }
 
 export function writeChecksum(checksum: number, into: Uint8Array, at: number): void {

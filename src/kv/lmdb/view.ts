@@ -4,7 +4,7 @@ import type { Database, RootDatabase } from 'lmdb';
 import { BackendError, type Count, type Table, type View } from '../backend/backend.ts';
 import type { Cursor } from '../backend/cursor.ts';
 import { compareBytes, copyOf, RecordWriter } from '../bytes.ts';
-import { checkedLength, damaged, plainView } from './checksum.ts';
+import { checkedLength, damaged, plainPrefix, plainView } from './checksum.ts';
 import {
   bucketBound,
   isLong,
@@ -13,6 +13,7 @@ import {
   SHORT_KEY_BYTES_MAX,
   valueOfLong,
 } from './keys.ts';
+import { Scratch } from './scratch.ts';
 
 /**
  * A bucket of long keys is sorted in passes, each of which keeps the least keys up to a bound. Every
@@ -26,6 +27,19 @@ const FIRST_KEY = new Uint8Array(1);
 
 const copies = new RecordWriter();
 
+/** The memory that a cursor copies its entries into. */
+interface Copies {
+  readonly keys: Pick<Scratch, 'copyOf'>;
+  readonly values: Pick<Scratch, 'copyOf'>;
+}
+
+const LASTING: Copies = { keys: copies, values: copies };
+/** The scratch buffers of closed cursors. A read has two cursors at most, and closes them in the same turn. */
+const spareScratch: Copies[] = [];
+
+/** Those of the cursor that is moving now. */
+let target = LASTING;
+
 /** The key that a scan has met last; its value is decoded right after it. */
 let scannedKey: Uint8Array = FIRST_KEY;
 
@@ -37,15 +51,15 @@ export const TABLE_FORMAT = {
   encoder: {
     encode: (value: Uint8Array) => value,
     decode: (buffer: Uint8Array, bytes: number) =>
-      copyOfPart(plainView(buffer), 0, checkedLength(scannedKey, buffer, bytes)),
+      target.values.copyOf(plainView(buffer), 0, checkedLength(scannedKey, buffer, bytes)),
   },
   keyEncoder: {
-    writeKey(key: Uint8Array, target: Uint8Array, at: number): number {
-      target.set(key, at);
+    writeKey(key: Uint8Array, into: Uint8Array, at: number): number {
+      into.set(key, at);
       return at + key.length;
     },
     readKey(buffer: Uint8Array, from: number, to: number): Uint8Array {
-      scannedKey = copyOfPart(buffer, from, to);
+      scannedKey = target.keys.copyOf(buffer, from, to);
       return scannedKey;
     },
   },
@@ -121,7 +135,7 @@ export class LmdbView implements View {
     const found = this.#find(table, key);
     if (found === undefined) return undefined;
     // All reads share this buffer, and it is longer than the value.
-    return plainView(found).subarray(0, this.#lengthOf(table, key, found));
+    return plainPrefix(found, this.#lengthOf(table, key, found));
   }
 
   /** Returns the raw record under a physical key, including its checksum. */
@@ -131,7 +145,12 @@ export class LmdbView implements View {
   }
 
   scan(table: Table, from: Uint8Array, to: Uint8Array | null): Cursor {
-    return new LmdbCursor(this, table, from, to);
+    return new LmdbCursor(this, table, from, to, LASTING);
+  }
+
+  peekScan(table: Table, from: Uint8Array, to: Uint8Array | null): Cursor {
+    const scratch = spareScratch.pop() ?? { keys: new Scratch(), values: new Scratch() };
+    return new LmdbCursor(this, table, from, to, scratch);
   }
 
   count(table: Table, from: Uint8Array, to: Uint8Array | null, max: number): Count {
@@ -241,7 +260,16 @@ class LmdbCursor implements Cursor {
   /** The first bytes of all keys of that bucket. */
   #bucket: Uint8Array = FIRST_KEY;
 
-  constructor(view: LmdbView, table: Table, from: Uint8Array, to: Uint8Array | null) {
+  #copies: Copies;
+
+  constructor(
+    view: LmdbView,
+    table: Table,
+    from: Uint8Array,
+    to: Uint8Array | null,
+    copies: Copies,
+  ) {
+    this.#copies = copies;
     this.#view = view;
     this.#table = table;
     this.#from = from;
@@ -257,7 +285,7 @@ class LmdbCursor implements Cursor {
         continue;
       }
       if (this.#entries === null) return false;
-      const step = this.#step(this.#entries);
+      const step = this.#step(this.#entries, this.#copies);
       if (step.done === true) {
         this.#entries = null;
         return false;
@@ -267,22 +295,31 @@ class LmdbCursor implements Cursor {
         this.value = step.value.value;
         return true;
       }
-      this.close();
+      this.#closeEntries();
       this.#bucket = copyOf(step.value.key.subarray(0, SHORT_KEY_BYTES_MAX));
       this.#startPass(null);
     }
   }
 
-  #step(entries: EntryIterator): ReturnType<EntryIterator['next']> {
+  #step(entries: EntryIterator, copies = LASTING): ReturnType<EntryIterator['next']> {
     this.#view.checkOpen();
+    target = copies;
     try {
       return entries.next();
     } catch (error) {
       throw this.#view.failure(error);
+    } finally {
+      target = LASTING;
     }
   }
 
   close(): void {
+    this.#closeEntries();
+    if (this.#copies !== LASTING) spareScratch.push(this.#copies);
+    this.#copies = LASTING;
+  }
+
+  #closeEntries(): void {
     this.#entries?.return?.();
     this.#entries = null;
     this.#pass = null;

@@ -11,16 +11,17 @@ import {
   withoutValue,
 } from '../../api/stored-key-value.ts';
 import { type Snapshot, Table, type View } from '../backend/backend.ts';
-import type { Cursor } from '../backend/cursor.ts';
-import { compareBytes } from '../bytes.ts';
+import { type Cursor, withoutRemovals } from '../backend/cursor.ts';
+import { compareBytes, copyOf } from '../bytes.ts';
 import type { ResponseBudget } from './response-budget.ts';
 import { SortedKvs } from './sorted-kvs.ts';
 import {
   currentKv,
-  EveryKeyCursor,
+  existedAt,
   kvAt,
   kvOfEntryAt,
-  listedKv,
+  newestKv,
+  peekKvAt,
   rangeBound,
 } from './version-reader.ts';
 
@@ -44,6 +45,11 @@ export interface RangePlan {
   readonly isPage: boolean;
 }
 
+/** Takes the results of a range in order. It must copy them, because their bytes are overwritten. */
+export interface KvSink {
+  add(encodedKv: Uint8Array): void;
+}
+
 export class RangeJob {
   readonly #plan: RangePlan;
   readonly #to: Uint8Array | null;
@@ -61,6 +67,8 @@ export class RangeJob {
   #kvs: Uint8Array[] = [];
   /** Instead of #kvs when the answer is not in the order of keys. */
   #sorted: SortedKvs<never> | null;
+  /** Instead of #kvs when the caller takes the results as they are read. */
+  #sink: KvSink | null = null;
   #result: RangeResult | null = null;
 
   /** `view` must not change between calls of one slice; `pin` gives a view that never does. */
@@ -76,6 +84,15 @@ export class RangeJob {
     const isEmpty = this.#to !== null && compareBytes(request.key, this.#to) >= 0;
     this.#next = isEmpty ? null : request.key;
     if (request.rangeEnd.length === 0) this.#readOne();
+  }
+
+  /**
+   * Passes the results to `sink` instead of returning them, if they are a range in ascending order of keys. Call it
+   * before the first step.
+   */
+  streamTo(sink: KvSink): this {
+    if (this.#sorted === null && !isDescendingByKey(this.#plan.request)) this.#sink = sink;
+    return this;
   }
 
   /** Works on about `budget` keys; the answer when it is complete, null when it is not. */
@@ -127,10 +144,11 @@ export class RangeJob {
         break;
       }
       if (looked >= budget || this.#isCounting()) {
-        this.#next = cursor.key;
+        this.#next = copyOf(cursor.key);
         break;
       }
-      looked += this.#take(cursor);
+      looked +=
+        this.#found < this.#wanted ? this.#take(cursor.value) : this.#countOne(cursor.value);
       if (this.#responseBudget.isExceeded) {
         this.#abortTooLarge();
         break;
@@ -140,22 +158,35 @@ export class RangeJob {
     return looked;
   }
 
-  /** Processes the cursor's key. Returns its cost, in units of one small key. */
-  #take(cursor: Cursor): number {
-    const { isNewest, revision } = this.#plan;
-    const kv = isNewest
-      ? listedKv(this.#view, cursor.value)
-      : kvOfEntryAt(this.#view, cursor.value, revision);
+  /** Counts a key beyond the limit at a past revision. Returns its cost. */
+  #countOne(entry: Uint8Array): number {
+    if (existedAt(this.#view, entry, this.#plan.revision)) this.#count++;
+    return 1;
+  }
+
+  /** Processes the key of an index entry. Returns its cost, in units of one small key. */
+  #take(entry: Uint8Array): number {
+    const { request } = this.#plan;
+    const sink = this.#sink;
+    const kv = this.#read(entry);
     if (kv === undefined) return 1;
     const cost = 1 + Math.floor(kv.length / BYTES_PER_READ);
     this.#count++;
-    if (this.#found >= this.#wanted || !passes(kv, this.#plan.request)) return cost;
-    const kept = this.#sorted === null && this.#plan.request.keysOnly ? withoutValue(kv) : kv;
+    if (!passes(kv, request)) return cost;
+    const kept = this.#sorted === null && request.keysOnly ? withoutValue(kv) : kv;
     this.#found++;
+    if (sink !== null && request.limit > 0 && this.#found > request.limit) return cost;
     if (!this.#responseBudget.take(kept.length)) return cost;
-    if (this.#sorted !== null) this.#responseBudget.giveBack(this.#sorted.add(kept));
+    if (sink !== null) sink.add(kept);
+    else if (this.#sorted !== null) this.#responseBudget.giveBack(this.#sorted.add(kept));
     else this.#keep(kept);
     return cost;
+  }
+
+  #read(entry: Uint8Array): Uint8Array | undefined {
+    const { isNewest, revision } = this.#plan;
+    if (this.#sink !== null) return peekKvAt(this.#view, entry, revision);
+    return isNewest ? newestKv(this.#view, entry) : kvOfEntryAt(this.#view, entry, revision);
   }
 
   /** Adds a result and trims to the limit: a descending range keeps the last keys, and a filtered one the first. */
@@ -189,8 +220,10 @@ export class RangeJob {
   }
 
   #cursor(from: Uint8Array): Cursor {
-    if (this.#plan.isNewest) return this.#view.scan(Table.LIVE, from, this.#to);
-    return new EveryKeyCursor(this.#view, from, this.#to);
+    const live = this.#view.peekScan(Table.LIVE, from, this.#to);
+    if (this.#plan.isNewest) return live;
+    // A key that is deleted now may have existed then. No key is in both tables.
+    return withoutRemovals(live, this.#view.peekScan(Table.DEAD, from, this.#to));
   }
 
   #pinView(): void {

@@ -482,6 +482,17 @@ function openMachines(): Machines {
   };
 }
 
+/** Reads a range as the server does: in slices, and into a sink. */
+function streamed(machine: KvMachine, request: RangeRequest): unknown {
+  const job = machine.startRange(request);
+  if ('text' in job) return job;
+  const kvs: Uint8Array[] = [];
+  job.streamTo({ add: kv => kvs.push(new Uint8Array(kv)) });
+  let result = job.step(3);
+  while (result === null) result = job.step(3);
+  return { ...result, encodedKvs: [...kvs, ...result.encodedKvs] };
+}
+
 async function run(seed: number, operations: number): Promise<void> {
   const model = new Model();
   const random = new Generator(seed, model);
@@ -506,6 +517,7 @@ async function run(seed: number, operations: number): Promise<void> {
         const request = random.range();
         const read = decoded(machine.range(request));
         deepEqual(read, model.range(request), `seed ${seed}, operation ${index}`);
+        deepEqual(decoded(streamed(machine, request)), read, `seed ${seed}, operation ${index}`);
       }
       // One sweeps when the other does not.
       if (random.chance(20)) random.pick(machines).sweep(1 + random.below(30));

@@ -286,11 +286,24 @@ describe('ranges', () => {
   });
 });
 
+test('a page of a past revision counts the keys after it without reading their records', () => {
+  const backend = new MemoryBackend();
+  const store = new Store(backend);
+  for (let i = 0; i < 600; i++) {
+    store.put({ ...emptyPutRequest(), key: bytes(`k${1000 + (i % 500)}`) }, ROOM);
+    store.endCommand();
+  }
+  const get = vi.spyOn(backend, 'get');
+  const page = { key: bytes('k'), rangeEnd: END, revision: 501, limit: 10 };
+  expect(store.range({ ...emptyRangeRequest(), ...page })).toMatchObject({ count: 500 });
+  expect(get.mock.calls.length).toBeLessThan(30);
+});
+
 test('one key is read without a cursor, whoever asks for it in slices', () => {
   const backend = new MemoryBackend();
   const store = new Store(backend);
   store.put({ ...emptyPutRequest(), key: bytes('k'), value: bytes('v') }, ROOM);
-  const scans = vi.spyOn(backend, 'scan');
+  const scans = vi.spyOn(backend, 'peekScan');
   for (const key of ['k', 'none']) {
     const request = { ...emptyRangeRequest(), key: bytes(key) };
     const room = new ResponseBudget(Infinity);

@@ -1,8 +1,7 @@
 // Finds versions: of one key or of a range, as they were at a revision.
 
 import { BackendError, Table, type View } from '../backend/backend.ts';
-import type { Cursor } from '../backend/cursor.ts';
-import { compareBytes, successor } from '../bytes.ts';
+import { successor } from '../bytes.ts';
 import {
   decodeEntry,
   decodeRecord,
@@ -41,21 +40,43 @@ export function kvAt(view: View, key: Uint8Array, revision: number): Uint8Array 
 /** The version that an index entry names. */
 export function newestKv(view: View, entryBytes: Uint8Array): Uint8Array {
   decodeEntry(entryBytes, entry);
-  const record = view.get(Table.LOG, revisionLookup(entry.main, entry.sub));
+  return kvOfHead(view.get(Table.LOG, revisionLookup(entry.main, entry.sub)));
+}
+
+/** The version in the record that `entry` names, which must exist. */
+function kvOfHead(record: Uint8Array | undefined): Uint8Array {
   if (record !== undefined) return kvOfRecord(record);
   const text = `the database is damaged: change ${entry.main}.${entry.sub} is missing`;
   throw new BackendError(text, { diskProblem: 'damaged' });
 }
 
-/** Like newestKv(), but cached, because range reads tend to repeat. */
-export function listedKv(view: View, entryBytes: Uint8Array): Uint8Array {
+/**
+ * Like kvOfEntryAt(), but the bytes are valid only until the next call on the view. Small versions are cached, because
+ * range reads tend to repeat.
+ */
+export function peekKvAt(
+  view: View,
+  entryBytes: Uint8Array,
+  revision: number,
+): Uint8Array | undefined {
   decodeEntry(entryBytes, entry);
+  const { main, sub } = entry;
+  if (main > revision) return kvOfEntryAt(view, entryBytes, revision);
+  if (entry.version === 0) return undefined;
   const { recent } = view;
-  const known = recent?.get(entry.main, entry.sub);
+  const known = recent?.get(main, sub);
   if (known !== undefined) return known;
-  const kv = newestKv(view, entryBytes);
-  recent?.offer(entry.main, entry.sub, kv);
+  const kv = kvOfHead(view.peek(Table.LOG, revisionLookup(main, sub)));
+  recent?.offer(main, sub, kv);
   return kv;
+}
+
+/** Whether the key of an index entry existed at `revision`. Reads records only if it was deleted or created since. */
+export function existedAt(view: View, entryBytes: Uint8Array, revision: number): boolean {
+  decodeEntry(entryBytes, entry);
+  if (entry.main <= revision) return entry.version !== 0;
+  if (entry.version !== 0 && entry.createRevision <= revision) return true;
+  return kvOfEntryAt(view, entryBytes, revision) !== undefined;
 }
 
 /** Walks the chain of an index entry back to what was in force at `revision`. */
@@ -92,45 +113,4 @@ function walk(view: View, start: Revision, revision: number): Uint8Array | undef
     place = stepBack(record.previous, record.anchors, revision);
   }
   return undefined;
-}
-
-/** Index entries of all keys that may have existed at some time: live and dead ones, in order. */
-export class EveryKeyCursor implements Cursor {
-  key!: Uint8Array;
-  value!: Uint8Array;
-  readonly #live: Cursor;
-  readonly #dead: Cursor;
-  #isLiveThere: boolean;
-  #isDeadThere: boolean;
-
-  constructor(view: View, from: Uint8Array, to: Uint8Array | null) {
-    this.#live = view.scan(Table.LIVE, from, to);
-    this.#dead = view.scan(Table.DEAD, from, to);
-    this.#isLiveThere = this.#live.next();
-    this.#isDeadThere = this.#dead.next();
-  }
-
-  next(): boolean {
-    if (!this.#isLiveThere && !this.#isDeadThere) return false;
-    if (this.#isLiveFirst()) {
-      this.key = this.#live.key;
-      this.value = this.#live.value;
-      this.#isLiveThere = this.#live.next();
-    } else {
-      this.key = this.#dead.key;
-      this.value = this.#dead.value;
-      this.#isDeadThere = this.#dead.next();
-    }
-    return true;
-  }
-
-  close(): void {
-    this.#live.close();
-    this.#dead.close();
-  }
-
-  #isLiveFirst(): boolean {
-    if (!this.#isDeadThere) return true;
-    return this.#isLiveThere && compareBytes(this.#live.key, this.#dead.key) < 0;
-  }
 }

@@ -1,0 +1,23 @@
+// Buffers of one size for reuse. V8 frees a dropped buffer only at a later collection, and the C library seldom returns
+// that memory to the system, so the buffers that pass through a server would decide its resident memory.
+
+export class BufferPool {
+  readonly bytes: number;
+  readonly #keptMax: number;
+  readonly #free: Uint8Array[] = [];
+
+  constructor(bytes: number, keptMax: number) {
+    this.bytes = bytes;
+    this.#keptMax = keptMax;
+  }
+
+  /** The buffer holds old bytes, possibly another client's. Send only what was written. */
+  take(): Uint8Array {
+    return this.#free.pop() ?? Buffer.allocUnsafeSlow(this.bytes);
+  }
+
+  /** Nothing may use the buffer afterwards. A buffer that is never given back is collected as usual. */
+  give(buffer: Uint8Array): void {
+    if (buffer.length === this.bytes && this.#free.length < this.#keptMax) this.#free.push(buffer);
+  }
+}

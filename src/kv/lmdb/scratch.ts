@@ -1,0 +1,38 @@
+// Buffers that are overwritten by each read. Creating a typed array costs more than reading a small record, so the
+// views of their first bytes are created once for each length.
+
+/** Longer views are not kept: they are rare, and cheap compared with their bytes. */
+const KEPT_LENGTH_MAX = 1024;
+/** Fits the index entries, and most keys. */
+const FIRST_BYTES = 64;
+
+export class PrefixViews {
+  readonly bytes: Uint8Array;
+  readonly #views: (Uint8Array | undefined)[] = [];
+
+  constructor(bytes: Uint8Array) {
+    this.bytes = bytes;
+  }
+
+  of(length: number): Uint8Array {
+    if (length > KEPT_LENGTH_MAX) return this.bytes.subarray(0, length);
+    const views = this.#views;
+    while (views.length <= length) views.push(undefined);
+    views[length] ??= this.bytes.subarray(0, length);
+    return views[length];
+  }
+}
+
+export class Scratch {
+  #views = new PrefixViews(new Uint8Array(FIRST_BYTES));
+
+  /** Returns a copy that is valid until the next call. */
+  copyOf(source: Uint8Array, from: number, to: number): Uint8Array {
+    const length = to - from;
+    if (length > this.#views.bytes.length)
+      this.#views = new PrefixViews(new Uint8Array(2 * length));
+    const copy = this.#views.of(length);
+    for (let i = 0; i < length; i++) copy[i] = source[from + i]!;
+    return copy;
+  }
+}

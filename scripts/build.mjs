@@ -73,6 +73,7 @@ const { metafile } = await build({
     // Beside the module that starts it.
     { in: join(root, 'src/cli/sim/sim-worker.ts'), out: 'shared/sim-worker' },
     { in: join(root, 'src/etcd/backup/scheduled/verify-worker.ts'), out: 'shared/verify-worker' },
+    { in: join(root, 'src/etcd/access/password-worker.ts'), out: 'shared/password-worker' },
   ],
   chunkNames: 'shared/[name]-[hash]',
   outdir: dist,

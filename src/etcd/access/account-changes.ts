@@ -13,6 +13,7 @@ import type { Fields } from '../config/logger.ts';
 import type { Accounts } from './accounts.ts';
 import { NAME_BYTES_MAX } from './caller-header.ts';
 import { ROOT } from './rights.ts';
+import { withPermissionsOf } from './role-record.ts';
 
 type Refusal = ErrorStatus | null;
 type KeyRange = Pick<roles.Permission, 'key' | 'rangeEnd'>;
@@ -193,26 +194,34 @@ function grantPermission(
 ): Refusal {
   if (perm === null) return etcdErrors.permissionNotGiven;
   if (!isRange(perm)) return etcdErrors.invalidAuthManagement;
-  const role = accounts.role(name);
-  if (role === null) return etcdErrors.roleNotFound;
-  const all = role.keyPermission.map(other => (isSameRange(other, perm) ? perm : other));
-  if (!all.includes(perm)) all.push(perm);
-  accounts.putRole(name, {
-    ...role,
-    keyPermission: all.sort((a, b) => compareBytes(a.key, b.key)),
+  return changePermissions(accounts, name, perm.key, permissions => {
+    const all = permissions.map(other => (isSameRange(other, perm) ? perm : other));
+    return all.includes(perm) ? all : [...all, perm];
   });
-  return accounts.bumpRevision();
 }
 
 function revokePermission(
   accounts: Accounts,
   request: roles.AuthRoleRevokePermissionRequest,
 ): Refusal {
-  const role = accounts.role(request.role);
-  if (role === null) return etcdErrors.roleNotFound;
-  const keyPermission = role.keyPermission.filter(other => !isSameRange(other, request));
-  if (keyPermission.length === role.keyPermission.length) return etcdErrors.permissionNotGranted;
-  accounts.putRole(request.role, { ...role, keyPermission });
+  return changePermissions(accounts, request.role, request.key, permissions => {
+    const rest = permissions.filter(other => !isSameRange(other, request));
+    return rest.length === permissions.length ? null : rest;
+  });
+}
+
+/** `change` gets the role's permissions that begin at `key`. It returns null if the one to revoke is missing. */
+function changePermissions(
+  accounts: Accounts,
+  role: string,
+  key: Uint8Array,
+  change: (permissions: roles.Permission[]) => roles.Permission[] | null,
+): Refusal {
+  const record = accounts.roleRecord(role);
+  if (record === undefined) return etcdErrors.roleNotFound;
+  const changed = withPermissionsOf(record, key, change);
+  if (changed === null) return etcdErrors.permissionNotGranted;
+  accounts.putRoleRecord(role, changed);
   return accounts.bumpRevision();
 }
 

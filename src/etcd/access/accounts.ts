@@ -74,8 +74,12 @@ export class Accounts {
   }
 
   role(name: string): Role | null {
-    const bytes = readRecord(this.#backend, ROLE + name);
+    const bytes = this.roleRecord(name);
     return bytes === undefined ? null : decodeRole(bytes);
+  }
+
+  roleRecord(name: string): Uint8Array | undefined {
+    return readRecord(this.#backend, ROLE + name);
   }
 
   putUser(name: string, user: User | null): void {
@@ -84,7 +88,11 @@ export class Accounts {
   }
 
   putRole(name: string, role: Role | null): void {
-    writeRecord(this.#backend, ROLE + name, role && toBytes(encodeRole, role));
+    this.putRoleRecord(name, role && toBytes(encodeRole, role));
+  }
+
+  putRoleRecord(name: string, record: Uint8Array | null): void {
+    writeRecord(this.#backend, ROLE + name, record);
   }
 
   /** Invalidates the user's existing tokens, as part of the change in progress. */

@@ -55,7 +55,10 @@ export class AuthService {
   }
 
   async userAdd(call: UnaryCall, message: Uint8Array): Promise<void> {
-    const request = await this.#hashed(call, userCodec.decodeAuthUserAddRequest(message));
+    const asked = userCodec.decodeAuthUserAddRequest(message);
+    const request = asked.options?.noPassword
+      ? { ...asked, password: '', hashedPassword: '' }
+      : await this.#hashed(call, asked);
     await this.change(
       call,
       ACCOUNT_CHANGES.userAdd,

@@ -1,8 +1,9 @@
 // Listeners for client and metrics URLs. One client port carries gRPC and HTTP/1.1.
 
-import http from 'node:http';
+import type { IncomingMessage, ServerResponse } from 'node:http';
 import net from 'node:net';
 import type { Duplex } from 'node:stream';
+import { http } from '../base/system-http.ts';
 import type { HeldBytes } from '../grpc/http2/held-bytes.ts';
 import type { HttpClient, HttpHandler } from '../grpc/server/http-call.ts';
 import { clientOf } from '../grpc/server/server.ts';
@@ -120,7 +121,7 @@ class HttpSocket {
   }
 
   /** Starts an exchange. Returns null if the connection was closed for pipelining too many requests. */
-  begin(request: http.IncomingMessage, response: http.ServerResponse): Http1Exchange | null {
+  begin(request: IncomingMessage, response: ServerResponse): Http1Exchange | null {
     const exchange = new Http1Exchange(this.#client, request, response);
     clearTimeout(this.#timer);
     this.#timer = this.#closeAfter(HTTP_IDLE_MS);

@@ -1,8 +1,9 @@
 // The connection of a command to a console's JSON API: its flags, its requests, and the reports of their failures.
 
-import http from 'node:http';
+import type { IncomingMessage } from 'node:http';
 import https from 'node:https';
 import { unescape as unescapeUrl } from 'node:querystring';
+import { http } from '../../base/system-http.ts';
 import type { ClientTls } from '../../client/rpc/tls.ts';
 import {
   type Actions,
@@ -189,7 +190,7 @@ export class ConsoleConnection {
       signal: AbortSignal.timeout(this.#timeoutMs),
     };
     const client = this.url.startsWith('https:') ? https : http;
-    const response = await new Promise<http.IncomingMessage>((resolve, reject) =>
+    const response = await new Promise<IncomingMessage>((resolve, reject) =>
       client.request(`${this.url}/_api/${name}`, options, resolve).on('error', reject).end(body),
     );
     return { status: response.statusCode!, body: await jsonOf(response) };
@@ -244,7 +245,7 @@ function headersOf(flags: UrlFlags, env: Environment): Record<string, string> {
   );
 }
 
-async function jsonOf(response: http.IncomingMessage): Promise<unknown> {
+async function jsonOf(response: IncomingMessage): Promise<unknown> {
   const chunks: Buffer[] = [];
   let bytes = 0;
   for await (const chunk of response) {

@@ -72,7 +72,7 @@ function knownMembers({ membership, members: table, driver, id: self }: Member):
       const votes = members.size === 0 ? table.isInitial(id) : config.voters.includes(id);
       return { id, name: table.nameOf(id), address, votes, isGuest: false };
     })
-    .sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
+    .sort((a, b) => compareNames(a.name, b.name));
 }
 
 function clusterProblems(member: Member, context: ProblemContext): Problem[] {
@@ -95,4 +95,14 @@ function countersOf({ kv, measures }: Member): Counters {
     timedWritesMs: timed.reduce((sum, { seconds }) => sum + 1000 * seconds, 0),
     leaderChanges: measures.leaderChanges,
   };
+}
+
+/** Puts n2 before n10. localeCompare() would load megabytes of collation data into every server. */
+function compareNames(a: string, b: string): number {
+  const [first, second] = [sortKeyOf(a), sortKeyOf(b)];
+  return first < second ? -1 : Number(first > second);
+}
+
+function sortKeyOf(name: string): string {
+  return name.toLowerCase().replace(/\d+/g, digits => digits.padStart(20, '0'));
 }

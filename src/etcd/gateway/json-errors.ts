@@ -1,6 +1,6 @@
 // The gateway's error bodies. They have the fields of both etcd 3.5 and 3.7, because clients read either set.
 
-import { STATUS_CODES } from 'node:http';
+import { http } from '../../base/system-http.ts';
 import type { HttpExchange } from '../../grpc/server/http-call.ts';
 
 /** HTTP status codes, indexed by gRPC status code. */
@@ -26,7 +26,7 @@ export function sendErrorLine(exchange: HttpExchange, { code, message }: Failure
     message,
     grpc_code: code,
     http_code: status,
-    http_status: STATUS_CODES[status],
+    http_status: http.STATUS_CODES[status],
   };
   exchange.status = status;
   exchange.write(`${JSON.stringify({ error })}\n`);

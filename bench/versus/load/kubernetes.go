@@ -30,6 +30,8 @@ func kubernetes(clients []*etcd.Client) func() []float64 {
 		}()
 	}
 	lease := must(clients[0].Grant(ctx, leaseSeconds)).ID
+	// The history of earlier loads is no part of this one.
+	must(clients[0].Compact(ctx, must(clients[0].Put(ctx, "compacted", "")).Header.Revision, etcd.WithCompactPhysical()))
 	return func() []float64 {
 		go compactPeriodically(clients[0])
 		return run(clients, load.Clients, func(client *etcd.Client) bool {
@@ -73,7 +75,7 @@ func listInPages(client *etcd.Client) {
 // compactPeriodically compacts to the revision of one period earlier.
 func compactPeriodically(client *etcd.Client) {
 	for {
-		revision := must(client.Get(ctx, "compacted")).Header.Revision
+		revision := must(client.Put(ctx, "compacted", "")).Header.Revision
 		time.Sleep(compactPeriod)
 		must(client.Compact(ctx, revision))
 	}

@@ -7,7 +7,7 @@ import type { Figures } from './table.ts';
 type Row = (cluster: Contender, largeBytes: number) => Promise<Figures>;
 
 const MARGIN_MS = 300;
-const IDLE_SECONDS = 5;
+const IDLE_SECONDS = 12;
 const ONE: Load = { kind: 'put', clients: 1 };
 /** Ten thousand calls, the fewest that have a 99.99th percentile. */
 const FIXED_RATE: Load = { kind: 'put', clients: 256, rate: 2000, seconds: 5 };

@@ -21,7 +21,7 @@ export function tuneCollector(): void {
 function reduceFullCollections(): void {
   const countsBuffers = process.versions.v8.startsWith('13.');
   if (countsBuffers) setFlagsFromString('--external-memory-accounted-in-global-limit');
-  setFlagsFromString(`--heap-growing-percent=${countsBuffers ? 100 : 400}`);
+  setFlagsFromString(`--heap-growing-percent=${countsBuffers ? 50 : 400}`);
 }
 
 /**

@@ -19,6 +19,8 @@ export class RecentKvs {
   readonly #ringBytes: number;
   /** Both are allocated by the first offer(), because many members never serve a range. */
   #ring = new Uint8Array(0);
+  /** That of the ring. A view is made faster from this than by subarray(). */
+  #buffer = this.#ring.buffer;
   #table = new Float64Array(0);
   /** The position of the next version. Positions grow for ever, and are offsets in the ring modulo its size. */
   #end = 0;
@@ -39,7 +41,7 @@ export class RecentKvs {
       const position = table[slot + 1]!;
       if (this.#end - position > ring.length) continue;
       const at = (position & (ring.length - 1)) + LENGTH_BYTES;
-      return ring.subarray(at, at + ring[at - 2]! + (ring[at - 1]! << 8));
+      return new Uint8Array(this.#buffer, at, ring[at - 2]! + (ring[at - 1]! << 8));
     }
     return undefined;
   }
@@ -66,6 +68,7 @@ export class RecentKvs {
 
   #allocate(): void {
     this.#ring = new Uint8Array(this.#ringBytes);
+    this.#buffer = this.#ring.buffer;
     this.#table = new Float64Array(BUCKET_NUMBERS << BUCKET_BITS);
   }
 

@@ -137,6 +137,14 @@ export class RangeJob {
   /** Reads keys starting at `from`. Returns the budget used. */
   #gather(from: Uint8Array, budget: number): number {
     const cursor = this.#cursor(from);
+    try {
+      return this.#gatherFrom(cursor, budget);
+    } finally {
+      cursor.close();
+    }
+  }
+
+  #gatherFrom(cursor: Cursor, budget: number): number {
     let looked = 0;
     for (;;) {
       if (this.#isPageFull() || !cursor.next()) {
@@ -154,7 +162,6 @@ export class RangeJob {
         break;
       }
     }
-    cursor.close();
     return looked;
   }
 

@@ -3,7 +3,10 @@
 import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 
-/** Both halves of the young generation. Node 24 would take 128 MB, and dead buffers stay until that is full. */
+/**
+ * The young generation stops growing at this size, for both halves. Loading the code may have taken it to 16 MB already.
+ * Node 24 would take 128 MB, and dead buffers stay until that is full.
+ */
 const YOUNG_BYTES_MAX = 8 * 1024 * 1024;
 
 /** A flag that was given to `node` itself stays in force. */

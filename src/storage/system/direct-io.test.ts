@@ -68,6 +68,15 @@ describe.runIf(hasDirect)('on ext4 and XFS', () => {
     expect(await flagsOfWrite(file, 0, 4096)).toBe(O_DSYNC);
   });
 
+  test('another file system syncs each piece of zeros, so that they never add up', async () => {
+    const sync = vi.spyOn(fs, 'fdatasync');
+    await allocated();
+    expect(sync).toHaveBeenCalledTimes(0);
+    const { file } = await allocated(false, { type: 0x6969 });
+    await file.allocate(2 * SIZE);
+    expect(sync).toHaveBeenCalledTimes(2);
+  });
+
   test('space is reserved, except for large writes on a disk with plenty of room', async () => {
     expect((await allocated(true)).reservedBytes).toBeLessThan(SIZE);
     expect((await allocated(true, { bavail: 1000 })).reservedBytes).toBeGreaterThanOrEqual(SIZE);

@@ -197,6 +197,8 @@ class NodeFile implements DiskFile {
         if (written === 0) throw noProgress(this.#name);
         at += written;
       }
+      // Zeros in the page cache would add up, and a later sync of them all would hold up the log.
+      if (this.#direct === null) await fdatasync(this.#fd);
     });
   }
 
@@ -248,6 +250,12 @@ function zeros(bytes: number): Uint8Array[] {
   const whole = Math.min(Math.floor(bytes / ZEROS.length), BUFFERS_MAX - 1);
   const rest = Math.min(bytes - whole * ZEROS.length, ZEROS.length);
   return [...new Array<Uint8Array>(whole).fill(ZEROS), ZEROS.subarray(0, rest)];
+}
+
+function fdatasync(fd: number): Promise<void> {
+  return new Promise((resolve, reject) => {
+    fs.fdatasync(fd, error => (error ? reject(error) : resolve()));
+  });
 }
 
 function writev(fd: number, buffers: readonly Uint8Array[], offset: number): Promise<number> {

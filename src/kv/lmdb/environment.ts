@@ -23,9 +23,10 @@ import {
 import type { Overlay } from '../backend/overlay.ts';
 import { RecentKvs } from '../backend/recent-kvs.ts';
 import { type Changes, ChangeWalk, type PhysicalChange, readBlob } from './blobs.ts';
+import { TABLE_FORMAT } from './cursor.ts';
 import { newerDatabase, openFailure, openRoot } from './file.ts';
 import { LayerWriter, POSITION_KEY, positionIn, VOID_KEY } from './layer-writer.ts';
-import { LmdbView, TABLE_FORMAT, type Tables } from './view.ts';
+import { LmdbView, type Tables } from './view.ts';
 
 const FORMAT_VERSION = 2;
 const BUILDING = 'building';

@@ -4,18 +4,11 @@ import { randomBytes } from 'node:crypto';
 import { parentPort } from 'node:worker_threads';
 // @ts-expect-error This file has no types. The package's main file would add its twenty other hashes to the bundle.
 import bcryptModule from 'hash-wasm/dist/bcrypt.umd.min.js';
+import { PASSWORD_BYTES_MAX, type PasswordJob } from './password-job.ts';
 
 const { bcrypt, bcryptVerify }: typeof import('hash-wasm') = bcryptModule;
 
-/** Hashes a password at a cost, or compares it with a hash. */
-export type PasswordJob = { readonly password: string } & (
-  | { readonly cost: number }
-  | { readonly hash: string }
-);
-
 const SALT_BYTES = 16;
-/** bcrypt ignores the rest of a longer password. */
-const PASSWORD_BYTES_MAX = 72;
 
 parentPort!.on('message', async (job: PasswordJob) => parentPort!.postMessage(await run(job)));
 

@@ -3,12 +3,11 @@
 
 import { createHmac, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { Worker } from 'node:worker_threads';
+import type { Worker } from 'node:worker_threads';
 import { EtcdError, etcdErrors, kontikiErrors } from '../../api/errors.ts';
-import type { PasswordJob } from './password-worker.ts';
+import { startWorker } from '../start-worker.ts';
+import { PASSWORD_BYTES_MAX, type PasswordJob } from './password-job.ts';
 
-/** bcrypt ignores the rest of a longer password. */
-const PASSWORD_BYTES_MAX = 72;
 const WAITING_MAX = 1024;
 const HASH = /^\$2[aby]\$(0[4-9]|[12]\d|3[01])\$[./A-Za-z0-9]{53}$/;
 /** Beyond this many remembered passwords, the oldest is forgotten. */
@@ -93,7 +92,9 @@ export class Passwords {
 
   async #compute<T>(job: PasswordJob): Promise<T> {
     clearTimeout(this.#idleTimer);
-    this.#worker ??= startWorker().on('error', () => this.#endWorker());
+    this.#worker ??= startWorker(import.meta.url, 'password-worker').on('error', () =>
+      this.#endWorker(),
+    );
     this.#worker.postMessage(job);
     const [result] = await once(this.#worker, 'message');
     this.#idleTimer = setTimeout(() => this.#endWorker(), IDLE_MS).unref();
@@ -105,12 +106,4 @@ export class Passwords {
     void this.#worker?.terminate();
     this.#worker = null;
   }
-}
-
-/** TypeScript sources need the process's preloads. In a build they would only run a second time. */
-function startWorker(): Worker {
-  if (import.meta.url.endsWith('.ts'))
-    return new Worker(new URL('./password-worker.ts', import.meta.url));
-  const file = new URL('../shared/password-worker.js', import.meta.url);
-  return new Worker(file, { execArgv: [], env: {} });
 }

@@ -11,6 +11,8 @@ import { PrefixViews } from './scratch.ts';
 export const CHECKSUM_BYTES = 4;
 /** Signed, so that V8 keeps it as an integer and converts nothing in the loops. */
 const MULTIPLIER = 0x9e37_79b1 | 0;
+/** MULTIPLIER times this is 1, modulo 2^32. */
+const INVERSE = 0x0e8b_2f51;
 /** From this length on, creating a DataView to read whole words pays off. */
 const VIEWED_BYTES_MIN = 1024;
 const IS_LITTLE_ENDIAN = endianness() === 'LE';
@@ -65,21 +67,40 @@ export function checkedLength(key: Uint8Array, buffer: Uint8Array, size: number)
   plainView(buffer);
   const length = size - CHECKSUM_BYTES;
   const whole = words === NONE ? 0 : length >> 2;
-  const checksum = mixedWords(words, whole, seedOf(key, length));
-  if (length < 0 || mixed(bytes, 4 * whole, length, checksum) !== wordAt(bytes, length)) {
+  const half = whole >> 1;
+  const afterHalves = unmixed(bytes, 8 * half, length, wordAt(bytes, length));
+  if (length < 0 || !halvesMeet(words, half, seedOf(key, length), afterHalves)) {
     throw damaged('a record does not match its checksum');
   }
   return length;
 }
 
-/** MULTIPLIER is written out: the bundler turns constants into variables, which would halve this loop's speed. */
-function mixedWords(from: Int32Array, count: number, seed: number): number {
-  let checksum = seed | 0;
-  for (let i = 0; i < count; i++) {
-    checksum = Math.imul(checksum ^ from[i]!, -0x61c8_864f);
-    checksum = (checksum << 13) | (checksum >>> 19);
+/**
+ * Whether mixing `2 * half` words into `first` gives `last`. Each step waits for the one before it, so this mixes one half
+ * and undoes the other, which the processor does at the same time. The multipliers are written out: the bundler turns
+ * constants into variables, which would halve this loop's speed.
+ */
+function halvesMeet(from: Int32Array, half: number, first: number, last: number): boolean {
+  let forward = first | 0;
+  let backward = last | 0;
+  for (let i = 0, j = (2 * half - 1) | 0; i < half; i++, j--) {
+    forward = Math.imul(forward ^ from[i]!, -0x61c8_864f);
+    forward = (forward << 13) | (forward >>> 19);
+    backward = Math.imul((backward >>> 13) | (backward << 19), 0x0e8b_2f51) ^ from[j]!;
   }
-  return checksum;
+  return forward === backward;
+}
+
+/** The inverse of mixed(): returns the seed that leads to `checksum`. */
+function unmixed(from: Uint8Array, at: number, end: number, checksum: number): number {
+  let seed = checksum;
+  let i = end;
+  while (i > at) {
+    const isWord = (i - at) % 4 === 0;
+    i -= isWord ? 4 : 1;
+    seed = Math.imul((seed >>> 13) | (seed << 19), INVERSE) ^ (isWord ? wordAt(from, i) : from[i]!);
+  }
+  return seed;
 }
 
 export function writeChecksum(checksum: number, into: Uint8Array, at: number): void {

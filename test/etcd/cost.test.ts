@@ -2,6 +2,7 @@
 
 import fs from 'node:fs';
 import { join } from 'node:path';
+import { Worker } from 'node:worker_threads';
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
 import { serveSettings } from '../../src/cli/serve/serve-config.ts';
 import { EtcdClient } from '../../src/client/index.ts';
@@ -124,6 +125,14 @@ test('ranges that are sent at the same time keep their own bytes', async () => {
   };
   const results = await Promise.all(Array.from({ length: 90 }, (_, i) => read(i % 6)));
   expect(results).toEqual(Array(90).fill([20, 0]));
+});
+
+test('a user without a password costs no hash', async () => {
+  const jobs = vi.spyOn(Worker.prototype, 'postMessage');
+  await client.users.add('certified', null);
+  expect(jobs).toHaveBeenCalledTimes(0);
+  await client.users.add('other', 'secret');
+  expect(jobs).toHaveBeenCalledTimes(1);
 });
 
 test('a range that was read before looks up no record, and sees what has changed since', async () => {

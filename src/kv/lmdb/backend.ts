@@ -43,6 +43,8 @@ export interface LmdbOptions {
 
 /** Each write costs two syncs and a page for each changed key, on the disk that the log waits for. */
 const FLUSH_INTERVAL_MS = 500;
+/** The part of the interval by which a write may come early. */
+const FLUSH_JITTER = 0.5;
 const FLUSH_BYTES_MAX = 4 * 1024 * 1024;
 /**
  * The pending changes that trigger a write. Lower values cost throughput: with 1536 (and layers of 6144), LMDB fell
@@ -201,8 +203,7 @@ export class LmdbBackend implements Backend {
     if (this.#writing !== null) {
       if (changes >= this.#layerChangesMax()) this.#closeLayer(at);
       this.#prepareNext();
-    } else if (this.#isUrgent) this.#startWriting();
-    else this.#timer ??= setTimeout(() => this.#startWriting(), this.#flushIntervalMs).unref();
+    } else this.#scheduleWrite();
   }
 
   flush(): Promise<void> {
@@ -389,9 +390,18 @@ export class LmdbBackend implements Backend {
 
   #writeNext(): void {
     if (this.#waiting.length > 0) return this.#startWriting();
-    if (this.#commits === this.#durableCommits) return;
-    if (this.#isUrgent) this.#startWriting();
-    else this.#timer ??= setTimeout(() => this.#startWriting(), this.#flushIntervalMs).unref();
+    if (this.#commits !== this.#durableCommits) this.#scheduleWrite();
+  }
+
+  /**
+   * A write slows the member's log for a moment. All members apply a command at about the same time, so with a fixed
+   * delay they would all be slow at once. With a random one, the others usually form a quorum meanwhile.
+   */
+  #scheduleWrite(): void {
+    if (this.#isUrgent) return this.#startWriting();
+    if (this.#timer !== null) return;
+    const delayMs = this.#flushIntervalMs * (1 - FLUSH_JITTER * Math.random());
+    this.#timer = setTimeout(() => this.#startWriting(), delayMs).unref();
   }
 
   /** The number of changes at which the active layer is closed. */

@@ -238,3 +238,17 @@ describe('a group of very many changes', () => {
     expect(contentOf(backend)).toEqual(['key-0=before']);
   });
 });
+
+test('the delay of a write varies, so that the members of a cluster do not write at the same time', async () => {
+  const timers = vi.spyOn(globalThis, 'setTimeout');
+  const twin = new Twin();
+  for (let i = 0; i < 5; i++) {
+    twin.change(i);
+    await backend.flush();
+  }
+  // lmdb has a timer without a delay.
+  const delays = timers.mock.calls.map(([, ms]) => ms!).filter(ms => ms > 1);
+  timers.mockRestore();
+  expect(new Set(delays).size).toBe(5);
+  for (const ms of delays) expect(ms).toSatisfy(ms => ms >= 250 && ms <= 500);
+});

@@ -52,7 +52,10 @@ export interface View {
   peek(table: Table, key: Uint8Array): Uint8Array | undefined;
   /** Keys from `from` on, below `to` (null: to the end), ascending. Close the cursor. */
   scan(table: Table, from: Uint8Array, to: Uint8Array | null): Cursor;
-  /** Like scan(), but the cursor may overwrite the bytes of its key and value when it moves. For small records. */
+  /**
+   * Like scan(), but the cursor may overwrite the bytes of its key and value when it moves, and must be closed before any
+   * other code runs. For small records.
+   */
   peekScan(table: Table, from: Uint8Array, to: Uint8Array | null): Cursor;
   /** Counts up to about `max` keys of the range and returns where to continue. For the LIVE table only. */
   count(table: Table, from: Uint8Array, to: Uint8Array | null, max: number): Count;

@@ -5,7 +5,6 @@ import type { Cursor } from '../backend/cursor.ts';
 import { compareBytes, copyOf, RecordWriter } from '../bytes.ts';
 import { checkedLength, plainView } from './checksum.ts';
 import { bucketBound, isLong, restOfLong, SHORT_KEY_BYTES_MAX, valueOfLong } from './keys.ts';
-import { Scratch } from './scratch.ts';
 
 /**
  * A bucket of long keys is sorted in passes, each of which keeps the least keys up to a bound. Every
@@ -19,19 +18,6 @@ export const FIRST_KEY = new Uint8Array(1);
 
 const copies = new RecordWriter();
 
-/** The memory that a cursor copies its entries into. */
-interface Copies {
-  readonly keys: Pick<Scratch, 'copyOf'>;
-  readonly values: Pick<Scratch, 'copyOf'>;
-}
-
-const LASTING: Copies = { keys: copies, values: copies };
-/** The scratch buffers of closed cursors. A read has two cursors at most, and closes them in the same turn. */
-const spareScratch: Copies[] = [];
-
-/** Those of the cursor that is moving now. */
-let target = LASTING;
-
 /** The key that a scan has met last; its value is decoded right after it. */
 let scannedKey: Uint8Array = FIRST_KEY;
 
@@ -43,7 +29,7 @@ export const TABLE_FORMAT = {
   encoder: {
     encode: (value: Uint8Array) => value,
     decode: (buffer: Uint8Array, bytes: number) =>
-      target.values.copyOf(plainView(buffer), 0, checkedLength(scannedKey, buffer, bytes)),
+      copies.copyOf(plainView(buffer), 0, checkedLength(scannedKey, buffer, bytes)),
   },
   keyEncoder: {
     writeKey(key: Uint8Array, into: Uint8Array, at: number): number {
@@ -51,7 +37,7 @@ export const TABLE_FORMAT = {
       return at + key.length;
     },
     readKey(buffer: Uint8Array, from: number, to: number): Uint8Array {
-      scannedKey = target.keys.copyOf(buffer, from, to);
+      scannedKey = copies.copyOf(buffer, from, to);
       return scannedKey;
     },
   },
@@ -90,17 +76,7 @@ export class LmdbCursor implements Cursor {
   /** The first bytes of all keys of that bucket. */
   #bucket: Uint8Array = FIRST_KEY;
 
-  #copies: Copies;
-
-  /** With `isPeeking`, each key and value overwrites the one before it. */
-  constructor(
-    view: EntrySource,
-    table: Table,
-    from: Uint8Array,
-    to: Uint8Array | null,
-    isPeeking: boolean,
-  ) {
-    this.#copies = isPeeking ? takeScratch() : LASTING;
+  constructor(view: EntrySource, table: Table, from: Uint8Array, to: Uint8Array | null) {
     this.#view = view;
     this.#table = table;
     this.#from = from;
@@ -116,7 +92,7 @@ export class LmdbCursor implements Cursor {
         continue;
       }
       if (this.#entries === null) return false;
-      const step = this.#step(this.#entries, this.#copies);
+      const step = this.#step(this.#entries);
       if (step.done === true) {
         this.#entries = null;
         return false;
@@ -126,31 +102,22 @@ export class LmdbCursor implements Cursor {
         this.value = step.value.value;
         return true;
       }
-      this.#closeEntries();
+      this.close();
       this.#bucket = copyOf(step.value.key.subarray(0, SHORT_KEY_BYTES_MAX));
       this.#startPass(null);
     }
   }
 
-  #step(entries: EntryIterator, copies = LASTING): ReturnType<EntryIterator['next']> {
+  #step(entries: EntryIterator): ReturnType<EntryIterator['next']> {
     this.#view.checkOpen();
-    target = copies;
     try {
       return entries.next();
     } catch (error) {
       throw this.#view.failure(error);
-    } finally {
-      target = LASTING;
     }
   }
 
   close(): void {
-    this.#closeEntries();
-    if (this.#copies !== LASTING) spareScratch.push(this.#copies);
-    this.#copies = LASTING;
-  }
-
-  #closeEntries(): void {
     this.#entries?.return?.();
     this.#entries = null;
     this.#pass = null;
@@ -238,8 +205,4 @@ function joined(prefix: Uint8Array, rest: Uint8Array): Uint8Array {
   key.set(prefix);
   key.set(rest, prefix.length);
   return key;
-}
-
-function takeScratch(): Copies {
-  return spareScratch.pop() ?? { keys: new Scratch(), values: new Scratch() };
 }

@@ -26,13 +26,17 @@ export class PrefixViews {
 export class Scratch {
   #views = new PrefixViews(new Uint8Array(FIRST_BYTES));
 
-  /** Returns a copy that is valid until the next call. */
-  copyOf(source: Uint8Array, from: number, to: number): Uint8Array {
-    const length = to - from;
+  /** Returns bytes that are valid until the next call. */
+  take(length: number): Uint8Array {
     if (length > this.#views.bytes.length)
       this.#views = new PrefixViews(new Uint8Array(2 * length));
-    const copy = this.#views.of(length);
-    for (let i = 0; i < length; i++) copy[i] = source[from + i]!;
+    return this.#views.of(length);
+  }
+
+  copyOf(source: Uint8Array): Uint8Array {
+    const { length } = source;
+    const copy = this.take(length);
+    for (let i = 0; i < length; i++) copy[i] = source[i]!;
     return copy;
   }
 }

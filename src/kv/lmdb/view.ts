@@ -4,9 +4,18 @@ import type { Database, RootDatabase } from 'lmdb';
 import { BackendError, type Count, type Table, type View } from '../backend/backend.ts';
 import type { Cursor } from '../backend/cursor.ts';
 import { RecordWriter } from '../bytes.ts';
-import { checkedLength, damaged, plainPrefix, plainView } from './checksum.ts';
+import {
+  checkedLength,
+  damaged,
+  forgetSharedBuffer,
+  plainPrefix,
+  plainView,
+  sharedBufferWith,
+} from './checksum.ts';
 import { type Entry, type EntryIterator, FIRST_KEY, LmdbCursor } from './cursor.ts';
 import { isLong, physicalKey, SHORT_KEY_BYTES_MAX, valueOfLong } from './keys.ts';
+import { NativeCursor, type ReadDatabase } from './native-cursor.ts';
+import { PeekingCursor, type PeekSource } from './peeking-cursor.ts';
 
 const copies = new RecordWriter();
 
@@ -24,13 +33,16 @@ export interface ViewOwner extends Pick<View, 'recent'> {
   damaged(error: BackendError): void;
 }
 
-export class LmdbView implements View {
+export class LmdbView implements View, PeekSource {
   readonly #tables: Tables;
   /** The tables again, with the calls that lmdb's type declarations leave out. */
   readonly #reads: readonly ReadDatabase[];
   readonly #transaction: ReadTransaction;
   readonly #options: { transaction: ReadTransaction };
   readonly #owner: ViewOwner;
+  /** By table. Opening a cursor costs as much as reading ten records. */
+  readonly #spareCursors: NativeCursor[][];
+  #peekingScans = 0;
   #uses = 1;
 
   /** Opens a view of the newest committed state. */
@@ -38,6 +50,7 @@ export class LmdbView implements View {
     this.#owner = owner;
     this.#tables = tables;
     this.#reads = tables as unknown as readonly ReadDatabase[];
+    this.#spareCursors = tables.map(() => []);
     root.resetReadTxn();
     this.#transaction = root.useReadTransaction();
     this.#options = { transaction: this.#transaction };
@@ -51,6 +64,7 @@ export class LmdbView implements View {
   release(): void {
     this.#uses--;
     if (this.#uses > 0) return;
+    for (const cursor of this.#spareCursors.flat()) cursor.close();
     this.#transaction.done();
     this.#owner.released();
   }
@@ -63,16 +77,21 @@ export class LmdbView implements View {
     const physical = physicalKey(key);
     const found = this.#find(table, physical);
     if (found === undefined) return undefined;
-    const value = copyOfPart(plainView(found), 0, this.#lengthOf(table, physical, found));
+    const value = copyOfPart(
+      plainView(found),
+      0,
+      this.#lengthOf(physical, found, this.#reads[table]!.lastSize),
+    );
     return isLong(key) ? valueOfLong(value) : value;
   }
 
   peek(table: Table, key: Uint8Array): Uint8Array | undefined {
     if (isLong(key)) return this.get(table, key);
+    if (this.#peekingScans > 0) return this.#peekNearby(table, key);
     const found = this.#find(table, key);
     if (found === undefined) return undefined;
     // All reads share this buffer, and it is longer than the value.
-    return plainPrefix(found, this.#lengthOf(table, key, found));
+    return plainPrefix(found, this.#lengthOf(key, found, this.#reads[table]!.lastSize));
   }
 
   /** Returns the raw record under a physical key, including its checksum. */
@@ -82,11 +101,28 @@ export class LmdbView implements View {
   }
 
   scan(table: Table, from: Uint8Array, to: Uint8Array | null): Cursor {
-    return new LmdbCursor(this, table, from, to, false);
+    return new LmdbCursor(this, table, from, to);
   }
 
   peekScan(table: Table, from: Uint8Array, to: Uint8Array | null): Cursor {
-    return new LmdbCursor(this, table, from, to, true);
+    if (isLong(from) || (to !== null && (isLong(to) || to.length === 0)))
+      return this.scan(table, from, to);
+    forgetSharedBuffer();
+    const native = this.#takeCursor(table);
+    this.#peekingScans++;
+    return new PeekingCursor(this, native, table, from.length === 0 ? FIRST_KEY : from, to);
+  }
+
+  peekEnded(cursor: NativeCursor, table: Table): void {
+    this.#peekingScans--;
+    if (this.#uses > 0) this.#spareCursors[table]!.push(cursor);
+  }
+
+  valueAt(cursor: NativeCursor, table: Table, key: Uint8Array): Uint8Array {
+    const size = cursor.valueLength;
+    const found = sharedBufferWith(size) ?? this.#find(table, key);
+    if (found === undefined) throw this.failure(damaged('its keys are out of order'));
+    return plainPrefix(found, this.#lengthOf(key, found, size));
   }
 
   count(table: Table, from: Uint8Array, to: Uint8Array | null, max: number): Count {
@@ -134,6 +170,35 @@ export class LmdbView implements View {
     return damage;
   }
 
+  /** The records that a scan leads to were often written together, and then share a page. */
+  #peekNearby(table: Table, key: Uint8Array): Uint8Array | undefined {
+    this.checkOpen();
+    const cursor = this.#spareCursors[table]![0] ?? this.#addSpareCursor(table);
+    try {
+      if (!cursor.find(key)) return undefined;
+    } catch (error) {
+      throw this.failure(error);
+    }
+    return this.valueAt(cursor, table, key);
+  }
+
+  #takeCursor(table: Table): NativeCursor {
+    this.checkOpen();
+    const spare = this.#spareCursors[table]!;
+    if (spare.length === 0) this.#addSpareCursor(table);
+    return spare.pop()!;
+  }
+
+  #addSpareCursor(table: Table): NativeCursor {
+    try {
+      const cursor = new NativeCursor(this.#reads[table]!, this.#transaction);
+      this.#spareCursors[table]!.push(cursor);
+      return cursor;
+    } catch (error) {
+      throw this.failure(error);
+    }
+  }
+
   #find(table: number, physical: Uint8Array): Uint8Array | undefined {
     this.checkOpen();
     try {
@@ -143,9 +208,9 @@ export class LmdbView implements View {
     }
   }
 
-  #lengthOf(table: number, physical: Uint8Array, found: Uint8Array): number {
+  #lengthOf(physical: Uint8Array, found: Uint8Array, size: number): number {
     try {
-      return checkedLength(physical, found, this.#reads[table]!.lastSize);
+      return checkedLength(physical, found, size);
     } catch (error) {
       throw this.failure(error);
     }
@@ -172,9 +237,4 @@ export class LmdbView implements View {
     cursor.close();
     return { count, next };
   }
-}
-
-interface ReadDatabase {
-  readonly lastSize: number;
-  getBinaryFast(key: Uint8Array, options: object): Uint8Array | undefined;
 }

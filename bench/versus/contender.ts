@@ -7,7 +7,9 @@ import type { ProcessCluster } from '../../test/support/processes.ts';
 import { cpuSeconds, type Resident, residentMegabytes } from './process-usage.ts';
 
 export interface Load {
-  readonly kind: 'fill' | 'put' | 'get' | 'range' | 'list' | 'txn' | 'fanOut' | 'kubernetes';
+  readonly kind:
+    | ('fill' | 'put' | 'get' | 'range' | 'list' | 'txn')
+    | ('fanOut' | 'kubernetes' | 'grant' | 'firstSignIn');
   readonly clients: number;
   /** Calls a second of all clients together. Default: each client calls again as soon as it has an answer. */
   readonly rate?: number;

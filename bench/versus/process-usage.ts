@@ -24,3 +24,11 @@ export function residentMegabytes(pid: number): Resident {
   const field = (name: string) => Number(new RegExp(`${name}:\\s+(\\d+)`).exec(status)![1]) / 1024;
   return { anonymous: field('RssAnon'), mapped: field('RssFile') + field('RssShmem') };
 }
+
+/** The resident pages of the files below a directory. */
+export function mappedMegabytes(pid: number, directory: string): number {
+  const mappings = readFileSync(`/proc/${pid}/smaps`, 'utf8').split(/^(?=[\da-f]+-[\da-f]+ )/m);
+  return mappings
+    .filter(mapping => mapping.includes(directory))
+    .reduce((sum, mapping) => sum + Number(/^Rss:\s+(\d+)/m.exec(mapping)![1]) / 1024, 0);
+}

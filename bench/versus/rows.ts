@@ -12,6 +12,8 @@ const ONE: Load = { kind: 'put', clients: 1 };
 /** Ten thousand calls, the fewest that have a 99.99th percentile. */
 const FIXED_RATE: Load = { kind: 'put', clients: 256, rate: 2000, seconds: 5 };
 const BATCHED = { prefix: 'batched' };
+/** Seven times the cache of ranges. */
+const UNCACHED = { prefix: 'uncached', keys: 200_000 };
 const OBJECTS = { prefix: 'objects', keys: 4000, valueBytes: 5000 };
 
 export const ROWS: Record<string, Row> = {
@@ -77,6 +79,11 @@ export const ROWS: Record<string, Row> = {
       'Kubernetes mix, 99th percentile, ms': less(mix.p99Ms),
     };
   },
+  async uncached(c) {
+    await fill(c, { ...UNCACHED, batchSize: 100 });
+    const load: Load = { ...UNCACHED, kind: 'range', clients: 16 };
+    return rate(c, 'ranges a second, 200,000 keys written 100 at a time', load);
+  },
   large: async (c, bytes) => ({
     ...(await rate(c, `puts of ${bytes / 1000} kB a second, 1 client`, large(1, bytes))),
     ...(await rate(c, `puts of ${bytes / 1000} kB a second, 16 clients`, large(16, bytes))),
@@ -91,6 +98,11 @@ export const ROWS: Record<string, Row> = {
   failover: async c => ({
     'SIGKILL of the leader to the next write, ms': less(await c.failOver()),
     ...(await rate(c, 'puts a second, 1 client, right after that', ONE)),
+  }),
+  // This is last, because it turns authentication on.
+  accounts: async c => ({
+    ...(await rate(c, 'grants to one role a second', { kind: 'grant', clients: 16, keys: 1000 })),
+    'the first sign-in, ms': less((await c.run({ kind: 'firstSignIn', clients: 1 })).maxMs),
   }),
 };
 

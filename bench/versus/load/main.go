@@ -86,6 +86,10 @@ func prepare(clients []*etcd.Client) func() []float64 {
 		return fanOut(clients)
 	case "kubernetes":
 		return kubernetes(clients)
+	case "grant":
+		return grants(clients)
+	case "firstSignIn":
+		return firstSignIn(clients[0])
 	}
 	return func() []float64 { return run(clients, load.Clients, call) }
 }

@@ -7,14 +7,13 @@
 // An unsupported value (a function, a class instance, a promise) is rejected with an error that gives its path. The
 // same value is encoded to the same bytes on every release of Node.
 
-import { packedUtf8Of, utf8Of } from './utf8.ts';
+import { packedUtf8Of, textOfUtf8, utf8Of } from './utf8.ts';
 
 /** Deep enough for data, and far below the stack limit of any node that decodes it. */
 const DEPTH_MAX = 500;
 /** A multiple of 3, so that the parts can be joined. */
 const BASE64_BYTES_AT_ONCE = 6144;
 const NO_BYTES = new Uint8Array(0);
-const decoder = new TextDecoder();
 
 type Fields = Record<string, unknown>;
 
@@ -28,14 +27,14 @@ const NOT_A_TAG = new TypeError('this is plain JSON');
 export const jsonCodec: Codec<unknown> = {
   encode(value) {
     if (value === undefined) return NO_BYTES;
-    return utf8Of(JSON.stringify(toJson(value, new EncodeState(Number.POSITIVE_INFINITY))));
+    return utf8Of(jsonTextOf(value));
   },
   decode(bytes) {
     if (bytes.length === 0) return undefined;
-    const text = decoder.decode(bytes);
+    const text = textOfUtf8(bytes);
     const value: unknown = JSON.parse(text);
     // No string can contain this sequence: its quote would be escaped.
-    if (!text.includes('{"$')) return value;
+    if (typeof value !== 'object' || !text.includes('{"$')) return value;
     try {
       return revive(value);
     } catch (error) {
@@ -44,6 +43,13 @@ export const jsonCodec: Codec<unknown> = {
     }
   },
 };
+
+/** What jsonCodec.encode() returns, as text. */
+export function jsonTextOf(value: unknown): string {
+  if (value === undefined) return '';
+  if (Number.isInteger(value) && value !== 0) return `${value}`;
+  return JSON.stringify(toJson(value, new EncodeState(Number.POSITIVE_INFINITY)));
+}
 
 /**
  * As jsonCodec.encode(), in a buffer that is shared with other results. Throws a TooLargeError, before any JSON is

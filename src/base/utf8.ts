@@ -1,5 +1,5 @@
-// Fast UTF-8 encoding for the hot path of commands. TextEncoder allocates each result outside of V8's heap, which costs
-// more than all the rest of a small command.
+// Fast UTF-8 for the hot path of commands. TextEncoder allocates each result outside of V8's heap, and TextDecoder moves its
+// input there, which costs more than all the rest of a small command.
 
 /** V8 keeps arrays up to this size in its heap. */
 export const IN_HEAP_BYTES_MAX = 64;
@@ -9,25 +9,44 @@ const BYTES_PER_CHARACTER_MAX = 3;
 const ASCII_MAX = 0x7f;
 
 const encoder = new TextEncoder();
-let free = new Uint8Array(0);
+const decoder = new TextDecoder();
+let slab = new ArrayBuffer(0);
+let slabUsed = 0;
 
-/** Encodes text as UTF-8, in a buffer of its own. */
-export function utf8Of(text: string): Uint8Array {
-  if (text.length > IN_HEAP_BYTES_MAX) return encoder.encode(text);
-  const bytes = new Uint8Array(text.length);
+/** Encodes `prefix + text` as UTF-8, in a buffer of its own. The prefix is ASCII. */
+export function utf8Of(text: string, prefix = ''): Uint8Array {
+  const at = prefix.length;
+  if (at + text.length > IN_HEAP_BYTES_MAX) return encoder.encode(prefix + text);
+  const bytes = new Uint8Array(at + text.length);
+  for (let i = 0; i < at; i++) bytes[i] = prefix.charCodeAt(i);
   for (let i = 0; i < text.length; i++) {
     const code = text.charCodeAt(i);
-    if (code > ASCII_MAX) return encoder.encode(text);
-    bytes[i] = code;
+    if (code > ASCII_MAX) return encoder.encode(prefix + text);
+    bytes[at + i] = code;
   }
   return bytes;
+}
+
+/** Decodes UTF-8 as a TextDecoder does. */
+export function textOfUtf8(bytes: Uint8Array): string {
+  if (bytes.length > IN_HEAP_BYTES_MAX) return decoder.decode(bytes);
+  for (let i = 0; i < bytes.length; i++) if (bytes[i]! > ASCII_MAX) return decoder.decode(bytes);
+  return Reflect.apply(String.fromCharCode, null, bytes);
 }
 
 /** Encodes text as UTF-8, possibly in a shared buffer. For bytes that are freed together, such as log entries. */
 export function packedUtf8Of(text: string): Uint8Array {
   if (text.length > SLAB_CHARACTERS_MAX) return encoder.encode(text);
-  if (free.length < BYTES_PER_CHARACTER_MAX * text.length) free = new Uint8Array(SLAB_BYTES);
-  const bytes = free.subarray(0, encoder.encodeInto(text, free).written);
-  free = free.subarray(bytes.length);
+  if (slab.byteLength - slabUsed < BYTES_PER_CHARACTER_MAX * text.length) {
+    slab = new ArrayBuffer(SLAB_BYTES);
+    slabUsed = 0;
+  }
+  // Most text is ASCII, and then this is the only view.
+  let bytes = new Uint8Array(slab, slabUsed, text.length);
+  if (encoder.encodeInto(text, bytes).read < text.length) {
+    const { written } = encoder.encodeInto(text, new Uint8Array(slab, slabUsed));
+    bytes = new Uint8Array(slab, slabUsed, written);
+  }
+  slabUsed += bytes.length;
   return bytes;
 }

@@ -7,12 +7,13 @@
 
 import { KontikiError, messageOf, type Outcome } from '../../base/errors.ts';
 import type { Codec } from '../../base/json-codec.ts';
-import { jsonCodec } from '../../base/json-codec.ts';
-import { IN_HEAP_BYTES_MAX } from '../../base/utf8.ts';
+import { jsonCodec, jsonTextOf } from '../../base/json-codec.ts';
+import { IN_HEAP_BYTES_MAX, utf8Of } from '../../base/utf8.ts';
 import type { Fence } from '../../coordination/locks/lock-table.ts';
 import type { LogIndex } from '../../raft/types.ts';
 
 const RESULT = 0;
+const RESULT_PREFIX = String.fromCharCode(RESULT);
 const REFUSED = 1;
 const RESULT_UNENCODABLE = 2;
 const SKIPPED = 3;
@@ -59,6 +60,7 @@ export class RefusedError extends KontikiError {
 
 export function resultReply(result: unknown, codec: Codec<unknown>): Uint8Array {
   try {
+    if (codec === jsonCodec) return utf8Of(jsonTextOf(result), RESULT_PREFIX);
     return tagged(RESULT, codec.encode(result));
   } catch (error) {
     return tagged(RESULT_UNENCODABLE, jsonCodec.encode(messageOf(error)));

@@ -247,8 +247,8 @@ export class WatchStream implements Caller {
         return;
       }
       this.#requeue(watch);
-      const eventRecords = batch.events.map(event => event.record);
-      return this.#send(batch.revision, { watchId: id, eventRecords });
+      const records = batch.events.map(event => event.record);
+      return this.#sendResult(batch.revision, resultOf(id, records));
     }
     this.#waiting.delete(watch);
     if (watcher.state !== 'ended' || watch.isOver) return;
@@ -282,7 +282,7 @@ export class WatchStream implements Caller {
       send: (records, isLast) => {
         if (!isLast && !request.fragment)
           return this.#cancelWithReason(watch, watchCancelReasons.tooLarge);
-        const what = { ...NOTHING, watchId: id, fragment: !isLast };
+        const what = { ...resultOf(id), fragment: !isLast };
         const send = (message: Uint8Array) => this.#sendMessage(message);
         return replies.fieldSteps(batch.revision, records, encodeWatchResult, what, send);
       },
@@ -307,10 +307,11 @@ export class WatchStream implements Caller {
   }
 
   #send(revision: number, what: Partial<WatchResult> & { readonly watchId: number }): void {
-    const message = this.#member.replies.message(revision, encodeWatchResult, {
-      ...NOTHING,
-      ...what,
-    });
+    this.#sendResult(revision, { ...resultOf(what.watchId), ...what });
+  }
+
+  #sendResult(revision: number, result: WatchResult): void {
+    const message = this.#member.replies.message(revision, encodeWatchResult, result);
     if (this.#largeBatch?.isFragmenting) this.#afterFragments.push(message);
     else this.#sendMessage(message);
   }
@@ -343,12 +344,15 @@ function reasonOf({ code, text }: ErrorStatus): string {
   return `rpc error: code = ${statusName(code)} desc = ${text}`;
 }
 
-const NOTHING: WatchResult = {
-  watchId: 0,
-  created: false,
-  canceled: false,
-  compactRevision: 0,
-  cancelReason: '',
-  fragment: false,
-  eventRecords: [],
-};
+/** A literal, because spreading an object for each watcher would cost as much as encoding its message. */
+function resultOf(watchId: number, eventRecords: Uint8Array[] = []): WatchResult {
+  return {
+    watchId,
+    created: false,
+    canceled: false,
+    compactRevision: 0,
+    cancelReason: '',
+    fragment: false,
+    eventRecords,
+  };
+}

@@ -178,9 +178,11 @@ export class WatchHub {
     const taken = watcher.dequeue(eventsMax, bytesMax);
     if (watcher.state === 'full' && watcher.hasRoom) this.#fallBehind(watcher);
     if (taken === null) return null;
-    if (!watcher.options.prevKv) return { ...taken, events: taken.changes };
-    const events = taken.changes.map(change => new ChangeWithPrevious(change, this.#machine));
-    return { ...taken, events };
+    const { revision, changes, bytes, shares } = taken;
+    const events = watcher.options.prevKv
+      ? changes.map(change => new ChangeWithPrevious(change, this.#machine))
+      : changes;
+    return { revision, events, bytes, shares };
   }
 
   /** Keeps a taken batch charged to the hub's memory total until the returned function is called. */

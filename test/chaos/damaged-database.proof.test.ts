@@ -78,6 +78,28 @@ test('lost pages and a changed value are refused, then made anew from the log', 
   });
 });
 
+test('a changed key fails the range that it would cut short, and stops the member without a write', {
+  timeout: 60_000,
+}, async () => {
+  await start(1);
+  await cluster.explain(async () => {
+    await client.compact(2, { physical: true });
+    await cluster.kill(0);
+    damage(0, content => {
+      // In the index, a key follows its length. In a version, it follows the protobuf tag and length.
+      const key = '\x04\x00k120';
+      for (let at = content.indexOf(key); at >= 0; at = content.indexOf(key, at + 1))
+        content[at + 2]! ^= 0x10;
+    });
+    await cluster.restart(0);
+    await expect(client.getAll('k', { deadlineMs: 2000 })).rejects.toThrow();
+    await until('the server has ended', () => !cluster.member(0).isRunning);
+    expect(cluster.member(0).output()).toContain('the database is damaged');
+    await cluster.restart(0);
+    await expectAll(0);
+  });
+});
+
 test('a member whose log is compacted gets the state from the leader, and is counted before', {
   timeout: 60_000,
 }, async () => {

@@ -20,7 +20,7 @@ const SALVAGE = [
 
 /** The two ways out of damaged data, as in docs/operate/recovery.md. */
 const REPAIR_OR_SALVAGE = [
-  'if a majority of the other members is healthy: start this server with --auto-repair, and it copies their data',
+  'if a majority of the other members is healthy: start this server again with --auto-repair, and it copies their data',
   ...SALVAGE,
 ];
 

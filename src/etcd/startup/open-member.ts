@@ -9,7 +9,7 @@ import { systemClock } from '../../base/system-clock.ts';
 import { responseCacheCodec, SESSIONS_MAX } from '../../kv/commands/session-responses.ts';
 import { supports } from '../../members/features.ts';
 import type { DriverEvents } from '../../replica/driver/driver-types.ts';
-import { startError } from '../../replica/driver/errors.ts';
+import { machineError, startError } from '../../replica/driver/errors.ts';
 import type { Membership } from '../../replica/members/membership.ts';
 import type { RestoreSource } from '../../replica/members/restorer.ts';
 import type { Wording } from '../../replica/members/texts.ts';
@@ -118,6 +118,8 @@ export async function openMember(
     driverEvents({ members, measures, logger, storeCheck }),
   );
   const { driver, membership, barrier } = replica;
+  // In a later turn, so that the read fails first and no batch is cut short.
+  kv.store.backend.onDamage?.(error => setImmediate(() => driver.fail(machineError(error))));
   await replica.start();
   storeCheck.begin(driver);
   if (initial !== null && restoredVoters !== null) {

@@ -108,6 +108,8 @@ export interface Backend extends View {
   defragment?(onProgress?: (copiedBytes: number) => void): Promise<void>;
   /** Times every later disk transaction with `stopwatch`. */
   timeCommits?(stopwatch: Stopwatch): void;
+  /** Sets a listener that is called during the first read that finds corruption. */
+  onDamage?(listener: (error: BackendError) => void): void;
   /**
    * Flushes and closes. In the middle of a group it discards that group instead, and may lose the commits just before
    * it.

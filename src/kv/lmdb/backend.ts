@@ -117,6 +117,7 @@ export class LmdbBackend implements Backend {
   #isClosed = false;
   #isAborted = false;
   #stopwatch: Stopwatch | null = null;
+  #onDamage: ((error: BackendError) => void) | null = null;
   /** Resolves when the environments that were replaced are closed and removed. */
   #retiring: Promise<unknown> = Promise.resolve();
   #isReplacing = false;
@@ -135,7 +136,10 @@ export class LmdbBackend implements Backend {
     this.#flushChangesMax = options.flushChangesMax ?? FLUSH_CHANGES_MAX;
     this.#heldStatesMax = options.heldStatesMax ?? HELD_STATES_MAX;
     const viewsMax = this.#heldStatesMax + RESERVED_STATES;
-    this.#options = { mapBytes: options.mapBytes ?? MAP_BYTES, viewsMax };
+    // A snapshot may still read an environment that was replaced, and its damage is of no consequence.
+    const onDamage = (error: BackendError) =>
+      error === this.#environment.damage && this.#onDamage?.(error);
+    this.#options = { mapBytes: options.mapBytes ?? MAP_BYTES, viewsMax, onDamage };
     this.#environment = openNewest(directory, this.#options);
     this.#base = this.#environment.view();
     this.#view = new LayeredView([this.#active], this.#base);
@@ -243,6 +247,10 @@ export class LmdbBackend implements Backend {
 
   timeCommits(stopwatch: Stopwatch): void {
     this.#stopwatch = stopwatch;
+  }
+
+  onDamage(listener: (error: BackendError) => void): void {
+    this.#onDamage = listener;
   }
 
   size(): BackendSize {

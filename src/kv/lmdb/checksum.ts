@@ -80,15 +80,17 @@ export function plainPrefix(buffer: Uint8Array, length: number): Uint8Array {
 
 /** Verifies a record of `size` bytes and returns the length of its value. Throws if the checksum does not match. */
 export function checkedLength(key: Uint8Array, buffer: Uint8Array, size: number): number {
+  if (!isIntact(key, buffer, size)) throw damaged('a record does not match its checksum');
+  return size - CHECKSUM_BYTES;
+}
+
+export function isIntact(key: Uint8Array, buffer: Uint8Array, size: number): boolean {
   plainView(buffer);
   const length = size - CHECKSUM_BYTES;
   const whole = words === NONE ? 0 : length >> 2;
   const half = whole >> 1;
   const afterHalves = unmixed(bytes, 8 * half, length, wordAt(bytes, length));
-  if (length < 0 || !halvesMeet(words, half, seedOf(key, length), afterHalves)) {
-    throw damaged('a record does not match its checksum');
-  }
-  return length;
+  return length >= 0 && halvesMeet(words, half, seedOf(key, length), afterHalves);
 }
 
 /**

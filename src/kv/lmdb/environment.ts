@@ -69,6 +69,8 @@ export interface EnvironmentOptions {
   readonly viewsMax: number;
   /** This process has just written the file: its pages need no check. */
   readonly isOurs?: boolean;
+  /** Called during the first read that finds corruption. */
+  readonly onDamage?: (error: BackendError) => void;
 }
 
 /** Thrown for a database in the first release's format, which has to be converted. */
@@ -90,6 +92,7 @@ export class LmdbEnvironment {
   readonly #journal: Tables[number];
   readonly #tables: Tables;
   readonly #writer: LayerWriter;
+  readonly #onDamage: EnvironmentOptions['onDamage'];
   #users = 1;
   #views = 0;
   readonly #recent = new RecentKvs();
@@ -99,6 +102,7 @@ export class LmdbEnvironment {
   constructor(path: string, options: EnvironmentOptions, isDurable = true) {
     const { mapBytes, viewsMax, isOurs = false } = options;
     this.path = path;
+    this.#onDamage = options.onDamage;
     mkdirSync(path, { recursive: true });
     // No overlapping sync: a commit that has resolved is on the disk, by LMDB's plain two-step
     // protocol (pages, sync, meta page), which needs no knowledge of the machine's boots.
@@ -133,8 +137,10 @@ export class LmdbEnvironment {
       recent: this.#recent,
       released: () => this.#views--,
       damaged: error => {
-        if (this.damage === null) markDamaged(this.path, error);
-        this.damage ??= error;
+        if (this.damage !== null) return;
+        markDamaged(this.path, error);
+        this.damage = error;
+        this.#onDamage?.(error);
       },
     });
     this.#views++;

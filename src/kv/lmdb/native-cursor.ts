@@ -5,8 +5,10 @@
 //     valueLength(4)  -(28)  key
 
 import * as lmdb from 'lmdb';
+import { EMPTY } from '../bytes.ts';
 
 const INCLUDE_VALUES = 0x100;
+const REVERSE = 0x400;
 const EXACT_MATCH = 0x4000;
 const FOUND_KEY_AT = 32;
 const LENGTH_BYTES = 4;
@@ -23,6 +25,7 @@ interface NativeAddon {
   /** Like iterate(), returns the length of the key, 0 at the end, or a negative error. */
   position(cursor: number, flags: number, skip: number, keyBytes: number, end: number): number;
   iterate(cursor: number): number;
+  getCurrentValue(cursor: number): number;
   getBufferAddress(bytes: Uint8Array): number;
   lmdbError(status: number): void;
 }
@@ -71,6 +74,16 @@ export class NativeCursor {
     return this.#position(from, INCLUDE_VALUES, this.#endAddress);
   }
 
+  /** Moves to the last key up to `key`, or with null to the last of all, and then back by `count` keys. */
+  seekBack(key: Uint8Array | null, count: number): boolean {
+    return this.#position(key ?? EMPTY, INCLUDE_VALUES | REVERSE, 0, count);
+  }
+
+  /** Moves to the first key from `from` on, and then by `count` keys. */
+  skip(from: Uint8Array, count: number): boolean {
+    return this.#position(from, INCLUDE_VALUES, 0, count);
+  }
+
   next(): boolean {
     return this.#moved(nativeAddon.iterate(this.#address));
   }
@@ -81,14 +94,18 @@ export class NativeCursor {
     for (let i = 0, { keyLength } = this; i < keyLength; i++) into[i] = from[FOUND_KEY_AT + i]!;
   }
 
+  copyValueAgain(): void {
+    nativeAddon.getCurrentValue(this.#address);
+  }
+
   close(): void {
     this.#handle.close();
   }
 
-  #position(key: Uint8Array, flags: number, endAddress: number): boolean {
+  #position(key: Uint8Array, flags: number, endAddress: number, skip = 0): boolean {
     const into = keyBytes;
     for (let i = 0; i < key.length; i++) into[i] = key[i]!;
-    return this.#moved(nativeAddon.position(this.#address, flags, 0, key.length, endAddress));
+    return this.#moved(nativeAddon.position(this.#address, flags, skip, key.length, endAddress));
   }
 
   #moved(returned: number): boolean {

@@ -110,6 +110,8 @@ function kindOf(chunk: DataView, at: number, pageBytes: number): number {
   for (let offset = 0; offset < lower; offset += 2) {
     const node = chunk.getUint16(at + HEAD_BYTES + offset, true);
     if (node < upper || node + NODE_BYTES > room) return 0;
+    // A scan would take an empty key for its end.
+    if (kind === LEAF && chunk.getUint16(at + HEAD_BYTES + node + 6, true) === 0) return 0;
     if (node + nodeBytes(chunk, at + HEAD_BYTES + node, kind) > room) return 0;
   }
   return kind;

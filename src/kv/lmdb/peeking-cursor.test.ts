@@ -95,5 +95,5 @@ test('a scan opens no cursor, and its lookups start at the record before them', 
   const nativeAddon = Reflect.get(lmdb, 'nativeAddon');
   const [cursors, moves] = [vi.spyOn(nativeAddon, 'Cursor'), vi.spyOn(nativeAddon, 'position')];
   expect(scan()).toHaveLength(100);
-  expect([cursors.mock.calls.length, moves.mock.calls.length]).toEqual([0, 101]);
+  expect([cursors.mock.calls.length, moves.mock.calls.length]).toEqual([0, 104]);
 });

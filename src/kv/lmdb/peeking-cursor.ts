@@ -3,6 +3,7 @@
 import type { BackendError, Table } from '../backend/backend.ts';
 import type { Cursor } from '../backend/cursor.ts';
 import { copyOf } from '../bytes.ts';
+import type { Bounds } from './bounds.ts';
 import { SHORT_KEY_BYTES_MAX } from './keys.ts';
 import type { NativeCursor } from './native-cursor.ts';
 import { Scratch } from './scratch.ts';
@@ -15,6 +16,7 @@ export interface PeekSource {
   /** Takes the native cursor back. */
   peekEnded(cursor: NativeCursor, table: Table): void;
   checkOpen(): void;
+  checkBounds(table: Table, check: (bounds: Bounds) => void): void;
   failure(error: unknown): BackendError;
 }
 
@@ -27,12 +29,12 @@ export class PeekingCursor implements Cursor {
 
   readonly #view: PeekSource;
   readonly #table: Table;
+  readonly #from: Uint8Array;
   readonly #to: Uint8Array | null;
   readonly #keys = spareScratch.pop() ?? new Scratch();
   readonly #values = spareScratch.pop() ?? new Scratch();
   #native: NativeCursor | null;
-  /** Null after the first move. */
-  #from: Uint8Array | null;
+  #hasMoved = false;
   #isAtEnd = false;
   #rest: Cursor | null = null;
 
@@ -56,17 +58,21 @@ export class PeekingCursor implements Cursor {
     if (this.#isAtEnd) return false;
     const native = this.#native!;
     this.#isAtEnd = !this.#move(native);
-    if (this.#isAtEnd) return false;
+    if (this.#isAtEnd) {
+      this.#checkLast();
+      return false;
+    }
     const key = this.#keys.take(native.keyLength);
     native.copyKey(key);
-    if (native.keyLength > SHORT_KEY_BYTES_MAX) {
+    this.key = key;
+    this.value = this.#values.copyOf(this.#view.valueAt(native, this.#table, key));
+    if (!this.#hasMoved) this.#checkFirst();
+    if (key.length > SHORT_KEY_BYTES_MAX) {
       // The least key that is longer than the prefix of this bucket.
       const from = copyOf(key.subarray(0, SHORT_KEY_BYTES_MAX + 1));
       this.#rest = this.#view.scan(this.#table, from, this.#to);
       return this.#nextOf(this.#rest);
     }
-    this.key = key;
-    this.value = this.#values.copyOf(this.#view.valueAt(native, this.#table, key));
     return true;
   }
 
@@ -81,13 +87,21 @@ export class PeekingCursor implements Cursor {
 
   #move(native: NativeCursor): boolean {
     this.#view.checkOpen();
-    const from = this.#from;
-    this.#from = null;
     try {
-      return from === null ? native.next() : native.seek(from, this.#to);
+      return this.#hasMoved ? native.next() : native.seek(this.#from, this.#to);
     } catch (error) {
       throw this.#view.failure(error);
     }
+  }
+
+  #checkFirst(): void {
+    this.#hasMoved = true;
+    this.#view.checkBounds(this.#table, bounds => bounds.checkFirst(this.#from, this.key));
+  }
+
+  #checkLast(): void {
+    const last = this.#hasMoved ? this.key : null;
+    this.#view.checkBounds(this.#table, bounds => bounds.checkLast(this.#from, this.#to, last));
   }
 
   #nextOf(rest: Cursor): boolean {

@@ -3,17 +3,19 @@
 import type { Database, RootDatabase } from 'lmdb';
 import { BackendError, type Count, type Table, type View } from '../backend/backend.ts';
 import type { Cursor } from '../backend/cursor.ts';
-import { RecordWriter } from '../bytes.ts';
+import { compareBytes, RecordWriter } from '../bytes.ts';
+import { Bounds, outOfOrder } from './bounds.ts';
 import {
   checkedLength,
   damaged,
   forgetSharedBuffer,
+  isIntact,
   plainPrefix,
   plainView,
   sharedBufferWith,
 } from './checksum.ts';
 import { type Entry, type EntryIterator, FIRST_KEY, LmdbCursor } from './cursor.ts';
-import { isLong, physicalKey, SHORT_KEY_BYTES_MAX, valueOfLong } from './keys.ts';
+import { isLong, physicalKey, valueOfLong } from './keys.ts';
 import { NativeCursor, type ReadDatabase } from './native-cursor.ts';
 import { PeekingCursor, type PeekSource } from './peeking-cursor.ts';
 
@@ -21,6 +23,10 @@ const copies = new RecordWriter();
 
 function copyOfPart(buffer: Uint8Array, from: number, to: number): Uint8Array {
   return copies.copyOf(buffer, from, to);
+}
+
+function startOf(from: Uint8Array): Uint8Array {
+  return from.length === 0 ? FIRST_KEY : from;
 }
 
 export type Tables = readonly Database<Uint8Array, Uint8Array>[];
@@ -42,6 +48,7 @@ export class LmdbView implements View, PeekSource {
   readonly #owner: ViewOwner;
   /** By table. Opening a cursor costs as much as reading ten records. */
   readonly #spareCursors: NativeCursor[][];
+  readonly #bounds: (Bounds | undefined)[] = [];
   #peekingScans = 0;
   #uses = 1;
 
@@ -65,6 +72,7 @@ export class LmdbView implements View, PeekSource {
     this.#uses--;
     if (this.#uses > 0) return;
     for (const cursor of this.#spareCursors.flat()) cursor.close();
+    for (const bounds of this.#bounds) bounds?.cursor.close();
     this.#transaction.done();
     this.#owner.released();
   }
@@ -107,10 +115,11 @@ export class LmdbView implements View, PeekSource {
   peekScan(table: Table, from: Uint8Array, to: Uint8Array | null): Cursor {
     if (isLong(from) || (to !== null && (isLong(to) || to.length === 0)))
       return this.scan(table, from, to);
+    this.checkOpen();
     forgetSharedBuffer();
-    const native = this.#takeCursor(table);
+    const native = this.#spareCursors[table]!.pop() ?? this.#openCursor(table);
     this.#peekingScans++;
-    return new PeekingCursor(this, native, table, from.length === 0 ? FIRST_KEY : from, to);
+    return new PeekingCursor(this, native, table, startOf(from), to);
   }
 
   peekEnded(cursor: NativeCursor, table: Table): void {
@@ -120,21 +129,31 @@ export class LmdbView implements View, PeekSource {
 
   valueAt(cursor: NativeCursor, table: Table, key: Uint8Array): Uint8Array {
     const size = cursor.valueLength;
-    const found = sharedBufferWith(size) ?? this.#find(table, key);
-    if (found === undefined) throw this.failure(damaged('its keys are out of order'));
+    const found = sharedBufferWith(size) ?? this.#readAgain(cursor, table, key);
     return plainPrefix(found, this.#lengthOf(key, found, size));
   }
 
   count(table: Table, from: Uint8Array, to: Uint8Array | null, max: number): Count {
     if (isLong(from) || (to !== null && isLong(to))) return this.#countSlowly(table, from, to, max);
-    const range = this.#range(from, to);
-    const database = this.#tables[table]!;
-    const skip = { ...range, offset: max, limit: 1, values: false };
-    for (const next of database.getKeys(skip)) {
-      if (next.length > SHORT_KEY_BYTES_MAX) return this.#countSlowly(table, from, to, max);
-      return { count: max, next };
+    const start = startOf(from);
+    const next = this.checkBounds(table, bounds => bounds.keyAfter(start, max));
+    if (next !== null && (to === null || compareBytes(next, to) < 0))
+      return isLong(next) ? this.#countSlowly(table, from, to, max) : { count: max, next };
+    const count = this.#tables[table]!.getKeysCount(this.#range(from, to));
+    this.checkBounds(table, bounds =>
+      bounds.checkLast(start, to, count === 0 ? null : bounds.keyAfter(start, count - 1)),
+    );
+    return { count, next: null };
+  }
+
+  /** Runs a check, and reports its failure as corruption. */
+  checkBounds<T>(table: number, check: (bounds: Bounds) => T): T {
+    const bounds = this.#boundsOf(table);
+    try {
+      return check(bounds);
+    } catch (error) {
+      throw this.failure(error);
     }
-    return { count: database.getKeysCount(range), next: null };
   }
 
   /**
@@ -147,8 +166,22 @@ export class LmdbView implements View, PeekSource {
 
   /** Entries as LMDB has them. */
   entries(table: Table, from: Uint8Array, to: Uint8Array | null): EntryIterator {
-    const entries = this.#tables[table]!.getRange(this.#range(from, to));
-    return entries[Symbol.iterator]() as unknown as EntryIterator;
+    const range = this.#range(from, to);
+    const entries = this.#tables[table]!.getRange(range)[Symbol.iterator]() as EntryIterator;
+    let last: Uint8Array | null = null;
+    return {
+      next: () => {
+        const step = entries.next();
+        const key = step.done === true ? null : step.value.key;
+        if (key === null)
+          this.checkBounds(table, bounds => bounds.checkLast(range.start, to, last));
+        else if (last === null)
+          this.checkBounds(table, bounds => bounds.checkFirst(range.start, key));
+        last = key ?? last;
+        return step;
+      },
+      return: () => entries.return?.(),
+    };
   }
 
   /** The records from a physical key on, in LMDB's order and form. Their checksums are verified and removed. */
@@ -172,34 +205,56 @@ export class LmdbView implements View, PeekSource {
 
   /** The records that a scan leads to were often written together, and then share a page. */
   #peekNearby(table: Table, key: Uint8Array): Uint8Array | undefined {
-    this.checkOpen();
-    const cursor = this.#spareCursors[table]![0] ?? this.#addSpareCursor(table);
+    const { cursor } = this.#boundsOf(table);
     try {
-      if (!cursor.find(key)) return undefined;
+      if (cursor.find(key)) return this.valueAt(cursor, table, key);
     } catch (error) {
       throw this.failure(error);
     }
-    return this.valueAt(cursor, table, key);
+    this.checkBounds(table, bounds => bounds.checkAbsent(key));
+    return undefined;
   }
 
-  #takeCursor(table: Table): NativeCursor {
-    this.checkOpen();
-    const spare = this.#spareCursors[table]!;
-    if (spare.length === 0) this.#addSpareCursor(table);
-    return spare.pop()!;
-  }
-
-  #addSpareCursor(table: Table): NativeCursor {
+  #openCursor(table: number): NativeCursor {
     try {
-      const cursor = new NativeCursor(this.#reads[table]!, this.#transaction);
-      this.#spareCursors[table]!.push(cursor);
-      return cursor;
+      return new NativeCursor(this.#reads[table]!, this.#transaction);
     } catch (error) {
       throw this.failure(error);
     }
+  }
+
+  #boundsOf(table: number): Bounds {
+    this.checkOpen();
+    this.#bounds[table] ??= new Bounds(this.#openCursor(table), (cursor, key) =>
+      this.#checkRecord(cursor, table as Table, key),
+    );
+    return this.#bounds[table];
+  }
+
+  /** A lookup returns lmdb's buffer, and enlarges it. It may find another record, if this one has a damaged key. */
+  #readAgain(cursor: NativeCursor, table: Table, key: Uint8Array): Uint8Array {
+    const found = this.#lookUp(table, key);
+    const isSameSize = this.#reads[table]!.lastSize === cursor.valueLength;
+    if (found === undefined || !isSameSize) throw this.failure(outOfOrder());
+    cursor.copyValueAgain();
+    return found;
+  }
+
+  /** Outside of a scan, lmdb may have replaced its buffer, so only a second mismatch is damage. */
+  #checkRecord(cursor: NativeCursor, table: Table, key: Uint8Array): void {
+    const shared = sharedBufferWith(cursor.valueLength);
+    if (shared !== null && isIntact(key, shared, cursor.valueLength)) return;
+    forgetSharedBuffer();
+    this.valueAt(cursor, table, key);
   }
 
   #find(table: number, physical: Uint8Array): Uint8Array | undefined {
+    const found = this.#lookUp(table, physical);
+    if (found === undefined) this.checkBounds(table, bounds => bounds.checkAbsent(physical));
+    return found;
+  }
+
+  #lookUp(table: number, physical: Uint8Array): Uint8Array | undefined {
     this.checkOpen();
     try {
       return this.#reads[table]!.getBinaryFast(physical, this.#options);
@@ -218,7 +273,7 @@ export class LmdbView implements View, PeekSource {
 
   #range(from: Uint8Array, to: Uint8Array | null) {
     this.checkOpen();
-    const start = from.length === 0 ? FIRST_KEY : from;
+    const start = startOf(from);
     const end = to === null ? {} : { end: to };
     return { start, ...end, transaction: this.#transaction };
   }

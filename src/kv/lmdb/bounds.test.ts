@@ -1,0 +1,115 @@
+// A damaged key must not hide itself or other records.
+
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { Table } from '../backend/backend.ts';
+import type { Cursor } from '../backend/cursor.ts';
+import { LmdbBackend } from './backend.ts';
+
+const KEYS = Array.from({ length: 60 }, (_, i) => `key/${100 + 2 * i}`);
+const BOUNDS = ['key/', 'key/121', 'key/160', 'key/218', 'key0'];
+const path = mkdtempSync(join(tmpdir(), 'kontiki-bounds-'));
+const file = join(path, 'state-1', 'data.mdb');
+const bytes = (text: string) => new TextEncoder().encode(text);
+let content: Buffer;
+
+beforeAll(async () => {
+  const backend = new LmdbBackend(path);
+  // Four leaves, so that some keys are in a branch page too.
+  for (const key of KEYS) backend.put(Table.LIVE, bytes(key), new Uint8Array(200), true);
+  backend.commit({ term: 1, index: 1 });
+  await backend.close();
+  content = readFileSync(file);
+});
+afterAll(() => rmSync(path, { recursive: true, force: true }));
+
+function keysOf(cursor: Cursor): string {
+  const keys = [];
+  try {
+    while (cursor.next()) keys.push(Buffer.from(cursor.key).toString());
+  } finally {
+    cursor.close();
+  }
+  return keys.join();
+}
+
+/** Each read with its right answer. */
+function* readsOf(backend: LmdbBackend): Generator<[string, () => unknown, unknown]> {
+  for (const key of KEYS.flatMap(key => [key, `${key}!`]))
+    yield [
+      `get ${key}`,
+      () => backend.peek(Table.LIVE, bytes(key)) !== undefined,
+      KEYS.includes(key),
+    ];
+  for (const from of BOUNDS) {
+    for (const to of [...BOUNDS, null]) {
+      const keys = KEYS.filter(key => key >= from && (to === null || key < to));
+      const range = [Table.LIVE, bytes(from), to === null ? null : bytes(to)] as const;
+      yield [`scan ${from} ${to}`, () => keysOf(backend.scan(...range)), keys.join()];
+      yield [`peekScan ${from} ${to}`, () => keysOf(backend.peekScan(...range)), keys.join()];
+      yield [`count ${from} ${to}`, () => countInSteps(backend, range[1], range[2]), keys.length];
+    }
+  }
+}
+
+function countInSteps(backend: LmdbBackend, from: Uint8Array, to: Uint8Array | null): number {
+  const { count, next } = backend.count(Table.LIVE, from, to, 25);
+  return count + (next === null ? 0 : countInSteps(backend, next, to));
+}
+
+/** Opens the database with one byte changed. */
+async function outcomeOf(at: number, flipped: number) {
+  const changed = Buffer.from(content);
+  changed[at]! ^= flipped;
+  writeFileSync(file, changed);
+  rmSync(join(path, 'state-1', 'damaged'), { force: true });
+  const outcome = { wrong: [] as string[], refused: 0, reported: 0 };
+  const refused = (error: unknown) => {
+    expect(error).toMatchObject({ diskProblem: 'damaged' });
+    outcome.refused++;
+  };
+  let backend: LmdbBackend;
+  try {
+    backend = new LmdbBackend(path);
+  } catch (error) {
+    refused(error);
+    return { ...outcome, reported: 1 };
+  }
+  backend.onDamage(() => outcome.reported++);
+  for (const [name, read, right] of readsOf(backend)) {
+    try {
+      if (read() !== right) outcome.wrong.push(name);
+    } catch (error) {
+      refused(error);
+    }
+  }
+  await backend.close();
+  return outcome;
+}
+
+test('an intact database answers every read', async () => {
+  expect(await outcomeOf(0, 0)).toEqual({ wrong: [], refused: 0, reported: 0 });
+});
+
+test.each([
+  ['far larger', 0, 0x10],
+  ['far smaller', 0, 0x20],
+  ['a little different', 5, 0x02],
+  ['equal to its neighbour', 6, 0x02],
+  ['one that is absent', 6, 0x01],
+  ['empty', -2, 0x07],
+  ['shorter', -2, 0x01],
+])('a key that has become %s makes no read wrong', async (_, offset, flipped) => {
+  let detected = 0;
+  for (const key of KEYS) {
+    for (let at = content.indexOf(key); at >= 0; at = content.indexOf(key, at + 1)) {
+      const { wrong, refused, reported } = await outcomeOf(at + offset, flipped);
+      expect(wrong, `${key} at ${at}`).toEqual([]);
+      expect(reported).toBe(Math.min(1, refused));
+      detected += reported;
+    }
+  }
+  expect(detected).toBeGreaterThanOrEqual(KEYS.length);
+});

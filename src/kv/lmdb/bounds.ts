@@ -1,0 +1,81 @@
+// Verifies what a read has not found. A checksum protects a record that is read, but a damaged key can hide records: LMDB
+// compares it while it searches, and stops a scan at it. A search that a damaged key has misled ends next to that key, or
+// between keys on the same side of its target. So two intact neighbours prove that a key is absent, and a scan is complete
+// if the intact neighbours of its first and last keys lie outside of its range.
+
+import { compareBytes, copyOf } from '../bytes.ts';
+import { damaged } from './checksum.ts';
+import type { NativeCursor } from './native-cursor.ts';
+import { Scratch } from './scratch.ts';
+
+/** Throws unless the record at which the cursor stands matches its checksum. */
+export type RecordCheck = (cursor: NativeCursor, key: Uint8Array) => void;
+
+const neighbours = new Scratch();
+
+/** All keys are physical ones. The methods throw if they find damage. */
+export class Bounds {
+  readonly cursor: NativeCursor;
+  readonly #checkRecord: RecordCheck;
+
+  constructor(cursor: NativeCursor, checkRecord: RecordCheck) {
+    this.cursor = cursor;
+    this.#checkRecord = checkRecord;
+  }
+
+  /** Checks a lookup that has found nothing. */
+  checkAbsent(key: Uint8Array): void {
+    if (this.#seek(key) === 0) throw outOfOrder();
+    this.#keyBefore(key, false);
+  }
+
+  /** Checks the first key that a scan has found. */
+  checkFirst(from: Uint8Array, first: Uint8Array): void {
+    const order = compareBytes(first, from);
+    if (order === 0) return;
+    // A key from `from` on that comes before `first` was left out.
+    if (order < 0 || this.#seek(first) !== 0) throw outOfOrder();
+    const before = this.#keyBefore(first, true);
+    if (before !== null && compareBytes(before, from) >= 0) throw outOfOrder();
+  }
+
+  /** Checks a scan that has ended by itself. `last` is the last key that it found, if any. */
+  checkLast(from: Uint8Array, to: Uint8Array | null, last: Uint8Array | null): void {
+    const before = this.#keyBefore(to, to !== null && this.#seek(to) === 0);
+    const expected = before !== null && compareBytes(before, from) >= 0 ? before : null;
+    if (expected === null || last === null ? expected !== last : compareBytes(expected, last) !== 0)
+      throw outOfOrder();
+  }
+
+  /** The key that follows `count` keys from `from` on, or null if there is none. */
+  keyAfter(from: Uint8Array, count: number): Uint8Array | null {
+    if (this.#seek(from) !== 0) this.#keyBefore(from, false);
+    return this.cursor.skip(from, count) ? copyOf(this.#key()) : null;
+  }
+
+  /** Verifies the first record from `key` on. Returns 0 if it has that key. */
+  #seek(key: Uint8Array): number {
+    const order = this.cursor.seek(key, null) ? compareBytes(this.#key(), key) : 1;
+    if (order < 0) throw outOfOrder();
+    return order;
+  }
+
+  #keyBefore(key: Uint8Array | null, exists: boolean): Uint8Array | null {
+    if (!this.cursor.seekBack(key, exists ? 1 : 0)) return null;
+    const before = this.#key();
+    if (key !== null && compareBytes(before, key) >= 0) throw outOfOrder();
+    return before;
+  }
+
+  /** The verified key at the cursor, valid until the next call. */
+  #key(): Uint8Array {
+    const key = neighbours.take(this.cursor.keyLength);
+    this.cursor.copyKey(key);
+    this.#checkRecord(this.cursor, key);
+    return key;
+  }
+}
+
+export function outOfOrder(): Error {
+  return damaged('its keys are out of order');
+}

@@ -63,6 +63,18 @@ const PLAN: Plan = {
   liveness: true,
 };
 
+/** The plan `usual`, which leaves the rest to the seed. */
+const ETCD_TIMING: Partial<Plan> = {
+  nodes: 3,
+  tickMs: 100,
+  heartbeatTicks: 1,
+  electionTicks: 10,
+  segmentBytes: 131_072,
+  alignBytes: 512,
+  batchBytesTarget: 4_194_304,
+  turnUs: 0,
+};
+
 export const KEPT_SEEDS: readonly KeptSeed[] = [
   {
     bug: 'B5',
@@ -715,5 +727,18 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
       sessionsMax: 1024,
       probeEveryMs: 21000,
     },
+  },
+  {
+    bug: 'oracle',
+    why: 'starts on a full disk wrote the last batch again, and the simulator then lost it as if it were an older one',
+    seed: 798310255,
+    plan: { ...ETCD_TIMING, operationsPerSecond: 10 },
+  },
+  {
+    bug: 'oracle',
+    why: 'a client whose filters hid all events gave up its silent watch before each catch-up had ended',
+    seed: 798309239,
+    stack: 'kv',
+    plan: { ...ETCD_TIMING, operationsPerSecond: 50 },
   },
 ];

@@ -391,6 +391,8 @@ export class SimDisk implements Disk {
       latent.written = bytes.slice(0, SECTOR_BYTES);
       return;
     }
+    // A start on a full disk writes the log's last batch again, which leaves it at the end.
+    if (offset === latent.offset) return;
     if (file !== latent.file || ++latent.writesSince < WRITES_BEFORE_DAMAGE) return;
     this.#latent = null;
     if (latent.kind === 'stale') {

@@ -96,6 +96,8 @@ class WatchClient {
   /** The client reads nothing before this time, even if events are waiting. */
   #napsUntil = 0;
   #pollsAt = 0;
+  /** The client resumes its watch when it has heard nothing for this long. */
+  #silenceUs = SILENCE_US;
 
   constructor(parts: WatchParts, id: number) {
     this.#parts = parts;
@@ -112,7 +114,9 @@ class WatchClient {
     if (watch === null) return this.#connect(this.#query ?? this.#draw());
     if (watch.isBroken(world.now)) return this.#resumeElsewhere();
     if (this.#nodes !== null && !this.#nodes.has(watch.member.id)) return this.#resumeElsewhere();
-    const silent = world.now - watch.heardAt > SILENCE_US;
+    const silent = world.now - watch.heardAt > this.#silenceUs;
+    // A watch that filters out all events hears nothing while it catches up, and would start again for ever.
+    if (silent && this.#nodes !== null) this.#silenceUs *= 2;
     if (silent || this.#chance.chance(this.#nodes === null ? 0.04 : 0))
       return this.#resumeElsewhere();
     if (this.#nodes === null && this.#chance.chance(0.05)) return this.#forget();

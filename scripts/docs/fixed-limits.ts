@@ -44,7 +44,7 @@ const SERVER_AND_TOOLS: readonly Row[] = [
   ['etcd/config/config', 'server: data in the store (`--quota-backend-bytes`)', '2 GiB', 'the alarm `NOSPACE`'],
   ['kv/mvcc/lease-table', 'server: the TTL of a lease', '{TTL_MAX} s', 'refused'],
   ['etcd/access/caller-header', 'server: the name of a user or a role', '{NAME_BYTES_MAX} bytes', 'refused'],
-  ['etcd/access/passwords', 'server: a password', '{PASSWORD_BYTES_MAX} bytes', 'refused'],
+  ['etcd/access/password-job', 'server: a password', '{PASSWORD_BYTES_MAX} bytes', 'refused'],
   ['etcd/access/passwords', 'server: passwords that wait to be hashed or checked', '{WAITING_MAX}', TOO_MANY],
   ['etcd/access/tokens', 'server: an authentication token', '{TOKEN_CHARS_MAX} characters', 'it is invalid'],
   ['etcd/access/alarm-table', 'server: active alarms', '{ALARMS_MAX}', TOO_MANY],

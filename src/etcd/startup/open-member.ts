@@ -119,7 +119,7 @@ export async function openMember(
   );
   const { driver, membership, barrier } = replica;
   // In a later turn, so that the read fails first and no batch is cut short.
-  kv.store.backend.onDamage?.(error => setImmediate(() => driver.fail(machineError(error))));
+  kv.store.backend.onDamage?.(error => clock.after(0, () => driver.fail(machineError(error))));
   await replica.start();
   storeCheck.begin(driver);
   if (initial !== null && restoredVoters !== null) {

@@ -42,6 +42,13 @@ export class PagedList {
     this.#at = at + item.length;
   }
 
+  /** Appends a copy of items that have their tags and lengths. */
+  addEncoded(items: Uint8Array): void {
+    if (items.length === 0) return;
+    if (this.#page === NO_PAGE) this.#nextPage();
+    this.#split(items, this.#at);
+  }
+
   /** The encoded field, valid until release(). */
   pieces(): Uint8Array[] {
     return [...this.#pieces, this.#page.subarray(0, this.#at)];

@@ -8,7 +8,6 @@
 
 import type { Stopwatch } from '../../base/stopwatch.ts';
 import type { Cursor } from './cursor.ts';
-import type { RecentKvs } from './recent-kvs.ts';
 
 export const Table = {
   /** Revision -> change. The only place where values are. */
@@ -44,8 +43,6 @@ export interface Count {
 }
 
 export interface View {
-  /** The database's cache of recently read versions. Absent if reads are as cheap as a cache lookup. */
-  readonly recent?: RecentKvs | undefined;
   /** The caller may keep the bytes; they never change. Undefined when there is no such key. */
   get(table: Table, key: Uint8Array): Uint8Array | undefined;
   /** Like get(), but the bytes are valid only until the next call on this view. */
@@ -59,6 +56,8 @@ export interface View {
   peekScan(table: Table, from: Uint8Array, to: Uint8Array | null): Cursor;
   /** Counts up to about `max` keys of the range and returns where to continue. For the LIVE table only. */
   count(table: Table, from: Uint8Array, to: Uint8Array | null, max: number): Count;
+  /** Reports records that contradict each other, like the corruption that the backend finds by itself. */
+  reportDamage?(error: BackendError): void;
 }
 
 /** A point-in-time view of the backend. It must be released, because it pins disk space. */

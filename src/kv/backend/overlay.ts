@@ -129,10 +129,6 @@ export class LayeredView implements View {
     this.#base = base;
   }
 
-  get recent(): View['recent'] {
-    return this.#base.recent;
-  }
-
   get(table: Table, key: Uint8Array): Uint8Array | undefined {
     const found = this.#find(table, key);
     return found === undefined ? this.#base.get(table, key) : (found ?? undefined);

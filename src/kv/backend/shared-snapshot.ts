@@ -32,10 +32,6 @@ class Share implements Snapshot {
     this.#leave = leave;
   }
 
-  get recent(): Snapshot['recent'] {
-    return this.#snapshot.recent;
-  }
-
   get(table: Table, key: Uint8Array): Uint8Array | undefined {
     return this.#snapshot.get(table, key);
   }

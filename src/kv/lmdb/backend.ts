@@ -161,10 +161,6 @@ export class LmdbBackend implements Backend {
     return this.#environment.views >= this.#heldStatesMax;
   }
 
-  get recent(): Backend['recent'] {
-    return this.#base.recent;
-  }
-
   get(table: Table, key: Uint8Array): Uint8Array | undefined {
     return this.#view.get(table, key);
   }

@@ -21,7 +21,6 @@ import {
   ZERO_POSITION,
 } from '../backend/backend.ts';
 import type { Overlay } from '../backend/overlay.ts';
-import { RecentKvs } from '../backend/recent-kvs.ts';
 import { type Changes, ChangeWalk, type PhysicalChange, readBlob } from './blobs.ts';
 import { TABLE_FORMAT } from './cursor.ts';
 import { newerDatabase, openFailure, openRoot } from './file.ts';
@@ -95,7 +94,6 @@ export class LmdbEnvironment {
   readonly #onDamage: EnvironmentOptions['onDamage'];
   #users = 1;
   #views = 0;
-  readonly #recent = new RecentKvs();
   #closed: Promise<void> | null = null;
 
   /** With `isDurable` false, nothing is durable before sync(). That is for building a replacement. */
@@ -134,7 +132,6 @@ export class LmdbEnvironment {
 
   view(): LmdbView {
     const view = new LmdbView(this.#root, this.#tables, {
-      recent: this.#recent,
       released: () => this.#views--,
       damaged: error => {
         if (this.damage !== null) return;

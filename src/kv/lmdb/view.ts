@@ -32,7 +32,7 @@ function startOf(from: Uint8Array): Uint8Array {
 export type Tables = readonly Database<Uint8Array, Uint8Array>[];
 type ReadTransaction = ReturnType<RootDatabase['useReadTransaction']>;
 
-export interface ViewOwner extends Pick<View, 'recent'> {
+export interface ViewOwner {
   /** Called after the last use of a view. */
   released(): void;
   /** Called when a read finds corruption. The error is also thrown to the reader. */
@@ -75,10 +75,6 @@ export class LmdbView implements View, PeekSource {
     for (const bounds of this.#bounds) bounds?.cursor.close();
     this.#transaction.done();
     this.#owner.released();
-  }
-
-  get recent(): View['recent'] {
-    return this.#owner.recent;
   }
 
   get(table: Table, key: Uint8Array): Uint8Array | undefined {

@@ -1,20 +1,22 @@
 // Evaluates a range request at one revision, all at once or in slices. A slice that does not finish
 // pins the state it reads, so that the answer is of one revision however many writes go on.
 
-import { type RangeRequest, SortOrder, SortTarget } from '../../api/kv.ts';
+import type { RangeRequest } from '../../api/kv.ts';
 import type { RangeResult } from '../../api/results.ts';
-import {
-  readCreateRevision,
-  readModRevision,
-  readValue,
-  readVersion,
-  withoutValue,
-} from '../../api/stored-key-value.ts';
+import { withoutValue } from '../../api/stored-key-value.ts';
 import { type Snapshot, Table, type View } from '../backend/backend.ts';
 import { type Cursor, withoutRemovals } from '../backend/cursor.ts';
 import { compareBytes, copyOf } from '../bytes.ts';
+import type { Block, RangeCache } from './range-cache.ts';
+import {
+  isDescendingByKey,
+  passes,
+  resultsWanted,
+  sorted,
+  wantsStoredKvs,
+} from './range-options.ts';
 import type { ResponseBudget } from './response-budget.ts';
-import { SortedKvs } from './sorted-kvs.ts';
+import type { SortedKvs } from './sorted-kvs.ts';
 import {
   currentKv,
   existedAt,
@@ -32,6 +34,8 @@ const COUNTED_PER_READ = 20;
 const BYTES_PER_READ = 4096;
 /** Steps of a merge that cost about as much as reading a key. */
 const MERGED_PER_READ = 8;
+/** Bytes of the cache that cost about as much as reading a key. */
+const CACHED_BYTES_PER_READ = 1024;
 
 export interface RangePlan {
   readonly request: RangeRequest;
@@ -48,12 +52,22 @@ export interface RangePlan {
 /** Takes the results of a range in order. It must copy them, because their bytes are overwritten. */
 export interface KvSink {
   add(encodedKv: Uint8Array): void;
+  /** Takes several results, encoded as the field `kvs` of a RangeResponse. */
+  addEncoded(kvs: Uint8Array): void;
+}
+
+export interface RangeSource {
+  /** It must not change during a slice. */
+  readonly view: View;
+  readonly rangeCache: RangeCache;
+  /** A view that stays as it is now. */
+  pin(): Snapshot;
 }
 
 export class RangeJob {
   readonly #plan: RangePlan;
   readonly #to: Uint8Array | null;
-  readonly #pin: () => Snapshot;
+  readonly #source: RangeSource;
   readonly #responseBudget: ResponseBudget;
   /** Results to gather, one more than the limit to know whether there are more. */
   readonly #wanted: number;
@@ -69,14 +83,15 @@ export class RangeJob {
   #sorted: SortedKvs<never> | null;
   /** Instead of #kvs when the caller takes the results as they are read. */
   #sink: KvSink | null = null;
+  /** Null unless the sink takes the stored versions as they are. */
+  #cache: RangeCache | null = null;
   #result: RangeResult | null = null;
 
-  /** `view` must not change between calls of one slice; `pin` gives a view that never does. */
-  constructor(plan: RangePlan, view: View, pin: () => Snapshot, responseBudget: ResponseBudget) {
+  constructor(plan: RangePlan, source: RangeSource, responseBudget: ResponseBudget) {
     const { request } = plan;
     this.#plan = plan;
-    this.#view = view;
-    this.#pin = pin;
+    this.#view = source.view;
+    this.#source = source;
     this.#responseBudget = responseBudget;
     this.#to = rangeBound(request.key, request.rangeEnd);
     this.#wanted = resultsWanted(request);
@@ -91,7 +106,10 @@ export class RangeJob {
    * before the first step.
    */
   streamTo(sink: KvSink): this {
-    if (this.#sorted === null && !isDescendingByKey(this.#plan.request)) this.#sink = sink;
+    const { request, isPage } = this.#plan;
+    if (this.#sorted !== null || isDescendingByKey(request)) return this;
+    this.#sink = sink;
+    if (wantsStoredKvs(request) && !isPage) this.#cache = this.#source.rangeCache;
     return this;
   }
 
@@ -99,9 +117,8 @@ export class RangeJob {
   step(budget: number): RangeResult | null {
     if (this.#result !== null) return this.#result;
     let left = budget;
-    if (this.#next !== null && !this.#isCounting()) left -= this.#gather(this.#next, left);
-    while (this.#next !== null && this.#isCounting() && left > 0) {
-      left -= this.#countOn(this.#next, left);
+    while (this.#next !== null && left > 0) {
+      left -= this.#isCounting() ? this.#countOn(this.#next, left) : this.#gather(this.#next, left);
     }
     if (this.#next !== null) {
       this.#pinView();
@@ -134,34 +151,57 @@ export class RangeJob {
     return this.#plan.isNewest && this.#found >= this.#wanted;
   }
 
-  /** Reads keys starting at `from`. Returns the budget used. */
+  /** Reads keys starting at `from`: one cached block, or the tables up to the next. Returns the budget used. */
   #gather(from: Uint8Array, budget: number): number {
-    const cursor = this.#cursor(from);
+    const block = this.#cache?.blockFrom(from);
+    if (block === undefined || block.revision > this.#plan.revision)
+      return this.#scan(from, this.#to, budget);
+    if (compareBytes(block.from, from) <= 0) return this.#copy(this.#cache!, block, from);
+    return this.#scan(from, this.#inRange(block.from) ?? this.#to, budget);
+  }
+
+  /** Returns the key if it comes before the end of the range, and otherwise null. */
+  #inRange(key: Uint8Array | null): Uint8Array | null {
+    return key !== null && (this.#to === null || compareBytes(key, this.#to) < 0) ? key : null;
+  }
+
+  #copy(cache: RangeCache, block: Block, from: Uint8Array): number {
+    const { limit } = this.#plan.request;
+    const first = cache.countBefore(block, from);
+    const count = cache.countBefore(block, this.#to) - first;
+    const sent = limit > 0 ? Math.min(count, Math.max(0, limit - this.#found)) : count;
+    const kvs = cache.encoded(block, first, sent);
+    this.#count += count;
+    this.#found += count;
+    this.#next = this.#inRange(block.to);
+    if (this.#responseBudget.take(kvs.length)) this.#sink!.addEncoded(kvs);
+    else this.#abortTooLarge();
+    return 1 + Math.floor(kvs.length / CACHED_BYTES_PER_READ);
+  }
+
+  #scan(from: Uint8Array, to: Uint8Array | null, budget: number): number {
+    const { isNewest, revision } = this.#plan;
+    const filled = isNewest && this.#cache?.begin(from, revision) === true ? this.#cache : null;
+    const cursor = this.#cursor(from, to);
+    let looked = 0;
+    let next = this.#inRange(to);
     try {
-      return this.#gatherFrom(cursor, budget);
+      while (!this.#isPageFull() && cursor.next()) {
+        if (looked >= budget || this.#isCounting()) {
+          next = copyOf(cursor.key);
+          break;
+        }
+        looked +=
+          this.#found < this.#wanted ? this.#take(cursor, filled) : this.#countOne(cursor.value);
+        if (!this.#responseBudget.isExceeded) continue;
+        this.#abortTooLarge();
+        return looked;
+      }
     } finally {
       cursor.close();
     }
-  }
-
-  #gatherFrom(cursor: Cursor, budget: number): number {
-    let looked = 0;
-    for (;;) {
-      if (this.#isPageFull() || !cursor.next()) {
-        this.#next = null;
-        break;
-      }
-      if (looked >= budget || this.#isCounting()) {
-        this.#next = copyOf(cursor.key);
-        break;
-      }
-      looked +=
-        this.#found < this.#wanted ? this.#take(cursor.value) : this.#countOne(cursor.value);
-      if (this.#responseBudget.isExceeded) {
-        this.#abortTooLarge();
-        break;
-      }
-    }
+    filled?.end(next ?? to);
+    this.#next = next;
     return looked;
   }
 
@@ -171,12 +211,13 @@ export class RangeJob {
     return 1;
   }
 
-  /** Processes the key of an index entry. Returns its cost, in units of one small key. */
-  #take(entry: Uint8Array): number {
+  /** Processes the key at the cursor. Returns its cost, in units of one small key. */
+  #take(cursor: Cursor, filled: RangeCache | null): number {
     const { request } = this.#plan;
     const sink = this.#sink;
-    const kv = this.#read(entry);
+    const kv = this.#read(cursor.value);
     if (kv === undefined) return 1;
+    filled?.add(cursor.key, kv);
     const cost = 1 + Math.floor(kv.length / BYTES_PER_READ);
     this.#count++;
     if (!passes(kv, request)) return cost;
@@ -226,16 +267,16 @@ export class RangeJob {
     return Math.max(1, Math.ceil(max / COUNTED_PER_READ));
   }
 
-  #cursor(from: Uint8Array): Cursor {
-    const live = this.#view.peekScan(Table.LIVE, from, this.#to);
+  #cursor(from: Uint8Array, to: Uint8Array | null): Cursor {
+    const live = this.#view.peekScan(Table.LIVE, from, to);
     if (this.#plan.isNewest) return live;
     // A key that is deleted now may have existed then. No key is in both tables.
-    return withoutRemovals(live, this.#view.peekScan(Table.DEAD, from, this.#to));
+    return withoutRemovals(live, this.#view.peekScan(Table.DEAD, from, to));
   }
 
   #pinView(): void {
     if (this.#snapshot !== null) return;
-    this.#snapshot = this.#pin();
+    this.#snapshot = this.#source.pin();
     this.#view = this.#snapshot;
   }
 
@@ -273,63 +314,6 @@ export function rangeOne(view: View, plan: RangePlan): RangeResult {
   return result;
 }
 
-function hasFilters(request: RangeRequest): boolean {
-  return (
-    request.minModRevision !== 0 ||
-    request.maxModRevision !== 0 ||
-    request.minCreateRevision !== 0 ||
-    request.maxCreateRevision !== 0
-  );
-}
-
-/**
- * A sort or a filter needs to see everything before the limit can cut. With a target and no order the
- * first keys up to the limit are sorted, as in etcd.
- */
-function resultsWanted(request: RangeRequest): number {
-  const { countOnly, limit, sortOrder, sortTarget } = request;
-  if (countOnly) return 0;
-  const isSorted =
-    sortOrder === SortOrder.DESCEND ||
-    (sortOrder === SortOrder.ASCEND && sortTarget !== SortTarget.KEY);
-  return limit <= 0 || hasFilters(request) || isSorted ? Infinity : limit + 1;
-}
-
-function passes(kv: Uint8Array, request: RangeRequest): boolean {
-  if (!hasFilters(request)) return true;
-  const mod = readModRevision(kv);
-  const create = readCreateRevision(kv);
-  return (
-    (request.maxModRevision === 0 || mod <= request.maxModRevision) &&
-    (request.minModRevision === 0 || mod >= request.minModRevision) &&
-    (request.maxCreateRevision === 0 || create <= request.maxCreateRevision) &&
-    (request.minCreateRevision === 0 || create >= request.minCreateRevision)
-  );
-}
-
 function unchanged(kv: Uint8Array): Uint8Array {
   return kv;
-}
-
-function isDescendingByKey(request: RangeRequest): boolean {
-  return request.sortTarget === SortTarget.KEY && request.sortOrder === SortOrder.DESCEND;
-}
-
-/**
- * Returns a sorter if the request sorts by something other than the key, and otherwise null. Ties stay in key order.
- */
-function sorted(request: RangeRequest): SortedKvs<number> | SortedKvs<Uint8Array> | null {
-  const { sortTarget, limit } = request;
-  if (request.countOnly || sortTarget === SortTarget.KEY) return null;
-  const sign = request.sortOrder === SortOrder.DESCEND ? -1 : 1;
-  const kept = limit > 0 ? limit : Infinity;
-  if (sortTarget === SortTarget.VALUE) {
-    return new SortedKvs(readValue, (a, b) => sign * compareBytes(a, b), kept);
-  }
-  return new SortedKvs(numberOf(sortTarget), (a, b) => sign * (a - b), kept);
-}
-
-function numberOf(target: number): (kv: Uint8Array) => number {
-  if (target === SortTarget.VERSION) return readVersion;
-  return target === SortTarget.CREATE ? readCreateRevision : readModRevision;
 }

@@ -8,6 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { applyBatch } from '../../../test/support/apply-batch.ts';
+import { collectingSink } from '../../../test/support/collecting-sink.ts';
 import type { KeyValue } from '../../api/common.ts';
 import { decodeKeyValue } from '../../api/common-codec.ts';
 import { type ErrorStatus, etcdErrors } from '../../api/errors.ts';
@@ -486,8 +487,8 @@ function openMachines(): Machines {
 function streamed(machine: KvMachine, request: RangeRequest): unknown {
   const job = machine.startRange(request);
   if ('text' in job) return job;
-  const kvs: Uint8Array[] = [];
-  job.streamTo({ add: kv => kvs.push(new Uint8Array(kv)) });
+  const { kvs, sink } = collectingSink();
+  job.streamTo(sink);
   let result = job.step(3);
   while (result === null) result = job.step(3);
   return { ...result, encodedKvs: [...kvs, ...result.encodedKvs] };

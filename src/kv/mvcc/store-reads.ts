@@ -7,10 +7,12 @@ import type { Snapshot, View } from '../backend/backend.ts';
 import { SharedSnapshot } from '../backend/shared-snapshot.ts';
 import type { OperationCounts } from '../operation-counts.ts';
 import { RangeJob, type RangePlan, rangeOne } from './range.ts';
+import type { RangeCache } from './range-cache.ts';
 import { ResponseBudget } from './response-budget.ts';
 
 export abstract class StoreReads {
   abstract readonly view: View;
+  abstract readonly rangeCache: RangeCache;
   /** The revision that reads see as the current one. */
   abstract readonly readRevision: number;
   /** -1 before the first compaction. */
@@ -54,7 +56,7 @@ export abstract class StoreReads {
   }
 
   #job(plan: RangePlan, responseBudget = new ResponseBudget(Infinity)): RangeJob {
-    return new RangeJob(plan, this.view, () => this.pin(), responseBudget);
+    return new RangeJob(plan, this, responseBudget);
   }
 
   #checkReadable(revision: number): ErrorStatus | null {
@@ -66,6 +68,7 @@ export abstract class StoreReads {
 /** A point-in-time view of a store between two commands. It must be released, because it pins disk space. */
 export class FrozenStore extends StoreReads {
   override readonly view: Snapshot;
+  override readonly rangeCache: RangeCache;
   override readonly readRevision: number;
   override readonly compactRevision: number;
   override readonly counts: OperationCounts;
@@ -75,6 +78,7 @@ export class FrozenStore extends StoreReads {
     super();
     this.#snapshot = new SharedSnapshot(store.pin());
     this.view = this.#snapshot.share();
+    this.rangeCache = store.rangeCache;
     this.readRevision = store.readRevision;
     this.compactRevision = store.compactRevision;
     this.counts = store.counts;

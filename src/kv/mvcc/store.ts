@@ -15,6 +15,7 @@ import { EMPTY, RecordWriter } from '../bytes.ts';
 import { OperationCounts } from '../operation-counts.ts';
 import { Change, type ChangeListener } from './changes.ts';
 import { LeaseTable } from './lease-table.ts';
+import { RangeCache } from './range-cache.ts';
 import { advance, decodeEntry, encodeEntry, IndexEntry, writeRecord } from './record.ts';
 import type { ResponseBudget } from './response-budget.ts';
 import { StoreReads } from './store-reads.ts';
@@ -43,6 +44,7 @@ export class Store extends StoreReads {
   readonly backend: Backend;
   readonly leases: LeaseTable;
   override readonly counts = new OperationCounts();
+  override rangeCache: RangeCache;
   /** Called for every change as it is made, without a limit per command. */
   onChange: ((change: Change) => void) | null = null;
   #state: StoreState;
@@ -64,6 +66,7 @@ export class Store extends StoreReads {
     this.backend = backend;
     this.leases = new LeaseTable(backend);
     this.#state = this.#load();
+    this.rangeCache = new RangeCache(this.revision);
   }
 
   get state(): Readonly<StoreState> {
@@ -144,6 +147,7 @@ export class Store extends StoreReads {
     const record = writeRecord(key, EMPTY, entry, previousMain, previousSub);
     backend.put(Table.LOG, record.logKey, record.logValue, true);
     backend.remove(Table.LIVE, key);
+    this.rangeCache.changed(key, main);
     backend.put(Table.DEAD, record.key, encodeEntry(entry), true);
     this.#state.deadCount++;
     this.#keysGained--;
@@ -207,6 +211,7 @@ export class Store extends StoreReads {
     this.counts.reloads++;
     this.#keysGained = 0;
     this.#state = this.#load();
+    this.rangeCache = new RangeCache(this.revision);
     this.#changesMade = 0;
     this.#stateChanged = false;
     this.#changes = [];
@@ -231,6 +236,7 @@ export class Store extends StoreReads {
     const record = writeRecord(key, value, entry, previousMain, previousSub);
     backend.put(Table.LOG, record.logKey, record.logValue, true);
     backend.put(Table.LIVE, record.key, encodeEntry(entry), isNew);
+    this.rangeCache.changed(key, main);
     if (isNew) this.#keysGained++;
     if (wasDead) this.#forgetDead(key);
     if (oldLease !== newLease) this.leases.move(record.key, oldLease, newLease);

@@ -40,20 +40,19 @@ export function kvAt(view: View, key: Uint8Array, revision: number): Uint8Array 
 /** The version that an index entry names. */
 export function newestKv(view: View, entryBytes: Uint8Array): Uint8Array {
   decodeEntry(entryBytes, entry);
-  return kvOfHead(view.get(Table.LOG, revisionLookup(entry.main, entry.sub)));
+  return kvOfHead(view, view.get(Table.LOG, revisionLookup(entry.main, entry.sub)));
 }
 
 /** The version in the record that `entry` names, which must exist. */
-function kvOfHead(record: Uint8Array | undefined): Uint8Array {
+function kvOfHead(view: View, record: Uint8Array | undefined): Uint8Array {
   if (record !== undefined) return kvOfRecord(record);
   const text = `the database is damaged: change ${entry.main}.${entry.sub} is missing`;
-  throw new BackendError(text, { diskProblem: 'damaged' });
+  const error = new BackendError(text, { diskProblem: 'damaged' });
+  view.reportDamage?.(error);
+  throw error;
 }
 
-/**
- * Like kvOfEntryAt(), but the bytes are valid only until the next call on the view. Small versions are cached, because
- * range reads tend to repeat.
- */
+/** Like kvOfEntryAt(), but the bytes are valid only until the next call on the view. */
 export function peekKvAt(
   view: View,
   entryBytes: Uint8Array,
@@ -63,12 +62,7 @@ export function peekKvAt(
   const { main, sub } = entry;
   if (main > revision) return kvOfEntryAt(view, entryBytes, revision);
   if (entry.version === 0) return undefined;
-  const { recent } = view;
-  const known = recent?.get(main, sub);
-  if (known !== undefined) return known;
-  const kv = kvOfHead(view.peek(Table.LOG, revisionLookup(main, sub)));
-  recent?.offer(main, sub, kv);
-  return kv;
+  return kvOfHead(view, view.peek(Table.LOG, revisionLookup(main, sub)));
 }
 
 /** Whether the key of an index entry existed at `revision`. Reads records only if it was deleted or created since. */

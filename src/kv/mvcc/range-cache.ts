@@ -1,0 +1,178 @@
+// A cache of the key intervals that ranges have read recently. A block holds every key of its interval, encoded as in a
+// RangeResponse, so a range copies whole blocks and reads neither the key index nor the records. A change of a key
+// removes the block that covers it. So a block is right for every revision from its own on.
+//
+// The bytes lie in a ring outside of the heap, where the newest blocks overwrite the oldest.
+
+import { readKey } from '../../api/stored-key-value.ts';
+import { compareBytes, copyOf, EMPTY, searchKeys } from '../bytes.ts';
+
+const RING_BYTES = 8 * 1024 * 1024;
+const BLOCKS_MAX = 4096;
+/** After a change, so many keys are read again. */
+const BLOCK_KEYS_MAX = 32;
+/** Reading around a block costs about as much as reading this many keys. */
+const BLOCK_KEYS_MIN = 8;
+/** A larger version costs more to copy than to find. The bounds of a block have the same limit. */
+const KV_BYTES_MAX = 1024;
+/** The tag of RangeResponse.kvs. A length of one or two bytes follows it. */
+const KVS_TAG = 0x12;
+export const BLOCK_BYTES_MAX = BLOCK_KEYS_MAX * (3 + KV_BYTES_MAX);
+
+export interface Block {
+  readonly from: Uint8Array;
+  /** Exclusive; null for no end. */
+  readonly to: Uint8Array | null;
+  readonly revision: number;
+  /** Positions grow for ever, and are offsets in the ring modulo its size. */
+  readonly position: number;
+  /** The offset in the ring at which each version begins, and at which the last one ends. */
+  readonly offsets: readonly number[];
+}
+
+export class RangeCache {
+  readonly #ringBytes: number;
+  /** Allocated with the first block, because many members never serve a range. */
+  #ring = EMPTY;
+  /** In the order of keys. They don't overlap. */
+  readonly #blocks: Block[] = [];
+  readonly #froms: Uint8Array[] = [];
+  /** Oldest first, including those that a change has removed. */
+  readonly #byAge: Block[] = [];
+  /** The revision of the last change. */
+  #revision: number;
+  /** The position of the open block, which add() appends to. */
+  #position = 0;
+  /** Null after a version that is too large, until the next small one. */
+  #from: Uint8Array | null = null;
+  #offsets: number[] = [];
+
+  /** `ringBytes` is at least BLOCK_BYTES_MAX. */
+  constructor(revision: number, ringBytes = RING_BYTES) {
+    this.#revision = revision;
+    this.#ringBytes = ringBytes;
+  }
+
+  /** Must be called for every put and deletion. */
+  changed(key: Uint8Array, revision: number): void {
+    this.#revision = revision;
+    if (this.#blocks.length === 0) return;
+    const index = this.#indexFrom(key);
+    const from = this.#froms[index];
+    if (from !== undefined && compareBytes(from, key) <= 0) this.#remove(index);
+  }
+
+  /** The block that covers `key`, or else the next one. It is valid until the next call that changes the cache. */
+  blockFrom(key: Uint8Array): Block | undefined {
+    return this.#blocks[this.#indexFrom(key)];
+  }
+
+  /** The number of keys in the block that come before `key`, where null is after all keys. */
+  countBefore({ from, to, offsets }: Block, key: Uint8Array | null): number {
+    let low = 0;
+    let high = offsets.length - 1;
+    if (key === null || (to !== null && compareBytes(to, key) <= 0)) return high;
+    if (compareBytes(key, from) <= 0) return low;
+    const ring = this.#ring;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      const at = offsets[middle]!;
+      const kv = ring.subarray(at + (ring[at + 1]! < 0x80 ? 2 : 3), offsets[middle + 1]);
+      if (compareBytes(readKey(kv), key) < 0) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  /** `count` versions of the block, each with its tag and length. */
+  encoded({ offsets }: Block, first: number, count: number): Uint8Array {
+    return this.#ring.subarray(offsets[first], offsets[first + count]);
+  }
+
+  /**
+   * Begins to cache a scan that overlaps no block. Call add() for each of its keys and then end(), all in this turn.
+   * Returns false if a key has changed since the scan's revision.
+   */
+  begin(from: Uint8Array, revision: number): boolean {
+    if (revision < this.#revision) return false;
+    this.#open(copyOf(from));
+    return true;
+  }
+
+  add(key: Uint8Array, kv: Uint8Array): void {
+    const count = this.#offsets.length - 1;
+    if (kv.length > KV_BYTES_MAX) {
+      if (this.#from !== null && count >= BLOCK_KEYS_MIN) this.#close(copyOf(key));
+      this.#from = null;
+      return;
+    }
+    if (this.#from === null || count === BLOCK_KEYS_MAX) {
+      const bound = copyOf(key);
+      this.#close(bound);
+      this.#open(bound);
+    }
+    this.#append(kv);
+  }
+
+  /** `to` is the exclusive end of what the scan has read. */
+  end(to: Uint8Array | null): void {
+    this.#close(to && copyOf(to));
+  }
+
+  #open(from: Uint8Array): void {
+    const size = this.#ringBytes;
+    if (this.#ring === EMPTY) this.#ring = new Uint8Array(size);
+    const free = size - (this.#position % size);
+    if (free < BLOCK_BYTES_MAX) this.#position += free;
+    const oldestKept = this.#position + BLOCK_BYTES_MAX - size;
+    const byAge = this.#byAge;
+    while (byAge.length > 0 && (byAge.length >= BLOCKS_MAX || byAge[0]!.position < oldestKept)) {
+      const oldest = byAge.shift()!;
+      const index = searchKeys(this.#froms, oldest.from);
+      if (index >= 0 && this.#blocks[index] === oldest) this.#remove(index);
+    }
+    this.#from = from;
+    this.#offsets = [this.#position % size];
+  }
+
+  #append(kv: Uint8Array): void {
+    const ring = this.#ring;
+    const offsets = this.#offsets;
+    const { length } = kv;
+    let at = offsets[offsets.length - 1]!;
+    ring[at++] = KVS_TAG;
+    if (length >= 0x80) ring[at++] = length | 0x80;
+    ring[at++] = length >= 0x80 ? length >>> 7 : length;
+    ring.set(kv, at);
+    offsets.push(at + length);
+  }
+
+  #close(to: Uint8Array | null): void {
+    const from = this.#from;
+    this.#from = null;
+    if (from === null || from.length > KV_BYTES_MAX) return;
+    if (to !== null && (to.length > KV_BYTES_MAX || compareBytes(from, to) >= 0)) return;
+    const offsets = this.#offsets;
+    const block = { from, to, revision: this.#revision, position: this.#position, offsets };
+    const index = ~searchKeys(this.#froms, from);
+    this.#blocks.splice(index, 0, block);
+    this.#froms.splice(index, 0, from);
+    this.#byAge.push(block);
+    this.#position += offsets[offsets.length - 1]! - offsets[0]!;
+  }
+
+  #remove(index: number): void {
+    this.#blocks.splice(index, 1);
+    this.#froms.splice(index, 1);
+  }
+
+  /** The index of the first block that ends after `key`. */
+  #indexFrom(key: Uint8Array): number {
+    const found = searchKeys(this.#froms, key);
+    if (found >= 0) return found;
+    const next = ~found;
+    if (next === 0) return next;
+    const { to } = this.#blocks[next - 1]!;
+    return to === null || compareBytes(key, to) < 0 ? next - 1 : next;
+  }
+}

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { CHECKSUM_BYTES, checkedLength, checksumOf, writeChecksum } from './checksum.ts';
 
 const KEY = Uint8Array.of(1, 2, 3, 4, 5);
@@ -34,4 +34,14 @@ test.each([0, 1])('a record at offset %i is accepted only if no byte has changed
     });
     expect(missed).toEqual([]);
   }
+});
+
+test('a record is verified a word at a time, from both ends in turn', () => {
+  const record = recordOf(4000, 0);
+  const multiply = vi.spyOn(Math, 'imul');
+  checkedLength(KEY, record, record.length);
+  const factors = multiply.mock.calls.map(([, factor]) => factor);
+  multiply.mockRestore();
+  expect(factors.length).toBeLessThan(1010);
+  expect(factors.filter((factor, i) => factor !== factors[i - 1]).length).toBeGreaterThan(990);
 });

@@ -76,9 +76,11 @@ export function damageOf({ inspection, database }: SalvageSources): string[] {
     if (applied > last)
       damage.push(`the log ends at entry ${last}, but the database has applied entry ${applied}`);
     if (database !== null && applied < base)
-      damage.push(`the log starts after entry ${base}, but the database ends at entry ${applied}`);
+      damage.push(
+        `the log was compacted up to entry ${base}, but the database ends at entry ${applied}`,
+      );
     else if (applied < base && !snapshots.some(({ last }) => last.index === base))
-      damage.push(`the log starts after entry ${base}, but no intact snapshot ends there`);
+      damage.push(`the log was compacted up to entry ${base}, but no intact snapshot ends there`);
   }
   // Beside an intact database and log, snapshots serve only other members.
   return damage.length === 0 && database !== null ? [] : [...damage, ...snapshotDamage];

@@ -95,6 +95,7 @@ test('a changed key fails the range that it would cut short, and stops the membe
     await expect(client.getAll('k', { deadlineMs: 2000 })).rejects.toThrow();
     await until('the server has ended', () => !cluster.member(0).isRunning);
     expect(cluster.member(0).output()).toContain('the database is damaged');
+    expect(cluster.member(0).output()).toContain('start the server again without changing');
     await cluster.restart(0);
     await expectAll(0);
   });

@@ -3,6 +3,7 @@
 
 import { causesOf, type ErrorCode, type KontikiError } from '../../base/errors.ts';
 import {
+  diskProblemOf,
   isRemoval,
   LostLogError,
   MixedHistoriesError,
@@ -82,15 +83,32 @@ const MISSING_FILE_ADVICE = [
   ...REPAIR_OR_SALVAGE,
 ];
 
+const AFTER_DAMAGED_READ = [
+  'check the disk',
+  'then start the server again without changing anything: it rebuilds the database from the other members or its own',
+  'log, or says what else to do',
+];
+
+/** For a server that has run. The next start replaces a database in which a read has found damage. */
+export function stopReport(error: KontikiError): Report {
+  const isDamaged = causesOf(error).some(cause => diskProblemOf(cause) === 'damaged');
+  const next = isDamaged ? AFTER_DAMAGED_READ : adviceFor(error);
+  return reportOf('The server has failed.', error, next);
+}
+
 export function nodeFailureReport(what: string, error: KontikiError): Report {
+  return reportOf(what, error, adviceFor(error));
+}
+
+function reportOf(what: string, error: KontikiError, next: readonly string[] | undefined): Report {
   const details: Detail[] = [['why', [error.message]]];
-  // The error already explains how a removed member rejoins, and its disk is fine.
-  const next = isRemoval(error) ? undefined : adviceFor(error);
   if (next !== undefined) details.push(['next', next]);
   return { headline: what, details, exitCode: ExitCode.FAILED };
 }
 
 function adviceFor(error: KontikiError): readonly string[] | undefined {
+  // The error already explains how a removed member rejoins, and its disk is fine.
+  if (isRemoval(error)) return undefined;
   const causes = causesOf(error);
   if (causes.some(cause => cause instanceof MixedHistoriesError))
     return ['the state is the folder member/db in --data-dir'];

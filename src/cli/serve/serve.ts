@@ -14,7 +14,7 @@ import { StopSignals } from '../terminal/signals.ts';
 import { styleFor } from '../terminal/style.ts';
 import { discovered } from './discovery.ts';
 import { tuneCollector } from './gc-tuning.ts';
-import { nodeFailureReport } from './node-advice.ts';
+import { nodeFailureReport, stopReport } from './node-advice.ts';
 import { openLog } from './open-log.ts';
 import { type ServeSettings, serveSettings } from './serve-config.ts';
 import { serveHelp, serveVersion } from './serve-help.ts';
@@ -74,7 +74,7 @@ async function serveUntilEnd(
     await server.stop();
     const failure = await server.closed;
     if (failure !== null && !(settings.config.autoMembers && isRemoval(failure)))
-      throw new CliError(nodeFailureReport('The server has failed.', failure));
+      throw new CliError(stopReport(failure));
   } while (!signal.aborted);
 }
 

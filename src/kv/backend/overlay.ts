@@ -1,7 +1,7 @@
 // Changes that are visible but not yet in the tables below them, and reading through layers of them.
 // The LMDB backend collects writes here and hands them on in large batches.
 
-import { type Count, TABLE_COUNT, Table, type View } from './backend.ts';
+import { type BackendError, type Count, TABLE_COUNT, Table, type View } from './backend.ts';
 import { CowTree, type TreeCursor } from './cow-tree.ts';
 import { type Cursor, type LayerCursor, MergedCursor, withoutRemovals } from './cursor.ts';
 
@@ -152,6 +152,10 @@ export class LayeredView implements View {
     let total = count;
     for (const layer of this.#layers) total += layer.countDelta(table, from, next ?? to);
     return { count: total, next };
+  }
+
+  reportDamage(error: BackendError): void {
+    this.#base.reportDamage?.(error);
   }
 
   #over(base: Cursor, table: Table, from: Uint8Array, to: Uint8Array | null): Cursor {

@@ -1,6 +1,6 @@
 // A reference-counted snapshot, shared by several readers.
 
-import type { Count, Snapshot, Table } from './backend.ts';
+import type { BackendError, Count, Snapshot, Table } from './backend.ts';
 import type { Cursor } from './cursor.ts';
 
 export class SharedSnapshot {
@@ -50,6 +50,10 @@ class Share implements Snapshot {
 
   count(table: Table, from: Uint8Array, to: Uint8Array | null, max: number): Count {
     return this.#snapshot.count(table, from, to, max);
+  }
+
+  reportDamage(error: BackendError): void {
+    this.#snapshot.reportDamage?.(error);
   }
 
   release(): void {

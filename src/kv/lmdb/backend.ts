@@ -181,6 +181,10 @@ export class LmdbBackend implements Backend {
     return this.#view.count(table, from, to, max);
   }
 
+  reportDamage(error: BackendError): void {
+    this.#view.reportDamage(error);
+  }
+
   put(table: Table, key: Uint8Array, value: Uint8Array, isNew: boolean): void {
     this.#active.put(table, key, value, isNew);
     this.#changed();

@@ -23,21 +23,17 @@ import {
 import type { Overlay } from '../backend/overlay.ts';
 import { type Changes, ChangeWalk, type PhysicalChange, readBlob } from './blobs.ts';
 import { TABLE_FORMAT } from './cursor.ts';
-import { newerDatabase, openFailure, openRoot } from './file.ts';
+import { openFailure, openRoot } from './file.ts';
 import { LayerWriter, POSITION_KEY, positionIn, VOID_KEY } from './layer-writer.ts';
+import { BINARY, DATA_TABLES, JOURNAL_TABLE, openHeader } from './layout.ts';
+import { META_PAGES } from './pages.ts';
 import { LmdbView, type Tables } from './view.ts';
 
-const FORMAT_VERSION = 2;
 const BUILDING = 'building';
 const DAMAGED = 'damaged';
 const STATE = /^state-(\d{1,15})$/;
-const FORMAT_KEY = new TextEncoder().encode('format');
-const HEADER_TABLE = 'header';
-const JOURNAL_TABLE = 'undo';
 /** The journal blobs undone per transaction: some ten thousand changes. */
 const UNDONE_BLOBS = 16;
-/** The file starts with two meta pages. */
-const META_PAGES = 2;
 
 interface TreeStats {
   readonly pageSize: number;
@@ -59,7 +55,6 @@ function pagesOf(tree: TreeStats): number {
 interface SyncedDatabase {
   sync(done: (error?: Error) => void): void;
 }
-const binary = { encoding: 'binary', keyEncoding: 'binary' } as const;
 
 export interface EnvironmentOptions {
   /** The address space reserved for the file. A larger file has to be remapped as it grows. */
@@ -70,16 +65,6 @@ export interface EnvironmentOptions {
   readonly isOurs?: boolean;
   /** Called during the first read that finds corruption. */
   readonly onDamage?: (error: BackendError) => void;
-}
-
-/** Thrown for a database in the first release's format, which has to be converted. */
-export class OlderFormat extends BackendError {
-  readonly path: string;
-
-  constructor(path: string) {
-    super(`the database in ${path} has an older format`);
-    this.path = path;
-  }
 }
 
 export class LmdbEnvironment {
@@ -114,16 +99,19 @@ export class LmdbEnvironment {
         overlappingSync: false,
         eventTurnBatching: false,
         noSync: !isDurable,
-        ...binary,
+        ...BINARY,
       },
       isOurs,
     );
-    this.#header = this.#root.openDB<Uint8Array, Uint8Array>({ name: HEADER_TABLE, ...binary });
-    // Before anything is written to a file of another format.
-    this.#checkFormat();
-    this.#journal = this.#root.openDB<Uint8Array, Uint8Array>({ name: JOURNAL_TABLE, ...binary });
-    this.#tables = Array.from({ length: TABLE_COUNT }, (_, table) =>
-      this.#root.openDB<Uint8Array, Uint8Array>({ name: `table-${table}`, ...TABLE_FORMAT }),
+    try {
+      this.#header = openHeader(this.#root, path);
+    } catch (error) {
+      void this.#root.close();
+      throw error;
+    }
+    this.#journal = this.#root.openDB<Uint8Array, Uint8Array>({ name: JOURNAL_TABLE, ...BINARY });
+    this.#tables = DATA_TABLES.map(name =>
+      this.#root.openDB<Uint8Array, Uint8Array>({ name, ...TABLE_FORMAT }),
     );
     const parts = { header: this.#header, journal: this.#journal, tables: this.#tables };
     this.#writer = new LayerWriter(this.#root, parts);
@@ -250,19 +238,6 @@ export class LmdbEnvironment {
     const database = this.#tables[table]!;
     if (value === null) database.remove(key);
     else database.put(key, value);
-  }
-
-  #checkFormat(): void {
-    const found = this.#header.get(FORMAT_KEY);
-    if (found === undefined) {
-      // Before any asynchronous write has begun, a synchronous one is safe.
-      this.#header.putSync(FORMAT_KEY, Uint8Array.of(FORMAT_VERSION));
-    } else if (found[0] !== FORMAT_VERSION) {
-      void this.#root.close();
-      const [version = 0, ...release] = found;
-      if (version < FORMAT_VERSION) throw new OlderFormat(this.path);
-      throw newerDatabase(this.path, { found: version, known: FORMAT_VERSION }, release);
-    }
   }
 }
 

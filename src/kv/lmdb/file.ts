@@ -34,6 +34,11 @@ const LAST_PAGE_AT = 144;
 const TRANSACTION_AT = 152;
 const HEAD_BYTES = 160;
 const PAGE_BYTES = [4096, 8192, 16_384, 32_768, 65_536];
+/** The flags of the free list's tree that decide how LMDB reads it: order of keys, several values, and encryption. */
+const FREE_FLAGS_MASK = 0x207e;
+const INTEGER_KEYS = 8;
+/** Far more than one transaction can add to a file and free again. */
+const UNWRITTEN_BYTES_MAX = 16 * 1024 ** 3;
 
 /** Two databases may be open at the same time, and others need some address space as well. */
 const MAP_SHARE = 1 / 4;
@@ -143,6 +148,11 @@ function checkFile(file: string, isOurs: boolean): void {
     if (size === 0) return;
     const { lastPage, pageBytes, transaction, free, main } = newestHead(file, descriptor);
     const pages = lastPage + 1;
+    const isPossible =
+      PAGE_BYTES.includes(pageBytes) &&
+      pages * pageBytes < size + UNWRITTEN_BYTES_MAX &&
+      (free.flags & FREE_FLAGS_MASK) === INTEGER_KEYS;
+    if (!isPossible) throw damaged(`${file} has no valid database header, or is cut short`);
     if (!isOurs) checkPages({ descriptor, pages, pageBytes, transaction }, free, main);
     // Trailing free pages may never have been written, so extend the file.
     const whole = pages * pageBytes;

@@ -7,10 +7,10 @@ import { EMPTY } from '../bytes.ts';
 import { type Changes, type PhysicalChange, readBlob } from './blobs.ts';
 import { openRoot } from './file.ts';
 import { positionIn } from './layer-writer.ts';
+import { BINARY } from './layout.ts';
 
 const TABLES = 6;
 const OTHER_TABLES = ['header', 'journal'];
-const binary = { encoding: 'binary', keyEncoding: 'binary' } as const;
 
 type Table = Database<Uint8Array, Uint8Array>;
 
@@ -31,8 +31,8 @@ export class Format1 implements Changes {
   constructor(path: string, mapSize: number) {
     const maxDbs = TABLES + OTHER_TABLES.length + 1;
     // All pages were checked when the format was detected.
-    this.#root = openRoot({ path, mapSize, maxDbs, readOnly: true, ...binary }, true);
-    const open = (name: string) => this.#root.openDB<Uint8Array, Uint8Array>({ name, ...binary });
+    this.#root = openRoot({ path, mapSize, maxDbs, readOnly: true, ...BINARY }, true);
+    const open = (name: string) => this.#root.openDB<Uint8Array, Uint8Array>({ name, ...BINARY });
     const [header, journal] = OTHER_TABLES.map(open) as [Table, Table];
     this.#tables = Array.from({ length: TABLES }, (_, table) => open(`table-${table}`));
     const sizes = this.#tables.map(

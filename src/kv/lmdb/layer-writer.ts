@@ -10,6 +10,7 @@ import { InstructionList } from './instructions.ts';
 import type { LmdbView } from './view.ts';
 
 export const POSITION_KEY = new TextEncoder().encode('position');
+const POSITION_BYTES = 16;
 /** Present if the undo journal is obsolete because its group of changes is complete. */
 export const VOID_KEY = new TextEncoder().encode('void');
 /** Changes that are handed to LMDB's thread in one turn: less than a millisecond. */
@@ -197,7 +198,7 @@ async function overTurns(work: () => boolean): Promise<void> {
 }
 
 export function encodePosition({ term, index }: Position): Uint8Array {
-  const position = new DataView(new ArrayBuffer(16));
+  const position = new DataView(new ArrayBuffer(POSITION_BYTES));
   position.setFloat64(0, term);
   position.setFloat64(8, index);
   return new Uint8Array(position.buffer);
@@ -206,6 +207,11 @@ export function encodePosition({ term, index }: Position): Uint8Array {
 export function positionIn(bytes: Uint8Array): Position {
   const fields = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   return { term: fields.getFloat64(0), index: fields.getFloat64(8) };
+}
+
+export function isPosition(bytes: Uint8Array): boolean {
+  const isCount = (number: number) => Number.isSafeInteger(number) && number >= 0;
+  return bytes.length === POSITION_BYTES && Object.values(positionIn(bytes)).every(isCount);
 }
 
 function journalKey(blob: number): Uint8Array {

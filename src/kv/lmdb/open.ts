@@ -3,9 +3,10 @@
 
 import { BackendError } from '../backend/backend.ts';
 import { LmdbBackend, MAP_BYTES } from './backend.ts';
-import { adoptBuilding, discardBuilding, OlderFormat, openBuilding } from './environment.ts';
+import { adoptBuilding, discardBuilding, openBuilding } from './environment.ts';
 import { writeFailure } from './file.ts';
 import { Format1 } from './format-1.ts';
+import { OlderFormat } from './layout.ts';
 
 const PROGRESS_LOG_MS = 5000;
 

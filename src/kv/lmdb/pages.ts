@@ -1,152 +1,120 @@
-// Validates the pages of a database's trees, which LMDB trusts blindly. It takes a zeroed page for one
-// without records, so that a scan ends there as if there were no more, and a wrong offset in one leads it
-// out of the file, which ends the process. Record contents are verified when read (checksum.ts).
-//
-//     page(8) transaction(8) -(2) flags(2) lower(2) upper(2)   offsets(2 each)   ...   nodes
-//     node in a branch     child page(6) keyLength(2) key
-//     node in a leaf       valueLength(4) flags(2) keyLength(2) key value
-//
-// Offsets count from behind the first 24 bytes; `lower` is where they end, `upper` where nodes begin.
+// Validates the structure of a database's trees, which LMDB trusts blindly. A wrong count or page number hides records
+// without an error, or leads out of the file, which ends the process. So each tree must have as many records as its
+// descriptor says, and each page may have only one use. Record contents are verified when read (checksum.ts).
 
-import { readSync } from 'node:fs';
 import { damaged } from './checksum.ts';
+import { type File, Kind, PageMap, readNumber } from './page-map.ts';
 
-const HEAD_BYTES = 24;
-const TRANSACTION_AT = 8;
-const FLAGS_AT = 18;
-const LOWER_AT = 20;
-const UPPER_AT = 22;
-const BRANCH = 1;
-const LEAF = 2;
-const KIND_MASK = 0xf;
-const NODE_BYTES = 8;
-/** Node flag: the node holds the number of an overflow page instead of its value. */
-const IS_LARGE = 1;
-/** Node flag: the value describes a named tree. */
-const IS_TREE = 2;
+/** The file starts with two meta pages. */
+export const META_PAGES = 2;
 const TREE_BYTES = 48;
+const FLAGS_AT = 4;
 const DEPTH_AT = 6;
+const RECORDS_AT = 32;
 const ROOT_AT = 40;
-const CHUNK_BYTES = 4 * 1024 * 1024;
+const WORD_BYTES = 8;
 
 export interface Tree {
+  /** -1 when it is empty. */
   readonly root: number;
   /** Levels of pages; 0 when it is empty. */
   readonly depth: number;
-}
-
-interface File {
-  readonly descriptor: number;
-  readonly pages: number;
-  readonly pageBytes: number;
-  /** The newest transaction id. A page with a later id was written after the meta page was read. */
-  readonly transaction: number;
-}
-
-/** The kind of each page (0 if it is not a valid tree page), and the children of each branch page. */
-interface PageMap {
-  readonly kinds: Uint8Array;
-  readonly children: ReadonlyMap<number, readonly number[]>;
+  readonly records: number;
+  /** They select another order of keys, or several values for a key. */
+  readonly flags: number;
 }
 
 /** Decodes a tree descriptor, as found in a meta page or in the node of a named tree. */
 export function treeAt(bytes: DataView, at: number): Tree {
-  return { root: readNumber(bytes, at + ROOT_AT), depth: bytes.getUint16(at + DEPTH_AT, true) };
+  return {
+    root: Number(bytes.getBigInt64(at + ROOT_AT, true)),
+    depth: bytes.getUint16(at + DEPTH_AT, true),
+    records: readNumber(bytes, at + RECORDS_AT),
+    flags: bytes.getUint16(at + FLAGS_AT, true),
+  };
 }
 
 /** Throws if a page of any tree is missing or invalid. The `main` tree lists the named trees. */
 export function checkPages(file: File, free: Tree, main: Tree): void {
-  const pageMap = scanPages(file);
-  checkTree(pageMap, free);
-  for (const leaf of checkTree(pageMap, main)) {
-    for (const named of namedTrees(file, leaf)) checkTree(pageMap, named);
+  const map = new PageMap(file);
+  const check = new PageCheck(map);
+  if (main.flags !== 0) throw invalid('list of tables');
+  for (const { isTree, value } of check.tree(main, true).flatMap(leaf => map.records(leaf))) {
+    const named = isTree && value.byteLength === TREE_BYTES ? treeAt(value, 0) : null;
+    if (named?.flags !== 0) throw invalid('list of tables');
+    check.tree(named);
+  }
+  for (const leaf of check.tree(free)) {
+    for (const { value } of map.records(leaf)) check.freePages(value);
   }
 }
 
-/** Returns its leaves. */
-function checkTree({ kinds, children }: PageMap, tree: Tree): number[] {
-  const leaves: number[] = [];
-  const stack = [tree];
-  for (let next = stack.pop(); next !== undefined; next = stack.pop()) {
-    const { root, depth } = next;
-    if (depth === 0) continue;
-    if (kinds[root] !== (depth > 1 ? BRANCH : LEAF)) {
-      throw damaged(`page ${root} of it is lost, or it was copied while a server wrote to it`);
+class PageCheck {
+  readonly #map: PageMap;
+  readonly #isUsed: Uint8Array;
+
+  constructor(map: PageMap) {
+    this.#map = map;
+    this.#isUsed = new Uint8Array(map.kinds.length).fill(1, 0, META_PAGES);
+  }
+
+  /** Returns its leaves. */
+  tree({ root, depth, records }: Tree, isMain = false): number[] {
+    const { counts, links, withTrees } = this.#map;
+    if (depth === 0 && root !== -1) throw invalid('list of tables');
+    let level = depth === 0 ? [] : [root];
+    for (let above = depth - 1; above > 0; above--) {
+      for (const branch of level) this.#use(branch, 1, Kind.BRANCH);
+      level = level.flatMap(branch => links.get(branch)!);
     }
-    if (depth === 1) leaves.push(root);
-    else for (const child of children.get(root)!) stack.push({ root: child, depth: depth - 1 });
+    let found = 0;
+    for (const leaf of level) {
+      this.#use(leaf, 1, Kind.LEAF);
+      if (withTrees.has(leaf) !== isMain) throw lost(leaf);
+      found += counts[leaf]!;
+      const large = links.get(leaf) ?? [];
+      for (let i = 0; i < large.length; i += 2) {
+        if (counts[large[i]!] !== large[i + 1]) throw lost(large[i]!);
+        this.#use(large[i]!, large[i + 1]!, Kind.OVERFLOW);
+      }
+    }
+    if (found !== records) throw damaged(`a table has ${found} records instead of ${records}`);
+    return level;
   }
-  return leaves;
-}
 
-function scanPages({ descriptor, pages, pageBytes, transaction }: File): PageMap {
-  const kinds = new Uint8Array(pages);
-  const children = new Map<number, number[]>();
-  const chunk = new DataView(new ArrayBuffer(Math.min(CHUNK_BYTES, pages * pageBytes)));
-  const pagesAtOnce = chunk.byteLength / pageBytes;
-  for (let first = 0; first < pages; first += pagesAtOnce) {
-    const read = readSync(descriptor, chunk, 0, chunk.byteLength, first * pageBytes);
-    const end = Math.min(pages, first + Math.floor(read / pageBytes));
-    for (let page = first; page < end; page++) {
-      const at = (page - first) * pageBytes;
-      const isOfFile =
-        readNumber(chunk, at) === page && readNumber(chunk, at + TRANSACTION_AT) <= transaction;
-      const kind = isOfFile ? kindOf(chunk, at, pageBytes) : 0;
-      kinds[page] = kind;
-      if (kind === BRANCH) children.set(page, childrenAt(chunk, at));
+  /**
+   * Checks a record of the free list, once the trees are checked. Its first word counts the others. A positive word is a
+   * page, and a negative one before it says how many pages are free from there on.
+   */
+  freePages(list: DataView): void {
+    const end = list.byteLength < WORD_BYTES ? Infinity : WORD_BYTES * (1 + readNumber(list, 0));
+    if (end > list.byteLength) throw invalid('list of free pages');
+    let count = 1;
+    for (let at = WORD_BYTES; at < end; at += WORD_BYTES) {
+      const word = Number(list.getBigInt64(at, true));
+      // LMDB tolerates a page that is listed twice, so these are not marked.
+      if (word > 0) this.#checkUnused(word, count);
+      count = word < 0 ? -word : 1;
     }
   }
-  return { kinds, children };
-}
 
-/** Returns the page's kind, or 0 if it is not a tree page or an offset points outside it. */
-function kindOf(chunk: DataView, at: number, pageBytes: number): number {
-  const kind = chunk.getUint16(at + FLAGS_AT, true) & KIND_MASK;
-  if (kind !== BRANCH && kind !== LEAF) return 0;
-  const room = pageBytes - HEAD_BYTES;
-  const lower = chunk.getUint16(at + LOWER_AT, true);
-  const upper = chunk.getUint16(at + UPPER_AT, true);
-  if (lower === 0 || lower > upper || upper > room) return 0;
-  for (let offset = 0; offset < lower; offset += 2) {
-    const node = chunk.getUint16(at + HEAD_BYTES + offset, true);
-    if (node < upper || node + NODE_BYTES > room) return 0;
-    // A scan would take an empty key for its end.
-    if (kind === LEAF && chunk.getUint16(at + HEAD_BYTES + node + 6, true) === 0) return 0;
-    if (node + nodeBytes(chunk, at + HEAD_BYTES + node, kind) > room) return 0;
+  #use(first: number, count: number, kind: number): void {
+    if (this.#map.kinds[first] !== kind) throw lost(first);
+    this.#checkUnused(first, count);
+    this.#isUsed.fill(1, first, first + count);
   }
-  return kind;
+
+  #checkUnused(first: number, count: number): void {
+    for (let page = first; page < first + count; page++) {
+      if (this.#isUsed[page] !== 0) throw lost(page);
+    }
+  }
 }
 
-function nodeBytes(chunk: DataView, node: number, kind: number): number {
-  const keyBytes = chunk.getUint16(node + 6, true);
-  if (kind === BRANCH) return NODE_BYTES + keyBytes;
-  const isLarge = (chunk.getUint16(node + 4, true) & IS_LARGE) !== 0;
-  return NODE_BYTES + keyBytes + (isLarge ? 8 : chunk.getUint32(node, true));
+function lost(page: number): Error {
+  return damaged(`page ${page} of it is lost, or it was copied while a server wrote to it`);
 }
 
-function childrenAt(chunk: DataView, at: number): number[] {
-  return nodesAt(chunk, at).map(
-    node => chunk.getUint32(node, true) + chunk.getUint16(node + 4, true) * 2 ** 32,
-  );
-}
-
-function nodesAt(chunk: DataView, at: number): number[] {
-  const count = chunk.getUint16(at + LOWER_AT, true) / 2;
-  const from = at + HEAD_BYTES;
-  return Array.from({ length: count }, (_, i) => from + chunk.getUint16(from + 2 * i, true));
-}
-
-function namedTrees({ descriptor, pageBytes }: File, leaf: number): Tree[] {
-  const page = new DataView(new ArrayBuffer(pageBytes));
-  readSync(descriptor, page, 0, pageBytes, leaf * pageBytes);
-  const isTree = (node: number) =>
-    (page.getUint16(node + 4, true) & IS_TREE) !== 0 && page.getUint32(node, true) === TREE_BYTES;
-  const valueAt = (node: number) => node + NODE_BYTES + page.getUint16(node + 6, true);
-  return nodesAt(page, 0)
-    .filter(isTree)
-    .map(node => treeAt(page, valueAt(node)));
-}
-
-function readNumber(bytes: DataView, at: number): number {
-  return bytes.getUint32(at, true) + bytes.getUint32(at + 4, true) * 2 ** 32;
+function invalid(what: string): Error {
+  return damaged(`its ${what} is invalid, or it was copied while a server wrote to it`);
 }

@@ -195,8 +195,12 @@ export class LmdbView implements View, PeekSource {
   /** Reports a failed read to the view's owner as corruption, and returns the error to throw. */
   failure(error: unknown): BackendError {
     const damage = error instanceof BackendError ? error : damaged('it can not be read', error);
-    this.#owner.damaged(damage);
+    this.reportDamage(damage);
     return damage;
+  }
+
+  reportDamage(error: BackendError): void {
+    this.#owner.damaged(error);
   }
 
   /** The records that a scan leads to were often written together, and then share a page. */

@@ -14,6 +14,8 @@ const FOUND_KEY_AT = 32;
 const LENGTH_BYTES = 4;
 /** LMDB's longest key fits. */
 const END_BYTES = 2048;
+/** A revision fits. */
+const FOUND_BYTES_MAX = 16;
 
 interface Handle {
   readonly address: number;
@@ -53,6 +55,9 @@ export class NativeCursor {
   readonly #end = new Uint8Array(new ArrayBuffer(END_BYTES));
   readonly #endLength = new Uint32Array(this.#end.buffer, 0, 1);
   readonly #endAddress = nativeAddon.getBufferAddress(this.#end);
+  readonly #found = new Uint8Array(FOUND_BYTES_MAX);
+  /** 0 unless the last search was a successful find(). */
+  #foundLength = 0;
 
   /** It must be closed before the transaction ends. */
   constructor(table: ReadDatabase, transaction: object) {
@@ -61,9 +66,17 @@ export class NativeCursor {
     this.#address = this.#handle.address;
   }
 
-  /** Moves to a key. That is faster than a lookup from the root if the key is on the page of the last one. */
+  /**
+   * Moves to a key. That is faster than a lookup from the root if the key is on the page of the last one, and faster still
+   * if it is the next revision.
+   */
   find(key: Uint8Array): boolean {
-    return this.#position(key, INCLUDE_VALUES | EXACT_MATCH, 0);
+    const isFound =
+      (this.#mayFollow(key) && this.next() && this.#isAt(key)) ||
+      this.#position(key, INCLUDE_VALUES | EXACT_MATCH, 0);
+    this.#foundLength = isFound && key.length <= FOUND_BYTES_MAX ? key.length : 0;
+    for (let i = 0; i < this.#foundLength; i++) this.#found[i] = key[i]!;
+    return isFound;
   }
 
   /** Moves to the first key of a range. Neither bound is empty. */
@@ -102,7 +115,23 @@ export class NativeCursor {
     this.#handle.close();
   }
 
+  /** Whether the key is the last one that find() has found, with one byte increased by one. */
+  #mayFollow(key: Uint8Array): boolean {
+    if (key.length !== this.#foundLength) return false;
+    let distance = 0;
+    for (let i = 0; i < key.length; i++) distance += (key[i]! - this.#found[i]!) & 0xff;
+    return distance === 1;
+  }
+
+  #isAt(key: Uint8Array): boolean {
+    if (this.keyLength !== key.length) return false;
+    const found = keyBytes;
+    for (let i = 0; i < key.length; i++) if (key[i] !== found[FOUND_KEY_AT + i]) return false;
+    return true;
+  }
+
   #position(key: Uint8Array, flags: number, endAddress: number, skip = 0): boolean {
+    this.#foundLength = 0;
     const into = keyBytes;
     for (let i = 0; i < key.length; i++) into[i] = key[i]!;
     return this.#moved(nativeAddon.position(this.#address, flags, skip, key.length, endAddress));

@@ -85,7 +85,7 @@ test('lookups during a scan find records of any size, while lmdb replaces its bu
   expect(scan()).toEqual(expected);
 });
 
-test('a scan opens no cursor, and its lookups start at the record before them', async () => {
+test('a scan opens no cursor, and searches for no record that follows the one before it', async () => {
   const entries = Array.from({ length: 100 }, (_, i) => [`${1000 + i}`, 'value']);
   await write(Table.LIVE, entries);
   await write(Table.LOG, entries);
@@ -95,5 +95,22 @@ test('a scan opens no cursor, and its lookups start at the record before them', 
   const nativeAddon = Reflect.get(lmdb, 'nativeAddon');
   const [cursors, moves] = [vi.spyOn(nativeAddon, 'Cursor'), vi.spyOn(nativeAddon, 'position')];
   expect(scan()).toHaveLength(100);
-  expect([cursors.mock.calls.length, moves.mock.calls.length]).toEqual([0, 104]);
+  expect([cursors.mock.calls.length, moves.mock.calls.length]).toEqual([0, 14]);
+});
+
+test('a lookup of the following key is right if that is absent, or another lies between', async () => {
+  const keys = ['a1', 'a2', 'a3', 'a4', 'a5', 'b5', 'b6', 'b7'];
+  const stored = ['a1', 'a1x', 'a2', 'a4', 'a5', 'a6', 'b5', 'b6'];
+  await write(
+    Table.LIVE,
+    keys.map(key => [key, '']),
+  );
+  await write(
+    Table.LOG,
+    stored.map(key => [key, key]),
+  );
+  const scan = backend.peekScan(Table.LIVE, EMPTY, null);
+  expect(read(scan, key => text(backend.peek(Table.LOG, key)))).toEqual(
+    keys.map(key => [key, '', stored.includes(key) ? key : undefined]),
+  );
 });

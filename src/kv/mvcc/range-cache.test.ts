@@ -136,6 +136,18 @@ test('the number of blocks is limited', () => {
   expect(readsOf(machine, one(0))).toEqual([1, 1]);
 });
 
+test('few scans are cached while their blocks are overwritten unused, and a repeated one still is', () => {
+  const machine = filled(10_000);
+  const { store } = machine;
+  store.rangeCache = new RangeCache(store.revision, 3 * BLOCK_BYTES_MAX);
+  const added = vi.spyOn(store.rangeCache, 'add');
+  const hundred = (n: number) => request(keyOf(100 * n), keyOf(100 * n + 100));
+  for (let n = 0; n < 100; n++) start(machine, hundred(n))(Infinity);
+  expect(added.mock.calls.length).toBeLessThan(2000);
+  for (let i = 0; i < 20; i++) start(machine, hundred(50))(Infinity);
+  expect(readsOf(machine, hundred(50))).toEqual([0, 0]);
+});
+
 test('a cached range is charged to the response budget, and yields between blocks', () => {
   const machine = filled(KEYS);
   readsOf(machine, ALL);

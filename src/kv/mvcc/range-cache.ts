@@ -5,7 +5,7 @@
 // The bytes lie in a ring outside of the heap, where the newest blocks overwrite the oldest.
 
 import { readKey } from '../../api/stored-key-value.ts';
-import { compareBytes, copyOf, EMPTY, searchKeys } from '../bytes.ts';
+import { compareBytes, copyOf, EMPTY } from '../bytes.ts';
 
 const RING_BYTES = 8 * 1024 * 1024;
 const BLOCKS_MAX = 4096;
@@ -15,6 +15,9 @@ const BLOCK_KEYS_MAX = 32;
 const BLOCK_KEYS_MIN = 8;
 /** A larger version costs more to copy than to find. The bounds of a block have the same limit. */
 const KV_BYTES_MAX = 1024;
+/** Caching costs a tenth of a scan. For each block that is overwritten without a use, so many scans are not cached. */
+const SKIPS_PER_UNUSED = 2;
+const SKIPS_MAX = 16;
 /** The tag of RangeResponse.kvs. A length of one or two bytes follows it. */
 const KVS_TAG = 0x12;
 export const BLOCK_BYTES_MAX = BLOCK_KEYS_MAX * (3 + KV_BYTES_MAX);
@@ -28,17 +31,21 @@ export interface Block {
   readonly position: number;
   /** The offset in the ring at which each version begins, and at which the last one ends. */
   readonly offsets: readonly number[];
+  wasUsed: boolean;
 }
 
 export class RangeCache {
   readonly #ringBytes: number;
   /** Allocated with the first block, because many members never serve a range. */
   #ring = EMPTY;
-  /** In the order of keys. They don't overlap. */
-  readonly #blocks: Block[] = [];
-  readonly #froms: Uint8Array[] = [];
-  /** Oldest first, including those that a change has removed. */
-  readonly #byAge: Block[] = [];
+  /** Block n is in slot n modulo BLOCKS_MAX, from #oldest up to #newest. Some of them have been removed by a change. */
+  readonly #slots: Block[] = [];
+  #oldest = 0;
+  #newest = -1;
+  /** The slots of the valid blocks, which don't overlap, in the order of keys. Numbers move faster than references. */
+  readonly #order = new Uint16Array(BLOCKS_MAX);
+  #size = 0;
+  #skips = 0;
   /** The revision of the last change. */
   #revision: number;
   /** The position of the open block, which add() appends to. */
@@ -56,15 +63,14 @@ export class RangeCache {
   /** Must be called for every put and deletion. */
   changed(key: Uint8Array, revision: number): void {
     this.#revision = revision;
-    if (this.#blocks.length === 0) return;
     const index = this.#indexFrom(key);
-    const from = this.#froms[index];
-    if (from !== undefined && compareBytes(from, key) <= 0) this.#remove(index);
+    const block = this.#at(index);
+    if (block !== undefined && compareBytes(block.from, key) <= 0) this.#remove(index);
   }
 
   /** The block that covers `key`, or else the next one. It is valid until the next call that changes the cache. */
   blockFrom(key: Uint8Array): Block | undefined {
-    return this.#blocks[this.#indexFrom(key)];
+    return this.#at(this.#indexFrom(key));
   }
 
   /** The number of keys in the block that come before `key`, where null is after all keys. */
@@ -85,16 +91,21 @@ export class RangeCache {
   }
 
   /** `count` versions of the block, each with its tag and length. */
-  encoded({ offsets }: Block, first: number, count: number): Uint8Array {
-    return this.#ring.subarray(offsets[first], offsets[first + count]);
+  encoded(block: Block, first: number, count: number): Uint8Array {
+    block.wasUsed = true;
+    return this.#ring.subarray(block.offsets[first], block.offsets[first + count]);
   }
 
   /**
    * Begins to cache a scan that overlaps no block. Call add() for each of its keys and then end(), all in this turn.
-   * Returns false if a key has changed since the scan's revision.
+   * Returns false if a key has changed since the scan's revision, or if the cache has been of little use.
    */
   begin(from: Uint8Array, revision: number): boolean {
     if (revision < this.#revision) return false;
+    if (this.#skips > 0) {
+      this.#skips--;
+      return false;
+    }
     this.#open(copyOf(from));
     return true;
   }
@@ -125,11 +136,13 @@ export class RangeCache {
     const free = size - (this.#position % size);
     if (free < BLOCK_BYTES_MAX) this.#position += free;
     const oldestKept = this.#position + BLOCK_BYTES_MAX - size;
-    const byAge = this.#byAge;
-    while (byAge.length > 0 && (byAge.length >= BLOCKS_MAX || byAge[0]!.position < oldestKept)) {
-      const oldest = byAge.shift()!;
-      const index = searchKeys(this.#froms, oldest.from);
-      if (index >= 0 && this.#blocks[index] === oldest) this.#remove(index);
+    for (; this.#oldest <= this.#newest; this.#oldest++) {
+      const oldest = this.#slots[this.#oldest % BLOCKS_MAX]!;
+      if (oldest.position >= oldestKept && this.#newest + 1 - this.#oldest < BLOCKS_MAX) break;
+      const index = this.#indexFrom(oldest.from);
+      if (this.#at(index) !== oldest) continue;
+      this.#remove(index);
+      if (!oldest.wasUsed) this.#skips = Math.min(SKIPS_MAX, this.#skips + SKIPS_PER_UNUSED);
     }
     this.#from = from;
     this.#offsets = [this.#position % size];
@@ -153,26 +166,33 @@ export class RangeCache {
     if (from === null || from.length > KV_BYTES_MAX) return;
     if (to !== null && (to.length > KV_BYTES_MAX || compareBytes(from, to) >= 0)) return;
     const offsets = this.#offsets;
-    const block = { from, to, revision: this.#revision, position: this.#position, offsets };
-    const index = ~searchKeys(this.#froms, from);
-    this.#blocks.splice(index, 0, block);
-    this.#froms.splice(index, 0, from);
-    this.#byAge.push(block);
+    const [revision, position] = [this.#revision, this.#position];
+    const slot = ++this.#newest % BLOCKS_MAX;
+    const index = this.#indexFrom(from);
+    this.#slots[slot] = { from, to, revision, position, offsets, wasUsed: false };
+    this.#order.copyWithin(index + 1, index, this.#size++);
+    this.#order[index] = slot;
     this.#position += offsets[offsets.length - 1]! - offsets[0]!;
   }
 
   #remove(index: number): void {
-    this.#blocks.splice(index, 1);
-    this.#froms.splice(index, 1);
+    this.#order.copyWithin(index, index + 1, this.#size--);
+  }
+
+  #at(index: number): Block | undefined {
+    return index < this.#size ? this.#slots[this.#order[index]!] : undefined;
   }
 
   /** The index of the first block that ends after `key`. */
   #indexFrom(key: Uint8Array): number {
-    const found = searchKeys(this.#froms, key);
-    if (found >= 0) return found;
-    const next = ~found;
-    if (next === 0) return next;
-    const { to } = this.#blocks[next - 1]!;
-    return to === null || compareBytes(key, to) < 0 ? next - 1 : next;
+    let low = 0;
+    let high = this.#size;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      const { to } = this.#at(middle)!;
+      if (to !== null && compareBytes(to, key) <= 0) low = middle + 1;
+      else high = middle;
+    }
+    return low;
   }
 }

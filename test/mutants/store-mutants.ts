@@ -47,7 +47,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     'sweep-takes-live',
     'A-33: compaction removes what is still to be read',
     'mvcc/sweep.ts',
-    'removeRecord(store, record.previous);',
+    'removeRecord(store, previous);',
     'removeRecord(store, revision);',
   ),
   kv(

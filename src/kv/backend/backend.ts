@@ -51,7 +51,7 @@ export interface View {
   scan(table: Table, from: Uint8Array, to: Uint8Array | null): Cursor;
   /**
    * Like scan(), but the cursor may overwrite the bytes of its key and value when it moves, and must be closed before any
-   * other code runs. For small records.
+   * other code runs.
    */
   peekScan(table: Table, from: Uint8Array, to: Uint8Array | null): Cursor;
   /** Counts up to about `max` keys of the range and returns where to continue. For the LIVE table only. */

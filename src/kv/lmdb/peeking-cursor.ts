@@ -80,7 +80,8 @@ export class PeekingCursor implements Cursor {
     if (this.#native === null) return;
     this.#rest?.close();
     this.#view.peekEnded(this.#native, this.#table);
-    spareScratch.push(this.#values, this.#keys);
+    if (this.#values.isWorthKeeping) spareScratch.push(this.#values);
+    spareScratch.push(this.#keys);
     this.#native = null;
     this.#isAtEnd = true;
   }

@@ -5,6 +5,10 @@
 const KEPT_LENGTH_MAX = 1024;
 /** Fits the index entries, and most keys. */
 const FIRST_BYTES = 64;
+/** Up to this length a loop copies faster than a call. */
+const LOOPED_BYTES_MAX = 32;
+/** A larger buffer is not worth keeping. */
+const KEPT_BYTES_MAX = 256 * 1024;
 
 export class PrefixViews {
   readonly bytes: Uint8Array;
@@ -26,6 +30,10 @@ export class PrefixViews {
 export class Scratch {
   #views = new PrefixViews(new Uint8Array(FIRST_BYTES));
 
+  get isWorthKeeping(): boolean {
+    return this.#views.bytes.length <= KEPT_BYTES_MAX;
+  }
+
   /** Returns bytes that are valid until the next call. */
   take(length: number): Uint8Array {
     if (length > this.#views.bytes.length)
@@ -36,7 +44,8 @@ export class Scratch {
   copyOf(source: Uint8Array): Uint8Array {
     const { length } = source;
     const copy = this.take(length);
-    for (let i = 0; i < length; i++) copy[i] = source[i]!;
+    if (length > LOOPED_BYTES_MAX) copy.set(source);
+    else for (let i = 0; i < length; i++) copy[i] = source[i]!;
     return copy;
   }
 }

@@ -54,15 +54,15 @@ export class HashJob {
   }
 
   #hashFrom(from: Uint8Array, budget: number): void {
-    const cursor = this.#snapshot.scan(Table.LOG, from, revisionKey(this.#revision + 1, 0));
-    this.#next = null;
-    for (let left = budget; cursor.next(); left--) {
-      this.#add(readRevisionKey(cursor.key), decodeRecord(cursor.value));
-      if (left > 1) continue;
-      this.#next = successor(cursor.key);
-      break;
+    const cursor = this.#snapshot.peekScan(Table.LOG, from, revisionKey(this.#revision + 1, 0));
+    try {
+      let left = budget;
+      for (; left > 0 && cursor.next(); left--)
+        this.#add(readRevisionKey(cursor.key), decodeRecord(cursor.value));
+      this.#next = left > 0 ? null : successor(cursor.key);
+    } finally {
+      cursor.close();
     }
-    cursor.close();
   }
 
   #add(revision: Revision, record: LogRecord): void {
@@ -78,7 +78,7 @@ export class HashJob {
   /** Subtracts a compacted version that has not been swept yet. Compacted tombstones were never added. */
   #subtract(place: Revision): void {
     if (place.main === 0) return;
-    const bytes = this.#snapshot.get(Table.LOG, revisionLookup(place.main, place.sub));
+    const bytes = this.#snapshot.peek(Table.LOG, revisionLookup(place.main, place.sub));
     if (bytes === undefined) return;
     const record = decodeRecord(bytes);
     if (!record.isTombstone) this.#sum = (this.#sum - hashRecord(place, record)) | 0;

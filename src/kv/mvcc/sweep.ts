@@ -7,11 +7,11 @@
 
 import { readKey } from '../../api/stored-key-value.ts';
 import { Table } from '../backend/backend.ts';
+import { copyOf } from '../bytes.ts';
 import {
   decodeEntry,
   decodeRecord,
   IndexEntry,
-  type LogRecord,
   type Revision,
   readRevisionKey,
   revisionKey,
@@ -35,11 +35,11 @@ export function sweep(store: Store, budget: number): boolean {
   const { compactRevision, sweptTo } = store.state;
   const { records, isLast } = readRecords(store, sweptTo, compactRevision, budget);
   let { deadCount } = store.state;
-  for (const { revision, record } of records) {
-    removeRecord(store, record.previous);
-    if (!record.isTombstone || revision.main >= compactRevision) continue;
+  for (const { revision, previous, deletedKey } of records) {
+    removeRecord(store, previous);
+    if (deletedKey === null || revision.main >= compactRevision) continue;
     removeRecord(store, revision);
-    if (removeDead(store, readKey(record.encodedKv), revision)) deadCount--;
+    if (removeDead(store, deletedKey, revision)) deadCount--;
   }
   const last = records.at(-1)?.revision ?? sweptTo;
   store.recordSweep({
@@ -52,24 +52,27 @@ export function sweep(store: Store, budget: number): boolean {
 
 interface Found {
   readonly revision: Revision;
-  readonly record: LogRecord;
+  readonly previous: Revision;
+  /** Null unless the record is a tombstone. */
+  readonly deletedKey: Uint8Array | null;
 }
 
 /** Collects records before any is removed, because a write invalidates the cursor. */
 function readRecords(store: Store, from: Revision, compactRevision: number, budget: number) {
   const records: Found[] = [];
   const end = revisionKey(compactRevision + 1, 0);
-  const cursor = store.backend.scan(Table.LOG, revisionKey(from.main, from.sub), end);
-  let isLast = true;
-  while (cursor.next()) {
-    if (records.length === budget) {
-      isLast = false;
-      break;
+  const cursor = store.backend.peekScan(Table.LOG, revisionKey(from.main, from.sub), end);
+  try {
+    while (cursor.next()) {
+      if (records.length === budget) return { records, isLast: false };
+      const { previous, isTombstone, encodedKv } = decodeRecord(cursor.value);
+      const deletedKey = isTombstone ? copyOf(readKey(encodedKv)) : null;
+      records.push({ revision: readRevisionKey(cursor.key), previous, deletedKey });
     }
-    records.push({ revision: readRevisionKey(cursor.key), record: decodeRecord(cursor.value) });
+    return { records, isLast: true };
+  } finally {
+    cursor.close();
   }
-  cursor.close();
-  return { records, isLast };
 }
 
 function removeRecord(store: Store, place: Revision): void {

@@ -4,9 +4,8 @@
 // Every read is verified, so the checksum is fast: it mixes four bytes per invertible step. A change within one
 // four-byte word is always detected, and any other change is missed with probability 2^-32.
 
-import { endianness } from 'node:os';
 import { BackendError } from '../backend/backend.ts';
-import { PrefixViews } from './scratch.ts';
+import { plainView, plainWords } from './shared-buffer.ts';
 
 export const CHECKSUM_BYTES = 4;
 /** Signed, so that V8 keeps it as an integer and converts nothing in the loops. */
@@ -15,7 +14,6 @@ const MULTIPLIER = 0x9e37_79b1 | 0;
 const INVERSE = 0x0e8b_2f51;
 /** From this length on, creating a DataView to read whole words pays off. */
 const VIEWED_BYTES_MIN = 1024;
-const IS_LITTLE_ENDIAN = endianness() === 'LE';
 
 export function checksumOf(key: Uint8Array, value: Uint8Array): number {
   const seed = seedOf(key, value.length);
@@ -35,49 +33,6 @@ function mixedLarge(value: Uint8Array, seed: number): number {
   return mixed(value, whole, value.length, checksum);
 }
 
-/**
- * lmdb reads into one shared buffer and overrides its `length` property, which makes access several times slower. These
- * are plain views of the same memory.
- */
-let source: Uint8Array = new Uint8Array();
-let bytes = source;
-let words: Int32Array = new Int32Array();
-let prefixes = new PrefixViews(bytes);
-/** The size of `source` if that is known to be the shared buffer, and otherwise 0. */
-let capacity = 0;
-
-/** Only lmdb's shared buffer has this property. */
-type SharedBuffer = Uint8Array & { readonly maxLength?: number };
-
-/** The buffer into which a native cursor has copied a record of this size, or null if it did not fit or is unknown. */
-export function sharedBufferWith(size: number): Uint8Array | null {
-  return capacity > 0 && size <= capacity ? source : null;
-}
-
-/** Any read of a larger record makes lmdb replace its buffer, so call this when other code may have read. */
-export function forgetSharedBuffer(): void {
-  capacity = 0;
-}
-
-/** A plain view of what lmdb has read; good until the next read. */
-export function plainView(buffer: Uint8Array): Uint8Array {
-  if (capacity === 0 || buffer !== source) capacity = (buffer as SharedBuffer).maxLength ?? 0;
-  if (buffer === source) return bytes;
-  source = buffer;
-  bytes = new Uint8Array(buffer.buffer, buffer.byteOffset);
-  prefixes = new PrefixViews(bytes);
-  const isAligned = IS_LITTLE_ENDIAN && buffer.byteOffset % 4 === 0;
-  words = isAligned ? new Int32Array(buffer.buffer, buffer.byteOffset, bytes.length >>> 2) : NONE;
-  return bytes;
-}
-const NONE = new Int32Array();
-
-/** The first bytes of plainView(). */
-export function plainPrefix(buffer: Uint8Array, length: number): Uint8Array {
-  plainView(buffer);
-  return prefixes.of(length);
-}
-
 /** Verifies a record of `size` bytes and returns the length of its value. Throws if the checksum does not match. */
 export function checkedLength(key: Uint8Array, buffer: Uint8Array, size: number): number {
   if (!isIntact(key, buffer, size)) throw damaged('a record does not match its checksum');
@@ -85,9 +40,10 @@ export function checkedLength(key: Uint8Array, buffer: Uint8Array, size: number)
 }
 
 export function isIntact(key: Uint8Array, buffer: Uint8Array, size: number): boolean {
-  plainView(buffer);
+  const bytes = plainView(buffer);
+  const words = plainWords();
   const length = size - CHECKSUM_BYTES;
-  const whole = words === NONE ? 0 : length >> 2;
+  const whole = words.length === 0 ? 0 : length >> 2;
   const half = whole >> 1;
   const afterHalves = unmixed(bytes, 8 * half, length, wordAt(bytes, length));
   return length >= 0 && halvesMeet(words, half, seedOf(key, length), afterHalves);

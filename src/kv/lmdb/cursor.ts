@@ -3,8 +3,9 @@
 import type { BackendError, Table } from '../backend/backend.ts';
 import type { Cursor } from '../backend/cursor.ts';
 import { compareBytes, copyOf, RecordWriter } from '../bytes.ts';
-import { checkedLength, plainView } from './checksum.ts';
+import { checkedLength } from './checksum.ts';
 import { bucketBound, isLong, restOfLong, SHORT_KEY_BYTES_MAX, valueOfLong } from './keys.ts';
+import { plainView } from './shared-buffer.ts';
 
 /**
  * A bucket of long keys is sorted in passes, each of which keeps the least keys up to a bound. Every

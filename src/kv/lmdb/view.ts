@@ -5,19 +5,12 @@ import { BackendError, type Count, type Table, type View } from '../backend/back
 import type { Cursor } from '../backend/cursor.ts';
 import { compareBytes, RecordWriter } from '../bytes.ts';
 import { Bounds, outOfOrder } from './bounds.ts';
-import {
-  checkedLength,
-  damaged,
-  forgetSharedBuffer,
-  isIntact,
-  plainPrefix,
-  plainView,
-  sharedBufferWith,
-} from './checksum.ts';
+import { checkedLength, damaged, isIntact } from './checksum.ts';
 import { type Entry, type EntryIterator, FIRST_KEY, LmdbCursor } from './cursor.ts';
 import { isLong, physicalKey, valueOfLong } from './keys.ts';
 import { NativeCursor, type ReadDatabase } from './native-cursor.ts';
 import { PeekingCursor, type PeekSource } from './peeking-cursor.ts';
+import { forgetSharedBuffer, plainPrefix, plainView, sharedBufferWith } from './shared-buffer.ts';
 
 const copies = new RecordWriter();
 

@@ -115,6 +115,18 @@ test('a range of large values allocates nothing for them on the server', async (
   expect(get.mock.calls.length).toBeLessThan(PUTS);
 });
 
+test('hashing and sweeping the store allocate nothing for its values', async () => {
+  const value = new Uint8Array(20_000);
+  await puts(value);
+  await puts(value);
+  const { kv } = servers[0]!.member;
+  const bytes = await bytesAllocatedBy(async () => {
+    kv.hash(0);
+    await client.compact(kv.store.revision, { physical: true });
+  });
+  expect(bytes).toBeLessThan(PUTS * value.length);
+});
+
 test('ranges that are sent at the same time keep their own bytes', async () => {
   const bytesOf = (i: number) => Buffer.alloc(1 + ((i * 7919) % 40_000), i + 1);
   for (let i = 0; i < 120; i++) await client.put(`mixed/${i % 6}/${100 + i}`, bytesOf(i));

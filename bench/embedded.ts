@@ -28,7 +28,8 @@ const sides = [
   side(join(import.meta.dirname, '../dist/node/index.js')),
   side(values.peer),
 ] as const;
-console.log(tableOf(values.peer, await pairedRounds(positive('rounds', values.rounds), sides)));
+const [rounds] = await pairedRounds(positive('rounds', values.rounds), sides);
+console.log(tableOf(values.peer, rounds!));
 
 function side(library: string): () => Promise<Figures> {
   const node = [process.execPath, join(import.meta.dirname, 'embedded/node.mjs')];

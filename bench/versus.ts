@@ -4,7 +4,7 @@
 //                    [--rows cold,puts,...] [--plot FILE.svg]
 //
 // `etcd` is the newest release, built by Go. Any other peer is the path of a program that takes etcd's flags, or of
-// the dist/cli/main.js of another Kontiki.
+// the dist/cli/main.js of another Kontiki. Each further --peer adds a table; the plot shows the first.
 
 import { writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
@@ -21,7 +21,7 @@ const KEYS_MIN = 10_000;
 
 const { values } = parseArgs({
   options: {
-    peer: { type: 'string', default: 'etcd' },
+    peer: { type: 'string', multiple: true, default: ['etcd'] },
     rounds: { type: 'string', default: '10' },
     seconds: { type: 'string', default: '2' },
     size: { type: 'string', default: '3' },
@@ -31,31 +31,31 @@ const { values } = parseArgs({
     plot: { type: 'string' },
   },
 });
-const number = (flag: keyof typeof values) => positive(flag, values[flag]!);
+const number = (flag: Exclude<keyof typeof values, 'peer'>) => positive(flag, values[flag]!);
 const chosen = ['fill', ...values.rows.split(',')];
 if (number('keys') < KEYS_MIN || chosen.some(name => !Object.hasOwn(ROWS, name))) {
   console.error(`--keys is at least ${KEYS_MIN}, and --rows any of ${Object.keys(ROWS).join()}.`);
   process.exit(64);
 }
 const program = builtByGo('bench-load', 'bench/versus/load', 'test/clients/go');
-const peer = commandOf(values.peer);
-let version = '';
-const rounds = await pairedRounds(number('rounds'), [() => round(), () => round(peer)]);
-console.log(tableOf(peer.length === 1 ? `etcd ${version}` : 'the other build', rounds));
-if (values.plot !== undefined) writeFileSync(values.plot, plotOf(rounds));
+const peers = values.peer.map(title => ({ title, command: commandOf(title) }));
+const sides = peers.map(peer => () => round(peer));
+const rounds = await pairedRounds(number('rounds'), [() => round(), ...sides]);
+console.log(peers.map(({ title }, i) => tableOf(title, rounds[i]!)).join('\n\n'));
+if (values.plot !== undefined) writeFileSync(values.plot, plotOf(rounds[0]!));
 
 function commandOf(name: string): string[] {
   if (name.endsWith('.js')) return [process.execPath, name, 'serve'];
   return [name === 'etcd' ? newestEtcd() : name];
 }
 
-async function round(command?: string[]): Promise<Figures> {
+async function round(peer?: (typeof peers)[number]): Promise<Figures> {
   await using cluster = await ProcessCluster.start({
     size: number('size'),
     flags: FLAGS,
-    ...(command && { command }),
+    ...(peer && { command: peer.command }),
   });
-  if (command !== undefined) ({ version } = await cluster.status(0));
+  if (peer?.command.length === 1) peer.title = `etcd ${(await cluster.status(0)).version}`;
   const contender = new Contender(cluster, program, {
     keys: number('keys'),
     seconds: number('seconds'),

@@ -12,25 +12,32 @@ export interface Figure {
 /** By the title of the row. */
 export type Figures = Record<string, Figure>;
 export type Pair<T = Figures> = readonly [ours: T, theirs: T];
+type Side = () => Promise<Figures>;
 
 /** With this part of all processor time, the client limits a rate as much as the servers do. */
 const LIMITING_SHARE = 0.45;
 
-/** Each side begins every second round, since the machine's speed drifts. */
+/**
+ * Returns the rounds of each peer. The machine's speed drifts, so every second round runs in reverse order, and Kontiki runs
+ * between its first two peers.
+ */
 export async function pairedRounds(
   count: number,
-  [ours, theirs]: Pair<() => Promise<Figures>>,
-): Promise<Pair[]> {
+  [ours, ...peers]: readonly [Side, ...Side[]],
+): Promise<Pair[][]> {
   console.log(
     `Node ${process.version}, ${cpus().length} cores of ${cpus()[0]?.model}, load ${loadavg()[0]}`,
   );
-  const pairs: Pair[] = [];
-  while (pairs.length < count) {
-    console.error(`round ${pairs.length + 1} of ${count}`);
-    const first = pairs.length % 2 === 0 ? null : await theirs();
-    pairs.push([await ours(), first ?? (await theirs())]);
+  const sides = peers.toSpliced(1, 0, ours);
+  const rounds: Map<Side, Figures>[] = [];
+  while (rounds.length < count) {
+    console.error(`round ${rounds.length + 1} of ${count}`);
+    const round = new Map<Side, Figures>();
+    for (const side of rounds.length % 2 === 0 ? sides.toReversed() : sides)
+      round.set(side, await side());
+    rounds.push(round);
   }
-  return pairs;
+  return peers.map(peer => rounds.map(round => [round.get(ours)!, round.get(peer)!]));
 }
 
 export function tableOf(peer: string, rounds: readonly Pair[]): string {

@@ -162,8 +162,10 @@ function checkFile(file: string, isOurs: boolean): void {
   }
 }
 
+/** The second meta page follows the first. Anywhere else, a user's value may look like one. */
 function newestHead(file: string, descriptor: number): Head {
-  const heads = [0, ...PAGE_BYTES].map(at => headAt(descriptor, at)).filter(head => head !== null);
+  const first = headAt(descriptor, 0);
+  const heads = [first, first && headAt(descriptor, first.pageBytes)].filter(head => head !== null);
   const [newest] = heads
     .filter(({ version }) => version === LMDB_VERSION)
     .sort((a, b) => b.transaction - a.transaction);

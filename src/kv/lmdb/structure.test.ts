@@ -115,3 +115,20 @@ test('an index entry without its record counts as damage, also at the next start
   await backend.close();
   expect(() => new LmdbBackend(join(root, 'lacking'))).toThrow('change 5.0 is missing');
 });
+
+test('a value that looks like a meta page is not taken for one', async () => {
+  const directory = join(root, 'lookalike');
+  const database = join(directory, 'state-1', 'data.mdb');
+  const newer = Buffer.from(intact.subarray(meta(), meta() + PAGE));
+  newer.writeUInt32LE(1_000_000, 152);
+  // A large value begins 24 bytes into a page.
+  const value = Buffer.concat([Buffer.alloc(PAGE - 24), ...Array(30).fill(newer)]);
+  const backend = new LmdbBackend(directory);
+  backend.put(Table.LIVE, bytes('key'), value, true);
+  backend.commit({ term: 1, index: 1 });
+  await backend.close();
+  expect(readFileSync(database).readUInt32LE(65_536 + 152)).toBe(1_000_000);
+  const again = new LmdbBackend(directory);
+  expect(value.equals(again.get(Table.LIVE, bytes('key'))!)).toBe(true);
+  await again.close();
+});

@@ -95,6 +95,23 @@ describe('the work of a turn', () => {
     expect(turn()).toBe(3);
   });
 
+  test('has few steps beside writes, however quick they are', () => {
+    const { work, turn, spend } = setup();
+    const log: string[] = [];
+    work.isWriting = () => true;
+    work.runJob(
+      caller(),
+      job('cached list', 100, log, () => {}),
+    );
+    turn();
+    log.length = 0;
+    turn();
+    expect(log).toHaveLength(1);
+    spend(1);
+    turn();
+    expect(log).toHaveLength(5);
+  });
+
   test('goes around the callers, and of one caller one job after another', () => {
     const { work, turn, spend } = setup();
     const log: string[] = [];

@@ -12,6 +12,8 @@ const TURN_MS = 8;
  * four turns, so longer turns would multiply its latency.
  */
 const JOB_MS_DURING_WRITES = 0.25;
+/** Meanwhile a step counts as at least this long, because sending what a quick step has copied takes time too. */
+const STEP_MS_MIN = 0.25;
 /** The polling interval when every queued job is blocked by a slow reader. */
 const HELD_UP_MS = 10;
 
@@ -151,9 +153,10 @@ export class RequestScheduler {
   /** Runs job steps until `until`. Returns true if time ran out, and false if no job can proceed. */
   #runJobs(until: number): boolean {
     let heldUp = 0;
+    let stepsLeft = this.isWriting() ? (until - this.#clock.now()) / STEP_MS_MIN : Infinity;
     for (const [caller, queue] of this.#jobs) {
       if (heldUp >= this.#jobs.size) return false;
-      if (this.#clock.now() >= until) return true;
+      if (stepsLeft <= 0 || this.#clock.now() >= until) return true;
       this.#jobs.delete(caller);
       this.#jobs.set(caller, queue);
       if (!queue.hasBegun && caller.isHeldUp) {
@@ -161,6 +164,7 @@ export class RequestScheduler {
         continue;
       }
       heldUp = 0;
+      stepsLeft -= 1;
       const next = queue.steps[0]!();
       queue.hasBegun = next !== null;
       if (next !== null) queue.steps[0] = next;

@@ -34,8 +34,8 @@ const COUNTED_PER_READ = 20;
 const BYTES_PER_READ = 4096;
 /** Steps of a merge that cost about as much as reading a key. */
 const MERGED_PER_READ = 8;
-/** Bytes of the cache that cost about as much as reading a key. */
-const CACHED_BYTES_PER_READ = 1024;
+/** Cached bytes that count as one key. They are quick to copy, but they still have to be sent. */
+const CACHED_BYTES_PER_READ = 256;
 
 export interface RangePlan {
   readonly request: RangeRequest;

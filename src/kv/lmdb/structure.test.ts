@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { seededRandom } from '../../testing/virtual-clock.ts';
+import { seededRandom } from '../../../test/conformance/storage-fixtures.ts';
 import { type Snapshot, Table } from '../backend/backend.ts';
 import { EMPTY } from '../bytes.ts';
 import { encodeEntry, IndexEntry } from '../mvcc/record.ts';

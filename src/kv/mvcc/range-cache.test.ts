@@ -1,10 +1,10 @@
 import { deepEqual } from 'node:assert/strict';
 import { afterEach, expect, test, vi } from 'vitest';
+import { seededRandom } from '../../../test/conformance/storage-fixtures.ts';
 import { collectingSink } from '../../../test/support/collecting-sink.ts';
 import { apply, bytes, compact, put, remove, txn } from '../../../test/support/kv-commands.ts';
 import type { RangeRequest } from '../../api/kv.ts';
 import { emptyRangeRequest } from '../../api/kv-codec.ts';
-import { seededRandom } from '../../testing/virtual-clock.ts';
 import { MemoryBackend } from '../backend/memory.ts';
 import { KvMachine } from '../kv-machine.ts';
 import type { RangeJob } from './range.ts';

@@ -3,11 +3,11 @@ import { KontikiError } from '../../base/errors.ts';
 import { LostLogError, NotRepairedError } from '../../replica/driver/errors.ts';
 import { RemovedError } from '../../storage/data-loss-marker.ts';
 import { formatReport } from '../terminal/report.ts';
-import { nodeFailureReport } from './node-advice.ts';
+import { nodeFailureReport, stopReport } from './node-advice.ts';
 
 test('a server that failed says why and what to do', () => {
   const error = new KontikiError('STORAGE_FULL', 'unknown', 'no space left on the device');
-  const report = nodeFailureReport('The server has failed.', error);
+  const report = stopReport(error);
   expect(formatReport(report)).toBe(`✗ The server has failed.
   why    STORAGE_FULL: no space left on the device
   next   free space on the disk of --data-dir
@@ -50,7 +50,7 @@ test('a server whose files were taken away asks by whom, and blames no disk', ()
   const reason = "data/log/2.log: ENOENT: no such file or directory, open 'data/log/2.log'";
   const cause = Object.assign(new Error(reason), { code: 'ENOENT' });
   const error = new KontikiError('STORAGE_FAILED', 'unknown', reason, { cause });
-  const text = formatReport(nodeFailureReport('The server has failed.', error));
+  const text = formatReport(stopReport(error));
   expect(text).toContain('find out what removes files of --data-dir while the server runs');
   expect(text).not.toContain('replace the disk');
 });
@@ -63,4 +63,11 @@ test('a lost log leads to repair or salvage, and a failed repair does not advise
   const failed = adviceOn(new NotRepairedError(cause.code, 'not-applied', 'no leader', { cause }));
   expect(failed).toContain('kontiki recover');
   expect(failed).not.toContain('--auto-repair');
+});
+
+test('damage that a read has found calls for a restart, and damage at the start for repair or salvage', () => {
+  const cause = Object.assign(new Error('the database is damaged'), { diskProblem: 'damaged' });
+  const error = new KontikiError('STORAGE_CORRUPT', 'unknown', cause.message, { cause });
+  expect(formatReport(stopReport(error))).toContain('start the server again without changing');
+  expect(formatReport(nodeFailureReport("can't start", error))).toContain('kontiki recover');
 });

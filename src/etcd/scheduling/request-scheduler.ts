@@ -12,7 +12,7 @@ const TURN_MS = 8;
  * four turns, so longer turns would multiply its latency.
  */
 const JOB_MS_DURING_WRITES = 0.25;
-/** Meanwhile a step counts as at least this long, because sending what a quick step has copied takes time too. */
+/** During writes a step counts as at least this long, because sending what a quick step has copied takes time too. */
 const STEP_MS_MIN = 0.25;
 /** The polling interval when every queued job is blocked by a slow reader. */
 const HELD_UP_MS = 10;

@@ -30,7 +30,7 @@ export class OlderFormat extends BackendError {
   }
 }
 
-/** Opens or creates the header table. Writes nothing to a file that is damaged or of another format. */
+/** Opens or creates the header table. Throws for a file that is damaged or of another format. */
 export function openHeader(
   root: RootDatabase<Uint8Array, Uint8Array>,
   path: string,

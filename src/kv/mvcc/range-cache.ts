@@ -9,13 +9,13 @@ import { compareBytes, copyOf, EMPTY } from '../bytes.ts';
 
 const RING_BYTES = 8 * 1024 * 1024;
 const BLOCKS_MAX = 4096;
-/** After a change, so many keys are read again. */
+/** A change of one key makes the next range read up to this many again. */
 const BLOCK_KEYS_MAX = 32;
 /** Reading around a block costs about as much as reading this many keys. */
 const BLOCK_KEYS_MIN = 8;
 /** A larger version costs more to copy than to find. The bounds of a block have the same limit. */
 const KV_BYTES_MAX = 1024;
-/** Caching costs a tenth of a scan. For each block that is overwritten without a use, so many scans are not cached. */
+/** Caching costs a tenth of a scan. For each block that is overwritten without a use, this many scans are not cached. */
 const SKIPS_PER_UNUSED = 2;
 const SKIPS_MAX = 16;
 /** The tag of RangeResponse.kvs. A length of one or two bytes follows it. */

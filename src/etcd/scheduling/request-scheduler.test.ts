@@ -112,6 +112,21 @@ describe('the work of a turn', () => {
     expect(log).toHaveLength(5);
   });
 
+  test('gives quick jobs of one step their whole share beside writes', () => {
+    const { work, turn, spend } = setup();
+    work.isWriting = () => true;
+    const sendEvent = () => {
+      spend(1 / 32);
+      return null;
+    };
+    for (let stream = 0; stream < 2000; stream++) work.runJob(caller(), sendEvent);
+    turn();
+    const before = work.waiting;
+    spend(2);
+    turn();
+    expect(before - work.waiting).toBe(64);
+  });
+
   test('goes around the callers, and of one caller one job after another', () => {
     const { work, turn, spend } = setup();
     const log: string[] = [];

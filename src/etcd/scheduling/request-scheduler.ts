@@ -12,7 +12,10 @@ const TURN_MS = 8;
  * four turns, so longer turns would multiply its latency.
  */
 const JOB_MS_DURING_WRITES = 0.25;
-/** During writes a step counts as at least this long, because sending what a quick step has copied takes time too. */
+/**
+ * During writes a step of a long job counts as at least this long, because sending what it has copied takes time too. A
+ * job's last step counts only as long as it takes: it may be one small event for one of thousands of watch streams.
+ */
 const STEP_MS_MIN = 0.25;
 /** The polling interval when every queued job is blocked by a slow reader. */
 const HELD_UP_MS = 10;
@@ -164,8 +167,8 @@ export class RequestScheduler {
         continue;
       }
       heldUp = 0;
-      stepsLeft -= 1;
       const next = queue.steps[0]!();
+      if (next !== null) stepsLeft -= 1;
       queue.hasBegun = next !== null;
       if (next !== null) queue.steps[0] = next;
       else queue.steps.shift();

@@ -17,7 +17,7 @@ import { BUDGET } from '../config/memory-budget.ts';
 import type { StoreCheck } from '../corruption/store-check.ts';
 import { KeyCount } from '../metrics/key-count.ts';
 import type { Measures } from '../metrics/measures.ts';
-import { type Caller, RequestScheduler, type Step } from '../scheduling/request-scheduler.ts';
+import { ALL_CALLERS, RequestScheduler, type Step } from '../scheduling/request-scheduler.ts';
 import { WriteAdmission } from '../scheduling/write-admission.ts';
 import { Alarms } from './alarms.ts';
 import { DiskSpace } from './disk-space.ts';
@@ -34,8 +34,6 @@ const WATCH_QUEUES = {
   queueBytesMax: 1024 * 1024,
   allBytesMax: BUDGET.watchEvents,
 };
-/** The scheduler's caller for lagging watches, which read the history together on behalf of no single connection. */
-const HISTORY: Caller = { isHeldUp: false };
 
 const PING_MS = 1000;
 
@@ -121,8 +119,8 @@ export class Member {
     const hasRoom = () => parts.kv.backlogBytes <= BUDGET.unflushed;
     this.admission = new WriteAdmission(this.work, hasRoom);
     // `work` is called while a batch is being applied, so defer the read to a later turn.
-    const read = () => this.work.runJob(HISTORY, this.#readHistory);
-    const work = () => this.work.enqueue(HISTORY, read);
+    const read = () => this.work.runJob(ALL_CALLERS, this.#readHistory);
+    const work = () => this.work.enqueue(ALL_CALLERS, read);
     this.watches = new WatchHub(parts.kv, {
       ...WATCH_QUEUES,
       work,

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { type Caller, RequestScheduler, type Step } from './request-scheduler.ts';
+import { ALL_CALLERS, type Caller, RequestScheduler, type Step } from './request-scheduler.ts';
 
 /** Time passes by work alone. */
 function setup() {
@@ -125,6 +125,34 @@ describe('the work of a turn', () => {
     spend(2);
     turn();
     expect(before - work.waiting).toBe(64);
+  });
+
+  test.each([
+    { isWriting: false, quickSteps: 8 },
+    { isWriting: true, quickSteps: 2 },
+  ])(
+    'is half for the job of all callers, however many others wait (writes: $isWriting)',
+    ({ isWriting, quickSteps }) => {
+      const { work, turn, spend } = setup();
+      const log: string[] = [];
+      work.isWriting = () => isWriting;
+      const quickly = () => spend(1 / 16);
+      for (let i = 0; i < 2000; i++) work.runJob(caller(), job('own', 100, log, quickly));
+      work.runJob(ALL_CALLERS, job('all', 50, log, spend));
+      log.length = 0;
+      while (log.length < 1000) expect(turn()).toBeLessThanOrEqual(8.5);
+      const halves = ['all', ...Array(quickSteps).fill('own')];
+      expect(log.slice(0, 50 * halves.length)).toEqual(Array(50).fill(halves).flat());
+    },
+  );
+
+  test('is all for the job of all callers when no other can run', () => {
+    const { work, turn, spend } = setup();
+    const log: string[] = [];
+    work.runJob({ isHeldUp: true }, job('slow', 1, log, spend));
+    work.runJob(ALL_CALLERS, job('all', 20, log, spend));
+    expect([turn(), turn(), turn()]).toEqual([8, 1.5, 0]);
+    expect(log).toEqual(Array(20).fill('all'));
   });
 
   test('goes around the callers, and of one caller one job after another', () => {

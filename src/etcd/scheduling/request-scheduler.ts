@@ -35,6 +35,12 @@ export interface Caller {
   readonly isHeldUp: boolean;
 }
 
+/**
+ * The caller for work that any connection may wait for, such as reading the history for watches. Its job gets half of
+ * the time for jobs. With one step a round, it would get less the more connections depend on it.
+ */
+export const ALL_CALLERS: Caller = { isHeldUp: false };
+
 export interface SchedulerClock {
   now(): number;
   /** Calls back in the next turn of the event loop. */
@@ -52,6 +58,8 @@ export class RequestScheduler {
   /** Whether a caller waits for a write, or did a moment ago. */
   isWriting: () => boolean = () => false;
   #jobsEndedAt = 0;
+  /** How long the round-robin runs before ALL_CALLERS has its next step. */
+  #owedMs = 0;
   readonly #clock: SchedulerClock;
   /** The queued requests and jobs of each caller. The maps' order is the round-robin order. */
   readonly #requests = new Map<object, (() => void)[]>();
@@ -156,10 +164,15 @@ export class RequestScheduler {
   /** Runs job steps until `until`. Returns true if time ran out, and false if no job can proceed. */
   #runJobs(until: number): boolean {
     let heldUp = 0;
-    let stepsLeft = this.isWriting() ? (until - this.#clock.now()) / STEP_MS_MIN : Infinity;
-    for (const [caller, queue] of this.#jobs) {
-      if (heldUp >= this.#jobs.size) return false;
-      if (stepsLeft <= 0 || this.#clock.now() >= until) return true;
+    let endsAt = until;
+    const stepMsMin = this.isWriting() ? STEP_MS_MIN : 0;
+    const round = this.#jobs.keys();
+    while (heldUp < this.#jobs.size) {
+      const startedAt = this.#clock.now();
+      if (startedAt >= endsAt) return true;
+      const isExtra = this.#owedMs <= 0 && this.#jobs.has(ALL_CALLERS);
+      const caller = isExtra ? ALL_CALLERS : round.next().value!;
+      const queue = this.#jobs.get(caller)!;
       this.#jobs.delete(caller);
       this.#jobs.set(caller, queue);
       if (!queue.hasBegun && caller.isHeldUp) {
@@ -168,7 +181,10 @@ export class RequestScheduler {
       }
       heldUp = 0;
       const next = queue.steps[0]!();
-      if (next !== null) stepsLeft -= 1;
+      const tookMs = this.#clock.now() - startedAt;
+      const countedMs = next === null ? tookMs : Math.max(tookMs, stepMsMin);
+      endsAt -= countedMs - tookMs;
+      this.#owedMs = isExtra ? countedMs : this.#owedMs - countedMs;
       queue.hasBegun = next !== null;
       if (next !== null) queue.steps[0] = next;
       else queue.steps.shift();

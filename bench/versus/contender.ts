@@ -1,6 +1,7 @@
 // A cluster under the loads of the Go program in load/.
 
 import { execFile } from 'node:child_process';
+import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { EtcdClient } from '../../src/client/index.ts';
 import type { ProcessCluster } from '../../test/support/processes.ts';
@@ -36,6 +37,9 @@ export interface Result {
 
 const LOAD_MS_MAX = 900_000;
 const FAILOVER_MS_MAX = 30_000;
+/** The members are idle if together they use less than this share of a core for IDLE_MS. */
+const IDLE_SHARE = 0.2;
+const IDLE_MS = 500;
 
 export class Contender {
   readonly #cluster: ProcessCluster;
@@ -62,6 +66,23 @@ export class Contender {
     const members = this.#cpuSeconds() - before;
     const clientShare = client.cpuSeconds / (client.cpuSeconds + members);
     return { ...client, cpuUs: (1e6 * members) / client.calls, clientShare };
+  }
+
+  /**
+   * Compacts the history of earlier loads, and waits until the members are idle. A physical compaction waits only for
+   * the member that is called, so the followers' work would count towards the next load.
+   */
+  async dropHistory(): Promise<void> {
+    const { endpoint } = this.#cluster.member(await this.#cluster.leader());
+    await using client = new EtcdClient({ endpoints: [endpoint], deadlineMs: LOAD_MS_MAX });
+    const { header } = await client.put('compacted', '');
+    await client.compact(header!.revision, { physical: true });
+    for (const from = performance.now(); performance.now() - from < LOAD_MS_MAX; ) {
+      const before = this.#cpuSeconds();
+      await pause(IDLE_MS);
+      if (1000 * (this.#cpuSeconds() - before) < IDLE_SHARE * IDLE_MS) return;
+    }
+    throw new Error('the members stay busy after a compaction');
   }
 
   async leaderMemory(): Promise<Resident> {

@@ -72,6 +72,7 @@ export const ROWS: Record<string, Row> = {
   async kubernetes(c) {
     await fill(c, { ...OBJECTS, batchSize: 10 });
     const ranges = await c.run({ ...OBJECTS, kind: 'range', clients: 16 });
+    await c.dropHistory();
     const mix = await c.run({ ...OBJECTS, kind: 'kubernetes', clients: 32, seconds: 3 });
     return {
       'ranges of 100 values of 5 kB a second': { ...ranges, value: ranges.rate },

@@ -30,8 +30,6 @@ func kubernetes(clients []*etcd.Client) func() []float64 {
 		}()
 	}
 	lease := must(clients[0].Grant(ctx, leaseSeconds)).ID
-	// The history of earlier loads is no part of this one.
-	must(clients[0].Compact(ctx, must(clients[0].Put(ctx, "compacted", "")).Header.Revision, etcd.WithCompactPhysical()))
 	return func() []float64 {
 		go compactPeriodically(clients[0])
 		return run(clients, load.Clients, func(client *etcd.Client) bool {

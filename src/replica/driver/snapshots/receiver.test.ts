@@ -29,6 +29,7 @@ class Follower {
   readonly clock = new VirtualClock();
   readonly failures: Error[] = [];
   readonly notes: string[] = [];
+  readonly infos: string[] = [];
   readonly #inputs: Input[] = [];
   store!: FileLogStore;
   receiver!: SnapshotReceiver;
@@ -36,7 +37,9 @@ class Follower {
   async start(): Promise<void> {
     this.store = await openLogStore({ disk: this.disk, identity: IDENTITY });
     await this.store.bootstrap(FIRST_STATE);
-    const events = { log: (_level: string, text: string) => this.notes.push(text) };
+    const events = {
+      log: (level: string, text: string) => (level === 'info' ? this.infos : this.notes).push(text),
+    };
     this.receiver = new SnapshotReceiver(this.store, this.clock, events, {
       step: input => this.#inputs.push(input),
       fail: error => this.failures.push(error),
@@ -80,6 +83,18 @@ beforeEach(async () => {
 });
 
 describe('SnapshotReceiver', () => {
+  test('the start and the end of a transfer are logged once each', async () => {
+    follower.send(file, 0);
+    follower.send(file, CHUNK_BYTES);
+    await follower.told();
+    assert.deepEqual(follower.infos, ["receiving the leader's snapshot at index 8"]);
+    follower.send(file, 2 * CHUNK_BYTES);
+    await follower.told();
+    assert.deepEqual(follower.infos.slice(1), [
+      `received the leader's snapshot at index 8 (${file.length} bytes)`,
+    ]);
+  });
+
   test('an intact chunk is written', async () => {
     follower.send(file, 0);
     assert.deepEqual(await follower.told(), [{ next: CHUNK_BYTES, done: false, ok: true }]);

@@ -3,6 +3,7 @@
 import type { Clock } from '../../../base/clock.ts';
 import type { KontikiError } from '../../../base/errors.ts';
 import type { Input, SnapshotWrite } from '../../../raft/io.ts';
+import type { SnapshotMeta } from '../../../raft/types.ts';
 import {
   isFull,
   type LogStore,
@@ -33,6 +34,7 @@ const IDLE_MS = 60_000;
 export class SnapshotReceiver {
   readonly #store: LogStore;
   readonly #clock: Clock;
+  readonly #events: DriverEvents;
   readonly #host: ReceiverHost;
   readonly #backoff: SnapshotBackoff;
   /** The core has one chunk in flight per transfer, so this stays short. */
@@ -44,6 +46,7 @@ export class SnapshotReceiver {
   constructor(store: LogStore, clock: Clock, events: DriverEvents, host: ReceiverHost) {
     this.#store = store;
     this.#clock = clock;
+    this.#events = events;
     this.#host = host;
     this.#backoff = new SnapshotBackoff(clock, events);
   }
@@ -101,6 +104,7 @@ export class SnapshotReceiver {
       await writer.finish();
       this.#current = null;
       this.#backoff.reset();
+      this.#events.log?.('info', `received ${nameOf(write.meta)} (${offset + data.length} bytes)`);
     }
     return { next: offset + data.length, done, ok: true };
   }
@@ -112,7 +116,7 @@ export class SnapshotReceiver {
     const current = this.#current;
     this.#current = null;
     await current?.writer.abort();
-    if (!isDamaged) this.#backoff.diskFull(`the leader's snapshot at index ${meta.last.index}`);
+    if (!isDamaged) this.#backoff.diskFull(nameOf(meta));
     return { next: 0, done: false, ok: !isDamaged };
   }
 
@@ -134,6 +138,11 @@ export class SnapshotReceiver {
       writer = await this.#store.receiveSnapshot(from, meta);
     }
     this.#current = { from, lastIndex, writer, usedAt: this.#clock.now() };
+    this.#events.log?.('info', `receiving ${nameOf(meta)}`);
     return writer;
   }
+}
+
+function nameOf({ last }: SnapshotMeta): string {
+  return `the leader's snapshot at index ${last.index}`;
 }

@@ -72,8 +72,16 @@ const AROUND: Readonly<Record<string, readonly [before: string, after: string]>>
   ],
 };
 
-/** Of those whose documentation does not say. */
+/**
+ * These programs start two node-cron tasks, and end when one of them skips a run. If a due time falls between the two
+ * starts, the first task runs once more, alone.
+ */
+const NODE_CRON_RUNS = /^(runs\n){1,2}$/;
+
+/** Of those whose documentation does not say, or shows only the usual output. */
 const PRINTS: Readonly<Record<string, RegExp>> = {
+  'cron.ts': NODE_CRON_RUNS,
+  'from-redis-1.ts': NODE_CRON_RUNS,
   'counter.ts': /leader: \d \(term \d+\)\ncounter = 1\nkilled \d; counter = 2\nleader: \d, read: 2/,
   'inventory.ts': /Map\(2\) \{ 'nails' => 19, 'screws' => 1 \}/,
   'checkers.ts': /5/,
@@ -111,8 +119,9 @@ describe.each(['18599c6', '9cc92a9', '02e9781'])('of %s', commit => {
     '%s runs to its end',
     async (name, { prints }) => {
       const output = await sandbox.start(name).ended();
-      if (prints) expect(output).toBe(prints);
-      else expect(output).toMatch(PRINTS[name]!);
+      const pattern = PRINTS[name];
+      if (pattern) expect(output).toMatch(pattern);
+      else expect(output).toBe(prints);
     },
     120_000,
   );

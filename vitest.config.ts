@@ -1,4 +1,5 @@
 import { defineConfig } from 'vitest/config';
+import { failureList } from './test/support/failure-list.ts';
 
 /** They put something else in the place of a module, so they need modules of their own. */
 const MOCKING = [
@@ -25,6 +26,7 @@ export default defineConfig({
     // Files share what they import: to load it anew for each of them takes longer than most tests.
     isolate: false,
     restoreMocks: true,
+    reporters: ['default', ...(process.env.GITHUB_ACTIONS ? ['github-actions'] : []), failureList],
     // `npm test` runs the first two, `npm run check` the next two: CONTRIBUTING.md.
     projects: [
       {

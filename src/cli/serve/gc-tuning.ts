@@ -8,12 +8,15 @@ import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
  * Node 24 would take 128 MB, and dead buffers stay until that is full.
  */
 const YOUNG_BYTES_MAX = 8 * 1024 * 1024;
+/** The V8 of Node 24. Other versions lack some of the flags, and would print an error for them. */
+const IS_V8_13 = process.versions.v8.startsWith('13.');
 
 /** A flag that was given to `node` itself stays in force. */
 export function tuneCollector(): void {
   const given = [...process.execArgv, process.env.NODE_OPTIONS].join(' ').replaceAll('_', '-');
   if (!/heap-growing-percent|external-memory/.test(given)) reduceFullCollections();
   if (!given.includes('semi-space')) boundYoungGeneration();
+  if (IS_V8_13 && !/semi-space|new-space-capacity/.test(given)) freeYoungBuffersEarlier();
 }
 
 /**
@@ -22,9 +25,17 @@ export function tuneCollector(): void {
  * needs a smaller growth factor.
  */
 function reduceFullCollections(): void {
-  const countsBuffers = process.versions.v8.startsWith('13.');
-  if (countsBuffers) setFlagsFromString('--external-memory-accounted-in-global-limit');
-  setFlagsFromString(`--heap-growing-percent=${countsBuffers ? 50 : 400}`);
+  if (IS_V8_13) setFlagsFromString('--external-memory-accounted-in-global-limit');
+  setFlagsFromString(`--heap-growing-percent=${IS_V8_13 ? 50 : 400}`);
+}
+
+/**
+ * Large values take little of the heap, so it is their buffers that start a collection of the young generation: V8 waits
+ * for four times this flag, which it reads on each allocation. With the default of 32, dead buffers add up to 128 MB of
+ * fresh pages and cause full collections. Below 8, values that wait for the database survive into the old generation.
+ */
+function freeYoungBuffersEarlier(): void {
+  setFlagsFromString('--scavenger-max-new-space-capacity-mb=8');
 }
 
 /**

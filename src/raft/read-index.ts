@@ -32,7 +32,13 @@ export function handleReadIndexReply(core: Core, m: ReadIndexReply): void {
   if (m.index === UNKNOWN) core.forgetLeader(m.from, m.term);
 }
 
-function admitRead(core: Core, role: LeaderRole, from: NodeId, read: number): void {
+function admitRead(
+  core: Core,
+  role: LeaderRole,
+  from: NodeId,
+  read: number,
+  hasWaited = false,
+): void {
   // §6.4: before its first commit in this term a leader does not know what is committed.
   if (core.log.commitIndex < role.termStart) {
     core.cite('§6.4', 'the read waits for the first commit of the term');
@@ -40,7 +46,7 @@ function admitRead(core: Core, role: LeaderRole, from: NodeId, read: number): vo
     return;
   }
   const index = core.log.commitIndex;
-  if (core.config.leaseReads && holdsLease(core, role)) {
+  if (core.config.leaseReads && !hasWaited && holdsLease(core, role)) {
     core.cite('§6.4.1');
     answer(core, from, read, index);
     return;
@@ -49,12 +55,15 @@ function admitRead(core: Core, role: LeaderRole, from: NodeId, read: number): vo
   role.pendingReads.push({ read, from, index, round: beginRound(core, role) });
 }
 
-/** Called when the term's first entry commits. */
+/**
+ * Called when the term's first entry commits. These reads do not use the lease: the caller steps overdue ticks only when
+ * a read arrives, so the process may have been paused since.
+ */
 export function admitEarlyReads(core: Core, role: LeaderRole): void {
   if (role.earlyReads.length === 0 || core.log.commitIndex < role.termStart) return;
   const early = role.earlyReads;
   role.earlyReads = [];
-  for (const { from, read } of early) admitRead(core, role, from, read);
+  for (const { from, read } of early) admitRead(core, role, from, read, true);
 }
 
 /** Answers the reads whose round a quorum has echoed. They are in the order of their rounds. */

@@ -741,4 +741,12 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     stack: 'kv',
     plan: { ...ETCD_TIMING, operationsPerSecond: 50 },
   },
+  {
+    bug: 'B107',
+    seed: 798365971,
+    why: "reads waited for the term's first commit, and a write that ended after a pause released them under the old lease",
+    broken: 'A-26',
+    undo: [{ file: 'src/raft/read-index.ts', find: ' && !hasWaited', replace: '' }],
+    plan: { theme: 'lease', leaseReads: true, durationMs: 2000, nodes: 3 },
+  },
 ];

@@ -113,7 +113,16 @@ test('workers share the seeds and report what each seed broke', async () => {
 }, 60_000);
 
 test('SIGINT ends a sweep with its summary', async () => {
-  const program = new Program(['sim', '--hours', '1', '--json', '--plan', QUICK]);
+  const program = new Program([
+    'sim',
+    '--hours',
+    '1',
+    '--seeds',
+    '1-1000000',
+    '--json',
+    '--plan',
+    QUICK,
+  ]);
   try {
     await program.said(/\d+ seeds · /); // the first line of progress, so some seeds are over
     program.signal('SIGINT');

@@ -48,7 +48,7 @@ function here(line: string): string {
     .replace(/10\.0\.0\.(\d):(\d+)/g, (_, n, port) => `127.0.0.1:${ports[2 * n - (port % 2) - 1]}`)
     .replace('/var/lib/kontiki', `data-${/--name (\w)/.exec(line)?.[1] ?? 'a'}`)
     .replace('/etc/kontiki/', '')
-    .replace(/--minutes 1|--hours 2/, '--minutes 0.01')
+    .replace(/--minutes 1|--hours 2/, '--minutes 0.01 --seeds 1-1000')
     .replace(/--seeds 1-\d+/, '--seeds 1-2')
     .replace(/--stack \w+$/, '$& --seeds 1-1');
 }

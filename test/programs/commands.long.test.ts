@@ -67,10 +67,10 @@ describe.each(COMMITS)('of %s', commit => {
   }, 120_000);
 });
 
-/** What would take a minute or more takes a second. */
+/** What would take a minute or more takes a second. Without --seeds, the clock would choose them. */
 function shortened(line: string): string {
   return line
-    .replace(/--minutes 1|--hours 2/, '--minutes 0.02')
+    .replace(/--minutes 1|--hours 2/, '--minutes 0.02 --seeds 1-1000')
     .replace(/1-500|1-20/, '1-2')
     .replace('FILE', join(sandbox.folder, 'file'));
 }

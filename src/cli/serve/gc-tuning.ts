@@ -32,7 +32,7 @@ function reduceFullCollections(): void {
 /**
  * Large values take little of the heap, so it is their buffers that start a collection of the young generation: V8 waits
  * for four times this flag, which it reads on each allocation. With the default of 32, dead buffers add up to 128 MB of
- * fresh pages and cause full collections. Below 8, values that wait for the database survive into the old generation.
+ * fresh pages and cause full collections. Values below 8 gain nothing more.
  */
 function freeYoungBuffersEarlier(): void {
   setFlagsFromString('--scavenger-max-new-space-capacity-mb=8');

@@ -4,14 +4,17 @@ import { type ResourceLimits, Worker } from 'node:worker_threads';
 
 /**
  * `name` is a TypeScript file beside the module `caller`, without its extension. A build has it in dist/shared.
- * The sources need the process's preloads, which in a build would only run a second time.
+ * A built worker does not inherit the process's preloads, which would only run a second time.
  */
 export function startWorker(
   caller: string,
   name: string,
   options: { workerData?: unknown; resourceLimits?: ResourceLimits } = {},
 ): Worker {
-  if (caller.endsWith('.ts'))
-    return new Worker(new URL(`./${name}.ts`, caller), { workerData: options.workerData });
+  if (caller.endsWith('.ts')) {
+    const loader = new URL('./source-worker.mjs', import.meta.url);
+    const argv = [new URL(`./${name}.ts`, caller).href];
+    return new Worker(loader, { argv, workerData: options.workerData });
+  }
   return new Worker(new URL(`../shared/${name}.js`, caller), { ...options, execArgv: [], env: {} });
 }

@@ -4,11 +4,13 @@ import { mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from '
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { lmdbPageBytes } from '../../../test/support/lmdb-page.ts';
 import { BackendError, Table } from '../backend/backend.ts';
 import { EMPTY } from '../bytes.ts';
 import { LmdbBackend } from './backend.ts';
 import { mapBytesWithin } from './file.ts';
 
+const PAGE = await lmdbPageBytes();
 const KEYS = 3000;
 const bytes = (text: string) => new TextEncoder().encode(text);
 const keyOf = (i: number) => bytes(`key-${String(i).padStart(5, '0')}`);
@@ -85,9 +87,9 @@ describe('a damaged database', () => {
   test('whose pages are lost, one at a time, is refused or as it was', async () => {
     const content = readFileSync(file);
     const outcomes = { refused: 0, unharmed: 0 };
-    for (let at = 8192; at < content.length; at += 4096) {
+    for (let at = 2 * PAGE; at < content.length; at += PAGE) {
       const damaged = Buffer.from(content);
-      damaged.fill(0, at, at + 4096);
+      damaged.fill(0, at, at + PAGE);
       writeFileSync(file, damaged);
       let backend: LmdbBackend;
       try {
@@ -101,7 +103,7 @@ describe('a damaged database', () => {
       outcomes.unharmed++;
       await backend.close();
     }
-    expect(outcomes.refused).toBeGreaterThan(100);
+    expect(outcomes.refused * PAGE).toBeGreaterThan(400 * 1024);
   });
 
   test('that was copied while it was written to is refused', async () => {
@@ -114,7 +116,7 @@ describe('a damaged database', () => {
     }
     await backend.close();
     const after = readFileSync(file);
-    for (const copied of [8192, Math.floor(before.length / 8192) * 4096]) {
+    for (const copied of [2 * PAGE, Math.floor(before.length / PAGE / 2) * PAGE]) {
       writeFileSync(file, Buffer.concat([before.subarray(0, copied), after.subarray(copied)]));
       expect(() => new LmdbBackend(path)).toThrow('copied while a server wrote to it');
     }

@@ -5,19 +5,22 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { seededRandom } from '../../../test/conformance/storage-fixtures.ts';
+import { lmdbPageBytes } from '../../../test/support/lmdb-page.ts';
 import { type Snapshot, Table } from '../backend/backend.ts';
 import { EMPTY } from '../bytes.ts';
 import { encodeEntry, IndexEntry } from '../mvcc/record.ts';
 import { currentKv } from '../mvcc/version-reader.ts';
 import { LmdbBackend } from './backend.ts';
 
-const PAGE = 4096;
-const KEYS = 150;
+const PAGE = await lmdbPageBytes();
+/** Enough for three leaves. */
+const KEYS = 150 * (PAGE / 4096);
 const ROUNDS = 4;
 const bytes = (text: string) => new TextEncoder().encode(text);
 const keyOf = (i: number) => `key-${String(i).padStart(4, '0')}`;
 /** A small record takes 64 bytes of its page, so a flipped offset can lead to its neighbour. */
-const textOf = (i: number, round: number) => `${i}.${round}`.padEnd(i === 7 ? 9000 : 44, 'v');
+const textOf = (i: number, round: number) =>
+  `${i}.${round}`.padEnd(i === 7 ? 2 * PAGE + 808 : 44, 'v');
 
 const root = mkdtempSync(join(tmpdir(), 'kontiki-structure-'));
 const path = join(root, 'flipped');
@@ -127,7 +130,7 @@ test('a value that looks like a meta page is not taken for one', async () => {
   backend.put(Table.LIVE, bytes('key'), value, true);
   backend.commit({ term: 1, index: 1 });
   await backend.close();
-  expect(readFileSync(database).readUInt32LE(65_536 + 152)).toBe(1_000_000);
+  expect(readFileSync(database).readUInt32LE(16 * PAGE + 152)).toBe(1_000_000);
   const again = new LmdbBackend(directory);
   expect(value.equals(again.get(Table.LIVE, bytes('key'))!)).toBe(true);
   await again.close();

@@ -2,7 +2,7 @@
 // quorum must elect a leader, commit client requests and converge to equal states.
 
 import type { LogIndex, NodeId } from '../raft/types.ts';
-import type { ProposalSink } from '../replica/driver/driver-types.ts';
+import type { DriverReport, ProposalSink } from '../replica/driver/driver-types.ts';
 import type { Cluster } from './cluster/cluster.ts';
 import type { Member } from './cluster/member.ts';
 import type { SimNetwork } from './environment/sim-network.ts';
@@ -45,6 +45,11 @@ const POLL_US = 20_000;
 const PROPOSE_US = 500_000;
 /** After this pause, any change that was in flight has reached a log or is lost. */
 const FREEZE_US = 100_000;
+
+/** A node that has failed closes its files before it is started again, which a slow disk holds up. */
+export function canElect(report?: Pick<DriverReport, 'state' | 'persistOldestMs'>): boolean {
+  return report?.state === 'running' && report.persistOldestMs < WRITE_MS_MAX;
+}
 
 export class Liveness implements ProposalSink {
   readonly #parts: LivenessParts;
@@ -127,11 +132,9 @@ export class Liveness implements ProposalSink {
 
   /** Whether all nodes of the quorum run, and their disks write. */
   #isQuorumRunning(): boolean {
-    return [...this.#quorum].every(id => {
-      const report = this.#parts.cluster.member(id)!.driver?.report();
-      // A node that has failed closes its files before it is started again, which a slow disk holds up.
-      return report?.state === 'running' && report.persistOldestMs < WRITE_MS_MAX;
-    });
+    return [...this.#quorum].every(id =>
+      canElect(this.#parts.cluster.member(id)!.driver?.report()),
+    );
   }
 
   /** Lets pending membership changes finish or fail, so that none can invalidate the quorum that is chosen next. */

@@ -12,7 +12,36 @@ export interface DirectedMutant {
   readonly scene: Scene;
 }
 
+/** Fixes taken back whose moment is too rare for a regression seed. CI runs these beside the seeds. */
+export const DIRECTED_REGRESSIONS: readonly DirectedMutant[] = [
+  {
+    name: 'election-bound-includes-failed-node',
+    trap: "the simulator's time for an election runs while a failed node waits for its disk",
+    edits: [
+      {
+        file: 'src/sim/liveness.ts',
+        find: "report?.state === 'running'",
+        replace: 'report !== undefined',
+      },
+    ],
+    scene: ['src/sim/liveness.test.ts', 'failed node'],
+  },
+  {
+    name: 'torn-removal-marker-unexpected',
+    trap: 'the simulator blames a removed node that crashed while it wrote its data-loss marker',
+    edits: [
+      {
+        file: 'src/sim/oracles/watched.ts',
+        find: 'this.#shadow.condemnedFor = reason;',
+        replace: '',
+      },
+    ],
+    scene: ['src/sim/cluster/expected-failures.test.ts', 'removed node'],
+  },
+];
+
 export const DIRECTED_MUTANTS: readonly DirectedMutant[] = [
+  ...DIRECTED_REGRESSIONS,
   ...INSTANCE_MUTANTS,
   {
     name: 'lease-by-own-patience',

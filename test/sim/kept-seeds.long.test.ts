@@ -5,14 +5,15 @@ import { pathToFileURL } from 'node:url';
 import { afterAll, describe, expect, test } from 'vitest';
 import { failureReport, simulate } from '../../src/sim/index.ts';
 import type { SimulateOptions } from '../../src/sim/types.ts';
+import { DIRECTED_REGRESSIONS } from '../mutants/directed-mutants.ts';
 import { plant } from '../mutants/plant.ts';
-import { IS_PROOF } from '../support/proof.ts';
+import { failsWith } from '../mutants/scene.ts';
 import { KEPT_SEEDS } from './seeds.ts';
 
 const dir = mkdtempSync(join(tmpdir(), 'kontiki-kept-'));
 afterAll(() => rmSync(dir, { recursive: true, force: true }));
 
-/** Each change of the simulator makes another run of a seed; the trouble that it meets stays alike. */
+/** When a change has made a seed miss its bug, this many later ones are searched for a replacement. */
 const SEEDS_MAX = 100;
 
 async function firstToBreak(
@@ -36,14 +37,25 @@ describe('seeds that once failed', () => {
       expect(result.ok, failureReport(result)).toBe(true);
     });
 
-    if (!IS_PROOF || undo === undefined || broken === undefined) continue;
-    test(`${name} or one soon after it fails again without the fix`, {
+    if (undo === undefined || broken === undefined) continue;
+    test(`${name} fails without the fix`, {
       timeout: 60_000,
     }, async () => {
       const file = join(dir, `${bug}-${options.seed}.mjs`);
       await plant(undo, 'src/sim/index.ts', file);
       const unfixed: { simulate: typeof simulate } = await import(pathToFileURL(file).href);
-      expect(await firstToBreak(broken, unfixed.simulate, options)).not.toBe(null);
+      const first = await firstToBreak(broken, unfixed.simulate, options);
+      expect(first, `the first seed that breaks ${broken}; put it into test/sim/seeds.ts`).toBe(
+        options.seed,
+      );
     });
   }
 });
+
+test.each(DIRECTED_REGRESSIONS)(
+  'a directed test fails with $name',
+  { timeout: 120_000 },
+  async ({ name, scene }) => {
+    expect(await failsWith(name, scene)).toBe(true);
+  },
+);

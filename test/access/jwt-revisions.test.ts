@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { etcdErrors } from '../../src/api/errors.ts';
-import { runHere } from '../cli/program.ts';
+import { runHere, succeeds } from '../cli/program.ts';
 import { LocalServer } from '../support/local-server.ts';
 import { removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
 
@@ -30,8 +30,11 @@ async function startWithAdmins() {
   const signIn = async (name: string) => {
     const body = { name, password: 'p' };
     const { token } = await server.post<{ token: string }>('auth/authenticate', body);
-    return async (route: string, request = {}) =>
-      (await server.post(route, request, token)).message;
+    return (route: string, request = {}) =>
+      server.post(route, request, token).then(
+        () => undefined,
+        (error: Error) => error.message,
+      );
   };
   return { server, signIn };
 }
@@ -66,7 +69,9 @@ test('a restore does not revive the JWT of an earlier password', { timeout: 30_0
   const old = await signIn('admin');
   await old('auth/user/changepw', { name: 'admin', password: 'q' });
   const file = temporaryFile('backup.db');
-  await runHere(['snapshot', 'save', file, '--endpoints', server.url, '--user', 'root:p']);
+  await succeeds(
+    runHere(['snapshot', 'save', file, '--endpoints', server.url, '--user', 'root:p']),
+  );
   await server.loseDisk();
   const restored = await runHere([
     ...['snapshot', 'restore', file, '--data-dir', server.dataDir],

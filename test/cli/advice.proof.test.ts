@@ -10,7 +10,7 @@ import { serverCommand } from '../support/process-program.ts';
 import { until } from '../support/process-wait.ts';
 import { ProcessCluster } from '../support/processes.ts';
 import { restoreArguments } from '../support/snapshots.ts';
-import { type Finished, runHere } from './program.ts';
+import { type Finished, runHere, succeeds } from './program.ts';
 
 vi.setConfig({ testTimeout: 120_000 });
 
@@ -26,11 +26,11 @@ test('members that were restored separately, and then a lost disk under another 
   await using cluster = await ProcessCluster.create();
   const file = join(cluster.directory, 'backup.db');
   await using source = await LocalServer.start();
-  await runHere(['put', 'k', 'v', '--endpoints', source.url]);
-  await runHere(['snapshot', 'save', file, '--endpoints', source.url]);
+  await succeeds(runHere(['put', 'k', 'v', '--endpoints', source.url]));
+  await succeeds(runHere(['snapshot', 'save', file, '--endpoints', source.url]));
   const separate = cluster.members.slice(0, 2);
   for (const member of separate) {
-    await runHere(['snapshot', 'restore', file, '--data-dir', member.dataDir]);
+    await succeeds(runHere(['snapshot', 'restore', file, '--data-dir', member.dataDir]));
     member.spawn();
   }
   await cluster.ready();
@@ -43,7 +43,9 @@ test('members that were restored separately, and then a lost disk under another 
   await cluster.killAll();
   for (const [number, member] of cluster.members.entries()) {
     rmSync(member.dataDir, { recursive: true, force: true });
-    await runHere([...restoreArguments(file, cluster, number).slice(0, -1), 'another-token']);
+    await succeeds(
+      runHere([...restoreArguments(file, cluster, number).slice(0, -1), 'another-token']),
+    );
     member.spawn();
   }
   await healthy(cluster);

@@ -8,7 +8,7 @@ import { createConsole } from '../../src/frameworks/console.ts';
 import { devCluster } from '../../src/node/index.ts';
 import { addUser, b64, type Door, must } from '../support/json-calls.ts';
 import { LocalServer } from '../support/local-server.ts';
-import { runHere } from './program.ts';
+import { runHere, succeeds } from './program.ts';
 
 vi.setConfig({ testTimeout: 60_000, hookTimeout: 60_000 });
 
@@ -80,9 +80,9 @@ test('a job is paused, resumed, and its run cancelled', async () => {
     return rows.find(({ name }: { name: string }) => name === 'sync');
   };
   await expect.poll(row, PATIENT).toBeDefined();
-  await kontiki('schedules', 'pause', 'sync');
+  await succeeds(kontiki('schedules', 'pause', 'sync'));
   await expect.poll(row, PATIENT).toMatchObject({ isPaused: true });
-  await kontiki('schedules', 'resume', 'sync');
+  await succeeds(kontiki('schedules', 'resume', 'sync'));
   const key = (await stdoutOf('schedules', 'run', 'sync')).trim();
   await expect.poll(row, PATIENT).toMatchObject({ isPaused: false, running: { key } });
   expect(await stdoutOf('schedules', 'cancel', 'sync', '--run', 'another')).toBe('');

@@ -5,7 +5,7 @@ import { createServer } from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { takenPort } from '../../src/cli/terminal/ports.ts';
 import { freePorts } from '../support/process-ports.ts';
-import { Program, runHere, runProgram } from './program.ts';
+import { Program, runHere, runProgram, succeeds } from './program.ts';
 
 const PORTS = 6;
 let basePort: number;
@@ -42,13 +42,13 @@ test('a demo shows its nodes, its leader and what to do next', () => {
 
 test('kontiki watch prints changes as they are made, or runs a command for each', async () => {
   const endpoint = ['--endpoints', `127.0.0.1:${basePort}`];
-  await runHere(['put', 'watched/a', '1', ...endpoint]);
+  await succeeds(runHere(['put', 'watched/a', '1', ...endpoint]));
   const printing = new Program(['watch', 'watched/', '--prefix', '--from', '1', ...endpoint]);
   const command = 'echo $ETCD_WATCH_EVENT_TYPE $ETCD_WATCH_KEY $ETCD_WATCH_VALUE';
   const from = ['--from', '1', ...endpoint];
   const running = new Program(['watch', 'watched/a', ...from, '--', 'sh', '-c', command]);
   await printing.said(/PUT\nwatched\/a\n1\n/);
-  await runHere(['del', 'watched/a', ...endpoint]);
+  await succeeds(runHere(['del', 'watched/a', ...endpoint]));
   await printing.said(/DELETE\nwatched\/a\n/);
   await running.said(/"PUT" "watched\/a" "1"\n"DELETE" "watched\/a" ""\n/);
   await Promise.all([printing.end(), running.end()]);
@@ -60,7 +60,7 @@ test('a demo serves the playground beside the cluster', async () => {
 });
 
 test('a demo serves: what one node takes another gives', async () => {
-  await runHere(['put', 'k', 'v', '--endpoints', `127.0.0.1:${basePort}`]);
+  await succeeds(runHere(['put', 'k', 'v', '--endpoints', `127.0.0.1:${basePort}`]));
   const { stdout } = await runHere(['get', 'k', '--endpoints', `127.0.0.1:${basePort + 2}`]);
   expect(stdout).toBe('k\nv\n');
   const status = await runHere(['status', '--endpoints', `127.0.0.1:${basePort + 4}`]);

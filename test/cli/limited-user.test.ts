@@ -2,7 +2,7 @@
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { LocalServer } from '../support/local-server.ts';
-import { runHere } from './program.ts';
+import { runHere, succeeds } from './program.ts';
 
 const RIGHTS = [
   ['READWRITE', 'app/'],
@@ -25,6 +25,9 @@ beforeAll(async () => {
     await server.post('auth/role/grant', { name: 'app', perm });
   }
   await server.post('auth/enable');
+  await expect(server.post('kv/range', { key: base64('app/a') })).rejects.toThrow(
+    'user name is empty',
+  );
 });
 
 afterAll(() => server[Symbol.asyncDispose]());
@@ -90,7 +93,7 @@ test.each([
   [['lock', 'job', '--', `${process.execPath}/below`], 'not a folder'],
   [['watch', 'app/w', '--from', '1', '--', `${process.execPath}/below`], 'not a folder'],
 ])('a mistake in the arguments is no bug: %#', async (words, reason) => {
-  await kontiki('put app/w 1');
+  await succeeds(kontiki('put app/w 1'));
   const { code, stderr } = await kontiki(words);
   expect(stderr).toContain(reason);
   expect(code).toBe(64);

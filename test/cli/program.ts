@@ -123,3 +123,9 @@ export async function runProgram(
   program.type(options.input ?? '');
   return program.finished();
 }
+
+/** For set-up: rejects unless the command succeeds. */
+export async function succeeds(command: Promise<Finished>): Promise<void> {
+  const { code, stdout, stderr } = await command;
+  if (code !== 0) throw new Error(`the command exited with ${code}: ${stdout}${stderr}`);
+}

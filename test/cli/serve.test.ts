@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { freePorts } from '../support/process-ports.ts';
-import { Program, runHere, runProgram } from './program.ts';
+import { Program, runHere, runProgram, succeeds } from './program.ts';
 
 const dir = mkdtempSync(join(tmpdir(), 'kontiki-cli-'));
 const started: Program[] = [];
@@ -94,7 +94,7 @@ describe('a server', () => {
 
   test('keeps any bytes that come from standard input', async () => {
     const bytes = Uint8Array.of(0, 0xff, 10, 13);
-    await kontiki(['put', 'binary', '-'], bytes);
+    await succeeds(kontiki(['put', 'binary', '-'], bytes));
     const { kvs } = JSON.parse((await kontiki(['get', 'binary', '-o=json'])).stdout);
     expect(kvs[0]).toMatchObject({ encoding: 'base64', value: 'AP8KDQ==' });
   });
@@ -181,7 +181,7 @@ test('SIGTERM ends a server in order, with exit code 0, and it comes back with i
   const env = { KONTIKI_ENDPOINTS: `127.0.0.1:${client}` };
   const first = serve('c', client!, peer!);
   await first.said(/ready to serve client requests/);
-  await runHere(['put', 'k', 'v'], { env });
+  await succeeds(runHere(['put', 'k', 'v'], { env }));
   first.signal('SIGTERM');
   expect((await first.finished()).code).toBe(0);
   expect(first.stderr).toContain('"msg":"stopped"');

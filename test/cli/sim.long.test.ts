@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { TRACE_VERSION } from '../../src/raft/index.ts';
-import { Program, runHere, runProgram } from './program.ts';
+import { Program, runHere, runProgram, succeeds } from './program.ts';
 
 const QUICK = JSON.stringify({ durationMs: 2000, nodes: 3 });
 /** Nobody wins an election when a turn takes longer than any timeout: A-46 says so. */
@@ -66,7 +66,7 @@ test('a trace file holds every step of every core, versioned', async () => {
   const dir = mkdtempSync(join(tmpdir(), 'kontiki-sim-'));
   try {
     const path = join(dir, 'trace.jsonl');
-    await runHere(['sim', '--seed', '7', '--plan', QUICK, '--trace', path]);
+    await succeeds(runHere(['sim', '--seed', '7', '--plan', QUICK, '--trace', path]));
     const lines = readFileSync(path, 'utf8').trimEnd().split('\n');
     expect(lines.length).toBeGreaterThan(100);
     const events = lines.map(line => JSON.parse(line));

@@ -5,6 +5,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 
 const CODE = /```\w*\n([\s\S]*?)```|`([^`\n]+)`/g;
+const COMMENT = /^\s*(?:\/\/|\/?\*).*|\s\/\/ .*/gm;
 const TYPED =
   /(?<![\w-])--[a-z-]+[a-z]\b(?!-)|(?:etcdctl member|kontiki) [a-z][a-z-]*|members\.[a-z]+\(/g;
 
@@ -34,7 +35,7 @@ test('each message in the tables of the troubleshooting page is in the sources',
 
 test('each command, flag and call in the pages for operators is used by a test', () => {
   const tests = [...filesIn('test'), ...filesIn('src').filter(file => file.endsWith('.test.ts'))];
-  const sources = tests.map(file => readFileSync(file, 'utf8')).join('\n');
+  const sources = tests.map(file => readFileSync(file, 'utf8').replace(COMMENT, '')).join('\n');
   const pages = ['running', 'recovery', 'security', 'upgrade', 'production', 'troubleshooting'];
   const code = pages.flatMap(page => [
     ...readFileSync(`docs/operate/${page}.md`, 'utf8').matchAll(CODE),

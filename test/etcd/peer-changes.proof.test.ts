@@ -4,7 +4,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { EtcdClient } from '../../src/client/index.ts';
-import { runHere } from '../cli/program.ts';
+import { runHere, succeeds } from '../cli/program.ts';
 import { Authority, hasOpenssl } from '../support/certificates.ts';
 import { freePorts } from '../support/process-ports.ts';
 import { until } from '../support/process-wait.ts';
@@ -72,7 +72,9 @@ test('with --peer-auto-tls a member that is expected after a recovery says that 
   const [first, lost] = [cluster.member(0), cluster.member(1)];
   await lost.waitForOutput('ready to serve');
   await cluster.killAll();
-  await runHere(['recover', '--data-dir', first.dataDir, '--peer-auto-tls', '--accept-data-loss']);
+  await succeeds(
+    runHere(['recover', '--data-dir', first.dataDir, '--peer-auto-tls', '--accept-data-loss']),
+  );
   rmSync(lost.dataDir, { recursive: true });
   await cluster.restart(0);
   lost.spawn();

@@ -1,7 +1,7 @@
 // A restore at an empty start between real processes. restore-at-start.proof.test.ts has kills, TLS and release 0.3.
 
 import { expect, test } from 'vitest';
-import { runHere } from '../cli/program.ts';
+import { runHere, succeeds } from '../cli/program.ts';
 import { b64, must } from '../support/json-calls.ts';
 import { ProcessCluster } from '../support/processes.ts';
 import { loseAllVolumes, restoreFlags, saveBackup } from './restoring.ts';
@@ -17,7 +17,7 @@ test('members that lost all volumes come back with keys and users, at a higher r
   await must(door, 'auth/user/grant', { user: 'root', role: 'root' });
   await must(door, 'auth/enable', {});
   await saveBackup(cluster, ...root);
-  await kontiki(0, 'put', 'k', 'lost', ...root);
+  await succeeds(kontiki(0, 'put', 'k', 'lost', ...root));
 
   await loseAllVolumes(cluster);
 

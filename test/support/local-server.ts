@@ -56,11 +56,14 @@ export class LocalServer implements AsyncDisposable {
     removeDirectory(this.dataDir);
   }
 
-  /** Calls the JSON gateway. */
-  async post<T = { message?: string }>(route: string, body: object = {}, token = ''): Promise<T> {
+  /** Calls the JSON gateway. Rejects with the server's message if the call fails. */
+  async post<T>(route: string, body: object = {}, token = ''): Promise<T> {
     const headers = { authorization: token, connection: 'close' };
     const request = { method: 'POST', headers, body: JSON.stringify(body) };
-    return (await (await fetch(`${this.url}/v3/${route}`, request)).json()) as T;
+    const response = await fetch(`${this.url}/v3/${route}`, request);
+    const answer = (await response.json()) as T & { message?: string };
+    if (!response.ok) throw new Error(answer.message);
+    return answer;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

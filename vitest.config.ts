@@ -1,11 +1,23 @@
 import { defineConfig } from 'vitest/config';
-import { failureList } from './test/support/failure-list.ts';
+import { MISSING } from './test/support/requirements.ts';
+import { RunSummary } from './test/support/run-summary.ts';
 
 /** They put something else in the place of a module, so they need modules of their own. */
 const MOCKING = [
   'src/kv/lmdb/defragment.test.ts',
   'src/kv/lmdb/layers.test.ts',
   'src/cli/locks/command-group.test.ts',
+];
+/** The slower tests of several modules together, which would make `npm test` take twice as long. */
+const INTEGRATION = [
+  'test/{access,console,instances}/**/*.test.ts',
+  'test/cli/{serve,status,console,auth,scale-down}.test.ts',
+  'test/etcd/{client-*,cost,memory-cost,member-id,history,watch}.test.ts',
+  'test/conformance/{members-secure,log-store,backend}.test.ts',
+  'test/{samples/opens,proof-runner}.test.ts',
+  'test/scenarios/identity.test.ts',
+  'src/node/{user-code,dev-cluster,calls/schedule-runs}.test.ts',
+  'src/kv/{mvcc/store-model,mvcc/range-cache,lmdb/bounds}.test.ts',
 ];
 const LONG = ['src/**/*.long.test.ts', 'test/**/*.long.test.ts'];
 /** Their load would starve the processes of other tests, so they get the machine for themselves. */
@@ -26,18 +38,27 @@ export default defineConfig({
     // Files share what they import: to load it anew for each of them takes longer than most tests.
     isolate: false,
     restoreMocks: true,
-    reporters: ['default', ...(process.env.GITHUB_ACTIONS ? ['github-actions'] : []), failureList],
-    // `npm test` runs the first two, `npm run check` the next two: CONTRIBUTING.md.
+    reporters: [
+      'default',
+      ...(process.env.GITHUB_ACTIONS ? ['github-actions'] : []),
+      new RunSummary(),
+    ],
+    onConsoleLog: text => !text.startsWith(MISSING),
+    // `npm test` runs the first two, `npm run check` the next three: CONTRIBUTING.md.
     projects: [
       {
         extends: true,
         test: {
           name: 'test',
           include: ['src/**/*.test.ts', 'test/**/*.test.ts'],
-          exclude: [...MOCKING, ...LONG, ...ALONE, ...PROOF],
+          exclude: [...MOCKING, ...INTEGRATION, ...LONG, ...ALONE, ...PROOF],
         },
       },
       { extends: true, test: { name: 'mocking', include: MOCKING, isolate: true } },
+      {
+        extends: true,
+        test: { name: 'integration', include: INTEGRATION, exclude: [...LONG, ...ALONE, ...PROOF] },
+      },
       { extends: true, test: { name: 'long', include: LONG } },
       { extends: true, test: { name: 'alone', include: ALONE, maxWorkers: 1 } },
       { extends: true, test: { name: 'proof', include: PROOF } },

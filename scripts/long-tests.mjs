@@ -16,7 +16,7 @@ if (forgotten.length > 0) {
   process.exit(1);
 }
 ensureBuilt();
-run(bin('vitest'), ['run', '--project', 'long']);
+run(bin('vitest'), ['run', '--project', 'integration', '--project', 'long']);
 
 function testFiles() {
   return readdirSync(root, { recursive: true, encoding: 'utf8' })

@@ -8,12 +8,12 @@ import { expect, onTestFinished, test } from 'vitest';
 import { openMetrics } from '../../src/node/index.ts';
 import { type Node, Service } from '../instances/virtual-service.ts';
 import { removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
+import { hasProgram } from '../support/requirements.ts';
 
 const RULES = join(import.meta.dirname, '../../docs/library-alerts.yml');
 const ALL = [...readFileSync(RULES, 'utf8').matchAll(/- alert: Kontiki(\w+)/g)].map(m => m[1]!);
 const MINUTES = 25;
-const hasPromtool =
-  process.env['CI'] === 'true' || spawnSync('promtool', ['--version']).error === undefined;
+const hasPromtool = hasProgram('promtool');
 const SILENT = { logger: { error() {}, warn() {} } };
 const EVERY_SECOND = { cron: '* * * * * *', onError() {} };
 

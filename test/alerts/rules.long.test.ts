@@ -8,14 +8,10 @@ import { expect, onTestFinished, test } from 'vitest';
 import { b64, must } from '../support/json-calls.ts';
 import { removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
 import { ProcessCluster } from '../support/processes.ts';
+import { hasProgram } from '../support/requirements.ts';
 
 const RULES = join(import.meta.dirname, '../../docs/alerts.yml');
-const hasPromtool =
-  process.env['CI'] === 'true' || spawnSync('promtool', ['--version']).error === undefined;
-if (!hasPromtool)
-  console.warn(
-    'SKIPPED: promtool is not installed (apt-get install prometheus), no alert rule is tested',
-  );
+const hasPromtool = hasProgram('promtool');
 
 /** All alerts that fire in an hour, and those that still do twenty minutes after the trouble has ended. */
 const HOURS: [hour: string, fired: string[], lasting: string[]][] = [

@@ -12,6 +12,7 @@ import { EtcdClient } from '../../src/client/client.ts';
 import { prefixRange } from '../../src/client/operations.ts';
 import { WaitError } from '../support/process-wait.ts';
 import { ProcessCluster } from '../support/processes.ts';
+import { requirement } from '../support/requirements.ts';
 
 const MB = 1024 * 1024;
 const DISK_MB = 96;
@@ -22,7 +23,7 @@ const WRITES_AT_ONCE = 32;
 /** Much more than the disk can take, also behind what the log has preallocated. */
 const WRITES_MAX = 30_000;
 
-const canMount = mayMount();
+const canMount = requirement('the right to mount a tmpfs', mayMount());
 
 let cluster: ProcessCluster;
 let client: EtcdClient;
@@ -37,7 +38,6 @@ function mayMount(): boolean {
   const directory = mkdtempSync(join(tmpdir(), 'kontiki-mount-'));
   const mounted = mount('-t', 'tmpfs', '-o', 'size=1m', 'tmpfs', directory);
   if (mounted) spawnSync('umount', [directory]);
-  else console.warn('SKIPPED: no right to mount a small disk, the full disk is not tested');
   rmdirSync(directory);
   return mounted;
 }

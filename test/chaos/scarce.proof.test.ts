@@ -27,7 +27,7 @@ const strangers: Socket[] = [];
 const isLinux = process.platform === 'linux';
 
 beforeAll(async () => {
-  if (!isLinux) return console.warn('SKIPPED: only Linux has a device that is always full');
+  if (!isLinux) return; // Only Linux has /dev/full.
   const command = ['bash', '-c', POOR, 'bash', ...(await serverCommand())];
   cluster = await ProcessCluster.start({ command });
   client = new EtcdClient({ endpoints: cluster.endpoints });

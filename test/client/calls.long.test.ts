@@ -258,9 +258,8 @@ describe.each(SERVERS)('%s', name => {
     expect(() => lock.check()).toThrow('taken away');
   });
 
-  test.runIf(name === 'kontiki')(
-    'a lost lock leaves no watch that keeps the process alive',
-    async () => {
+  if (name === 'kontiki')
+    test('a lost lock leaves no watch that keeps the process alive', async () => {
       const way = await RoughProxy.to(server.endpoints[0]!);
       await using client = new EtcdClient({ endpoints: [way.endpoint] });
       const watch = vi.spyOn(client, 'watch');
@@ -268,8 +267,7 @@ describe.each(SERVERS)('%s', name => {
       way.close();
       expect(await watch.mock.results.at(-1)!.value.next()).toMatchObject({ done: true });
       expect(signal.aborted).toBe(true);
-    },
-  );
+    });
 
   test('a client with a user works where there are no users', async () => {
     await using client = new EtcdClient({

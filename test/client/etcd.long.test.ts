@@ -85,27 +85,28 @@ describe.each(CASES)('%s with %s tokens, %s', (name, kind, way) => {
     await (await app.lock('app')).release();
   });
 
-  test.runIf(kind === 'JWT')('a token whose time is over is replaced', async () => {
-    let signIns = 0;
-    const auth = {
-      username: 'app',
-      get password() {
-        signIns++;
-        return 'secret';
-      },
-    };
-    await using app = new EtcdClient({ endpoints, auth });
-    await app.get('app/none');
-    const before = signIns;
-    const errors: unknown[] = [];
-    await until('it signs in again', () =>
-      app.get('app/none').then(
-        () => signIns > before,
-        error => errors.push(error),
-      ),
-    );
-    expect(errors).toEqual([]);
-  });
+  if (kind === 'JWT')
+    test('a token whose time is over is replaced', async () => {
+      let signIns = 0;
+      const auth = {
+        username: 'app',
+        get password() {
+          signIns++;
+          return 'secret';
+        },
+      };
+      await using app = new EtcdClient({ endpoints, auth });
+      await app.get('app/none');
+      const before = signIns;
+      const errors: unknown[] = [];
+      await until('it signs in again', () =>
+        app.get('app/none').then(
+          () => signIns > before,
+          error => errors.push(error),
+        ),
+      );
+      expect(errors).toEqual([]);
+    });
 
   test.each([
     ['secret', 'permission denied'],

@@ -134,12 +134,13 @@ describe.each(SERVERS)('%s', name => {
     await watcher.cancel();
   });
 
-  test.runIf(name === 'etcd')('a leader that reaches no server is told to stop', async () => {
-    const campaign = await proxied.election('alone', 2).campaign('').wait();
-    proxy.close();
-    expect((await once(campaign, 'error'))[0]).toBeInstanceOf(Error);
-    await expect(campaign.proclaim('still')).rejects.toThrow(adapter.NotCampaigningError);
-  });
+  if (name === 'etcd')
+    test('a leader that reaches no server is told to stop', async () => {
+      const campaign = await proxied.election('alone', 2).campaign('').wait();
+      proxy.close();
+      expect((await once(campaign, 'error'))[0]).toBeInstanceOf(Error);
+      await expect(campaign.proclaim('still')).rejects.toThrow(adapter.NotCampaigningError);
+    });
 });
 
 test('credentials mean TLS for each host, and options without effect are named', () => {

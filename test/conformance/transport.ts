@@ -218,9 +218,8 @@ export function transportConformance(
       }
     });
 
-    test.runIf(options.isolates)(
-      'a received message shares no memory with the sent one',
-      async () => {
+    if (options.isolates)
+      test('a received message shares no memory with the sent one', async () => {
         const [a, b] = await pair();
         const entry = command(1, 64);
         const sent = append(1, 2, 1, [entry]);
@@ -231,8 +230,7 @@ export function transportConformance(
         const before = Uint8Array.from(entry.data);
         entry.data.fill(255);
         assert.deepEqual(Uint8Array.from(got.entries[0]!.data), before);
-      },
-    );
+      });
 
     test('`connected` is told once a link is up, on both sides', async () => {
       const [a, b] = await pair();

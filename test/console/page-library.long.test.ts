@@ -5,7 +5,6 @@ import { createServer } from 'node:http';
 import { expect, onTestFinished, test } from 'vitest';
 import type { ScheduledRun } from '../../src/node/index.ts';
 import { until } from '../support/process-wait.ts';
-import { IS_PROOF } from '../support/proof.ts';
 import {
   allShow,
   expectAccessible,
@@ -101,7 +100,7 @@ test.runIf(hasBrowser)(
   300_000,
 );
 
-test.runIf(hasBrowser && IS_PROOF)(
+test.runIf(hasBrowser)(
   'instances name a cut link, a killed member and a lost quorum',
   async () => {
     await using service = await Service.start(['a', 'b', 'c'], { authorize: () => true });
@@ -139,7 +138,7 @@ test.runIf(hasBrowser && IS_PROOF)(
   300_000,
 );
 
-test.runIf(hasBrowser && IS_PROOF)(
+test.runIf(hasBrowser)(
   'a page of another origin can neither act nor frame the console',
   async () => {
     await using service = await Service.start(['a', 'b', 'c']);

@@ -4,7 +4,6 @@ import { expect, test } from 'vitest';
 import { EtcdClient } from '../../src/client/client.ts';
 import { addUser, type Door, must } from '../support/json-calls.ts';
 import { ProcessCluster } from '../support/processes.ts';
-import { IS_PROOF } from '../support/proof.ts';
 import { RelayedMembers } from '../support/relayed-members.ts';
 import {
   allShow,
@@ -67,7 +66,7 @@ test.runIf(hasBrowser)(
   300_000,
 );
 
-test.runIf(hasBrowser && IS_PROOF)(
+test.runIf(hasBrowser)(
   'a limited user signs in, and sees only their keys',
   async () => {
     await using cluster = await ProcessCluster.start({
@@ -102,7 +101,7 @@ test.runIf(hasBrowser && IS_PROOF)(
   300_000,
 );
 
-test.runIf(hasBrowser && IS_PROOF)(
+test.runIf(hasBrowser)(
   'members name a cut link, a full database, a killed member and a lost quorum',
   async () => {
     await using cluster = await RelayedMembers.start(['--ui', '--quota-backend-bytes=4000000']);
@@ -149,7 +148,7 @@ test.runIf(hasBrowser && IS_PROOF)(
   300_000,
 );
 
-test.runIf(hasBrowser && IS_PROOF)(
+test.runIf(hasBrowser)(
   "a draft outlasts an expired token and a proxy's error, and no other user sees it",
   async () => {
     const flags = ['--ui-actions', '--bcrypt-cost=4'];

@@ -8,7 +8,8 @@ import { parseAllDocuments } from 'yaml';
 import { serveSettings } from '../../src/cli/serve/serve-config.ts';
 import { samplesOf, textOf } from '../docs/pages.ts';
 import { removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
-import { hasProgram, run } from './tools.ts';
+import { hasProgram } from '../support/requirements.ts';
+import { run } from './tools.ts';
 
 const CHART = 'deploy/helm/kontiki';
 const PAGE = 'docs/operate/kubernetes.md';

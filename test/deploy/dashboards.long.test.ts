@@ -11,7 +11,8 @@ import { bytesOf, MemoryBackups } from '../support/memory-backups.ts';
 import { removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
 import { until } from '../support/process-wait.ts';
 import { ProcessCluster } from '../support/processes.ts';
-import { hasProgram, run } from './tools.ts';
+import { hasProgram } from '../support/requirements.ts';
+import { run } from './tools.ts';
 
 interface Panel {
   readonly title: string;

@@ -6,7 +6,8 @@ import { expect, onTestFinished, test } from 'vitest';
 import { serveSettings } from '../../src/cli/serve/serve-config.ts';
 import { textOf } from '../docs/pages.ts';
 import { removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
-import { hasProgram, run } from './tools.ts';
+import { hasProgram } from '../support/requirements.ts';
+import { run } from './tools.ts';
 
 const UNIT = 'deploy/systemd/kontiki.service';
 

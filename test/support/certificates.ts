@@ -1,17 +1,13 @@
-// An authority with its certificates, made by openssl for one test and gone with its directory. Where
-// openssl is not installed the tests of TLS are skipped with a warning; in CI that is a failure.
+// An authority with its certificates, made by openssl for one test and gone with its directory.
 
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
+import { hasProgram } from './requirements.ts';
 
-/** Throws in CI when openssl is missing. */
 export function hasOpenssl(): boolean {
-  if (spawnSync('openssl', ['version']).error === undefined) return true;
-  if (process.env['CI'] === 'true') throw new Error('openssl is not installed, but CI needs it');
-  console.warn('SKIPPED: openssl is not installed, the tests of TLS do not run');
-  return false;
+  return hasProgram('openssl');
 }
 
 export interface Issued {
@@ -40,7 +36,15 @@ export class Authority {
       return;
     }
     const subject = ['-subj', `/CN=${name}`, '-config', config, '-extensions', 'authority'];
-    this.#openssl('req', '-x509', ...newKey(this.#path('key')), ...subject, '-out', this.certFile);
+    this.#openssl(
+      'req',
+      '-x509',
+      '-sha256',
+      ...newKey(this.#path('key')),
+      ...subject,
+      '-out',
+      this.certFile,
+    );
   }
 
   /** A CA that this one signs. Its `certFile` holds its own certificate only. */
@@ -70,7 +74,7 @@ export class Authority {
     this.#openssl('req', '-new', ...newKey(files.keyFile), ...subject, '-out', path('csr'));
     const serial = ['-set_serial', String(Math.floor(Math.random() * 1e12))];
     const issuer = ['-CA', this.certFile, '-CAkey', this.#path('key'), ...serial];
-    const request = ['-req', '-in', path('csr'), '-extfile', path('ext'), '-days', '2'];
+    const request = ['-req', '-in', path('csr'), '-extfile', path('ext'), '-days', '2', '-sha256'];
     this.#openssl('x509', ...request, ...issuer, '-out', files.certFile);
     return files;
   }
@@ -112,6 +116,8 @@ export function concatenate(target: string, ...files: readonly string[]): string
   return target;
 }
 
+/** LibreSSL, the `openssl` of macOS, writes explicit curve parameters by default, which TLS refuses. */
 function newKey(file: string): string[] {
-  return ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-keyout', file];
+  const curve = ['-pkeyopt', 'ec_paramgen_curve:P-256', '-pkeyopt', 'ec_param_enc:named_curve'];
+  return ['-newkey', 'ec', ...curve, '-nodes', '-keyout', file];
 }

@@ -1,8 +1,8 @@
-// Runs the stock command line client of etcd. Where it is not installed its tests are skipped with a
-// warning; in CI that is a failure, because nothing would notice that they no longer run.
+// Runs the stock command line client of etcd.
 
-import { type ChildProcessWithoutNullStreams, spawn, spawnSync } from 'node:child_process';
+import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { endWithThisProcess } from './process-children.ts';
+import { hasProgram } from './requirements.ts';
 
 const RUN_MS_MAX = 20_000;
 const OUTPUT_CHARS_MAX = 4_000_000;
@@ -13,15 +13,8 @@ export interface CommandOutput {
   readonly stderr: string;
 }
 
-/** Throws in CI when etcdctl is missing. */
 export function hasEtcdctl(): boolean {
-  const { error } = spawnSync('etcdctl', ['version'], { env: environment() });
-  if (error === undefined) return true;
-  if (process.env['CI'] === 'true') throw new Error('etcdctl is not installed, but CI needs it');
-  console.warn(
-    'SKIPPED: etcdctl is not installed (apt-get install etcd-client), its tests do not run',
-  );
-  return false;
+  return hasProgram('etcdctl');
 }
 
 export class Etcdctl {

@@ -1,4 +1,4 @@
-// Checks within CI's test files that only `npm run proof` makes. scripts/proof.mjs finds the files that import this one.
+// Checks within CI's test files that only `npm run proof` makes. Its part `extended` runs those files.
 
 export const IS_PROOF = process.env['KONTIKI_PROOF'] === '1';
 

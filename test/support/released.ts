@@ -5,6 +5,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { build } from 'esbuild';
+import { requirement } from './requirements.ts';
 
 const root = join(import.meta.dirname, '..', '..');
 const SOURCES_BYTES_MAX = 64 * 1024 * 1024;
@@ -18,9 +19,7 @@ export function hasHistory(): boolean {
   const isThere = RELEASED.every(commit => {
     return spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: root }).status === 0;
   });
-  if (!isThere)
-    console.warn('NOT TESTED with released builds: the history of the project is missing');
-  return isThere;
+  return requirement('the git history', isThere);
 }
 
 const builds = new Map<string, Promise<string>>();

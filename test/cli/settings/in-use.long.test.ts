@@ -1,6 +1,6 @@
 // Settings as they are in use start a server. Paths are moved into a temporary directory, and ports to free ones.
 
-import { spawn, spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { get } from 'node:http';
@@ -10,6 +10,7 @@ import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } fro
 import { EtcdClient } from '../../../src/client/index.ts';
 import { Authority, hasOpenssl } from '../../support/certificates.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
+import { hasProgram } from '../../support/requirements.ts';
 import { Program } from '../program.ts';
 
 vi.setConfig({ testTimeout: 60_000 });
@@ -107,10 +108,7 @@ s = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
 s.bind(sys.argv[1])
 print('bound', flush=True)
 while True: print(s.recv(4096).decode(), flush=True)`;
-const canNotify = ['python3', 'systemd-notify'].every(
-  tool => spawnSync(tool, ['--version']).status === 0,
-);
-if (!canNotify) console.warn('SKIPPED: the test of Type=notify needs python3 and systemd-notify');
+const canNotify = ['python3', 'systemd-notify'].every(hasProgram);
 
 test.runIf(canNotify)(
   'systemd hears of readiness, and the first log line has the documented override',

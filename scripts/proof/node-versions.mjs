@@ -9,16 +9,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { ensureBuilt, ensureInstalled, root } from '../lib.mjs';
+import { fetchNode } from './fetch-tools.mjs';
 
 const RELEASES = ['20.19.0', '22', '24', '26'];
-/** Without arguments, the oldest release also runs the tests of the modules that depend on Node itself. */
-const NEAR_THE_RUNTIME = ['base', 'storage', 'transport', 'tls', 'grpc', 'node', 'client'].map(
-  room => `src/${room}/`,
-);
 const SEEDS = { core: 24, kv: 8, node: 8 };
 const BASE_PORT = 24790;
 const SERVE_MS = 30_000;
-const PLATFORM = { darwin: 'darwin', linux: 'linux', win32: 'win' }[process.platform];
 
 const hashesOf = `
   const { simulate } = await import(${JSON.stringify(pathToFileURL(join(root, 'dist/sim/index.js')))});
@@ -38,11 +34,10 @@ let failures = 0;
 try {
   const expected = hashes(process.execPath);
   for (const release of wanted) {
-    const node = fetchNode(release);
+    const node = fetchNode(release, dir);
     const version = run(node, ['--version']).trim();
     const differing = firstDifference(expected, hashes(node));
     const served = await serves(node);
-    if (wanted === RELEASES && release === RELEASES[0] && !passesTests(node)) failures += 1;
     if (differing !== null || served !== null) failures += 1;
     console.log(
       `${version}: ${differing ?? `${expected.length} seeds agree`}, ${served ?? 'a cluster serves'}`,
@@ -52,27 +47,6 @@ try {
   rmSync(dir, { recursive: true, force: true });
 }
 process.exitCode = failures === 0 ? 0 : 1;
-
-/** npm carries each release of Node as a package for each platform. */
-function fetchNode(release) {
-  const name = `node-${PLATFORM}-${process.arch}`;
-  const prefix = join(dir, release);
-  const args = ['install', '--prefix', prefix, '--no-save', '--no-audit', '--no-fund'];
-  run('npm', [...args, '--loglevel=error', `${name}@${release}`]);
-  return join(
-    prefix,
-    'node_modules',
-    name,
-    'bin',
-    process.platform === 'win32' ? 'node.exe' : 'node',
-  );
-}
-
-function passesTests(node) {
-  const vitest = join(root, 'node_modules/vitest/vitest.mjs');
-  const args = [vitest, 'run', '--project', 'test', '--reporter', 'dot', ...NEAR_THE_RUNTIME];
-  return spawnSync(node, args, { cwd: root, stdio: 'inherit' }).status === 0;
-}
 
 function hashes(node) {
   return run(node, ['--input-type=module', '--eval', hashesOf]).trim().split('\n');

@@ -1,0 +1,141 @@
+// The parts of `npm run proof`: the commands of each, and the minutes after which it is stopped.
+
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { bin, root } from '../lib.mjs';
+
+/**
+ * @typedef {readonly [command: string, args: readonly string[], variables?: Record<string, string>]} Step
+ * @typedef {{ limitMinutes: number, steps: readonly Step[] }} Part
+ */
+
+const node = (script, ...args) => [process.execPath, [join(root, 'scripts', script), ...args]];
+const tsx = (script, ...args) => [bin('tsx'), [join(root, 'scripts', script), ...args]];
+const vitest = (...args) => [bin('vitest'), ['run', ...args]];
+const oneByOne = (...files) => vitest(...files, '--maxWorkers', '1');
+const proofs = (...names) => oneByOne(...names.map(name => `test/${name}.proof.test.ts`));
+const sim = (...args) => node('sim.mjs', ...args, '--workers', '2');
+const part = (limitMinutes, ...steps) => ({ limitMinutes, steps });
+
+const STORMS = ['identity', 'recovery'].map(name => `test/scenarios/${name}-storm.long.test.ts`);
+const storms = (size, range) => [
+  ...vitest(...STORMS, '-t', `${size} (machines|members)`),
+  { KONTIKI_SEED: range },
+];
+
+/** CI's test files that check more with KONTIKI_PROOF=1. The console's pages do so through their browser. */
+const EXTENDED = readdirSync(join(root, 'test'), { recursive: true, encoding: 'utf8' })
+  .map(path => join('test', path))
+  .filter(path => path.endsWith('.test.ts') && !path.endsWith('.proof.test.ts'))
+  .filter(
+    path =>
+      path.includes('console/page-') ||
+      readFileSync(join(root, path), 'utf8').includes('onQuietMachine('),
+  );
+
+/**
+ * @param {boolean} isNight whether the parts without a natural end run for hours
+ * @returns {Record<string, Part>}
+ */
+export function proofParts(isNight) {
+  const { minutes, clientSeconds, chaosRounds, fuzzRounds } = isNight
+    ? { minutes: 60, clientSeconds: 600, chaosRounds: 20, fuzzRounds: 500 }
+    : { minutes: 1, clientSeconds: 30, chaosRounds: 1, fuzzRounds: 20 };
+  return {
+    mutants: part(
+      40,
+      tsx('mutants.ts'),
+      proofs('mutants/directed-mutants', 'mutants/identity-mutants'),
+    ),
+    extended: part(20, oneByOne(...EXTENDED)),
+    peers: part(20, proofs('etcd/peer-changes', 'etcd/leader-deaths')),
+    numbered: part(
+      60,
+      sim('--stack', 'core', '--seeds', '201-6600'),
+      sim('--stack', 'kv', '--seeds', '31-400'),
+      sim('--stack', 'node', '--seeds', '13-300'),
+    ),
+    // Seeds that nobody has run yet.
+    seeds: part(
+      10 + 3 * minutes,
+      ...['core', 'kv', 'node'].map(stack => sim('--stack', stack, '--minutes', `${minutes}`)),
+    ),
+    yesterday: part(30, sim('--plan', 'yesterday', '--seeds', '41-5000')),
+    repair: part(
+      60,
+      sim('--plan', 'repair', '--stack', 'kv', '--seeds', '11-1000'),
+      sim('--plan', 'repair', '--stack', 'node', '--seeds', '1-1000'),
+      proofs('chaos/auto-repair', 'chaos/salvage', 'chaos/disk-space'),
+    ),
+    resize: part(30, sim('--plan', 'resize', '--seeds', '4-300'), proofs('etcd/auto-members')),
+    instances: part(
+      60,
+      sim('--plan', 'instances', '--seeds', '11-2000'),
+      tsx('proof/instances.ts', 'deployment', 'cluster', 'pm2'),
+      proofs(
+        ...['deployment', 'drained-jobs', 'slow-start', 'postgres'].map(
+          name => `instances/${name}`,
+        ),
+      ),
+    ),
+    deployment: part(60, tsx('proof/deployment.ts')),
+    chart: part(120, tsx('proof/server.ts', 'kubernetes', 'kubernetes-dns-cache')),
+    compose: part(30, tsx('proof/server.ts', 'compose')),
+    client: part(20, tsx('proof/typescript-client.ts')),
+    snapshots: part(30, tsx('proof/snapshot-round-trip.ts', '--etcd', 'newest')),
+    backups: part(30, proofs('etcd/backups', 'etcd/restore-at-start')),
+    damage: part(30, proofs('chaos/damage-matrix', 'chaos/damaged-database')),
+    advice: part(15, proofs('cli/advice')),
+    problems: part(15, proofs('console/server-problems')),
+    audit: part(10 + minutes, tsx('proof/audit-log.ts', '--minutes', `${minutes}`)),
+    storms: part(40, storms(3, '1-1000'), storms(5, '1001-2000'), [
+      ...vitest('test/scenarios/membership-storm.long.test.ts'),
+      { KONTIKI_SEED: '1-500' },
+    ]),
+    combinations: part(40, [...vitest('test/combination'), { KONTIKI_COMBINATIONS: 'all' }]),
+    limits: part(
+      20,
+      proofs(
+        ...['full-disk', 'greedy-clients', 'memory-limit', 'quota', 'scarce', 'small-heap'].map(
+          name => `chaos/${name}`,
+        ),
+      ),
+    ),
+    chaos: part(
+      10 + 5 * chaosRounds,
+      proofs('chaos/identity', 'chaos/thread', 'chaos/two-histories'),
+      ...Array(chaosRounds).fill(vitest('test/chaos/chaos.alone.test.ts')),
+    ),
+    clients: part(
+      20 + clientSeconds / 10,
+      ...['etcd3', 'etcdctl', 'go', 'python', 'etcd3gw'].map(client =>
+        tsx('proof/etcd-clients.ts', client, '--seconds', `${clientSeconds}`),
+      ),
+    ),
+    coredns: part(20, tsx('proof/coredns.ts')),
+    kubernetes: part(
+      60,
+      tsx('proof/kubernetes-suites.ts', 'storage'),
+      tsx('proof/kubernetes-suites.ts', 'api'),
+      tsx('proof/kubernetes-control-plane.ts'),
+    ),
+    differential: part(
+      40,
+      ...['1-129', '131-200'].map(range => tsx('proof/differential.ts', '--seeds', range)),
+      // In this seed etcd 3.4 leaves out a deletion at the revision where a watch starts. The newest etcd reports it.
+      tsx('proof/differential.ts', '--seeds', '130', '--etcd', 'newest'),
+      tsx('proof/differential.ts', '--access', '--etcd', 'newest'),
+    ),
+    fuzz: part(10 + fuzzRounds / 5, [
+      ...vitest('test/fuzz'),
+      { KONTIKI_FUZZ_ROUNDS: `${fuzzRounds}`, NODE_OPTIONS: '--max-old-space-size=512' },
+    ]),
+    rollback: part(15, proofs('released/rollback')),
+    installs: part(40, [
+      ...proofs('commonjs', 'install'),
+      { KONTIKI_INSTALLERS: 'npm,pnpm@10,yarn@1' },
+    ]),
+    'node-versions': part(15, node('proof/node-versions.mjs')),
+    newcomer: part(45, node('proof/newcomer.mjs')),
+  };
+}

@@ -7,6 +7,7 @@ import type { Environment } from '../terminal/context.ts';
 import { readConfigFile } from './config-file.ts';
 import { environmentFlags, parseFlags } from './go-flags.ts';
 import { OLD_NAMES } from './other-flags.ts';
+import { unquote, unquoteCommand } from './quotes.ts';
 import { type Given, SERVE_FLAGS } from './serve-flags.ts';
 
 /** Flags that still apply with --config-file. etcd lacks them, so an etcd config file would not contain them. */
@@ -46,13 +47,13 @@ function renamed(given: Given): Given {
   );
 }
 
-/** Strips quotes around values. `docker run --env-file` and pod arguments have no shell that would remove them. */
 function unquoted(given: Given): Given {
   const plain = new Map(given);
   for (const [name, value] of given) {
     // Ids are derived from the token. If they changed, a member that lost its disk would no longer be recognized.
     if (name === 'initial-cluster-token') continue;
-    const text = value.text.replace(/\r$/, '').replace(/^(["'])(.*)\1$/s, '$2');
+    const line = value.text.replace(/\r$/, '');
+    const text = name === 'backup-command' ? unquoteCommand(line) : unquote(line);
     if (text === '' && value.text !== '') plain.delete(name);
     else plain.set(name, { ...value, text });
   }

@@ -6,8 +6,8 @@ import type { BackupConfig, BackupSchedule } from '../../etcd/config/config.ts';
 import { memberDir } from '../../etcd/startup/data-dir.ts';
 import { usageError } from '../terminal/report.ts';
 import { dataDirOf } from './given-settings.ts';
-import { durationOf, type GivenValue, integerOf } from './go-flags.ts';
-import type { Given } from './serve-flags.ts';
+import { durationOf, type GivenValue, integerOf, isEtcdVariable, isOn } from './go-flags.ts';
+import type { Check, Given } from './serve-flags.ts';
 
 const INTERVAL_DEFAULT_MS = 3_600_000;
 const INTERVAL_MIN_MS = 1000;
@@ -15,28 +15,53 @@ const INTERVAL_MIN_MS = 1000;
 const INTERVAL_HOURS_MAX = 8784;
 const KEEP_DEFAULT = 24;
 const COMMAND_TIMEOUT_DEFAULT_MS = 600_000;
-const NEED_DIR = ['schedule', 'time-zone', 'keep', 'command', 'command-timeout'];
+
+/** A check for each backup setting, which depends only on the settings before it. */
+export const BACKUP_CHECKS: Readonly<Record<string, Check>> = {
+  'backup-dir': checkDir,
+  'backup-schedule': needingDir(value => schedule(value, undefined)),
+  'backup-time-zone': needingDir((zone, given) => schedule(given.get('backup-schedule'), zone)),
+  'backup-keep': needingDir(keep),
+  'backup-command': needingDir(() => {}),
+  'backup-command-timeout': needingDir(value => durationOf(value)),
+};
 
 export function backupConfig(given: Given): BackupConfig | null {
+  for (const [name, check] of Object.entries(BACKUP_CHECKS)) {
+    const value = given.get(name);
+    if (value?.text) check(value, given);
+  }
   const dir = given.get('backup-dir');
-  if (!dir?.text) {
-    const other = NEED_DIR.map(name => given.get(`backup-${name}`)).find(value => value?.text);
-    if (other === undefined) return null;
-    throw usageError(`${other.source} needs --backup-dir: without it, no backups are made.`);
-  }
-  if (isInside(dir.text, memberDir(dataDirOf(given)))) {
-    throw usageError(
-      `${dir.source}: ${dir.text} is inside the member's own data. Choose a directory on another volume.`,
-    );
-  }
+  if (!dir?.text) return null;
   const timeout = given.get('backup-command-timeout');
   return {
     dir: resolve(dir.text),
+    isDirOptional: mayBeForeignBackup(given) && !isOn(given, 'refuse-empty-cluster'),
     schedule: schedule(given.get('backup-schedule'), given.get('backup-time-zone')),
     keep: keep(given.get('backup-keep')),
     command: given.get('backup-command')?.text || null,
     commandTimeoutMs: timeout === undefined ? COMMAND_TIMEOUT_DEFAULT_MS : durationOf(timeout),
   };
+}
+
+/** Whether only ETCD_* variables ask for backups. They may be meant for another program (foreign-variables.ts). */
+export function mayBeForeignBackup(given: Given): boolean {
+  const values = Object.keys(BACKUP_CHECKS).flatMap(name => given.get(name) ?? []);
+  return given.has('backup-dir') && values.every(isEtcdVariable);
+}
+
+function needingDir(check: Check): Check {
+  return (value, given) => {
+    if (given.get('backup-dir')?.text) return check(value, given);
+    throw usageError(`${value.source} needs --backup-dir: without it, no backups are made.`);
+  };
+}
+
+function checkDir({ text, source }: GivenValue, given: Given): void {
+  if (!isInside(text, memberDir(dataDirOf(given)))) return;
+  throw usageError(
+    `${source}: ${text} is inside the member's own data. Choose a directory on another volume.`,
+  );
 }
 
 function isInside(path: string, parent: string): boolean {

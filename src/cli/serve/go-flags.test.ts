@@ -46,6 +46,12 @@ describe('environment', () => {
     expect(given.get('name')).toEqual({ text: 'n', source: 'ETCD_NAME' });
   });
 
+  test('a new flag is read from KONTIKI_ only', () => {
+    const env = { ETCD_NEW_A: 'a', KONTIKI_NEW_B: 'b' };
+    const { given, unknown } = environmentFlags(env, new Set(['new-a', 'new-b']));
+    expect([[...given.keys()], unknown]).toEqual([['new-b'], ['ETCD_NEW_A']]);
+  });
+
   test('unknown names are told without their values; empty ones count as not set', () => {
     const { given, unknown } = from({
       ETCD_SECRET: 's',

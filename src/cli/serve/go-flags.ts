@@ -4,6 +4,7 @@
 import { splitList } from '../../etcd/config/config.ts';
 import { usageError } from '../terminal/report.ts';
 import { closest, parseDuration } from '../terminal/values.ts';
+import { FLAGS_WITH_ETCD_VARIABLE } from './etcd-variables.ts';
 
 /** A flag's value and its source, for error messages. */
 export interface GivenValue {
@@ -75,7 +76,8 @@ export function environmentFlags(
     for (const [variable, text] of Object.entries(env)) {
       if (!variable.startsWith(prefix) || NOT_FLAGS.has(variable)) continue;
       const name = variable.slice(prefix.length).toLowerCase().replaceAll('_', '-');
-      if (!names.has(name)) unknown.push(variable);
+      const isRead = names.has(name) && (prefix !== 'ETCD_' || FLAGS_WITH_ETCD_VARIABLE.has(name));
+      if (!isRead) unknown.push(variable);
       // etcd ignores empty variables, which Compose files often produce.
       else if (text) given.set(name, { text, source: variable });
     }
@@ -85,6 +87,10 @@ export function environmentFlags(
 
 export function isVariable({ source }: GivenValue): boolean {
   return /^(ETCD|KONTIKI)_\S+$/.test(source);
+}
+
+export function isEtcdVariable({ source }: GivenValue): boolean {
+  return /^ETCD_\S+$/.test(source);
 }
 
 const TRUE = new Set(['1', 't', 'T', 'true', 'TRUE', 'True']);

@@ -9,11 +9,9 @@ import { booleanOf, durationOf, type GivenValue, integerOf, isVariable } from '.
 import { formatOf } from './log-settings.ts';
 import { checkSupported } from './other-flags.ts';
 import { bcryptCost } from './serve-access.ts';
-import type { Given } from './serve-flags.ts';
+import type { Check } from './serve-flags.ts';
 import { jwtConfig } from './serve-tokens.ts';
 
-/** Throws a CliError for an invalid value. */
-type Check = (value: GivenValue, given: Given) => unknown;
 type Checks = Readonly<Partial<Record<string, Check>>>;
 
 /** An earlier release accepted these flags with any value. */

@@ -24,6 +24,7 @@ import { usageError } from '../terminal/report.ts';
 import { backupConfig } from './backup-settings.ts';
 import { progressInterval, retention } from './compaction-settings.ts';
 import { type Discovery, discoveryOf } from './discovery.ts';
+import { dropUnusableAutoMembers, dropUnusableVariables } from './foreign-variables.ts';
 import { dataDirOf, givenSettings } from './given-settings.ts';
 import { booleanOf, durationOf, type GivenValue, integerOf, isOn, listOf } from './go-flags.ts';
 import { type LogSettings, logSettings, logWarnings } from './log-settings.ts';
@@ -49,10 +50,12 @@ export function serveSettings(
   args: readonly string[],
   env: Readonly<Partial<Record<string, string>>>,
 ): ServeSettings {
-  const { given, warnings } = dropInvalidLegacyValues(givenSettings(args, env));
+  const { given, warnings } = dropUnusableVariables(
+    dropInvalidLegacyValues(givenSettings(args, env)),
+  );
   const log = logSettings(given);
   for (const [name, value] of given) checkSupported(name, value);
-  const config = serverConfig(given);
+  const { config, warnings: memberWarnings } = dropUnusableAutoMembers(serverConfig(given), given);
   check(config);
   return {
     config,
@@ -61,6 +64,7 @@ export function serveSettings(
     warnings: [
       ...systemdWarnings(env),
       ...warnings,
+      ...memberWarnings,
       ...logWarnings(log, given),
       ...ignored(given),
       ...tlsWarnings(config, given),

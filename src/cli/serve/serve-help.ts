@@ -25,7 +25,8 @@ export function serveHelp(): string {
 
 Runs one member of a cluster: an etcd v3 server that keeps its data on disk. The flags are etcd's, as
 --flag=value, --flag value or -flag value. Each can be set by a variable, too: --data-dir by
-KONTIKI_DATA_DIR or ETCD_DATA_DIR; a flag overrides a variable. SIGTERM shuts down gracefully.
+KONTIKI_DATA_DIR or ETCD_DATA_DIR. Use KONTIKI_* for flags that etcd lacks. A flag overrides a
+variable. SIGTERM shuts down gracefully.
 
 FLAGS
 ${flags.join('\n')}

@@ -28,14 +28,31 @@ export const REVISION_BUMP = 1_000_000_000;
 
 export interface RestoreSourceParts {
   readonly backupDir: string;
+  readonly isDirOptional: boolean;
   readonly dataDir: string;
   readonly logger: Logger;
 }
 
+/** The directory looks like that of another program, such as a backup script. An I/O error is no such sign. */
+class ForeignDirError extends Error {}
+const FOREIGN_DIR_CODES = new Set(['EACCES', 'EPERM', 'ENOTDIR']);
+
 export function backupDirSource(parts: RestoreSourceParts): RestoreSource {
+  let hasWarned = false;
+  const ignoreIfOptional = (error: unknown): null => {
+    if (!parts.isDirOptional || !(error instanceof ForeignDirError)) throw error;
+    if (!hasWarned) {
+      parts.logger.warn(
+        'nothing can be restored from ETCD_BACKUP_DIR, so a new cluster starts empty. To wait for the backups instead, rename the variable to KONTIKI_BACKUP_DIR',
+        { why: error.message },
+      );
+    }
+    hasWarned = true;
+    return null;
+  };
   return {
     async find(signal) {
-      const path = await newestPath(parts.backupDir);
+      const path = await newestPath(parts.backupDir).catch(ignoreIfOptional);
       if (path === null) return null;
       const pause = pauseFor(parts.logger, signal);
       const { checksum, revision } = await withBackup(path, file => file.check(CHECKED, pause));
@@ -91,10 +108,12 @@ async function* imageOf(
 /** Null only if the directory exists and holds nothing that looks like a backup. */
 async function newestPath(dir: string): Promise<string | null> {
   const newest = await newestBackup(dir).catch((error: NodeJS.ErrnoException) => {
-    if (error.code !== 'ENOENT')
-      throw new Error(`--backup-dir: can't read ${dir} (${messageOf(error)})`);
+    if (error.code !== 'ENOENT') {
+      const text = `--backup-dir: can't read ${dir} (${messageOf(error)})`;
+      throw FOREIGN_DIR_CODES.has(error.code ?? '') ? new ForeignDirError(text) : new Error(text);
+    }
     // The volume may not be mounted, so a missing directory does not prove that there is no backup.
-    throw new Error(
+    throw new ForeignDirError(
       `--backup-dir: ${dir} does not exist. Mount it, or create it if this is a new cluster`,
     );
   });
@@ -102,7 +121,7 @@ async function newestPath(dir: string): Promise<string | null> {
   const misnamed = (await readdir(dir)).find(name => name.endsWith('.db'));
   if (misnamed === undefined) return null;
   const name = backupFileName({ time: Date.now(), cluster: '0', revision: 0 });
-  throw new Error(
+  throw new ForeignDirError(
     `${join(dir, misnamed)} is not named like a scheduled backup. Move it away, or to restore it, rename it to ${name}`,
   );
 }

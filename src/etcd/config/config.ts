@@ -40,6 +40,8 @@ export type BackupSchedule =
 export interface BackupConfig {
   /** An absolute path. */
   readonly dir: string;
+  /** Whether a new cluster may start although the directory is missing, forbidden, or holds only foreign snapshots. */
+  readonly isDirOptional?: boolean;
   readonly schedule: BackupSchedule;
   /** The number of this cluster's backups that stay in the directory. */
   readonly keep: number;

@@ -205,7 +205,9 @@ async function restoreSourceOf(
   logger: Logger,
 ): Promise<RestoreSource | undefined> {
   await rm(importingDir(dataDir), { recursive: true, force: true }).catch(() => {});
-  return backup === null ? undefined : backupDirSource({ backupDir: backup.dir, dataDir, logger });
+  if (backup === null) return undefined;
+  const { dir: backupDir, isDirOptional = false } = backup;
+  return backupDirSource({ backupDir, isDirOptional, dataDir, logger });
 }
 
 /** A cluster of the first release keeps the id that its clients know. */

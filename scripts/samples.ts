@@ -4,21 +4,20 @@
 //   npx tsx scripts/samples.ts DIRECTORY NAME
 //
 // It goes to test/samples/NAME: data directories of a server's three members, stopped in order and killed,
-// those of an embedded cluster, and what the build itself answered about each.
+// those of an embedded cluster, a backup of each, a checkpoint, and what the build itself answered about them.
+// The build must be 0.4 or later.
 
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { listBackups } from '../src/etcd/backup/backup-dir.ts';
 import { removeDirectory, temporaryDirectory } from '../test/support/process-ports.ts';
+import { until } from '../test/support/process-wait.ts';
 import { ProcessCluster } from '../test/support/processes.ts';
 import { pack } from '../test/support/stored/archive.ts';
-import {
-  Ledger,
-  LIBRARY_SETTINGS,
-  type LibraryData,
-  writeLibraryData,
-} from '../test/support/stored/library-data.ts';
+import { readState, startInstance, writeSchedule } from '../test/support/stored/library-backups.ts';
+import { Ledger, LIBRARY_SETTINGS, writeLibraryData } from '../test/support/stored/library-data.ts';
 import {
   readContents,
   type ServerData,
@@ -32,7 +31,7 @@ const PORTS = [11_501, 11_502, 11_503, 11_511, 11_512, 11_513];
 const FLAGS = ['--snapshot-count', '150', '--snapshot-catchup-entries', '20'];
 
 async function sampleServer(build: string, into: string): Promise<ServerData> {
-  const directory = temporaryDirectory();
+  const [directory, backups] = [temporaryDirectory(), temporaryDirectory()];
   const command = [process.execPath, join(build, 'dist', 'cli', 'main.js'), 'serve'];
   const cluster = await ProcessCluster.start({ command, directory, flags: FLAGS, ports: PORTS });
   try {
@@ -43,16 +42,19 @@ async function sampleServer(build: string, into: string): Promise<ServerData> {
       await writeLast(endpoint);
       await cluster.killAll();
       packMembers(cluster, join(into, 'server-killed.tar.br'));
-      for (const number of cluster.members.keys()) cluster.spawn(number);
+      for (const member of cluster.members) member.spawn([`--backup-dir=${backups}`]);
       await cluster.ready();
+      await until('a backup is made', async () => (await listBackups(backups)).length > 0);
       const contents = await readContents(cluster.endpoints[0]!);
       for (const member of cluster.members) await member.terminate();
       packMembers(cluster, join(into, 'server.tar.br'));
+      pack(backups, join(into, 'server-backup.tar.br'));
       return { ...contents, sessions };
     });
   } finally {
     await cluster.stop();
     removeDirectory(directory);
+    removeDirectory(backups);
   }
 }
 
@@ -61,21 +63,37 @@ function packMembers({ directory, members }: ProcessCluster, file: string): void
   pack(directory, file);
 }
 
-async function sampleLibrary(build: string, into: string): Promise<LibraryData> {
+async function sampleLibrary(build: string, into: string) {
   const library = await import(pathToFileURL(join(build, 'dist', 'node', 'index.js')).href);
-  const directory = temporaryDirectory();
+  const [directory, backups] = [temporaryDirectory(), temporaryDirectory()];
   const settings = { ...LIBRARY_SETTINGS, dir: directory, machine: () => new Ledger() };
   const cluster = await library.devCluster(3, settings);
   try {
     await cluster.leader();
     const data = await writeLibraryData(cluster);
+    const [node] = cluster.nodes;
+    await writeSchedule(node);
+    const state = await readState(node);
+    await library.backupDirectory(backups).save(await node.backup());
     await cluster.close();
     pack(directory, join(into, 'library.tar.br'));
-    return data;
+    pack(backups, join(into, 'library-backup.tar.br'));
+    await replaceByCheckpoint(library, backups);
+    pack(backups, join(into, 'checkpoint.tar.br'));
+    return { library: data, state };
   } finally {
     await cluster.close();
     removeDirectory(directory);
+    removeDirectory(backups);
   }
+}
+
+async function replaceByCheckpoint(library: Parameters<typeof startInstance>[0], backups: string) {
+  const files = readdirSync(backups);
+  const instance = await startInstance(library, backups);
+  await instance.ready;
+  await instance.close();
+  for (const file of files) rmSync(join(backups, file));
 }
 
 const [build, name] = process.argv.slice(2);
@@ -87,7 +105,7 @@ const into = join(root, 'test', 'samples', name);
 mkdirSync(into, { recursive: true });
 const expected = {
   server: await sampleServer(resolve(build), into),
-  library: await sampleLibrary(resolve(build), into),
+  ...(await sampleLibrary(resolve(build), into)),
 };
 const file = join(into, 'expected.json');
 writeFileSync(file, JSON.stringify(expected, null, 2));

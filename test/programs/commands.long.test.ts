@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { freePorts } from '../support/process-ports.ts';
 import { until } from '../support/process-wait.ts';
+import { RELEASED } from '../support/released.ts';
 import { programsOf, Sandbox } from './sandbox.ts';
 
-const COMMITS = ['18599c6', '9cc92a9', '02e9781'];
 const sandbox = new Sandbox();
 afterAll(() => sandbox[Symbol.asyncDispose]());
 const main = join(sandbox.folder, 'node_modules/kontiki/dist/cli/main.js');
@@ -48,7 +48,7 @@ async function startServers(commit: string): Promise<number[]> {
   return ports.slice(0, 3);
 }
 
-describe.each(COMMITS)('of %s', commit => {
+describe.each(RELEASED)('of %s', commit => {
   test('the servers start by the command of the README, and clients are served', async () => {
     const ports = await startServers(commit);
     const env = { KONTIKI_ENDPOINTS: ports.map(port => `127.0.0.1:${port}`).join() };
@@ -60,7 +60,8 @@ describe.each(COMMITS)('of %s', commit => {
       // It goes on until somebody ends it.
       if (!line.includes('watch')) said.push(await client.ended());
     }
-    expect(said.slice(0, 2)).toEqual(['OK\n', 'greeting\nhello\n']);
+    expect(said[0]).toBe('OK\n');
+    expect(said).toContain(commit === 'de3bbbd' ? 'greeting\nhello, world\n' : 'greeting\nhello\n');
     expect(said.at(-1)).toMatch(/healthy/);
     if (commit !== '18599c6') expect(said).toContain('backup\n');
     if (commit === '9cc92a9') await clientPrograms(commit, ports);
@@ -77,7 +78,7 @@ function shortened(line: string): string {
 
 /** Without their comments, most lines are the same in all releases. */
 const simulations = new Set(
-  COMMITS.flatMap(commit => linesOf(commit, 'sim.sh')).map(line => line.split(/ {2,}/)[0]!),
+  RELEASED.flatMap(commit => linesOf(commit, 'sim.sh')).map(line => line.split(/ {2,}/)[0]!),
 );
 // One opens a browser.
 test.each([...simulations].filter(line => !line.includes('--open')))(

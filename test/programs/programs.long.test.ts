@@ -4,6 +4,7 @@
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
+import { RELEASED } from '../support/released.ts';
 import { type Program, programsOf, Sandbox, withFreePorts } from './sandbox.ts';
 
 const sandbox = new Sandbox();
@@ -88,6 +89,7 @@ const PRINTS: Readonly<Record<string, RegExp>> = {
   'examples/check-history.ts': /illegal/,
   'examples/sim-own-machine.ts': /all replicas agree\.\nGenerousBank: (?!undefined)/,
   'checkers-1.ts': /read/,
+  'console-1.js': /^40[13]\n200\n$/,
   'fenced.ts': /number\n\[ 'A-17' \]/,
   'members.ts': /\[ 1, 3, 4, 5 \]/,
 };
@@ -100,7 +102,7 @@ function isNew(program: [name: string, Program]): boolean {
   return !seen.has(key) && Boolean(seen.add(key));
 }
 
-describe.each(['18599c6', '9cc92a9', '02e9781'])('of %s', commit => {
+describe.each(RELEASED)('of %s', commit => {
   const programs = programsOf(commit);
   const typed = [...programs.keys()].filter(
     name => name.endsWith('.ts') && !name.startsWith('client'),
@@ -178,6 +180,13 @@ test.each(['9cc92a9', '02e9781'])(
   },
   60_000,
 );
+
+test('the cron job of de3bbbd runs among three processes, which end on SIGTERM', async () => {
+  const nodes = await startThree('de3bbbd', 'job/job.js');
+  await Promise.any(nodes.map(node => node.says(/^invoices@\S+ ran on \d, one of 3$/m)));
+  await Promise.all(nodes.map(node => node.kill('SIGTERM')));
+  await Promise.all(nodes.map(node => node.ended()));
+}, 90_000);
 
 test('each process of the service of 9cc92a9 tells what all do', async () => {
   const nodes = await startThree('9cc92a9', 'service.js');

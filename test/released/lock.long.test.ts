@@ -21,7 +21,9 @@ describe.skipIf(!hasHistory())('the lock of a data directory', () => {
   beforeAll(async () => {
     folder = temporaryDirectory();
     for (const commit of RELEASED) {
-      modules.set(commit, await buildReleased(commit, 'storage/node-disk'));
+      const hasMoved = RELEASED.indexOf(commit) >= RELEASED.indexOf('de3bbbd');
+      const entry = hasMoved ? 'storage/system/disk' : 'storage/node-disk';
+      modules.set(commit, await buildReleased(commit, entry));
     }
     const outfile = join(import.meta.dirname, '../../.cache/node-disk.mjs');
     const entryPoints = [join(import.meta.dirname, '../../src/storage/system/disk.ts')];
@@ -46,6 +48,7 @@ describe.skipIf(!hasHistory())('the lock of a data directory', () => {
   test.each([
     ['today', '18599c6'],
     ['today', '9cc92a9'],
+    ['today', 'de3bbbd'],
     ['today', 'today without LMDB'],
     ['today without LMDB', '18599c6'],
     ['today without LMDB', 'today without flock'],

@@ -1,4 +1,5 @@
 // A cluster of release 0.3 is updated to today's build and rolled back, one member at a time, and then updated for good.
+// Release 0.4 has today's cluster format, so it can be rolled back at any time.
 
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -30,6 +31,10 @@ const older: Release = await import(
   /* @vite-ignore */ pathToFileURL(await buildReleased('02e9781', 'node/index')).href
 );
 
+const previous: Release = await import(
+  /* @vite-ignore */ pathToFileURL(await buildReleased('de3bbbd', 'node/index')).href
+);
+
 class Service {
   readonly nodes: Node[];
   readonly start: Start;
@@ -41,9 +46,9 @@ class Service {
     this.start = start;
   }
 
-  /** A cluster of release 0.3, unless `start` chooses the release itself. */
-  static async of(size: number, start: Start): Promise<Service> {
-    const nodes = await Promise.all(Array.from({ length: size }, (_, i) => start(older, i, {})));
+  /** A cluster of `release`, unless `start` chooses the release itself. */
+  static async of(size: number, start: Start, release = older): Promise<Service> {
+    const nodes = await Promise.all(Array.from({ length: size }, (_, i) => start(release, i, {})));
     await Promise.all(nodes.map(node => node.ready));
     nodes[0]!.schedule('nightly', { cron: '0 3 1 1 *' }, () => {});
     await expect.poll(() => nodes[0]!.schedules.list(), { timeout: 10_000 }).toHaveLength(1);
@@ -66,6 +71,10 @@ class Service {
     await this.#deploy(present, all);
     await expect.poll(formats, { timeout: 30_000 }).toEqual([5]);
     await this.useEveryFeature();
+  }
+
+  async updateAndRollBack(release: Release): Promise<void> {
+    for (const next of [present, release]) await this.#deploy(next, [...this.nodes.keys()]);
   }
 
   async useEveryFeature(): Promise<void> {
@@ -107,21 +116,7 @@ test('servers lose no acknowledged write', { timeout: 300_000 }, () =>
 );
 
 test('nodes with fixed ids keep their state', { timeout: 300_000 }, async () => {
-  const directory = temporaryDirectory();
-  onTestFinished(() => removeDirectory(directory));
-  const ports = await freePorts(3);
-  const peers = Object.fromEntries(ports.map((port, i) => [i + 1, `127.0.0.1:${port}`]));
-  await using service = await Service.of(3, (release, i, extra) =>
-    release.createNode({
-      ...TIMING,
-      ...extra,
-      id: i + 1,
-      peers,
-      machine: new Counter(),
-      storage: release.fileStorage(join(directory, `node-${i}`)),
-      transport: release.tcpTransport(),
-    }),
-  );
+  await using service = await Service.of(3, await nodeStarter());
   await service.updateRollBackAndFinish();
   await service.nodes[0]!.close();
   await expect(service.start(older, 0, {})).rejects.toMatchObject({ code: 'STORAGE_VERSION' });
@@ -168,6 +163,31 @@ test('instances of 0.3 are refused after the upgrade, and start no cluster of th
   await service.useEveryFeature();
   expect(service.nodes[0]!.members.list()).toHaveLength(3);
 });
+
+test.each([
+  ['nodes with fixed ids', 3, () => nodeStarter()],
+  ['instances and guests', 7, () => instanceStarter(7)],
+])('%s of 0.4 are updated and rolled back', { timeout: 600_000 }, async (_, size, starter) => {
+  await using service = await Service.of(size, await starter(), previous);
+  await service.updateAndRollBack(previous);
+});
+
+async function nodeStarter(): Promise<Start> {
+  const directory = temporaryDirectory();
+  onTestFinished(() => removeDirectory(directory));
+  const ports = await freePorts(3);
+  const peers = Object.fromEntries(ports.map((port, i) => [i + 1, `127.0.0.1:${port}`]));
+  return (release, i, extra) =>
+    release.createNode({
+      ...TIMING,
+      ...extra,
+      id: i + 1,
+      peers,
+      machine: new Counter(),
+      storage: release.fileStorage(join(directory, `node-${i}`)),
+      transport: release.tcpTransport(),
+    });
+}
 
 async function instanceStarter(size: number): Promise<Start> {
   const addresses = (await freePorts(size)).map(port => `127.0.0.1:${port}`);

@@ -77,3 +77,14 @@ test.skipIf(!hasHistory())(
     }),
   300_000,
 );
+
+test.skipIf(!hasHistory())(
+  'members of de3bbbd are updated and rolled back, and there is no upgrade to finish',
+  () =>
+    underLoad('de3bbbd', async ({ before, now, client }) => {
+      for (const member of MEMBERS) await change(before, now, member);
+      expect(await client.upgrade()).toMatchObject({ formats: 5, newest: 5 });
+      for (const member of MEMBERS) await change(now, before, member);
+    }),
+  300_000,
+);

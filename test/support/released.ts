@@ -11,7 +11,7 @@ const root = join(import.meta.dirname, '..', '..');
 const SOURCES_BYTES_MAX = 64 * 1024 * 1024;
 
 /** `18599c6` wrote databases of format 1, the later ones of format 2. */
-export const RELEASED = ['18599c6', '9cc92a9', '02e9781'] as const;
+export const RELEASED = ['18599c6', '9cc92a9', '02e9781', 'de3bbbd'] as const;
 export type Released = (typeof RELEASED)[number];
 
 /** False in a copy of the project without its history. */
@@ -21,6 +21,15 @@ export function hasHistory(): boolean {
   });
   return requirement('the git history', isThere);
 }
+
+/** The worker threads of each entry, by their place in `dist`. Older releases lack some of these sources. */
+const WORKERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  'cli/main': {
+    'shared/password-worker.js': 'etcd/access/password-worker.ts',
+    'shared/verify-worker.js': 'etcd/backup/scheduled/verify-worker.ts',
+  },
+  'node/index': { 'node/thread.js': 'node/thread.ts' },
+};
 
 const builds = new Map<string, Promise<string>>();
 
@@ -41,6 +50,10 @@ async function buildOnce(commit: Released, entry: string, name: string): Promise
   try {
     unpack(commit, own);
     await bundle(join(own, 'src', `${entry}.ts`), join(own, built));
+    for (const [file, source] of Object.entries(WORKERS[entry] ?? {})) {
+      const path = join(own, 'src', source);
+      if (existsSync(path)) await bundle(path, join(own, 'dist', file));
+    }
     // What has this name is complete. Another test may have been quicker.
     if (!existsSync(kept)) renameSync(own, kept);
   } finally {

@@ -5,19 +5,36 @@ import { join } from 'node:path';
 import { expect } from 'vitest';
 import { removeDirectory, temporaryDirectory } from '../process-ports.ts';
 import type { ProcessCluster } from '../processes.ts';
+import { RELEASED } from '../released.ts';
 import { unpack } from './archive.ts';
 import type { LibraryData } from './library-data.ts';
 import { readContents, repeatSessions, type ServerData } from './server-data.ts';
 
-/** Each commit that counts as released. */
-export const RELEASES = ['18599c6', '9cc92a9', '02e9781'];
+export const RELEASES: readonly string[] = RELEASED;
+/** Scheduled backups, library backups and checkpoints exist since 0.4. */
+export const RELEASES_WITH_BACKUPS = RELEASES.slice(RELEASED.indexOf('de3bbbd'));
+
+type SampleName =
+  | 'server'
+  | 'server-killed'
+  | 'server-backup'
+  | 'library'
+  | 'library-backup'
+  | 'checkpoint';
+
+interface Expected {
+  readonly server: ServerData;
+  readonly library: LibraryData;
+  /** The state in the library's backup and checkpoint. */
+  readonly state?: object;
+}
 
 const samples = join(import.meta.dirname, '../../samples');
 
 export class Sample implements Disposable {
   readonly directory = temporaryDirectory();
 
-  constructor(release: string, name: 'server' | 'server-killed' | 'library') {
+  constructor(release: string, name: SampleName) {
     unpack(join(samples, release, `${name}.tar.br`), this.directory);
   }
 
@@ -26,7 +43,7 @@ export class Sample implements Disposable {
   }
 }
 
-export function expectedOf(release: string): { server: ServerData; library: LibraryData } {
+export function expectedOf(release: string): Expected {
   return JSON.parse(readFileSync(join(samples, release, 'expected.json'), 'utf8'));
 }
 

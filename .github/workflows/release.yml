@@ -1,4 +1,4 @@
-# Publishes a tag such as v0.4.0. All addresses are derived from the repository; CONTRIBUTING.md lists what to set up.
+# Publishes a tag such as v0.5.0. All addresses are derived from the repository; CONTRIBUTING.md lists what to set up.
 name: Release
 
 on:
@@ -18,7 +18,7 @@ jobs:
       image: ${{ steps.names.outputs.image }}
       charts: ${{ steps.names.outputs.charts }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       # CI checks that the client's package and the files in deploy/ have the version of package.json.
@@ -53,22 +53,27 @@ jobs:
       run:
         working-directory: ${{ matrix.package }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
           node-version: 24
-          registry-url: https://registry.npmjs.org
       # Provenance requires the package to name the repository that has built it.
       - run: |
           home="$GITHUB_SERVER_URL/$GITHUB_REPOSITORY"
           npm pkg set repository.type=git "repository.url=git+$home.git" "homepage=$home#readme" "bugs.url=$home/issues"
           npm pack
       # Publishing a tarball skips prepublishOnly, whose checks have just passed.
-      - run: npm publish ./*.tgz --provenance --access public
-        env:
-          NODE_AUTH_TOKEN: ${{ secrets.NPM_TOKEN }}
+      # Trusted publishing: npm 11.5.1 or newer, which Node 24 includes, signs in with this job's OIDC token.
+      # A package's first version is published by hand, so the version may exist already.
+      - run: |
+          release=$(jq -r '.name + "@" + .version' package.json)
+          if [ -n "$(npm view "$release" version 2>/dev/null)" ]; then
+            echo "::warning::$release is already published"
+          else
+            npm publish ./*.tgz --provenance --access public
+          fi
 
   image:
     needs: [names, check]
@@ -77,16 +82,16 @@ jobs:
       contents: read
       packages: write
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: docker/setup-buildx-action@v3
-      - uses: docker/login-action@v3
+      - uses: docker/setup-buildx-action@v4
+      - uses: docker/login-action@v4
         with:
           registry: ghcr.io
           username: ${{ github.actor }}
           password: ${{ github.token }}
-      - uses: docker/build-push-action@v6
+      - uses: docker/build-push-action@v7
         with:
           context: .
           file: deploy/Dockerfile
@@ -110,10 +115,10 @@ jobs:
       IMAGE: ${{ needs.names.outputs.image }}
       CHARTS: ${{ needs.names.outputs.charts }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: azure/setup-helm@v4
+      - uses: azure/setup-helm@v5
       - name: Make the published image the default
         run: |
           sed -i -e '/# No image is published yet/d' -e "s|^  repository: kontiki$|  repository: $IMAGE|" deploy/helm/kontiki/values.yaml
@@ -136,14 +141,14 @@ jobs:
       name: github-pages
       url: ${{ steps.published.outputs.page_url }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
           node-version: 24
       - id: pages
-        uses: actions/configure-pages@v5
+        uses: actions/configure-pages@v6
       - run: |
           npm install --no-save
           npm run site
@@ -151,8 +156,8 @@ jobs:
         env:
           KONTIKI_SITE_BASE: ${{ steps.pages.outputs.base_path }}/
           KONTIKI_PLAYGROUND_URL: ${{ steps.pages.outputs.base_url }}/playground/
-      - uses: actions/upload-pages-artifact@v3
+      - uses: actions/upload-pages-artifact@v5
         with:
           path: site/.vitepress/dist
       - id: published
-        uses: actions/deploy-pages@v4
+        uses: actions/deploy-pages@v5

@@ -43,13 +43,14 @@ const after = await restarted[0].lock('report');
 assert.ok(after.token > before.token);
 await after.release();
 await closeAll(restarted);
-console.log('ok: maps and fencing tokens survive a restart');
+process.stdout.write('ok: maps and fencing tokens survive a restart\n');
 
 const instances = await startCluster(() => ({ instances: localInstances(join(folder, 'peers')) }));
 await new Promise(resolve => {
-  for (const node of instances) node.schedule('tick', { cron: '* * * * * *' }, () => resolve());
+  for (const node of instances)
+    node.schedule('tick', { cron: '* * * * * *', drainMs: 5000 }, () => resolve());
 });
 await closeAll(instances);
-console.log('ok: instances run a cron job');
+process.stdout.write('ok: instances run a cron job\n');
 
 rmSync(folder, { recursive: true, maxRetries: 5 });

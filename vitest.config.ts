@@ -15,7 +15,7 @@ const INTEGRATION = [
   'test/etcd/{client-*,cost,memory-cost,member-id,history,watch}.test.ts',
   'test/conformance/{members-secure,log-store,backend}.test.ts',
   'test/{samples/opens,proof-runner}.test.ts',
-  'test/scenarios/identity.test.ts',
+  'test/scenarios/{identity,lineage}.test.ts',
   'src/node/{user-code,dev-cluster,calls/schedule-runs}.test.ts',
   'src/kv/{mvcc/store-model,mvcc/range-cache,lmdb/bounds}.test.ts',
 ];

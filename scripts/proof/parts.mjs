@@ -83,7 +83,10 @@ export function proofParts(isNight) {
     compose: part(30, tsx('proof/server.ts', 'compose')),
     client: part(20, tsx('proof/typescript-client.ts')),
     snapshots: part(30, tsx('proof/snapshot-round-trip.ts', '--etcd', 'newest')),
-    backups: part(30, proofs('etcd/backups', 'etcd/restore-at-start')),
+    backups: part(30, proofs('etcd/backups', 'etcd/restore-at-start'), [
+      ...vitest('test/scenarios/lineage.test.ts', '-t', 'seed'),
+      { KONTIKI_SEED: '4-300' },
+    ]),
     damage: part(30, proofs('chaos/damage-matrix', 'chaos/damaged-database')),
     advice: part(15, proofs('cli/advice')),
     problems: part(15, proofs('console/server-problems')),

@@ -113,6 +113,10 @@ const recoverCommand = buildCommand<RecoverFlags, [], CliContext>({
       acceptSecondCluster: flag(
         'Proceed even if other members may still run and accept writes as the old cluster',
       ),
+      backupDir: {
+        ...fileFlag('Name a backup there that is newer than this data'),
+        placeholder: 'dir',
+      },
       peerAutoTls: flag('Set this if the members run with --peer-auto-tls'),
       peerSecretFile: fileFlag('Shared secret of the members, as for serve'),
       peerCertFile: fileFlag('Peer certificate of this member, as for serve'),

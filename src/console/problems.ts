@@ -184,6 +184,13 @@ const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
         'Make sure that apply() is deterministic. Then move the data directory of the node away, and start it with rejoin: true.',
     },
   },
+  TWO_CLUSTERS: {
+    severity: 'critical',
+    meaning:
+      'Another cluster has some of the members, or has replaced this cluster. Each may have writes that the other lacks.',
+    advice:
+      'Choose one cluster. Stop the members of the other, move their data directories away, and start them again.',
+  },
   BACKUP_FAILING: {
     severity: 'warning',
     meaning: {

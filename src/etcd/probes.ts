@@ -23,6 +23,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
     return votes ? null : 'does not vote. To probe a learner, add ?exclude=non_learner';
   },
   declared_members: member => declaredMembers(member),
+  one_cluster: async member => splitOf(member),
   stopping: async member => (member.stopping ? 'the server is stopping' : null),
 };
 export const LIVEZ = ['serializable_read'];
@@ -32,6 +33,7 @@ export const READYZ = [
   'linearizable_read',
   'non_learner',
   'declared_members',
+  'one_cluster',
   'stopping',
 ];
 
@@ -46,6 +48,7 @@ export const NOT_FOUND: HttpResponse = { status: 404, body: '404 page not found\
 
 export async function health(member: Member, url: URL): Promise<HttpResponse> {
   if (member.driver.leader === 0) return healthResponse('RAFT NO LEADER');
+  if (splitOf(member) !== null) return healthResponse('TWO CLUSTERS');
   const isExcluded = url.searchParams.getAll('exclude').includes('CORRUPT');
   if (!isExcluded && corruptionOf(member) !== null) return healthResponse('ALARM CORRUPT');
   const isFull = member.alarms.raised().some(({ alarm }) => alarm === AlarmType.NOSPACE);
@@ -63,7 +66,9 @@ export async function checks(
   only: string | undefined,
   url: URL,
 ): Promise<HttpResponse> {
-  const names = all.filter(name => name !== 'declared_members' || member.config.autoMembers);
+  const names = all
+    .filter(name => name !== 'declared_members' || member.config.autoMembers)
+    .filter(name => name !== 'one_cluster' || splitOf(member) !== null);
   if (only !== undefined && !names.includes(only)) return NOT_FOUND;
   const excluded = new Set(url.searchParams.getAll('exclude').flatMap(e => e.split(',')));
   const chosen = only === undefined ? names.filter(name => !excluded.has(name)) : [only];
@@ -90,6 +95,11 @@ function corruptionOf({ storeCheck, alarms, id }: Member): string | null {
     return 'alarm activated: CORRUPT';
   const alarm = storeCheck.alarms.get(id);
   return alarm?.isOutvoted ? alarm.text : null;
+}
+
+/** etcd has no such check, so it is listed only while it fails. */
+function splitOf({ membership }: Member): string | null {
+  return membership.waitCode === 'membersElsewhere' ? membership.waitsFor : null;
 }
 
 /** Keeps a rollout from stopping the next member while removals are pending, which could cost the quorum. */

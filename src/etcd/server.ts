@@ -28,10 +28,9 @@ import { grpcMetricsText, socketMetricsText, watchMetricsText } from './metrics/
 import { SecureSockets } from './secure-sockets.ts';
 import { createServices, type Services } from './services/services.ts';
 import { checkAutoMembers } from './startup/auto-members.ts';
-import { type OpenOptions, openOrRepair } from './startup/auto-repair.ts';
 import { memberDir } from './startup/data-dir.ts';
 import { Publisher } from './startup/publisher.ts';
-import { recoverAtStart } from './startup/recover-at-start.ts';
+import { type OpenOptions, startServerMember } from './startup/start.ts';
 
 /** Calls in progress at shutdown get this long. */
 const DRAIN_MS = 5000;
@@ -86,9 +85,13 @@ export class EtcdServer {
       logger.warn('the volume is nearly full: released the space that was reserved for this case');
     const { clientTls } = config;
     const secure = clientTls === null ? null : new SecureSockets(config, clientTls, logger);
-    await recoverAtStart(config, logger);
     const flusher = new FlushQueue();
-    const { member, abandon } = await openOrRepair(config, logger, flushingClock(flusher), options);
+    const { member, abandon } = await startServerMember(
+      config,
+      logger,
+      flushingClock(flusher),
+      options,
+    );
     try {
       return new EtcdServer(await serve(member, secure, flusher), abandon);
     } catch (error) {

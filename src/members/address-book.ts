@@ -8,6 +8,7 @@ import { derivedBirth, derivedCluster } from '../wire/derived-identity.ts';
 import type { KnownMember, Origin } from '../wire/introduction.ts';
 import { FORMATS_DEFAULT } from '../wire/message.ts';
 import { type Declarations, onlyOf, parseDeclarations } from './declarations.ts';
+import { type Predecessor, parsePredecessors } from './lineage.ts';
 
 export type ConfigEntry = Pick<Entry, 'index' | 'config' | 'data'>;
 
@@ -53,11 +54,13 @@ export interface MembershipVersion {
   readonly isGiven: boolean;
   /** Set while the cluster uses automatic membership. Needs cluster format 5. */
   readonly declared?: Declarations | undefined;
+  /** Set in a restored or recovered cluster. Releases before 0.5 ignore it, and drop it when they change the book. */
+  readonly predecessors?: readonly Predecessor[] | undefined;
 }
 
 type StoredBook = Pick<
   MembershipVersion,
-  'cluster' | 'members' | 'wishes' | 'guests' | 'origin' | 'formats' | 'declared'
+  'cluster' | 'members' | 'wishes' | 'guests' | 'origin' | 'formats' | 'declared' | 'predecessors'
 >;
 type Changes<T> = ReadonlyMap<NodeId, T | null>;
 
@@ -163,6 +166,7 @@ export function encodeAddressBook(
     ...(membership.origin ? { origin: [membership.origin.birth, membership.origin.index] } : {}),
     ...((membership.formats ?? 0) > FORMATS_DEFAULT ? { formats: membership.formats } : {}),
     ...(membership.declared ? { declared: membership.declared } : {}),
+    ...(membership.predecessors ? { predecessors: membership.predecessors } : {}),
   };
   return new TextEncoder().encode(JSON.stringify(book));
 }
@@ -172,10 +176,11 @@ export function firstConfig(
   cluster: number,
   members: readonly KnownMember[],
   formats: number,
+  predecessors?: readonly Predecessor[],
 ): { readonly config: Configuration; readonly data: Uint8Array } {
   const records = new Map(members.map(({ id, address, birth }) => [id, { address, birth }]));
   const config = { ...EMPTY_CONFIG, voters: [...records.keys()].sort((a, b) => a - b) };
-  return { config, data: encodeAddressBook({ cluster, members: records, formats }) };
+  return { config, data: encodeAddressBook({ cluster, members: records, formats, predecessors }) };
 }
 
 /** Applies the changes and sorts by id, so that all initial members write the same bytes. */
@@ -208,8 +213,19 @@ function nextVersion(
     if (record !== undefined) members.set(id, record);
   }
   const { cluster, wishes, guests, origin, formats } = stored ?? before;
-  const { declared } = stored ?? before;
-  const version = { index, config, cluster, members, wishes, guests, origin, formats, isGiven };
+  const { declared, predecessors } = stored ?? before;
+  const version = {
+    index,
+    config,
+    cluster,
+    members,
+    wishes,
+    guests,
+    origin,
+    formats,
+    isGiven,
+    ...(predecessors && { predecessors }),
+  };
   if (declared === undefined) return version;
   return { ...version, declared: onlyOf(declared, id => members.has(id) || wishes.has(id)) };
 }
@@ -297,6 +313,7 @@ function parse(data: Uint8Array): StoredBook | null {
       origin: origin === undefined ? null : parseOrigin(origin),
       formats,
       declared: parseDeclarations(book.declared),
+      predecessors: parsePredecessors(book.predecessors),
     };
   } catch {
     return null;

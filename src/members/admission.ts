@@ -1,15 +1,15 @@
-// A node without data probes its peers before it does anything else. It may have voted with a disk that is now lost, so
-// it has no links, and neither votes nor acknowledges. It bootstraps a cluster only when every initial member is empty.
-// A majority is not enough: two wiped members would start a second history while the third, which holds the data, is
-// down.
+// A node without data probes its peers, and collects the facts for its start-up decision (start/empty.ts). It may have
+// voted with a disk that is now lost, so it has no links, and neither votes nor acknowledges.
 
 import type { NodeId } from '../raft/types.ts';
 import type { Introduction, KnownMember } from '../wire/introduction.ts';
 import { Application } from './application.ts';
-import { type Context, idsOf } from './context.ts';
+import type { Context } from './context.ts';
 import { encodeEmptyNodeStatus } from './empty-node-status.ts';
 import type { Goal, SilentPeer, WaitReason } from './notices.ts';
-import { type EmptyPeers, Restore } from './restore.ts';
+import { Restore } from './restore.ts';
+import { membersAmong } from './start/empty.ts';
+import { planStart, type StartPlan } from './start/plan.ts';
 
 /** Probes are frequent at first, because all initial members start at about the same time. */
 const PROBE_FIRST_MS = 25;
@@ -22,6 +22,7 @@ export class Admission {
   readonly restore: Restore;
   readonly #node: Context;
   readonly #goal: Goal;
+  readonly #startedAt: number;
   /** Null without automatic membership. */
   readonly #application: Application | null;
   readonly #answers = new Map<NodeId, Introduction>();
@@ -30,6 +31,7 @@ export class Admission {
   /** @param lacksState The node has its log and has voted, so it must not bootstrap. */
   constructor(node: Context, lacksState: boolean) {
     this.#node = node;
+    this.#startedAt = node.facts.now;
     this.restore = new Restore(node);
     const { declares } = node.settings;
     this.#application = declares === undefined || lacksState ? null : new Application(declares);
@@ -57,12 +59,6 @@ export class Admission {
     return { members: [...members, members[0]!], card };
   }
 
-  /** The answers of nodes that belong to a cluster, the newest configuration first. */
-  get members(): Introduction[] {
-    const members = [...this.#answers.values()].filter(({ cluster }) => cluster !== 0);
-    return members.sort((a, b) => b.index - a.index);
-  }
-
   tick(): void {
     this.probeAll();
     this.tickMs = Math.min(1.5 * this.tickMs, PROBE_MS_MAX);
@@ -72,7 +68,9 @@ export class Admission {
     for (const peer of this.#node.settings.peers) this.#node.probe(peer);
     // The leader has to hear the application, and the new list may leave the leader out.
     if (this.#application !== null)
-      for (const member of this.members[0]?.members ?? []) this.#node.probe(member);
+      for (const member of membersAmong(this.#answers)[0]?.members ?? []) this.#node.probe(member);
+    const { lookup } = this.restore;
+    if (lookup?.kind === 'found') for (const voter of lookup.undeclared) this.#node.probe(voter);
   }
 
   /** Asks the empty peers again, for a decision that must not rest on earlier answers. */
@@ -95,100 +93,25 @@ export class Admission {
     this.#problems.set(peer, { problem, ...(isOtherCluster && { isOtherCluster }) });
   }
 
-  /** The other initial members, once all of them are empty and list the same members; otherwise null. */
-  emptyPeers(): EmptyPeers | null {
-    const { id: self } = this.#node.settings;
-    const others = idsOf(this.initialMembers).filter(id => id !== self);
-    if (this.#goal !== 'bootstrap' || !others.every(id => this.#agrees(id))) return null;
-    return others.map(id => ({ id, ...this.#answers.get(id)! }));
+  get plan(): StartPlan {
+    return planStart({
+      directory: 'empty',
+      settings: this.#node.settings,
+      goal: this.#goal,
+      answers: this.#answers,
+      problems: this.#problems,
+      isListOutdated: this.#application?.isOutdated,
+      lookup: this.restore.lookup,
+      waitedMs: this.#node.facts.now - this.#startedAt,
+    });
   }
-
-  /** Whether this node is the one that creates the cluster. */
-  get isFounder(): boolean {
-    return this.#lowestInitialId === this.#node.settings.id;
-  }
-
-  get #lowestInitialId(): NodeId {
-    return Math.min(...idsOf(this.initialMembers));
-  }
-
-  #agrees(founder: NodeId): boolean {
-    const theirs = this.#answers.get(founder);
-    return theirs !== undefined && theirs.cluster === 0 && this.#isSameList(theirs);
-  }
-
-  #isSameList({ members }: Introduction): boolean {
-    const initialMembers = idsOf(this.initialMembers);
-    return (
-      new Set(idsOf(members)).size === initialMembers.length &&
-      members.every(({ id }) => initialMembers.includes(id))
-    );
-  }
-
-  // -------------------------------------------------------------------------- why the node waits
 
   get wait(): WaitReason {
-    return this.#waitForCluster() ?? this.#waitForAnswers() ?? this.#waitAmongEmptyNodes();
-  }
-
-  #waitForCluster(): WaitReason | null {
-    const { returns } = this.#node.settings;
-    // A node that has just joined knows no members yet.
-    const member = this.members.find(({ members }) => members.length > 0);
-    if (member === undefined) return null;
-    const members = idsOf(member.members);
-    if (this.#isExpectedBy(member)) return { code: 'expected', members };
-    if (!this.#wasMemberOf(member)) return this.#waitToBeAdded(members);
-    if (!returns && this.#hasQuorumAnswered(member)) return { code: 'notReplaced', members };
-    return { code: 'dataGone', members, returns };
-  }
-
-  #waitToBeAdded(members: readonly NodeId[]): WaitReason {
-    if (this.#application === null) return { code: 'notAdded', members };
-    return { code: 'notAdmitted', members, isOutdated: this.#application.isOutdated };
-  }
-
-  /** A node that asks to rejoin is also recognised by its address. */
-  #rejoinsAs({ address }: KnownMember): boolean {
-    const { id, peers, returns } = this.#node.settings;
-    return returns && peers.some(peer => peer.id === id && peer.address === address);
-  }
-
-  #isExpectedBy({ members }: Introduction): boolean {
-    const { id } = this.#node.settings;
-    return members.some(known => known.birth === 0 && (known.id === id || this.#rejoinsAs(known)));
-  }
-
-  #wasMemberOf({ members }: Introduction): boolean {
-    if (idsOf(members).includes(this.#node.settings.id)) return true;
-    return this.#goal === 'bootstrap' && members.some(known => this.#rejoinsAs(known));
-  }
-
-  #hasQuorumAnswered({ cluster, members }: Introduction): boolean {
-    return 2 * this.members.filter(other => other.cluster === cluster).length > members.length;
-  }
-
-  #waitForAnswers(): WaitReason | null {
-    const { settings } = this.#node;
-    const peers = settings.peers
-      .filter(({ id }) => id !== settings.id && !this.#answers.has(id))
-      .map(peer => ({ ...peer, problem: null, ...this.#problems.get(peer.id) }));
-    return peers.length === 0 ? null : { code: 'noAnswer', peers, goal: this.#goal };
-  }
-
-  #waitAmongEmptyNodes(): WaitReason {
-    if (this.#goal === 'regainState') return { code: 'allStatesLost' };
-    if (this.#goal === 'join') return { code: 'noCluster' };
-    const own = idsOf(this.initialMembers);
-    for (const [peer, theirs] of this.#answers) {
-      if (!own.includes(peer) || this.#isSameList(theirs)) continue;
-      if (theirs.cluster !== 0) return { code: 'joinedWithoutState', peer };
-      const listed = [...new Set(idsOf(theirs.members))];
-      return { code: 'differentInitialMembers', peer, theirs: listed, own };
-    }
-    const peers = this.emptyPeers();
-    const forBackup = peers === null ? null : this.restore.wait(peers);
-    if (forBackup !== null) return forBackup;
-    return { code: 'awaitingBootstrap', founder: this.#lowestInitialId };
+    const { plan } = this;
+    if (plan.action === 'wait') return plan.reason;
+    const { lookup } = this.restore;
+    const founder = this.#node.settings.id;
+    if (lookup?.kind === 'found') return { code: 'restoring', founder, backup: lookup.name };
+    return { code: 'awaitingBootstrap', founder };
   }
 }

@@ -1,5 +1,4 @@
-// The two ways in which an empty node becomes a member: joining and bootstrapping. Each function returns null while its
-// condition does not hold.
+// Executes the start-up plan of an empty node: joining, bootstrapping, or the next step of a restore.
 
 import { randomId } from '../base/clock.ts';
 import type { Introduction } from '../wire/introduction.ts';
@@ -8,16 +7,23 @@ import type { Admission } from './admission.ts';
 import { type Context, idsOf } from './context.ts';
 import { bootstrapFormats } from './formats.ts';
 import { Member } from './member.ts';
+import type { EmptyPeers } from './start/empty.ts';
 
 /** How often the node that has restored a backup checks whether it can call the first election. */
 const FIRST_ELECTION_TICK_MS = 50;
 
 type NewCluster = Pick<Introduction, 'cluster' | 'members' | 'formats'>;
 
-/** Joins the cluster of a member that lists this replica, by id and birth. */
-export function tryJoin(node: Context, admission: Admission): Member | null {
-  const by = admission.members.find(member => node.isListedBy(member));
-  if (by === undefined) return null;
+/** Null while the node is no member yet. */
+export function tryToEnter(node: Context, admission: Admission): Member | null {
+  const { plan, restore } = admission;
+  if (plan.action === 'join') return join(node, admission, plan.via);
+  if (plan.action === 'bootstrap' && restore.isIdle) return bootstrap(node, admission, plan.peers);
+  restore.advance(plan);
+  return null;
+}
+
+function join(node: Context, admission: Admission, by: Introduction): Member {
   admission.restore.cancel();
   const member = new Member(node, by.cluster);
   member.joinVia(by);
@@ -27,17 +33,9 @@ export function tryJoin(node: Context, admission: Admission): Member | null {
   return member;
 }
 
-/** Bootstraps an empty cluster, if all initial members are empty and have no backup, and this node has the lowest id. */
-export function tryBootstrap(node: Context, admission: Admission): Member | null {
-  const others = admission.emptyPeers();
-  if (others === null) return null;
-  // A member that was added later is not among the initial ones, and may have newer data than the backup.
-  if (node.settings.restores === true && admission.members.length > 0) return null;
-  // A list may declare only newcomers. A cluster that has answered adds them.
-  if (node.settings.declares !== undefined && admission.members.length > 0) return null;
-  admission.restore.advance(others, admission.isFounder);
-  if (!admission.isFounder || !admission.restore.allowsEmptyCluster(others)) return null;
+function bootstrap(node: Context, admission: Admission, others: EmptyPeers): Member {
   if (node.settings.restores === true) node.notify({ code: 'noBackup' });
+  else if (node.settings.declares?.length === 1) node.notify({ code: 'bootstrappingAlone' });
   const { id, birth, address, random } = node.settings;
   const members = [{ id, birth, address }, ...others];
   const cluster = randomId(random);

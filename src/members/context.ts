@@ -13,6 +13,8 @@ export class Context {
   readonly effects: Effect[] = [];
   readonly releases = new PeerReleases();
   facts: Facts = { now: 0, leader: NO_NODE, isLeader: false, links: [] };
+  hasStartedWithData = false;
+  readonly #abstentions = new Set<string>();
   /** Addresses with a probe in flight. */
   readonly #probing = new Set<string>();
 
@@ -41,9 +43,16 @@ export class Context {
     return listsReplica(membership, this.settings.id, this.settings.birth);
   }
 
-  isListedBy({ members }: Introduction): boolean {
-    const { id, birth } = this.settings;
-    return members.some(member => member.id === id && member.birth === birth);
+  isListedBy(theirs: Introduction): boolean {
+    return isListedBy(theirs, this.settings);
+  }
+
+  /** The node abstains from elections while it has any reason to. */
+  abstain(reason: 'recovered' | 'superseded', abstains: boolean): void {
+    const before = this.#abstentions.size > 0;
+    if (abstains) this.#abstentions.add(reason);
+    else this.#abstentions.delete(reason);
+    if (before !== this.#abstentions.size > 0) this.emit({ kind: 'abstain', abstains: !before });
   }
 
   isConnected(peer: NodeId): boolean {
@@ -85,6 +94,13 @@ export class Context {
   probeEnded({ address }: PeerAddress): void {
     this.#probing.delete(address);
   }
+}
+
+export function isListedBy(
+  { members }: Introduction,
+  { id, birth }: Pick<MembersSettings, 'id' | 'birth'>,
+): boolean {
+  return members.some(member => member.id === id && member.birth === birth);
 }
 
 export function isConnected(links: readonly Link[], peer: NodeId): boolean {

@@ -13,12 +13,12 @@ import type { Introduction, PeerAddress } from '../wire/introduction.ts';
 import { WIRE_VERSION } from '../wire/message.ts';
 import { type AddressBook, isStateOfOtherCluster } from './address-book.ts';
 import { Admission } from './admission.ts';
-import { memberOf, tryBootstrap, tryJoin } from './bootstrap.ts';
+import { memberOf, tryToEnter } from './bootstrap.ts';
 import { Context } from './context.ts';
 import { requiredFormats, type UpgradeState, upgradeState } from './formats.ts';
 import type { Answer, Effect, Facts, Input, Link, MembersSettings, StoredState } from './io.ts';
 import type { Member } from './member.ts';
-import type { WaitReason } from './notices.ts';
+import type { Alarm, WaitReason } from './notices.ts';
 import { WaitLogger } from './wait-logger.ts';
 
 type State =
@@ -92,6 +92,11 @@ export class MembersCore {
         this.#admission?.restore.recordLoad(input.problem);
         this.#admission?.refreshAnswers();
         return this.#tryToEnter();
+      case 'recordsExchanged':
+        this.#member?.successors.recordResult(input.result);
+        return this.#checkEligibility();
+      case 'leaderSeen':
+        return this.#checkEligibility();
       case 'stopped':
         this.#state = { kind: 'stopped', last: this.#state };
         return;
@@ -164,6 +169,14 @@ export class MembersCore {
     return this.#admission?.wait ?? this.#member?.waitsFor(leader, now) ?? null;
   }
 
+  get mayBeReplaced(): boolean {
+    return Boolean(this.#member?.successors.wait);
+  }
+
+  get alarms(): Alarm[] {
+    return this.#member?.alarms ?? [];
+  }
+
   formatReadBy(peer: NodeId): number {
     return this.#node.releases.of(peer)?.reads ?? 0;
   }
@@ -207,6 +220,7 @@ export class MembersCore {
       return node.emit({ kind: 'foreignState' });
     const metEarly = this.#state.kind === 'starting' ? this.#state.met : [];
     this.#readBook(stored);
+    node.hasStartedWithData = stored.lacksState || node.book.newest.cluster !== 0;
     // The address book was lost with the state, but this log may be the only one that can win an election.
     if (stored.lacksState && node.book.newest.cluster === 0) this.#becomeEligible();
     this.#state = { kind: 'probing', admission: new Admission(node, stored.lacksState) };
@@ -254,7 +268,12 @@ export class MembersCore {
   #checkEligibility(): void {
     const node = this.#node;
     if (node.isListedIn(node.book.newest) || node.isListedIn(node.book.committed))
-      this.#becomeEligible();
+      this.#becomeEligibleUnlessReplaced();
+  }
+
+  #becomeEligibleUnlessReplaced(): void {
+    this.#member?.successors.update();
+    if (!this.mayBeReplaced) this.#becomeEligible();
   }
 
   #becomeEligible(): void {
@@ -309,7 +328,7 @@ export class MembersCore {
   #tryToEnter(): void {
     const admission = this.#admission;
     if (admission === null || admission.restore.isInstalling) return;
-    const member = tryJoin(this.#node, admission) ?? tryBootstrap(this.#node, admission);
+    const member = tryToEnter(this.#node, admission);
     if (member !== null) this.#state = { kind: 'member', member };
     this.#checkEligibility();
   }
@@ -337,8 +356,10 @@ export class MembersCore {
     this.#tryToEnter();
     const part = this.#admission ?? this.#member;
     if (part === null) return;
+    this.#checkEligibility();
     if (this.#state.kind !== 'fenced') part.tick();
     this.#waitLogger.update(this.#node, this.waitsFor(leader, now));
+    this.#waitLogger.logNewAlarms(this.#node, this.alarms);
     this.#tickAfter(part.tickMs);
   }
 

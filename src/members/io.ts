@@ -10,7 +10,9 @@ import type { ConfigChange, Configuration, LogIndex, NodeId } from '../raft/type
 import type { HelloRefusal } from '../wire/handshake.ts';
 import type { Introduction, Origin, PeerAddress } from '../wire/introduction.ts';
 import type { ConfigEntry } from './address-book.ts';
+import type { Lineage, LineageChoices } from './lineage.ts';
 import type { Notice } from './notices.ts';
+import type { ChosenBackup, NoChoice } from './start/choose-backup.ts';
 
 export interface MembersSettings {
   readonly id: NodeId;
@@ -34,7 +36,10 @@ export interface MembersSettings {
   readonly holdsUpgrade?: boolean;
   /** False for a node that can't probe its peers, or is never added again with the same data. */
   readonly confirmsRemoval: boolean;
-  /** The node has a backup location, from which a new cluster starts (restore.ts). Default false. */
+  /** The node has a backup location, which records replaced clusters (successor-check.ts). Default false. */
+  readonly hasBackupLocation?: boolean;
+  readonly choices?: LineageChoices | undefined;
+  /** A new cluster starts from a backup in that location (restore.ts). Default false. */
   readonly restores?: boolean;
   /** The node never takes part in the bootstrap of an empty cluster. Default false. */
   readonly refusesEmpty?: boolean;
@@ -86,11 +91,18 @@ export type Answer =
       readonly doubt?: string | null;
     };
 
-/** The newest backup at the backup location. `name` describes it in messages. */
+/** The backup to restore. `name` describes it in messages. */
 export type BackupLookup =
   | { readonly kind: 'none' }
-  | { readonly kind: 'found'; readonly checksum: string; readonly name: string }
+  | ({ readonly kind: 'found'; readonly checksum: string; readonly name: string } & ChosenBackup)
+  | ({ readonly kind: 'undecided' } & NoChoice)
   | { readonly kind: 'unreadable'; readonly problem: string };
+
+/** `records` is null if they could not be read. `problem` is also set if the own record could not be written. */
+export interface RecordsResult {
+  readonly records: readonly Lineage[] | null;
+  readonly problem: string | null;
+}
 
 export type TimerName = 'tick' | 'removal';
 
@@ -113,6 +125,9 @@ export type Input =
   | { readonly kind: 'barrierEnded'; readonly passed: boolean }
   | { readonly kind: 'backupFound'; readonly lookup: BackupLookup }
   | { readonly kind: 'backupLoaded'; readonly problem: string | null }
+  | { readonly kind: 'recordsExchanged'; readonly result: RecordsResult }
+  /** Needed only while `mayBeReplaced`: the next tick could miss a leader that stops right after. */
+  | { readonly kind: 'leaderSeen' }
   | { readonly kind: 'stopped' };
 
 export type Effect =
@@ -124,11 +139,12 @@ export type Effect =
   | { readonly kind: 'probe'; readonly peer: PeerAddress }
   /** Bootstrap the cluster: write the first entry of the log. */
   | { readonly kind: 'bootstrap'; readonly config: Configuration; readonly data: Uint8Array }
-  /** Find and verify the newest backup. Comes back as `backupFound`. */
+  /** Choose and verify a backup. Comes back as `backupFound`. */
   | { readonly kind: 'findBackup' }
   /** Write the backup as a temporary snapshot with this configuration. Comes back as `backupLoaded`. */
   | {
       readonly kind: 'loadBackup';
+      readonly id: string;
       readonly checksum: string;
       readonly config: Configuration;
       readonly data: Uint8Array;
@@ -137,6 +153,8 @@ export type Effect =
   | { readonly kind: 'installBackup' }
   /** Cancel `findBackup` or `loadBackup`, which then does not come back, and remove the temporary snapshot. */
   | { readonly kind: 'discardBackup' }
+  /** Read the lineage records, and with `writes` add this cluster's. Comes back as `recordsExchanged`, unless it hangs. */
+  | { readonly kind: 'exchangeRecords'; readonly writes: boolean }
   /** From now on the node may start elections. A sole voter starts one at once. */
   | { readonly kind: 'becomeEligible' }
   | { readonly kind: 'campaign' }
@@ -152,6 +170,8 @@ export type Effect =
   | { readonly kind: 'endDelayed' }
   /** Stop the node: its own log, or a peer, says that it is no longer a member. */
   | { readonly kind: 'removed'; readonly by: 'log' | 'peer' }
+  /** Stop the node for good: `peer` belongs to a cluster that was recovered from the same replica before. */
+  | { readonly kind: 'recoveredAgain'; readonly peer: NodeId }
   /** Stop the node: its state machine and its log belong to different clusters. */
   | { readonly kind: 'foreignState' };
 

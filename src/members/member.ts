@@ -22,10 +22,12 @@ import { upgradeState } from './formats.ts';
 import { LastAddresses } from './last-addresses.ts';
 import { Newcomers } from './newcomers.ts';
 import { type LeaderView, nextChange } from './next-change.ts';
-import type { UpgradeNotice, WaitReason } from './notices.ts';
+import type { Alarm, UpgradeNotice, WaitReason } from './notices.ts';
+import { OtherClusters } from './other-clusters.ts';
 import { formerMembers, RecoveredCluster } from './recovered-cluster.ts';
 import { Removal } from './removal.ts';
 import { ReportedConfigs } from './reported-configs.ts';
+import { SuccessorCheck } from './successor-check.ts';
 
 const TICK_MS = 250;
 /** After this long without a link, a member may be replaced by an empty node that asks to rejoin. */
@@ -41,6 +43,8 @@ export class Member {
   readonly recovered: RecoveredCluster;
   readonly removal: Removal;
   readonly reports: ReportedConfigs;
+  readonly successors: SuccessorCheck;
+  readonly #others: OtherClusters;
   readonly #node: Context;
   readonly #addresses: LastAddresses;
   readonly #exclusion: ExclusionCheck;
@@ -65,6 +69,8 @@ export class Member {
     this.auto = new AutoMembers(node);
     this.removal = new Removal(node);
     this.reports = new ReportedConfigs(node);
+    this.successors = new SuccessorCheck(node);
+    this.#others = new OtherClusters(node);
   }
 
   get tickMs(): number {
@@ -98,15 +104,24 @@ export class Member {
     return wasMember && (committed.index > theirs.index || isOverruled) ? 'removed' : 'unknownPeer';
   }
 
+  /** A node that knows that it was replaced gives that as its reason for waiting. */
+  get alarms(): Alarm[] {
+    if (this.recovered.wait !== null || (this.#replacedWait !== null && !this.removal.wasListed))
+      return [];
+    return [...this.successors.alarms, ...this.#others.alarms];
+  }
+
   waitsFor(leader: NodeId, now: number): WaitReason | null {
     const { wait } = this.recovered;
-    if (wait !== null || leader !== NO_NODE) return wait;
+    if (wait !== null || leader !== NO_NODE) return wait ?? this.#others.wait;
+    if (this.successors.wait !== null) return this.successors.wait;
     if (this.#replacedWait !== null && !this.removal.wasListed) return this.#replacedWait;
     return (
       this.#waitToBeAdded() ??
       this.#waitAsRemoved() ??
       this.newcomers.wipedQuorum(this.#node.book.newest, now) ??
-      this.recovered.awaitedElsewhere(now)
+      this.recovered.awaitedElsewhere(now) ??
+      this.#others.wait
     );
   }
 
@@ -156,6 +171,7 @@ export class Member {
 
   onHandshake(peer: NodeId, theirs: Introduction, refusal: HelloRefusal | null): void {
     const { book, facts } = this.#node;
+    if (theirs.cluster === 0 || theirs.cluster === this.cluster) this.#others.forget(theirs);
     if (theirs.cluster === 0) this.newcomers.recordProbe(peer, theirs, facts.now);
     else if (theirs.cluster !== this.cluster) this.#onOtherClusterHandshake(peer, theirs);
     else if (refusal === 'removed' && theirs.index > book.committed.index)
@@ -187,6 +203,7 @@ export class Member {
     }
     if (this.#isSourceOfRecovery(theirs))
       this.#replacedWait = { code: 'replaced', source: peer, toldBy: peer, isOnDisk: true };
+    this.#others.record(peer, theirs);
     this.recovered.onOtherClusterHandshake(peer, theirs);
     this.recovered.decide(this.cluster);
   }
@@ -221,11 +238,12 @@ export class Member {
 
   tick(): void {
     const node = this.#node;
-    if (this.#bootstrapTickMs !== null) this.#startFirstElection();
+    if (this.#bootstrapTickMs !== null && this.successors.wait === null) this.#startFirstElection();
     this.recovered.decide(this.cluster);
     if (this.#addresses.acceptClaims()) this.dial();
     this.#addresses.searchForMissing();
     this.reports.tick();
+    this.#others.tick();
     if (node.settings.confirmsRemoval) this.#exclusion.tick();
     for (const peer of formerMembers(node.book.newest)) node.probe(peer);
     if (node.settings.declares !== undefined) this.#endIfExcluded();

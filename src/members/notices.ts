@@ -2,6 +2,8 @@
 
 import type { NodeId } from '../raft/types.ts';
 import type { PeerAddress } from '../wire/introduction.ts';
+import type { Voter } from './lineage.ts';
+import type { NoChoice } from './start/choose-backup.ts';
 
 type Ids = readonly NodeId[];
 
@@ -32,6 +34,10 @@ export type WaitReason =
   /** `peer` has joined a cluster and has received none of its state, and no member with data answers. */
   | { readonly code: 'joinedWithoutState'; readonly peer: NodeId }
   | RestoreWait
+  | { readonly code: 'checkingSuccessors' }
+  /** The backup location records that these clusters have replaced this node's. */
+  | { readonly code: 'superseded'; readonly successors: readonly number[] }
+  | MembersElsewhere
   | { readonly code: 'quorumWiped'; readonly wiped: Ids }
   /** `peer` is a member of a recovered cluster, which expects this node to rejoin without data. */
   | { readonly code: 'awaitedElsewhere'; readonly peer: NodeId }
@@ -43,10 +49,13 @@ export type WaitReason =
       readonly isOnDisk: boolean;
     };
 
-/** The reason why initial members that are all empty start no empty cluster (restore.ts). */
+/** The reason why initial members that are all empty start no empty cluster. */
 export type RestoreWait =
   | { readonly code: 'checkingBackup'; readonly node: NodeId }
   | { readonly code: 'backupUnreadable'; readonly problem: string }
+  | ({ readonly code: 'backupUndecided' } & NoChoice)
+  /** These voters of the backup are not declared, and may run with newer data. */
+  | { readonly code: 'votersSilent'; readonly voters: readonly Voter[]; readonly backup: string }
   | { readonly code: 'peerBackupUnreadable'; readonly peer: NodeId }
   /** The checksums of the newest backups; null for a node that has none. */
   | {
@@ -58,6 +67,17 @@ export type RestoreWait =
   /** `restores`: this node has a backup location, which is empty. */
   | { readonly code: 'emptyRefused'; readonly node: NodeId; readonly restores: boolean }
   | { readonly code: 'restoring'; readonly founder: NodeId; readonly backup: string };
+
+interface MembersElsewhere {
+  readonly code: 'membersElsewhere';
+  readonly addresses: readonly string[];
+}
+
+/** A problem that needs an operator, although the node works. */
+export type Alarm =
+  | MembersElsewhere
+  | { readonly code: 'runsSuperseded'; readonly successors: readonly number[] }
+  | { readonly code: 'lineageUnrecorded'; readonly problem: string };
 
 /** The reason why a node without an address book probes its peers. */
 export type Goal = 'bootstrap' | 'join' | 'regainState';
@@ -75,6 +95,9 @@ export type Notice =
   | { readonly code: 'clusterLost'; readonly members: Ids }
   | { readonly code: 'waiting'; readonly wait: WaitReason }
   | { readonly code: 'duplicateProcess' }
+  | { readonly code: 'alarm'; readonly alarm: Alarm }
+  /** A node with automatic membership that declares only itself can't tell a first start from a lost volume. */
+  | { readonly code: 'bootstrappingAlone' }
   | { readonly code: 'restoring'; readonly members: Ids; readonly backup: string }
   /** The backup location is empty, so the new cluster is empty too. */
   | { readonly code: 'noBackup' }

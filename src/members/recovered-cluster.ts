@@ -93,7 +93,7 @@ export class RecoveredCluster {
   decide(cluster: number): void {
     if (this.#node.facts.leader !== NO_NODE) this.#sawLeader();
     const abstains = this.#isReplaced();
-    if (abstains !== this.#abstains) this.#node.emit({ kind: 'abstain', abstains });
+    this.#node.abstain('recovered', abstains);
     this.#abstains = abstains;
     // A process that has seen a leader persists no record, because the recovered cluster may be a copy.
     const isCertain = abstains && this.#leaderSeenAt === NEVER;

@@ -8,12 +8,12 @@ import { type Log, logTo } from '../base/log.ts';
 import type { ProcessStatus } from '../base/member-status.ts';
 import type { CreateCalendar } from '../coordination/schedules/calendar.ts';
 import type { LogIndex, NodeId } from '../raft/types.ts';
+import type { BackupParts } from '../replica/backup-location.ts';
 import type { CreateCore, ReplyCodec } from '../replica/driver/driver-types.ts';
 import { startError } from '../replica/driver/errors.ts';
 import type { StorageKind, TransportKind } from '../replica/kinds.ts';
-import type { RestoreSource } from '../replica/members/restorer.ts';
 import { LIBRARY_WORDING } from '../replica/members/texts.ts';
-import { openWithRepair, type RepairParts } from '../replica/repair.ts';
+import type { RepairParts } from '../replica/repair.ts';
 import { type NodeReport, Replica, type ReplicaParts } from '../replica/replica.ts';
 import {
   COMPARE_MS,
@@ -24,10 +24,11 @@ import {
   REQUEST_TIMEOUT_MS,
   type Settings,
 } from '../replica/settings.ts';
+import { startMember } from '../replica/start.ts';
 import type { LogStore } from '../storage/log-store.ts';
 import type { PeerAddress } from '../wire/introduction.ts';
+import { backupPartsOf } from './backups/location.ts';
 import type { BackupSettings } from './backups/options.ts';
-import { restoreSourceOf } from './backups/restore-source.ts';
 import { checkNodeOptions } from './check-node-options.ts';
 import type { DevChecksParts } from './machine/dev-checks.ts';
 import type { AnyStateMachine, Codecs } from './machine/state-machine.ts';
@@ -156,9 +157,8 @@ export async function openNode<M extends AnyStateMachine>(
 ): Promise<KontikiNode<M>> {
   checkOpenOptions(options);
   try {
-    const restoreSource = restoreSourceOf(options.backups, surroundings.clock);
     const parts = await openReplica(
-      { ...options, restoreSource },
+      { ...options, ...backupPartsOf(options.backups, surroundings.clock) },
       surroundings,
       logTo(options.logger),
     );
@@ -180,10 +180,7 @@ export function checkOpenOptions(options: object): void {
 
 /** Opens the storage; the transport waits for start(). */
 export async function openReplica(
-  options: ReplicaOptions &
-    Pick<OpenOptions<AnyStateMachine>, 'logger'> & {
-      readonly restoreSource?: RestoreSource | undefined;
-    },
+  options: ReplicaOptions & Pick<OpenOptions<AnyStateMachine>, 'logger'> & BackupParts,
   {
     clock,
     random,
@@ -207,23 +204,28 @@ export async function openReplica(
   const address = peers.find(peer => peer.id === id)!.address;
   const { trailingEntries } = driver.raft;
   const identity = { clusterId, nodeId: id, birth: birth ?? randomId(random) };
-  const open = () => options.storage.open(identity, { trailingEntries, log, lockWaitMs });
-  const store = await (options.autoRepair === true
-    ? openWithRepair(open, {
-        ...repairAccess(options, peers, log),
-        clock,
-        random,
-        log: logOrWarn(options, log, warn),
-        signal,
-      })
-    : open());
+  const store = await startMember({
+    ...repairAccess(options, peers, log),
+    ...{ clock, random, signal, log: logOrWarn(options, log, warn) },
+    autoRepair: options.autoRepair === true,
+    openStore: () => options.storage.open(identity, { trailingEntries, log, lockWaitMs }),
+    configuredIds: () => identity,
+    measureSetAside: options.storage.measureSetAside?.bind(options.storage),
+    launch: opened => opened,
+  });
   return closingOnError(store, () => {
     const unlogged = options.logger?.warn === undefined && warn !== undefined && { warn };
     const transport = options.transport.create({ ...store.identity, address, log, ...unlogged });
     const upgrades = { finishesUpgrades: true, holdsUpgrade: options.finishUpgrade === false };
     const place = { peers, address, join, returns, words: LIBRARY_WORDING, ...upgrades };
-    const { restoreSource, refuseEmptyCluster: refusesEmpty = false } = options;
-    const system = { clock, random, store, transport, log, restoreSource, refusesEmpty };
+    const {
+      backupLocation,
+      restores = false,
+      choices,
+      refuseEmptyCluster: refusesEmpty = false,
+    } = options;
+    const backups = { backupLocation, restores, choices, refusesEmpty, token: clusterId };
+    const system = { clock, random, store, transport, log, ...backups };
     const describe = (report: NodeReport) => ({
       name: options.name ?? hostName ?? `node ${id}`,
       ...processFacts?.(),
@@ -234,16 +236,15 @@ export async function openReplica(
 }
 
 function repairAccess(
-  { id, clusterId = 1, storage, transport: kind }: ReplicaOptions,
+  { id, clusterId = 1, storage, transport: kind, autoRepair }: ReplicaOptions,
   peers: readonly PeerAddress[],
   log: Log,
 ): Pick<RepairParts, 'openDamaged' | 'connect'> {
-  const openDamaged = storage.openDamaged?.bind(storage);
-  if (openDamaged === undefined)
+  if (autoRepair === true && storage.openDamaged === undefined)
     throw invalid('autoRepair needs fileStorage() or memoryStorage().');
   const { address } = peers.find(peer => peer.id === id)!;
   return {
-    openDamaged,
+    openDamaged: () => storage.openDamaged!(),
     connect(stored) {
       if (stored !== null && stored.nodeId !== id) {
         const text = `the data directory belongs to node ${stored.nodeId}, but was opened as node ${id}. Check the id and the directory.`;
@@ -264,7 +265,8 @@ function logOrWarn(
   log: Log,
   warn: Surroundings['warn'],
 ): RepairParts['log'] {
-  return options.logger?.warn === undefined && warn !== undefined ? (_, text) => warn(text) : log;
+  if (options.logger?.warn !== undefined || warn === undefined) return log;
+  return (level, text) => (level === 'warn' ? warn(text) : log(level, text));
 }
 
 /** @param createReplica Creates the replica that runs the state machine. */

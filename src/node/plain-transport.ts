@@ -15,7 +15,7 @@ const WARNING =
 export function adaptToTransport(parts: ReplicaParts): ReplicaParts {
   const { transport, driver, peers, join, store, log } = parts;
   if (typeof transport.guard === 'function') return parts;
-  if (parts.restoreSource !== undefined || parts.refusesEmpty === true) {
+  if (parts.restores === true || parts.refusesEmpty === true) {
     throw invalid(
       "this transport has no guard() and ask(), so a node can't find out whether its peers are empty. Set backups.restore to false, and leave out refuseEmptyCluster.",
     );

@@ -2,7 +2,9 @@
 
 import { randomId } from '../base/clock.ts';
 import { logTo } from '../base/log.ts';
+import { systemClock } from '../base/system-clock.ts';
 import { type Entry, NO_DATA, type NodeId, type SnapshotMeta } from '../raft/types.ts';
+import { readBriefly } from '../replica/backup-location.ts';
 import { CONFIG_DATA } from '../replica/driver/apply/apply-batch.ts';
 import { startError } from '../replica/driver/errors.ts';
 import type { StorageRequest } from '../replica/kinds.ts';
@@ -19,6 +21,8 @@ import { peerList } from '../replica/settings.ts';
 import { checkIdentity } from '../storage/identity.ts';
 import type { LogStore } from '../storage/log-store.ts';
 import type { Inspection } from '../storage/salvage/inspect.ts';
+import { backupPartsOf } from './backups/location.ts';
+import type { BackupSettings } from './backups/options.ts';
 import { internalCommandData } from './machine/envelope.ts';
 import { readImage, takeNames } from './machine/machine-image.ts';
 import type { AnyStateMachine } from './machine/state-machine.ts';
@@ -31,6 +35,8 @@ export interface RecoverOptions
    * Proceeds even if a process runs at another member's address. Risks split brain: both clusters may accept writes.
    */
   readonly acceptSecondCluster?: boolean;
+  /** With the node's backup settings, `loss.newerBackup` names a backup that is newer than this data. */
+  readonly backups?: BackupSettings | undefined;
 }
 
 /**
@@ -52,11 +58,16 @@ export async function recoverCluster(
   const settings = new Map(peerList(peers, id).map(peer => [peer.id, peer.address]));
   const log = logTo(logger);
   const request = { trailingEntries: Number.MAX_SAFE_INTEGER, log };
+  const { backupLocation } = backupPartsOf(options.backups, systemClock);
+  const backups = backupLocation && (await readBriefly(systemClock, backupLocation.list));
   const data = await openData(options, request).catch(error => Promise.reject(startError(error)));
   const links = transport.create({ ...data.store.identity, address: settings.get(id)!, log });
   const words = { nameOf: LIBRARY_WORDING.nameOf, force: '`acceptSecondCluster: true`' };
   const choices = { acceptSecondCluster, random: Math.random };
-  return forceNewCluster({ ...data, transport: links, settings, ...choices, ...words }, accept);
+  return forceNewCluster(
+    { ...data, transport: links, settings, backups, ...choices, ...words },
+    accept,
+  );
 }
 
 type MemberData = Pick<RecoveryParts, 'store' | 'membership' | 'salvage' | 'possibleVoters'>;

@@ -10,6 +10,9 @@ import { checkNumber, wrongValue } from '../base/check-options.ts';
 import { KontikiError, messageOf } from '../base/errors.ts';
 import { syncDirectory } from '../base/system-directory.ts';
 import type { CheckpointVersion } from '../members/instances/io.ts';
+import { type StoredBackup, UNKNOWN_CLUSTER } from '../members/start/choose-backup.ts';
+import { lineageRecordsIn } from '../replica/system-lineage-records.ts';
+import { CATALOGS, describeBackup } from './backups/catalog.ts';
 import { type CheckpointSaveOptions, checkService, isNewer } from './backups/checkpoint-options.ts';
 import {
   type BackupBytes,
@@ -43,7 +46,13 @@ const SYNC_EVERY_BYTES = 8 * 1024 * 1024;
 export function backupDirectory(path: string): BackupDirectory {
   if (typeof path !== 'string' || path === '') throw wrongValue('path', path, "a directory's path");
   const dir = resolve(path);
-  return { save: (backup, options = {}) => save(dir, backup, options), load: () => load(dir) };
+  const store: BackupDirectory = {
+    save: (backup, options = {}) => save(dir, backup, options),
+    load: () => load(dir),
+  };
+  const only = (id: string) => ({ load: async () => contentOf(join(dir, id)) });
+  CATALOGS.set(store.load, { ...lineageRecordsIn(dir), list: () => list(dir), only });
+  return store;
 }
 
 async function save(
@@ -137,15 +146,35 @@ async function writeFile(path: string, backup: Backup, signal?: AbortSignal): Pr
 }
 
 async function load(dir: string): Promise<AsyncIterable<Uint8Array> | null> {
+  const newest = (await restorable(dir)).at(-1);
+  return newest === undefined ? null : contentOf(join(dir, newest));
+}
+
+/** A file with a damaged header is listed too, so that it is not passed over in silence. */
+async function list(dir: string): Promise<StoredBackup[]> {
+  const backups: StoredBackup[] = [];
+  for (const id of await restorable(dir)) {
+    const found = await describeBackup(contentOf(join(dir, id))).catch(error => {
+      if (!(error instanceof KontikiError)) throw error;
+      return { cluster: UNKNOWN_CLUSTER, position: 0, lineage: null };
+    });
+    backups.push({ ...found, id, time: timeOf(id) || 0 });
+  }
+  return backups;
+}
+
+/** The name of the newest checkpoint or, if there is none, the names of the backups, oldest first. */
+async function restorable(dir: string): Promise<string[]> {
   const names = await readdir(dir).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== 'ENOENT') throw new Error(`can't read ${dir} (${messageOf(error)})`);
     // The volume may not be mounted, so a missing directory does not prove that there is no backup.
     throw new Error(`${dir} does not exist. Mount it, or create it if this is a new cluster`);
   });
-  const newest = checkpointsOf(names).at(-1) ?? inOrder(names).at(-1);
-  if (newest !== undefined) return contentOf(join(dir, newest));
+  const checkpoints = checkpointsOf(names);
+  const found = checkpoints.length > 0 ? checkpoints.slice(-1) : inOrder(names);
+  if (found.length > 0) return found;
   const misnamed = names.find(name => name.endsWith(EXTENSION));
-  if (misnamed === undefined) return null;
+  if (misnamed === undefined) return [];
   throw new Error(
     `${join(dir, misnamed)} has no time in its name. Rename it to ${nextName([], Date.now())}`,
   );

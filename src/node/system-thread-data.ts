@@ -1,17 +1,20 @@
 // The data passed to a node's worker thread at startup.
 
 import type { MessagePort } from 'node:worker_threads';
+import type { BackupParts } from '../replica/backup-location.ts';
 import type { TcpTransportOptions } from '../replica/system-transport.ts';
 import type { ReplicaOptions } from './open-node.ts';
 import type { SharedClocks } from './thread/shared-status.ts';
 
-export interface ThreadOptions extends Omit<ReplicaOptions, 'storage' | 'transport'> {
+export interface ThreadOptions
+  extends Omit<ReplicaOptions, 'storage' | 'transport'>,
+    Omit<BackupParts, 'backupLocation'> {
   readonly directory: string;
   readonly links: TcpTransportOptions;
   /** Whether the node's logger has a warn() method. */
   readonly logsWarnings: boolean;
-  /** Whether the service's thread has a backup store to restore from. */
-  readonly restores: boolean;
+  /** Whether the service's thread has a backup store. */
+  readonly hasBackupLocation: boolean;
 }
 
 export interface ThreadData {

@@ -12,19 +12,19 @@ import { invalid } from '../base/check-options.ts';
 import { KontikiError, messageOf } from '../base/errors.ts';
 import { type Log, logTo } from '../base/log.ts';
 import { systemClock } from '../base/system-clock.ts';
+import type { BackupLocation } from '../replica/backup-location.ts';
 import { startError } from '../replica/driver/errors.ts';
-import type { RestoreSource } from '../replica/members/restorer.ts';
 import { ELECTION_MS, REQUEST_TIMEOUT_MS } from '../replica/settings.ts';
-import { restoreSourceOf } from './backups/restore-source.ts';
+import { backupPartsOf } from './backups/location.ts';
 import type { AnyStateMachine } from './machine/state-machine.ts';
 import type { KontikiNode } from './node.ts';
 import { checkOpenOptions, createNodeOn, type OpenOptions } from './open-node.ts';
 import { systemSurroundings } from './system-surroundings.ts';
 import { sharedClocks, type ThreadData, type ThreadOptions } from './system-thread-data.ts';
+import { serveBackupLocation } from './thread/backup-location.ts';
 import type { ReplicaCalls } from './thread/calls.ts';
 import { MachineServer } from './thread/machine-server.ts';
 import { ReplicaProxy, type ReplicaThread } from './thread/replica-proxy.ts';
-import { serveRestoreSource } from './thread/restore-source.ts';
 import { RpcChannel } from './thread/rpc.ts';
 import { SharedStatus } from './thread/shared-status.ts';
 
@@ -50,13 +50,14 @@ export async function openNodeInThread<M extends AnyStateMachine>(
     backups,
     ...plain
   } = options;
-  const restoreSource = restoreSourceOf(backups, systemClock);
+  const { backupLocation, ...backupSettings } = backupPartsOf(backups, systemClock);
   const threadOptions: ThreadOptions = {
     ...plain,
     directory: recipeOf('storage', storage, 'fileStorage()') as string,
     links: recipeOf('transport', transport, 'tcpTransport()') as ThreadOptions['links'],
     logsWarnings: logger?.warn !== undefined,
-    restores: restoreSource !== undefined,
+    ...backupSettings,
+    hasBackupLocation: backupLocation !== undefined,
   };
   const log = logTo(logger);
   const { electionMs = ELECTION_MS, requestTimeoutMs = REQUEST_TIMEOUT_MS } = options;
@@ -72,7 +73,7 @@ export async function openNodeInThread<M extends AnyStateMachine>(
         const served = new MachineServer(typed, systemClock, thread.rpc, (commands, replies) =>
           events.applied(commands, replies),
         );
-        thread.begin(replica, served, log, restoreSource);
+        thread.begin(replica, served, log, backupLocation);
         return replica;
       },
       false,
@@ -114,11 +115,12 @@ class ReplicaWorker implements ReplicaThread {
     this.wrongScript.catch(() => {});
   }
 
-  begin(replica: ReplicaProxy, machine: MachineServer, log: Log, source?: RestoreSource): void {
+  begin(replica: ReplicaProxy, machine: MachineServer, log: Log, source?: BackupLocation): void {
     this.#replica = replica;
     const stopped = new AbortController();
     void replica.closed.then(() => stopped.abort());
-    const restore = source === undefined ? {} : serveRestoreSource(source, machine, stopped.signal);
+    const restore =
+      source === undefined ? {} : serveBackupLocation(source, machine, stopped.signal);
     this.rpc.serve(machine, { log }, replica, restore);
     this.#worker.on('error', error => replica.lost(messageOf(error)));
     this.#worker.on('exit', code => replica.lost(`it exited with code ${code}`));

@@ -10,9 +10,9 @@ import { tcpTransport } from '../replica/system-transport.ts';
 import { openReplica } from './open-node.ts';
 import { systemSurroundings } from './system-surroundings.ts';
 import { sharedClocks, type ThreadData } from './system-thread-data.ts';
+import { backupLocationProxy } from './thread/backup-location.ts';
 import type { NodeCalls, SyncQueries } from './thread/calls.ts';
 import { ReplicaServer } from './thread/replica-server.ts';
-import { restoreSourceProxy } from './thread/restore-source.ts';
 import { RpcChannel } from './thread/rpc.ts';
 import { SharedStatus } from './thread/shared-status.ts';
 
@@ -30,13 +30,13 @@ const keep = (messages: unknown) => void waiting.push(messages);
 port.on('message', keep);
 
 async function open(): Promise<void> {
-  const { directory, links, logsWarnings, restores, ...settings } = options;
+  const { directory, links, logsWarnings, hasBackupLocation, ...settings } = options;
   const log: Log = (level, message) => rpc.notify('log', level, message);
   const kinds = { storage: fileStorage(directory), transport: tcpTransport(links) };
   const logger = logsWarnings ? { warn: (message: string) => log('warn', message) } : {};
-  const restoreSource = restores ? restoreSourceProxy(rpc) : undefined;
+  const backupLocation = hasBackupLocation ? backupLocationProxy(rpc) : undefined;
   const parts = await openReplica(
-    { ...settings, ...kinds, logger, restoreSource },
+    { ...settings, ...kinds, logger, backupLocation },
     systemSurroundings,
     log,
   );

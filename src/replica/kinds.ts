@@ -5,7 +5,7 @@ import type { LogLevel } from '../base/log.ts';
 import type { NodeId } from '../raft/types.ts';
 import type { Identity, LogStore } from '../storage/log-store.ts';
 import type { Inspection } from '../storage/salvage/inspect.ts';
-import type { DamagedStore } from '../storage/set-aside.ts';
+import type { DamagedStore, SetAsideRoom } from '../storage/set-aside.ts';
 import type { GuardedTransport } from '../transport/transport.ts';
 
 export type { PeerAddress } from '../wire/introduction.ts';
@@ -33,6 +33,8 @@ export interface StorageKind {
   open(identity: Identity, request: StorageRequest): Promise<LogStore>;
   /** Locks a store that `open` refused as damaged. Without this method the storage can't be repaired automatically. */
   openDamaged?(): Promise<DamagedStore>;
+  /** Without this method, a repair does not check for room. */
+  measureSetAside?(): Promise<SetAsideRoom>;
 }
 
 export interface TransportRequest {

@@ -10,12 +10,15 @@ import {
   type MembershipVersion,
   type PendingMember,
 } from '../members/address-book.ts';
+import { boundedPredecessors } from '../members/lineage.ts';
 import { isNewer } from '../members/recovered-cluster.ts';
+import type { StoredBackup } from '../members/start/choose-backup.ts';
 import { isVoter, majority } from '../raft/quorum.ts';
 import type { Entry, HardState, LogId, NodeId, PersistentState } from '../raft/types.ts';
 import type { LogStore } from '../storage/log-store.ts';
 import type { Answer, GuardedTransport } from '../transport/transport.ts';
 import type { PeerAddress } from '../wire/introduction.ts';
+import { newerBackup } from './backup-location.ts';
 import { startError } from './driver/errors.ts';
 import type { configsIn } from './members/stored-configs.ts';
 
@@ -44,6 +47,8 @@ export interface Loss {
   }[];
   /** Set if the member's own data is damaged. `last` is then the last entry that can be salvaged. */
   readonly salvage?: Salvage;
+  /** A backup that may have writes which this data lacks. Consider restoring it instead. Needs the backup settings. */
+  readonly newerBackup?: string;
 }
 
 /** The damage in a data directory, and the data that is left. */
@@ -97,6 +102,8 @@ export interface RecoveryParts {
   readonly membership: MembershipVersion;
   /** More addresses at which to look for running members. In the new cluster they replace those of the address book. */
   readonly settings?: ReadonlyMap<NodeId, string>;
+  /** The content of the backup location, if it could be read. */
+  readonly backups?: readonly StoredBackup[] | null | undefined;
   readonly acceptSecondCluster: boolean;
   readonly random: Random;
   /** The name of a node in error messages. */
@@ -195,7 +202,9 @@ async function assessLoss(
   const found = [...new Set(answers.map(({ id }) => id))]
     .map(id => mostAlive(answers.filter(other => other.id === id))!)
     .filter(other => others.includes(other.id) || isThere(other) || !parts.salvage?.isComplete);
+  const newer = newerBackup(parts.backups ?? [], membership.cluster, index);
   const loss = {
+    ...(newer !== undefined && { newerBackup: newer }),
     last: { term, index },
     commitIndex: state.hardState.commitIndex,
     voters: all,
@@ -289,7 +298,7 @@ function write(parts: RecoveryParts, state: PersistentState): Promise<void> {
   const { store, random } = parts;
   const { nodeId: id, birth = 0 } = store.identity;
   const { voters, outgoing, learners } = configOf(state);
-  const { formats } = parts.membership;
+  const { formats, cluster, predecessors: earlier = [] } = parts.membership;
   const last = lastOf(state);
   const term = Math.max(state.hardState.currentTerm, last.term) + 1;
   // A member that comes back with an empty directory is re-added in its former role.
@@ -303,6 +312,7 @@ function write(parts: RecoveryParts, state: PersistentState): Promise<void> {
   const members = new Map([[id, { address: own, birth }]]);
   // The origin tells members that come back with old data to abstain.
   const origin = { birth, index: last.index + 1 };
+  const predecessors = boundedPredecessors([{ cluster, position: last.index }, ...earlier]);
   const entry: Entry = {
     term,
     index: last.index + 1,
@@ -310,7 +320,7 @@ function write(parts: RecoveryParts, state: PersistentState): Promise<void> {
     session: 0,
     sequence: 0,
     data: encodeAddressBook(
-      { cluster: randomId(random), members, origin, formats },
+      { cluster: randomId(random), members, origin, formats, predecessors },
       undefined,
       pendingMembers,
     ),

@@ -13,6 +13,8 @@ export interface ReadBarrierParts {
   readonly machine: Pick<Machine, 'applied'>;
   /** Whether the applied state includes this replica's admission to the cluster. */
   hasJoined(): boolean;
+  /** Whether another cluster may have replaced this data. */
+  mayBeReplaced?(): boolean;
 }
 
 const NEVER = Number.POSITIVE_INFINITY;
@@ -30,7 +32,7 @@ export class ReadBarrier {
   }
 
   get isOpen(): boolean {
-    if (this.#parts.driver.lacksState) return false;
+    if (this.#parts.driver.lacksState || this.#parts.mayBeReplaced?.()) return false;
     this.#isOpen ||= this.#hasCaughtUp();
     return this.#isOpen;
   }

@@ -17,7 +17,7 @@ import type { DamagedStore } from '../storage/set-aside.ts';
 import type { GuardedTransport } from '../transport/transport.ts';
 import type { Introduction, PeerAddress } from '../wire/introduction.ts';
 import { WIRE_VERSION, WIRE_VERSION_MIN } from '../wire/message.ts';
-import { isRemoval, LostLogError, NotRepairedError, startError } from './driver/errors.ts';
+import { NotRepairedError } from './driver/errors.ts';
 import { AWAITING_LEADER, LIST_OUTDATED } from './members/auto-members-texts.ts';
 
 /** The time to wait for the replacement. After it the start fails, and a supervisor's next start tries again. */
@@ -50,90 +50,45 @@ export interface RepairParts {
   readonly log: (level: 'info' | 'warn', message: string) => void;
   /** Ends the wait, for a shutdown. */
   readonly signal?: AbortSignal | undefined;
+  /** This process was a working member before its removal, so its list is not a new one. */
+  readonly hasServed?: boolean | undefined;
   openDamaged(): Promise<DamagedStore>;
   connect(stored: Identity | null): RepairLinks | Promise<RepairLinks>;
 }
 
 /**
- * Calls `open`. If that fails because the data is damaged or lost, repairs the node and calls `open` again. Rejects
- * with the code of the original error if the cluster does not replace the node in time.
+ * Has the cluster replace this node's replica, and then sets its files aside. For damaged data it rejects with the code
+ * of `failure` if that does not happen in time. A removed node waits until `signal`, and then rejects with `failure`.
  */
-export async function openWithRepair<T>(open: () => Promise<T>, parts: RepairParts): Promise<T> {
-  try {
-    return await open();
-  } catch (error) {
-    const failure = startError(error);
-    const isDamage =
-      failure.code === 'STORAGE_CORRUPT' ||
-      failure.code === 'STORAGE_LOST' ||
-      failure instanceof LostLogError;
-    if (!isDamage || isRemoval(failure)) throw error;
-    await repair(failure, parts);
-    return open();
-  }
-}
-
-async function repair(failure: KontikiError, parts: RepairParts): Promise<void> {
+export async function replaceReplica(
+  reason: 'damaged' | 'removed',
+  failure: KontikiError,
+  parts: RepairParts,
+): Promise<void> {
+  const isDamaged = reason === 'damaged';
   const store = await parts.openDamaged();
   try {
     const damage = failure.message.replace(DAMAGE_ADVICE, 'Wait for the result of the repair');
-    parts.log(
-      'warn',
-      `the data is damaged, so this node asks its cluster to replace it: ${damage}`,
-    );
+    if (isDamaged)
+      parts.log(
+        'warn',
+        `the data is damaged, so this node asks its cluster to replace it: ${damage}`,
+      );
+    else
+      parts.log('info', 'this node was removed. It keeps its data, and waits to be declared again');
     const links = await parts.connect(store.identity);
     const birth = randomId(parts.random);
-    const obstacle = await new ReplacementRequest(links, birth, parts).wait();
-    if (obstacle !== null) throw notRepaired(failure, obstacle);
+    const request = new ReplacementRequest(links, birth, parts, !isDamaged && parts.hasServed);
+    const obstacle = await request.wait(isDamaged ? 'limited' : 'unlimited');
+    if (obstacle !== null) throw isDamaged ? notRepaired(failure, obstacle) : failure;
     const { clusterId, nodeId } = links.identity;
     const kept = await store.setAside({ clusterId, nodeId, birth }, failure.message);
     parts.log(
       'warn',
-      `the cluster has replaced this node, which now fetches the data again. Its damaged files are kept in ${kept}. Check the disk, and delete them once the node is healthy.`,
+      isDamaged
+        ? `the cluster has replaced this node, which now fetches the data again. Its damaged files are kept in ${kept}. Check the disk, and delete them once the node is healthy.`
+        : `the cluster has added this node again, which now fetches the data. Its files from before the removal are kept in ${kept}. Delete them once the node is healthy.`,
     );
-  } finally {
-    await store.close();
-  }
-}
-
-/**
- * Calls `open`. If that fails because the node was removed, waits without a time limit until automatic membership adds
- * the node again, sets its data aside, and calls `open` again. Rejects with the original error after `signal`.
- *
- * @param hasServed This process was a working member before its removal, so its list is not a new one.
- */
-export async function openWithRejoin<T>(
-  open: () => Promise<T>,
-  parts: RepairParts,
-  hasServed: boolean,
-): Promise<T> {
-  try {
-    return await open();
-  } catch (error) {
-    if (!isRemoval(error) || !(await rejoin(startError(error), parts, hasServed))) throw error;
-    return open();
-  }
-}
-
-async function rejoin(
-  removal: KontikiError,
-  parts: RepairParts,
-  hasServed: boolean,
-): Promise<boolean> {
-  const store = await parts.openDamaged();
-  try {
-    parts.log('info', 'this node was removed. It keeps its data, and waits to be declared again');
-    const links = await parts.connect(store.identity);
-    const birth = randomId(parts.random);
-    const request = new ReplacementRequest(links, birth, parts, hasServed);
-    if ((await request.wait('unlimited')) !== null) return false;
-    const { clusterId, nodeId } = links.identity;
-    const kept = await store.setAside({ clusterId, nodeId, birth }, removal.message);
-    parts.log(
-      'warn',
-      `the cluster has added this node again, which now fetches the data. Its files from before the removal are kept in ${kept}. Delete them once the node is healthy.`,
-    );
-    return true;
   } finally {
     await store.close();
   }
@@ -173,7 +128,7 @@ class ReplacementRequest {
   }
 
   /** Resolves to null once the replacement is confirmed, or to the reason why it was not. */
-  async wait(time: 'limited' | 'unlimited' = 'limited'): Promise<string | null> {
+  async wait(time: 'limited' | 'unlimited'): Promise<string | null> {
     const { transport } = this.#links;
     const { clock, signal, log } = this.#parts;
     const introduce = (): Introduction => {

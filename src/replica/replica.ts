@@ -5,6 +5,7 @@ import type { KontikiError } from '../base/errors.ts';
 import type { ProcessStatus } from '../base/member-status.ts';
 import { listsReplica, type MembershipVersion } from '../members/address-book.ts';
 import { supports } from '../members/features.ts';
+import type { Lineage } from '../members/lineage.ts';
 import type { Configuration, Entry, LogIndex, NodeId, SnapshotMeta, Term } from '../raft/types.ts';
 import { CatchUp } from './catch-up.ts';
 import { Driver } from './driver/driver.ts';
@@ -89,6 +90,8 @@ export interface NodeMembership {
   readonly formats: number;
   readonly waitsFor: string | null;
   readonly instances?: readonly InstanceInfo[];
+  /** Undefined on an instance. */
+  readonly lineage?: Lineage | undefined;
   change(changes: readonly MemberChange[]): Promise<Configuration>;
 }
 
@@ -188,7 +191,8 @@ export class Replica implements NodeReplica {
     this.#isListedIn = membership => listsReplica(membership, self.id, self.birth);
     const hasJoined = () =>
       this.#isListedIn(this.membership.committedVersion()) && (parts.hasRunBefore?.() ?? true);
-    this.barrier = new ReadBarrier({ driver, machine, hasJoined });
+    const mayBeReplaced = () => this.membership.mayBeReplaced;
+    this.barrier = new ReadBarrier({ driver, machine, hasJoined, mayBeReplaced });
     this.#catchUp = new CatchUp(clock, { id: driver.id, read: sink => this.barrier.read(sink) });
   }
 
@@ -206,7 +210,10 @@ export class Replica implements NodeReplica {
   report(): NodeReport {
     const { waitsFor, isComing } = this.membership;
     const { isBehind } = this.#catchUp;
-    return { ...this.driver.report(), waitsFor, isComing, isBehind, isSilent: false };
+    const report = this.driver.report();
+    const own = this.membership.alarms.map(({ text }) => text);
+    const alarms = own.length > 0 && { alarms: [...(report.alarms ?? []), ...own] };
+    return { ...report, ...alarms, waitsFor, isComing, isBehind, isSilent: false };
   }
 
   get keptAnswers(): string {

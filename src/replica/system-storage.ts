@@ -9,6 +9,7 @@ import { type FileLogStore, type LogStoreOptions, openLogStore } from '../storag
 import { inspectDirectory } from '../storage/salvage/inspect.ts';
 import { openDamagedStore } from '../storage/set-aside.ts';
 import { NodeDisk } from '../storage/system/disk.ts';
+import { measureSetAside } from '../storage/system/set-aside-room.ts';
 import type { StorageKind, StorageRequest } from './kinds.ts';
 
 export { derivedCluster as givenCluster } from '../wire/derived-identity.ts';
@@ -20,7 +21,13 @@ export function fileStorage(dir: string): StorageKind {
     whenUnlocked(() => openOn(new NodeDisk(dir), identity, request), dir, request);
   const inspect: StorageKind['inspect'] = request =>
     whenUnlocked(() => inspectDirectory(new NodeDisk(dir)), dir, request);
-  return { open, inspect, openDamaged: () => openDamagedStore(new NodeDisk(dir)), recipe: dir };
+  return {
+    open,
+    inspect,
+    openDamaged: () => openDamagedStore(new NodeDisk(dir)),
+    measureSetAside: () => measureSetAside(dir),
+    recipe: dir,
+  };
 }
 
 /**

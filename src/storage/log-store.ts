@@ -102,6 +102,8 @@ export interface LogStore {
   readonly notes?: Notes;
   /** Durably replaces one of the small files beside the log; null removes it. */
   keepNote?(name: NoteName, text: string | null): Promise<void>;
+  /** Closes a store that has never held an entry or a vote, and deletes its log and identity. */
+  discard?(): Promise<void>;
 
   /** Bytes of log on disk, for report() and metrics. */
   readonly logBytes: number;

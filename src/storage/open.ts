@@ -20,6 +20,7 @@ import type { Disk, DiskLock, Done } from './disk.ts';
 import {
   type Adopts,
   checkIdentity,
+  IDENTITY_FILE,
   readIdentity,
   type StoredIdentity,
   writeIdentity,
@@ -358,11 +359,29 @@ export class FileLogStore implements LogStore {
     return this.#closed;
   }
 
-  async #close(): Promise<void> {
+  discard(): Promise<void> {
+    this.#closed ??= this.#close(() => this.#removeLogAndIdentity());
+    return this.#closed;
+  }
+
+  /** In this order, a crash leaves a directory that opens as unused or as new. */
+  async #removeLogAndIdentity(): Promise<void> {
+    const disk = this.#disk;
+    await writeIdentity(disk, { ...this.#identity, begun: false });
+    const files = (await disk.list(LOG_DIR)).filter(name => !name.startsWith(LOCK));
+    for (const name of files.sort().reverse()) {
+      await disk.remove(`${LOG_DIR}/${name}`);
+      await disk.syncDir(LOG_DIR);
+    }
+    await writeNote(disk, IDENTITY_FILE, null);
+  }
+
+  async #close(whileLocked?: () => Promise<void>): Promise<void> {
     try {
       await this.#lastSmallWrite;
       await this.#wal.close();
       await this.#snapshots.close();
+      if (whileLocked !== undefined) await whileLocked();
     } finally {
       await this.#lock.release();
     }

@@ -34,6 +34,13 @@ export interface DamagedStore {
   close(): Promise<void>;
 }
 
+/** The folders that were set aside, and an estimate of the room that the new replica needs beside them. */
+export interface SetAsideRoom {
+  readonly folders: readonly string[];
+  readonly neededBytes: number;
+  readonly freeBytes: number;
+}
+
 /** Locks the directory, and changes nothing in it. */
 export async function openDamagedStore(disk: Disk): Promise<DamagedStore> {
   const lock = await disk.lock('lock');

@@ -90,9 +90,9 @@ export const DIRECTED_MUTANTS: readonly DirectedMutant[] = [
     trap: 'founders that were started with different lists begin different clusters',
     edits: [
       {
-        file: 'src/members/admission.ts',
-        find: 'theirs.cluster === 0 && this.#isSameList(theirs)',
-        replace: 'theirs.cluster === 0',
+        file: 'src/members/start/empty.ts',
+        find: 'own.includes(peer) && !isSameList',
+        replace: 'false',
       },
     ],
     scene: ['test/scenarios/identity.test.ts', 'founders with different lists'],

@@ -23,6 +23,7 @@ import { afterKeep, afterStart } from '../../src/members/declarations.ts';
 import type { RestoreStatus } from '../../src/members/empty-node-status.ts';
 import { encodeEmptyNodeStatus } from '../../src/members/empty-node-status.ts';
 import type { InstanceStatus } from '../../src/members/instances/status.ts';
+import type { Lineage } from '../../src/members/lineage.ts';
 import type { BackupHeader } from '../../src/node/backups/format.ts';
 import { encodeChecksumFile } from '../../src/node/consistency/result-checksums.ts';
 import type { GuestMessage } from '../../src/node/instances/guests/messages.ts';
@@ -44,6 +45,16 @@ const definition = {
 } as const;
 
 const DECLARED = afterKeep(afterStart(undefined, 1, ['b:1', 'a:1'], []), ['a:1'], false);
+
+const LINEAGE: Lineage = {
+  version: 1,
+  token: 1,
+  cluster: 2,
+  index: 3,
+  voters: [{ id: 1, name: 'a', address: 'a:1' }],
+  predecessors: [{ cluster: 4, position: 5, backup: 'b', newest: 6 }],
+  isRehearsal: false,
+};
 
 const RESTORE_STATUSES: RestoreStatus[] = [
   { state: 'found', checksum: 'a-1' },
@@ -307,6 +318,10 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
     encodeAddressBook({ cluster: 1, members: new Map(), formats: 5, declared: DECLARED }),
     encodeEmptyNodeStatus(new Application(['a:1', 'b:1'], true).status),
     memberCard(DECLARED).card!,
+  ],
+  lineage: [
+    JSON.stringify(LINEAGE),
+    encodeAddressBook({ cluster: 2, members: new Map(), predecessors: LINEAGE.predecessors }),
   ],
 };
 

@@ -115,10 +115,10 @@ describe('a restore at an empty start', () => {
     await cluster.run(cluster.node(1).propose(1));
     await cluster.stop(1);
     cluster.wipe(1);
-    cluster.store.loads = 0;
+    cluster.log.length = 0;
     await cluster.up([1], { rejoin: true });
     expect(await cluster.values()).toEqual([43, 43, 43]);
-    expect(cluster.store.loads).toBe(0);
+    expect(cluster.log.join()).not.toContain('restoring');
   });
 
   test('does not fork a cluster that has grown around the only initial member', async () => {

@@ -630,7 +630,9 @@ describe('a quorum that is lost', () => {
     // Once one of them is gone, nothing is left to say.
     await cluster.stop(2, 3);
     await cluster.clock.advance(150_000);
-    expect(cluster.log.filter(line => /error there are two/.test(line))).toEqual(warnings);
+    expect(cluster.log.filter(line => /error there are two clusters with/.test(line))).toEqual(
+      warnings,
+    );
   });
 
   test('that two members were made to go on from, each alone: both say so, and one can be given up', async () => {
@@ -651,7 +653,9 @@ describe('a quorum that is lost', () => {
     await cluster.start(2, { with: [1, 2, 3], rejoin: true });
     await votes(2);
     await cluster.clock.advance(120_000);
-    expect(cluster.log.filter(line => /error there are two clusters/.test(line))).toEqual(told);
+    expect(cluster.log.filter(line => /error there are two clusters with/.test(line))).toEqual(
+      told,
+    );
   });
 
   test('leaves a cluster alone that has a leader, though one of its members went on elsewhere', async () => {

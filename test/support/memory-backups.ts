@@ -1,5 +1,7 @@
 // A backup store in memory, as a user would write one over a database.
 
+import type { Lineage } from '../../src/members/lineage.ts';
+import { CATALOGS, describeBackup } from '../../src/node/backups/catalog.ts';
 import type { Backup, BackupSaveOptions, BackupStore } from '../../src/node/index.ts';
 
 export async function bytesOf(pieces: AsyncIterable<Uint8Array>): Promise<Buffer> {
@@ -21,5 +23,33 @@ export class MemoryBackups implements BackupStore {
   async load(): Promise<Uint8Array | null> {
     this.loads += 1;
     return this.saved.at(-1) ?? null;
+  }
+}
+
+/** Like backupDirectory(), it shows all backups and keeps lineage records. */
+export class MemoryDirectory extends MemoryBackups {
+  readonly records: Lineage[] = [];
+  fault: 'missing' | 'hanging' | 'read-only' | null = null;
+  override load = () => super.load();
+
+  constructor() {
+    super();
+    const reach = async () => {
+      if (this.fault === 'hanging') await new Promise(() => {});
+      if (this.fault === 'missing') throw new Error('not mounted');
+    };
+    const describe = async (bytes: Buffer, i: number) => ({
+      ...(await describeBackup(bytes)),
+      id: `${i}`,
+    });
+    CATALOGS.set(this.load, {
+      list: () => reach().then(() => Promise.all(this.saved.map(describe))),
+      only: id => ({ load: async () => this.saved[Number(id)]! }),
+      readRecords: () => reach().then(() => [...this.records]),
+      writeRecord: async lineage => {
+        if (this.fault !== null) throw new Error(this.fault);
+        this.records.push(lineage);
+      },
+    });
   }
 }

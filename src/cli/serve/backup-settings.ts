@@ -1,12 +1,20 @@
 // The flags for scheduled backups.
 
-import { isAbsolute, relative, resolve, sep } from 'node:path';
+import { basename, isAbsolute, relative, resolve, sep } from 'node:path';
 import { backupTimes } from '../../etcd/backup/scheduled/times.ts';
-import type { BackupConfig, BackupSchedule } from '../../etcd/config/config.ts';
+import { type BackupConfig, type BackupSchedule, splitList } from '../../etcd/config/config.ts';
+import { innerId } from '../../etcd/config/identity.ts';
 import { memberDir } from '../../etcd/startup/data-dir.ts';
 import { usageError } from '../terminal/report.ts';
 import { dataDirOf } from './given-settings.ts';
-import { durationOf, type GivenValue, integerOf, isEtcdVariable, isOn } from './go-flags.ts';
+import {
+  booleanOf,
+  durationOf,
+  type GivenValue,
+  integerOf,
+  isEtcdVariable,
+  isOn,
+} from './go-flags.ts';
 import type { Check, Given } from './serve-flags.ts';
 
 const INTERVAL_DEFAULT_MS = 3_600_000;
@@ -24,6 +32,9 @@ export const BACKUP_CHECKS: Readonly<Record<string, Check>> = {
   'backup-keep': needingDir(keep),
   'backup-command': needingDir(() => {}),
   'backup-command-timeout': needingDir(value => durationOf(value)),
+  'auto-restore': needingDir(booleanOf),
+  'restore-from': needingDir(checkRestoreFrom),
+  'backup-ignore-clusters': needingDir(clusterIds),
 };
 
 export function backupConfig(given: Given): BackupConfig | null {
@@ -37,6 +48,12 @@ export function backupConfig(given: Given): BackupConfig | null {
   return {
     dir: resolve(dir.text),
     isDirOptional: mayBeForeignBackup(given) && !isOn(given, 'refuse-empty-cluster'),
+    restores: restores(given),
+    choices: {
+      restoreFrom: basename(given.get('restore-from')?.text ?? '') || undefined,
+      ignoredClusters: clusterIds(given.get('backup-ignore-clusters')),
+      isRehearsal: isOn(given, 'rehearsal'),
+    },
     schedule: schedule(given.get('backup-schedule'), given.get('backup-time-zone')),
     keep: keep(given.get('backup-keep')),
     command: given.get('backup-command')?.text || null,
@@ -62,6 +79,21 @@ function checkDir({ text, source }: GivenValue, given: Given): void {
   throw usageError(
     `${source}: ${text} is inside the member's own data. Choose a directory on another volume.`,
   );
+}
+
+function restores(given: Given): boolean {
+  return !given.has('auto-restore') || isOn(given, 'auto-restore');
+}
+
+function checkRestoreFrom({ source }: GivenValue, given: Given): void {
+  if (!restores(given)) throw usageError(`${source} can't be combined with --auto-restore=false.`);
+}
+
+function clusterIds(value: GivenValue | undefined): number[] {
+  return splitList(value?.text ?? '').map(id => {
+    if (/^[0-9a-f]{1,16}$/i.test(id)) return innerId(BigInt(`0x${id}`));
+    throw usageError(`${value!.source}: ${JSON.stringify(id)} is not a cluster id in hexadecimal.`);
+  });
 }
 
 function isInside(path: string, parent: string): boolean {

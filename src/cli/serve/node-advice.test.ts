@@ -10,7 +10,7 @@ test('a server that failed says why and what to do', () => {
   const report = stopReport(error);
   expect(formatReport(report)).toBe(`✗ The server has failed.
   why    STORAGE_FULL: no space left on the device
-  next   free space on the disk of --data-dir
+  next   free space on the disk of --data-dir. If the other members are healthy, delete its folders member/damaged-N
          then start the server again: it catches up from the others
          if its own data fills the disk, start it as it is: it uses its reserve. Then delete keys, compact and defragment
 `);

@@ -32,7 +32,7 @@ const AFTER_FAILED_REPAIR = [
 
 const NEXT: Partial<Record<ErrorCode, readonly string[]>> = {
   STORAGE_FULL: [
-    'free space on the disk of --data-dir',
+    'free space on the disk of --data-dir. If the other members are healthy, delete its folders member/damaged-N',
     RESTART,
     'if its own data fills the disk, start it as it is: it uses its reserve. Then delete keys, compact and defragment',
   ],

@@ -14,6 +14,7 @@ import { memberProof } from './serve-tls.ts';
 export interface RecoverFlags {
   readonly dataDir: string;
   readonly name?: string;
+  readonly backupDir?: string;
   readonly acceptDataLoss: boolean;
   readonly acceptSecondCluster: boolean;
   readonly peerAutoTls: boolean;
@@ -35,8 +36,14 @@ export function recover(this: CliContext, flags: RecoverFlags): Promise<void> {
       else if (loss.salvage !== undefined) undone = isAlone ? ONLY_COPY : DAMAGED_COPY;
       return flags.acceptDataLoss;
     };
-    const { dataDir, name, peerAutoTls, acceptSecondCluster } = flags;
-    const settings = { proof: peerCredentialsOf(flags), name, peerAutoTls, acceptSecondCluster };
+    const { dataDir, name, backupDir, peerAutoTls, acceptSecondCluster } = flags;
+    const settings = {
+      proof: peerCredentialsOf(flags),
+      name,
+      backupDir,
+      peerAutoTls,
+      acceptSecondCluster,
+    };
     const isDone = await recoverData(dataDir, settings, accept).catch(refused);
     stdout.write(isDone ? DONE : undone);
     if (isDone && !isAlone) stdout.write(EMPTY_THE_OTHERS);

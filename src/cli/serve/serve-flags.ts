@@ -237,6 +237,26 @@ export const USED_FLAGS: readonly UsedFlag[] = [
     brief: 'Stop --backup-command after this long [10m]',
   },
   {
+    name: 'auto-restore',
+    placeholder: '',
+    brief: 'Restore from --backup-dir if all members start empty [true]',
+  },
+  {
+    name: 'restore-from',
+    placeholder: 'NAME',
+    brief: 'The file in --backup-dir that empty members restore, once',
+  },
+  {
+    name: 'backup-ignore-clusters',
+    placeholder: 'IDS',
+    brief: 'Clusters in --backup-dir that are not restored and replace nothing',
+  },
+  {
+    name: 'rehearsal',
+    placeholder: '',
+    brief: 'A test of a restore or recovery, which replaces no cluster [false]',
+  },
+  {
     name: 'refuse-empty-cluster',
     placeholder: '',
     brief: 'Never start a new cluster without data: wait for members or a backup [false]',

@@ -4,7 +4,7 @@ import { KontikiError } from '../../base/errors.ts';
 import { ConfigError } from '../../etcd/config/config.ts';
 import type { Logger } from '../../etcd/config/logger.ts';
 import { EtcdServer } from '../../etcd/server.ts';
-import type { OpenOptions } from '../../etcd/startup/auto-repair.ts';
+import type { OpenOptions } from '../../etcd/startup/start.ts';
 import { isRemoval } from '../../replica/driver/errors.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';

@@ -39,8 +39,3 @@ export async function listBackups(dir: string): Promise<BackupFile[]> {
     return parsed === null ? [] : [{ ...parsed, path: join(dir, name) }];
   });
 }
-
-/** Returns null if the directory holds no backup. Rejects if it is missing or unreadable. Does not verify the file. */
-export async function newestBackup(dir: string): Promise<BackupFile | null> {
-  return (await listBackups(dir)).at(-1) ?? null;
-}

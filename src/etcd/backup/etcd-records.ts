@@ -74,3 +74,6 @@ export function decodeLease(value: Uint8Array): GrantedLease {
   if (lease.id === 0n || lease.ttl > TTL_MAX) throw damaged('a lease is malformed');
   return lease;
 }
+
+/** The key of the cluster's lineage in the bucket `meta`. etcd and 0.4 ignore it. */
+export const LINEAGE = 'kontikiLineage';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { REVISION_MAX } from '../../kv/mvcc/record.ts';
-import { restoredRevision } from './restore-source.ts';
+import { restoredRevision } from './location.ts';
 
 const NOW = Date.UTC(2026, 0, 1);
 

@@ -12,6 +12,7 @@ import { REVISION_MAX } from '../../kv/mvcc/record.ts';
 import { StoreImport } from '../../kv/mvcc/store-import.ts';
 import { EMPTY_CONFIG, encodeAddressBook } from '../../members/address-book.ts';
 import { bootstrapFormats } from '../../members/formats.ts';
+import { boundedPredecessors, type Predecessor } from '../../members/lineage.ts';
 import { CONFIG_DATA } from '../../replica/driver/apply/apply-batch.ts';
 import { fileStorage } from '../../replica/system-storage.ts';
 import { ConfigError, type InitialCluster, peerAddress } from '../config/config.ts';
@@ -44,6 +45,7 @@ interface ImportJob {
 
 interface RestoreJob extends ImportJob {
   readonly cluster: InitialCluster;
+  readonly predecessors: readonly Predecessor[] | undefined;
 }
 
 /** Resolves to the summary with the revisions of the new cluster. */
@@ -54,13 +56,21 @@ export async function restoreSnapshot(
 ): Promise<SnapshotSummary> {
   const { dataDir, cluster, dropPermissions } = settings;
   checkUnused(dataDir);
-  const summary = restoredSummary(await file.check(settings, pause), settings);
+  const found = await file.check(settings, pause);
+  const summary = restoredSummary(found, settings);
+  const source = file.lineage() ?? undefined;
+  const predecessors =
+    source &&
+    boundedPredecessors([
+      { cluster: source.cluster, position: found.revision },
+      ...source.predecessors,
+    ]);
   const building = restoringDir(dataDir);
   makeDirectory(dataDir);
   await mkdir(building, { mode: 0o700 });
   try {
     placeLog(building, walDirOf(settings));
-    await writeMember(building, { file, summary, cluster, pause, dropPermissions });
+    await writeMember(building, { file, summary, cluster, predecessors, pause, dropPermissions });
     renameDurably(building, memberDir(dataDir));
     claimLog(memberDir(dataDir));
   } finally {
@@ -112,7 +122,7 @@ async function writeMember(directory: string, restoration: RestoreJob): Promise<
 }
 
 /** Members agree on the identity of the cluster only if they restore the same content with the same settings. */
-function bootstrapState({ summary, cluster, dropPermissions }: RestoreJob): {
+function bootstrapState({ summary, cluster, predecessors, dropPermissions }: RestoreJob): {
   book: Uint8Array;
   birth: number;
 } {
@@ -133,6 +143,7 @@ function bootstrapState({ summary, cluster, dropPermissions }: RestoreJob): {
   const book = encodeAddressBook({
     cluster: tokenId(seed),
     members,
+    predecessors,
     formats: bootstrapFormats([]),
   });
   return { book, birth: members.get(cluster.self.id)!.birth };

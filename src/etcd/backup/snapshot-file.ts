@@ -5,6 +5,7 @@ import { closeSync, openSync, statSync } from 'node:fs';
 import { ProtoError } from '../../api/proto-error.ts';
 import type { Backend } from '../../kv/backend/backend.ts';
 import type { ImportedChange } from '../../kv/mvcc/store-import.ts';
+import { decodeLineage, type Lineage } from '../../members/lineage.ts';
 import { CHECKSUM_BYTES, damaged, SnapshotError } from './bolt-format.ts';
 import { BoltReader } from './bolt-reader.ts';
 import { copyAccounts, hasPermissions } from './etcd-accounts.ts';
@@ -15,6 +16,7 @@ import {
   decodeLease,
   decodeRevision,
   type GrantedLease,
+  LINEAGE,
 } from './etcd-records.ts';
 
 const STEP_BYTES = 1024 * 1024;
@@ -103,6 +105,12 @@ export class SnapshotFile {
 
   *leases(): Generator<GrantedLease> {
     for (const { value } of this.#bolt.entries('lease')) yield decodeLease(value);
+  }
+
+  /** Null in a snapshot of etcd or of 0.4. Only check() verifies it. */
+  lineage(): Lineage | null {
+    const stored = this.#bolt.get('meta', LINEAGE);
+    return stored === undefined ? null : decodeLineage(stored);
   }
 
   copyAccountsTo(backend: Backend): void {

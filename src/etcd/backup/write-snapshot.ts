@@ -7,6 +7,7 @@ import { EMPTY, successor } from '../../kv/bytes.ts';
 import { leaseFrom } from '../../kv/mvcc/lease-table.ts';
 import { decodeRecord, readLeaseKey, readRevisionKey, revisionKey } from '../../kv/mvcc/record.ts';
 import type { StoreReads } from '../../kv/mvcc/store-reads.ts';
+import type { Lineage } from '../../members/lineage.ts';
 import { type BoltEntry, CHECKSUM_BYTES } from './bolt-format.ts';
 import { type Part, writeBolt } from './bolt-writer.ts';
 import { accountBuckets } from './etcd-accounts.ts';
@@ -16,6 +17,7 @@ import {
   encodeChange,
   encodeLease,
   encodeRevision,
+  LINEAGE,
 } from './etcd-records.ts';
 
 /** A batch is about half a millisecond of work. */
@@ -25,13 +27,22 @@ const BATCH_BYTES = 128 * 1024;
 const PART_BYTES_MAX = 256 * 1024;
 
 /** Yields the file in parts, or null for a step that produced no output. `isSwept` must describe the same view. */
-export function* writeSnapshot(store: StoreReads, isSwept: boolean): Generator<Part | null, void> {
+export function* writeSnapshot(
+  store: StoreReads,
+  isSwept: boolean,
+  lineage?: Lineage,
+): Generator<Part | null, void> {
   const hash = createHash('sha256');
+  const ofLineage = lineage
+    ? [{ key: Buffer.from(LINEAGE), value: Buffer.from(JSON.stringify(lineage)) }]
+    : [];
   const database = writeBolt({
     ...accountBuckets(store.view),
     key: () => changesOf(store),
     lease: () => batchesOf(store.view, Table.LEASE, leaseEntry),
-    meta: () => [compactionOf(store, isSwept)],
+    meta: () => [
+      [...compactionOf(store, isSwept), ...ofLineage].sort((a, b) => Buffer.compare(a.key, b.key)),
+    ],
   });
   for (const part of database) {
     if (part !== null) hash.update(part.bytes);

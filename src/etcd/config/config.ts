@@ -2,6 +2,7 @@
 // the flags, because that is where users fix them.
 
 import type { KeyObject } from 'node:crypto';
+import type { LineageChoices } from '../../members/lineage.ts';
 import type { MemberProof } from '../../replica/system-transport.ts';
 import type { TlsFiles, TlsLimits } from '../../tls/credentials.ts';
 import { memberId, tokenId } from './identity.ts';
@@ -42,6 +43,9 @@ export interface BackupConfig {
   readonly dir: string;
   /** Whether a new cluster may start although the directory is missing, forbidden, or holds only foreign snapshots. */
   readonly isDirOptional?: boolean;
+  /** Whether empty members restore a backup from the directory. */
+  readonly restores: boolean;
+  readonly choices: LineageChoices;
   readonly schedule: BackupSchedule;
   /** The number of this cluster's backups that stay in the directory. */
   readonly keep: number;

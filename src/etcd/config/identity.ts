@@ -39,6 +39,11 @@ export function hexId(id: number | bigint): string {
   return id.toString(16);
 }
 
+/** A cluster's id as in the names of its backups. */
+export function clusterName(cluster: number): string {
+  return hexId(wideId(cluster));
+}
+
 function idOf(digest: Buffer): number {
   const id = innerId(digest.readBigUInt64BE(0));
   // 0 means "no node" everywhere.

@@ -42,6 +42,9 @@ export class LocalProblems {
       ...this.#spaceProblems(),
       ...problem('DATA_DIVERGED', storeCheck.alarms.get(id)?.text ?? null),
       ...problem('BACKUP_FAILING', this.#backupFailure()),
+      ...this.#member.membership.alarms.flatMap(({ code, text }) =>
+        problem(code === 'lineageUnrecorded' ? 'BACKUP_FAILING' : 'TWO_CLUSTERS', text),
+      ),
       ...this.#certificateProblems(),
     ];
   }

@@ -128,6 +128,7 @@ export class MaintenanceService {
     const { driver, storeCheck, id } = this.#member;
     const corrupt = storeCheck.alarms.get(id);
     if (corrupt !== undefined) errors.push(corrupt.text);
+    errors.push(...this.#member.membership.alarms.map(({ text }) => text));
     return [...errors, ...(driver.report().alarms ?? [])];
   }
 

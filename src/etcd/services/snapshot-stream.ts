@@ -50,7 +50,7 @@ class SnapshotStream {
     this.#member = member;
     this.#call = call;
     this.#store = store;
-    this.#parts = writeSnapshot(store, member.kv.isSwept);
+    this.#parts = writeSnapshot(store, member.kv.isSwept, member.membership.lineage);
     const stalled = (): null =>
       this.#end(Status.DEADLINE_EXCEEDED, 'the client stopped reading the snapshot');
     this.#stall = setTimeout(stalled, STALL_MS_MAX).unref();

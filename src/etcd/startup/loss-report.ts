@@ -13,8 +13,17 @@ export function describeLoss(loss: NamedLoss): string {
     ...(salvage?.isComplete === false
       ? uncertainVoterLines(voters)
       : [others.length === 0 ? 'This member is the only voter.' : 'The other voters:', ...voters]),
+    backupLine(loss),
     '',
   ].join('\n');
+}
+
+function backupLine({ newerBackup, hasReadBackups }: NamedLoss): string {
+  if (newerBackup !== undefined)
+    return `The backup ${newerBackup} may have writes that this data lacks. To restore it instead, move the data directories of all members away, and start them with --backup-dir.`;
+  return hasReadBackups
+    ? 'No backup in --backup-dir is newer than this data.'
+    : 'A backup may be newer than this data: give a readable --backup-dir to compare.';
 }
 
 function uncertainVoterLines(voters: readonly string[]): string[] {
@@ -22,7 +31,6 @@ function uncertainVoterLines(voters: readonly string[]): string[] {
     voters.length === 0 ? 'The intact data names no other member.' : 'The other known members:',
     ...voters,
     'This membership may be outdated, because lost entries may have added members. Make sure that no other member runs.',
-    'Compare with the newest backup first, and copy the backups away: those of the salvaged cluster will replace them.',
   ];
 }
 

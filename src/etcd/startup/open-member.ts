@@ -3,33 +3,30 @@
 
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type Clock, randomId } from '../../base/clock.ts';
+import type { Clock } from '../../base/clock.ts';
 import type { LogLevel } from '../../base/log.ts';
-import { systemClock } from '../../base/system-clock.ts';
 import { responseCacheCodec, SESSIONS_MAX } from '../../kv/commands/session-responses.ts';
 import { supports } from '../../members/features.ts';
+import type { BackupParts } from '../../replica/backup-location.ts';
 import type { DriverEvents } from '../../replica/driver/driver-types.ts';
 import { machineError, startError } from '../../replica/driver/errors.ts';
+import type { StorageKind } from '../../replica/kinds.ts';
 import type { Membership } from '../../replica/members/membership.ts';
-import type { RestoreSource } from '../../replica/members/restorer.ts';
 import type { Wording } from '../../replica/members/texts.ts';
 import { Replica, type ReplicaParts } from '../../replica/replica.ts';
-import { driverSettings, LOCK_WAIT_MS } from '../../replica/settings.ts';
-import { fileStorage, givenCluster } from '../../replica/system-storage.ts';
-import { tcpTransport } from '../../replica/system-transport.ts';
+import { driverSettings } from '../../replica/settings.ts';
+import { givenCluster } from '../../replica/system-storage.ts';
 import { CALLER_HEADER_BYTES_MAX } from '../access/caller-header.ts';
 import { openAuditLog } from '../audit/audit-log.ts';
-import { backupDirSource } from '../backup/restore-source.ts';
+import { backupDirLocation } from '../backup/location.ts';
 import {
-  ConfigError,
   type InitialCluster,
-  initialCluster,
   isSecure,
   peerAddress,
   REQUEST_BYTES_MAX,
   type ServerConfig,
 } from '../config/config.ts';
-import { hexId } from '../config/identity.ts';
+import { clusterName, hexId, tokenId } from '../config/identity.ts';
 import type { Logger } from '../config/logger.ts';
 import { BUDGET } from '../config/memory-budget.ts';
 import { StoreCheck } from '../corruption/store-check.ts';
@@ -39,14 +36,12 @@ import { MemberTable } from '../member/members.ts';
 import { Replies } from '../member/replies.ts';
 import { Measures } from '../metrics/measures.ts';
 import { declaredAddresses } from './auto-members.ts';
-import { findIdentity } from './bootstrap.ts';
-import { hasMember, importingDir, isRestored, memberDir } from './data-dir.ts';
+import { importingDir, isRestored, memberDir } from './data-dir.ts';
 import { logLimits } from './log-limits.ts';
 import { openKv } from './open-kv.ts';
 import { PeerKeys } from './peer-keys.ts';
 import { peerLinks } from './peer-links.ts';
 import { restoredFlagsWarning } from './restored-flags.ts';
-import { placeLog, walDirOf } from './wal-dir.ts';
 
 export interface OpenMember {
   readonly member: Member;
@@ -57,22 +52,28 @@ export interface OpenMember {
 /** The request timeout is etcd's: five seconds plus two election timeouts. */
 const REQUEST_TIMEOUT_BASE_MS = 5000;
 
-/** Opens the data, connects to the peers, and begins to take part. */
+/** The member's open log, and the settings from which it was opened. */
+export interface OpenLog {
+  readonly store: Awaited<ReturnType<StorageKind['open']>>;
+  readonly initial: InitialCluster | null;
+}
+
+/** Opens the database, connects to the peers, and begins to take part. */
 export async function openMember(
   config: ServerConfig,
   logger: Logger,
-  clock: Clock = systemClock,
+  clock: Clock,
+  { store, initial }: OpenLog,
 ): Promise<OpenMember> {
-  const initial = await resolveInitialCluster(config, logger);
   const [peerUrl] = config.listenPeerUrls as [string];
   const members = new MemberTable(initial?.members ?? [], isSecure(peerUrl) ? 'https' : 'http');
-  // Validate the peer credential files before opening any data.
-  tcpTransport(config.memberProof);
-  const audit = await openAuditLog(config.audit, logger);
   const log = (level: LogLevel, message: string) => logger[level](message);
   const dir = memberDir(config.dataDir);
-  const store = await openStore(dir, config, initial, log);
   const { clusterId, nodeId: id } = store.identity;
+  const audit = await openAuditLog(config.audit, logger).catch(async error => {
+    await store.close();
+    throw error;
+  });
   const keys = await openKeys(dir, config, store);
   const kv = await openKv(join(dir, 'db'), store, logger).catch(async error => {
     await store.close();
@@ -110,7 +111,7 @@ export async function openMember(
       transport,
       log,
       clock,
-      restoreSource: await restoreSourceOf(config, logger),
+      ...(await backupPartsOf(config, logger)),
       // Each member writes its name to the log after its first start; a restored backup has no names yet.
       hasRunBefore: () => Boolean(members.get(id)?.name) || isRestored(store.recovered),
     },
@@ -190,6 +191,8 @@ function replicaSettings(
     },
     random: Math.random,
     join: config.initialClusterState === 'existing',
+    // A member that joins has learned the token from its cluster.
+    token: config.initialClusterState === 'new' ? tokenId(config.initialClusterToken) : undefined,
     returns: true,
     declares: declaredAddresses(config),
     refusesEmpty: config.refuseEmptyCluster,
@@ -200,66 +203,21 @@ function replicaSettings(
 }
 
 /** Also removes the temporary database that a crash during a restore has left. The directory must be locked. */
-async function restoreSourceOf(
+async function backupPartsOf(
   { backup, dataDir }: ServerConfig,
   logger: Logger,
-): Promise<RestoreSource | undefined> {
+): Promise<BackupParts> {
   await rm(importingDir(dataDir), { recursive: true, force: true }).catch(() => {});
-  if (backup === null) return undefined;
+  if (backup === null) return {};
   const { dir: backupDir, isDirOptional = false } = backup;
-  return backupDirSource({ backupDir, isDirOptional, dataDir, logger });
+  const backupLocation = backupDirLocation({ backupDir, isDirOptional, dataDir, logger });
+  return { backupLocation, restores: backup.restores, choices: backup.choices };
 }
 
 /** A cluster of the first release keeps the id that its clients know. */
 function shownCluster(membership: Membership, clusterId: number): () => number {
   const given = givenCluster(clusterId);
   return () => (membership.cluster === given ? clusterId : membership.cluster);
-}
-
-/**
- * Resolves the initial cluster. Returns null if the member has data and the --initial-* flags are invalid, which is
- * harmless.
- */
-export async function resolveInitialCluster(
-  config: ServerConfig,
-  logger: Logger,
-): Promise<InitialCluster | null> {
-  if (!hasMember(config.dataDir)) return findIdentity(config);
-  try {
-    return initialCluster(config);
-  } catch (error) {
-    if (!(error instanceof ConfigError)) throw error;
-    logger.info('ignoring the --initial-* flags, because this member already has data', {
-      why: error.message,
-    });
-    return null;
-  }
-}
-
-function openStore(
-  dir: string,
-  config: ServerConfig,
-  initial: InitialCluster | null,
-  log: (level: LogLevel, message: string) => void,
-) {
-  const identity = {
-    clusterId: initial?.clusterId ?? 0,
-    nodeId: initial?.self.id ?? 0,
-    birth: randomId(Math.random),
-  };
-  const warning = placeLog(dir, walDirOf(config));
-  if (warning !== null) log('warn', warning);
-  const trailingEntries = config.snapshotCatchupEntries;
-  const { segmentBytes } = logLimits(dir);
-  return fileStorage(dir)
-    .open(identity, {
-      trailingEntries,
-      segmentBytes,
-      log,
-      isAnyNode: true,
-      lockWaitMs: LOCK_WAIT_MS,
-    })
-    .catch(error => Promise.reject(startError(error)));
 }
 
 async function openKeys(
@@ -301,9 +259,13 @@ function wordsFor(config: ServerConfig, nameOf: (member: number) => string): Wor
     recovery: '`kontiki recover`',
     backups: '--backup-dir',
     refuseEmpty: '--refuse-empty-cluster',
+    restoreFrom: id => `--restore-from=${id}`,
+    ignoreClusters: clusters => `--backup-ignore-clusters=${clusters.map(clusterName).join()}`,
+    rehearsal: '--rehearsal',
+    clusterName,
     otherClusterId:
       'Check --initial-cluster and --initial-cluster-token. If this member has lost its disk and belongs to that ' +
-      'cluster, stop it, empty its --data-dir, and start it with --initial-cluster-state existing while another ' +
+      'cluster, stop it, and start it with --initial-cluster-state existing while another ' +
       "member runs: it then learns the cluster's id, also after a restore with another token",
   };
 }

@@ -3,33 +3,73 @@
 // once, and a manifest can give it to every member and leave it there.
 
 import { KontikiError } from '../../base/errors.ts';
+import { systemClock } from '../../base/system-clock.ts';
+import { successorsOf } from '../../members/lineage.ts';
+import { readBriefly } from '../../replica/backup-location.ts';
 import { LOCK_WAIT_MS } from '../../replica/settings.ts';
-import { ConfigError, initialCluster, peerAddress, type ServerConfig } from '../config/config.ts';
-import { hexId, innerId } from '../config/identity.ts';
+import type { NamedData } from '../../replica/start.ts';
+import { lineageRecordsIn } from '../../replica/system-lineage-records.ts';
+import {
+  type BackupConfig,
+  ConfigError,
+  initialCluster,
+  peerAddress,
+  type ServerConfig,
+} from '../config/config.ts';
+import { clusterName, hexId, innerId } from '../config/identity.ts';
 import type { Logger } from '../config/logger.ts';
 import { hasMemberFiles } from './data-dir.ts';
 import { describeLoss } from './loss-report.ts';
 import { type NamedLoss, openRecovery, type Recovery, type RecoverySettings } from './recover.ts';
 
-/** Call it before the data is opened. Rejects with a KontikiError if the named recovery is refused or fails. */
-export async function recoverAtStart(config: ServerConfig, logger: Logger): Promise<void> {
+/** Null unless the setting names this member, and its data can be recovered. */
+export async function inspectForRecovery(
+  config: ServerConfig,
+  logger: Logger,
+): Promise<NamedData | null> {
   const { recoverFrom, name, dataDir } = config;
-  if (!recoverFrom) return;
+  if (!recoverFrom) return null;
   const { member } = recoverFrom;
   if (member !== name && !configuredPeers(config).some(peer => peer.name === member))
     logger.warn(
       '--recover-from has no effect here, because it names neither this member nor one in --initial-cluster',
       { 'recover-from': member, name },
     );
-  if (member !== name || !hasMemberFiles(dataDir)) return;
+  if (member !== name || !hasMemberFiles(dataDir)) return null;
   const named = recoverFrom.cluster === null ? null : innerId(recoverFrom.cluster);
   const recovery = await open(config, logger, cluster => named === null || cluster === named);
-  if (recovery === null) return;
-  if (named === null) return report(recovery, name, logger);
-  if (recovery.cluster !== named && !recovery.isUnfinished) {
-    logger.info('--recover-from has no effect, because this member belongs to another cluster');
-    return recovery.close();
-  }
+  if (recovery === null) return null;
+  const isAccepted = recovery.cluster === named;
+  const successors = isAccepted ? await successorsIn(config.backup, recovery) : [];
+  const isUnfinished = named !== null && recovery.isUnfinished;
+  return {
+    facts: { directory: 'named', isAccepted, isUnfinished, successors },
+    recover: () => recover(recovery, logger),
+    decline() {
+      if (named === null) return report(recovery, name, logger);
+      if (isAccepted)
+        logger.warn(
+          '--recover-from has no effect, because --backup-dir records that another cluster has replaced this data',
+          { by: successors.map(clusterName) },
+        );
+      else
+        logger.info('--recover-from has no effect, because this member belongs to another cluster');
+      return recovery.close();
+    },
+  };
+}
+
+async function successorsIn(
+  backup: BackupConfig | null,
+  { membership }: Recovery,
+): Promise<number[]> {
+  if (backup === null) return [];
+  const records = await readBriefly(systemClock, lineageRecordsIn(backup.dir).readRecords);
+  return successorsOf(membership, records ?? [], backup.choices);
+}
+
+/** Rejects with a ConfigError if the recovery is refused, and with a KontikiError if it fails. */
+async function recover(recovery: Recovery, logger: Logger): Promise<void> {
   const accept = (loss: NamedLoss) => {
     logger.warn('--recover-from accepts this data loss', { loss: describeLoss(loss) });
     return true;
@@ -66,6 +106,7 @@ async function open(
     name: config.name,
     peers: configuredPeers(config),
     lockWaitMs: LOCK_WAIT_MS,
+    backupDir: config.backup?.dir,
   };
   try {
     return await openRecovery(config.dataDir, settings, isWanted);

@@ -4,7 +4,9 @@
 import { existsSync, lstatSync, unlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { escapeControls } from '../../base/escape.ts';
+import { systemClock } from '../../base/system-clock.ts';
 import { clusterIn, type MembershipVersion } from '../../members/address-book.ts';
+import { readBriefly } from '../../replica/backup-location.ts';
 import { startError } from '../../replica/driver/errors.ts';
 import type { PeerAddress } from '../../replica/kinds.ts';
 import {
@@ -24,7 +26,7 @@ import {
 } from '../../replica/salvage.ts';
 import { fileStorage, givenCluster } from '../../replica/system-storage.ts';
 import { type MemberProof, tcpLinks } from '../../replica/system-transport.ts';
-import { REVISION_BUMP } from '../backup/restore-source.ts';
+import { REVISION_BUMP, storedBackups } from '../backup/location.ts';
 import { ConfigError } from '../config/config.ts';
 import { hasMemberFiles, memberDir } from './data-dir.ts';
 import { queryOnlyLinks } from './peer-keys.ts';
@@ -41,6 +43,7 @@ export interface NamedLoss extends Loss {
   nameOf(id: number): string;
   /** The number of revisions that the recovery skips. */
   readonly revisionBump?: number;
+  readonly hasReadBackups?: boolean;
 }
 
 export interface RecoverySettings {
@@ -53,6 +56,8 @@ export interface RecoverySettings {
   /** The other members in --initial-cluster. A salvage probes them too. */
   readonly peers?: readonly (PeerAddress & { readonly name: string })[];
   readonly lockWaitMs?: number;
+  /** The loss report names a newer backup in this directory. */
+  readonly backupDir?: string | undefined;
 }
 
 type AcceptNamedLoss = (loss: NamedLoss) => boolean | Promise<boolean>;
@@ -61,6 +66,7 @@ type AcceptNamedLoss = (loss: NamedLoss) => boolean | Promise<boolean>;
 export interface Recovery {
   /** The id of the data's cluster, as clients see its low 53 bits. */
   readonly cluster: number;
+  readonly membership: MembershipVersion;
   /** An accepted recovery of this directory was interrupted. */
   readonly isUnfinished: boolean;
   run(accept: AcceptNamedLoss): Promise<boolean>;
@@ -116,13 +122,27 @@ export async function openRecovery(
     );
   return {
     cluster: shown(data.membership.cluster),
+    membership: data.membership,
     isUnfinished: inspection.isUnfinished,
     close: () => data.store.close(),
-    run(accept) {
+    async run(accept) {
+      const { backupDir } = settings;
+      const backups = backupDir
+        ? await readBriefly(systemClock, () => storedBackups(backupDir))
+        : null;
       const transport = links.create({ ...data.store.identity, address: '127.0.0.1:0', log });
       const words = { nameOf, force: '--accept-second-cluster' };
-      const parts = { ...data, transport, acceptSecondCluster, random: Math.random, ...words };
-      return forceNewCluster(parts, loss => accept({ ...loss, nameOf, revisionBump }));
+      const parts = {
+        ...data,
+        transport,
+        backups,
+        acceptSecondCluster,
+        random: Math.random,
+        ...words,
+      };
+      return forceNewCluster(parts, loss =>
+        accept({ ...loss, nameOf, revisionBump, hasReadBackups: backups !== null }),
+      );
     },
   };
 }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { REVISION_BUMP, restoredRevision } from '../backup/restore-source.ts';
+import { REVISION_BUMP, restoredRevision } from '../backup/location.ts';
 import { revisionBumpAt } from './salvage-database.ts';
 
 const NOW = Date.UTC(2027, 0, 1);

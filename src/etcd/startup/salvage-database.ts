@@ -23,7 +23,7 @@ import {
   type SalvagedLog,
   type SalvagePlan,
 } from '../../replica/salvage.ts';
-import { REVISION_BUMP, restoredRevision } from '../backup/restore-source.ts';
+import { REVISION_BUMP, restoredRevision } from '../backup/location.ts';
 import { ServerMachine } from '../member/machine.ts';
 import { decodeMember, MEMBER_PREFIX } from '../member/members.ts';
 import { renameDurably } from './durable-files.ts';

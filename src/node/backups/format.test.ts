@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { BackupReader, verifyBackup, writeBackup } from './format.ts';
-import { firstIndex } from './restore-source.ts';
+import { firstIndex } from './location.ts';
 
 const HEADER = { cluster: 7, index: 30, token: 31, time: 1_800_000_000_000 };
 

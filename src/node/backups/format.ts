@@ -9,6 +9,7 @@
 
 import { KontikiError } from '../../base/errors.ts';
 import { newerFormat, RELEASE_BYTES } from '../../base/newer-data.ts';
+import { type Lineage, parseLineage } from '../../members/lineage.ts';
 import type { LogIndex } from '../../raft/types.ts';
 import { crc32c } from '../../wire/crc32c.ts';
 import { ByteQueue } from '../machine/machine-image.ts';
@@ -25,6 +26,8 @@ export interface BackupHeader {
   readonly generation?: number;
   readonly formats?: number;
   readonly service?: string;
+  /** Absent in the backups of instances and of 0.4, which ignores it. */
+  readonly lineage?: Lineage;
 }
 
 /** The bytes of a backup, whole or as a stream. */
@@ -168,11 +171,16 @@ function parseHeader(bytes: Uint8Array): BackupHeader {
   try {
     const fields = JSON.parse(new TextDecoder().decode(bytes));
     const { cluster, index, token, time, generation, formats, service } = fields;
+    const lineage = parseLineage(fields.lineage);
     const more = generation === undefined ? {} : { generation, formats };
     const header = { cluster, index, token, time, ...more };
     const isCount = (value: number) => Number.isSafeInteger(value) && value >= 0;
     if (Object.values(header).every(isCount) && time <= TIME_MAX)
-      return typeof service === 'string' ? { ...header, service } : header;
+      return {
+        ...header,
+        ...(typeof service === 'string' && { service }),
+        ...(lineage && { lineage }),
+      };
   } catch {
     // Reported below, like a header with wrong values.
   }

@@ -56,12 +56,29 @@ export interface BackupSettings {
   readonly timeoutMs?: number;
   /** If all initial members start empty, they restore the newest backup. Default true; instances need false. */
   readonly restore?: boolean;
+  /** The backup to restore if the nodes can't choose one; their log lists the names. It acts once. */
+  readonly restoreFrom?: string | undefined;
+  /** The ids of clusters whose backups do not count, and which have replaced nothing. */
+  readonly ignoreClusters?: readonly number[];
+  /** This cluster is a test of a restore or recovery, so it does not replace the original. Default false. */
+  readonly rehearsal?: boolean;
 }
 
 export const BACKUPS_KEPT = 7;
 export const BACKUP_TIMEOUT_MS = 3_600_000;
 const EVERY_MS_MIN = 1000;
-const OPTIONS = ['store', 'everyMs', 'cron', 'timeZone', 'keep', 'timeoutMs', 'restore'];
+const OPTIONS = [
+  'store',
+  'everyMs',
+  'cron',
+  'timeZone',
+  'keep',
+  'timeoutMs',
+  'restore',
+  'restoreFrom',
+  'ignoreClusters',
+  'rehearsal',
+];
 
 /** Throws INVALID_OPTION. The cron expression is checked by dueTimes(). */
 export function checkBackupSettings(settings: BackupSettings): void {
@@ -81,6 +98,14 @@ export function checkBackupSettings(settings: BackupSettings): void {
   const isTimeout = timeoutMs > 0 && timeoutMs < 2 ** 31;
   checkNumber('backups.timeoutMs', timeoutMs, isTimeout, 'positive, and less than 2^31');
   if (typeof restore !== 'boolean') throw wrongValue('backups.restore', restore, 'true or false');
+  const { restoreFrom = '', ignoreClusters = [], rehearsal = false } = settings;
+  if (typeof restoreFrom !== 'string')
+    throw wrongValue('backups.restoreFrom', restoreFrom, "a backup's name");
+  if (restoreFrom !== '' && !restore) throw invalid('backups.restoreFrom needs backups.restore.');
+  if (!Array.isArray(ignoreClusters) || !ignoreClusters.every(Number.isSafeInteger))
+    throw wrongValue('backups.ignoreClusters', ignoreClusters, 'an array of cluster ids');
+  if (typeof rehearsal !== 'boolean')
+    throw wrongValue('backups.rehearsal', rehearsal, 'true or false');
 }
 
 /** Returns the time at which the backup after one at `last` is due. */

@@ -70,9 +70,15 @@ function hasState({ machine, replica }: BackupHost): boolean {
 function capture({ machine, replica, clock }: BackupHost, isCurrent: boolean): Backup {
   const image = machine.snapshot();
   const { index } = image.last;
-  const { cluster } = replica.membership;
+  const { cluster, lineage } = replica.membership;
   const time = Math.floor(wallOf(clock));
-  const header = { cluster, index, token: machine.locks.tokenAt(index), time };
+  const header = {
+    cluster,
+    index,
+    token: machine.locks.tokenAt(index),
+    time,
+    ...(lineage && { lineage: { ...lineage, index } }),
+  };
   let isTaken = false;
   return {
     cluster,

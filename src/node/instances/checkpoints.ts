@@ -37,7 +37,7 @@ export interface CheckpointsHost {
   cluster(): { readonly cluster: number; readonly formats: number };
 }
 
-type Header = Omit<Required<BackupHeader>, 'time' | 'service'>;
+type Header = Omit<Required<BackupHeader>, 'time' | 'service' | 'lineage'>;
 
 /** A platform may kill a leaving instance at any moment, so it saves more often. */
 const LEAVING_EVERY_MS = 1000;

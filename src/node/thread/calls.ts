@@ -4,10 +4,12 @@
 import type { KontikiError } from '../../base/errors.ts';
 import type { LogLevel } from '../../base/log.ts';
 import type { ReceivedStatus, StatusScope } from '../../base/member-status.ts';
+import type { Lineage } from '../../members/lineage.ts';
+import type { StoredBackup } from '../../members/start/choose-backup.ts';
 import type { Entry, LogId, LogIndex, NodeId, SnapshotMeta, Term } from '../../raft/types.ts';
+import type { OpenBackupRequest, VerifiedBackup } from '../../replica/backup-location.ts';
 import type { BookkeepingChanges } from '../../replica/driver/machine.ts';
 import type { MemberInfo } from '../../replica/members/members.ts';
-import type { FoundBackup } from '../../replica/members/restorer.ts';
 import type { NodeReport } from '../../replica/replica.ts';
 import type { ForwardedCalls } from './forwarded.ts';
 import type { StreamCalls } from './snapshot-stream.ts';
@@ -27,9 +29,12 @@ export interface MachineCalls extends StreamCalls {
 
 /** The calls that the backup store answers, in the service's thread. */
 export interface RestoreCalls {
-  findBackup(): Promise<FoundBackup | null>;
+  listBackups(): Promise<StoredBackup[]>;
+  verifyBackup(id: string): Promise<VerifiedBackup>;
+  readRecords(): Promise<Lineage[]>;
+  writeRecord(lineage: Lineage): Promise<void>;
   /** `content` is the id of the image's stream. */
-  openBackup(checksum: string, book: Uint8Array): Promise<{ index: LogIndex; content: number }>;
+  openBackup(request: OpenBackupRequest): Promise<{ index: LogIndex; content: number }>;
 }
 
 /** All calls from the replica's thread to the service's thread. */
@@ -58,6 +63,7 @@ export interface SyncQueries {
   /** The report omits the node's error, which is sent separately. */
   report(): NodeReport;
   cluster(): number;
+  lineage(): Lineage;
   members(): MemberInfo[];
   statuses(scope?: StatusScope): ReceivedStatus[];
   entryAt(index: LogIndex): Entry | undefined;

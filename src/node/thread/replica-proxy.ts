@@ -5,6 +5,7 @@ import { onAbort } from '../../base/abort.ts';
 import type { Clock } from '../../base/clock.ts';
 import { endedError, KontikiError, type Outcome } from '../../base/errors.ts';
 import type { Log } from '../../base/log.ts';
+import type { Lineage } from '../../members/lineage.ts';
 import type { Configuration, Entry, LogIndex, NodeId, Term } from '../../raft/types.ts';
 import type { MemberChange } from '../../replica/members/changes.ts';
 import type { AddOptions, MemberCalls, MemberInfo } from '../../replica/members/members.ts';
@@ -176,6 +177,10 @@ export class ReplicaProxy implements NodeReplica, NodeMembership, ReplicaNotific
 
   get cluster(): number {
     return this.#isOver ? 0 : (this.#thread.querySync('cluster') ?? 0);
+  }
+
+  get lineage(): Lineage | undefined {
+    return this.#isOver ? undefined : this.#thread.querySync('lineage');
   }
 
   get formats(): number {

@@ -63,6 +63,7 @@ export class ReplicaServer extends SnapshotStreams implements LifecycleCalls {
     this.queries = {
       report: () => ({ ...this.#replica.report(), error: null }),
       cluster: () => membership.cluster,
+      lineage: () => membership.lineage,
       members: () => membership.members.list(),
       statuses: scope => this.#replica.statuses.all(scope),
       entryAt: index => this.#replica.driver.entryAt(index),

@@ -13,25 +13,30 @@ import type {
   RecoveryRecord,
   TimerName,
 } from '../../members/io.ts';
+import { type Lineage, lineageOf } from '../../members/lineage.ts';
 import { unreachable } from '../../raft/assert.ts';
 import type { NodeId } from '../../raft/types.ts';
 import type { LogStore } from '../../storage/log-store.ts';
 import type { Doorkeeper, GuardedTransport } from '../../transport/transport.ts';
 import type { HelloRefusal } from '../../wire/handshake.ts';
 import type { Introduction, PeerAddress } from '../../wire/introduction.ts';
+import { type BackupLocation, exchangeRecords } from '../backup-location.ts';
 import type { Driver } from '../driver/driver.ts';
-import { Restorer, type RestoreSource } from './restorer.ts';
+import { recoveredAgainText } from './lineage-texts.ts';
+import { Restorer } from './restorer.ts';
 import { noticeText, type Wording } from './texts.ts';
 
-export interface MembershipParts extends Omit<MembersSettings, 'confirmsRemoval' | 'restores'> {
+export interface MembershipParts
+  extends Omit<MembersSettings, 'confirmsRemoval' | 'hasBackupLocation'> {
   readonly driver: Driver;
   readonly store: LogStore;
   readonly transport: GuardedTransport;
   readonly clock: Clock;
   readonly words: Wording;
   readonly log: Log;
-  /** The backup location from which a new cluster starts. */
-  readonly restoreSource?: RestoreSource | undefined;
+  readonly backupLocation?: BackupLocation | undefined;
+  /** The cluster's name in its lineage: the one that an empty member would have. Default: `clusterId`. */
+  readonly token?: number | undefined;
   /** Derives a node's birth (replica id) from its id, for transports that can't probe a node. */
   readonly birthOf?: (node: NodeId) => number;
   /** Set by an instance, which extends its replica's handshakes, stops it after a removal, and does its own logging. */
@@ -47,14 +52,15 @@ export class CoreHost implements Doorkeeper {
   readonly #parts: MembershipParts;
   readonly #onRemoved: () => void;
   readonly #restorer: Restorer;
+  readonly #stopped = new AbortController();
   readonly #timers = new Map<TimerName, Timer>();
 
   constructor(parts: MembershipParts, onRemoved: () => void) {
     this.#parts = parts;
     this.#onRemoved = onRemoved;
     const confirmsRemoval = parts.birthOf === undefined && parts.owner === undefined;
-    const restores = parts.restoreSource !== undefined;
-    this.core = new MembersCore({ ...parts, confirmsRemoval, restores });
+    const hasBackupLocation = parts.backupLocation !== undefined;
+    this.core = new MembersCore({ ...parts, confirmsRemoval, hasBackupLocation });
     this.#restorer = new Restorer(parts, input => this.step(input));
     parts.transport.guard(parts.owner?.wrapValidator(this) ?? this);
   }
@@ -77,7 +83,17 @@ export class CoreHost implements Doorkeeper {
   stop(): void {
     this.step({ kind: 'stopped' });
     this.#restorer.discard();
+    this.#stopped.abort();
     for (const timer of this.#timers.values()) timer.cancel();
+  }
+
+  get lineage(): Lineage {
+    const { id, address, driver, words, choices, clusterId, token = clusterId } = this.#parts;
+    const owner = { id, address, token, index: driver.appliedIndex, nameOf: words.nameOf };
+    return lineageOf(this.core.book.newest, {
+      ...owner,
+      isRehearsal: choices?.isRehearsal === true,
+    });
   }
 
   get introduction(): Introduction {
@@ -115,6 +131,10 @@ export class CoreHost implements Doorkeeper {
         return void this.#restorer.install();
       case 'discardBackup':
         return this.#restorer.discard();
+      case 'exchangeRecords':
+        return void this.#exchangeRecords(effect.writes);
+      case 'recoveredAgain':
+        return this.#endAsRecoveredAgain(effect.peer);
       case 'becomeEligible':
         return driver.becomeEligible();
       case 'campaign':
@@ -176,6 +196,20 @@ export class CoreHost implements Doorkeeper {
     const { store, log } = this.#parts;
     const text = 'could not record that a recovered cluster has replaced this one';
     store.keepHeir(recovery).catch((error: Error) => log('error', `${text}: ${error.message}`));
+  }
+
+  async #exchangeRecords(writes: boolean): Promise<void> {
+    const own = writes ? this.lineage : null;
+    const result = await exchangeRecords(this.#parts.backupLocation!, own, this.#stopped.signal);
+    this.step({ kind: 'recordsExchanged', result });
+  }
+
+  /** The file keeps a restart from serving again until it meets the peer. Closing the store waits for the write. */
+  #endAsRecoveredAgain(peer: NodeId): void {
+    const { store, driver, words, log } = this.#parts;
+    const text = `${recoveredAgainText(peer, words)}.`;
+    store.keepNote?.('diverged', text).catch((error: Error) => log('error', error.message));
+    driver.fail(new KontikiError('HISTORY_DIVERGED', 'unknown', text));
   }
 
   #endAsRemoved(): void {

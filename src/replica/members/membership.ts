@@ -5,7 +5,8 @@ import { listsReplica, type MembershipVersion } from '../../members/address-book
 import { afterKeep } from '../../members/declarations.ts';
 import { supports } from '../../members/features.ts';
 import type { UpgradeState } from '../../members/formats.ts';
-import type { Mismatch } from '../../members/notices.ts';
+import type { Lineage } from '../../members/lineage.ts';
+import type { Alarm, Mismatch, WaitReason } from '../../members/notices.ts';
 import {
   type Configuration,
   type Entry,
@@ -21,6 +22,7 @@ import type { Machine } from '../driver/machine.ts';
 import { mismatchText, rolloutWaitText, UNUSED } from './auto-members-texts.ts';
 import { Changes, type MemberChange } from './changes.ts';
 import { CoreHost, type MembershipParts } from './core-host.ts';
+import { alarmText } from './lineage-texts.ts';
 import { Members } from './members.ts';
 import { configsIn, storedBook } from './stored-configs.ts';
 import { type Wording, waitText } from './texts.ts';
@@ -70,6 +72,27 @@ export class Membership {
     const { id, driver, clock, words } = this.#parts;
     const wait = this.#host.core.waitsFor(driver.leader, clock.now());
     return wait === null ? null : waitText(wait, id, words);
+  }
+
+  /** The code of `waitsFor`. */
+  get waitCode(): WaitReason['code'] | undefined {
+    return this.#host.core.waitsFor(this.#parts.driver.leader, this.#parts.clock.now())?.code;
+  }
+
+  /** Whether the backup location shows, or may be about to show, that this data was replaced. */
+  get mayBeReplaced(): boolean {
+    return this.#host.core.mayBeReplaced;
+  }
+
+  get alarms(): { readonly code: Alarm['code']; readonly text: string }[] {
+    return this.#host.core.alarms.map(alarm => ({
+      code: alarm.code,
+      text: `${alarmText(alarm, this.#parts.words)}.`,
+    }));
+  }
+
+  get lineage(): Lineage {
+    return this.#host.lineage;
   }
 
   /** Whether this node is being added: it has to catch up before it votes. */
@@ -203,6 +226,8 @@ export class Membership {
 
   leaderChanged(leader: NodeId): void {
     const { id, birth, driver } = this.#parts;
+    if (leader !== NO_NODE && this.#host.core.mayBeReplaced)
+      this.#host.step({ kind: 'leaderSeen' });
     if (leader === NO_NODE || driver.lacksState) return;
     if (listsReplica(this.committedVersion(), id, birth)) this.#settleReady.resolve();
   }

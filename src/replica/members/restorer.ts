@@ -4,57 +4,33 @@
 import { messageOf } from '../../base/errors.ts';
 import { Pace } from '../../base/pace.ts';
 import type { BackupLookup, Effect, Input } from '../../members/io.ts';
-import type { LogIndex, SnapshotMeta } from '../../raft/types.ts';
+import { chooseBackup } from '../../members/start/choose-backup.ts';
+import type { SnapshotMeta } from '../../raft/types.ts';
 import type { LogStore, SnapshotWriter } from '../../storage/log-store.ts';
 import { startError } from '../driver/errors.ts';
 import type { MembershipParts } from './core-host.ts';
 
-export interface FoundBackup {
-  /** Equal on two members only if they have the same backup. Letters, digits and `-`. */
-  readonly checksum: string;
-  /** The backup, as messages name it. */
-  readonly name: string;
-}
-
-/** A backup as the first snapshot of a new cluster. */
-export interface FirstSnapshot {
-  /** At least 2: a node that joins a cluster at index 1 writes that entry itself. */
-  readonly index: LogIndex;
-  /** The image for the state machine's restore(). It throws before its end if the backup is damaged or has changed. */
-  readonly content: AsyncIterable<Uint8Array>;
-}
-
-/** A backup location. Its errors say what is wrong, for the operator. */
-export interface RestoreSource {
-  /** Verifies the newest backup; null if the location is readable and holds none. */
-  find(signal: AbortSignal): Promise<FoundBackup | null>;
-  /** @param book The new cluster's address book, which goes into the image as its CONFIG_DATA. */
-  open(checksum: string, book: Uint8Array, signal: AbortSignal): Promise<FirstSnapshot>;
-}
-
 type LoadEffect = Extract<Effect, { kind: 'loadBackup' }>;
-type Parts = Pick<MembershipParts, 'store' | 'driver' | 'clock' | 'log' | 'restoreSource'>;
 
 /** No leader has this term: the first election of a cluster is in term 2. */
 const FIRST_TERM = 1;
 const PROGRESS_MS = 5000;
 
 export class Restorer {
-  readonly #parts: Parts;
+  readonly #parts: MembershipParts;
   readonly #step: (input: Input) => void;
   #work = new AbortController();
   /** The snapshot file, written but still under its temporary name. */
   #loaded: { readonly meta: SnapshotMeta; readonly writer: SnapshotWriter } | null = null;
 
-  constructor(parts: Parts, step: (input: Input) => void) {
+  constructor(parts: MembershipParts, step: (input: Input) => void) {
     this.#parts = parts;
     this.#step = step;
   }
 
   async find(): Promise<void> {
     const { signal } = this.#work;
-    const lookup = await this.#parts.restoreSource!.find(signal).then(
-      (found): BackupLookup => (found === null ? { kind: 'none' } : { kind: 'found', ...found }),
+    const lookup = await this.#lookUp(signal).catch(
       (error): BackupLookup => ({ kind: 'unreadable', problem: messageOf(error) }),
     );
     if (!signal.aborted) this.#step({ kind: 'backupFound', lookup });
@@ -87,9 +63,19 @@ export class Restorer {
     this.#loaded = null;
   }
 
-  async #write({ checksum, config, data }: LoadEffect, signal: AbortSignal): Promise<void> {
-    const { restoreSource, store } = this.#parts;
-    const { index, content } = await restoreSource!.open(checksum, data, signal);
+  async #lookUp(signal: AbortSignal): Promise<BackupLookup> {
+    const { backupLocation, choices, peers, words, clusterId, token = clusterId } = this.#parts;
+    const backups = await backupLocation!.list(signal);
+    const records = backups.length === 0 ? [] : await backupLocation!.readRecords(signal);
+    const members = peers.map(peer => ({ ...peer, name: words.nameOf(peer.id) }));
+    const choice = chooseBackup({ backups, records }, { ...choices, token, members });
+    if (choice.kind !== 'chosen') return choice;
+    return { ...choice, ...(await backupLocation!.verify(choice.id, signal)), kind: 'found' };
+  }
+
+  async #write({ id, checksum, config, data }: LoadEffect, signal: AbortSignal): Promise<void> {
+    const { backupLocation, store } = this.#parts;
+    const { index, content } = await backupLocation!.open({ id, checksum, book: data }, signal);
     const meta = { last: { term: FIRST_TERM, index }, config, configIndex: index };
     let writer: SnapshotWriter | null = null;
     try {

@@ -11,6 +11,7 @@ import type {
 import { unreachable } from '../../raft/assert.ts';
 import type { NodeId } from '../../raft/types.ts';
 import { AWAITING_LEADER, declaredText, LIST_OUTDATED } from './auto-members-texts.ts';
+import { alarmText, supersededText } from './lineage-texts.ts';
 import { restoreWaitText } from './restore-texts.ts';
 
 /** The wording that differs between the messages of the library and of the server. */
@@ -36,6 +37,12 @@ export interface Wording {
   readonly backups: string;
   /** The setting that refuses to start an empty cluster. */
   readonly refuseEmpty: string;
+  /** The setting that chooses a backup, with this value. */
+  restoreFrom(id: string): string;
+  /** The setting that ignores clusters in the backup location, with these values. */
+  ignoreClusters(clusters: readonly number[]): string;
+  readonly rehearsal: string;
+  clusterName(cluster: number): string;
 }
 
 /** Words for applications that embed a node. */
@@ -49,6 +56,10 @@ export const LIBRARY_WORDING: Wording = {
   recovery: 'recoverCluster()',
   backups: '`backups`',
   refuseEmpty: '`refuseEmptyCluster`',
+  restoreFrom: id => `\`backups.restoreFrom: '${id}'\``,
+  ignoreClusters: clusters => `\`backups.ignoreClusters: [${clusters.join(', ')}]\``,
+  rehearsal: '`backups.rehearsal`',
+  clusterName: String,
 };
 
 export function noticeText(notice: Notice, self: NodeId, words: Wording): [LogLevel, string] {
@@ -68,6 +79,13 @@ export function noticeText(notice: Notice, self: NodeId, words: Wording): [LogLe
       return [
         'warn',
         `all initial members (${names(notice.members, words)}) are empty: restoring ${notice.backup} as a new cluster. Writes after that backup are lost.`,
+      ];
+    case 'alarm':
+      return ['error', `${alarmText(notice.alarm, words)}.`];
+    case 'bootstrappingAlone':
+      return [
+        'warn',
+        `this member is empty and declares only itself, so it starts a new, empty cluster. It would do the same after losing its volume: once it holds data, set ${words.refuseEmpty} to prevent that.`,
       ];
     case 'noBackup':
       return [
@@ -137,10 +155,18 @@ export function waitText(wait: WaitReason, self: NodeId, words: Wording): string
     case 'checkingBackup':
     case 'backupUnreadable':
     case 'peerBackupUnreadable':
+    case 'backupUndecided':
+    case 'votersSilent':
     case 'backupsDiffer':
     case 'emptyRefused':
     case 'restoring':
       return restoreWaitText(wait, words);
+    case 'checkingSuccessors':
+      return 'this node is reading in the backup location whether another cluster has replaced its own';
+    case 'superseded':
+      return supersededText(wait.successors, words);
+    case 'membersElsewhere':
+      return alarmText(wait, words);
     case 'quorumWiped':
       return quorumWiped(wait.wiped, words);
     case 'awaitedElsewhere':

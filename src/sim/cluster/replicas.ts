@@ -6,9 +6,10 @@ import { EMPTY_CONFIG } from '../../members/address-book.ts';
 import type { ConfigChange, NodeId } from '../../raft/types.ts';
 import type { ProposalSink, ReadSink } from '../../replica/driver/driver-types.ts';
 import { LIBRARY_WORDING } from '../../replica/members/texts.ts';
-import { openWithRepair, type RepairParts } from '../../replica/repair.ts';
+import type { RepairParts } from '../../replica/repair.ts';
 import { Replica, type ReplicaParts } from '../../replica/replica.ts';
 import { peerList } from '../../replica/settings.ts';
+import { startMember } from '../../replica/start.ts';
 import { AddressedNetwork } from '../environment/addressed-network.ts';
 import type { LocalReads } from '../oracles/local-reads.ts';
 import type { OperatorAccess, Surroundings } from '../workloads/workload.ts';
@@ -64,7 +65,7 @@ export class Replicas implements OperatorAccess {
     const identity = { clusterId: CLUSTER_ID, nodeId: member.id };
     const createTransport = () =>
       this.#wires.transportFor(incarnation.process, { ...identity, address });
-    const open = () => launch.openStore({ ...identity, birth: randomId(raft.random) });
+    const openStore = () => launch.openStore({ ...identity, birth: randomId(raft.random) });
     const repair: RepairParts = {
       clock: incarnation.clock,
       random: raft.random,
@@ -78,7 +79,13 @@ export class Replicas implements OperatorAccess {
       },
     };
     return {
-      store: await (plan.autoRepair === true ? openWithRepair(open, repair) : open()),
+      store: await startMember({
+        ...repair,
+        autoRepair: plan.autoRepair === true,
+        openStore,
+        configuredIds: () => identity,
+        launch: store => store,
+      }),
       transport: createTransport(),
       driver: { ...driverOptionsOf(launch), initialConfig: EMPTY_CONFIG },
 

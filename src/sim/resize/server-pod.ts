@@ -8,8 +8,9 @@ import { NO_NODE, type NodeId } from '../../raft/types.ts';
 import { IGNORING_SINK } from '../../replica/driver/driver-types.ts';
 import { isRemoval } from '../../replica/driver/errors.ts';
 import { LIBRARY_WORDING } from '../../replica/members/texts.ts';
-import { openWithRejoin, type RepairLinks } from '../../replica/repair.ts';
+import type { RepairLinks } from '../../replica/repair.ts';
 import { Replica } from '../../replica/replica.ts';
+import { startMember } from '../../replica/start.ts';
 import { openLogStore } from '../../storage/open.ts';
 import { openDamagedStore } from '../../storage/set-aside.ts';
 import type { GuardedTransport } from '../../transport/transport.ts';
@@ -157,11 +158,13 @@ export class ServerPod {
     const identity = { clusterId: CLUSTER_ID, nodeId: this.id, birth: randomId(random) };
     const connect = () => this.#connect(process);
     const openDamaged = () => openDamagedStore(this.#disk);
-    const store = await openWithRejoin(
-      () => openLogStore({ disk: this.#disk, identity, options: plan }),
-      { clock, random, log() {}, openDamaged, connect },
-      this.#hasServed,
-    );
+    const store = await startMember({
+      ...{ clock, random, log() {}, openDamaged, connect },
+      ...{ autoRepair: true, autoMembers: true, hasServed: this.#hasServed },
+      openStore: () => openLogStore({ disk: this.#disk, identity, options: plan }),
+      configuredIds: () => identity,
+      launch: opened => opened,
+    });
     if (store.hasSetAside === true) this.#parts.judge.mark('rejoinedWithVolume');
     this.#machine = new RegisterMachine(process, NO_TABLE, null);
     const raft = { ...settingsOf(plan), id: this.id, random };

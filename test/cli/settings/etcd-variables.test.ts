@@ -6,7 +6,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { environmentFlags } from '../../../src/cli/serve/go-flags.ts';
 import { serveSettings } from '../../../src/cli/serve/serve-config.ts';
 import { SERVE_FLAGS, USED_FLAGS } from '../../../src/cli/serve/serve-flags.ts';
-import { backupDirSource } from '../../../src/etcd/backup/restore-source.ts';
+import { backupDirLocation } from '../../../src/etcd/backup/location.ts';
 import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 
 const DEFAULTS = serveSettings([], {}).config;
@@ -96,10 +96,12 @@ test('an optional directory may be missing or foreign, but a damaged backup is n
   const dataDir = temporaryDirectory();
   onTestFinished(() => removeDirectory(dataDir));
   const logger = { debug() {}, info() {}, warn: vi.fn(), error() {} };
-  const find = (backupDir: string, isDirOptional: boolean) =>
-    backupDirSource({ backupDir, isDirOptional, dataDir, logger }).find(
-      new AbortController().signal,
-    );
+  const { signal } = new AbortController();
+  const find = async (backupDir: string, isDirOptional: boolean) => {
+    const location = backupDirLocation({ backupDir, isDirOptional, dataDir, logger });
+    const [backup] = await location.list(signal);
+    return backup === undefined ? null : location.verify(backup.id, signal);
+  };
   writeFileSync(join(dataDir, 'snapshot.db'), '');
   for (const dir of [join(dataDir, 'missing'), join(dataDir, 'snapshot.db'), dataDir]) {
     await expect(find(dir, false)).rejects.toThrow(dir);

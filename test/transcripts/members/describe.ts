@@ -25,7 +25,10 @@ export function describeEffect(effect: Effect): string | null {
       return effect.abstains ? 'abstains from elections' : 'votes again';
     case 'persistRecovery':
       return effect.recovery === null ? 'removes its note' : 'notes the recovery on its disk';
+    case 'recoveredAgain':
+      return `ends: ${effect.peer} is in the cluster of an earlier recovery`;
     case 'notify':
+      if (effect.notice.code === 'alarm') return `alarm: ${describeFacts(effect.notice.alarm)}`;
       return effect.notice.code === 'waiting' ? null : `logs: ${describeFacts(effect.notice)}`;
     case 'endDelayed':
       return 'is removed, and does not end yet';

@@ -16,7 +16,7 @@ export async function recover(stage: Stage, name: string): Promise<void> {
   const page = () => newestVersion(store, disk.log);
   const parts = { store, transport: stage.network.transport(store.identity), membership: page() };
   const choices = {
-    ...LIBRARY_WORDING,
+    nameOf: LIBRARY_WORDING.nameOf,
     acceptSecondCluster: false,
     force: '',
     random: stage.random,

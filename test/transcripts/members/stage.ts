@@ -52,7 +52,15 @@ export class Stage {
     const checksum = this.backups.get(name);
     if (checksum === undefined) return { kind: 'none' };
     if (checksum === 'damaged') return { kind: 'unreadable', problem: checksum };
-    return { kind: 'found', checksum, name: checksum };
+    return {
+      kind: 'found',
+      checksum,
+      name: checksum,
+      id: checksum,
+      predecessors: [],
+      undeclared: [],
+      silentMax: 0,
+    };
   }
 
   /** A process that listens, and has not read its disk yet. */

@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { backupFileName, newestBackup } from '../backup-dir.ts';
+import { backupFileName, listBackups } from '../backup-dir.ts';
 import { runBackupCommand } from './command.ts';
 import { prepareDirectory, removeOldBackups } from './files.ts';
 
@@ -28,7 +28,7 @@ test("only this cluster's old backups and unfinished files are removed", async (
   await prepareDirectory(dir, 'a');
   await removeOldBackups(dir, 'a', 2);
   expect(readdirSync(dir).sort()).toEqual(kept);
-  expect(await newestBackup(dir)).toEqual({
+  expect((await listBackups(dir)).at(-1)).toEqual({
     path: join(dir, 'kontiki-19700101T000004Z-a-7.db'),
     time: 4000,
     cluster: 'a',

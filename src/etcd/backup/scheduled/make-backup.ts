@@ -42,7 +42,7 @@ export async function makeBackup(job: BackupJob, task: Task): Promise<LastBackup
 }
 
 async function writeStore(
-  { member: { kv, logger }, config }: BackupJob,
+  { member: { kv, logger, membership }, config }: BackupJob,
   name: Omit<BackupName, 'revision'>,
   task: Task,
 ): Promise<BackupFile> {
@@ -51,7 +51,7 @@ async function writeStore(
   const store = kv.freeze();
   if ('text' in store) throw new Error('too many snapshots of the store are in progress');
   const { readRevision: revision } = store;
-  const parts = writeSnapshot(store, kv.isSwept);
+  const parts = writeSnapshot(store, kv.isSwept, membership.lineage);
   // The database reuses no pages while the view is open. So the view does not wait for the verification, or for a
   // write that hangs.
   let isOpen = true;

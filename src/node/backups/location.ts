@@ -1,13 +1,14 @@
-// Turns the newest backup of a store into the first snapshot of a new cluster (members/restore.ts).
+// A node's backup store as its backup location. Turns a backup into the first snapshot of a new cluster.
 
 import { type Clock, wallOf } from '../../base/clock.ts';
 import { SCHEDULES } from '../../coordination/schedules/schedule-table.ts';
 import { TOKEN_MARGIN } from '../../members/instances/admit.ts';
 import type { LogIndex } from '../../raft/types.ts';
+import type { BackupLocation, BackupParts } from '../../replica/backup-location.ts';
 import { CONFIG_DATA } from '../../replica/driver/apply/apply-batch.ts';
-import type { RestoreSource } from '../../replica/members/restorer.ts';
 import { rewriteImage } from '../machine/machine-image.ts';
 import { MAPS } from '../machine/typed-machine.ts';
+import { backupId, CATALOGS, describeBackup } from './catalog.ts';
 import { type BackupHeader, BackupReader, verifyBackup } from './format.ts';
 import { BACKUP_TIMEOUT_MS, type BackupSettings } from './options.ts';
 import { loadFrom, withAdvice } from './store-calls.ts';
@@ -16,33 +17,62 @@ import { TimeLimit } from './time-limit.ts';
 /** Locks, sessions and announced versions belong to the processes of the old cluster, and are dropped. */
 const RESTORED_NAMES: readonly string[] = [MAPS, SCHEDULES];
 
-/** Undefined unless the settings ask for a restore at an empty start. */
-export function restoreSourceOf(
-  settings: BackupSettings | undefined,
+/** The replica's parts for the option `backups`. */
+export function backupPartsOf(settings: BackupSettings | undefined, clock: Clock): BackupParts {
+  if (settings === undefined) return {};
+  const {
+    restore = true,
+    restoreFrom,
+    ignoreClusters: ignoredClusters,
+    rehearsal: isRehearsal,
+  } = settings;
+  const choices = { restoreFrom: restoreFrom || undefined, ignoredClusters, isRehearsal };
+  return { backupLocation: locationOf(settings, clock), restores: restore, choices };
+}
+
+function locationOf(
+  { store, timeoutMs = BACKUP_TIMEOUT_MS }: BackupSettings,
   clock: Clock,
-): RestoreSource | undefined {
-  if (settings === undefined || settings.restore === false) return undefined;
-  const { store, timeoutMs = BACKUP_TIMEOUT_MS } = settings;
-  const load = (limit: TimeLimit) => loadFrom(store, limit, clock);
+): BackupLocation {
+  const catalog = CATALOGS.get(store.load);
+  const limited = async <T>(signal: AbortSignal, read: (limit: TimeLimit) => Promise<T>) => {
+    const limit = new TimeLimit(clock, timeoutMs, signal);
+    try {
+      return await read(limit);
+    } catch (error) {
+      throw withAdvice(error, 'backup');
+    } finally {
+      limit.end();
+    }
+  };
+  const load = async (id: string, limit: TimeLimit) => {
+    const bytes = await loadFrom(catalog?.only(id) ?? store, limit, clock);
+    if (bytes === null) throw changedError();
+    return bytes;
+  };
+  const list: BackupLocation['list'] = signal =>
+    limited(signal, async limit => {
+      if (catalog !== undefined) return limit.race(catalog.list(signal));
+      const bytes = await loadFrom(store, limit, clock);
+      return bytes === null ? [] : [await describeBackup(bytes)];
+    });
   return {
-    async find(signal) {
-      const limit = new TimeLimit(clock, timeoutMs, signal);
-      try {
-        const bytes = await load(limit);
-        if (bytes === null) return null;
-        const { checksum, time, index } = await verifyBackup(bytes);
+    list,
+    readRecords:
+      catalog?.readRecords ??
+      (async signal => (await list(signal)).flatMap(({ lineage }) => lineage ?? [])),
+    writeRecord: catalog?.writeRecord ?? (async () => {}),
+    verify: (id, signal) =>
+      limited(signal, async limit => {
+        const header = await verifyBackup(await load(id, limit));
+        if (catalog === undefined && backupId(header) !== id) throw changedError();
+        const { checksum, time, index } = header;
         return { checksum, name: `the backup of ${new Date(time).toISOString()} (index ${index})` };
-      } catch (error) {
-        throw withAdvice(error, 'backup');
-      } finally {
-        limit.end();
-      }
-    },
-    async open(checksum, book, signal) {
+      }),
+    async open({ id, checksum, book }, signal) {
       const limit = new TimeLimit(clock, timeoutMs, signal);
       try {
-        const bytes = await load(limit);
-        if (bytes === null) throw changedError();
+        const bytes = await load(id, limit);
         const reader = new BackupReader(bytes);
         const index = firstIndex(await reader.header(), wallOf(clock));
         const image = checkedImage(reader, checksum, limit);

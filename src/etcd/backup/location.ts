@@ -1,17 +1,20 @@
-// Turns the newest backup in --backup-dir into the first snapshot of a new cluster (members/restore.ts). The backup is
-// imported into a temporary database, whose image is the snapshot.
+// --backup-dir as a member's backup location. To become the first snapshot of a new cluster, a backup is imported into a
+// temporary database, whose image is the snapshot.
 
 import { readdir, rm } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { messageOf } from '../../base/errors.ts';
 import { KvMachine } from '../../kv/kv-machine.ts';
 import { openDatabase } from '../../kv/lmdb/open.ts';
 import { REVISION_MAX } from '../../kv/mvcc/record.ts';
-import type { RestoreSource } from '../../replica/members/restorer.ts';
+import type { StoredBackup } from '../../members/start/choose-backup.ts';
+import type { BackupLocation, OpenBackupRequest } from '../../replica/backup-location.ts';
+import { lineageRecordsIn } from '../../replica/system-lineage-records.ts';
+import { innerId } from '../config/identity.ts';
 import type { Logger } from '../config/logger.ts';
 import { importingDir, RESTORED_AT } from '../startup/data-dir.ts';
-import { backupFileName, newestBackup } from './backup-dir.ts';
+import { type BackupFile, backupFileName, listBackups } from './backup-dir.ts';
 import { SnapshotError } from './bolt-format.ts';
 import { importSnapshot } from './restore.ts';
 import { type Pause, type SnapshotFile, withSnapshot } from './snapshot-file.ts';
@@ -26,7 +29,7 @@ const REVISIONS_PER_MS = 100;
  */
 export const REVISION_BUMP = 1_000_000_000;
 
-export interface RestoreSourceParts {
+export interface LocationParts {
   readonly backupDir: string;
   readonly isDirOptional: boolean;
   readonly dataDir: string;
@@ -37,9 +40,9 @@ export interface RestoreSourceParts {
 class ForeignDirError extends Error {}
 const FOREIGN_DIR_CODES = new Set(['EACCES', 'EPERM', 'ENOTDIR']);
 
-export function backupDirSource(parts: RestoreSourceParts): RestoreSource {
+export function backupDirLocation(parts: LocationParts): BackupLocation {
   let hasWarned = false;
-  const ignoreIfOptional = (error: unknown): null => {
+  const ignoreIfOptional = (error: unknown): [] => {
     if (!parts.isDirOptional || !(error instanceof ForeignDirError)) throw error;
     if (!hasWarned) {
       parts.logger.warn(
@@ -48,18 +51,19 @@ export function backupDirSource(parts: RestoreSourceParts): RestoreSource {
       );
     }
     hasWarned = true;
-    return null;
+    return [];
   };
   return {
-    async find(signal) {
-      const path = await newestPath(parts.backupDir).catch(ignoreIfOptional);
-      if (path === null) return null;
+    ...lineageRecordsIn(parts.backupDir),
+    list: () => storedBackups(parts.backupDir).catch(ignoreIfOptional),
+    async verify(id, signal) {
+      const path = join(parts.backupDir, id);
       const pause = pauseFor(parts.logger, signal);
       const { checksum, revision } = await withBackup(path, file => file.check(CHECKED, pause));
       return { checksum, name: `${path} (revision ${revision})` };
     },
-    async open(checksum, book, signal) {
-      const content = imageOf(parts, { checksum, book }, pauseFor(parts.logger, signal));
+    async open(request, signal) {
+      const content = imageOf(parts, request, pauseFor(parts.logger, signal));
       return { index: RESTORED_AT.index, content };
     },
   };
@@ -77,19 +81,19 @@ export function restoredRevision(inBackup: number, wall: number): number {
 }
 
 async function* imageOf(
-  { backupDir, dataDir, logger }: RestoreSourceParts,
-  { checksum, book }: { readonly checksum: string; readonly book: Uint8Array },
+  { backupDir, dataDir, logger }: LocationParts,
+  { id, checksum, book }: OpenBackupRequest,
   pause: Pause,
 ): AsyncGenerator<Uint8Array, void> {
-  const path = await newestPath(backupDir);
-  if (path === null) throw changedError(backupDir);
+  const path = join(backupDir, id);
   const directory = importingDir(dataDir);
   await rm(directory, { recursive: true, force: true });
   const backend = await openDatabase(directory, text => logger.info(text));
   try {
     await withBackup(path, async file => {
       const found = await file.check(CHECKED, pause);
-      if (found.checksum !== checksum) throw changedError(backupDir);
+      if (found.checksum !== checksum)
+        throw new Error(`${path} has changed since the members agreed on it`);
       const revision = restoredRevision(found.revision, Date.now());
       logger.info('the revision moves ahead, and the history is compacted', {
         from: found.revision,
@@ -105,9 +109,23 @@ async function* imageOf(
   }
 }
 
-/** Null only if the directory exists and holds nothing that looks like a backup. */
-async function newestPath(dir: string): Promise<string | null> {
-  const newest = await newestBackup(dir).catch((error: NodeJS.ErrnoException) => {
+/** A file that is named for cluster 0 is the operator's choice, so its lineage does not count. */
+export async function storedBackups(dir: string): Promise<StoredBackup[]> {
+  const backups: StoredBackup[] = [];
+  for (const { path, time, revision: position, ...name } of await filesIn(dir)) {
+    const cluster = innerId(BigInt(`0x${name.cluster}`));
+    // A file that can't be read is listed all the same. If it is chosen, its verification says what is wrong.
+    const found = await withSnapshot(path, async file => file.lineage()).catch(() => null);
+    const lineage = found?.cluster === cluster ? found : null;
+    backups.push({ id: basename(path), cluster, position, time, lineage });
+    await nextTurn();
+  }
+  return backups;
+}
+
+/** Empty only if the directory exists and holds nothing that looks like a backup. */
+async function filesIn(dir: string): Promise<BackupFile[]> {
+  const files = await listBackups(dir).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== 'ENOENT') {
       const text = `--backup-dir: can't read ${dir} (${messageOf(error)})`;
       throw FOREIGN_DIR_CODES.has(error.code ?? '') ? new ForeignDirError(text) : new Error(text);
@@ -117,9 +135,9 @@ async function newestPath(dir: string): Promise<string | null> {
       `--backup-dir: ${dir} does not exist. Mount it, or create it if this is a new cluster`,
     );
   });
-  if (newest !== null) return newest.path;
+  if (files.length > 0) return files;
   const misnamed = (await readdir(dir)).find(name => name.endsWith('.db'));
-  if (misnamed === undefined) return null;
+  if (misnamed === undefined) return [];
   const name = backupFileName({ time: Date.now(), cluster: '0', revision: 0 });
   throw new ForeignDirError(
     `${join(dir, misnamed)} is not named like a scheduled backup. Move it away, or to restore it, rename it to ${name}`,
@@ -144,8 +162,4 @@ function pauseFor(logger: Logger, signal: AbortSignal): Pause {
     loggedAt = performance.now();
     logger.info('reading the backup', { step });
   };
-}
-
-function changedError(dir: string): Error {
-  return new Error(`the newest backup in ${dir} has changed since the members agreed on it`);
 }

@@ -1,0 +1,134 @@
+// The lineage of a cluster: who it is, and which clusters came before it (docs/adr/0035). The address book holds the
+// predecessors. Backups and the records in the backup location hold the whole lineage, as JSON with these property names.
+
+import type { LogIndex, NodeId } from '../raft/types.ts';
+import type { PeerAddress } from '../wire/introduction.ts';
+import type { MembershipVersion } from './address-book.ts';
+
+const VERSION = 1;
+const PREDECESSORS_MAX = 32;
+
+/** An earlier cluster. A position is a revision in a server's backup, and a log index everywhere else. */
+export interface Predecessor {
+  readonly cluster: number;
+  /** The position that was restored or recovered. Absent for a cluster whose backups were passed over. */
+  readonly position?: number;
+  /** The id of the restored backup. */
+  readonly backup?: string;
+  /** The position of its newest backup at the time of an automatic restore. A later one shows that it has continued. */
+  readonly newest?: number;
+}
+
+export interface Voter extends PeerAddress {
+  readonly name: string;
+}
+
+export interface Lineage {
+  readonly version: typeof VERSION;
+  /** The cluster's configured name: the hash of the server's cluster token, or the library's `clusterId`. */
+  readonly token: number;
+  readonly cluster: number;
+  /** The applied index when the lineage was written. */
+  readonly index: LogIndex;
+  readonly voters: readonly Voter[];
+  /** The first one is the source of this cluster's data. */
+  readonly predecessors: readonly Predecessor[];
+  readonly isRehearsal: boolean;
+}
+
+/** The operator's choices among the clusters in a backup location. */
+export interface LineageChoices {
+  /** This cluster replaces no other, and only another rehearsal restores its backups. */
+  readonly isRehearsal?: boolean | undefined;
+  /** Clusters whose backups and records do not count. */
+  readonly ignoredClusters?: readonly number[] | undefined;
+  /** The id of the backup to restore. */
+  readonly restoreFrom?: string | undefined;
+}
+
+export interface LineageOwner extends PeerAddress {
+  readonly token: number;
+  readonly index: LogIndex;
+  readonly isRehearsal: boolean;
+  nameOf(id: NodeId): string;
+}
+
+/** The owner's configured address counts, because a copy that runs elsewhere begins with the original's address book. */
+export function lineageOf(membership: MembershipVersion, owner: LineageOwner): Lineage {
+  const { cluster, config, members, predecessors = [] } = membership;
+  const { token, index, isRehearsal } = owner;
+  const voters = config.voters.map(id => ({
+    id,
+    name: owner.nameOf(id),
+    address: (id === owner.id && owner.address) || (members.get(id)?.address ?? ''),
+  }));
+  return { version: VERSION, token, cluster, index, voters, predecessors, isRehearsal };
+}
+
+/** Keeps the first mention of each cluster, and a bounded number of them. */
+export function boundedPredecessors(all: readonly Predecessor[]): Predecessor[] {
+  const isFirst = ({ cluster }: Predecessor, i: number) =>
+    all.findIndex(one => one.cluster === cluster) === i;
+  return all.filter(isFirst).slice(0, PREDECESSORS_MAX);
+}
+
+export function runsAtAnyOf(
+  { voters }: Lineage,
+  members: readonly { readonly address: string }[],
+): boolean {
+  return voters.some(voter => members.some(({ address }) => address === voter.address));
+}
+
+/** The clusters that have replaced this one. One that runs at other addresses is taken for a rehearsal. */
+export function successorsOf(
+  { cluster, members }: Pick<MembershipVersion, 'cluster' | 'members'>,
+  records: readonly Lineage[],
+  { ignoredClusters = [], isRehearsal }: LineageChoices,
+): number[] {
+  if (isRehearsal === true) return [];
+  return records
+    .filter(record => !record.isRehearsal && !ignoredClusters.includes(record.cluster))
+    .filter(record => record.cluster !== cluster && runsAtAnyOf(record, [...members.values()]))
+    .filter(record => record.predecessors.some(one => one.cluster === cluster))
+    .map(record => record.cluster);
+}
+
+/** Null for a malformed value. Later releases may add properties, and raise the version only if the meaning changes. */
+export function parseLineage(value: unknown): Lineage | null {
+  const { version, token, cluster, index, voters, isRehearsal, ...rest } = Object(value);
+  const predecessors = parsePredecessors(rest.predecessors);
+  const isVoter = (voter: Partial<Voter> | null) =>
+    isCount(voter?.id) && typeof voter?.name === 'string' && typeof voter.address === 'string';
+  if (version !== VERSION || ![token, cluster, index].every(isCount)) return null;
+  if (predecessors === undefined || !Array.isArray(voters) || !voters.every(isVoter)) return null;
+  return {
+    version,
+    token,
+    cluster,
+    index,
+    voters,
+    predecessors,
+    isRehearsal: isRehearsal === true,
+  };
+}
+
+export function decodeLineage(bytes: Uint8Array): Lineage | null {
+  try {
+    return parseLineage(JSON.parse(new TextDecoder().decode(bytes)));
+  } catch {
+    return null;
+  }
+}
+
+/** Undefined for a malformed value. */
+export function parsePredecessors(value: unknown): Predecessor[] | undefined {
+  const isValid = (one: unknown) => {
+    const { cluster, position = 0, newest = 0, backup = '' } = Object(one);
+    return [cluster, position, newest].every(isCount) && typeof backup === 'string';
+  };
+  return Array.isArray(value) && value.every(isValid) ? value : undefined;
+}
+
+function isCount(value: unknown): boolean {
+  return Number.isSafeInteger(value) && (value as number) >= 0;
+}

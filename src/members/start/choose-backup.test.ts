@@ -1,0 +1,98 @@
+import { expect, test } from 'vitest';
+import type { Lineage, LineageChoices } from '../lineage.ts';
+import { chooseBackup, type StoredBackup } from './choose-backup.ts';
+
+const voters = (host: string, names = 'abc') =>
+  [...names].map((name, id) => ({ id, name, address: `${name}.${host}` }));
+const HERE = { token: 1, members: voters('here') };
+const ELSEWHERE = { voters: voters('elsewhere') };
+
+/** The id is `CLUSTER@POSITION`. */
+function backup(
+  cluster: number,
+  position: number,
+  more: Partial<Lineage> | null = {},
+  time = 5,
+): StoredBackup {
+  const plain = {
+    version: 1,
+    token: 1,
+    cluster,
+    index: position,
+    predecessors: [],
+    isRehearsal: false,
+  } as const;
+  return {
+    id: `${cluster}@${position}`,
+    cluster,
+    position,
+    time,
+    lineage: more && { ...plain, voters: HERE.members, ...more },
+  };
+}
+const after = (cluster: number, newest: number) => ({
+  predecessors: [{ cluster, newest, backup: `${cluster}@${newest}` }],
+});
+
+test.each<[string, StoredBackup[], string, LineageChoices?]>([
+  ['nothing', [], 'none'],
+  ['another token', [backup(1, 5), backup(2, 9, { token: 2 }, 9)], '1@5'],
+  ['only another token', [backup(2, 9, { token: 2 })], 'foreign'],
+  ['only other names', [backup(2, 9, { voters: voters('here', 'xy') })], 'foreign'],
+  ['only ignored clusters', [backup(2, 9, { token: 2 })], 'none', { ignoredClusters: [2] }],
+  ['unrelated clusters', [backup(1, 5), backup(2, 9)], 'ambiguous'],
+  ['a successor whose clock is behind', [backup(2, 9, after(1, 5), 1), backup(1, 5)], '2@9'],
+  ['a predecessor that has continued', [backup(1, 6), backup(2, 9, after(1, 5))], 'ambiguous'],
+  [
+    'an ignored successor',
+    [backup(1, 6), backup(2, 9, after(1, 5))],
+    '1@6',
+    { ignoredClusters: [2] },
+  ],
+  [
+    'a declared rehearsal',
+    [backup(1, 5), backup(2, 9, { ...after(1, 5), isRehearsal: true })],
+    '1@5',
+  ],
+  ['a copy elsewhere', [backup(1, 6), backup(2, 9, { ...after(1, 5), ...ELSEWHERE })], '1@6'],
+  [
+    'a cluster that may have moved away',
+    [backup(1, 5), backup(2, 9, { ...after(1, 5), ...ELSEWHERE })],
+    'ambiguous',
+  ],
+  ['a cluster that has moved here', [backup(1, 5, ELSEWHERE), backup(2, 9, after(1, 5))], '2@9'],
+  ['no lineages', [backup(1, 9, null, 1), backup(2, 5, null, 2)], '2@5'],
+  ['a last backup by 0.4', [backup(1, 5), backup(1, 6, null)], '1@6'],
+  ['a foreign last backup by 0.4', [backup(2, 5, { token: 2 }), backup(2, 6, null)], 'foreign'],
+  ['an older cluster of 0.4', [backup(1, 5, null, 1), backup(2, 9)], '2@9'],
+  ['a newer cluster of 0.4', [backup(1, 5), backup(2, 9, null, 9)], 'ambiguous'],
+  ["an operator's file", [backup(1, 5), backup(0, 0, null, 9)], '0@0'],
+  [
+    "an operator's file that was restored",
+    [backup(1, 5, after(0, 0)), backup(0, 0, null, 9)],
+    '1@5',
+  ],
+  ['a choice', [backup(1, 4), backup(1, 5), backup(2, 9)], '1@4', { restoreFrom: '1@4' }],
+  [
+    'a choice that has acted',
+    [backup(1, 5), backup(2, 9, after(1, 5))],
+    '2@9',
+    { restoreFrom: '1@5' },
+  ],
+  ['a mistyped choice', [], 'missing', { restoreFrom: '1@4' }],
+])('a location with %s', (_, backups, expected, choices = {}) => {
+  const choice = chooseBackup({ backups, records: [] }, { ...HERE, ...choices });
+  expect([Object(choice).id, Object(choice).why, choice.kind].find(Boolean)).toBe(expected);
+});
+
+test('a restore also replaces a cluster that has made no backup, and asks voters only at its own addresses', () => {
+  const content = { backups: [backup(1, 5)], records: [backup(2, 0, after(1, 5)).lineage!] };
+  expect(chooseBackup(content, { token: 1, members: voters('here', 'a') })).toMatchObject({
+    predecessors: [{ cluster: 1, position: 5 }, { cluster: 2 }],
+    undeclared: [{ name: 'b' }, { name: 'c' }],
+    silentMax: 1,
+  });
+  expect(chooseBackup(content, { token: 1, members: voters('elsewhere', 'a') })).toMatchObject({
+    undeclared: [],
+  });
+});

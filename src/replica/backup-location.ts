@@ -1,0 +1,100 @@
+// The backup location as a starting member uses it. Server and library each implement it for their file format.
+
+import type { Clock } from '../base/clock.ts';
+import { messageOf } from '../base/errors.ts';
+import type { MembersSettings, RecordsResult } from '../members/io.ts';
+import type { Lineage } from '../members/lineage.ts';
+import { newestOfEachCluster, type StoredBackup } from '../members/start/choose-backup.ts';
+import { LOCATION_WAIT_MS } from '../members/start/plan.ts';
+import type { LogIndex } from '../raft/types.ts';
+
+export interface VerifiedBackup {
+  /** Equal on two members only if they have the same backup. Letters, digits and `-`. */
+  readonly checksum: string;
+  /** The backup, as messages name it. */
+  readonly name: string;
+}
+
+/** A backup as the first snapshot of a new cluster. */
+export interface FirstSnapshot {
+  /** At least 2: a node that joins a cluster at index 1 writes that entry itself. */
+  readonly index: LogIndex;
+  /** The image for the state machine's restore(). It throws before its end if the backup is damaged or has changed. */
+  readonly content: AsyncIterable<Uint8Array>;
+}
+
+export interface OpenBackupRequest {
+  readonly id: string;
+  readonly checksum: string;
+  /** The new cluster's address book, which goes into the image as its CONFIG_DATA. */
+  readonly book: Uint8Array;
+}
+
+/** The lineages of restored and recovered clusters. Members with data use them, so no call may block the event loop. */
+export interface LineageRecords {
+  readRecords(signal: AbortSignal): Promise<Lineage[]>;
+  writeRecord(lineage: Lineage): Promise<void>;
+}
+
+/** Its errors say what is wrong, for the operator. */
+export interface BackupLocation extends LineageRecords {
+  /** The backups, each cluster's in the order in which they were made. Empty only if there is certainly none. */
+  list(signal: AbortSignal): Promise<StoredBackup[]>;
+  verify(id: string, signal: AbortSignal): Promise<VerifiedBackup>;
+  open(request: OpenBackupRequest, signal: AbortSignal): Promise<FirstSnapshot>;
+}
+
+export interface BackupParts extends Pick<MembersSettings, 'restores' | 'choices'> {
+  readonly backupLocation?: BackupLocation | undefined;
+}
+
+/** Reads the records, and adds `own` if it is missing. A record never changes: a cluster may move after it has replaced one. */
+export async function exchangeRecords(
+  location: LineageRecords,
+  own: Lineage | null,
+  signal: AbortSignal,
+): Promise<RecordsResult> {
+  let records: Lineage[] | null = null;
+  try {
+    records = await location.readRecords(signal);
+    if (own !== null && records.every(({ cluster }) => cluster !== own.cluster))
+      await location.writeRecord(own);
+    return { records, problem: null };
+  } catch (error) {
+    return { records, problem: messageOf(error) };
+  }
+}
+
+/** Resolves to null if the location fails or hangs, which must not stop a member that has data. */
+export function readBriefly<T>(
+  clock: Clock,
+  read: (signal: AbortSignal) => Promise<T>,
+): Promise<T | null> {
+  const abort = new AbortController();
+  return new Promise(resolve => {
+    const timer = clock.after(LOCATION_WAIT_MS, () => {
+      abort.abort();
+      resolve(null);
+    });
+    read(abort.signal)
+      .then(resolve, () => resolve(null))
+      .finally(() => timer.cancel());
+  });
+}
+
+/** The id of a backup that may have writes which this data lacks: a later one of its cluster, or one of a successor. */
+export function newerBackup(
+  backups: readonly StoredBackup[],
+  cluster: number,
+  lastIndex: LogIndex,
+): string | undefined {
+  const successor = newestOfEachCluster(backups).findLast(
+    ({ lineage }) =>
+      lineage?.isRehearsal === false && lineage.predecessors.some(one => one.cluster === cluster),
+  );
+  const own = backups.findLast(one => one.cluster === cluster);
+  // Without a lineage the index is unknown.
+  return (own?.lineage?.index ?? Number.POSITIVE_INFINITY) > lastIndex
+    ? (own ?? successor)?.id
+    : successor?.id;
+}

@@ -1,0 +1,281 @@
+// Restores and recoveries among several clusters, in virtual time. Each wait is followed by its advice.
+
+import { expect, test } from 'vitest';
+import { type BackupSettings, recoverCluster } from '../../src/node/index.ts';
+import type { OpenOptions } from '../../src/node/open-node.ts';
+import type { MemoryDisk } from '../../src/storage/memory/disk.ts';
+import { MemoryBackups, MemoryDirectory } from '../support/memory-backups.ts';
+import { type Counter, NodeCluster } from '../support/node-cluster.ts';
+import { seedsIn } from '../support/storm-seeds.ts';
+import { seededRandom, VirtualClock } from '../support/virtual-clock.ts';
+
+const IDS = [1, 2, 3];
+
+class Site<Store extends MemoryBackups = MemoryDirectory> extends NodeCluster {
+  readonly store: Store;
+  options: Partial<OpenOptions<Counter>> = { heartbeatMs: 500, electionMs: 1000, rejoin: true };
+
+  constructor(store: Store, seed = 7) {
+    super({ clock: new VirtualClock(1_800_000_000_000) }, seed);
+    this.store = store;
+  }
+
+  async up(ids = IDS, backups: Partial<BackupSettings> = {}, all = IDS): Promise<void> {
+    for (const id of ids)
+      await this.start(id, {
+        with: all,
+        options: { backups: { store: this.store, ...backups }, ...this.options },
+      });
+  }
+
+  /** Waits until all running nodes are healthy, and resolves to the counter after this step. */
+  async add(step = 0): Promise<number> {
+    const isHealthy = () => [...this.nodes.values()].every(node => node.health().isReady);
+    await this.clock.until(isHealthy, 60_000);
+    return this.run((await this.leader()).propose(step));
+  }
+
+  async save(): Promise<void> {
+    await this.run((await this.leader()).backup().then(backup => this.store.save(backup)));
+  }
+
+  /** Stops all nodes, gives them these disks or empty ones, and returns those that they had. */
+  async swapDisks(next: readonly MemoryDisk[] = []): Promise<MemoryDisk[]> {
+    await this.close();
+    const old = IDS.map(id => this.backup(id));
+    this.wipe(...IDS);
+    for (const [i, disk] of next.entries()) this.putBack(i + 1, disk);
+    return old;
+  }
+
+  async waitsFor(): Promise<string | null> {
+    await this.clock.advance(8000);
+    expect([...this.nodes.values()].filter(node => node.isLeader)).toEqual([]);
+    return this.node(1).report().waitsFor;
+  }
+}
+
+/** A running cluster whose backup has the value 1, and whose data has 11. */
+async function backedUp<Store extends MemoryBackups>(site: Site<Store>): Promise<Site<Store>> {
+  await site.up();
+  await site.add(1);
+  await site.save();
+  await site.add(10);
+  return site;
+}
+const production = () => backedUp(new Site(new MemoryDirectory()));
+
+test.each([MemoryDirectory, MemoryBackups])(
+  'replaced data waits until the operator keeps either side: %o',
+  async Store => {
+    const site = await backedUp(new Site(new Store()));
+    const old = await site.swapDisks();
+    await site.up();
+    expect(await site.add(100)).toBe(101);
+    await site.save();
+    await site.swapDisks(old);
+    await site.up();
+    const ignoreClusters = JSON.parse(
+      /ignoreClusters: (\[.*?\])/.exec((await site.waitsFor())!)![1]!,
+    );
+    await site.close();
+    await site.up(IDS, { ignoreClusters });
+    expect(await site.add()).toBe(11);
+    await site.swapDisks();
+    await site.up();
+    expect(await site.add()).toBe(101);
+  },
+);
+
+test.each(['missing', 'hanging'] as const)(
+  'a %s location stops no member with data',
+  async fault => {
+    const site = await production();
+    await site.close();
+    site.store.fault = fault;
+    await site.up();
+    expect(await site.add()).toBe(11);
+    expect(site.node(1).health().alarms).toBeUndefined();
+  },
+);
+
+test('a record stops no member of a running quorum, but raises an alarm', async () => {
+  const site = await production();
+  const test = new Site(site.store, 8);
+  await test.up();
+  await test.add();
+  for (const id of IDS) {
+    await site.stop(id);
+    await site.up([id]);
+    expect(await site.add()).toBe(11);
+    expect(site.node(id).health().alarms).toEqual([expect.stringContaining('has replaced')]);
+  }
+});
+
+test.each(['setting', 'addresses'])('a rehearsal by its %s replaces nothing', async by => {
+  const site = await production();
+  const test = new Site(site.store, 8);
+  if (by === 'addresses') for (const id of IDS) test.move(id, `test-${id}:1`);
+  await test.up(IDS, { rehearsal: by === 'setting' });
+  expect(await test.add(100)).toBe(101);
+  await site.close();
+  await site.up();
+  await site.add();
+  await site.save();
+  await test.save();
+  await site.swapDisks();
+  await site.up();
+  expect(await site.add()).toBe(11);
+});
+
+test('a record that cannot be written is an alarm until it is', async () => {
+  const site = await production();
+  await site.swapDisks();
+  site.store.fault = 'read-only';
+  await site.up();
+  await site.add();
+  expect(site.node(1).health().alarms).toEqual([expect.stringContaining('read-only')]);
+  site.store.fault = null;
+  await site.clock.until(() => site.node(1).health().alarms === undefined);
+  expect(site.store.records).toMatchObject([{ cluster: site.node(1).cluster }]);
+});
+
+test('an empty start beside the backups needs one choice, which can then stay in the settings', async () => {
+  const site = await production();
+  await site.swapDisks();
+  await site.up(IDS, { restore: false });
+  await site.add(500);
+  await site.save();
+  await site.swapDisks();
+  await site.up();
+  expect(await site.waitsFor()).toMatch(/several clusters.*: 0 \(node 1 at.*restoreFrom/);
+  for (const expected of [2, 3]) {
+    await site.swapDisks();
+    await site.up(IDS, { restoreFrom: '0' });
+    expect(await site.add(1)).toBe(expected);
+    await site.save();
+  }
+});
+
+test('a node that lists only itself restores nothing while the other voters are silent', async () => {
+  const site = await production();
+  await site.close();
+  site.wipe(1);
+  await site.up([1], {}, [1]);
+  expect(await site.waitsFor()).toMatch(/node 2 at host-2:1, node 3 at.*restoreFrom: '0'/);
+  await site.up([2, 3]);
+  expect(await site.add()).toBe(11);
+  await site.swapDisks();
+  await site.up([1], { restoreFrom: '0' }, [1]);
+  expect(await site.add()).toBe(1);
+});
+
+test('a member of a second cluster is not ready, and the others raise an alarm', async () => {
+  const site = await production();
+  await site.stop(1);
+  site.wipe(1);
+  await site.up([1], { restore: false }, [1]);
+  await site.run(site.node(1).propose(1));
+  await site.stop(1);
+  await site.up([1]);
+  await site.clock.until(() => /two clusters/.test(site.node(1).health().problem ?? ''));
+  expect(site.node(2).health()).toMatchObject({ alarms: [expect.stringContaining('host-1:1')] });
+  await site.stop(1);
+  site.wipe(1);
+  await site.up([1]);
+  expect(await site.add()).toBe(11);
+  expect(site.node(2).health().alarms).toBeUndefined();
+});
+
+test('a second recovery from an old copy names the newer backup, and stops when it meets the first', async () => {
+  const site = await production();
+  const [copy] = await site.swapDisks();
+  const recover = async () => {
+    let newer: string | undefined;
+    const options = { ...site.settings(1, IDS), backups: { store: site.store } };
+    await site.run(
+      recoverCluster(options, loss => {
+        newer = loss.newerBackup;
+        return true;
+      }),
+    );
+    return newer;
+  };
+  site.putBack(1, copy!);
+  expect(await recover()).toBeUndefined();
+  await site.up();
+  await site.add(100);
+  await site.save();
+  await site.close();
+  site.putBack(1, copy!);
+  expect(await recover()).toBe('1');
+  await site.up();
+  await site.clock.until(() => site.node(1).report().error?.code === 'HISTORY_DIVERGED');
+  await site.stop(1);
+  await expect(site.up([1])).rejects.toThrow('recovered a second time');
+  site.wipe(1);
+  await site.up([1]);
+  expect(await site.add()).toBe(111);
+});
+
+test('a node that never joined takes a corrected clusterId', async () => {
+  const site = new Site(new MemoryDirectory());
+  await site.start(1, { with: IDS, clusterId: 9 });
+  await site.stop(1);
+  await site.up();
+  expect(await site.add(1)).toBe(1);
+});
+
+test.each(seedsIn(process.env['KONTIKI_SEED'] ?? '1-3'))(
+  'seed %i: only the last cluster of a lineage serves, and needs no operator',
+  { timeout: 60_000 },
+  async seed => {
+    const random = seededRandom(seed);
+    const pick = <T>(all: readonly T[]) => all[Math.floor(random() * all.length)]!;
+    const site = await backedUp(new Site(new MemoryDirectory(), seed));
+    const staging = new Site(site.store, seed + 1e6);
+    staging.options = { ...staging.options, clusterId: 2 };
+    await staging.up(IDS, { ignoreClusters: [site.node(1).cluster] });
+    await staging.add(-1000);
+    const replaced: MemoryDisk[][] = [];
+    let [value, saved] = [11, 1];
+    const events = {
+      async backup() {
+        await site.save();
+        saved = value;
+        await staging.save();
+      },
+      async loseOne() {
+        const id = pick(IDS);
+        await site.stop(id);
+        site.wipe(id);
+        await site.up([id]);
+      },
+      async loseAll() {
+        replaced.push(await site.swapDisks());
+        await site.up();
+        value = saved;
+      },
+      async recover() {
+        const { id } = await site.leader();
+        replaced.push(await site.swapDisks());
+        site.putBack(id, replaced.at(-1)![id - 1]!);
+        await site.run(recoverCluster(site.settings(id, IDS), () => true));
+        await site.up();
+      },
+      async oldDisks() {
+        if (replaced.length === 0) return;
+        const current = await site.swapDisks(pick(replaced));
+        await site.up();
+        expect(await site.waitsFor()).toContain('has replaced this data');
+        await site.swapDisks(current);
+        await site.up();
+      },
+    };
+    for (let step = 0; step < 10; step++) {
+      const [name, event] = pick(Object.entries(events));
+      await event();
+      expect(await site.add(1), `${step}: ${name}`).toBe(++value);
+    }
+  },
+);

@@ -1,5 +1,5 @@
-// npm runs this before it packs, and when it installs the package from a clone or a git URL. Builds dist/ if it is
-// missing or older than the sources.
+// Builds dist/ if it is missing or older than the sources. npm runs this before it packs, and when it installs the package
+// from a git URL. For a linked clone, only npm 11 and older run it.
 
 import { ensureBuilt, ensureInstalled, hasTools, isBuilt } from './lib.mjs';
 

@@ -1,7 +1,8 @@
 // A NestJS application in three processes: an order is charged once, whichever is asked, and one of them makes the
 // report at night.
 //
-//   npm install kontiki @nestjs/common @nestjs/core reflect-metadata rxjs tsx
+//   npm pack /path/to/kontiki
+//   npm install ./kontiki-*.tgz @nestjs/common @nestjs/core reflect-metadata rxjs tsx
 //   npx tsx main.ts 1          in three terminals, with 2 and 3 in the others; type an order's name to pay it
 //
 // With NestFactory.create() in place of createApplicationContext() the same modules serve HTTP.

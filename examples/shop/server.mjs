@@ -1,7 +1,8 @@
 // A shop in three processes that need nothing but each other: an order is charged once, whichever process is
 // asked and however often, each knows where the others are, and one of them makes the report at night.
 //
-//   npm install kontiki fastify
+//   npm pack /path/to/kontiki
+//   npm install ./kontiki-*.tgz fastify
 //   node server.mjs 1          in three terminals, with 2 and 3 in the others
 //   curl -X POST localhost:8001/orders/A-17/pay
 //

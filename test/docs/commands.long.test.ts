@@ -9,7 +9,7 @@ import { RunningProgram, Sandbox } from '../programs/sandbox.ts';
 import { endWithThisProcess } from '../support/process-children.ts';
 import { freePorts } from '../support/process-ports.ts';
 import { until } from '../support/process-wait.ts';
-import { allSamples, commandsIn, samplesOf } from './pages.ts';
+import { allSamples, commandsIn, installCommands, samplesOf } from './pages.ts';
 
 const NAMES = ['a', 'b', 'c', 'd'];
 const TEST_MS = 180_000;
@@ -18,7 +18,7 @@ const ports = await freePorts(2 * NAMES.length);
 const env: NodeJS.ProcessEnv = { PATH: `${sandbox.folder}:${process.env['PATH']}` };
 const running: RunningProgram[] = [];
 /** test/install.proof.test.ts installs, and this is a run of the tests. */
-const tried = new Set(['npm install', 'npm install /path/to/kontiki', 'npm test']);
+const tried = new Set([...installCommands('a tarball'), 'npm test']);
 // The README repeats this install, which scripts/proof/server.ts runs.
 for (const line of commandsIn(samplesOf('docs/operate/kubernetes.md', 'sh').slice(0, 1)))
   tried.add(line);

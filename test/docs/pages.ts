@@ -55,3 +55,10 @@ export function commandsIn(samples: readonly Sample[]): string[] {
   );
   return lines.map(line => line.replace(/ +# .*/, ''));
 }
+
+/** The commands of a row in the table of docs/guide/install.md. */
+export function installCommands(source: string): string[] {
+  const rows = textOf('docs/guide/install.md').split('\n');
+  const cell = rows.find(row => row.startsWith(`| ${source} |`))!.split('|')[2]!;
+  return [...cell.matchAll(/`(.+?)`/g)].map(([, command]) => command!);
+}

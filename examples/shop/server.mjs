@@ -82,4 +82,5 @@ console.log(`serves at ${url}`);
 process.once('SIGTERM', async () => {
   await app.close();
   await node.close();
+  process.exit();
 });

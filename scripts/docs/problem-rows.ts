@@ -4,8 +4,11 @@ import type { Problem } from '../../src/console/api.ts';
 import { kindsWith, makeProblem, PROBLEM_NAMES } from '../../src/console/problems.ts';
 
 const LABELS = { server: '**Server:**', library: '**Library:**' };
-/** Options, calls and names of options in the catalogue's plain text. */
-const CODE = /--[a-z-]+|[\w.]+\(\)(\.\w+)?|\b[a-z]+Ms\b|rejoin: true/g;
+/** Quoted commands, options, calls and names of options in the catalogue's plain text. */
+const CODE = /`[^`]+`|--[a-z-]+|[\w.]+\(\)(\.\w+)?|\b[a-z]+Ms\b|rejoin: true/g;
+
+const markCode = (text: string) =>
+  text.replace(CODE, code => (code.startsWith('`') ? code : `\`${code}\``));
 
 export function problemRows(): string[][] {
   return PROBLEM_NAMES.map(name => {
@@ -19,8 +22,8 @@ export function problemRows(): string[][] {
     };
     return [
       `\`${name}\``,
-      cell(({ meaning }) => meaning.replace(CODE, '`$&`')),
-      cell(({ advice }) => advice.replace(CODE, '`$&`')),
+      cell(({ meaning }) => markCode(meaning)),
+      cell(({ advice }) => markCode(advice)),
       cell(({ command }) => (command === null ? '' : `\`${command}\``)),
     ];
   });

@@ -53,7 +53,7 @@ function around(text: string, ports: readonly number[]): string {
   return `
     import assert from 'node:assert/strict';
     import fastify from 'fastify';
-    import { createNode, fileStorage, OPEN_METRICS_TYPE, openMetrics, tcpTransport } from 'kontiki';
+    import { createNode, fileStorage, OPEN_METRICS_TYPE, openMetrics, readiness, tcpTransport } from 'kontiki';
     const at = id => '127.0.0.1:' + [${ports}][id - 1];
     const optionsOf = (id, ...others) => ({
       id,

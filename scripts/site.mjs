@@ -1,5 +1,6 @@
 // `npm run site` makes the docs' site, `npm run site -- dev` shows it and follows changes of site/, and
 // `npm run site -- preview` serves what was made. Its tools are in site/, so that nobody else installs them.
+// A dead link fails the build. KONTIKI_SOURCE_URL is the base of links to other files of the repository.
 
 import { cpSync, existsSync, mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';

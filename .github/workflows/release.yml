@@ -155,6 +155,7 @@ jobs:
           cp -r dist/ui site/.vitepress/dist/playground
         env:
           KONTIKI_SITE_BASE: ${{ steps.pages.outputs.base_path }}/
+          KONTIKI_SOURCE_URL: ${{ github.server_url }}/${{ github.repository }}/blob/${{ github.ref_name }}
           KONTIKI_PLAYGROUND_URL: ${{ steps.pages.outputs.base_url }}/playground/
       - uses: actions/upload-pages-artifact@v5
         with:

@@ -3,12 +3,20 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { defineConfig } from 'vitepress';
+import { repositoryLinks } from './repository-links.ts';
 
 const pages = join(import.meta.dirname, '../pages');
 const page = (text: string, link: string) => ({ text, link });
 const decisions = readdirSync(join(pages, 'adr')).sort();
 
 const capital = (text: string) => text[0]!.toUpperCase() + text.slice(1);
+
+/** GitHub's anchors, which the docs link to. VitePress would turn punctuation into hyphens. */
+const slugify = (heading: string) =>
+  heading
+    .toLowerCase()
+    .replace(/[^\p{L}\d _-]/gu, '')
+    .replaceAll(' ', '-');
 
 /** The README's table of pages: a section for each row. */
 function sections() {
@@ -28,8 +36,12 @@ export default defineConfig({
   base: process.env['KONTIKI_SITE_BASE'] ?? '/',
   srcDir: 'pages',
   cleanUrls: true,
-  // Files outside docs/ are not part of the site, and the default URLs of the server are not links.
-  ignoreDeadLinks: [/\.\.\/\.\.\//, /^http:\/\/localhost/],
+  markdown: {
+    config: repositoryLinks,
+    // Bare URLs in the docs are settings, such as the server's default address.
+    linkify: false,
+    anchor: { slugify },
+  },
   themeConfig: {
     search: { provider: 'local' },
     nav: [
@@ -49,8 +61,8 @@ export default defineConfig({
         text: 'Decisions',
         collapsed: true,
         items: decisions.map(file => {
-          const name = file.replace(/\.md$/, '');
-          return page(name.slice(5).replaceAll('-', ' '), `/adr/${name}`);
+          const [, heading] = /^# (.*)/.exec(readFileSync(join(pages, 'adr', file), 'utf8'))!;
+          return page(heading!.replaceAll('`', ''), `/adr/${file.replace(/\.md$/, '')}`);
         }),
       },
     ],

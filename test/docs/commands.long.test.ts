@@ -1,7 +1,7 @@
 // Each command of the manual runs in a shell, as it is printed there but for addresses, folders and the length of a
 // simulation. The tests of this file follow each other, as the days of one cluster do.
 
-import { spawn, spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { chmodSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
@@ -9,6 +9,7 @@ import { RunningProgram, Sandbox } from '../programs/sandbox.ts';
 import { endWithThisProcess } from '../support/process-children.ts';
 import { freePorts } from '../support/process-ports.ts';
 import { until } from '../support/process-wait.ts';
+import { hasProgram } from '../support/requirements.ts';
 import { allSamples, commandsIn, installCommands, samplesOf } from './pages.ts';
 
 const NAMES = ['a', 'b', 'c', 'd'];
@@ -98,7 +99,7 @@ test(
     const [put, status, etcdctl] = commandsOf('README.md').filter(line => !line.startsWith('npm'));
     expect(await start(put!).ended()).toBe('OK\n');
     expect(await start(status!).ended()).toContain('healthy');
-    if (spawnSync('etcdctl').error && !process.env['CI']) return void tried.add(etcdctl!);
+    if (!hasProgram('etcdctl')) return void tried.add(etcdctl!);
     expect(await start(etcdctl!).ended()).toBe('greeting\nhello\n');
   },
   TEST_MS,

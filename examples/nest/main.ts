@@ -1,6 +1,7 @@
 // A NestJS application in three processes: an order is charged once, whichever is asked, and one of them makes the
 // report at night.
 //
+//   npm init --yes && npm pkg set type=module          in a copy of this folder
 //   npm pack /path/to/kontiki
 //   npm install ./kontiki-*.tgz @nestjs/common @nestjs/core reflect-metadata rxjs tsx
 //   npx tsx main.ts 1          in three terminals, with 2 and 3 in the others; type an order's name to pay it

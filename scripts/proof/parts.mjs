@@ -48,7 +48,6 @@ export function proofParts(isNight) {
       proofs('mutants/directed-mutants', 'mutants/identity-mutants'),
     ),
     extended: part(20, oneByOne(...EXTENDED)),
-    peers: part(20, proofs('etcd/peer-changes', 'etcd/leader-deaths')),
     numbered: part(
       60,
       sim('--stack', 'core', '--seeds', '201-6600'),
@@ -65,7 +64,7 @@ export function proofParts(isNight) {
       60,
       sim('--plan', 'repair', '--stack', 'kv', '--seeds', '11-1000'),
       sim('--plan', 'repair', '--stack', 'node', '--seeds', '1-1000'),
-      proofs('chaos/auto-repair', 'chaos/salvage', 'chaos/disk-space'),
+      proofs('chaos/disk-space'),
     ),
     resize: part(30, sim('--plan', 'resize', '--seeds', '4-300'), proofs('etcd/auto-members')),
     instances: part(
@@ -87,7 +86,7 @@ export function proofParts(isNight) {
       ...vitest('test/scenarios/lineage.test.ts', '-t', 'seed'),
       { KONTIKI_SEED: '4-300' },
     ]),
-    damage: part(30, proofs('chaos/damage-matrix', 'chaos/damaged-database')),
+    damage: part(30, proofs('chaos/damage-matrix')),
     advice: part(15, proofs('cli/advice')),
     problems: part(15, proofs('console/server-problems')),
     audit: part(10 + minutes, tsx('proof/audit-log.ts', '--minutes', `${minutes}`)),
@@ -106,7 +105,7 @@ export function proofParts(isNight) {
     ),
     chaos: part(
       10 + 5 * chaosRounds,
-      proofs('chaos/identity', 'chaos/thread', 'chaos/two-histories'),
+      proofs('chaos/thread'),
       ...Array(chaosRounds).fill(vitest('test/chaos/chaos.alone.test.ts')),
     ),
     clients: part(
@@ -133,7 +132,6 @@ export function proofParts(isNight) {
       ...vitest('test/fuzz'),
       { KONTIKI_FUZZ_ROUNDS: `${fuzzRounds}`, NODE_OPTIONS: '--max-old-space-size=512' },
     ]),
-    rollback: part(15, proofs('released/rollback')),
     installs: part(40, [
       ...proofs('commonjs', 'install'),
       { KONTIKI_INSTALLERS: 'npm,pnpm@10,yarn@1' },

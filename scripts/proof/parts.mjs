@@ -132,11 +132,12 @@ export function proofParts(isNight) {
       ...vitest('test/fuzz'),
       { KONTIKI_FUZZ_ROUNDS: `${fuzzRounds}`, NODE_OPTIONS: '--max-old-space-size=512' },
     ]),
-    installs: part(40, [
+    installs: part(60, [
       ...proofs('commonjs', 'install'),
-      { KONTIKI_INSTALLERS: 'npm,pnpm@10,yarn@1' },
+      { KONTIKI_INSTALLERS: 'npm@10,npm@11,npm@12,pnpm@10,yarn@1' },
     ]),
     'node-versions': part(15, node('proof/node-versions.mjs')),
+    site: part(15, node('site.mjs')),
     newcomer: part(45, node('proof/newcomer.mjs')),
   };
 }

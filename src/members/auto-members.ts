@@ -1,17 +1,26 @@
 // Automatic membership, as a member runs it (docs/adr/0033). Each member records the list with which it was started.
 // The leader admits declared newcomers, and removes members that are both undeclared and unreachable.
 
+import { majority } from '../raft/quorum.ts';
 import { NO_NODE, type NodeId } from '../raft/types.ts';
-import type { Introduction } from '../wire/introduction.ts';
+import type { Introduction, PeerAddress } from '../wire/introduction.ts';
 import { AbandonedScaleUp } from './abandoned-scale-up.ts';
 import { encodeAddressBook, knownMembers, type MembershipVersion } from './address-book.ts';
 import { type Context, isConnected } from './context.ts';
-import { afterAdmission, afterOptOut, afterStart, listId, startedWith } from './declarations.ts';
+import {
+  afterAdmission,
+  afterOptOut,
+  afterStart,
+  isConfirmed,
+  listId,
+  startedWith,
+} from './declarations.ts';
 import { emptyNodeStatusOf } from './empty-node-status.ts';
 import { supports } from './features.ts';
 import type { Link } from './io.ts';
 import { type Change, type LeaderView, remove } from './next-change.ts';
 import type { DeclaredNotice, DeclaredWait, Mismatch } from './notices.ts';
+import { formerMembers } from './recovered-cluster.ts';
 
 /** A difference that lasts this long is reported. A restart or a resize causes shorter ones. */
 const LASTING_MS = 10_000;
@@ -62,7 +71,11 @@ export class AutoMembers {
       this.#list === null
         ? afterOptOut(newest.declared!, node.settings.id)
         : afterStart(newest.declared, node.settings.id, this.#list, addresses);
-    const data = encodeAddressBook({ ...newest, declared });
+    const data = encodeAddressBook(
+      { ...newest, declared },
+      undefined,
+      lostMembers({ ...newest, declared }),
+    );
     node.emit({ kind: 'propose', changes: [], data, expectedConfigIndex: newest.index });
     return true;
   }
@@ -74,7 +87,8 @@ export class AutoMembers {
     const { book, settings } = this.#node;
     // A leader without automatic membership removes no member, and the rollout has yet to reach it.
     if (startedWith(book.committed.declared, leader) === undefined) return null;
-    const members = removable(book.committed).filter(
+    const members = dueForRemoval(
+      book.committed,
       id => id !== settings.id && !isConnected(links, id),
     );
     return members.length === 0 ? null : { code: 'removalsPending', members };
@@ -126,7 +140,7 @@ export class AutoMembers {
   /** The next removal or admission; null if there is none. */
   nextChange(membership: MembershipVersion, view: LeaderView): Change | null {
     if (this.#list === null || membership.declared === undefined) return null;
-    const gone = removable(membership).find(id => view.isGone(id));
+    const [gone] = dueForRemoval(membership, id => view.isGone(id));
     if (gone !== undefined) {
       this.#log(membership, { code: 'removingUndeclared', node: gone });
       return remove(gone, new Map([[gone, null]]));
@@ -164,6 +178,32 @@ export class AutoMembers {
 
 export function differs({ absent, undeclared, isOwnListInForce }: Mismatch): boolean {
   return absent.length > 0 || undeclared.length > 0 || !isOwnListInForce;
+}
+
+/**
+ * A list that only one member has may be stale, so it removes nobody. The exception is the first restart of a
+ * scale-down: all undeclared members have stopped, and the next restart would cost the quorum.
+ */
+function dueForRemoval(membership: MembershipVersion, isGone: (id: NodeId) => boolean): NodeId[] {
+  const { declared, config } = membership;
+  const undeclared = removable(membership);
+  const gone = undeclared.filter(isGone);
+  if (declared === undefined || isConfirmed(declared)) return gone;
+  const running = config.voters.filter(id => !gone.includes(id)).length;
+  // Two members lose the quorum in a restart anyway.
+  const isNeeded = running <= majority(config.voters.length) && running !== 2;
+  return isNeeded && gone.length === undeclared.length ? gone : [];
+}
+
+/** Drops the undeclared members that a recovered cluster still expects. They join again if they are declared. */
+function lostMembers(membership: MembershipVersion): Map<NodeId, null> {
+  const isUndeclared = ({ address }: PeerAddress) =>
+    membership.declared?.list.includes(address) === false;
+  return new Map(
+    formerMembers(membership)
+      .filter(isUndeclared)
+      .map(({ id }) => [id, null]),
+  );
 }
 
 /** The undeclared members without which the cluster still has the declared size. */

@@ -28,6 +28,13 @@ export function startedWith(declared: Declarations | undefined, id: NodeId): Lis
   return declared?.started.find(([member]) => member === id)?.[1];
 }
 
+/** Whether the operator's command has named the list in force, or two members were started with it, or all. */
+export function isConfirmed({ list, started, overruled }: Declarations): boolean {
+  const id = listId(list);
+  const count = started.filter(([, its]) => its === id).length;
+  return overruled.length > 0 || count >= Math.min(2, started.length);
+}
+
 /** The lists that were replaced, but with which a node may still be restarted because their rollout is not over. */
 export function outdatedLists({ list, started, overruled }: Declarations): ListId[] {
   const lists = new Set([...started.map(([, theirs]) => theirs), ...overruled]);

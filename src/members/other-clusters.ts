@@ -55,7 +55,7 @@ export class OtherClusters {
     const hasRoom = this.#seen.has(address) || this.#seen.size < NODES_MAX;
     if ((isExpectedHere || isExpectedThere) && hasRoom)
       this.#seen.set(address, { at: facts.now, isLed });
-    if (isExpectedHere && isExpectedThere && this.#repeatsRecoveryOf(peer, theirs))
+    if (isExpectedThere && this.#repeatsRecoveryOf(peer, theirs))
       this.#node.emit({ kind: 'recoveredAgain', peer });
   }
 

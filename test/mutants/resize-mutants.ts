@@ -12,8 +12,8 @@ export const RESIZE_MUTANTS: readonly Mutant[] = [
     'removes-whoever-is-gone',
     'a declared member is removed because it is cut off',
     'auto-members.ts',
-    'removable(membership).find(',
-    '[...membership.members.keys()].find(',
+    'const undeclared = removable(membership);',
+    'const undeclared = [...membership.members.keys()];',
   ),
   mutant(
     'old-list-joins-again',

@@ -1,5 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
+import { hasProgram } from '../../test/support/requirements.ts';
 import { makeProblem } from './problems.ts';
 
 const URL = 'http://localhost:3000/admin?a=1&b=2';
@@ -10,7 +11,7 @@ function wordsOf(subject: string): string[] {
   return execFileSync('bash', ['-c', script], { encoding: 'utf8' }).split('\0').slice(0, -1);
 }
 
-test.skipIf(process.platform === 'win32')('a name stays one argument of its command', () => {
+test.runIf(hasProgram('bash'))('a name stays one argument of its command', () => {
   for (const name of ["it's $(echo x) `echo y`; *", 'a\n\x1b[2J\u202eé'])
     expect(wordsOf(name)).toEqual(['schedules', 'cancel', name, '--url', URL]);
   expect(wordsOf('--all')).toEqual(['schedules', 'cancel', '--url', URL, '--', '--all']);

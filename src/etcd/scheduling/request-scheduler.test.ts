@@ -197,7 +197,7 @@ test('nothing in the services takes turns of its own', () => {
   });
   // One job in all, whatever clients ask for: it removes what compactions have hidden.
   // And a restore at an empty start, which ends before any client is served.
-  expect(own.filter(name => !/(sweeper|restore-source)\.ts$/.test(name))).toEqual([
+  expect(own.filter(name => !/(sweeper|location)\.ts$/.test(name))).toEqual([
     join('scheduling', 'request-scheduler.ts'),
   ]);
 });

@@ -47,8 +47,8 @@ export interface RecoverOptions
  *
  * If the member's files are damaged, `loss.salvage` says so. The recovery then continues from a snapshot and the intact
  * part of the log, and keeps the old files. Lost entries may have added members, so list all members in `peers`, and
- * make sure that none runs. Compare with the newest backup before you accept, and copy the backups away: those of the
- * salvaged cluster will replace them.
+ * make sure that none runs. Compare with the newest backup before you accept. If the backup store is your own, copy
+ * the backups away, unless it keeps those of each cluster as backupDirectory() does.
  */
 export async function recoverCluster(
   options: RecoverOptions,

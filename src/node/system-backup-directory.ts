@@ -1,25 +1,28 @@
-// A backup store in a directory. Each backup is a file whose name holds its time; the last name is the newest backup.
+// The library's backups in a directory (replica/system-backup-store.ts). Each is a file whose name holds its time.
 // Checkpoints are numbered instead: creating the next number fails if another process has done so, which makes a save
 // a compare-and-set without a lock.
 
 import { randomBytes } from 'node:crypto';
 import { createReadStream } from 'node:fs';
-import { link, mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises';
-import { dirname, join, resolve } from 'node:path';
+import { link, readdir, rm, stat } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
 import { checkNumber, wrongValue } from '../base/check-options.ts';
-import { KontikiError, messageOf } from '../base/errors.ts';
-import { syncDirectory } from '../base/system-directory.ts';
+import { KontikiError } from '../base/errors.ts';
 import type { CheckpointVersion } from '../members/instances/io.ts';
 import { type StoredBackup, UNKNOWN_CLUSTER } from '../members/start/choose-backup.ts';
+import { sequenceOf } from '../replica/backup-order.ts';
+import {
+  describeBackups,
+  hasCode,
+  prepareDirectory,
+  readBackupDirectory,
+  saveBackup,
+  writeAtomically,
+} from '../replica/system-backup-store.ts';
 import { lineageRecordsIn } from '../replica/system-lineage-records.ts';
 import { CATALOGS, describeBackup } from './backups/catalog.ts';
 import { type CheckpointSaveOptions, checkService, isNewer } from './backups/checkpoint-options.ts';
-import {
-  type BackupBytes,
-  type BackupHeader,
-  BackupReader,
-  verifyBackup,
-} from './backups/format.ts';
+import { type BackupHeader, BackupReader, verifyBackup } from './backups/format.ts';
 import type { Backup, BackupStore } from './backups/options.ts';
 
 /** The store that backupDirectory() returns. Its methods can be called without options. */
@@ -39,10 +42,8 @@ const CHECKPOINT = /^checkpoint-\d{12}\.kbackup$/;
 const TEMPORARY = /^\.[0-9a-f]{16}\.kbackup\.tmp$/;
 /** A temporary file that has not grown for this long was left by a crash. */
 const ABANDONED_MS = 3_600_000;
-/** Syncing as the file grows keeps the log's syncs from waiting behind all of it. */
-const SYNC_EVERY_BYTES = 8 * 1024 * 1024;
 
-/** Keeps backups as files in a directory that all nodes share, outside their own volumes. One cluster per directory. */
+/** Keeps backups as files in a directory that all nodes share, outside their own volumes. */
 export function backupDirectory(path: string): BackupDirectory {
   if (typeof path !== 'string' || path === '') throw wrongValue('path', path, "a directory's path");
   const dir = resolve(path);
@@ -61,23 +62,23 @@ async function save(
   { keep = Number.POSITIVE_INFINITY, signal, replacesUpTo }: Partial<CheckpointSaveOptions>,
 ): Promise<boolean> {
   checkNumber('keep', keep, keep >= 1, 'at least 1');
-  const created = await mkdir(dir, { recursive: true, mode: 0o700 });
-  if (created !== undefined) await syncDirectory(dirname(created));
-  await removeAbandoned(dir);
-  // Named before it is written, so that a slow save does not pass a newer backup.
-  const name = nextName(await backupsIn(dir), backup.createdAt.getTime());
-  const temporary = join(dir, `.${randomBytes(8).toString('hex')}${EXTENSION}.tmp`);
-  try {
-    await writeFile(temporary, backup, signal);
-    const { service } = await verifyBackup(createReadStream(temporary) as BackupBytes);
-    if (replacesUpTo === undefined) await rename(temporary, join(dir, name));
-    else if (!(await linkCheckpoint(dir, temporary, replacesUpTo, service))) return false;
-  } finally {
-    await rm(temporary, { force: true });
+  await prepareDirectory(dir, name => TEMPORARY.test(name) && isAbandoned(join(dir, name)));
+  const temporary = `.${randomBytes(8).toString('hex')}${EXTENSION}.tmp`;
+  const file = { temporary, content: backup, signal };
+  const verify = (path: string) => verifyBackup(contentOf(path));
+  if (replacesUpTo === undefined) {
+    const name = freeName(await readdir(dir), backup.createdAt.getTime());
+    const isOwn = async (id: string) =>
+      (await describeBackup(contentOf(join(dir, id))).catch(() => null))?.cluster ===
+      backup.cluster;
+    await saveBackup(dir, { ...file, name, keep, isBackup, isOwn, verify });
+    return true;
   }
-  await syncDirectory(dir);
-  const all = replacesUpTo === undefined ? await backupsIn(dir) : checkpointsOf(await readdir(dir));
-  for (const old of all.slice(0, -keep)) await rm(join(dir, old), { force: true });
+  const publish = async (path: string) =>
+    linkCheckpoint(dir, path, replacesUpTo, (await verify(path)).service);
+  if (!(await writeAtomically(dir, file, publish))) return false;
+  for (const old of checkpointsOf(await readdir(dir)).slice(0, -keep))
+    await rm(join(dir, old), { force: true });
   return true;
 }
 
@@ -127,56 +128,35 @@ function checkpointsOf(names: readonly string[]): string[] {
   return names.filter(name => CHECKPOINT.test(name)).sort();
 }
 
-async function writeFile(path: string, backup: Backup, signal?: AbortSignal): Promise<void> {
-  const file = await open(path, 'wx', 0o600);
-  try {
-    let unsynced = 0;
-    for await (const piece of backup) {
-      signal?.throwIfAborted();
-      await file.writeFile(piece);
-      unsynced += piece.length;
-      if (unsynced < SYNC_EVERY_BYTES) continue;
-      unsynced = 0;
-      await file.datasync();
-    }
-    await file.sync();
-  } finally {
-    await file.close();
-  }
-}
-
 async function load(dir: string): Promise<AsyncIterable<Uint8Array> | null> {
-  const newest = (await restorable(dir)).at(-1);
+  let newest = (await restorable(dir)).at(-1);
+  // Only a future date makes the headers matter for the order.
+  if (timeOf(newest ?? '') > Date.now()) newest = (await list(dir)).at(-1)?.id;
   return newest === undefined ? null : contentOf(join(dir, newest));
 }
 
-/** A file with a damaged header is listed too, so that it is not passed over in silence. */
-async function list(dir: string): Promise<StoredBackup[]> {
-  const backups: StoredBackup[] = [];
-  for (const id of await restorable(dir)) {
+/** A file with a damaged header, or of another user, is listed too, so that it is not passed over in silence. */
+function list(dir: string): Promise<StoredBackup[]> {
+  const describe = async (id: string): Promise<StoredBackup> => {
     const found = await describeBackup(contentOf(join(dir, id))).catch(error => {
-      if (!(error instanceof KontikiError)) throw error;
+      if (!(error instanceof KontikiError || hasCode(error, 'EACCES', 'EPERM'))) throw error;
       return { cluster: UNKNOWN_CLUSTER, position: 0, lineage: null };
     });
-    backups.push({ ...found, id, time: timeOf(id) || 0 });
-  }
-  return backups;
+    return { ...found, id, time: timeOf(id) || 0 };
+  };
+  return describeBackups(() => restorable(dir), describe);
 }
 
 /** The name of the newest checkpoint or, if there is none, the names of the backups, oldest first. */
 async function restorable(dir: string): Promise<string[]> {
-  const names = await readdir(dir).catch((error: NodeJS.ErrnoException) => {
-    if (error.code !== 'ENOENT') throw new Error(`can't read ${dir} (${messageOf(error)})`);
-    // The volume may not be mounted, so a missing directory does not prove that there is no backup.
-    throw new Error(`${dir} does not exist. Mount it, or create it if this is a new cluster`);
-  });
+  const names = await readBackupDirectory(dir);
   const checkpoints = checkpointsOf(names);
-  const found = checkpoints.length > 0 ? checkpoints.slice(-1) : inOrder(names);
-  if (found.length > 0) return found;
+  if (checkpoints.length > 0) return checkpoints.slice(-1);
+  if (names.some(isBackup)) return [...sequenceOf(names, isBackup).keys()];
   const misnamed = names.find(name => name.endsWith(EXTENSION));
   if (misnamed === undefined) return [];
   throw new Error(
-    `${join(dir, misnamed)} has no time in its name. Rename it to ${nextName([], Date.now())}`,
+    `${join(dir, misnamed)} has no time in its name. Rename it to ${freeName([], Date.now())}`,
   );
 }
 
@@ -184,12 +164,8 @@ async function* contentOf(path: string): AsyncGenerator<Uint8Array, void> {
   yield* createReadStream(path);
 }
 
-async function backupsIn(dir: string): Promise<string[]> {
-  return inOrder(await readdir(dir));
-}
-
-function inOrder(names: readonly string[]): string[] {
-  return names.filter(name => timeOf(name) > 0).sort();
+function isBackup(name: string): boolean {
+  return timeOf(name) > 0;
 }
 
 /** NaN for a name that is not that of a backup. */
@@ -197,16 +173,12 @@ function timeOf(name: string): number {
   return NAME.test(name) ? Date.parse(name.replace(NAME, '$1:$2:$3')) : Number.NaN;
 }
 
-/** A new backup sorts after all others, even if a clock has gone back. */
-function nextName(existing: readonly string[], time: number): string {
-  const newest = timeOf(existing.at(-1) ?? '') || 0;
-  return new Date(Math.max(time, newest + 1)).toISOString().replaceAll(':', '-') + EXTENSION;
+function freeName(taken: readonly string[], time: number): string {
+  const name = new Date(Math.max(time, 1)).toISOString().replaceAll(':', '-') + EXTENSION;
+  return taken.includes(name) ? freeName(taken, timeOf(name) + 1) : name;
 }
 
-async function removeAbandoned(dir: string): Promise<void> {
-  for (const name of await readdir(dir)) {
-    const file = TEMPORARY.test(name) ? await stat(join(dir, name)).catch(() => null) : null;
-    if (file !== null && Date.now() - file.mtimeMs > ABANDONED_MS)
-      await rm(join(dir, name), { force: true });
-  }
+async function isAbandoned(path: string): Promise<boolean> {
+  const file = await stat(path).catch(() => null);
+  return file !== null && Date.now() - file.mtimeMs > ABANDONED_MS;
 }

@@ -63,8 +63,7 @@ export interface Salvage {
   readonly lastKnownIndex: number;
   /**
    * Whether every entry that this member has stored is salvaged. If not, the loss may go beyond `lastKnownIndex`, and
-   * `voters` may be outdated: make sure that no other member runs. Also compare with the newest backup, and copy the
-   * backups away, because those of the salvaged cluster will replace them.
+   * `voters` may be outdated: make sure that no other member runs. Also compare with the newest backup.
    */
   readonly isComplete: boolean;
   /** The directory in which the old files are kept. Old log segments are kept under the same name in `log/`. */

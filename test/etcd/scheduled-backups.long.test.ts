@@ -1,10 +1,10 @@
 // Scheduled backups between real processes. backups.proof.test.ts has large stores, kills and older releases.
 
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { EtcdClient } from '../../src/client/index.ts';
-import { listBackups } from '../../src/etcd/backup/backup-dir.ts';
+import { backupFileName, listBackups } from '../../src/etcd/backup/backup-dir.ts';
 import { runHere } from '../cli/program.ts';
 import { backupMetric } from '../support/backups.ts';
 import { b64, must } from '../support/json-calls.ts';
@@ -65,4 +65,27 @@ test('with authentication on, backups resume once their directory is usable, and
   const [newest] = await listBackups(dir);
   const { stdout } = await runHere(['snapshot', 'status', newest!.path, '-o', 'json']);
   expect(JSON.parse(stdout)).toMatchObject({ revision: 2, hasPermissions: true });
+});
+
+test("a future date and a lost revision do not outrank a new backup, and other clusters' files stay", async () => {
+  await using cluster = await ProcessCluster.start({ size: 1 });
+  const [dir, member] = [join(cluster.directory, 'backups'), cluster.member(0)];
+  const { header } = await must({ way: 'gRPC', endpoint: member.endpoint }, 'kv/put', {
+    key: b64('k'),
+  });
+  await member.terminate();
+  const files = (cluster: string, time: number) => {
+    const name = backupFileName({ time, cluster, revision: 99 });
+    return [`.${name}.01234567.part`, name];
+  };
+  const own = files(BigInt(header.cluster_id).toString(16), Date.UTC(2199, 0));
+  const kept = [...files('b', 1000), '.lineage-b.json', 'my.db'];
+  mkdirSync(dir);
+  for (const name of [...own, ...kept]) writeFileSync(join(dir, name), '');
+  member.spawn([`--backup-dir=${dir}`, '--backup-schedule=8000h', '--backup-keep=1']);
+  await member.waitForOutput('wrote a backup');
+  expect(member.output()).toContain('the last backup has writes that this cluster lacks');
+  const newest = (await listBackups(dir)).at(-1)!;
+  expect(newest.time).toBeLessThanOrEqual(Date.now());
+  expect(readdirSync(dir).sort()).toEqual([...kept, backupFileName(newest)].sort());
 });

@@ -1,9 +1,10 @@
-// The files in --backup-dir. A backup gets its name only when it is complete and verified, and the names sort by time:
+// The names of the backups in --backup-dir:
 //
 //     kontiki-20260131T030000Z-CLUSTER-REVISION.db
 
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { sequenceOf } from '../../replica/backup-order.ts';
 
 export interface BackupName {
   /** Milliseconds since 1970, in whole seconds. */
@@ -32,10 +33,10 @@ export function parseBackupName(name: string): BackupName | null {
   return { time, cluster, revision: Number(revision) };
 }
 
+export const isBackup = (name: string): boolean => parseBackupName(name) !== null;
+
 /** Lists the backups of all clusters, oldest first. Rejects if the directory is missing or unreadable. */
 export async function listBackups(dir: string): Promise<BackupFile[]> {
-  return (await readdir(dir)).sort().flatMap(name => {
-    const parsed = parseBackupName(name);
-    return parsed === null ? [] : [{ ...parsed, path: join(dir, name) }];
-  });
+  const names = [...sequenceOf(await readdir(dir), isBackup).keys()];
+  return names.map(name => ({ ...parseBackupName(name)!, path: join(dir, name) }));
 }

@@ -1,20 +1,25 @@
 // --backup-dir as a member's backup location. To become the first snapshot of a new cluster, a backup is imported into a
 // temporary database, whose image is the snapshot.
 
-import { readdir, rm } from 'node:fs/promises';
-import { basename, join } from 'node:path';
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { messageOf } from '../../base/errors.ts';
 import { KvMachine } from '../../kv/kv-machine.ts';
 import { openDatabase } from '../../kv/lmdb/open.ts';
 import { REVISION_MAX } from '../../kv/mvcc/record.ts';
 import type { StoredBackup } from '../../members/start/choose-backup.ts';
 import type { BackupLocation, OpenBackupRequest } from '../../replica/backup-location.ts';
+import { sequenceOf } from '../../replica/backup-order.ts';
+import {
+  describeBackups,
+  hasCode,
+  readBackupDirectory,
+} from '../../replica/system-backup-store.ts';
 import { lineageRecordsIn } from '../../replica/system-lineage-records.ts';
 import { innerId } from '../config/identity.ts';
 import type { Logger } from '../config/logger.ts';
 import { importingDir, RESTORED_AT } from '../startup/data-dir.ts';
-import { type BackupFile, backupFileName, listBackups } from './backup-dir.ts';
+import { backupFileName, isBackup, parseBackupName } from './backup-dir.ts';
 import { SnapshotError } from './bolt-format.ts';
 import { importSnapshot } from './restore.ts';
 import { type Pause, type SnapshotFile, withSnapshot } from './snapshot-file.ts';
@@ -38,7 +43,6 @@ export interface LocationParts {
 
 /** The directory looks like that of another program, such as a backup script. An I/O error is no such sign. */
 class ForeignDirError extends Error {}
-const FOREIGN_DIR_CODES = new Set(['EACCES', 'EPERM', 'ENOTDIR']);
 
 export function backupDirLocation(parts: LocationParts): BackupLocation {
   let hasWarned = false;
@@ -110,33 +114,28 @@ async function* imageOf(
 }
 
 /** A file that is named for cluster 0 is the operator's choice, so its lineage does not count. */
-export async function storedBackups(dir: string): Promise<StoredBackup[]> {
-  const backups: StoredBackup[] = [];
-  for (const { path, time, revision: position, ...name } of await filesIn(dir)) {
-    const cluster = innerId(BigInt(`0x${name.cluster}`));
-    // A file that can't be read is listed all the same. If it is chosen, its verification says what is wrong.
-    const found = await withSnapshot(path, async file => file.lineage()).catch(() => null);
-    const lineage = found?.cluster === cluster ? found : null;
-    backups.push({ id: basename(path), cluster, position, time, lineage });
+export function storedBackups(dir: string): Promise<StoredBackup[]> {
+  const describe = async (id: string): Promise<StoredBackup> => {
     await nextTurn();
-  }
-  return backups;
+    const { time, revision: position, ...name } = parseBackupName(id)!;
+    const cluster = innerId(BigInt(`0x${name.cluster}`));
+    // A damaged file, or one of another user, is listed all the same. If it is chosen, its verification fails.
+    const found = await withSnapshot(join(dir, id), async file => file.lineage()).catch(error => {
+      if ('syscall' in error && !hasCode(error, 'EACCES', 'EPERM')) throw error;
+    });
+    return { id, cluster, position, time, lineage: found?.cluster === cluster ? found : null };
+  };
+  return describeBackups(() => backupsIn(dir), describe);
 }
 
 /** Empty only if the directory exists and holds nothing that looks like a backup. */
-async function filesIn(dir: string): Promise<BackupFile[]> {
-  const files = await listBackups(dir).catch((error: NodeJS.ErrnoException) => {
-    if (error.code !== 'ENOENT') {
-      const text = `--backup-dir: can't read ${dir} (${messageOf(error)})`;
-      throw FOREIGN_DIR_CODES.has(error.code ?? '') ? new ForeignDirError(text) : new Error(text);
-    }
-    // The volume may not be mounted, so a missing directory does not prove that there is no backup.
-    throw new ForeignDirError(
-      `--backup-dir: ${dir} does not exist. Mount it, or create it if this is a new cluster`,
-    );
+async function backupsIn(dir: string): Promise<string[]> {
+  const files = await readBackupDirectory(dir).catch(({ message, cause }: Error) => {
+    const isForeign = hasCode(cause, 'ENOENT', 'EACCES', 'EPERM', 'ENOTDIR');
+    throw new (isForeign ? ForeignDirError : Error)(`--backup-dir: ${message}`);
   });
-  if (files.length > 0) return files;
-  const misnamed = (await readdir(dir)).find(name => name.endsWith('.db'));
+  if (files.some(isBackup)) return [...sequenceOf(files, isBackup).keys()];
+  const misnamed = files.find(name => name.endsWith('.db'));
   if (misnamed === undefined) return [];
   const name = backupFileName({ time: Date.now(), cluster: '0', revision: 0 });
   throw new ForeignDirError(
@@ -146,6 +145,8 @@ async function filesIn(dir: string): Promise<BackupFile[]> {
 
 function withBackup<T>(path: string, use: (file: SnapshotFile) => Promise<T>): Promise<T> {
   return withSnapshot(path, use).catch(error => {
+    if (hasCode(error, 'EACCES', 'EPERM'))
+      error.message += '. Make it readable, or choose another backup with --restore-from';
     if (!(error instanceof SnapshotError)) throw error;
     throw new Error(
       `${path} ${error.message}. Replace it with a good copy, or remove it to restore the backup before it`,

@@ -5,6 +5,7 @@ import { checkNames, checkNumber, invalid, wrongValue } from '../../base/check-o
 import { messageOf } from '../../base/errors.ts';
 import type { CreateCalendar } from '../../coordination/schedules/calendar.ts';
 import type { LogIndex } from '../../raft/types.ts';
+import type { BackupTimes } from '../../replica/backup-policy.ts';
 import type { BackupBytes } from './format.ts';
 
 /** A consistent backup. Iterate over it, once, to get its bytes; commands are applied meanwhile and do not show in it. */
@@ -108,15 +109,12 @@ export function checkBackupSettings(settings: BackupSettings): void {
     throw wrongValue('backups.rehearsal', rehearsal, 'true or false');
 }
 
-/** Returns the time at which the backup after one at `last` is due. */
-export type DueTimes = (last: number) => number;
-
 /** Null without timed backups. Throws INVALID_OPTION for an invalid cron expression or time zone. */
 export function dueTimes(
   { everyMs, cron, timeZone = 'UTC' }: BackupSettings,
   createCalendar: CreateCalendar,
   now: number,
-): DueTimes | null {
+): BackupTimes | null {
   if (cron === undefined) return everyMs === undefined ? null : last => last + everyMs;
   try {
     const calendar = createCalendar(cron, timeZone);

@@ -43,6 +43,10 @@ export async function saveWhole<B extends Backup>(
 
 /** Adds the remedy to the error for a damaged backup or checkpoint. */
 export function withAdvice(error: unknown, what: 'backup' | 'checkpoint'): unknown {
+  if (what === 'backup' && error instanceof Error && 'code' in error && error.code === 'EACCES')
+    return new Error(
+      `${error.message}. Make it readable, or choose another backup with backups.restoreFrom`,
+    );
   if (!(error instanceof KontikiError) || error.code !== 'STORAGE_CORRUPT') return error;
   return new Error(
     `${error.text} Replace the newest ${what} with a good copy, or remove it to restore the one before`,

@@ -6,12 +6,12 @@ import { messageOf } from '../../base/errors.ts';
 import type { Log } from '../../base/log.ts';
 import type { MapTable } from '../../coordination/maps/map-table.ts';
 import {
-  BACKUP_TIMEOUT_MS,
-  BACKUPS_KEPT,
-  type Backup,
-  type BackupSettings,
-  type DueTimes,
-} from './options.ts';
+  type BackupTimes,
+  isBackupDue,
+  isFromFuture,
+  retryDelayMs,
+} from '../../replica/backup-policy.ts';
+import { BACKUP_TIMEOUT_MS, BACKUPS_KEPT, type Backup, type BackupSettings } from './options.ts';
 import { saveWhole } from './store-calls.ts';
 import { TimeLimit } from './time-limit.ts';
 
@@ -40,23 +40,20 @@ export interface BackupCounts {
 }
 
 const CHECK_MS = 500;
-const RETRY_MS = { first: 5000, max: 600_000 };
-/** A recorded time further in the future than this comes from a wrong clock, and does not delay the next backup. */
-const SKEW_MS_MAX = 60_000;
 
 export class TimedBackups {
   readonly #host: TimedBackupsHost;
   readonly #settings: BackupSettings;
-  readonly #dueAfter: DueTimes;
+  readonly #dueAfter: BackupTimes;
   readonly #stopped = new AbortController();
   #timer: Timer | null = null;
   #saved = 0;
   #failed = 0;
-  #retryMs = RETRY_MS.first;
+  #retries = 0;
   /** The time of this node's last good backup, which counts even if the map could not be written. */
   #ownLast = 0;
 
-  constructor(host: TimedBackupsHost, settings: BackupSettings, dueAfter: DueTimes) {
+  constructor(host: TimedBackupsHost, settings: BackupSettings, dueAfter: BackupTimes) {
     this.#host = host;
     this.#settings = settings;
     this.#dueAfter = dueAfter;
@@ -77,14 +74,15 @@ export class TimedBackups {
 
   get #last(): number {
     const recorded = Number(this.#host.maps.get(LAST_BACKUP.map, LAST_BACKUP.key)) || 0;
-    const limit = wallOf(this.#host.clock) + SKEW_MS_MAX;
-    return Math.max(0, ...[recorded, this.#ownLast].filter(time => time <= limit));
+    const isPlausible = (time: number) =>
+      !isFromFuture(time, wallOf(this.#host.clock), this.#dueAfter);
+    return Math.max(0, ...[recorded, this.#ownLast].filter(isPlausible));
   }
 
   get #isDue(): boolean {
     if (!this.#host.isLeader()) return false;
     const last = this.#last;
-    return last === 0 || this.#dueAfter(last) <= wallOf(this.#host.clock);
+    return last === 0 || isBackupDue(last, wallOf(this.#host.clock), this.#dueAfter);
   }
 
   #checkAfter(ms: number): void {
@@ -106,7 +104,7 @@ export class TimedBackups {
     const backup = await host.backup();
     await this.#save(backup);
     this.#saved += 1;
-    this.#retryMs = RETRY_MS.first;
+    this.#retries = 0;
     this.#ownLast = backup.createdAt.getTime();
     host.log('info', `saved a backup at index ${backup.index}`);
     // Without the record, the next leader only makes its first backup early.
@@ -126,9 +124,7 @@ export class TimedBackups {
 
   #retry(error: unknown): void {
     if (this.#stopped.signal.aborted) return;
-    const now = wallOf(this.#host.clock);
-    const ms = Math.max(CHECK_MS, Math.min(this.#retryMs, this.#dueAfter(now) - now));
-    this.#retryMs = Math.min(2 * this.#retryMs, RETRY_MS.max);
+    const ms = retryDelayMs(this.#retries++, wallOf(this.#host.clock), this.#dueAfter);
     this.#failed += 1;
     this.#host.failed(
       `a timed backup failed, and is retried in ${Math.ceil(ms / 1000)} s: ${messageOf(error)}`,

@@ -1,18 +1,31 @@
 // One scheduled backup: writes the file, removes old ones, and runs --backup-command.
 
+import { randomUUID } from 'node:crypto';
+import { join } from 'node:path';
 import { onAbort } from '../../../base/abort.ts';
 import { messageOf } from '../../../base/errors.ts';
+import { Pace } from '../../../base/pace.ts';
+import { systemClock } from '../../../base/system-clock.ts';
+import type { BackupTimes } from '../../../replica/backup-policy.ts';
+import { prepareDirectory, saveBackup } from '../../../replica/system-backup-store.ts';
 import type { BackupConfig } from '../../config/config.ts';
 import { hexId } from '../../config/identity.ts';
 import type { Member } from '../../member/member.ts';
-import type { BackupFile, BackupName } from '../backup-dir.ts';
-import type { Part } from '../bolt-writer.ts';
+import {
+  type BackupFile,
+  type BackupName,
+  backupFileName,
+  isBackup,
+  listBackups,
+  parseBackupName,
+} from '../backup-dir.ts';
 import { writeSnapshot } from '../write-snapshot.ts';
 import { runBackupCommand } from './command.ts';
-import { prepareDirectory, removeOldBackups, writeBackup } from './files.ts';
 import type { LastBackup } from './record.ts';
 import type { Task } from './task.ts';
-import type { BackupTimes } from './times.ts';
+import { verifyBackup } from './verify.ts';
+
+const PART = /^\.(.+)\.[0-9a-f]{8}\.part$/;
 
 export interface BackupJob {
   readonly member: Member;
@@ -25,25 +38,30 @@ export async function makeBackup(job: BackupJob, task: Task): Promise<LastBackup
   const { member, config, times } = job;
   const { dir, command, commandTimeoutMs: timeoutMs } = config;
   const cluster = hexId(member.members.shownId(member.membership.cluster));
-  const files = await prepareDirectory(dir, cluster);
+  await prepareDirectory(
+    dir,
+    name => parseBackupName(PART.exec(name)?.[1] ?? '')?.cluster === cluster,
+  );
+  const last = (await listBackups(dir)).findLast(file => file.cluster === cluster);
   const now = Date.now();
+  const isRolledBack = last !== undefined && last.revision > member.kv.store.revision;
+  if (isRolledBack) {
+    member.logger.warn(
+      'the last backup has writes that this cluster lacks. Copy it away if you need them: newer backups will replace it',
+      { file: last.path },
+    );
+  }
   // An attempt that crashed, or whose command failed, has left the file for this scheduled time.
-  const existing = files.findLast(
-    file => file.cluster === cluster && file.time <= now && times(file.time) > now,
-  );
-  // The new name must sort last, even if a clock was ahead when an earlier backup was made.
-  const time = Math.max(now - (now % 1000), (files.at(-1)?.time ?? 0) + 1000);
-  const file = existing ?? (await writeStore(job, { time, cluster }, task));
-  await removeOldBackups(dir, cluster, config.keep).catch(error =>
-    member.logger.warn('old backups could not be removed', { dir, error: messageOf(error) }),
-  );
+  const existing =
+    last && !isRolledBack && last.time <= now && times(last.time) > now ? last : null;
+  const file = existing ?? (await writeStore(job, { time: now - (now % 1000), cluster }, task));
   if (command !== null) await runBackupCommand({ command, timeoutMs }, file, task);
   return { member: member.id, time: existing?.time ?? now, revision: file.revision };
 }
 
 async function writeStore(
-  { member: { kv, logger, membership }, config }: BackupJob,
-  name: Omit<BackupName, 'revision'>,
+  { member: { kv, logger, membership }, config: { dir, keep } }: BackupJob,
+  { time, cluster }: Omit<BackupName, 'revision'>,
   task: Task,
 ): Promise<BackupFile> {
   task.signal.throwIfAborted();
@@ -59,16 +77,41 @@ async function writeStore(
     if (isOpen) store.release();
     isOpen = false;
   };
-  function* content(): Generator<Part | null, void> {
-    yield* parts;
+  async function* content(): AsyncGenerator<Uint8Array, void> {
+    const pace = new Pace(systemClock);
+    let bytes = 0;
+    // The view is released on abort, and must not be read again.
+    task.signal.throwIfAborted();
+    for (const part of parts) {
+      bytes += part?.bytes.length ?? 0;
+      if (part !== null) yield part.bytes;
+      else if (pace.isDue) await pace.turn();
+      task.signal.throwIfAborted();
+      task.progress(`writing: ${Math.round(bytes / 1e6)} MB`);
+    }
     release();
   }
   const forget = onAbort(task.signal, release);
   try {
-    const file = await writeBackup(config.dir, { ...name, revision }, content(), task);
+    const name = backupFileName({ time, cluster, revision });
+    await saveBackup(dir, {
+      name,
+      temporary: `.${name}.${randomUUID().slice(0, 8)}.part`,
+      content: content(),
+      signal: task.signal,
+      keep,
+      isBackup,
+      isOwn: other => parseBackupName(other)?.cluster === cluster,
+      verify(path) {
+        release();
+        return verifyBackup(path, task);
+      },
+      onPruneError: error =>
+        logger.warn('old backups could not be removed', { dir, error: messageOf(error) }),
+    });
     const took = `${Math.round(performance.now() - startedAt)}ms`;
-    logger.info('wrote a backup', { file: file.path, revision, took });
-    return file;
+    logger.info('wrote a backup', { file: join(dir, name), revision, took });
+    return { time, cluster, revision, path: join(dir, name) };
   } finally {
     forget();
     release();

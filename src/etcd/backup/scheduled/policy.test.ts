@@ -52,7 +52,7 @@ test('a member that fails backs off, but not past the next scheduled time', () =
     tries.push(ms / 1000);
     policy.failed(at(ms));
   }
-  expect(tries).toEqual([0, 10, 30, 70, 150, 310, 630, 1230, 1830, 2430, 3030, 3601]);
+  expect(tries).toEqual([0, 5, 15, 35, 75, 155, 315, 635, 1235, 1835, 2435, 3035, 3601]);
 });
 
 test.each([0, 5000, 0.7 * HOUR, 10_000 * HOUR])(

@@ -1,14 +1,12 @@
 // Decides when a member claims the next backup. Pure: the record and the clocks are arguments.
 
+import { type BackupTimes, isBackupDue, retryDelayMs } from '../../../replica/backup-policy.ts';
 import type { BackupRecord } from './record.ts';
-import type { BackupTimes } from './times.ts';
 
 /** A claim that has not been renewed for this long belongs to a dead member. */
 export const CLAIM_EXPIRY_MS = 15_000;
 /** The leader waits this long, so that a follower does the work if one can. */
 const LEADER_DELAY_MS = 500;
-const RETRY_FIRST_MS = 10_000;
-const RETRY_MAX_MS = 600_000;
 const LONG_AGO = Number.NEGATIVE_INFINITY;
 
 export interface Clocks {
@@ -47,10 +45,8 @@ export class BackupPolicy {
     return role === 'follower' || now.monotonic - this.#dueSince >= LEADER_DELAY_MS;
   }
 
-  /** Backs off, so that another member tries first. The next scheduled time is never skipped. */
   failed({ wall, monotonic }: Clocks): void {
-    const backoffMs = Math.min(RETRY_FIRST_MS * 2 ** this.#failures++, RETRY_MAX_MS);
-    this.#retryAt = monotonic + Math.min(backoffMs, this.#times(wall) - wall + 2 * LEADER_DELAY_MS);
+    this.#retryAt = monotonic + retryDelayMs(this.#failures++, wall, this.#times);
   }
 
   succeeded(): void {
@@ -73,14 +69,12 @@ export class BackupPolicy {
 
   #isDue({ last }: BackupRecord, { wall, monotonic }: Clocks): boolean {
     if (last === null) return true;
-    const dueAt = this.#times(last.time);
-    // A time from a clock that was far ahead must not suspend the backups.
-    const isFromFuture = last.time > wall && last.time > this.#times(this.#times(wall));
-    if (wall < dueAt && !isFromFuture) return false;
+    if (!isBackupDue(last.time, wall, this.#times)) return false;
     if (last.member === this.#id) return true;
     // Members whose clocks disagree would otherwise back up without a pause, and rotate out all older backups.
+    const dueAt = this.#times(last.time);
     const afterNext = this.#times(dueAt);
-    const periodMs = isFromFuture || wall >= afterNext ? afterNext - dueAt : dueAt - last.time;
+    const periodMs = wall < dueAt || wall >= afterNext ? afterNext - dueAt : dueAt - last.time;
     return monotonic - this.#backupSeenAt >= periodMs / 2;
   }
 }

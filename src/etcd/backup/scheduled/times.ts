@@ -1,10 +1,8 @@
 // The times of --backup-schedule.
 
 import { systemCalendar } from '../../../coordination/system-calendar.ts';
+import type { BackupTimes } from '../../../replica/backup-policy.ts';
 import type { BackupSchedule } from '../../config/config.ts';
-
-/** Returns the first scheduled time after `time`, or Infinity if there is none. */
-export type BackupTimes = (time: number) => number;
 
 /**
  * Intervals count from 1970, so they do not drift, and all members compute the same times. Throws for an invalid cron

@@ -1,0 +1,171 @@
+// The backup directory of the server and the library. A backup is written under a temporary name, synced, read back and
+// then renamed, so a crash leaves only complete backups. The volume may hang, so all I/O is asynchronous and sequential.
+
+import { mkdir, open, readdir, rename, rm, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { messageOf } from '../base/errors.ts';
+import { syncDirectory } from '../base/system-directory.ts';
+import type { StoredBackup } from '../members/start/choose-backup.ts';
+import {
+  misdatedFirst,
+  type NameFilter,
+  nextMarker,
+  obsoleteMarkers,
+  sequenceOf,
+} from './backup-order.ts';
+import { expiredBackups } from './backup-policy.ts';
+
+/** One large sync at the end would delay the log's syncs, if both are on the same disk. */
+const SYNC_BYTES = 8 * 1024 * 1024;
+
+export interface NewFile {
+  readonly temporary: string;
+  readonly content: AsyncIterable<Uint8Array>;
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface NewBackup extends NewFile {
+  readonly name: string;
+  /** With Infinity nothing is removed, even from a full volume. */
+  readonly keep: number;
+  readonly isBackup: NameFilter;
+  /** Only the backups of this cluster are removed. Those of a lost cluster may be its last copy. */
+  isOwn(name: string): boolean | Promise<boolean>;
+  verify(path: string): Promise<unknown>;
+  /** Without it, the save rejects although the backup is stored. */
+  readonly onPruneError?: (error: unknown) => void;
+}
+
+export function hasCode(error: unknown, ...codes: string[]): error is NodeJS.ErrnoException {
+  return codes.includes((error as NodeJS.ErrnoException | null)?.code ?? '');
+}
+
+/** Creates the directory, and removes the temporary files that a crash has left. */
+export async function prepareDirectory(
+  dir: string,
+  isAbandoned: (name: string) => boolean | Promise<boolean>,
+): Promise<void> {
+  const created = await mkdir(dir, { recursive: true, mode: 0o700 });
+  for (let path = dir; created !== undefined && path !== dirname(created); path = dirname(path))
+    await syncDirectory(dirname(path));
+  for (const name of await readdir(dir))
+    if (await isAbandoned(name)) await rm(join(dir, name), { force: true });
+}
+
+/** Writes and syncs the temporary file. `publish` gives it its name. */
+export async function writeAtomically<T>(
+  dir: string,
+  { temporary, content, signal }: NewFile,
+  publish: (path: string) => Promise<T>,
+): Promise<T> {
+  const path = join(dir, temporary);
+  const file = await open(path, 'wx', 0o600);
+  try {
+    let unsynced = 0;
+    for await (const piece of content) {
+      signal?.throwIfAborted();
+      await file.writeFile(piece);
+      unsynced += piece.length;
+      if (unsynced < SYNC_BYTES) continue;
+      unsynced = 0;
+      await file.datasync();
+    }
+    await file.sync();
+    await file.close();
+    const result = await publish(path);
+    await syncDirectory(dir);
+    return result;
+  } finally {
+    // If this fails, a later backup removes the file.
+    await file
+      .close()
+      .finally(() => rm(path, { force: true }))
+      .catch(() => {});
+  }
+}
+
+/** Stores the backup as the newest, and prunes. On a full volume it makes room for the retry, and rejects. */
+export async function saveBackup(dir: string, backup: NewBackup): Promise<void> {
+  // Chosen before the write, so that a slow save does not pass a newer backup.
+  const marker = nextMarker(sequenceOf(await readdir(dir), backup.isBackup), backup.name);
+  await writeAtomically(dir, backup, async path => {
+    await backup.verify(path);
+    if (marker !== null) await writeFile(join(dir, marker), '').then(() => syncDirectory(dir));
+    await rename(path, join(dir, backup.name));
+  }).catch(async error => {
+    if (!hasCode(error, 'ENOSPC', 'EDQUOT')) throw error;
+    const removed = await prune(dir, backup, true).catch(failure => [
+      `none (${messageOf(failure)})`,
+    ]);
+    error.message += `. The backup volume is full: enlarge it, keep fewer backups, or remove those of former clusters. Backups removed to make room: ${removed.join(', ') || 'none'}`;
+    throw error;
+  });
+  await prune(dir, backup, false).catch(backup.onPruneError);
+}
+
+async function prune(dir: string, backup: NewBackup, isFull: boolean): Promise<string[]> {
+  if (backup.keep === Number.POSITIVE_INFINITY) return [];
+  const sequence = sequenceOf(await readdir(dir), backup.isBackup);
+  const own: string[] = [];
+  for (const name of sequence.keys()) if (await backup.isOwn(name)) own.push(name);
+  const expired = isFull
+    ? expiredBackups(own, await lastGood(dir, own, backup), Math.min(backup.keep, own.length - 1))
+    : expiredBackups(own, backup.name, backup.keep);
+  for (const name of [...expired, ...obsoleteMarkers(sequence, expired)])
+    await rm(join(dir, name), { force: true });
+  return expired;
+}
+
+async function lastGood(
+  dir: string,
+  own: string[],
+  { verify, signal }: NewBackup,
+): Promise<string> {
+  for (const name of own.toReversed()) {
+    signal?.throwIfAborted();
+    if (
+      await verify(join(dir, name)).then(
+        () => true,
+        () => false,
+      )
+    )
+      return name;
+  }
+  return '';
+}
+
+/** The files of the directory, for a restore. The error's cause is that of the system. */
+export function readBackupDirectory(dir: string): Promise<string[]> {
+  return readdir(dir).catch(cause => {
+    // The volume may not be mounted, so a missing directory does not prove that there is no backup.
+    const text = hasCode(cause, 'ENOENT')
+      ? `${dir} does not exist. Mount it, or create it if this is a new cluster`
+      : `can't read ${dir} (${messageOf(cause)})`;
+    throw new Error(text, { cause });
+  });
+}
+
+/** Describes the listed backups. If one was pruned meanwhile, it lists again, because a newer one has taken its place. */
+export async function describeBackups(
+  list: () => Promise<string[]>,
+  describe: (name: string) => Promise<StoredBackup>,
+): Promise<StoredBackup[]> {
+  const found = new Map<string, StoredBackup>();
+  for (let names = await list(); ; ) {
+    const name = names.find(one => !found.has(one));
+    if (name === undefined)
+      return misdatedFirst(
+        names.map(one => found.get(one)!),
+        Date.now(),
+      );
+    try {
+      found.set(name, await describe(name));
+    } catch (error) {
+      names = await list();
+      if (names.includes(name))
+        throw new Error(
+          `can't read the backup ${name} (${messageOf(error)}). Make it readable, or move it away`,
+        );
+    }
+  }
+}

@@ -7,6 +7,7 @@ const MOCKING = [
   'src/kv/lmdb/defragment.test.ts',
   'src/kv/lmdb/layers.test.ts',
   'src/cli/locks/command-group.test.ts',
+  'src/node/system-backup-directory.test.ts',
 ];
 /** The slower tests of several modules together, which would make `npm test` take twice as long. */
 const INTEGRATION = [

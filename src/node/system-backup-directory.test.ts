@@ -9,15 +9,28 @@ import {
 } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { removeDirectory, temporaryDirectory } from '../../test/support/process-ports.ts';
+import { systemClock } from '../base/system-clock.ts';
 import { memoryTransport } from '../replica/system-transport.ts';
 import { MemoryNetwork } from '../transport/memory.ts';
 import { CATALOGS } from './backups/catalog.ts';
 import { verifyBackup, writeBackup } from './backups/format.ts';
+import { backupPartsOf } from './backups/location.ts';
 import type { Backup } from './backups/options.ts';
 import { createNode } from './create-node.ts';
 import { backupDirectory } from './system-backup-directory.ts';
+
+/** The backup of this time is unreadable. File modes would not do that for root. */
+const DENIED_TIME = 777;
+vi.mock('node:fs', async original => {
+  const fs = await original<typeof import('node:fs')>();
+  const createReadStream = (path: string) => {
+    if (!path.endsWith(nameAt(DENIED_TIME))) return fs.createReadStream(path);
+    throw Object.assign(new Error('EACCES'), { code: 'EACCES' });
+  };
+  return { ...fs, createReadStream };
+});
 
 function directory(): string {
   const parent = temporaryDirectory();
@@ -101,6 +114,18 @@ test('in a copy without the hidden files, an older backup with a future date is 
   for (const [index, time] of [Date.UTC(2199, 0), 1].entries())
     await writeFile(join(dir, nameAt(time)), backup(index, time));
   expect([(await listed(dir)).at(-1), await newestIndex(dir)]).toEqual([nameAt(1), 1]);
+});
+
+test("another user's file is listed and kept, and a restore of it says what to do", async () => {
+  const dir = directory();
+  const store = backupDirectory(dir);
+  await store.save(backup(1, DENIED_TIME));
+  await store.save(backup(2, 1000), { keep: 1 });
+  expect(await listed(dir)).toEqual([DENIED_TIME, 1000].map(nameAt));
+  const { verify } = backupPartsOf({ store }, systemClock).backupLocation!;
+  await expect(verify(nameAt(DENIED_TIME), new AbortController().signal)).rejects.toThrow(
+    /EACCES.*restoreFrom/,
+  );
 });
 
 test.each(['ENOSPC', 'EDQUOT'])('%s removes old backups, but not the last good one', async code => {

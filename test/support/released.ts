@@ -35,7 +35,7 @@ const builds = new Map<string, Promise<string>>();
 
 /** An entry of that commit, `cli/main` or `node/index`, built once and kept; resolves to the file. */
 export function buildReleased(commit: Released, entry: string): Promise<string> {
-  const name = `${commit}-${entry.replace('/', '-')}`;
+  const name = `${commit}-${entry.replaceAll('/', '-')}`;
   if (!builds.has(name)) builds.set(name, buildOnce(commit, entry, name));
   return builds.get(name)!;
 }

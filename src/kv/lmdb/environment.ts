@@ -24,6 +24,7 @@ import type { Overlay } from '../backend/overlay.ts';
 import { type Changes, ChangeWalk, type PhysicalChange, readBlob } from './blobs.ts';
 import { TABLE_FORMAT } from './cursor.ts';
 import { openFailure, openRoot } from './file.ts';
+import { checkBlob, checkPosition, isBlobKey, POSITION_CHECKSUM_KEY } from './journal.ts';
 import { LayerWriter, POSITION_KEY, positionIn, VOID_KEY } from './layer-writer.ts';
 import { BINARY, DATA_TABLES, JOURNAL_TABLE, openHeader } from './layout.ts';
 import { META_PAGES } from './pages.ts';
@@ -105,17 +106,18 @@ export class LmdbEnvironment {
     );
     try {
       this.#header = openHeader(this.#root, path);
+      this.#journal = this.#root.openDB<Uint8Array, Uint8Array>({ name: JOURNAL_TABLE, ...BINARY });
+      this.#tables = DATA_TABLES.map(name =>
+        this.#root.openDB<Uint8Array, Uint8Array>({ name, ...TABLE_FORMAT }),
+      );
+      checkPosition(this.#header.get(POSITION_KEY), this.#journal.get(POSITION_CHECKSUM_KEY));
+      this.#undoParts();
     } catch (error) {
       void this.#root.close();
       throw error;
     }
-    this.#journal = this.#root.openDB<Uint8Array, Uint8Array>({ name: JOURNAL_TABLE, ...BINARY });
-    this.#tables = DATA_TABLES.map(name =>
-      this.#root.openDB<Uint8Array, Uint8Array>({ name, ...TABLE_FORMAT }),
-    );
     const parts = { header: this.#header, journal: this.#journal, tables: this.#tables };
     this.#writer = new LayerWriter(this.#root, parts);
-    this.#undoParts();
   }
 
   view(): LmdbView {
@@ -220,8 +222,10 @@ export class LmdbEnvironment {
   #undoParts(): void {
     const isVoid = this.#header.get(VOID_KEY) !== undefined;
     for (;;) {
-      const blobs = [...this.#journal.getRange({ reverse: true, limit: UNDONE_BLOBS })];
+      const records = [...this.#journal.getRange({ reverse: true, limit: UNDONE_BLOBS })];
+      const blobs = records.filter(({ key }) => isBlobKey(key));
       if (blobs.length === 0) break;
+      for (const { key, value } of blobs) checkBlob(key, value);
       // Before any asynchronous write, a synchronous one is safe.
       this.#root.transactionSync(() => {
         for (const { key, value } of blobs) {

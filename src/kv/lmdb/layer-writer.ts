@@ -7,6 +7,7 @@ import type { Overlay } from '../backend/overlay.ts';
 import { EMPTY } from '../bytes.ts';
 import { BlobWriter, type Changes, ChangeWalk } from './blobs.ts';
 import { InstructionList } from './instructions.ts';
+import { blobKey, POSITION_CHECKSUM_KEY, positionChecksum } from './journal.ts';
 import type { LmdbView } from './view.ts';
 
 export const POSITION_KEY = new TextEncoder().encode('position');
@@ -44,8 +45,8 @@ export class LayerWriter {
   #spareList: InstructionList | null = null;
   /** Whether a group of changes is partly on disk. */
   #hasParts = false;
-  /** Blobs in the journal. */
-  #blobs = 0;
+  /** The keys of the blobs in the journal. */
+  #blobs: Uint8Array[] = [];
 
   constructor(
     root: RootDatabase<Uint8Array, Uint8Array>,
@@ -81,14 +82,14 @@ export class LayerWriter {
    */
   async writePart(changes: Overlay, before: LmdbView): Promise<void> {
     this.#hasParts = true;
-    const { journal, tables } = this.#handles;
+    const { tables } = this.#handles;
     const walk = new ChangeWalk(changes);
     const undo = new BlobWriter();
     await this.#transaction(list => {
       for (let i = 0; i < PART_TURN_CHANGES_MAX; i++) {
         const isEnded = !walk.next();
         const blob = isEnded || undo.isFull ? undo.take() : null;
-        if (blob !== null) list.put(journal, journalKey(this.#blobs++), blob);
+        if (blob !== null) this.#addBlob(list, blob);
         if (isEnded) return true;
         const { table, key, value } = walk;
         undo.add(table, key, before.stored(table, key) ?? null);
@@ -101,9 +102,8 @@ export class LayerWriter {
 
   /** Writes changes in several transactions: the position comes with the last. */
   async fill(changes: Changes, at: Position): Promise<void> {
-    const { header } = this.#handles;
     await this.#writeTables(changes);
-    await this.#inOneTurn(list => list.put(header, POSITION_KEY, encodePosition(at)));
+    await this.#inOneTurn(list => this.#addPosition(list, at));
   }
 
   #encodeLayer(changes: Overlay, at: Position): ReadyLayer {
@@ -112,7 +112,7 @@ export class LayerWriter {
     this.#isEncoding = true;
     const ready = overTurns(() => {
       const isEnded = this.#addChanges(list, walk);
-      if (isEnded) list.put(this.#handles.header, POSITION_KEY, encodePosition(at));
+      if (isEnded) this.#addPosition(list, at);
       this.#isEncoding = !isEnded;
       return isEnded;
     });
@@ -121,17 +121,29 @@ export class LayerWriter {
     return { changes, list, ready };
   }
 
+  #addPosition(list: InstructionList, at: Position): void {
+    const position = encodePosition(at);
+    list.put(this.#handles.header, POSITION_KEY, position);
+    list.put(this.#handles.journal, POSITION_CHECKSUM_KEY, positionChecksum(position));
+  }
+
+  #addBlob(list: InstructionList, blob: Uint8Array): void {
+    const key = blobKey(this.#blobs.length, blob);
+    this.#blobs.push(key);
+    list.put(this.#handles.journal, key, blob);
+  }
+
   async #clearJournal(): Promise<void> {
     const { journal, header } = this.#handles;
     const blobs = this.#blobs;
     let blob = 0;
     await this.#transaction(list => {
-      const end = Math.min(blobs, blob + TURN_CHANGES_MAX);
-      for (; blob < end; blob++) list.remove(journal, journalKey(blob));
-      return blob === blobs;
+      const end = Math.min(blobs.length, blob + TURN_CHANGES_MAX);
+      for (; blob < end; blob++) list.remove(journal, blobs[blob]!);
+      return blob === blobs.length;
     });
     await this.#inOneTurn(list => list.remove(header, VOID_KEY));
-    this.#blobs = 0;
+    this.#blobs = [];
     this.#hasParts = false;
   }
 
@@ -212,10 +224,4 @@ export function positionIn(bytes: Uint8Array): Position {
 export function isPosition(bytes: Uint8Array): boolean {
   const isCount = (number: number) => Number.isSafeInteger(number) && number >= 0;
   return bytes.length === POSITION_BYTES && Object.values(positionIn(bytes)).every(isCount);
-}
-
-function journalKey(blob: number): Uint8Array {
-  const key = new DataView(new ArrayBuffer(4));
-  key.setUint32(0, blob);
-  return new Uint8Array(key.buffer);
 }

@@ -92,21 +92,21 @@ class PageCheck {
     let count = 1;
     for (let at = WORD_BYTES; at < end; at += WORD_BYTES) {
       const word = Number(list.getBigInt64(at, true));
-      // LMDB tolerates a page that is listed twice, so these are not marked.
-      if (word > 0) this.#checkUnused(word, count);
+      // LMDB would hand out a page that is listed twice for two uses, or fail every write.
+      if (word > 0) this.#claim(word, count);
       count = word < 0 ? -word : 1;
     }
   }
 
   #use(first: number, count: number, kind: number): void {
     if (this.#map.kinds[first] !== kind) throw lost(first);
-    this.#checkUnused(first, count);
-    this.#isUsed.fill(1, first, first + count);
+    this.#claim(first, count);
   }
 
-  #checkUnused(first: number, count: number): void {
+  #claim(first: number, count: number): void {
     for (let page = first; page < first + count; page++) {
       if (this.#isUsed[page] !== 0) throw lost(page);
+      this.#isUsed[page] = 1;
     }
   }
 }

@@ -67,6 +67,8 @@ test.each<[string, () => number]>([
   ['the depth of a table', () => descriptor('table-1') + 6],
   ['the root of a table', () => descriptor('table-1') + 40],
   ['the key of the position', () => intact.indexOf('position', rootOf('header'))],
+  ['the applied term', () => intact.indexOf('position', rootOf('header')) + 9],
+  ['the applied index', () => intact.indexOf('position', rootOf('header')) + 17],
   ['the size of a page', () => meta() + 50],
   ['the number of pages', () => meta() + 148],
 ])('a flipped bit in %s is refused at the start', (_, offset) => {
@@ -75,6 +77,19 @@ test.each<[string, () => number]>([
     flipped[offset()]! ^= 1 << bit;
     writeFileSync(file, flipped);
     expect(() => new LmdbBackend(path), `bit ${bit}`).toThrow('the database is damaged');
+  }
+});
+
+test('a free page whose number changes to that of any other page is refused at the start', () => {
+  const record = node(PAGE * intact.readUInt32LE(meta() + 88), 0);
+  let at = record + 24;
+  while (intact.readBigInt64LE(at) <= 0) at += 8;
+  for (let page = 1; page <= intact.readUInt32LE(meta() + 144); page++) {
+    if (page === intact.readUInt32LE(at)) continue;
+    const changed = Buffer.from(intact);
+    changed.writeUInt32LE(page, at);
+    writeFileSync(file, changed);
+    expect(() => new LmdbBackend(path), `page ${page}`).toThrow('the database is damaged');
   }
 });
 

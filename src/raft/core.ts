@@ -177,6 +177,7 @@ export class Core {
   mark = 0;
   /** False while the voter with this id in the log may be an earlier replica, whose disk is lost. */
   isEligible = true;
+  isQuarantined = false;
   /** The reason why this replica has halted. Once set, it ignores all input. */
   halt: Halt | null = null;
   readonly outbox = new Outbox();
@@ -263,9 +264,23 @@ export class Core {
 
   resetElectionTimer(): void {
     const { electionTicks, random } = this.config;
-    const patience = this.log.lacksState ? LOST_STATE_TIMEOUTS : 1;
+    const patience = this.avoidsLeading ? LOST_STATE_TIMEOUTS : 1;
     this.ticksSinceContact = 0;
     this.electionTimeoutTicks = patience * electionTicks + Math.floor(random() * electionTicks);
+  }
+
+  /**
+   * A node whose state is lost or wrong campaigns last, and hands leadership over at once. It must still campaign,
+   * because its log may be the only one that can win.
+   */
+  get avoidsLeading(): boolean {
+    return this.log.lacksState || this.isQuarantined;
+  }
+
+  quarantine(isQuarantined: boolean): void {
+    if (isQuarantined === this.isQuarantined) return;
+    this.isQuarantined = isQuarantined;
+    this.resetElectionTimer();
   }
 
   /**

@@ -29,16 +29,16 @@ export function campaign(core: Core): void {
 /** Called when the link to the leader breaks: shortens the election timeout to the low end of its range. */
 export function shortenElectionTimeout(core: Core): void {
   const { hurriesWithoutLink, preVote, electionTicks, heartbeatTicks } = core.config;
-  if (!hurriesWithoutLink || !preVote || core.log.lacksState) return;
+  if (!hurriesWithoutLink || !preVote || core.avoidsLeading) return;
   // Add one tick, because a voter whose ticks lag would still ignore the pre-vote (§4.2.3).
   const soon = electionTicks + 1;
   if (core.electionTimeoutTicks <= soon) return;
   core.electionTimeoutTicks = soon + ((core.electionTimeoutTicks - soon) % heartbeatTicks);
 }
 
-/** §3.10: campaigns without a pre-vote, because the leader asked for it. A node that has lost its state declines. */
+/** §3.10: campaigns without a pre-vote, because the leader asked for it. A node without a usable state declines. */
 export function campaignForTransfer(core: Core): void {
-  if (mayCampaign(core) && !core.log.lacksState) startElection(core, true);
+  if (mayCampaign(core) && !core.avoidsLeading) startElection(core, true);
 }
 
 function mayCampaign(core: Core): boolean {

@@ -58,6 +58,11 @@ export type Input =
   | { readonly kind: 'useMark'; readonly value: number }
   /** While it is not eligible, this replica starts no election. It still votes and follows. */
   | { readonly kind: 'eligible'; readonly isEligible: boolean }
+  /**
+   * A quarantined replica has an intact log but a wrong state. It sends no snapshots, and leads only to hand over entries
+   * that the other voters lack. It still votes and follows.
+   */
+  | { readonly kind: 'quarantine'; readonly isQuarantined: boolean }
   | { readonly kind: 'transfer'; readonly to: NodeId }
   /** `read` must be a new number at each attempt; a retry under an old number could get an old answer. */
   | { readonly kind: 'readIndex'; readonly read: number }

@@ -265,6 +265,8 @@ export class Raft {
         return bootstrapFrom(core, input.meta);
       case 'useMark':
         return useMark(core, input.value);
+      case 'quarantine':
+        return core.quarantine(input.isQuarantined);
       case 'eligible':
         core.isEligible = input.isEligible;
         return;

@@ -22,12 +22,13 @@ export const UNUSABLE = -2;
 export function requestSnapshotRead(core: Core, progress: Progress, afresh = false): void {
   const transfer = progress.transfer!;
   transfer.idleTicks = 0;
+  if (core.isQuarantined) return;
   const { meta, offset } = transfer;
   core.outbox.snapshotReads.push({ to: progress.id, meta, offset, afresh });
 }
 
 export function handleSnapshotChunk(core: Core, chunk: SnapshotChunk): void {
-  if (core.role.kind !== 'leader') return;
+  if (core.role.kind !== 'leader' || core.isQuarantined) return;
   const progress = core.role.progress.get(chunk.to);
   const transfer = progress?.transfer;
   if (progress === undefined || transfer == null) return;

@@ -5,7 +5,7 @@ import { campaign } from './election.ts';
 import { quorumHolds } from './quorum.ts';
 import { beginRound } from './replication.ts';
 import { tickTransfer } from './snapshot.ts';
-import { tickTransferOfLeadership, transferIfStateLost } from './transfer.ts';
+import { tickTransferOfLeadership, transferIfStateLost, wasTransferIgnored } from './transfer.ts';
 import { NO_NODE } from './types.ts';
 
 export function tick(core: Core): void {
@@ -36,6 +36,8 @@ function tickLeader(core: Core, role: LeaderRole): void {
     return stepDown(core, 'no quorum answers');
   }
   tickTransferOfLeadership(core, role);
+  // Another attempt would choose the same target, and no proposal is accepted during a transfer.
+  if (core.avoidsLeading && wasTransferIgnored(role)) return stepDown(core, 'no voter took over');
   transferIfStateLost(core, role);
   if (core.tick % core.config.electionTicks === 0) {
     role.previousSampledLast = role.sampledLast;

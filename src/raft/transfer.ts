@@ -38,13 +38,18 @@ export function handOverToBest(core: Core, role: LeaderRole): void {
 }
 
 /**
- * A leader that has lost its state was elected only because no other node had all committed entries. It transfers
- * leadership to a voter that has state, which replicates those entries first.
+ * A leader whose state is lost or quarantined transfers leadership to a voter that has state, which replicates the
+ * leader's entries first.
  */
 export function transferIfStateLost(core: Core, role: LeaderRole): void {
-  if (!core.log.lacksState || role.transferTarget !== NO_NODE) return;
+  if (!core.avoidsLeading || role.transferTarget !== NO_NODE) return;
   const best = bestSuccessor(core, role);
   if (best !== null) transferLeadership(core, role, best.id);
+}
+
+/** Whether the last transfer has timed out although its target had the whole log: the target is down, or declines. */
+export function wasTransferIgnored(role: LeaderRole): boolean {
+  return role.handedOver && role.transferTarget === NO_NODE;
 }
 
 /** The voter with the highest matchIndex, among those that have answered and have state; null if there is none. */

@@ -13,6 +13,7 @@ import { Accounts } from '../../src/etcd/access/accounts.ts';
 import { AlarmTable } from '../../src/etcd/access/alarm-table.ts';
 import { readRecord } from '../../src/etcd/access/records.ts';
 import { encodeBackupRecord } from '../../src/etcd/backup/scheduled/record.ts';
+import { encodeOutvoted } from '../../src/etcd/corruption/outvoted-file.ts';
 import type { CheckCommand } from '../../src/etcd/corruption/store-check.ts';
 import { encodeHistory } from '../../src/etcd/member/compaction-history.ts';
 import { encodeMember } from '../../src/etcd/member/members.ts';
@@ -299,6 +300,7 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
     encodeBackupRecord({ sequence: 1, claimedBy: 2, last: { member: 3, time: 4, revision: 5 } }),
   ],
   'compaction times': [encodeHistory(1, { sinceMs: 2, samples: [{ atMs: 3, revision: 4 }] })],
+  outvoted: [encodeOutvoted(new Map([[1, 2]]))],
   'store check': STORE_CHECKS.map(command => JSON.stringify(command)),
   'access record': accessRecords(),
   'backup header': [

@@ -2,6 +2,7 @@
 // write, because it must not continue with state that its disk may not have.
 
 import { causesOf, type ErrorCode, type KontikiError } from '../../base/errors.ts';
+import { OutvotedError } from '../../etcd/corruption/quarantine.ts';
 import {
   diskProblemOf,
   isRemoval,
@@ -107,8 +108,8 @@ function reportOf(what: string, error: KontikiError, next: readonly string[] | u
 }
 
 function adviceFor(error: KontikiError): readonly string[] | undefined {
-  // The error already explains how a removed member rejoins, and its disk is fine.
-  if (isRemoval(error)) return undefined;
+  // The error already explains how a removed or outvoted member rejoins.
+  if (isRemoval(error) || error instanceof OutvotedError) return undefined;
   const causes = causesOf(error);
   if (causes.some(cause => cause instanceof MixedHistoriesError))
     return ['the state is the folder member/db in --data-dir'];

@@ -7,7 +7,8 @@ import { KvMachine } from '../../kv/kv-machine.ts';
 import type { Driver } from '../../replica/driver/driver.ts';
 import { ACCOUNT_CHANGES } from '../access/account-changes.ts';
 import { ServerMachine } from '../member/machine.ts';
-import { StoreCheck } from './store-check.ts';
+import type { Outvoted } from './outvoted-file.ts';
+import { CHECK_TAG, StoreCheck } from './store-check.ts';
 
 /** The key k, and a value of one letter. */
 const put = (value: string) => Uint8Array.of(CommandTag.PUT, 10, 1, 107, 18, 1, ...bytes(value));
@@ -16,30 +17,58 @@ const compact = (revision: number) => Uint8Array.of(CommandTag.COMPACT, 8, revis
 /** Members that hear one log; the first one leads. */
 class Members {
   readonly logged: string[] = [];
-  readonly all: { machine: ServerMachine; check: StoreCheck }[];
+  readonly all: { kv: KvMachine; machine: ServerMachine; check: StoreCheck }[];
   index = 0;
   isSupported = true;
   readonly #clock = new VirtualClock();
+  readonly quarantined = new Set<number>();
+  readonly stopped = new Set<number>();
+  readonly disconnected = new Set<number>();
+  readonly #saved = new Map<number, Outvoted>();
+  ids: number[];
 
   constructor(...ids: number[]) {
-    const clock = this.#clock;
-    const report = () => ({
-      state: 'running',
-      raft: { last: { index: 0 }, config: voters(...ids) },
+    this.ids = ids;
+    this.all = ids.map(id => this.#start(id, new KvMachine(new MemoryBackend()), false));
+  }
+
+  restart(id: number, autoRepair = false): void {
+    const { kv, check } = this.all[id - 1]!;
+    check.stop();
+    this.quarantined.delete(id);
+    this.all[id - 1] = this.#start(id, kv, autoRepair);
+  }
+
+  #start(id: number, kv: KvMachine, autoRepair: boolean) {
+    const check = new StoreCheck({
+      kv,
+      clock: this.#clock,
+      autoRepair,
+      file: {
+        read: () => this.#saved.get(id) ?? new Map(),
+        write: outvoted => this.#saved.set(id, outvoted).has(id),
+      },
+      nameOf: member => `m${member}`,
+      raised: text => this.logged.push(text),
+      isSupported: () => this.isSupported,
     });
-    const propose = (data: Uint8Array) => clock.after(1, () => this.write(() => data));
-    this.all = ids.map(id => {
-      const kv = new KvMachine(new MemoryBackend());
-      const words = {
-        nameOf: (m: number) => `m${m}`,
-        raised: (text: string) => this.logged.push(text),
-      };
-      const check = new StoreCheck({ kv, clock, ...words, isSupported: () => this.isSupported });
-      check.begin({ id, isLeader: id === 1, report, propose } as unknown as Driver);
-      const machine = new ServerMachine(kv, () => {});
-      machine.gate.onCheck = command => check.reached(command);
-      return { machine, check };
-    });
+    check.begin({
+      id,
+      isLeader: id === 1,
+      report: () => ({
+        state: 'running',
+        raft: { last: { index: this.index }, config: voters(...this.ids) },
+        links: this.ids
+          .filter(peer => !this.disconnected.has(peer))
+          .map(peer => ({ id: peer, state: 'connected' })),
+      }),
+      propose: (data: Uint8Array) => this.#clock.after(1, () => this.write(() => data)),
+      quarantine: (isOn: boolean) => this.quarantined[isOn ? 'add' : 'delete'](id),
+      fail: () => this.stopped.add(id),
+    } as unknown as Driver);
+    const machine = new ServerMachine(kv, () => {});
+    machine.gate.onCheck = command => check.reached(command);
+    return { kv, machine, check };
   }
 
   /** Null: that member misses the command. */
@@ -121,10 +150,76 @@ describe('members that compare their stores', () => {
     expect(await members.alarms()).toEqual([[], [], []]);
   });
 
+  test('do not name a member whose batch goes on after the request', async () => {
+    const members = new Members(1, 2, 3);
+    const ask = Uint8Array.of(CHECK_TAG, ...bytes('{"kind":"ask","revision":2}'));
+    const log = [ask, put('a')].map(data => ({ ...entry(++members.index, 1, 'command'), data }));
+    members.all.forEach(({ machine, check }, i) => {
+      for (const batch of i === 0 ? [log] : log.map(one => [one])) {
+        machine.apply(batch, { has: () => false });
+        machine.commit(batch.at(-1)!, new Map());
+        check.applied(batch);
+      }
+    });
+    await members.alarms();
+    expect(members.logged).toEqual([]);
+  });
+
   test('write nothing before the upgrade is finished', async () => {
     const members = new Members(1, 2, 3);
     members.isSupported = false;
     await members.alarms();
     expect(members.index).toBe(0);
+  });
+});
+
+describe('an outvoted member', () => {
+  async function withThirdOutvoted(): Promise<Members> {
+    const members = new Members(1, 2, 3);
+    members.write(id => put(id === 3 ? 'b' : 'a'));
+    await members.alarms();
+    return members;
+  }
+
+  test('is quarantined, also after a restart, until its store agrees again', async () => {
+    const members = await withThirdOutvoted();
+    expect([...members.quarantined]).toEqual([3]);
+    members.restart(3);
+    expect([...members.quarantined]).toEqual([3]);
+    members.write(() => put('c'));
+    members.write(() => compact(3));
+    await members.alarms();
+    expect([...members.quarantined]).toEqual([]);
+    members.restart(3);
+    expect([...members.quarantined, ...members.stopped]).toEqual([]);
+  });
+
+  test('stops for a repair only while the majority is connected', async () => {
+    const members = await withThirdOutvoted();
+    members.disconnected.add(2);
+    for (const id of [2, 3]) members.restart(id, true);
+    await members.alarms();
+    expect([...members.stopped]).toEqual([]);
+    members.disconnected.clear();
+    await members.alarms();
+    expect([...members.stopped]).toEqual([3]);
+  });
+
+  test('and a copy of its store do not outvote the last intact member', async () => {
+    const members = await withThirdOutvoted();
+    members.restart(2, true);
+    members.write(id => put(id === 2 ? 'a' : 'b'));
+    members.write(() => compact(3));
+    await members.alarms();
+    expect(members.logged.join('\n')).not.toMatch(/m2 differs.*most members/);
+    expect([[...members.quarantined], [...members.stopped]]).toEqual([[3], []]);
+  });
+
+  test('that is left as the only voter ends its quarantine', async () => {
+    const members = await withThirdOutvoted();
+    members.ids = [3];
+    members.restart(3, true);
+    await members.alarms();
+    expect(members.quarantined.has(3) || members.stopped.has(3)).toBe(false);
   });
 });

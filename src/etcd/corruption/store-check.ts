@@ -13,6 +13,7 @@ import type { Driver } from '../../replica/driver/driver.ts';
 import { IGNORING_SINK } from '../../replica/driver/driver-types.ts';
 import { internalError } from '../../replica/driver/errors.ts';
 import { COMPARE_MS } from '../../replica/settings.ts';
+import { Quarantine, type QuarantineParts } from './quarantine.ts';
 import { StateHash } from './state-hash.ts';
 import { type StoreHash, StoreVerdicts, type VerdictParts } from './store-verdicts.ts';
 
@@ -36,7 +37,7 @@ export type CheckCommand =
   | { readonly kind: 'ask'; readonly revision: number }
   | ({ readonly kind: 'hash'; readonly round: LogIndex } & StoreHash);
 
-export interface StoreCheckParts extends Omit<VerdictParts, 'voters'> {
+export interface StoreCheckParts extends Omit<VerdictParts, 'voters'>, QuarantineParts {
   readonly kv: KvMachine;
   readonly clock: Clock;
   /** False while the cluster may contain members of an older release, which can't apply these commands. */
@@ -46,6 +47,7 @@ export interface StoreCheckParts extends Omit<VerdictParts, 'voters'> {
 export class StoreCheck {
   readonly #parts: StoreCheckParts;
   readonly #verdicts: StoreVerdicts;
+  readonly #quarantine: Quarantine;
   #driver: Driver | null = null;
   /** Rounds up to this index are replayed from before the start, and are ignored. */
   #liveAfter: LogIndex = 0;
@@ -53,8 +55,12 @@ export class StoreCheck {
   #round = { index: 0, revision: -1 };
   #ownHash: number | null = null;
   #job: StateHash | null = null;
-  /** The backend snapshot taken at the last round request of the batch being applied. */
-  #snapshot: { readonly question: Uint8Array; readonly state: Snapshot } | null = null;
+  /** The backend snapshot and revision at the last round request of the batch being applied. */
+  #snapshot: {
+    readonly question: Uint8Array;
+    readonly state: Snapshot;
+    readonly revision: number;
+  } | null = null;
   /**
    * Whether any command has changed the store since the last round. Leases, users and roles change without a new
    * revision.
@@ -69,6 +75,7 @@ export class StoreCheck {
     this.#parts = parts;
     const voters = () => this.#driver?.report().raft.config.voters ?? [];
     this.#verdicts = new StoreVerdicts({ ...parts, voters });
+    this.#quarantine = new Quarantine(parts);
   }
 
   get alarms(): StoreVerdicts['alarms'] {
@@ -80,6 +87,8 @@ export class StoreCheck {
     if (state !== 'running') return;
     this.#driver = driver;
     this.#liveAfter = raft.last.index;
+    this.#verdicts.restore(this.#quarantine.saved);
+    this.changed(raft.config);
     this.#scheduleTick();
   }
 
@@ -93,10 +102,10 @@ export class StoreCheck {
   /** Called while a batch is being applied, at the position of each command with CHECK_TAG. */
   reached(command: Uint8Array): void {
     if (this.#driver === null || decodeCheckCommand(command).kind !== 'ask') return;
-    const { backend } = this.#parts.kv.store;
+    const { backend, revision } = this.#parts.kv.store;
     this.#releaseSnapshot();
     if (!backend.isAtSnapshotLimit)
-      this.#snapshot = { question: command, state: backend.snapshot() };
+      this.#snapshot = { question: command, state: backend.snapshot(), revision };
   }
 
   applied(commands: readonly Entry[]): void {
@@ -111,14 +120,22 @@ export class StoreCheck {
   /** Discards the current round after a membership change or an installed snapshot. */
   changed({ voters, outgoing, learners }: Configuration): void {
     this.#verdicts.keepMembers(member => [...voters, ...outgoing, ...learners].includes(member));
+    this.#enforceVerdicts();
     this.#abandon();
     this.#round = { index: 0, revision: -1 };
+  }
+
+  #enforceVerdicts(): void {
+    if (this.#driver !== null) this.#quarantine.update(this.#driver, this.#verdicts.outvoted);
   }
 
   #scheduleTick(): void {
     this.#timer = this.#parts.clock.after(COMPARE_MS, () => {
       this.#scheduleTick();
       this.#tick();
+      const driver = this.#driver;
+      if (driver !== null)
+        this.#quarantine.maybeStop(driver, this.#verdicts.majorityAgainst(driver.id));
     });
   }
 
@@ -141,7 +158,9 @@ export class StoreCheck {
     if (check.kind === 'ask') return this.#beginRound(index, check.revision, command);
     // A member that restarted with an empty disk finds its previous replica's hashes in the log. Ignore those.
     const isOfFormer = check.member === this.#driver?.id && check.hash !== this.#ownHash;
-    if (check.round === this.#round.index && !isOfFormer) this.#verdicts.addHash(check);
+    if (check.round !== this.#round.index || isOfFormer) return;
+    this.#verdicts.addHash(check);
+    this.#enforceVerdicts();
   }
 
   #beginRound(index: LogIndex, revision: number, question: Uint8Array): void {
@@ -151,12 +170,15 @@ export class StoreCheck {
     this.#round = { index, revision };
     this.#ownHash = null;
     this.#hasChanged = false;
-    if (revision > kv.store.revision)
+    // A later request is in the same batch, or too many reads are open, so this member skips the round.
+    if (this.#snapshot?.question !== question) return;
+    // The store's current revision would depend on where this member's batch ends.
+    if (revision > this.#snapshot.revision)
       return this.#proposeHash(LACKS_REVISION, kv.store.compactRevision);
-    const history = this.#snapshot?.question === question ? kv.startHash(revision) : null;
+    const history = kv.startHash(revision);
     // The revision is compacted, or too many reads are open, so this member skips the round.
     if (!(history instanceof HashJob)) return;
-    const job = new StateHash(history, this.#snapshot!.state);
+    const job = new StateHash(history, this.#snapshot.state);
     this.#snapshot = null;
     this.#job = job;
     this.#spentMs = 0;

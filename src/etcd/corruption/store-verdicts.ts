@@ -1,5 +1,7 @@
 // Compares the members' store hashes and decides which members get a CORRUPT alarm. See store-check.ts.
 
+import type { Outvoted } from './outvoted-file.ts';
+
 export interface StoreHash {
   readonly member: number;
   readonly revision: number;
@@ -16,12 +18,14 @@ export interface VerdictParts {
 
 interface Alarm {
   readonly text: string;
+  readonly revision: number;
   readonly isOutvoted: boolean;
 }
 
 export class StoreVerdicts {
   readonly #parts: VerdictParts;
   readonly #alarms = new Map<number, Alarm>();
+  readonly #majorities = new Map<number, readonly number[]>();
   #hashes = new Map<number, StoreHash>();
 
   constructor(parts: VerdictParts) {
@@ -33,6 +37,21 @@ export class StoreVerdicts {
     return this.#alarms;
   }
 
+  get outvoted(): Outvoted {
+    const alarms = [...this.#alarms].filter(([, { isOutvoted }]) => isOutvoted);
+    return new Map(alarms.map(([member, { revision }]) => [member, revision]));
+  }
+
+  /** Raises the alarms from before a restart again. */
+  restore(outvoted: Outvoted): void {
+    for (const [member, revision] of outvoted) this.#raise({ member, revision }, true);
+  }
+
+  /** The voters that last outvoted this member. Empty for an alarm that no round has confirmed since the start. */
+  majorityAgainst(member: number): readonly number[] {
+    return this.#majorities.get(member) ?? [];
+  }
+
   beginRound(): void {
     this.#hashes = new Map();
   }
@@ -40,11 +59,14 @@ export class StoreVerdicts {
   addHash(reported: StoreHash): void {
     this.#hashes.set(reported.member, reported);
     const all = this.#comparableWith(reported);
-    const right = this.#majorityOf(all);
+    const majority = this.#majorityOf(all);
+    const [right] = majority;
     if (right === undefined) return;
     for (const one of all) {
       if (one.hash === right.hash) this.#alarms.delete(one.member);
       else this.#raise(one, true);
+      const against = majority.filter(({ hash }) => hash !== one.hash).map(({ member }) => member);
+      this.#majorities.set(one.member, against);
     }
   }
 
@@ -53,12 +75,12 @@ export class StoreVerdicts {
     for (const one of this.#hashes.values()) {
       const all = this.#comparableWith(one);
       const differs = all.some(({ hash }) => hash !== one.hash);
-      if (differs && this.#majorityOf(all) === undefined) this.#raise(one, false);
+      if (differs && this.#majorityOf(all).length === 0) this.#raise(one, false);
     }
   }
 
   keepMembers(isMember: (member: number) => boolean): void {
-    for (const known of [this.#alarms, this.#hashes]) {
+    for (const known of [this.#alarms, this.#majorities, this.#hashes]) {
       for (const member of known.keys()) if (!isMember(member)) known.delete(member);
     }
   }
@@ -67,22 +89,29 @@ export class StoreVerdicts {
     return [...this.#hashes.values()].filter(other => other.compacted === compacted);
   }
 
-  #majorityOf(all: readonly StoreHash[]): StoreHash | undefined {
+  /**
+   * Returns the votes of the majority, or none. An outvoted member counts only if all voters agree. Otherwise that member
+   * and a copy of its store could outvote the last intact member.
+   */
+  #majorityOf(all: readonly StoreHash[]): StoreHash[] {
     const voters = this.#parts.voters();
     const votes = all.filter(({ member }) => voters.includes(member));
-    return votes.find(
-      one => 2 * votes.filter(({ hash }) => hash === one.hash).length > voters.length,
-    );
+    for (const { hash } of votes) {
+      const equal = votes.filter(vote => vote.hash === hash);
+      const trusted = equal.filter(({ member }) => !this.#alarms.get(member)?.isOutvoted);
+      if (equal.length === voters.length || 2 * trusted.length > voters.length) return equal;
+    }
+    return [];
   }
 
-  #raise({ member, revision }: StoreHash, isOutvoted: boolean): void {
+  #raise({ member, revision }: Pick<StoreHash, 'member' | 'revision'>, isOutvoted: boolean): void {
     const known = this.#alarms.get(member);
     if (known !== undefined && (known.isOutvoted || !isOutvoted)) return;
     const what = `alarm CORRUPT: the store of ${this.#parts.nameOf(member)} differs at revision ${revision}`;
     const text = isOutvoted
-      ? `${what} from that of most members. Stop it, move its --data-dir away, and start it again`
+      ? `${what} from that of most members. It avoids leadership and sends no snapshots. Start the other members if they are down. Then stop it, move its --data-dir away, and start it again, or let --auto-repair do so. If the others can't regain a quorum, run \`kontiki recover\` on one of them`
       : `${what} from another member's, and no majority agrees on either. Compare their keys`;
-    this.#alarms.set(member, { text, isOutvoted });
+    this.#alarms.set(member, { text, revision, isOutvoted });
     this.#parts.raised(text);
   }
 }

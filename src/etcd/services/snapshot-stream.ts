@@ -16,6 +16,7 @@ import { failIfUnauthorized } from './linearizable-reads.ts';
 /** The longest that a client may stall. The database can't reuse free pages while the view is open. */
 const STALL_MS_MAX = 120_000;
 const NO_STATE = 'kontiki: this member does not have the data of its cluster yet: ask another one';
+const OUTVOTED = "kontiki: this member's store differs from that of most members: ask another one";
 
 /**
  * With a leader, the member catches up first. Without one it sends what it has, because a backup is needed most then.
@@ -34,6 +35,8 @@ function beginStream(member: Member, call: StreamCall): void {
   // A snapshot of a member that has not caught up would pass every check, yet lack data.
   const lacksData = !barrier.isOpen || membership.isComing;
   if (lacksData) return call.fail(Status.FAILED_PRECONDITION, NO_STATE);
+  if (member.storeCheck.alarms.get(member.id)?.isOutvoted)
+    return call.fail(Status.FAILED_PRECONDITION, OUTVOTED);
   const store = kv.freeze();
   if ('text' in store) refuse(call, store);
   else new SnapshotStream(member, call, store).resume();

@@ -29,6 +29,7 @@ import {
 import { clusterName, hexId, tokenId } from '../config/identity.ts';
 import type { Logger } from '../config/logger.ts';
 import { BUDGET } from '../config/memory-budget.ts';
+import { outvotedFile } from '../corruption/outvoted-file.ts';
 import { StoreCheck } from '../corruption/store-check.ts';
 import { ServerMachine } from '../member/machine.ts';
 import { Member } from '../member/member.ts';
@@ -93,6 +94,8 @@ export async function openMember(
   kv.store.backend.timeCommits?.(measures.commits);
   machine.stopwatch = measures.applies;
   const storeCheck = new StoreCheck({
+    file: outvotedFile(join(dir, 'db'), logger),
+    autoRepair: config.autoRepair,
     kv,
     nameOf,
     clock,

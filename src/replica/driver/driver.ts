@@ -235,6 +235,11 @@ export class Driver {
     this.#running?.becomeEligible();
   }
 
+  /** While it is quarantined, this node avoids leadership and sends no snapshots (raft/io.ts). */
+  quarantine(isQuarantined: boolean): void {
+    this.#running?.step({ kind: 'quarantine', isQuarantined });
+  }
+
   /** Asks for an election now, as if the election timeout had passed. */
   campaign(): void {
     this.#running?.step({ kind: 'campaign' });

@@ -1,0 +1,49 @@
+// The file `outvoted` keeps the verdicts of the store check across restarts. It lies in the database's folder, so that it
+// is set aside with the store. Older releases ignore it.
+
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { messageOf } from '../../base/errors.ts';
+import type { Logger } from '../config/logger.ts';
+import { writeDurably } from '../startup/durable-files.ts';
+
+const VERSION = 1;
+
+/** The revision at which each outvoted member differed, by member id. */
+export type Outvoted = ReadonlyMap<number, number>;
+
+export interface OutvotedFile {
+  /** A damaged or newer file counts as empty. The first comparison after the start then decides again. */
+  read(): Outvoted;
+  /** Returns false if the file could not be written. */
+  write(outvoted: Outvoted): boolean;
+}
+
+export function outvotedFile(directory: string, logger: Pick<Logger, 'warn'>): OutvotedFile {
+  const path = join(directory, 'outvoted');
+  return {
+    read() {
+      try {
+        const { version, members } = JSON.parse(readFileSync(path, 'utf8'));
+        return new Map(version === VERSION ? members : []);
+      } catch {
+        return new Map();
+      }
+    },
+    write(outvoted) {
+      try {
+        writeDurably(path, encodeOutvoted(outvoted));
+        return true;
+      } catch (error) {
+        logger.warn('could not save the CORRUPT alarms for the next start. Check the disk', {
+          error: messageOf(error),
+        });
+        return false;
+      }
+    },
+  };
+}
+
+export function encodeOutvoted(outvoted: Outvoted): string {
+  return JSON.stringify({ version: VERSION, members: [...outvoted] });
+}

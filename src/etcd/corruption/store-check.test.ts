@@ -215,6 +215,13 @@ describe('an outvoted member', () => {
     expect([[...members.quarantined], [...members.stopped]]).toEqual([[3], []]);
   });
 
+  test('raises no alarm for the only other member that runs', async () => {
+    const members = await withThirdOutvoted();
+    members.all[1]!.check.stop();
+    members.write(id => (id === 2 ? null : put('c')));
+    expect((await members.alarms())[0]).toEqual([3]);
+  });
+
   test('that is left as the only voter ends its quarantine', async () => {
     const members = await withThirdOutvoted();
     members.ids = [3];

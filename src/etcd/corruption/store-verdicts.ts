@@ -70,11 +70,11 @@ export class StoreVerdicts {
     }
   }
 
-  /** Ends the round. If hashes differ and no majority agrees, all the members involved get the alarm. */
+  /** Ends the round. Without a majority, each member that differs from a trusted one gets the alarm. */
   conclude(): void {
     for (const one of this.#hashes.values()) {
       const all = this.#comparableWith(one);
-      const differs = all.some(({ hash }) => hash !== one.hash);
+      const differs = all.some(({ member, hash }) => hash !== one.hash && this.#isTrusted(member));
       if (differs && this.#majorityOf(all).length === 0) this.#raise(one, false);
     }
   }
@@ -83,6 +83,10 @@ export class StoreVerdicts {
     for (const known of [this.#alarms, this.#majorities, this.#hashes]) {
       for (const member of known.keys()) if (!isMember(member)) known.delete(member);
     }
+  }
+
+  #isTrusted(member: number): boolean {
+    return !this.#alarms.get(member)?.isOutvoted;
   }
 
   #comparableWith({ compacted }: StoreHash): StoreHash[] {
@@ -98,7 +102,7 @@ export class StoreVerdicts {
     const votes = all.filter(({ member }) => voters.includes(member));
     for (const { hash } of votes) {
       const equal = votes.filter(vote => vote.hash === hash);
-      const trusted = equal.filter(({ member }) => !this.#alarms.get(member)?.isOutvoted);
+      const trusted = equal.filter(({ member }) => this.#isTrusted(member));
       if (equal.length === voters.length || 2 * trusted.length > voters.length) return equal;
     }
     return [];

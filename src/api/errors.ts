@@ -190,6 +190,11 @@ export const kontikiErrors = Object.freeze({
     UNAVAILABLE,
     'kontiki: permissions were switched on during this call: make it again',
   ),
+  awaitsAuth: plain(UNAVAILABLE, 'kontiki: no client is served until authentication is on'),
+  authRequired: plain(
+    FAILED_PRECONDITION,
+    'kontiki: authentication stays on: first restart all members without --root-password-file',
+  ),
   badAlarm: plain(INVALID_ARGUMENT, 'kontiki: the action or the type of the alarm is unknown'),
   notAllUpdated: plain(
     Code.UNIMPLEMENTED,

@@ -119,6 +119,7 @@ const recoverCommand = buildCommand<RecoverFlags, [], CliContext>({
       },
       peerAutoTls: flag('Set this if the members run with --peer-auto-tls'),
       peerSecretFile: fileFlag('Shared secret of the members, as for serve'),
+      peerScope: { ...fileFlag('Scope of the members, as for serve'), placeholder: 'name' },
       peerCertFile: fileFlag('Peer certificate of this member, as for serve'),
       peerKeyFile: fileFlag('The private key of this member'),
       peerTrustedCaFile: fileFlag('CA that signs the peer certificates'),

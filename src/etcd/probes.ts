@@ -24,6 +24,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
   },
   declared_members: member => declaredMembers(member),
   one_cluster: async member => splitOf(member),
+  authentication: async member => (member.callers.awaitsAuth ? 'it is not on yet' : null),
   stopping: async member => (member.stopping ? 'the server is stopping' : null),
 };
 export const LIVEZ = ['serializable_read'];
@@ -34,6 +35,7 @@ export const READYZ = [
   'non_learner',
   'declared_members',
   'one_cluster',
+  'authentication',
   'stopping',
 ];
 
@@ -49,6 +51,7 @@ export const NOT_FOUND: HttpResponse = { status: 404, body: '404 page not found\
 export async function health(member: Member, url: URL): Promise<HttpResponse> {
   if (member.driver.leader === 0) return healthResponse('RAFT NO LEADER');
   if (splitOf(member) !== null) return healthResponse('TWO CLUSTERS');
+  if (member.callers.awaitsAuth) return healthResponse('AUTHENTICATION OFF');
   const isExcluded = url.searchParams.getAll('exclude').includes('CORRUPT');
   if (!isExcluded && corruptionOf(member) !== null) return healthResponse('ALARM CORRUPT');
   const isFull = member.alarms.raised().some(({ alarm }) => alarm === AlarmType.NOSPACE);
@@ -68,6 +71,7 @@ export async function checks(
 ): Promise<HttpResponse> {
   const names = all
     .filter(name => name !== 'declared_members' || member.config.autoMembers)
+    .filter(name => name !== 'authentication' || member.config.rootPasswordFile !== null)
     .filter(name => name !== 'one_cluster' || splitOf(member) !== null);
   if (only !== undefined && !names.includes(only)) return NOT_FOUND;
   const excluded = new Set(url.searchParams.getAll('exclude').flatMap(e => e.split(',')));

@@ -10,6 +10,7 @@ import { FlushQueue } from '../grpc/http2/flush-queue.ts';
 import { createGrpcServer, type GrpcServer } from '../grpc/server/server.ts';
 import { isRemoval } from '../replica/driver/errors.ts';
 import { handOver } from '../replica/hand-over.ts';
+import { readRootPassword } from './access/root-password.ts';
 import { BackupScheduler } from './backup/scheduled/scheduler.ts';
 import { checkConfig, GRPC_OVERHEAD_BYTES, isSecure, type ServerConfig } from './config/config.ts';
 import type { Logger } from './config/logger.ts';
@@ -29,6 +30,7 @@ import { SecureSockets } from './secure-sockets.ts';
 import { createServices, type Services } from './services/services.ts';
 import { checkAutoMembers } from './startup/auto-members.ts';
 import { memberDir } from './startup/data-dir.ts';
+import { keepAuthEnabled } from './startup/enable-auth.ts';
 import { Publisher } from './startup/publisher.ts';
 import { type OpenOptions, startServerMember } from './startup/start.ts';
 
@@ -81,6 +83,7 @@ export class EtcdServer {
   ): Promise<EtcdServer> {
     checkConfig(config);
     checkAutoMembers(config);
+    const rootPassword = config.rootPasswordFile && readRootPassword(config.rootPasswordFile);
     if (releaseReserve(memberDir(config.dataDir)))
       logger.warn('the volume is nearly full: released the space that was reserved for this case');
     const { clientTls } = config;
@@ -92,6 +95,7 @@ export class EtcdServer {
       flushingClock(flusher),
       options,
     );
+    if (rootPassword) void keepAuthEnabled(member, rootPassword);
     try {
       return new EtcdServer(await serve(member, secure, flusher), abandon);
     } catch (error) {

@@ -35,6 +35,11 @@ export interface MemberProof {
    * begin with `#` are comments.
    */
   readonly secret?: string | { readonly file: string };
+  /**
+   * A name for this deployment, such as its namespace. Nodes with different scopes refuse each other, so a copy of the
+   * data and credentials can't join the original. A running cluster can adopt a scope node by node.
+   */
+  readonly scope?: string;
 }
 
 export interface TcpTransportOptions extends MemberProof {
@@ -64,7 +69,8 @@ export function tcpTransport(options: TcpTransportOptions = {}): TransportKind {
 /** tcpTransport() with the additional options that only the server sets. */
 export function tcpLinks(options: TcpTransportOptions, more: Partial<TcpOptions>): TransportKind {
   // A misspelled `secret` would leave the links unprotected.
-  checkNames(options, ['listen', 'allowInsecurePeers', 'tls', 'secret']);
+  checkNames(options, ['listen', 'allowInsecurePeers', 'tls', 'secret', 'scope']);
+  checkScope(options);
   checkSecurityOptions(options);
   // The files are read before there is a log.
   const startWarnings: string[] = [];
@@ -84,6 +90,7 @@ export function tcpLinks(options: TcpTransportOptions, more: Partial<TcpOptions>
         listen,
         nameOf,
         sockets,
+        scope: options.scope,
         log: linkLog(log, peerLogLevel),
         limits: {
           ...(times.pingMs !== undefined && { pingIntervalMs: times.pingMs }),
@@ -105,6 +112,13 @@ function checkSecurityOptions(options: TcpTransportOptions): void {
         'Leave the option out to run without authentication.',
     );
   }
+}
+
+function checkScope(options: MemberProof): void {
+  if (!Object.hasOwn(options, 'scope')) return;
+  const { scope } = options;
+  if (typeof scope === 'string' && /^[^\p{C}]{1,256}$/u.test(scope)) return;
+  throw invalid('the peer `scope` must be a string of 1 to 256 printable characters.');
 }
 
 function isUnprotected({ tls, secret, allowInsecurePeers = false }: TcpTransportOptions): boolean {

@@ -32,18 +32,15 @@ export function secretsIn(file: string, warn: Warn): Reloadable<Secrets> {
 
 /** `where` names the source in messages, which never contain a secret. Throws a TlsFileError. */
 export function parseSecrets(content: Buffer, where: string, warn: Warn): Secrets {
-  const lines = linesOf(decodeText(content));
-  if (lines.length === 0) throw new TlsFileError(`${where} is empty`);
-  const plain = lines.filter(line => !line.startsWith('#'));
-  // A generated password may begin with `#`.
-  const secrets = plain.length > 0 ? plain : lines;
+  const secrets = secretLines(decodeText(content));
+  if (secrets.length === 0) throw new TlsFileError(`${where} is empty`);
   const keys = secrets.map(secret => keyOf(secret, where));
   if (new Set(keys.map(({ identity }) => identity)).size < keys.length) {
     throw new TlsFileError(
       `${where} has two secrets that members can't distinguish: generate a new one`,
     );
   }
-  if (plain.length === 0) {
+  if (secrets[0]!.startsWith('#')) {
     warn(
       `every line of ${where} begins with "#" like a comment, and is used as a secret because there is no other. Add a secret from "openssl rand -hex 32"`,
     );
@@ -55,6 +52,14 @@ export function parseSecrets(content: Buffer, where: string, warn: Warn): Secret
     );
   }
   return { keys, legacyKeys };
+}
+
+/** The trimmed lines that are neither blank nor comments. */
+export function secretLines(text: string): string[] {
+  const lines = linesOf(text);
+  const plain = lines.filter(line => !line.startsWith('#'));
+  // A generated password may begin with `#`.
+  return plain.length > 0 ? plain : lines;
 }
 
 function legacyLines(content: Buffer, secrets: readonly string[]): string[] {

@@ -34,6 +34,8 @@ export interface Introduction {
   readonly holdsUpgrade?: boolean;
   /** The IP addresses at which the node is connected to its peers, for a dialer whose DNS is stale. Since version 5. */
   readonly peerIps?: readonly PeerAddress[];
+  /** The peer scope, which the TCP transport adds and checks. Releases before 0.5 ignore it. */
+  readonly scope?: string;
 }
 
 /**
@@ -81,19 +83,21 @@ export function encodeIntroduction(writer: ByteWriter, introduction: Introductio
     writer.varint(member.birth);
   }
   // The remaining fields are optional, because older releases end the record here.
-  const { card, holdsUpgrade = false, peerIps = [] } = introduction;
-  const hasMore = holdsUpgrade || peerIps.length > 0;
+  const { card, holdsUpgrade = false, peerIps = [], scope } = introduction;
+  const hasIpList = peerIps.length > 0 || scope !== undefined;
+  const hasMore = holdsUpgrade || hasIpList;
   if (origin === null && card === undefined && !hasMore) return;
   writer.varint(origin?.birth ?? 0);
   writer.varint(origin?.index ?? 0);
   if (card !== undefined || hasMore) writer.bytes(utf8.encode(card ?? ''));
   if (hasMore) writer.u8(holdsUpgrade ? 1 : 0);
-  if (peerIps.length === 0) return;
+  if (!hasIpList) return;
   writer.varint(peerIps.length);
   for (const { id, address } of peerIps) {
     writer.varint(id);
     writer.bytes(encodeAddress(address));
   }
+  if (scope !== undefined) writer.bytes(utf8.encode(scope));
 }
 
 export function decodeIntroduction(reader: ByteReader): Omit<Introduction, 'formats' | 'reads'> {
@@ -128,6 +132,7 @@ export function decodeIntroduction(reader: ByteReader): Omit<Introduction, 'form
     ...((card !== '' || !hasMore) && { card }),
     ...(holdsUpgrade && { holdsUpgrade }),
     ...(length > 0 && { peerIps }),
+    ...(reader.remaining > 0 && { scope: text.decode(reader.bytes()) }),
   };
 }
 

@@ -81,7 +81,7 @@ test('a restore does not revive the JWT of an earlier password', { timeout: 30_0
   expect(restored.code).toBe(0);
   await server.start();
 
-  expect(await old('auth/role/add', { name: 'x' })).toBe(etcdErrors.authOldRevision.text);
+  expect(await old('auth/role/add', { name: 'x' })).toBe(etcdErrors.invalidAuthToken.text);
   const root = await signIn('root');
   for (const name of ['a', 'b']) expect(await root('auth/role/add', { name })).toBeUndefined();
 });

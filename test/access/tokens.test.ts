@@ -26,7 +26,8 @@ function fileOf({ privateKey }: { privateKey: KeyObject }): string {
 function tokensOf(flag: string, secret = 'of the cluster'): Tokens {
   const accounts = new Accounts(new MemoryBackend());
   accounts.set({ secret });
-  return new Tokens(serveSettings([flag], {}).config.tokens, accounts);
+  const membership = { cluster: 1, committedVersion: () => ({ cluster: 1, origin: null }) };
+  return new Tokens(serveSettings([flag], {}).config.tokens, accounts, membership);
 }
 
 async function userOf(tokens: Tokens, token: string): Promise<string | undefined> {
@@ -50,7 +51,7 @@ test.each([
       Buffer.from(JSON.stringify(value)).toString('base64url');
     const changed = `${head}.${part({ username: 'root', revision: 1 })}.${signature}`;
     const tried = [`Bearer ${token}`, changed, `${part({ alg: 'none' })}.${body}.`, ''];
-    expect(await Promise.all(tried.map(one => userOf(tokensOf(flag, 'other'), one)))).toEqual([
+    expect(await Promise.all(tried.map(one => userOf(tokensOf(flag), one)))).toEqual([
       'app',
       undefined,
       undefined,

@@ -11,7 +11,13 @@ import { unquote, unquoteCommand } from './quotes.ts';
 import { type Given, SERVE_FLAGS } from './serve-flags.ts';
 
 /** Flags that still apply with --config-file. etcd lacks them, so an etcd config file would not contain them. */
-const FLAGS_KEPT_WITH_FILE = new Set(['config-file', 'peer-secret-file', 'allow-insecure-peers']);
+const FLAGS_KEPT_WITH_FILE = new Set([
+  'config-file',
+  'peer-secret-file',
+  'peer-scope',
+  'root-password-file',
+  'allow-insecure-peers',
+]);
 
 export interface GivenSettings {
   readonly given: Given;

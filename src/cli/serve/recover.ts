@@ -19,6 +19,7 @@ export interface RecoverFlags {
   readonly acceptSecondCluster: boolean;
   readonly peerAutoTls: boolean;
   readonly peerSecretFile?: string;
+  readonly peerScope?: string;
   readonly peerCertFile?: string;
   readonly peerKeyFile?: string;
   readonly peerTrustedCaFile?: string;
@@ -54,9 +55,15 @@ export function recover(this: CliContext, flags: RecoverFlags): Promise<void> {
 
 /** Builds the peer credentials from the same flags that the server takes. */
 function peerCredentialsOf(flags: RecoverFlags): MemberProof {
-  const names = ['peer-secret-file', 'peer-cert-file', 'peer-key-file', 'peer-trusted-ca-file'];
-  const { peerSecretFile, peerCertFile, peerKeyFile, peerTrustedCaFile } = flags;
-  const texts = [peerSecretFile, peerCertFile, peerKeyFile, peerTrustedCaFile];
+  const names = [
+    'peer-secret-file',
+    'peer-cert-file',
+    'peer-key-file',
+    'peer-trusted-ca-file',
+    'peer-scope',
+  ];
+  const { peerSecretFile, peerCertFile, peerKeyFile, peerTrustedCaFile, peerScope } = flags;
+  const texts = [peerSecretFile, peerCertFile, peerKeyFile, peerTrustedCaFile, peerScope];
   const given = names.map(
     (name, i) => [name, { text: texts[i] ?? '', source: `--${name}` }] as const,
   );

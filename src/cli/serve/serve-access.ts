@@ -46,6 +46,12 @@ export function bcryptCost(value: GivenValue): number {
   return within(value, { min: 4, max: 31 });
 }
 
+/** An empty path, as from an unset shell variable, must not leave the server open. */
+export function rootPasswordFile({ text, source }: GivenValue): string {
+  if (text === '') throw usageError(`${source} is empty: name a file, or leave the setting out.`);
+  return text;
+}
+
 function within(value: GivenValue, { min, max }: { min: number; max: number }): number {
   const count = integerOf(value);
   if (count >= min && count <= max) return count;

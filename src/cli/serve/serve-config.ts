@@ -31,7 +31,7 @@ import { type LogSettings, logSettings, logWarnings } from './log-settings.ts';
 import { checkSupported, IGNORED_FLAGS } from './other-flags.ts';
 import { recoverFrom } from './recover-setting.ts';
 import { dropInvalidLegacyValues } from './released-settings.ts';
-import { auditConfig, bcryptCost, httpConfig, uiMode } from './serve-access.ts';
+import { auditConfig, bcryptCost, httpConfig, rootPasswordFile, uiMode } from './serve-access.ts';
 import type { Given } from './serve-flags.ts';
 import { clientTls, memberProof, peerAutoTls, tlsWarnings } from './serve-tls.ts';
 import { tokenConfig } from './serve-tokens.ts';
@@ -116,6 +116,7 @@ function serverConfig(given: Given): ServerConfig {
     clientCertAuth: isOn(given, 'client-cert-auth'),
     tokens: tokenConfig(given),
     bcryptCost: mapped(given.get('bcrypt-cost'), bcryptCost, defaults.bcryptCost),
+    rootPasswordFile: mapped(given.get('root-password-file'), rootPasswordFile, null),
     memberProof: memberProof(given),
     peerAutoTls: peerAutoTls(given),
     autoRepair: mapped(given.get('auto-repair'), booleanOf, false),

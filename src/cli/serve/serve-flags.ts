@@ -149,6 +149,11 @@ export const USED_FLAGS: readonly UsedFlag[] = [
     placeholder: 'FILE',
     brief: 'Shared secret that authenticates and encrypts peer traffic',
   },
+  {
+    name: 'peer-scope',
+    placeholder: 'NAME',
+    brief: 'Name of this deployment. Peers with another scope are refused',
+  },
   { name: 'peer-cert-file', placeholder: 'FILE', brief: 'Certificate for peer TLS, PEM' },
   { name: 'peer-key-file', placeholder: 'FILE', brief: 'Private key of this member, PEM' },
   {
@@ -197,6 +202,11 @@ export const USED_FLAGS: readonly UsedFlag[] = [
     name: 'auth-token-ttl',
     placeholder: 'SECONDS',
     brief: 'Idle lifetime of a simple token [300]',
+  },
+  {
+    name: 'root-password-file',
+    placeholder: 'FILE',
+    brief: 'Turn authentication on with this password, and serve no client before',
   },
   { name: 'bcrypt-cost', placeholder: 'N', brief: 'Cost of password hashing, 4 to 31 [10]' },
   {

@@ -59,6 +59,11 @@ export function peerAutoTls(given: Given): TlsLimits | null {
 
 /** Throws a CliError. */
 export function memberProof(given: Given): MemberProof {
+  const scope = given.get('peer-scope')?.text;
+  return { ...peerCredentials(given), ...(scope && { scope }) };
+}
+
+function peerCredentials(given: Given): MemberProof {
   const allowed = allowedPeerNames(given);
   if (peerAutoTls(given) !== null) return {};
   const secretFile = fileOf(given, 'peer-secret-file');

@@ -20,7 +20,7 @@ import type { Gate } from './gate.ts';
 import { authorize, namesKeys, type PermissionCheck, requires } from './permission-checks.ts';
 import type { Rights } from './rights.ts';
 import { SessionNames } from './session-names.ts';
-import { Tokens, type VerifiedToken } from './tokens.ts';
+import { type TokenCluster, Tokens, type VerifiedToken } from './tokens.ts';
 
 const MEMBER_HEADER = encodeCallerHeader({ ...ANONYMOUS_CALLER, isMember: true });
 
@@ -48,6 +48,7 @@ export interface CallersParts {
   readonly config: ServerConfig;
   readonly kv: KvMachine;
   readonly gate: Gate;
+  readonly membership: TokenCluster;
   /** Whether all members can decode caller headers. */
   supportsAccessControl(): boolean;
 }
@@ -65,17 +66,23 @@ export class Callers {
   constructor(parts: CallersParts) {
     this.#parts = parts;
     this.accounts = parts.gate.accounts;
-    this.tokens = new Tokens(parts.config.tokens, this.accounts);
+    this.tokens = new Tokens(parts.config.tokens, this.accounts, parts.membership);
   }
 
+  /** Whether calls need authorization. */
   get isAuthEnabled(): boolean {
-    return this.accounts.settings.isOn;
+    return this.accounts.settings.isOn || this.awaitsAuth;
+  }
+
+  /** Whether all callers are refused, because authentication is required and still off. */
+  get awaitsAuth(): boolean {
+    return !this.accounts.settings.isOn && this.#parts.config.rootPasswordFile !== null;
   }
 
   /** Authorizes a call. Returns null if it may proceed. A token that `tokens.check()` has not verified is rejected. */
   admit(call: ServerCall, check: PermissionCheck, request: Uint8Array): ErrorStatus | null {
     const { settings } = this.accounts;
-    if (!settings.isOn) return null;
+    if (!settings.isOn) return this.awaitsAuth ? kontikiErrors.awaitsAuth : null;
     const identity = this.#identify(call);
     const admission = { identity, check, request, settings };
     const refusal = this.#tokenRefusal(identity, check) ?? this.#refusalOf(admission);
@@ -86,7 +93,7 @@ export class Callers {
   /** Authorizes a read again after it has waited, because the caller's rights may have been revoked meanwhile. */
   reauthorize(call: ServerCall): ErrorStatus | null {
     const { settings } = this.accounts;
-    if (!settings.isOn) return null;
+    if (!settings.isOn) return this.awaitsAuth ? kontikiErrors.awaitsAuth : null;
     const admission = call.state as Admission | null;
     if (admission === null) return kontikiErrors.permissionsBegan;
     return admission.settings === settings ? null : this.#refusalOf(admission);
@@ -113,6 +120,7 @@ export class Callers {
    * `tokens.check()` must have seen the token.
    */
   rightsOfClient(commonName: string, token: string | undefined, readsKeys: boolean): Rights | null {
+    if (this.awaitsAuth) return null;
     const pass = token === undefined ? undefined : this.tokens.lookUp(token);
     if (pass !== undefined && this.tokens.refusalOf(pass, readsKeys) !== null) return null;
     const rights = this.accounts.rightsOf(this.#userOf(commonName, token, pass));

@@ -13,7 +13,18 @@ export type Payload = {
   readonly username: string;
   readonly revision: number;
   readonly exp: number;
+  /** See epochOf(). Absent from simple tokens, and from the JWTs of 0.4 and of other programs. */
+  readonly kontiki_epoch?: unknown;
 };
+
+/** A JWT's key outlives the cluster, but this claim does not: a restore changes the secret, and a recovery the id. */
+export function epochOf(cluster: number, secret: string): string {
+  return sign(`cluster ${cluster}`, secret);
+}
+
+function sign(text: string, secret: string): string {
+  return createHmac('sha256', secret).update(text).digest('base64url').slice(0, SIGNATURE_CHARS);
+}
 
 export function simpleToken({ username, revision, exp }: Payload, secret: string): string {
   const body = [
@@ -21,8 +32,7 @@ export function simpleToken({ username, revision, exp }: Payload, secret: string
     revision.toString(36),
     exp.toString(36),
   ].join('.');
-  const signature = createHmac('sha256', secret).update(`token ${body}`).digest('base64url');
-  return `${body}.${signature.slice(0, SIGNATURE_CHARS)}`;
+  return `${body}.${sign(`token ${body}`, secret)}`;
 }
 
 /** Returns null unless the token was signed with this secret. */
@@ -51,7 +61,12 @@ export async function readJwt(
   const verified = await jwtVerify(token, verifyingKey, { algorithms: [algorithm] }).catch(
     () => null,
   );
-  const { username, revision, exp = Infinity } = verified?.payload ?? {};
+  const { username, revision, exp = Infinity, kontiki_epoch } = verified?.payload ?? {};
   if (typeof username !== 'string' || typeof revision !== 'number' || revision < 1) return null;
-  return { username, revision: Math.min(Math.floor(revision), Number.MAX_SAFE_INTEGER), exp };
+  return {
+    username,
+    revision: Math.min(Math.floor(revision), Number.MAX_SAFE_INTEGER),
+    exp,
+    kontiki_epoch,
+  };
 }

@@ -2,9 +2,10 @@
 // verify a token. A simple token is signed with the cluster's secret, and each use extends its life on that member.
 
 import { type ErrorStatus, etcdErrors } from '../../api/errors.ts';
+import type { MembershipVersion } from '../../members/address-book.ts';
 import type { TokenConfig } from '../config/config.ts';
 import type { Accounts } from './accounts.ts';
-import { jwtOf, readJwt, readSimpleToken, simpleToken } from './token-formats.ts';
+import { epochOf, jwtOf, readJwt, readSimpleToken, simpleToken } from './token-formats.ts';
 
 /** The size of the cache of verified tokens. An evicted token is verified again on its next use. */
 const CACHED_TOKENS_MAX = 50_000;
@@ -22,7 +23,14 @@ export interface VerifiedToken extends Claims {
   readonly secret: string;
 }
 
+/** The cluster that tokens are bound to. */
+export interface TokenCluster {
+  readonly cluster: number;
+  committedVersion(): Pick<MembershipVersion, 'cluster' | 'origin' | 'predecessors'>;
+}
+
 export class Tokens {
+  readonly #membership: TokenCluster;
   readonly #config: TokenConfig;
   readonly #accounts: Accounts;
   #nowMs = 0;
@@ -32,7 +40,8 @@ export class Tokens {
   /** Verifications in progress. Thousands of calls may arrive with the same new token. */
   readonly #checking = new Map<string, Promise<void>>();
 
-  constructor(config: TokenConfig, accounts: Accounts) {
+  constructor(config: TokenConfig, accounts: Accounts, membership: TokenCluster) {
+    this.#membership = membership;
     this.#config = config;
     this.#accounts = accounts;
   }
@@ -45,8 +54,8 @@ export class Tokens {
       exp: Math.ceil((Date.now() + ttlMs) / 1000),
     };
     return jwt === null
-      ? simpleToken(payload, this.#accounts.settings.secret)
-      : jwtOf(payload, jwt);
+      ? simpleToken(payload, this.#simpleKey)
+      : jwtOf({ ...payload, kontiki_epoch: this.#epoch }, jwt);
   }
 
   /** Returns the token's claims, or undefined until check() has verified its signature. */
@@ -76,6 +85,23 @@ export class Tokens {
     return pass.secret === secret ? null : etcdErrors.invalidAuthToken;
   }
 
+  get #epoch(): string {
+    return epochOf(this.#membership.cluster, this.#accounts.settings.secret);
+  }
+
+  /**
+   * A recovery keeps the secret and may turn the auth revision back, so a recovered cluster signs with its id too. Other
+   * clusters, and those that 0.4 recovered without recording a predecessor, keep the key that members of 0.4 use.
+   */
+  get #simpleKey(): string {
+    const { secret } = this.#accounts.settings;
+    const { cluster } = this.#membership;
+    const committed = this.#membership.committedVersion();
+    const isRecovering = committed.cluster !== cluster;
+    const isRecovered = committed.origin !== null && committed.predecessors !== undefined;
+    return secret !== '' && (isRecovering || isRecovered) ? `${secret} ${cluster}` : secret;
+  }
+
   #isOutdated({ user, signedAt }: VerifiedToken, namesKeys: boolean): boolean {
     const { revision } = this.#accounts.settings;
     this.#firstRevision = Math.min(this.#firstRevision, revision);
@@ -100,8 +126,10 @@ export class Tokens {
   async #verify(token: string): Promise<void> {
     const [{ jwt }, { secret }] = [this.#config, this.#accounts.settings];
     const bare = token.replace(/^Bearer /, '');
-    const payload = jwt === null ? readSimpleToken(bare, secret) : await readJwt(bare, jwt);
+    const payload =
+      jwt === null ? readSimpleToken(bare, this.#simpleKey) : await readJwt(bare, jwt);
     if (payload === null || payload.exp * 1000 <= Date.now()) return;
+    if (payload.kontiki_epoch !== undefined && payload.kontiki_epoch !== this.#epoch) return;
     if (this.#known.size === CACHED_TOKENS_MAX)
       this.#known.delete(this.#known.keys().next().value!);
     const { username: user, revision: signedAt, exp } = payload;

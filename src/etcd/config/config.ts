@@ -117,6 +117,8 @@ export interface ServerConfig {
   readonly clientCertAuth: boolean;
   readonly tokens: TokenConfig;
   readonly bcryptCost: number;
+  /** If set, no client is served while authentication is off, and the member turns it on. */
+  readonly rootPasswordFile: string | null;
   readonly http: HttpConfig;
   /** The web console under /ui. */
   readonly ui: 'off' | 'read-only' | 'actions';
@@ -175,6 +177,7 @@ export const CONFIG_DEFAULTS: ServerConfig = {
   clientCertAuth: false,
   tokens: { jwt: null, ttlMs: 300_000 },
   bcryptCost: 10,
+  rootPasswordFile: null,
   http: { hasGateway: true, gatewayUrls: [], origins: [], hosts: [] },
   ui: 'off',
   timesAllCalls: false,

@@ -4,13 +4,14 @@ import { randomBytes } from 'node:crypto';
 import type { AuthUserChangePasswordRequest } from '../../api/auth.ts';
 import * as userCodec from '../../api/auth-codec.ts';
 import * as roleCodec from '../../api/auth-roles-codec.ts';
-import { EtcdError, etcdErrors } from '../../api/errors.ts';
+import { EtcdError, etcdErrors, kontikiErrors } from '../../api/errors.ts';
 import { type Encode, toBytes } from '../../api/proto-writer.ts';
 import type { UnaryCall } from '../../grpc/calls.ts';
 import { ACCOUNT_CHANGES, type AccountChange } from '../access/account-changes.ts';
 import type { Accounts } from '../access/accounts.ts';
 import { Passwords } from '../access/passwords.ts';
 import { EVERYTHING, ROOT } from '../access/rights.ts';
+import { passwordIn } from '../access/root-password.ts';
 import type { Claims } from '../access/tokens.ts';
 import type { Member } from '../member/member.ts';
 import { encodeNothing, refuse } from '../member/replies.ts';
@@ -18,6 +19,7 @@ import { caughtUp, readLinearizable } from './linearizable-reads.ts';
 import { commitAccessCommand } from './log-requests.ts';
 
 const SECRET_BYTES = 32;
+const FILE_CHARS_MAX = 4096;
 
 export class AuthService {
   readonly #member: Member;
@@ -37,7 +39,8 @@ export class AuthService {
   /** Authenticates a user. Works without a leader, because that is when an operator most needs status and snapshots. */
   async authenticate(call: UnaryCall, message: Uint8Array): Promise<void> {
     const claims = await this.#checkPassword(call, message);
-    if (this.#member.config.tokens.jwt === null) await ensureSecret(this.#member);
+    const { config, driver } = this.#member;
+    if (config.tokens.jwt === null || driver.leader !== 0) await ensureSecret(this.#member);
     if (!this.#accounts.settings.isOn) throw new EtcdError(etcdErrors.authNotEnabled);
     const token = await this.#member.callers.tokens.issue(claims);
     this.#send(call, userCodec.encodeAuthenticateResponse, { header: null, token });
@@ -49,6 +52,8 @@ export class AuthService {
     request: Uint8Array,
   ): Promise<void> {
     describe(request);
+    if (tag === ACCOUNT_CHANGES.authDisable.tag && this.#member.config.rootPasswordFile !== null)
+      throw new EtcdError(kontikiErrors.authRequired);
     await commitAccessCommand(this.#member, this.#member.callers.command(call, tag, request));
     await ensureSecret(this.#member);
     this.#send(call, encodeNothing, null);
@@ -116,6 +121,8 @@ export class AuthService {
 
   get #accounts(): Accounts {
     if (this.#member.kv.isClosed) throw new EtcdError(etcdErrors.stopped);
+    // A client that is told that authentication is off would continue without a token.
+    if (this.#member.callers.awaitsAuth) throw new EtcdError(kontikiErrors.awaitsAuth);
     return this.#member.callers.accounts;
   }
 
@@ -130,8 +137,14 @@ export class AuthService {
     if (!isOn) throw new EtcdError(etcdErrors.authNotEnabled);
     const user = this.#accounts.user(name);
     const hash = user?.options?.noPassword ? undefined : user?.password;
-    if (await this.#passwords.matches(call, password, hash))
-      return { user: name, signedAt: revision };
+    // A client may send the whole password file, as Kubernetes puts a Secret with its line break into a variable.
+    const mayBeFile =
+      name === ROOT &&
+      this.#member.config.rootPasswordFile !== null &&
+      password.length <= FILE_CHARS_MAX;
+    for (const candidate of new Set([mayBeFile ? passwordIn(password) : password, password]))
+      if (await this.#passwords.matches(call, candidate, hash))
+        return { user: name, signedAt: revision };
     // Do not log an unknown name: it may be a password typed into the wrong field.
     this.#member.logger.warn('a sign-in was refused', { user: user && name, remote: call.peer });
     throw new EtcdError(etcdErrors.authFailed);

@@ -44,7 +44,8 @@ export class HealthService {
   }
 
   #response(): HealthCheckResponse {
-    const serving = !this.#member.stopping && this.#member.driver.leader !== 0;
+    const { stopping, driver, callers } = this.#member;
+    const serving = !stopping && driver.leader !== 0 && !callers.awaitsAuth;
     return { status: serving ? ServingStatus.SERVING : ServingStatus.NOT_SERVING };
   }
 

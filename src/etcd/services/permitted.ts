@@ -1,7 +1,7 @@
 // Authorizes each request before it reaches its service. A member catches up before it rejects a call, because the
 // user, token or permission may just have been created through another member.
 
-import type { ErrorStatus } from '../../api/errors.ts';
+import { type ErrorStatus, kontikiErrors } from '../../api/errors.ts';
 import type { ServerCall, StreamCall } from '../../grpc/calls.ts';
 import { tokenOf } from '../access/callers.ts';
 import { type PermissionCheck, requires } from '../access/permission-checks.ts';
@@ -105,7 +105,11 @@ export function permittedMessages(
   let undecided = 0;
   const decide = inStream(member, call, message => {
     undecided -= 1;
-    if (!call.ended) verdict(message, callers.admit(call, need, message));
+    if (call.ended) return;
+    if (!callers.awaitsAuth) return verdict(message, callers.admit(call, need, message));
+    // Clients retry a stream that fails, but not a watch that is cancelled.
+    call.onCancel?.(call);
+    refuse(call, kontikiErrors.awaitsAuth);
   });
   const decideWaiting = async (): Promise<void> => {
     while (waiting.length > 0) {

@@ -100,7 +100,8 @@ export class Publisher {
   }
 
   #ready(): void {
-    const { logger, config } = this.#member;
+    const { logger, config, callers } = this.#member;
+    if (callers.awaitsAuth) return this.#again();
     logger.info('ready to serve client requests', { name: config.name });
     this.#resolve();
   }

@@ -22,10 +22,11 @@ export interface Self {
   readonly nodeId: NodeId;
   /** Validates peers by their membership. If null, only their ids are checked. */
   readonly doorkeeper: Doorkeeper | null;
+  readonly scope?: string | undefined;
 }
 
 export function hello(
-  { clusterId, nodeId, doorkeeper }: Self,
+  { clusterId, nodeId, doorkeeper, scope }: Self,
   { expected, purpose, refusal }: Pick<Hello, 'expected' | 'purpose' | 'refusal'>,
 ): Hello {
   const introduction = doorkeeper?.introduction ?? null;
@@ -36,7 +37,7 @@ export function hello(
     expected,
     purpose,
     refusal,
-    introduction,
+    introduction: introduction && scope !== undefined ? { ...introduction, scope } : introduction,
   };
 }
 

@@ -20,6 +20,7 @@ import { decodeMessages } from '../../wire/message.ts';
 import { describeRefusal, HelloReader, hello } from './handshake.ts';
 import type { LinkHost } from './host.ts';
 import { FIRST_RELEASE } from './problems.ts';
+import { scopeProblem } from './scope.ts';
 
 export interface InboundEvents {
   /** The handshake has succeeded, and the peer may send messages. */
@@ -144,6 +145,8 @@ export class InboundLink {
     const theirs = decodeHello(read.hello);
     const doubt = this.#identityProblem(theirs);
     if (doubt !== null) return this.#rejectUnproven(doubt);
+    const mismatch = scopeProblem(theirs, this.#host.self);
+    if (mismatch !== null) return this.#refuseScope(theirs, mismatch);
     const refusal = this.#host.refusalOf(theirs);
     const { purpose } = theirs;
     if (purpose === 'reverse-messages') return this.#answerOffer(theirs, 'messages', refusal);
@@ -190,6 +193,14 @@ export class InboundLink {
       this.#host.keyProblem(this.#socket, theirs, 'accepted') ??
       this.#host.certificateProblem(this.#socket, theirs)
     );
+  }
+
+  /** A peer with a scope gets an answer, so that it can log the reason. An older release would act on the answer. */
+  #refuseScope(theirs: Hello, problem: string): void {
+    if (theirs.introduction?.scope !== undefined)
+      this.#socket.write(this.#answer(theirs, 'cluster'));
+    this.#host.log.emit('PEER_REFUSED', NO_NODE, `${this.#remote}: ${problem}`);
+    this.#hangUp();
   }
 
   #refuseFirstRelease(peer: NodeId): void {

@@ -27,6 +27,7 @@ import {
   type Problem,
   socketProblem,
 } from './problems.ts';
+import { scopeProblem } from './scope.ts';
 import { SendBuffer } from './send-buffer.ts';
 
 export interface OutboundEvents {
@@ -318,7 +319,8 @@ export class OutboundLink {
     const read = reader.push(chunk);
     if (read === null) return;
     const theirs = decodeHello(read.hello);
-    const doubt = this.#host.keyProblem(socket, theirs, 'dialed');
+    const doubt =
+      this.#host.keyProblem(socket, theirs, 'dialed') ?? scopeProblem(theirs, this.#host.self);
     if (doubt !== null) return this.#fail(doubt, 'refused');
     const problem = problemOf(theirs, this.#host.self, this.peer);
     this.#host.onHello(theirs);

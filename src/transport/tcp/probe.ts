@@ -10,6 +10,7 @@ import type { Answer } from '../transport.ts';
 import { HelloReader, hasCluster, hello, isOtherCluster, problemOf } from './handshake.ts';
 import type { LinkHost } from './host.ts';
 import { formatProblem, HUNG_UP, socketProblem } from './problems.ts';
+import { scopeProblem } from './scope.ts';
 
 /** Calls `answered` exactly once, and never before this function returns. */
 export function probe(host: LinkHost, address: string, answered: (answer: Answer) => void): void {
@@ -89,8 +90,8 @@ function isRefusal(error: Error): boolean {
 function answerOf(host: LinkHost, socket: Socket, bytes: Uint8Array): Answer {
   const theirs = decodeHello(bytes);
   const { nodeId: node, clusterId, introduction, refusal } = theirs;
-  const keyProblem = host.keyProblem(socket, theirs, 'dialed');
-  if (keyProblem !== null) return { problem: keyProblem };
+  const unproven = host.keyProblem(socket, theirs, 'dialed') ?? scopeProblem(theirs, host.self);
+  if (unproven !== null) return { problem: unproven };
   if (refusal === 'cluster') host.onHello(theirs);
   if (refusal !== null || introduction === null) {
     const problem = problemOf(theirs, host.self, node) ?? 'it does not identify itself';

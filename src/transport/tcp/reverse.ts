@@ -18,6 +18,7 @@ import { HelloReader, hasCluster, hello, problemOf } from './handshake.ts';
 import type { LinkHost } from './host.ts';
 import type { InboundLink } from './inbound.ts';
 import type { OutboundLink } from './outbound.ts';
+import { scopeProblem } from './scope.ts';
 
 export interface ReverseOwner {
   /** The open connection on which the peer sends. */
@@ -88,7 +89,7 @@ export class ReverseOffers {
         const read = socket === this.#socket ? reader.push(chunk) : null;
         if (read === null) return;
         const theirs = decodeHello(read.hello);
-        const doubt = this.#host.keyProblem(socket, theirs, 'dialed');
+        const doubt = this.#host.keyProblem(socket, theirs, 'dialed') ?? scopeProblem(theirs, self);
         if ((doubt ?? problemOf(theirs, self, peer)) !== null) return fail();
         this.#endOffer();
         this.#owner.receiveOn(socket.off('data', onData)).openReverse(theirs, wanted, read.rest);

@@ -46,6 +46,8 @@ export interface TcpOptions {
   /** The name of a peer in log lines. Default: its id. */
   readonly nameOf?: (peer: NodeId) => string;
   readonly limits?: Partial<TcpLimits>;
+  /** See scope.ts. */
+  readonly scope?: string | undefined;
   readonly sockets?: SocketLayer;
   readonly clock?: LinkClock;
   /** For the jitter of redials. */
@@ -108,7 +110,12 @@ export class TcpTransport implements GuardedTransport {
   /** Throws a TransportError BAD_ADDRESS. */
   constructor(options: TcpOptions) {
     const clock = options.clock ?? systemClock;
-    this.#self = { clusterId: options.clusterId, nodeId: options.nodeId, doorkeeper: null };
+    this.#self = {
+      clusterId: options.clusterId,
+      nodeId: options.nodeId,
+      doorkeeper: null,
+      scope: options.scope,
+    };
     this.#listen = [options.listen, ...(options.alsoListen ?? [])].map(parseAddress);
     this.#limits = { ...TCP_LIMITS, ...options.limits };
     this.#log = new EventLimiter(options.log, {

@@ -1,0 +1,74 @@
+// Turns authentication on for --root-password-file whenever it is off: in a new cluster, after a restore, or after
+// `auth disable` through a member without the flag. Meanwhile access/callers.ts refuses all clients.
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import * as codec from '../../api/auth-codec.ts';
+import { type Encode, toBytes } from '../../api/proto-writer.ts';
+import { type CommandTag, encodeCommand } from '../../kv/commands/command.ts';
+import { ACCOUNT_CHANGES, type AccountChange } from '../access/account-changes.ts';
+import { Passwords } from '../access/passwords.ts';
+import { ROOT } from '../access/rights.ts';
+import type { Member } from '../member/member.ts';
+import { encodeNothing } from '../member/replies.ts';
+import { ensureSecret } from '../services/auth-service.ts';
+import { commitAccessCommand } from '../services/log-requests.ts';
+
+const CHECK_MS = 100;
+const WARNING_MS = 5000;
+
+/** Runs until the member stops. Never rejects. */
+export async function keepAuthEnabled(member: Member, password: string): Promise<void> {
+  const { callers, driver, barrier, logger } = member;
+  let hash: string | undefined;
+  let quietSince = performance.now();
+  while (!member.stopping && !member.kv.isClosed) {
+    try {
+      if (callers.awaitsAuth && driver.leader !== 0 && barrier.isOpen) {
+        hash ??= await hashOf(password, member.config.bcryptCost);
+        await enable(member, hash);
+      }
+      quietSince = performance.now();
+    } catch (error) {
+      // A single failure is normal: another member with the flag was faster.
+      if (performance.now() - quietSince >= WARNING_MS) {
+        quietSince = performance.now();
+        logger.warn(adviceFor(member), { error: String(error) });
+      }
+    }
+    await sleep(CHECK_MS, undefined, { ref: false });
+  }
+}
+
+function adviceFor(member: Member): string {
+  return member.supports('accessControl')
+    ? 'no client is served, because authentication could not be turned on yet. Check that a majority of the members is running'
+    : 'no client is served, because authentication needs a finished upgrade. Start without --root-password-file, and run `kontiki upgrade --finish` first';
+}
+
+async function hashOf(password: string, cost: number): Promise<string> {
+  const passwords = new Passwords(cost);
+  const hash = await passwords.hash({ ended: false }, password).finally(() => passwords.close());
+  return hash.toString('base64');
+}
+
+async function enable(member: Member, hashedPassword: string): Promise<void> {
+  // These commands name no caller, so they are refused once authentication is on. A late one can't reset the password.
+  const commit = <T>({ tag }: AccountChange, encode: Encode<T>, request: T) =>
+    commitAccessCommand(member, encodeCommand(tag as CommandTag, toBytes(encode, request)));
+  const { userAdd, userChangePassword, userDelete, userGrantRole, authEnable } = ACCOUNT_CHANGES;
+  const { accounts } = member.callers;
+  const root = { name: ROOT, password: '', hashedPassword, options: { noPassword: false } };
+  if (member.kv.isClosed) return;
+  const existing = accounts.user(ROOT);
+  const takesPassword = existing !== null && !existing.options?.noPassword;
+  if (takesPassword) {
+    await commit(userChangePassword, codec.encodeAuthUserChangePasswordRequest, root);
+  } else {
+    if (existing !== null) await commit(userDelete, codec.encodeAuthUserDeleteRequest, root);
+    await commit(userAdd, codec.encodeAuthUserAddRequest, root);
+  }
+  await commit(userGrantRole, codec.encodeAuthUserGrantRoleRequest, { user: ROOT, role: ROOT });
+  await commit(authEnable, encodeNothing, null);
+  member.logger.info('turned authentication on, with the password in --root-password-file');
+  await ensureSecret(member);
+}

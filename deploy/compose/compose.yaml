@@ -27,6 +27,8 @@ x-member: &member
     KONTIKI_AUTO_REPAIR: "true"
     KONTIKI_AUTO_COMPACTION_RETENTION: 8h
     KONTIKI_BACKUP_DIR: /backups
+    # Set this in the file .env beside this one after the first start.
+    KONTIKI_REFUSE_EMPTY_CLUSTER: ${KONTIKI_REFUSE_EMPTY_CLUSTER:-false}
   healthcheck:
     test: [CMD, node, -e, "fetch('http://127.0.0.1:2379/readyz').then(r=>process.exit(r.ok?0:1))"]
     interval: 5s

@@ -63,9 +63,33 @@ describe.runIf(hasProgram('helm'))('helm', () => {
     );
     expect(settings.length).toBeGreaterThan(8);
     const objects = render('--is-upgrade', `--set=${settings.join(',')}`);
-    for (const hook of ['restore', 'recover', 'scale-down', 'auth'])
+    for (const hook of ['restore', 'recover', 'scale-down', 'bootstrapped'])
       expect(objects).toHaveProperty([`Job/kontiki-${hook}`]);
   });
+
+  test('the server gets its scope, its password file and the record of the bootstrap', () => {
+    const objects = render(example('gitops.yaml'));
+    const { env } = objects['StatefulSet/kontiki'].spec.template.spec.containers[0];
+    const [, marker] = objects['Job/kontiki-bootstrapped'].spec.template.spec.containers[0].args;
+    const configMapKeyRef = { name: marker, key: 'bootstrapped', optional: true };
+    expect(env).toContainEqual({ name: 'KONTIKI_PEER_SCOPE', value: 'shop/kontiki' });
+    expect(env).toContainEqual({
+      name: 'KONTIKI_ROOT_PASSWORD_FILE',
+      value: '/etc/kontiki/root/password',
+    });
+    expect(env).toContainEqual({
+      name: 'KONTIKI_REFUSE_EMPTY_CLUSTER',
+      valueFrom: { configMapKeyRef },
+    });
+    expect(objects).not.toHaveProperty(['Job/kontiki-auth']);
+  });
+
+  test.each(['tag=0.4.0', 'tag=mine', `digest=sha256:${'a'.repeat(64)}`])(
+    'a Job turns authentication on for the image with %s, which may ignore the password file',
+    image => {
+      expect(render(`--set=auth.enabled=true,image.${image}`)).toHaveProperty(['Job/kontiki-auth']);
+    },
+  );
 
   test('the values for 0.3 give only flags that it has', () => {
     const flags = serverArgs(render(example('release-0.3.yaml'))).map(flag => flag.split('=')[0]);

@@ -24,7 +24,9 @@ ipv6: false
 autoMembers: true
 # A member with a damaged log sets its files aside and fetches the data again. Turn it off for an image of 0.3.
 autoRepair: true
-# Never start a new cluster without data. Turn it on after the first install.
+# Start an empty cluster only once. The ConfigMap NAME-has-data records that, and outlives `helm uninstall`.
+bootstrapOnce: false
+# Never start a new cluster without data, not even at the first install.
 refuseEmptyCluster: false
 
 compaction:
@@ -57,7 +59,7 @@ tls:
   # Accept only clients with a certificate from ca.crt. The server's own must then allow client authentication.
   requireClientCertificate: false
 
-# Creates the user root and turns authentication on, after the members have started.
+# Creates the user root and turns authentication on. No client is served before that.
 auth:
   enabled: false
   # A Secret with the key `password`. Empty means that the chart generates one, and keeps it.
@@ -155,7 +157,7 @@ probes:
   # /readyz waits up to seven seconds for a leader.
   readiness: { periodSeconds: 2, timeoutSeconds: 8, failureThreshold: 2 }
 
-# The Jobs for scale-down, authentication, restore and recovery, and the pod of `helm test`.
+# The Jobs for bootstrapOnce, scale-down, authentication, restore and recovery, and the pod of `helm test`.
 hooks:
   timeoutSeconds: 240
   resources:

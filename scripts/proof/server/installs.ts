@@ -19,6 +19,8 @@ export const INSTALLS: Record<string, (lab: Lab) => Promise<unknown>> = {
   manual: lab => step('the commands of the manual', () => manual(lab)),
   examples: lab => step('the API server accepts the examples', () => examples(lab)),
   secure: lab => step('client certificates and authentication', () => secure(lab)),
+  password: lab => step('authentication after a restore', () => password(lab)),
+  once: lab => step('a release bootstraps only once', () => bootstrapOnce(lab)),
   upgrade,
   reinstall: lab => step('reinstall, and install from a snapshot', () => reinstall(lab)),
   simulator: lab => step("the simulator's Job", () => simulator(lab)),
@@ -78,10 +80,49 @@ async function secure(lab: Lab): Promise<void> {
   await assert.rejects(putWithout('ETCDCTL_USER'), /user/);
   await assert.rejects(putWithout('KONTIKI_CERT', 'KONTIKI_KEY'), /NOT applied/);
   assert.match(await release.kubectl('logs', 'kontiki-0'), /it shows no certificate/);
-  // Both hooks sign in, with the password that the install has generated.
+  // The scale-down hook signs in, with the password that the install has generated.
   await release.upgrade('replicas=1');
   await release.healthy(1);
   await release.helm('test');
+  await release.uninstall();
+}
+
+/** The only backup is older than authentication, and Helm runs no hook when the volume is lost. */
+async function password(lab: Lab): Promise<void> {
+  const release = await Release.inNewNamespace(lab, 'password');
+  await release.install('--set=replicas=1,backup.enabled=true,backup.schedule=24h');
+  await eventually('there is a backup', () =>
+    release.kubectl('exec', 'kontiki-0', '--', 'sh', '-c', 'ls /backups/*.db'),
+  );
+  await release.kubectl('create', 'secret', 'generic', 'root', '--from-literal=password=secret\n');
+  await release.upgrade('auth.enabled=true', 'auth.existingSecret=root');
+  await release.loseVolumes('kontiki-0');
+  await release.healthy(1);
+  assert.match(await release.kubectl('logs', 'kontiki-0'), /restor.*turned authentication on/s);
+  const anonymous = ['env', '--unset=ETCDCTL_USER', 'kontiki', 'get', 'a'];
+  await assert.rejects(release.kubectl('exec', 'kontiki-0', '--', ...anonymous), /requires auth/);
+  await release.uninstall();
+}
+
+async function bootstrapOnce(lab: Lab): Promise<void> {
+  const release = await Release.inNewNamespace(lab, 'once');
+  const install = () => release.helm('install', CHART, '--set=replicas=1,bootstrapOnce=true');
+  const waits = async () => {
+    await eventually('the empty member waits', async () =>
+      (await release.kubectl('logs', 'kontiki-0')).includes('--refuse-empty-cluster'),
+    );
+    assert.deepEqual(await release.readyPods(), []);
+  };
+  await install();
+  await release.loseVolumes('kontiki-0');
+  await waits();
+  await release.uninstall();
+  await install();
+  await waits();
+  await release.kubectl('delete', 'configmap/kontiki-has-data', 'pod/kontiki-0');
+  await release.healthy(1);
+  await release.upgrade('bootstrapOnce=true');
+  assert.equal(await release.get('configmap/kontiki-has-data', '{.data.bootstrapped}'), 'true');
   await release.uninstall();
 }
 

@@ -4,3 +4,4 @@ peerSecret:
 auth:
   enabled: true
   existingSecret: kontiki-root
+bootstrapOnce: true

@@ -117,6 +117,22 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.name
+            # These settings are variables, because an older image would refuse the flags.
+            - name: KONTIKI_PEER_SCOPE
+              value: {{ printf "%s/%s" .Release.Namespace .Release.Name | quote }}
+            {{- if .Values.auth.enabled }}
+            - name: KONTIKI_ROOT_PASSWORD_FILE
+              value: /etc/kontiki/root/password
+            {{- end }}
+            {{- if and .Values.bootstrapOnce (not (or .Values.refuseEmptyCluster .Values.restore.id)) }}
+            # A hook creates this ConfigMap once the cluster has started.
+            - name: KONTIKI_REFUSE_EMPTY_CLUSTER
+              valueFrom:
+                configMapKeyRef:
+                  name: {{ $name }}-has-data
+                  key: bootstrapped
+                  optional: true
+            {{- end }}
             # This ConfigMap exists only while the recovery hook runs.
             - name: KONTIKI_RECOVER_FROM
               valueFrom:
@@ -151,6 +167,11 @@ spec:
             - name: peer
               mountPath: /etc/kontiki/peer
               readOnly: true
+            {{- if .Values.auth.enabled }}
+            - name: kontiki-root-password
+              mountPath: /etc/kontiki/root
+              readOnly: true
+            {{- end }}
             {{- include "kontiki.tlsMount" . | nindent 12 }}
             {{- if .Values.backup.enabled }}
             - name: backups
@@ -164,6 +185,15 @@ spec:
           secret:
             secretName: {{ include "kontiki.peerSecret" . | quote }}
             defaultMode: 0440
+        {{- if .Values.auth.enabled }}
+        - name: kontiki-root-password
+          secret:
+            secretName: {{ include "kontiki.rootSecret" . | quote }}
+            defaultMode: 0440
+            items:
+              - key: password
+                path: password
+        {{- end }}
         {{- include "kontiki.tlsVolume" (list . false) | nindent 8 }}
         {{- if .Values.backup.enabled }}
         - name: backups

@@ -10,16 +10,25 @@ const origin = `https://${host.includes(':') ? `[${host}]` : host}:${port}`;
 const namespace = readFileSync(`${ACCOUNT}/namespace`, 'utf8');
 
 export const pod = name => `/api/v1/namespaces/${namespace}/pods/${name}`;
-export const configMap = name => `/api/v1/namespaces/${namespace}/configmaps/${name}`;
+export const configMaps = `/api/v1/namespaces/${namespace}/configmaps`;
+export const configMap = name => `${configMaps}/${name}`;
 export const statefulSet = name => `/apis/apps/v1/namespaces/${namespace}/statefulsets/${name}`;
 
 /** Resolves to the object, or to null if it does not exist. Retries, because a new Role takes a moment to apply. */
-export async function call(method, path) {
+export async function call(method, path, object) {
   for (let attempt = 1; ; attempt++) {
     try {
-      const headers = { authorization: `Bearer ${readFileSync(`${ACCOUNT}/token`, 'utf8')}` };
+      const headers = {
+        authorization: `Bearer ${readFileSync(`${ACCOUNT}/token`, 'utf8')}`,
+        'content-type': 'application/json',
+      };
       const signal = AbortSignal.timeout(10_000);
-      const response = await fetch(origin + path, { method, headers, signal });
+      const response = await fetch(origin + path, {
+        method,
+        headers,
+        signal,
+        body: JSON.stringify(object),
+      });
       const body = await response.json();
       if (response.ok) return body;
       if (response.status === 404) return null;

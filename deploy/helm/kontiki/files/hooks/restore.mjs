@@ -13,7 +13,7 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs';
-import { basename, join } from 'node:path';
+import { join } from 'node:path';
 import { call, fail, pod, statefulSet, waitFor } from './api.mjs';
 
 /** The server ignores files with other names. */
@@ -48,7 +48,8 @@ function stage(leftovers) {
   const time = statSync(file)
     .mtime.toISOString()
     .replace(/[-:]|\.\d+/g, '');
-  const staged = BACKUP_NAME.test(basename(file)) ? basename(file) : `kontiki-${time}-0-0.db`;
+  // The cluster id 0 marks a file that an operator chose, which the server restores whatever its lineage.
+  const staged = `kontiki-${time}-0-0.db`;
   for (const entry of leftovers) rmSync(join(directory, entry));
   writeFileSync(marker, staged, { flush: true });
   renameSync(part, join(directory, staged));

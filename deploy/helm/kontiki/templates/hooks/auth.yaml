@@ -1,4 +1,7 @@
-{{- if .Values.auth.enabled }}
+{{- /* Images before 0.5 ignore KONTIKI_ROOT_PASSWORD_FILE, so this Job stays for any image that may be one of them. */}}
+{{- $tag := .Values.image.tag | default .Chart.AppVersion }}
+{{- $isCurrent := and (not .Values.image.digest) (regexMatch (printf "^v?%s($|-)" (regexQuoteMeta .Chart.AppVersion)) $tag) }}
+{{- if and .Values.auth.enabled (not $isCurrent) }}
 apiVersion: batch/v1
 kind: Job
 metadata:

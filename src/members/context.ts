@@ -71,7 +71,8 @@ export class Context {
    * Dials the peers and updates `facts.links` at once. Otherwise a leader would, later in this step, consider a member
    * that it has just dialed to be gone.
    */
-  dial(peers: readonly PeerAddress[]): void {
+  dial(wanted: readonly PeerAddress[]): void {
+    const peers = wanted.filter(({ address }) => this.#mayContact(address));
     const { links, now } = this.facts;
     const linkTo = ({ id, address }: PeerAddress): Link =>
       links.find(link => link.id === id && link.address === address) ?? {
@@ -86,13 +87,19 @@ export class Context {
 
   /** Probes a peer, with at most one probe in flight per address: probing a dead machine takes seconds to fail. */
   probe({ id, address }: PeerAddress): void {
-    if (id === this.settings.id || this.#probing.has(address)) return;
+    if (id === this.settings.id || this.#probing.has(address) || !this.#mayContact(address)) return;
     this.#probing.add(address);
     this.emit({ kind: 'probe', peer: { id, address } });
   }
 
   probeEnded({ address }: PeerAddress): void {
     this.#probing.delete(address);
+  }
+
+  /** The data of a rehearsal may list the original's members, which would take it for their cluster or its successor. */
+  #mayContact(address: string): boolean {
+    const { choices, peers } = this.settings;
+    return choices?.isRehearsal !== true || peers.some(peer => peer.address === address);
   }
 }
 

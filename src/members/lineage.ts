@@ -13,6 +13,8 @@ export interface Predecessor {
   readonly cluster: number;
   /** The position that was restored or recovered. Absent for a cluster whose backups were passed over. */
   readonly position?: number;
+  /** With `position`: the addresses of its voters, if they are known. */
+  readonly addresses?: readonly string[];
   /** The id of the restored backup. */
   readonly backup?: string;
   /** The position of its newest backup at the time of an automatic restore. A later one shows that it has continued. */
@@ -38,7 +40,7 @@ export interface Lineage {
 
 /** The operator's choices among the clusters in a backup location. */
 export interface LineageChoices {
-  /** This cluster replaces no other, and only another rehearsal restores its backups. */
+  /** This cluster replaces no other, makes no scheduled backups, and contacts only its declared members. */
   readonly isRehearsal?: boolean | undefined;
   /** Clusters whose backups and records do not count. */
   readonly ignoredClusters?: readonly number[] | undefined;
@@ -70,6 +72,31 @@ export function boundedPredecessors(all: readonly Predecessor[]): Predecessor[] 
   const isFirst = ({ cluster }: Predecessor, i: number) =>
     all.findIndex(one => one.cluster === cluster) === i;
   return all.filter(isFirst).slice(0, PREDECESSORS_MAX);
+}
+
+export function addressesOf(members: Iterable<{ readonly address: string }>): string[] {
+  return [...members].map(({ address }) => address);
+}
+
+/**
+ * The record of a new cluster. A restore by hand or a recovery knows only its source, but also replaces the clusters that
+ * were made from that lineage before.
+ */
+export function recordOf(own: Lineage, records: readonly Lineage[]): Lineage {
+  const lists = ({ predecessors }: Lineage, id: number) =>
+    id !== 0 && predecessors.some(({ cluster }) => cluster === id);
+  const earlier = records
+    .filter(other => own.predecessors.some(({ cluster }) => lists(other, cluster)))
+    .filter(other => !lists(other, own.cluster) && !lists(own, other.cluster));
+  return {
+    ...own,
+    predecessors: [...own.predecessors, ...earlier.map(({ cluster }) => ({ cluster }))],
+  };
+}
+
+/** Whether a backup with this cluster id was made by a copy of the cluster, or before the cluster moved. */
+export function isFromElsewhere(backup: Lineage | null, own: Lineage | null): boolean {
+  return backup !== null && own !== null && !runsAtAnyOf(backup, own.voters);
 }
 
 export function runsAtAnyOf(
@@ -123,8 +150,12 @@ export function decodeLineage(bytes: Uint8Array): Lineage | null {
 /** Undefined for a malformed value. */
 export function parsePredecessors(value: unknown): Predecessor[] | undefined {
   const isValid = (one: unknown) => {
-    const { cluster, position = 0, newest = 0, backup = '' } = Object(one);
-    return [cluster, position, newest].every(isCount) && typeof backup === 'string';
+    const { cluster, position = 0, newest = 0, backup = '', addresses = [] } = Object(one);
+    return (
+      [cluster, position, newest].every(isCount) &&
+      Array.isArray(addresses) &&
+      [backup, ...addresses].every(text => typeof text === 'string')
+    );
   };
   return Array.isArray(value) && value.every(isValid) ? value : undefined;
 }

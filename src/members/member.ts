@@ -203,7 +203,7 @@ export class Member {
     }
     if (this.#isSourceOfRecovery(theirs))
       this.#replacedWait = { code: 'replaced', source: peer, toldBy: peer, isOnDisk: true };
-    this.#others.record(peer, theirs);
+    this.#others.record(peer, theirs, this.successors.mayReplace(theirs.cluster));
     this.recovered.onOtherClusterHandshake(peer, theirs);
     this.recovered.decide(this.cluster);
   }

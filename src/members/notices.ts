@@ -34,7 +34,7 @@ export type WaitReason =
   /** `peer` has joined a cluster and has received none of its state, and no member with data answers. */
   | { readonly code: 'joinedWithoutState'; readonly peer: NodeId }
   | RestoreWait
-  | { readonly code: 'checkingSuccessors' }
+  | { readonly code: 'checkingSuccessors' | 'clusterIgnored' }
   /** The backup location records that these clusters have replaced this node's. */
   | { readonly code: 'superseded'; readonly successors: readonly number[] }
   | MembersElsewhere

@@ -40,7 +40,7 @@ export class OtherClusters {
     this.#seen.delete(address);
   }
 
-  record(peer: NodeId, theirs: Introduction): void {
+  record(peer: NodeId, theirs: Introduction, mayReplaceIt: boolean): void {
     const { book, settings, facts, ownAddress } = this.#node;
     if (!settings.confirmsRemoval || !this.#node.isListedIn(book.newest)) return;
     // A new member of a recovered cluster presents the old cluster until it has caught up.
@@ -55,7 +55,7 @@ export class OtherClusters {
     const hasRoom = this.#seen.has(address) || this.#seen.size < NODES_MAX;
     if ((isExpectedHere || isExpectedThere) && hasRoom)
       this.#seen.set(address, { at: facts.now, isLed });
-    if (isExpectedThere && this.#repeatsRecoveryOf(peer, theirs))
+    if (isExpectedThere && !mayReplaceIt && this.#repeatsRecoveryOf(peer, theirs))
       this.#node.emit({ kind: 'recoveredAgain', peer });
   }
 

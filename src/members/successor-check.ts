@@ -4,7 +4,7 @@
 import { NO_NODE } from '../raft/types.ts';
 import type { Context } from './context.ts';
 import type { RecordsResult } from './io.ts';
-import { successorsOf } from './lineage.ts';
+import { type Lineage, successorsOf } from './lineage.ts';
 import type { Alarm, WaitReason } from './notices.ts';
 import { LOCATION_WAIT_MS, planStart } from './start/plan.ts';
 
@@ -18,6 +18,7 @@ export class SuccessorCheck {
   #startedAt: number | null = null;
   #hasSeenLeader = false;
   #successors: readonly number[] | null = null;
+  #ownRecord: Lineage | undefined;
   #unrecorded: string | null = null;
   #askAt = Number.NEGATIVE_INFINITY;
   #againMs = AGAIN_MS.min;
@@ -38,6 +39,14 @@ export class SuccessorCheck {
     ];
   }
 
+  /** Whether the backup location records that this cluster replaces the other one, or may be about to. */
+  mayReplace(other: number): boolean {
+    return (
+      this.wait !== null ||
+      this.#ownRecord?.predecessors.some(({ cluster }) => cluster === other) === true
+    );
+  }
+
   /** Call it only once the address book lists this replica: before that it may be a predecessor's. */
   update(): void {
     const node = this.#node;
@@ -56,6 +65,7 @@ export class SuccessorCheck {
     const plan = planStart({
       directory: 'intact',
       hasLeader: this.#hasSeenLeader,
+      isIgnored: settings.choices?.ignoredClusters?.includes(book.newest.cluster),
       successors: this.#successors,
       waitedMs: facts.now - this.#startedAt,
     });
@@ -70,6 +80,7 @@ export class SuccessorCheck {
       records === null
         ? (this.#successors ?? [])
         : successorsOf(book.newest, records, settings.choices ?? {});
+    this.#ownRecord ??= records?.find(({ cluster }) => cluster === book.newest.cluster);
     if (this.#unrecorded !== null) this.#unrecorded = problem;
     if (problem === null && this.#successors.length === 0) return;
     this.#askAt = facts.now + this.#againMs;

@@ -519,7 +519,8 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
       isLeader: () => this.isLeader,
       catchUp: () => this.read(() => null),
       backup: () => this.backup(),
-      record: (time: number) => this.map(LAST_BACKUP.map).set(LAST_BACKUP.key, time),
+      lineage: () => this.#replica.membership.lineage,
+      record: (key: string, value: number) => this.map(LAST_BACKUP.map).set(key, value),
     };
     return new TimedBackups(host, backups, due);
   }

@@ -9,6 +9,7 @@ import { join, resolve } from 'node:path';
 import { checkNumber, wrongValue } from '../base/check-options.ts';
 import { KontikiError } from '../base/errors.ts';
 import type { CheckpointVersion } from '../members/instances/io.ts';
+import { isFromElsewhere } from '../members/lineage.ts';
 import { type StoredBackup, UNKNOWN_CLUSTER } from '../members/start/choose-backup.ts';
 import { sequenceOf } from '../replica/backup-order.ts';
 import {
@@ -68,9 +69,12 @@ async function save(
   const verify = (path: string) => verifyBackup(contentOf(path));
   if (replacesUpTo === undefined) {
     const name = freeName(await readdir(dir), backup.createdAt.getTime());
-    const isOwn = async (id: string) =>
-      (await describeBackup(contentOf(join(dir, id))).catch(() => null))?.cluster ===
-      backup.cluster;
+    const isOwn = async (id: string) => {
+      const found = await describeBackup(contentOf(join(dir, id))).catch(() => null);
+      return (
+        found?.cluster === backup.cluster && !isFromElsewhere(found.lineage, backup.lineage ?? null)
+      );
+    };
     await saveBackup(dir, { ...file, name, keep, isBackup, isOwn, verify });
     return true;
   }

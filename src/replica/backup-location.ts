@@ -3,7 +3,7 @@
 import type { Clock } from '../base/clock.ts';
 import { messageOf } from '../base/errors.ts';
 import type { MembersSettings, RecordsResult } from '../members/io.ts';
-import type { Lineage } from '../members/lineage.ts';
+import { type Lineage, recordOf } from '../members/lineage.ts';
 import { newestOfEachCluster, type StoredBackup } from '../members/start/choose-backup.ts';
 import { LOCATION_WAIT_MS } from '../members/start/plan.ts';
 import type { LogIndex } from '../raft/types.ts';
@@ -57,8 +57,11 @@ export async function exchangeRecords(
   let records: Lineage[] | null = null;
   try {
     records = await location.readRecords(signal);
-    if (own !== null && records.every(({ cluster }) => cluster !== own.cluster))
-      await location.writeRecord(own);
+    if (own !== null && records.every(({ cluster }) => cluster !== own.cluster)) {
+      const record = recordOf(own, records);
+      await location.writeRecord(record);
+      records = [...records, record];
+    }
     return { records, problem: null };
   } catch (error) {
     return { records, problem: messageOf(error) };

@@ -311,7 +311,11 @@ function write(parts: RecoveryParts, state: PersistentState): Promise<void> {
   const members = new Map([[id, { address: own, birth }]]);
   // The origin tells members that come back with old data to abstain.
   const origin = { birth, index: last.index + 1 };
-  const predecessors = boundedPredecessors([{ cluster, position: last.index }, ...earlier]);
+  const addresses = [...parts.membership.members.values()].map(({ address }) => address);
+  const predecessors = boundedPredecessors([
+    { cluster, position: last.index, addresses },
+    ...earlier,
+  ]);
   const entry: Entry = {
     term,
     index: last.index + 1,

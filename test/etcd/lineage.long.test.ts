@@ -112,3 +112,17 @@ test(
     expect(await report(a.dataDir)).toContain('No backup in --backup-dir is newer');
   },
 );
+
+test("a copy of the volume removes none of the original's backups", LIMIT, async () => {
+  await using original = await single();
+  await using copy = await single(original.dir);
+  await original.start();
+  await original.putAndBackUp('original');
+  const files = readdirSync(original.dir).filter(name => name.startsWith('kontiki'));
+  cpSync(original.member.dataDir, copy.member.dataDir, { recursive: true });
+  await copy.start('--backup-keep=1');
+  await copy.logged(/wrote a backup[\s\S]*wrote a backup/);
+  expect(readdirSync(original.dir)).toEqual(expect.arrayContaining(files));
+  await copy.start('--rehearsal');
+  await copy.logged(/makes no scheduled backups/);
+});

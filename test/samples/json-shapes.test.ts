@@ -324,6 +324,12 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
   lineage: [
     JSON.stringify(LINEAGE),
     encodeAddressBook({ cluster: 2, members: new Map(), predecessors: LINEAGE.predecessors }),
+    JSON.stringify([{ cluster: 4, addresses: ['a:1'] }] satisfies Lineage['predecessors']),
+    encodeBackupRecord({
+      sequence: 1,
+      claimedBy: 0,
+      last: { member: 1, time: 2, revision: 3, cluster: 4 },
+    }),
   ],
 };
 

@@ -209,6 +209,7 @@ test('a second recovery from an old copy names the newer backup, and stops when 
   await site.close();
   site.putBack(1, copy!);
   expect(await recover()).toBe('1');
+  site.store.fault = 'missing';
   await site.up();
   await site.clock.until(() => site.node(1).report().error?.code === 'HISTORY_DIVERGED');
   await site.stop(1);
@@ -216,6 +217,61 @@ test('a second recovery from an old copy names the newer backup, and stops when 
   site.wipe(1);
   await site.up([1]);
   expect(await site.add()).toBe(111);
+});
+
+test('the cluster that the operator has decided against does not start', async () => {
+  const site = await production();
+  const ignoreClusters = [site.node(1).cluster];
+  await site.close();
+  await site.up(IDS, { ignoreClusters });
+  expect(await site.waitsFor()).toContain('take this one off the ignored clusters');
+  await site.close();
+  await site.up();
+  expect(await site.add()).toBe(11);
+});
+
+test('a recovery from replaced data replaces its successor too', async () => {
+  const site = await production();
+  const [old] = await site.swapDisks();
+  await site.up();
+  await site.add(100);
+  const restored = await site.swapDisks([old!]);
+  await site.run(recoverCluster(site.settings(1, IDS), () => true));
+  await site.up();
+  await site.add();
+  await site.swapDisks(restored);
+  await site.up();
+  expect(await site.waitsFor()).toContain('has replaced this data');
+});
+
+test('a rehearsed recovery leaves the members and backups of the original alone', async () => {
+  const site = await production();
+  await site.close();
+  site.move(1, 'test:1');
+  await site.run(recoverCluster(site.settings(1, [1]), () => true));
+  await site.up([1], { rehearsal: true, everyMs: 1000 }, [1]);
+  site.move(1, 'host-1:1');
+  await site.up([2, 3]);
+  await site.clock.advance(8000);
+  for (const id of IDS)
+    expect(site.node(id).health()).toEqual({ isLive: true, isReady: true, problem: null });
+  expect(site.store.saved).toHaveLength(1);
+});
+
+test('a restored cluster makes its first backup at once, and no other at a restart', async () => {
+  const site = new Site(new MemoryBackups());
+  const run = async () => {
+    await site.up(IDS, { everyMs: 86_400_000 });
+    await site.add(1);
+    await site.clock.advance(3000);
+    return site.store.saved.length;
+  };
+  expect(await run()).toBe(1);
+  await site.save();
+  await site.swapDisks();
+  expect(await run()).toBe(3);
+  await site.close();
+  expect(await run()).toBe(3);
 });
 
 test('a node that never joined takes a corrected clusterId', async () => {

@@ -102,6 +102,7 @@ function serverConfig(given: Given): ServerConfig {
     clientTls: clientTls(given),
     audit: auditConfig(given),
     backup: backupConfig(given),
+    rehearsal: mapped(given.get('rehearsal'), booleanOf, false),
     refuseEmptyCluster: mapped(given.get('refuse-empty-cluster'), booleanOf, false),
     http: httpConfig(given),
     ui: uiMode(given),

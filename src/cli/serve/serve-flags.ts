@@ -353,6 +353,8 @@ const BOOLEANS = [
   'auto-defrag',
   'auto-members',
   'auto-repair',
+  'auto-restore',
+  'rehearsal',
   'refuse-empty-cluster',
   'debug',
   'memory-mlock',

@@ -229,6 +229,7 @@ function jsonMember({ status, roundTripMs }: MemberView) {
 const BEHIND_STEPS = [
   'ask another member with --endpoints',
   'without a leader, start the members that have the data',
+  "if they run already, the member's log says what it waits for",
 ];
 
 export function unknownStateReport(

@@ -12,7 +12,7 @@ import { REVISION_MAX } from '../../kv/mvcc/record.ts';
 import { StoreImport } from '../../kv/mvcc/store-import.ts';
 import { EMPTY_CONFIG, encodeAddressBook } from '../../members/address-book.ts';
 import { bootstrapFormats } from '../../members/formats.ts';
-import { boundedPredecessors, type Predecessor } from '../../members/lineage.ts';
+import { addressesOf, boundedPredecessors, type Predecessor } from '../../members/lineage.ts';
 import { CONFIG_DATA } from '../../replica/driver/apply/apply-batch.ts';
 import { fileStorage } from '../../replica/system-storage.ts';
 import { ConfigError, type InitialCluster, peerAddress } from '../config/config.ts';
@@ -62,7 +62,7 @@ export async function restoreSnapshot(
   const predecessors =
     source &&
     boundedPredecessors([
-      { cluster: source.cluster, position: found.revision },
+      { cluster: source.cluster, position: found.revision, addresses: addressesOf(source.voters) },
       ...source.predecessors,
     ]);
   const building = restoringDir(dataDir);

@@ -132,6 +132,8 @@ export interface ServerConfig {
   readonly backup: BackupConfig | null;
   /** The member never takes part in the bootstrap of an empty cluster. */
   readonly refuseEmptyCluster: boolean;
+  /** See LineageChoices. */
+  readonly rehearsal: boolean;
   readonly heartbeatIntervalMs: number;
   readonly electionTimeoutMs: number;
   readonly snapshotCount: number;
@@ -187,6 +189,7 @@ export const CONFIG_DEFAULTS: ServerConfig = {
   audit: null,
   backup: null,
   refuseEmptyCluster: false,
+  rehearsal: false,
   heartbeatIntervalMs: 100,
   electionTimeoutMs: 1000,
   snapshotCount: 10_000,

@@ -128,7 +128,9 @@ export class MaintenanceService {
     const { driver, storeCheck, id } = this.#member;
     const corrupt = storeCheck.alarms.get(id);
     if (corrupt !== undefined) errors.push(corrupt.text);
-    errors.push(...this.#member.membership.alarms.map(({ text }) => text));
+    const { waitsFor, alarms } = this.#member.membership;
+    if (lacksLeader && waitsFor !== null) errors.push(`kontiki: this member waits: ${waitsFor}`);
+    errors.push(...alarms.map(({ text }) => text));
     return [...errors, ...(driver.report().alarms ?? [])];
   }
 

@@ -37,8 +37,10 @@ function uncertainVoterLines(voters: readonly string[]): string[] {
 function intactLines({ last, commitIndex }: NamedLoss): string[] {
   return [
     `The last entry here is ${last.index}, of term ${last.term}.`,
-    `Acknowledged writes after it would be lost. Entries after ${commitIndex} may never have been`,
-    'acknowledged, but would be committed.',
+    'Acknowledged writes after it would be lost.',
+    ...(commitIndex < last.index
+      ? [`Entries after ${commitIndex} may never have been acknowledged, but would be committed.`]
+      : []),
     'The revisions of lost writes would be used again, so restart the clients that watch or cache keys.',
   ];
 }

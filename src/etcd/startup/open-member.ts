@@ -207,11 +207,11 @@ function replicaSettings(
 
 /** Also removes the temporary database that a crash during a restore has left. The directory must be locked. */
 async function backupPartsOf(
-  { backup, dataDir }: ServerConfig,
+  { backup, dataDir, rehearsal }: ServerConfig,
   logger: Logger,
 ): Promise<BackupParts> {
   await rm(importingDir(dataDir), { recursive: true, force: true }).catch(() => {});
-  if (backup === null) return {};
+  if (backup === null) return { choices: { isRehearsal: rehearsal } };
   const { dir: backupDir, isDirOptional = false } = backup;
   const backupLocation = backupDirLocation({ backupDir, isDirOptional, dataDir, logger });
   return { backupLocation, restores: backup.restores, choices: backup.choices };

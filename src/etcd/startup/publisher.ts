@@ -123,6 +123,9 @@ export class Publisher {
     // The membership module logs what a member without data is waiting for.
     if (membership.waitsFor !== null) return;
     const { links, raft } = driver.report();
+    // A member that has just joined knows no voters yet.
+    if (raft.config.voters.length === 0 && raft.leader === 0)
+      return logger.warn('waiting for the state of the cluster that this member has joined');
     const missing = links
       .filter(link => link.state !== 'connected')
       .map(link => `${members.nameOf(link.id)} (${link.problem ?? link.state})`);
@@ -131,7 +134,7 @@ export class Publisher {
     const need = Math.floor(voters / 2) + 1;
     const silent = links.filter(link => link.state === 'connected' && !link.hears);
     const fields = { name: config.name, term: raft.currentTerm };
-    if (have < need) {
+    if (voters > 0 && have < need) {
       const message = `waiting for quorum: have ${have} of ${voters}; need ${need - have} more of ${missing.join(', ')}`;
       logger.warn(message, fields);
     } else if (raft.leader === 0 && silent.length > 0) {

@@ -30,8 +30,8 @@ function backup(
     lineage: more && { ...plain, voters: HERE.members, ...more },
   };
 }
-const after = (cluster: number, newest: number) => ({
-  predecessors: [{ cluster, newest, backup: `${cluster}@${newest}` }],
+const after = (cluster: number, newest: number, host = 'here') => ({
+  predecessors: [{ cluster, newest, addresses: [`a.${host}`], backup: `${cluster}@${newest}` }],
 });
 
 test.each<[string, StoredBackup[], string, LineageChoices?]>([
@@ -61,6 +61,25 @@ test.each<[string, StoredBackup[], string, LineageChoices?]>([
     'ambiguous',
   ],
   ['a cluster that has moved here', [backup(1, 5, ELSEWHERE), backup(2, 9, after(1, 5))], '2@9'],
+  [
+    'an earlier test here',
+    [backup(1, 6, ELSEWHERE), backup(2, 9, after(1, 5, 'elsewhere'))],
+    'ambiguous',
+  ],
+  ['a copy of the volumes', [backup(1, 5), backup(1, 6, ELSEWHERE)], 'ambiguous'],
+  ['only the backup of a test', [backup(2, 9, { ...after(1, 5), ...ELSEWHERE })], 'ambiguous'],
+  [
+    'a choice that has acted before a move',
+    [backup(1, 5, ELSEWHERE), backup(2, 9, { ...after(1, 5, 'elsewhere'), ...ELSEWHERE })],
+    '2@9',
+    { restoreFrom: '1@5' },
+  ],
+  [
+    'a choice that was tested elsewhere',
+    [backup(1, 5), backup(1, 6), backup(2, 9, { ...after(1, 5), ...ELSEWHERE })],
+    '1@5',
+    { restoreFrom: '1@5' },
+  ],
   ['no lineages', [backup(1, 9, null, 1), backup(2, 5, null, 2)], '2@5'],
   ['a last backup by 0.4', [backup(1, 5), backup(1, 6, null)], '1@6'],
   ['a foreign last backup by 0.4', [backup(2, 5, { token: 2 }), backup(2, 6, null)], 'foreign'],

@@ -3,6 +3,7 @@
 
 import { majority } from '../../raft/quorum.ts';
 import {
+  addressesOf,
   boundedPredecessors,
   type Lineage,
   type LineageChoices,
@@ -53,37 +54,68 @@ export interface NoChoice {
   readonly candidates: readonly StoredBackup[];
 }
 
-export type BackupChoice =
+/** `restoredBefore`: the operator's choice has no effect, because these clusters were made from it. */
+export type BackupChoice = { readonly restoredBefore?: readonly number[] } & (
   | { readonly kind: 'none' }
   | ({ readonly kind: 'chosen' } & ChosenBackup)
-  | ({ readonly kind: 'undecided' } & NoChoice);
+  | ({ readonly kind: 'undecided' } & NoChoice)
+);
 
 type WithLineage = StoredBackup & { readonly lineage: Lineage };
 
 export function chooseBackup(content: LocationContent, declared: DeclaredCluster): BackupChoice {
   const { restoreFrom, ignoredClusters = [] } = declared;
-  const newest = newestOfEachCluster(content.backups).filter(
-    one => !ignoredClusters.includes(one.cluster),
-  );
+  const backups = content.backups.filter(one => !ignoredClusters.includes(one.cluster));
+  const newest = newestOfEachCluster(backups.filter(one => one.lineage?.isRehearsal !== true));
   const own = newest.filter((one): one is WithLineage => isOwn(one.lineage, declared));
-  // The choice acts once, so it can stay in a manifest.
-  const isPending = (id: string) =>
-    !own.some(one => runsAtAnyOf(one.lineage, declared.members) && hasRestored(one, id));
-  if (restoreFrom !== undefined && isPending(restoreFrom)) {
+  const restoredBefore = clustersFromChoice(own, declared);
+  if (restoreFrom !== undefined && restoredBefore.length === 0) {
     const named = content.backups.find(({ id }) => id === restoreFrom);
     if (named === undefined) return { kind: 'undecided', why: 'missing', candidates: newest };
     const choice = chosen(named, content, declared);
     return { ...choice, silentMax: choice.undeclared.length };
   }
-  if (newest.length === 0) return { kind: 'none' };
-  const candidates = withBackupWithoutLineage(lastClusters(own, declared), newest);
-  if (candidates.length === 1) return chosen(candidates[0]!, content, declared);
-  if (own.length === 0) return { kind: 'undecided', why: 'foreign', candidates: newest };
-  return {
-    kind: 'undecided',
-    why: 'ambiguous',
-    candidates: candidates.length > 0 ? candidates : own,
-  };
+  if (backups.length === 0) return { kind: 'none' };
+  const last = withBackupWithoutLineage(lastClusters(own, declared), newest);
+  if (last.length === 0 && own.length === 0)
+    return { kind: 'undecided', why: 'foreign', candidates: newestOfEachCluster(backups) };
+  // A copy of the volumes has the same cluster id. Its backups must not hide those that were made here.
+  const hidden = last
+    .filter(one => !isHere(one, declared))
+    .flatMap(
+      one =>
+        backups.findLast(other => other.cluster === one.cluster && isHere(other, declared)) ?? [],
+    );
+  const candidates = last.length === 0 ? own : [...hidden, ...last];
+  const isClear = candidates.length === 1 && !hasLeft(candidates[0]!, declared);
+  return isClear
+    ? { ...chosen(candidates[0]!, content, declared), restoredBefore }
+    : { kind: 'undecided', why: 'ambiguous', candidates, restoredBefore };
+}
+
+/**
+ * The clusters that were made from the operator's choice. It acts once, so that it can stay in a manifest. A test of
+ * that backup at other addresses does not count for the original.
+ */
+function clustersFromChoice(own: readonly WithLineage[], declared: DeclaredCluster): number[] {
+  const { restoreFrom, isRehearsal } = declared;
+  if (restoreFrom === undefined || isRehearsal === true) return [];
+  const here = own.filter(one => isHere(one, declared));
+  return (here.length > 0 ? here : own)
+    .filter(one => hasRestored(one, restoreFrom))
+    .map(({ cluster }) => cluster);
+}
+
+function isHere({ lineage }: StoredBackup, { members }: DeclaredCluster): boolean {
+  return lineage !== null && runsAtAnyOf(lineage, members);
+}
+
+/** Whether the backup's cluster runs elsewhere, with data from the declared addresses: after a move, or as a copy. */
+function hasLeft(one: StoredBackup, declared: DeclaredCluster): boolean {
+  const earlier = predecessorsOf(one).flatMap(({ addresses = [] }) => addresses);
+  return (
+    !isHere(one, declared) && declared.members.some(({ address }) => earlier.includes(address))
+  );
 }
 
 /** A backup without a lineage takes that of its cluster's earlier ones, as during a rolling upgrade. */
@@ -96,22 +128,20 @@ export function newestOfEachCluster(backups: readonly StoredBackup[]): StoredBac
   return [...newest.values()];
 }
 
-function isOwn(lineage: Lineage | null, { token, members, isRehearsal }: DeclaredCluster): boolean {
-  if (lineage?.token !== token || (lineage.isRehearsal && isRehearsal !== true)) return false;
+function isOwn(lineage: Lineage | null, { token, members }: DeclaredCluster): boolean {
+  if (lineage?.token !== token) return false;
   return lineage.voters.some(voter => members.some(({ name }) => name === voter.name));
 }
 
 /** The own clusters that no other one has succeeded. */
-function lastClusters(own: readonly WithLineage[], { members }: DeclaredCluster): WithLineage[] {
-  const isHere = (one: WithLineage) => runsAtAnyOf(one.lineage, members);
+function lastClusters(own: readonly WithLineage[], declared: DeclaredCluster): WithLineage[] {
+  const here = (one: WithLineage) => isHere(one, declared);
   const last = own.filter(
-    one => !own.some(next => follows(next, one) && (isHere(next) || !isHere(one))),
+    one => !own.some(next => follows(next, one) && (here(next) || !here(one))),
   );
-  // A related cluster at other addresses is a copy. If it has all that the local one has backed up, it may instead be
-  // that cluster after a move, and the operator decides.
+  // It was no move if the local cluster has continued. Otherwise the operator decides.
   const isCopy = (one: WithLineage) =>
-    !isHere(one) &&
-    last.some(local => isHere(local) && areRelated(one, local) && !follows(one, local));
+    hasLeft(one, declared) && last.some(local => here(local) && !follows(one, local));
   return last.filter(one => !isCopy(one));
 }
 
@@ -141,14 +171,6 @@ function follows(next: StoredBackup, one: StoredBackup): boolean {
   );
 }
 
-function areRelated(a: StoredBackup, b: StoredBackup): boolean {
-  const clustersOf = (one: StoredBackup) =>
-    [one, ...predecessorsOf(one)].map(({ cluster }) => cluster);
-  return clustersOf(a).some(
-    cluster => cluster !== UNKNOWN_CLUSTER && clustersOf(b).includes(cluster),
-  );
-}
-
 function hasRestored(one: StoredBackup, id: string): boolean {
   return predecessorsOf(one).some(({ backup }) => backup === id);
 }
@@ -167,7 +189,10 @@ function chosen(
   const passedOver = [...newest.flatMap(one => one.lineage ?? []), ...records].filter(one =>
     isOwn(one, declared),
   );
-  const all = [{ cluster, position, backup: id }, ...predecessorsOf(backup)];
+  const all = [
+    { cluster, position, addresses: addressesOf(lineage?.voters ?? []), backup: id },
+    ...predecessorsOf(backup),
+  ];
   const unknown = passedOver.filter(one => all.every(known => known.cluster !== one.cluster));
   const predecessors = boundedPredecessors(
     all.toSpliced(1, 0, ...unknown.map(one => ({ cluster: one.cluster }))),

@@ -66,6 +66,7 @@ const ROWS: [string, StartFacts, string?][] = [
   ['has not answered', { ...intact, successors: null, waitedMs: 3000 }],
   ['has replaced', { ...intact, successors: [8] }, 'superseded'],
   ['has a leader', { ...intact, successors: [8], hasLeader: true }],
+  ['ignore', { ...intact, isIgnored: true }, 'clusterIgnored'],
   ['names it', named],
   ['replaced before', { ...named, successors: [8] }],
   ['damaged', { directory: 'damaged', autoRepair: false }],

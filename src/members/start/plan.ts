@@ -34,6 +34,8 @@ export type StartFacts =
   | {
       readonly directory: 'intact';
       readonly hasLeader: boolean;
+      /** The operator has decided against this data's cluster. */
+      readonly isIgnored?: boolean | undefined;
       /** Null while the backup location has not answered. Empty if there is none, or if it can't be read. */
       readonly successors: readonly number[] | null;
       readonly waitedMs: number;
@@ -79,10 +81,12 @@ export function planStart(facts: StartFacts): StartPlan {
 
 function planForIntact({
   hasLeader,
+  isIgnored,
   successors,
   waitedMs,
 }: StartFacts & { directory: 'intact' }): StartPlan {
   if (hasLeader) return OPEN;
+  if (isIgnored) return { action: 'wait', reason: { code: 'clusterIgnored' } };
   if (successors === null)
     return waitedMs < LOCATION_WAIT_MS
       ? { action: 'wait', reason: { code: 'checkingSuccessors' } }

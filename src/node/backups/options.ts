@@ -4,6 +4,7 @@ import type { CallOptions } from '../../base/call.ts';
 import { checkNames, checkNumber, invalid, wrongValue } from '../../base/check-options.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { CreateCalendar } from '../../coordination/schedules/calendar.ts';
+import type { Lineage } from '../../members/lineage.ts';
 import type { LogIndex } from '../../raft/types.ts';
 import type { BackupTimes } from '../../replica/backup-policy.ts';
 import type { BackupBytes } from './format.ts';
@@ -17,6 +18,8 @@ export interface Backup extends AsyncIterable<Uint8Array> {
   readonly createdAt: Date;
   /** Whether a quorum confirmed that it has every acknowledged write. False only with `allowStale`. */
   readonly isCurrent: boolean;
+  /** The voters and predecessors of the cluster, as the backup records them. Absent on instances. */
+  readonly lineage?: Lineage | undefined;
 }
 
 export interface BackupCallOptions extends CallOptions {
@@ -61,7 +64,7 @@ export interface BackupSettings {
   readonly restoreFrom?: string | undefined;
   /** The ids of clusters whose backups do not count, and which have replaced nothing. */
   readonly ignoreClusters?: readonly number[];
-  /** This cluster is a test of a restore or recovery, so it does not replace the original. Default false. */
+  /** This cluster is a test of a restore or recovery, so it replaces nothing, makes no timed backups, and contacts only `peers`. Default false. */
   readonly rehearsal?: boolean;
 }
 

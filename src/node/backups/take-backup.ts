@@ -85,6 +85,7 @@ function capture({ machine, replica, clock }: BackupHost, isCurrent: boolean): B
     index,
     createdAt: new Date(time),
     isCurrent,
+    lineage: header.lineage,
     [Symbol.asyncIterator]() {
       if (isTaken) throw alreadyReadError();
       isTaken = true;

@@ -5,6 +5,7 @@ import { type Clock, type Timer, wallOf } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { Log } from '../../base/log.ts';
 import type { MapTable } from '../../coordination/maps/map-table.ts';
+import type { Lineage } from '../../members/lineage.ts';
 import {
   type BackupTimes,
   isBackupDue,
@@ -17,6 +18,8 @@ import { TimeLimit } from './time-limit.ts';
 
 /** The map entry with the time of the last good backup, in milliseconds since 1970. */
 export const LAST_BACKUP = { map: 'kontiki/backups', key: 'last' } as const;
+/** The key under which a restored or recovered cluster notes its id with its first backup. It inherits the time. */
+const BACKED_UP_CLUSTER = 'cluster';
 
 export interface TimedBackupsHost {
   readonly clock: Clock;
@@ -28,8 +31,9 @@ export interface TimedBackupsHost {
   /** Resolves once the local state has everything that was committed. */
   catchUp(): Promise<unknown>;
   backup(): Promise<Backup>;
-  /** Sets the entry LAST_BACKUP. */
-  record(time: number): Promise<void>;
+  lineage(): Lineage | undefined;
+  /** Sets an entry of the map LAST_BACKUP. */
+  record(key: string, value: number): Promise<void>;
 }
 
 export interface BackupCounts {
@@ -52,6 +56,7 @@ export class TimedBackups {
   #retries = 0;
   /** The time of this node's last good backup, which counts even if the map could not be written. */
   #ownLast = 0;
+  #lineage: Lineage | undefined;
 
   constructor(host: TimedBackupsHost, settings: BackupSettings, dueAfter: BackupTimes) {
     this.#host = host;
@@ -64,7 +69,7 @@ export class TimedBackups {
   }
 
   begin(): void {
-    this.#checkAfter(CHECK_MS);
+    if (this.#settings.rehearsal !== true) this.#checkAfter(CHECK_MS);
   }
 
   stop(): void {
@@ -81,8 +86,17 @@ export class TimedBackups {
 
   get #isDue(): boolean {
     if (!this.#host.isLeader()) return false;
+    if (this.#ownLast === 0 && this.#lacksFirstBackup) return true;
     const last = this.#last;
     return last === 0 || isBackupDue(last, wallOf(this.#host.clock), this.#dueAfter);
+  }
+
+  get #lacksFirstBackup(): boolean {
+    this.#lineage ??= this.#host.lineage();
+    if (!this.#lineage?.predecessors.length) return false;
+    return (
+      Number(this.#host.maps.get(LAST_BACKUP.map, BACKED_UP_CLUSTER)) !== this.#lineage.cluster
+    );
   }
 
   #checkAfter(ms: number): void {
@@ -108,7 +122,9 @@ export class TimedBackups {
     this.#ownLast = backup.createdAt.getTime();
     host.log('info', `saved a backup at index ${backup.index}`);
     // Without the record, the next leader only makes its first backup early.
-    await host.record(this.#ownLast).catch(() => {});
+    await host.record(LAST_BACKUP.key, this.#ownLast).catch(() => {});
+    if (this.#lacksFirstBackup)
+      await host.record(BACKED_UP_CLUSTER, backup.cluster).catch(() => {});
   }
 
   async #save(backup: Backup): Promise<void> {

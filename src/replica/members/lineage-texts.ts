@@ -7,7 +7,7 @@ import type { Wording } from './texts.ts';
 
 /** Without a full stop, like the other functions here. */
 export function supersededText(successors: readonly number[], words: Wording): string {
-  return `a restored or recovered cluster (${successors.map(words.clusterName).join(', ')}) has replaced this data, says the backup location, and each may have writes that the other lacks. To keep the newer cluster, stop the members with this data, move their data directories away, and start them: they join it, or restore its newest backup. To keep this data, stop the newer cluster, and start all members with ${words.ignoreClusters(successors)} in addition to any clusters that they ignore already`;
+  return `a restored or recovered cluster (${successors.map(words.clusterName).join(', ')}) has replaced this data, says the backup location, and each may have writes that the other lacks. To keep the newer cluster, stop the members with this data, move their data directories away, and start them: they join it, or restore its newest backup. To keep this data, stop the newer cluster, move its data directories away, and start all members with ${words.ignoreClusters(successors)} in addition to any clusters that they ignore already`;
 }
 
 export function alarmText(alarm: Alarm, words: Wording): string {

@@ -213,6 +213,11 @@ export class Membership {
 
   started(): void {
     const { store, driver } = this.#parts;
+    if (this.#parts.choices?.isRehearsal === true)
+      this.#parts.log(
+        'warn',
+        `${this.#parts.words.rehearsal} is set, so this node makes no scheduled backups, and contacts only the addresses in ${this.#parts.words.list}.`,
+      );
     const configs = configsIn(store, this.#machine);
     const { commitIndex, config } = driver.report().raft;
     // A new log has voters only when the cluster is bootstrapped from the settings (node/plain-transport.ts).

@@ -33,7 +33,8 @@ export function restoreWaitText(wait: RestoreWait, words: Wording): string {
 
 const UNDECIDED = {
   foreign: 'the backup location holds only backups of other clusters',
-  ambiguous: 'the backup location holds backups of several clusters that could be this one',
+  ambiguous:
+    'the backup location holds backups of several clusters that could be this one, or of a copy of it',
   missing: 'the chosen backup is not in the backup location',
 };
 

@@ -19,6 +19,7 @@ const PROGRESS_MS = 5000;
 export class Restorer {
   readonly #parts: MembershipParts;
   readonly #step: (input: Input) => void;
+  #hasWarnedOfChoice = false;
   #work = new AbortController();
   /** The snapshot file, written but still under its temporary name. */
   #loaded: { readonly meta: SnapshotMeta; readonly writer: SnapshotWriter } | null = null;
@@ -69,6 +70,13 @@ export class Restorer {
     const records = backups.length === 0 ? [] : await backupLocation!.readRecords(signal);
     const members = peers.map(peer => ({ ...peer, name: words.nameOf(peer.id) }));
     const choice = chooseBackup({ backups, records }, { ...choices, token, members });
+    if (choice.restoredBefore?.length && !this.#hasWarnedOfChoice) {
+      this.#hasWarnedOfChoice = true;
+      this.#parts.log(
+        'warn',
+        `${words.restoreFrom(choices!.restoreFrom!)} has no effect, because that backup was restored before. To restore it again, start all members empty, and add ${words.ignoreClusters(choice.restoredBefore)}.`,
+      );
+    }
     if (choice.kind !== 'chosen') return choice;
     return { ...choice, ...(await backupLocation!.verify(choice.id, signal)), kind: 'found' };
   }

@@ -163,6 +163,8 @@ export function waitText(wait: WaitReason, self: NodeId, words: Wording): string
       return restoreWaitText(wait, words);
     case 'checkingSuccessors':
       return 'this node is reading in the backup location whether another cluster has replaced its own';
+    case 'clusterIgnored':
+      return 'this data belongs to a cluster that the backup settings ignore. Check that the right volume is mounted, or move this data directory away. To use this data after all, stop the other cluster, and take this one off the ignored clusters';
     case 'superseded':
       return supersededText(wait.successors, words);
     case 'membersElsewhere':

@@ -6,6 +6,7 @@ import { onAbort } from '../../../base/abort.ts';
 import { messageOf } from '../../../base/errors.ts';
 import { Pace } from '../../../base/pace.ts';
 import { systemClock } from '../../../base/system-clock.ts';
+import { isFromElsewhere } from '../../../members/lineage.ts';
 import type { BackupTimes } from '../../../replica/backup-policy.ts';
 import { prepareDirectory, saveBackup } from '../../../replica/system-backup-store.ts';
 import type { BackupConfig } from '../../config/config.ts';
@@ -23,7 +24,7 @@ import { writeSnapshot } from '../write-snapshot.ts';
 import { runBackupCommand } from './command.ts';
 import type { LastBackup } from './record.ts';
 import type { Task } from './task.ts';
-import { verifyBackup } from './verify.ts';
+import { readLineages, verifyBackup } from './verify.ts';
 
 const PART = /^\.(.+)\.[0-9a-f]{8}\.part$/;
 
@@ -42,7 +43,13 @@ export async function makeBackup(job: BackupJob, task: Task): Promise<LastBackup
     dir,
     name => parseBackupName(PART.exec(name)?.[1] ?? '')?.cluster === cluster,
   );
-  const last = (await listBackups(dir)).findLast(file => file.cluster === cluster);
+  const files = (await listBackups(dir)).filter(file => file.cluster === cluster);
+  const lineages = await readLineages(
+    files.map(({ path }) => path),
+    task,
+  );
+  const own = files.filter((_, i) => !isFromElsewhere(lineages[i]!, member.membership.lineage));
+  const last = own.at(-1);
   const now = Date.now();
   const isRolledBack = last !== undefined && last.revision > member.kv.store.revision;
   if (isRolledBack) {
@@ -54,14 +61,21 @@ export async function makeBackup(job: BackupJob, task: Task): Promise<LastBackup
   // An attempt that crashed, or whose command failed, has left the file for this scheduled time.
   const existing =
     last && !isRolledBack && last.time <= now && times(last.time) > now ? last : null;
-  const file = existing ?? (await writeStore(job, { time: now - (now % 1000), cluster }, task));
+  const file =
+    existing ?? (await writeStore(job, { time: now - (now % 1000), cluster }, own, task));
   if (command !== null) await runBackupCommand({ command, timeoutMs }, file, task);
-  return { member: member.id, time: existing?.time ?? now, revision: file.revision };
+  return {
+    member: member.id,
+    time: existing?.time ?? now,
+    revision: file.revision,
+    cluster: member.membership.cluster,
+  };
 }
 
 async function writeStore(
   { member: { kv, logger, membership }, config: { dir, keep } }: BackupJob,
   { time, cluster }: Omit<BackupName, 'revision'>,
+  earlier: readonly BackupFile[],
   task: Task,
 ): Promise<BackupFile> {
   task.signal.throwIfAborted();
@@ -101,7 +115,7 @@ async function writeStore(
       signal: task.signal,
       keep,
       isBackup,
-      isOwn: other => parseBackupName(other)?.cluster === cluster,
+      isOwn: other => other === name || earlier.some(({ path }) => path === join(dir, other)),
       verify(path) {
         release();
         return verifyBackup(path, task);

@@ -15,6 +15,8 @@ export interface LastBackup {
   readonly member: number;
   readonly time: number;
   readonly revision: number;
+  /** Absent if 0.4 has made the backup. */
+  readonly cluster?: number;
 }
 
 /** The key of the record in the machine's bookkeeping. */

@@ -38,7 +38,7 @@ export class BackupScheduler {
   /** Returns null if this member makes no backups. */
   static start(member: Member): BackupScheduler | null {
     const { backup } = member.config;
-    if (backup === null || backup.schedule.kind === 'off') return null;
+    if (backup === null || backup.schedule.kind === 'off' || member.config.rehearsal) return null;
     return new BackupScheduler(member, backup);
   }
 
@@ -87,8 +87,12 @@ export class BackupScheduler {
   #poll(): void {
     // An attempt that hangs on its volume blocks one thread of libuv's pool. More attempts would block the log's writes.
     if (this.#attempt !== null) return;
-    const { backupRecord, storeCheck, id } = this.#member;
-    if (!this.#policy.shouldClaim(backupRecord(), this.#role(), clocks())) return;
+    const { backupRecord, storeCheck, id, membership } = this.#member;
+    const record = backupRecord();
+    // A recovered cluster inherits the record, but not the backup.
+    const last =
+      (record.last?.cluster ?? membership.cluster) === membership.cluster ? record.last : null;
+    if (!this.#policy.shouldClaim({ ...record, last }, this.#role(), clocks())) return;
     if (storeCheck.alarms.get(id)?.isOutvoted) return;
     const abort = new AbortController();
     const done = this.#run(abort).finally(() => {

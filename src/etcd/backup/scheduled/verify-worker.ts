@@ -1,10 +1,18 @@
-// The worker thread of verify.ts. It posts progress texts, and ends with an error if the file is damaged.
+// The worker thread of verify.ts. Given one path, it posts progress texts, and ends with an error if the file is damaged.
+// Given a list, it posts the lineage of each file.
 
 import { parentPort, workerData } from 'node:worker_threads';
 import { withSnapshot } from '../snapshot-file.ts';
 
-await withSnapshot(workerData as string, file =>
-  file.check({ skipHashCheck: false }, async text => parentPort!.postMessage(text)),
-).catch((error: Error) => {
-  throw new Error('syscall' in error ? error.message : `the written file ${error.message}`);
-});
+const post = async (value: unknown) => parentPort!.postMessage(value);
+
+if (Array.isArray(workerData)) {
+  for (const path of workerData)
+    await post(await withSnapshot(path, async file => file.lineage()).catch(() => null));
+} else {
+  await withSnapshot(workerData as string, file =>
+    file.check({ skipHashCheck: false }, post),
+  ).catch((error: Error) => {
+    throw new Error('syscall' in error ? error.message : `the written file ${error.message}`);
+  });
+}

@@ -1,17 +1,36 @@
-// Verifies a backup file in a worker thread. The reads are synchronous, and on a slow network volume they would block
+// Reads backup files in a worker thread. The reads are synchronous, and on a slow network volume they would block
 // the event loop for longer than an election timeout.
 
 import { once } from 'node:events';
 import { onAbort } from '../../../base/abort.ts';
+import type { Lineage } from '../../../members/lineage.ts';
 import { startWorker } from '../../start-worker.ts';
 import type { Task } from './task.ts';
 
 /** With V8's defaults, dead read buffers add 150 MB to the process before they are collected. */
 const resourceLimits = { maxYoungGenerationSizeMb: 3, maxOldGenerationSizeMb: 64 };
 
-export async function verifyBackup(path: string, { signal, progress }: Task): Promise<void> {
-  const options = { workerData: path, resourceLimits };
-  const worker = startWorker(import.meta.url, 'verify-worker', options).on('message', progress);
+export function verifyBackup(path: string, { signal, progress }: Task): Promise<void> {
+  return runWorker(path, signal, progress);
+}
+
+/** Null for a file that has no lineage, or can't be read. */
+export async function readLineages(
+  paths: readonly string[],
+  { signal }: Task,
+): Promise<(Lineage | null)[]> {
+  const lineages: (Lineage | null)[] = [];
+  if (paths.length > 0) await runWorker<Lineage | null>(paths, signal, one => lineages.push(one));
+  return lineages;
+}
+
+async function runWorker<T>(
+  workerData: unknown,
+  signal: AbortSignal,
+  onMessage: (value: T) => void,
+): Promise<void> {
+  const options = { workerData, resourceLimits };
+  const worker = startWorker(import.meta.url, 'verify-worker', options).on('message', onMessage);
   const forget = onAbort(signal, () => void worker.terminate());
   const [exitCode] = await once(worker, 'exit').finally(forget);
   signal.throwIfAborted();

@@ -10,7 +10,7 @@ import { FlushQueue } from '../grpc/http2/flush-queue.ts';
 import { createGrpcServer, type GrpcServer } from '../grpc/server/server.ts';
 import { isRemoval } from '../replica/driver/errors.ts';
 import { handOver } from '../replica/hand-over.ts';
-import { readRootPassword } from './access/root-password.ts';
+import { checkRootPasswordFile } from './access/root-password.ts';
 import { BackupScheduler } from './backup/scheduled/scheduler.ts';
 import { checkConfig, GRPC_OVERHEAD_BYTES, isSecure, type ServerConfig } from './config/config.ts';
 import type { Logger } from './config/logger.ts';
@@ -83,7 +83,8 @@ export class EtcdServer {
   ): Promise<EtcdServer> {
     checkConfig(config);
     checkAutoMembers(config);
-    const rootPassword = config.rootPasswordFile && readRootPassword(config.rootPasswordFile);
+    const { rootPasswordFile } = config;
+    if (rootPasswordFile !== null) checkRootPasswordFile(rootPasswordFile, logger);
     if (releaseReserve(memberDir(config.dataDir)))
       logger.warn('the volume is nearly full: released the space that was reserved for this case');
     const { clientTls } = config;
@@ -95,7 +96,7 @@ export class EtcdServer {
       flushingClock(flusher),
       options,
     );
-    if (rootPassword) void keepAuthEnabled(member, rootPassword);
+    if (rootPasswordFile !== null) void keepAuthEnabled(member, rootPasswordFile);
     try {
       return new EtcdServer(await serve(member, secure, flusher), abandon);
     } catch (error) {

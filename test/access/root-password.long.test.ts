@@ -82,6 +82,25 @@ test.each([{ password: 'old' }, { options: { no_password: true } }])(
   },
 );
 
+test('a file without a usable password matters only while authentication is off', async () => {
+  await using server = await LocalServer.create();
+  const odd = join(directory, 'odd');
+  writeFileSync(odd, '# Ansible managed\n');
+  const correct = async () => {
+    await until(
+      'it listens and leads',
+      async () => (await fetch(`${server.url}/readyz?exclude=authentication`)).ok,
+    );
+    await expect(server.post('kv/put', KEY)).rejects.toThrow(kontikiErrors.awaitsAuth.text);
+    writeFileSync(odd, 'secret');
+  };
+  await Promise.all([server.start([`--root-password-file=${odd}`]), correct()]);
+  await server.kill();
+  writeFileSync(odd, Buffer.of(0xff));
+  await server.start();
+  await server.post('kv/put', KEY, await signIn(server));
+});
+
 test.each([`${FLAG}.missing`, '--root-password-file='])(
   'an unusable path stops the start (%#)',
   async flag => {

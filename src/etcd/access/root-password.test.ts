@@ -25,13 +25,17 @@ test.each([
 
 test.each([
   ['is empty', ' \n'],
-  ['several lines', 'one\ntwo'],
+  ['only a comment', '# Ansible\n# managed\n'],
   ['72 bytes', 'ä'.repeat(37)],
   ['UTF-8', Buffer.from('pä', 'latin1')],
   ['UTF-8', Buffer.from('pass', 'utf16le')],
   ['only a comment', '# Ansible managed\n'],
 ])('a file is refused with "%s"', (reason, content) => {
   expect(() => read(content)).toThrow(reason);
+});
+
+test.each(['one\ntwo\n', 'a\x1bb'])('%j is the password, as for the chart of 0.4', content => {
+  expect(read(content)).toBe(content);
 });
 
 test('a generated password may begin with #', () => {

@@ -4,29 +4,56 @@ import { readFileSync } from 'node:fs';
 import { decodeText } from '../../tls/pem.ts';
 import { secretLines } from '../../tls/secrets.ts';
 import { ConfigError } from '../config/config.ts';
+import type { Logger } from '../config/logger.ts';
 import { PASSWORD_BYTES_MAX } from './password-job.ts';
 
 /** Throws a ConfigError, whose message never contains the password. */
 export function readRootPassword(file: string): string {
-  const unusable = (why: string) => new ConfigError(`--root-password-file: ${file} ${why}`);
-  let text: string;
-  try {
-    text = decodeText(readFileSync(file));
-  } catch (error) {
-    throw unusable(`can't be read (${(error as NodeJS.ErrnoException).code})`);
-  }
-  const [password, ...more] = passwordLines(text);
-  if (password === undefined) throw unusable('is empty: write the password into it');
-  if (/[\p{Cc}\ufffd]/u.test(password.replaceAll('\t', '')))
-    throw unusable('has control characters or an unknown encoding: save it as UTF-8');
-  if (/^#(\s|$)/.test(password)) throw unusable('has only a comment: add the password');
-  if (more.length > 0) throw unusable('has several lines: keep only the password');
-  if (Buffer.byteLength(password) > PASSWORD_BYTES_MAX)
-    throw unusable(`has a password of more than ${PASSWORD_BYTES_MAX} bytes: choose a shorter one`);
-  return password;
+  const text = readText(file);
+  const problem = problemOf(text);
+  if (problem !== null) throw new ConfigError(`--root-password-file: ${file} ${problem}`);
+  return passwordIn(text);
 }
 
-/** The password that a file with this text holds; the text itself if such a file would be refused. */
+/**
+ * Throws a ConfigError if the file can't be read. Its content never stops a start: authentication may be on already,
+ * and the chart of 0.4 took any Secret.
+ */
+export function checkRootPasswordFile(file: string, logger: Pick<Logger, 'warn'>): void {
+  const text = readText(file);
+  const problem = problemOf(text);
+  if (problem !== null)
+    logger.warn(
+      `--root-password-file: ${file} ${problem}. Until then, no client is served if authentication is off`,
+    );
+  else if (passwordLines(text).length > 1)
+    logger.warn(
+      `--root-password-file: ${file} has several lines, so the password is the whole file with its line breaks`,
+    );
+}
+
+function readText(file: string): string {
+  try {
+    return decodeText(readFileSync(file));
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    throw new ConfigError(`--root-password-file: ${file} can't be read (${code})`);
+  }
+}
+
+function problemOf(text: string): string | null {
+  const [first] = passwordLines(text);
+  const password = passwordIn(text);
+  if (first === undefined) return 'is empty: write the password into it';
+  if (/[\0\ufffd]/.test(password)) return 'has an unknown encoding: save it as UTF-8';
+  if (/^#(\s|$)/.test(first) || (first.startsWith('#') && password !== first))
+    return 'has only a comment: add the password';
+  if (Buffer.byteLength(password) > PASSWORD_BYTES_MAX)
+    return `has a password of more than ${PASSWORD_BYTES_MAX} bytes: choose a shorter one`;
+  return null;
+}
+
+/** The password that a file with this text holds: its only line, or else the whole text. */
 export function passwordIn(text: string): string {
   const lines = passwordLines(text);
   return lines.length === 1 ? lines[0]! : text;

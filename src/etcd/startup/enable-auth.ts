@@ -8,6 +8,8 @@ import { type CommandTag, encodeCommand } from '../../kv/commands/command.ts';
 import { ACCOUNT_CHANGES, type AccountChange } from '../access/account-changes.ts';
 import { Passwords } from '../access/passwords.ts';
 import { ROOT } from '../access/rights.ts';
+import { readRootPassword } from '../access/root-password.ts';
+import { ConfigError } from '../config/config.ts';
 import type { Member } from '../member/member.ts';
 import { encodeNothing } from '../member/replies.ts';
 import { ensureSecret } from '../services/auth-service.ts';
@@ -17,14 +19,14 @@ const CHECK_MS = 100;
 const WARNING_MS = 5000;
 
 /** Runs until the member stops. Never rejects. */
-export async function keepAuthEnabled(member: Member, password: string): Promise<void> {
+export async function keepAuthEnabled(member: Member, passwordFile: string): Promise<void> {
   const { callers, driver, barrier, logger } = member;
   let hash: string | undefined;
   let quietSince = performance.now();
   while (!member.stopping && !member.kv.isClosed) {
     try {
       if (callers.awaitsAuth && driver.leader !== 0 && barrier.isOpen) {
-        hash ??= await hashOf(password, member.config.bcryptCost);
+        hash ??= await hashOf(readRootPassword(passwordFile), member.config.bcryptCost);
         await enable(member, hash);
       }
       quietSince = performance.now();
@@ -32,14 +34,16 @@ export async function keepAuthEnabled(member: Member, password: string): Promise
       // A single failure is normal: another member with the flag was faster.
       if (performance.now() - quietSince >= WARNING_MS) {
         quietSince = performance.now();
-        logger.warn(adviceFor(member), { error: String(error) });
+        logger.warn(adviceFor(member, error), { error: String(error) });
       }
     }
     await sleep(CHECK_MS, undefined, { ref: false });
   }
 }
 
-function adviceFor(member: Member): string {
+function adviceFor(member: Member, error: unknown): string {
+  if (error instanceof ConfigError)
+    return 'no client is served until --root-password-file is corrected';
   return member.supports('accessControl')
     ? 'no client is served, because authentication could not be turned on yet. Check that a majority of the members is running'
     : 'no client is served, because authentication needs a finished upgrade. Start without --root-password-file, and run `kontiki upgrade --finish` first';

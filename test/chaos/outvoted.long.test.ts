@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { KvMachine } from '../../src/kv/kv-machine.ts';
 import { LmdbBackend } from '../../src/kv/lmdb/backend.ts';
+import { runHere } from '../cli/program.ts';
 import { entry } from '../support/core-cluster.ts';
 import { ask, b64, type Door, must } from '../support/json-calls.ts';
 import { put } from '../support/kv-commands.ts';
@@ -52,5 +53,30 @@ test('an outvoted member stays quarantined after a restart, and --auto-repair re
         'no alarm is left',
         async () => !(await must(door(number), 'maintenance/alarm')).alarms,
       );
+  });
+}, 300_000);
+
+test('a recovery warns of outvoted data, which serves once the loss is accepted', async () => {
+  await using cluster = await ProcessCluster.start();
+  const odd = cluster.member(0);
+  const door = (number: number): Door => ({ way: 'gRPC', endpoint: cluster.endpoints[number]! });
+  const recover = async (number: number, ...flags: string[]) =>
+    (await runHere(['recover', `--data-dir=${cluster.member(number).dataDir}`, ...flags])).stdout;
+  await cluster.explain(async () => {
+    await odd.terminate();
+    await addStrayKey(odd.dataDir);
+    await until('a write succeeds', () => must(door(1), 'kv/put', { key: b64('right') }));
+    odd.spawn();
+    for (const number of [0, 1]) await cluster.member(number).waitForOutput(ALARM, WAIT_MS);
+    for (const number of [0, 1, 2]) await cluster.member(number).terminate();
+
+    expect(await recover(1)).toMatch(/^The last entry/);
+    expect(await recover(0, '--accept-data-loss')).toMatch(/^A majority has outvoted/);
+    odd.spawn();
+    await until(
+      'no alarm is left',
+      async () => !(await must(door(0), 'maintenance/alarm')).alarms,
+      WAIT_MS,
+    );
   });
 }, 300_000);

@@ -9,6 +9,7 @@ export function describeLoss(loss: NamedLoss): string {
   const { salvage, others, nameOf } = loss;
   const voters = others.map(other => escapeControls(`  ${nameOf(other.id)}: ${stateOf(other)}`));
   return [
+    ...outvotedLines(loss),
     ...(salvage === undefined ? intactLines(loss) : salvageLines(loss, salvage)),
     ...(salvage?.isComplete === false
       ? uncertainVoterLines(voters)
@@ -16,6 +17,14 @@ export function describeLoss(loss: NamedLoss): string {
     backupLine(loss),
     '',
   ].join('\n');
+}
+
+function outvotedLines({ outvotedAt }: NamedLoss): string[] {
+  if (outvotedAt === undefined) return [];
+  return [
+    `A majority has outvoted this member's store at revision ${outvotedAt}, so its keys may be wrong.`,
+    'Recover another member instead, even if its last entry is older, or restore a backup.',
+  ];
 }
 
 function backupLine({ newerBackup, hasReadBackups }: NamedLoss): string {

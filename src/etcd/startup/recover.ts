@@ -28,6 +28,7 @@ import { fileStorage, givenCluster } from '../../replica/system-storage.ts';
 import { type MemberProof, tcpLinks } from '../../replica/system-transport.ts';
 import { REVISION_BUMP, storedBackups } from '../backup/location.ts';
 import { ConfigError } from '../config/config.ts';
+import { outvotedFile } from '../corruption/outvoted-file.ts';
 import { hasMemberFiles, memberDir } from './data-dir.ts';
 import { queryOnlyLinks } from './peer-keys.ts';
 import {
@@ -44,6 +45,8 @@ export interface NamedLoss extends Loss {
   /** The number of revisions that the recovery skips. */
   readonly revisionBump?: number;
   readonly hasReadBackups?: boolean;
+  /** The revision at which a majority outvoted this member's store. */
+  readonly outvotedAt?: number | undefined;
 }
 
 export interface RecoverySettings {
@@ -140,8 +143,10 @@ export async function openRecovery(
         random: Math.random,
         ...words,
       };
+      const outvoted = outvotedFile(join(dir, 'db'), { warn: log }).read();
+      const outvotedAt = outvoted.get(data.store.identity.nodeId);
       return forceNewCluster(parts, loss =>
-        accept({ ...loss, nameOf, revisionBump, hasReadBackups: backups !== null }),
+        accept({ ...loss, nameOf, revisionBump, outvotedAt, hasReadBackups: backups !== null }),
       );
     },
   };

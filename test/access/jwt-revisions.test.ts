@@ -85,3 +85,10 @@ test('a restore does not revive the JWT of an earlier password', { timeout: 30_0
   const root = await signIn('root');
   for (const name of ['a', 'b']) expect(await root('auth/role/add', { name })).toBeUndefined();
 });
+
+test('clusters with the same key and users accept the same JWT', { timeout: 30_000 }, async () => {
+  const [a, b] = [await startWithAdmins(), await startWithAdmins()];
+  const root = { name: 'root', password: 'p' };
+  const { token } = await a.server.post<{ token: string }>('auth/authenticate', root);
+  expect(await b.server.post('auth/user/list', {}, token)).toHaveProperty('users');
+});

@@ -85,6 +85,14 @@ export class Tokens {
     return pass.secret === secret ? null : etcdErrors.invalidAuthToken;
   }
 
+  /** A cluster that has no predecessor accepts the JWTs of other clusters with the same key, as etcd does. */
+  #mayBeOfPredecessor(epoch: unknown): boolean {
+    const { cluster, origin, predecessors } = this.#membership.committedVersion();
+    const isRecovering = cluster !== this.#membership.cluster;
+    const hasPredecessor = isRecovering || origin !== null || predecessors !== undefined;
+    return epoch !== undefined && hasPredecessor && epoch !== this.#epoch;
+  }
+
   get #epoch(): string {
     return epochOf(this.#membership.cluster, this.#accounts.settings.secret);
   }
@@ -129,7 +137,7 @@ export class Tokens {
     const payload =
       jwt === null ? readSimpleToken(bare, this.#simpleKey) : await readJwt(bare, jwt);
     if (payload === null || payload.exp * 1000 <= Date.now()) return;
-    if (payload.kontiki_epoch !== undefined && payload.kontiki_epoch !== this.#epoch) return;
+    if (this.#mayBeOfPredecessor(payload.kontiki_epoch)) return;
     if (this.#known.size === CACHED_TOKENS_MAX)
       this.#known.delete(this.#known.keys().next().value!);
     const { username: user, revision: signedAt, exp } = payload;

@@ -11,7 +11,7 @@ import type { LogIndex, NodeId } from '../raft/types.ts';
 import type { BackupParts } from '../replica/backup-location.ts';
 import type { CreateCore, ReplyCodec } from '../replica/driver/driver-types.ts';
 import { startError } from '../replica/driver/errors.ts';
-import type { StorageKind, TransportKind } from '../replica/kinds.ts';
+import type { StorageKind, StorageRequest, TransportKind } from '../replica/kinds.ts';
 import { LIBRARY_WORDING } from '../replica/members/texts.ts';
 import type { RepairParts } from '../replica/repair.ts';
 import { type NodeReport, Replica, type ReplicaParts } from '../replica/replica.ts';
@@ -24,8 +24,8 @@ import {
   REQUEST_TIMEOUT_MS,
   type Settings,
 } from '../replica/settings.ts';
-import { startMember } from '../replica/start.ts';
-import type { LogStore } from '../storage/log-store.ts';
+import { isUnused, startMember } from '../replica/start.ts';
+import type { Identity, LogStore } from '../storage/log-store.ts';
 import type { PeerAddress } from '../wire/introduction.ts';
 import { backupPartsOf } from './backups/location.ts';
 import type { BackupSettings } from './backups/options.ts';
@@ -208,7 +208,8 @@ export async function openReplica(
     ...repairAccess(options, peers, log),
     ...{ clock, random, signal, log: logOrWarn(options, log, warn) },
     autoRepair: options.autoRepair === true,
-    openStore: () => options.storage.open(identity, { trailingEntries, log, lockWaitMs }),
+    openStore: () =>
+      openOwnOrUnused(options.storage, identity, { trailingEntries, log, lockWaitMs }),
     configuredIds: () => identity,
     measureSetAside: options.storage.measureSetAside?.bind(options.storage),
     launch: opened => opened,
@@ -233,6 +234,23 @@ export async function openReplica(
     });
     return adaptToTransport({ ...place, ...system, driver, requestTimeoutMs, describe });
   });
+}
+
+/** Another node's directory is refused, unless that node has never joined: its id may have been mistyped. */
+async function openOwnOrUnused(
+  storage: StorageKind,
+  identity: Identity,
+  request: StorageRequest,
+): Promise<LogStore> {
+  try {
+    return await storage.open(identity, request);
+  } catch (error) {
+    if (startError(error).code !== 'STORAGE_MISMATCH') throw error;
+    const other = await storage.open(identity, { ...request, isAnyNode: true }).catch(() => null);
+    if (other?.discard !== undefined && isUnused(other) && !other.hasSetAside) return other;
+    await other?.close();
+    throw error;
+  }
 }
 
 function repairAccess(

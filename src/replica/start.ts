@@ -76,7 +76,7 @@ async function open<T>(parts: StartParts<T>): Promise<T> {
 }
 
 /** A snapshot file beside a blank log may be the last copy of something, so it counts as use. */
-function isUnused({ recovered, newestSnapshot }: LogStore): boolean {
+export function isUnused({ recovered, newestSnapshot }: LogStore): boolean {
   if (newestSnapshot !== null) return false;
   if (recovered === null) return true;
   const { hardState, snapshot, entries } = recovered;

@@ -274,6 +274,45 @@ test('a restored cluster makes its first backup at once, and no other at a resta
   expect(await run()).toBe(3);
 });
 
+test('a node that never joined takes a corrected id', async () => {
+  const site = new Site(new MemoryDirectory());
+  await site.up([2]);
+  await site.close();
+  site.putBack(1, site.backup(2));
+  await site.up();
+  expect(await site.add(1)).toBe(1);
+});
+
+test.each([
+  [{ peers: { 1: 'host-1:1', 2: 'host-2:1' } }, 'Start all initial members with the same `peers`'],
+  [{ join: true }, 'Start its initial members first'],
+  [
+    { backups: { store: new MemoryDirectory(), restoreFrom: 'typo' } },
+    'the chosen backup is not in',
+  ],
+])(
+  'a first start with wrong settings succeeds once they are corrected: %#',
+  async (wrong, advice) => {
+    const site = new Site(new MemoryDirectory());
+    await site.start(1, { with: IDS, options: { ...site.options, ...wrong } });
+    await site.up([2, 3]);
+    expect(await site.waitsFor()).toContain(advice);
+    await site.stop(1);
+    await site.up([1]);
+    expect(await site.add(1)).toBe(1);
+  },
+);
+
+test('empty nodes wait for a missing location, and restore once it is mounted', async () => {
+  const site = await production();
+  await site.swapDisks();
+  site.store.fault = 'missing';
+  await site.up();
+  expect(await site.waitsFor()).toContain('not mounted');
+  site.store.fault = null;
+  expect(await site.add()).toBe(1);
+});
+
 test('a node that never joined takes a corrected clusterId', async () => {
   const site = new Site(new MemoryDirectory());
   await site.start(1, { with: IDS, clusterId: 9 });

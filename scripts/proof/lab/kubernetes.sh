@@ -83,7 +83,7 @@ END
       [{ "key": "kubernetes.io/hostname", "operator": "In", "values": ["node$n"] }] }] } } } }
 END
     done; done
-    for v in 1 2 3; do
+    for v in $(seq 9); do
       mkdir -p "volumes/shared-$v"
       cat <<END
 { "apiVersion": "v1", "kind": "PersistentVolume", "metadata": { "name": "shared-$v" },

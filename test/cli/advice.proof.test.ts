@@ -56,11 +56,8 @@ test('members that were restored separately, and then a lost disk under another 
   await lost.kill();
   rmSync(lost.dataDir, { recursive: true });
   lost.spawn();
-  await lost.waitForOutput(
-    'empty its --data-dir, and start it with --initial-cluster-state existing',
-  );
+  await lost.waitForOutput('stop it, and start it with --initial-cluster-state existing');
   await lost.kill();
-  rmSync(lost.dataDir, { recursive: true });
   lost.spawn(['--initial-cluster-state=existing']);
   await healthy(cluster);
   expect((await runHere(['get', 'k', '--endpoints', lost.endpoint])).stdout).toContain('v');

@@ -116,7 +116,7 @@ test('kills during a restore end in one cluster, which a wiped member later rejo
 });
 
 test.skipIf(!hasHistory())(
-  'release 0.3 starts no empty cluster beside a backup, and opens restored data',
+  'release 0.3 starts no empty cluster beside a backup, and 0.4 opens restored data',
   async () => {
     const ports = await freePorts(4);
     await using now = await ProcessCluster.start({ size: 2, ports });
@@ -141,7 +141,13 @@ test.skipIf(!hasHistory())(
     now.member(1).spawn(restoreFlags(now));
     const id = await expectValue(now, 'saved');
     await now.killAll();
-    for (const number of [0, 1]) old.spawn(number);
-    expect(await expectValue(old, 'saved')).toBe(id);
+    // A restored cluster is a new one, so it has cluster format 5, which 0.3 does not read.
+    await using previous = await ProcessCluster.start({
+      size: 2,
+      ports,
+      directory: now.directory,
+      command: [process.execPath, await buildReleased('de3bbbd', 'cli/main'), 'serve'],
+    });
+    expect(await expectValue(previous, 'saved')).toBe(id);
   },
 );

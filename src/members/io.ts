@@ -98,7 +98,7 @@ export type BackupLookup =
   | ({ readonly kind: 'undecided' } & NoChoice)
   | { readonly kind: 'unreadable'; readonly problem: string };
 
-/** `records` is null if they could not be read. `problem` is also set if the own record could not be written. */
+/** `records` is null if they could not be read. `problem` is also set if writing this cluster's record failed. */
 export interface RecordsResult {
   readonly records: readonly Lineage[] | null;
   readonly problem: string | null;

@@ -133,7 +133,7 @@ function isOwn(lineage: Lineage | null, { token, members }: DeclaredCluster): bo
   return lineage.voters.some(voter => members.some(({ name }) => name === voter.name));
 }
 
-/** The own clusters that no other one has succeeded. */
+/** The clusters of this lineage that have no successor. */
 function lastClusters(own: readonly WithLineage[], declared: DeclaredCluster): WithLineage[] {
   const here = (one: WithLineage) => isHere(one, declared);
   const last = own.filter(

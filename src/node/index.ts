@@ -49,6 +49,8 @@ export type {
   CheckpointSettings,
   CheckpointStore,
   InstanceCheckpoint,
+  StoreCallOptions,
+  StoredLease,
 } from './backups/checkpoint-options.ts';
 export type { BackupBytes } from './backups/format.ts';
 export type {

@@ -13,6 +13,19 @@ export interface CheckpointSaveOptions extends BackupSaveOptions {
   readonly replacesUpTo: CheckpointVersion;
 }
 
+/** The lease record beside the checkpoint. A store keeps both fields as they are. */
+export interface StoredLease {
+  /** 1 for the first record, and one more for each later one. */
+  readonly revision: number;
+  /** A line of JSON, usually a few hundred characters long. */
+  readonly value: string;
+}
+
+export interface StoreCallOptions {
+  /** Aborted when the call has timed out or the instance has stopped. */
+  readonly signal: AbortSignal;
+}
+
 /** A place for checkpoints that all instances can reach, such as a database table. One service per store. */
 export interface CheckpointStore extends Pick<BackupStore, 'load'> {
   /**
@@ -20,6 +33,15 @@ export interface CheckpointStore extends Pick<BackupStore, 'load'> {
    * stores this one with its `generation` and `index`, and returns true. Otherwise it returns false.
    */
   save(checkpoint: InstanceCheckpoint, options: CheckpointSaveOptions): Promise<boolean>;
+  /** The newest lease record, or null if there is certainly none. A store has both lease methods or neither. */
+  loadLease?(options: StoreCallOptions): Promise<StoredLease | null>;
+  /**
+   * Compare-and-set, in one atomic step: if the stored revision is `lease.revision - 1`, where an empty store has 0, it
+   * stores this record and returns true. Otherwise it returns false.
+   */
+  saveLease?(lease: StoredLease, options: StoreCallOptions): Promise<boolean>;
+  /** Keeps the last state of a cluster that was replaced, for an operator. load() never returns it. */
+  saveAside?(checkpoint: InstanceCheckpoint, options: StoreCallOptions): Promise<void>;
 }
 
 export interface CheckpointSettings {

@@ -27,6 +27,8 @@ const FIRST_FORMAT = {
   jobRuns: 5,
   /** Server: the declared members in the address book, for `--auto-members`. */
   autoMembers: 5,
+  /** Instances: every instance renews and obeys the lease in the checkpoint store. */
+  storeLease: 6,
 } as const;
 
 export type Feature = keyof typeof FIRST_FORMAT;

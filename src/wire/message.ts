@@ -25,10 +25,13 @@ import { beginFrame, endFrame } from './frame.ts';
  * - 3: their replies carry the follower's election timeout, and whether it needs a snapshot.
  * - 4: the cluster records its format version, and leaderships have marks.
  * - 5: reverse connections and status requests between peers; the log may have more schedule commands.
+ * - 6: instances hold a lease in the checkpoint store.
  */
-export const WIRE_VERSION = 5;
-/** The newest format version of the previous release, 0.3. Instances have used it from their start. */
-export const FORMATS_PREVIOUS = 4;
+export const WIRE_VERSION = 6;
+/** The newest format version of the previous release, 0.4. */
+export const FORMATS_PREVIOUS = 5;
+/** The format version of 0.3, the first release with instances. */
+export const FORMATS_INSTANCES_MIN = 4;
 /** The format version of a cluster that does not record one. */
 export const FORMATS_DEFAULT = 3;
 /** The oldest version that this release can still talk to (ADR 16). */

@@ -115,39 +115,27 @@ test('kills during a restore end in one cluster, which a wiped member later rejo
   expect(await expectValue(cluster, 'later')).toBe(id);
 });
 
-test.skipIf(!hasHistory())(
-  'release 0.3 starts no empty cluster beside a backup, and 0.4 opens restored data',
-  async () => {
-    const ports = await freePorts(4);
-    await using now = await ProcessCluster.start({ size: 2, ports });
-    const command = [process.execPath, await buildReleased('02e9781', 'cli/main'), 'serve'];
-    await using old = await ProcessCluster.create({
-      size: 2,
-      ports,
-      directory: now.directory,
-      command,
-    });
-    await put(now, 'k', 'saved');
-    await saveBackup(now);
-    // Either member may have the lower id.
-    for (const number of [0, 1]) {
-      await old.killAll();
-      await loseAllVolumes(now);
-      old.spawn(number);
-      now.member(1 - number).spawn(restoreFlags(now));
-      await now.member(1 - number).waitForOutput('they disagree on the backup');
-    }
+test.skipIf(!hasHistory())('release 0.3 starts no empty cluster beside a backup', async () => {
+  const ports = await freePorts(4);
+  await using now = await ProcessCluster.start({ size: 2, ports });
+  const command = [process.execPath, await buildReleased('02e9781', 'cli/main'), 'serve'];
+  await using old = await ProcessCluster.create({
+    size: 2,
+    ports,
+    directory: now.directory,
+    command,
+  });
+  await put(now, 'k', 'saved');
+  await saveBackup(now);
+  // Either member may have the lower id.
+  for (const number of [0, 1]) {
     await old.killAll();
-    now.member(1).spawn(restoreFlags(now));
-    const id = await expectValue(now, 'saved');
-    await now.killAll();
-    // A restored cluster is a new one, so it has cluster format 5, which 0.3 does not read.
-    await using previous = await ProcessCluster.start({
-      size: 2,
-      ports,
-      directory: now.directory,
-      command: [process.execPath, await buildReleased('de3bbbd', 'cli/main'), 'serve'],
-    });
-    expect(await expectValue(previous, 'saved')).toBe(id);
-  },
-);
+    await loseAllVolumes(now);
+    old.spawn(number);
+    now.member(1 - number).spawn(restoreFlags(now));
+    await now.member(1 - number).waitForOutput('they disagree on the backup');
+  }
+  await old.killAll();
+  now.member(1).spawn(restoreFlags(now));
+  await expectValue(now, 'saved');
+});

@@ -1,9 +1,9 @@
-// A cluster of release 0.3 is updated to today's build and rolled back, one member at a time, and then updated for good.
-// Release 0.4 has today's cluster format, so it can be rolled back at any time.
+// A cluster of release 0.3 or 0.4 is updated to today's build and rolled back, one member at a time, and then updated
+// for good.
 
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import * as present from '../../src/node/index.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
 import { pause, until } from '../support/process-wait.ts';
@@ -59,22 +59,18 @@ class Service {
     await Promise.all(this.nodes.map(node => node.kill()));
   }
 
-  async updateRollBackAndFinish(): Promise<void> {
+  async updateRollBackAndFinish(release: Release, format: number): Promise<void> {
     const all = [...this.nodes.keys()];
     const formats = () => [...new Set(this.nodes.map(node => node.clusterFormat))];
     await this.#deploy(present, all.slice(0, 2), { finishUpgrade: false });
-    await this.#deploy(older, all.slice(0, 2));
+    await this.#deploy(release, all.slice(0, 2));
     await this.#deploy(present, all, { finishUpgrade: false });
     await pause(WOULD_FINISH_MS);
-    expect(formats()).toEqual([4]);
-    await this.#deploy(older, all);
+    expect(formats()).toEqual([format]);
+    await this.#deploy(release, all);
     await this.#deploy(present, all);
-    await expect.poll(formats, { timeout: 30_000 }).toEqual([5]);
+    await expect.poll(formats, { timeout: 30_000 }).toEqual([6]);
     await this.useEveryFeature();
-  }
-
-  async updateAndRollBack(release: Release): Promise<void> {
-    for (const next of [present, release]) await this.#deploy(next, [...this.nodes.keys()]);
   }
 
   async useEveryFeature(): Promise<void> {
@@ -105,34 +101,39 @@ class Service {
 test('servers lose no acknowledged write', { timeout: 300_000 }, () =>
   underLoad('02e9781', async ({ before, now, client }) => {
     for (const member of MEMBERS) await change(before, now, member);
-    expect(await client.upgrade()).toMatchObject({ formats: 4, newest: 5 });
+    expect(await client.upgrade()).toMatchObject({ formats: 4, newest: 6 });
     for (const member of MEMBERS) await change(now, before, member);
     for (const member of MEMBERS) await change(before, now, member);
     await until('the upgrade is finished', () =>
       client.upgrade({ finish: true }).catch(() => null),
     );
-    expect(await client.upgrade()).toMatchObject({ formats: 5 });
+    expect(await client.upgrade()).toMatchObject({ formats: 6 });
   }),
 );
 
-test('nodes with fixed ids keep their state', { timeout: 300_000 }, async () => {
-  await using service = await Service.of(3, await nodeStarter());
-  await service.updateRollBackAndFinish();
-  await service.nodes[0]!.close();
-  await expect(service.start(older, 0, {})).rejects.toMatchObject({ code: 'STORAGE_VERSION' });
-});
+describe.each([
+  ['0.3', older, 4],
+  ['0.4', previous, 5],
+])('from %s', { timeout: 600_000 }, (_, release, format) => {
+  test('nodes with fixed ids keep their state', async () => {
+    await using service = await Service.of(3, await nodeStarter(), release);
+    await service.updateRollBackAndFinish(release, format);
+    await service.nodes[0]!.close();
+    await expect(service.start(release, 0, {})).rejects.toMatchObject({ code: 'STORAGE_VERSION' });
+  });
 
-test('seven instances, guests among them, keep their state', { timeout: 600_000 }, async () => {
-  await using service = await Service.of(7, await instanceStarter(7));
-  await service.updateRollBackAndFinish();
-});
+  test('seven instances, guests among them, keep their state', async () => {
+    await using service = await Service.of(7, await instanceStarter(7), release);
+    await service.updateRollBackAndFinish(release, format);
+  });
 
-test('a mix of releases bootstraps in format 4', { timeout: 120_000 }, async () => {
-  const start = await instanceStarter(3);
-  const mixed: Start = (_, i, extra) => start(i === 2 ? older : present, i, extra);
-  await using service = await Service.of(3, mixed);
-  await service.useEveryFeature();
-  expect(service.nodes[0]!.clusterFormat).toBe(4);
+  test(`a mix of releases bootstraps in format ${format}`, async () => {
+    const start = await instanceStarter(3);
+    const mixed: Start = (_, i, extra) => start(i === 2 ? release : present, i, extra);
+    await using service = await Service.of(3, mixed);
+    await service.useEveryFeature();
+    expect(service.nodes[0]!.clusterFormat).toBe(format);
+  });
 });
 
 test('instances of 0.3 are refused after the upgrade, and start no cluster of their own', {
@@ -159,17 +160,9 @@ test('instances of 0.3 are refused after the upgrade, and start no cluster of th
   await until('all three are reported', () => errors.length >= 3);
   await pause(2 * WOULD_FINISH_MS);
   expect(late.map(node => node.health().isReady)).toEqual([false, false, false]);
-  expect(errors).toEqual(late.map(() => expect.stringContaining("can't read cluster format 5")));
+  expect(errors).toEqual(late.map(() => expect.stringContaining("can't read cluster format 6")));
   await service.useEveryFeature();
   expect(service.nodes[0]!.members.list()).toHaveLength(3);
-});
-
-test.each([
-  ['nodes with fixed ids', 3, () => nodeStarter()],
-  ['instances and guests', 7, () => instanceStarter(7)],
-])('%s of 0.4 are updated and rolled back', { timeout: 600_000 }, async (_, size, starter) => {
-  await using service = await Service.of(size, await starter(), previous);
-  await service.updateAndRollBack(previous);
 });
 
 async function nodeStarter(): Promise<Start> {

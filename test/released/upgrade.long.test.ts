@@ -79,12 +79,19 @@ test.skipIf(!hasHistory())(
 );
 
 test.skipIf(!hasHistory())(
-  'members of de3bbbd are updated and rolled back, and there is no upgrade to finish',
+  'members of de3bbbd are updated and rolled back, until the upgrade is finished',
   () =>
     underLoad('de3bbbd', async ({ before, now, client }) => {
       for (const member of MEMBERS) await change(before, now, member);
-      expect(await client.upgrade()).toMatchObject({ formats: 5, newest: 5 });
+      expect(await client.upgrade()).toMatchObject({ formats: 5, newest: 6 });
       for (const member of MEMBERS) await change(now, before, member);
+      for (const member of MEMBERS) await change(before, now, member);
+      await finish(client);
+      const identity = `${now.member(0).dataDir}/member/identity`;
+      await until('it is marked', () => readFileSync(identity, 'utf8').includes('format 6\n'));
+      await now.member(0).terminate();
+      await refusesTheData(before, 0, 'newer Kontiki');
+      await now.restart(0);
     }),
   300_000,
 );

@@ -214,13 +214,24 @@ function asPrevious({ card: { reads: _, ...card } }: Actor): Pick<Actor, 'card'>
   return { card };
 }
 
+const asHolding = ({ card }: Actor) => ({ card: { ...card, holdsUpgrade: true } });
+
 test.each([
-  ['of the previous release', asPrevious],
-  ['that holds the upgrade', ({ card }: Actor) => ({ card: { ...card, holdsUpgrade: true } })],
-])('one instance %s makes a bootstrap use the previous format', (_, as) => {
+  ['of 0.3', 4, asPrevious],
+  ['of 0.4', 5, ({ card }: Actor) => ({ card: { ...card, reads: 5 } })],
+  ['that holds the upgrade', 5, asHolding],
+])('one instance %s makes a bootstrap use format %d', (_, formats, as) => {
   const [a, b, c] = actors('abc');
   for (let i = 0; i < 5; i++) for (const one of [a, b, c]) one.hears(a, b, as(c));
-  expect(a.founding).toMatchObject({ formats: 4, voters: { size: 3 } });
+  expect(a.founding).toMatchObject({ formats, voters: { size: 3 } });
+});
+
+test('a state of format 4 keeps that format while an instance holds the upgrade', () => {
+  const [a, b, c] = actors('abc');
+  a.facts = { ...a.facts, copy: { index: 9, token: 9 } };
+  a.pass(1);
+  for (let i = 0; i < 5; i++) for (const one of [a, b, c]) one.hears(a, b, asHolding(c));
+  expect(a.founding?.formats).toBe(4);
 });
 
 test('a state of format 5 is bootstrapped in that format, without voters of the previous release', () => {

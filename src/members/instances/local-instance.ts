@@ -8,7 +8,7 @@
 
 import { majority } from '../../raft/quorum.ts';
 import type { KnownMember } from '../../wire/introduction.ts';
-import { FORMATS_PREVIOUS } from '../../wire/message.ts';
+import { FORMATS_INSTANCES_MIN } from '../../wire/message.ts';
 import type { Effect, InstanceSettings, RestartReason } from './io.ts';
 import { type LocalState, NO_STATE } from './local-state.ts';
 import { PeerTable } from './peer-table.ts';
@@ -30,7 +30,7 @@ export class LocalInstance {
   /** The attempts to bootstrap or join that have timed out since the instance last had a leader. */
   timeouts = 0;
   /** The highest format version of the clusters that this instance has been in. Its state may depend on that format. */
-  stateFormats = FORMATS_PREVIOUS;
+  stateFormats = FORMATS_INSTANCES_MIN;
 
   constructor(settings: InstanceSettings) {
     this.settings = settings;

@@ -3,7 +3,7 @@
 
 import type { LogIndex, NodeId } from '../../raft/types.ts';
 import type { KnownMember } from '../../wire/introduction.ts';
-import { FORMATS_PREVIOUS } from '../../wire/message.ts';
+import { FORMATS_INSTANCES_MIN } from '../../wire/message.ts';
 
 /**
  * The voter set of a cluster that exists or may come to exist. A quorum is a majority of each half; a joint
@@ -63,7 +63,7 @@ export interface InstanceStatus {
   readonly checkpointProblem?: string;
 }
 
-export function formatsReadBy({ reads = FORMATS_PREVIOUS }: InstanceStatus): number {
+export function formatsReadBy({ reads = FORMATS_INSTANCES_MIN }: InstanceStatus): number {
   return reads;
 }
 

@@ -2,6 +2,7 @@
 // assignment, and competing definitions.
 
 import { afterEach, describe, expect, test } from 'vitest';
+import { bootstrapInFormat4 } from '../../../test/support/format-4.ts';
 import { type Counter, NodeCluster } from '../../../test/support/node-cluster.ts';
 import { pause } from '../../base/clock.ts';
 import type { ScheduledRun, ScheduleOptions } from '../../coordination/schedules/definition.ts';
@@ -387,6 +388,7 @@ describe('definitions', () => {
 });
 
 test('nothing of format 5 is written until the upgrade is finished', async () => {
+  bootstrapInFormat4();
   await start(1, { finishUpgrade: false, snapshotCount: 1000 });
   scheduleAll({ ...EVERY_SECOND, retries: 1, timeoutMs: 100 }, aborted);
   await started(3);
@@ -409,6 +411,7 @@ test('nothing of format 5 is written until the upgrade is finished', async () =>
 });
 
 test('nodes that run when the upgrade is finished register without a restart', async () => {
+  bootstrapInFormat4();
   await start(3, { finishUpgrade: false });
   scheduleAll(ONCE);
   for (const id of [1, 2, 3]) {

@@ -13,7 +13,7 @@ import type {
   SaveOutcome,
 } from '../../members/instances/io.ts';
 import type { CheckpointCounts } from '../../replica/replica.ts';
-import { WIRE_VERSION } from '../../wire/message.ts';
+import { FORMATS_PREVIOUS, WIRE_VERSION } from '../../wire/message.ts';
 import {
   CHECKPOINT_DEFAULTS,
   type CheckpointSettings,
@@ -221,7 +221,7 @@ export class Checkpoints {
 
 /** A backup has neither a generation nor a format version, and can serve as the first checkpoint. */
 function infoOf(header: BackupHeader): CheckpointInfo {
-  const { index, token, time, generation = 0, formats = WIRE_VERSION } = header;
+  const { index, token, time, generation = 0, formats = FORMATS_PREVIOUS } = header;
   if (formats > WIRE_VERSION)
     throw new Error(`it has cluster format ${formats}, which needs a newer release of Kontiki`);
   // The cluster may have given out tokens after the save, but fewer than one per microsecond.

@@ -4,7 +4,7 @@ import { KontikiError } from '../../base/errors.ts';
 import { type MembershipVersion, membersAndGuests } from '../../members/address-book.ts';
 import type { MemberInfo } from '../../replica/members/members.ts';
 import type { InstanceInfo, NodeMembership } from '../../replica/replica.ts';
-import { FORMATS_PREVIOUS } from '../../wire/message.ts';
+import { FORMATS_INSTANCES_MIN } from '../../wire/message.ts';
 import type { Incarnation } from './incarnation.ts';
 
 export function membershipFacade(
@@ -17,7 +17,7 @@ export function membershipFacade(
   return {
     ready,
     get formats() {
-      return Math.max(FORMATS_PREVIOUS, current().membership.formats);
+      return Math.max(FORMATS_INSTANCES_MIN, current().membership.formats);
     },
     change: refuse,
     members: {

@@ -2,11 +2,14 @@
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { bootstrapInFormat4 } from '../../support/format-4.ts';
 import { play } from './play.ts';
 
 for (const file of readdirSync(import.meta.dirname).filter(name => name.endsWith('.txt'))) {
   test(`the members do what ${file} says`, async () => {
-    const played = await play(readFileSync(new URL(file, import.meta.url), 'utf8'));
+    const script = readFileSync(new URL(file, import.meta.url), 'utf8');
+    if (script.includes('hold-upgrade')) bootstrapInFormat4();
+    const played = await play(script);
     await expect(played).toMatchFileSnapshot(file);
   });
 }

@@ -1,4 +1,4 @@
-// The bytes that announce and record cluster format 5. Its commands are in json-shapes.txt.
+// The bytes that announce and record cluster formats 5 and 6. Their commands are in json-shapes.txt.
 
 import { expect, test } from 'vitest';
 import { IDENTITY_FILE, readIdentity, writeIdentity } from '../../src/storage/identity.ts';
@@ -20,12 +20,15 @@ test.each([
   expect(decodeIntroduction(new ByteReader(Buffer.from(hex, 'hex')))).toEqual(introduction);
 });
 
-test('the identity file after the upgrade', async () => {
-  const identity = { clusterId: 1, nodeId: 2, birth: 3, begun: true, formats: 5 };
+test.each([
+  [5, '341b9360'],
+  [6, '551990e2'],
+])('the identity file after the upgrade to format %d', async (formats, checksum) => {
+  const identity = { clusterId: 1, nodeId: 2, birth: 3, begun: true, formats };
   const disk = new MemoryDisk();
   await writeIdentity(disk, identity);
   expect(new TextDecoder().decode(disk.peek(IDENTITY_FILE)!)).toBe(
-    'kontiki data directory\nformat 5\ncluster 1\nnode 2\nbirth 3\nstate begun\nchecksum 341b9360\n',
+    `kontiki data directory\nformat ${formats}\ncluster 1\nnode 2\nbirth 3\nstate begun\nchecksum ${checksum}\n`,
   );
   expect(await readIdentity(disk, [IDENTITY_FILE])).toEqual(identity);
 });

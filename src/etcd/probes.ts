@@ -17,9 +17,11 @@ const CHECKS: Readonly<Record<string, Check>> = {
   },
   linearizable_read: member => linearizableRead(member),
   data_corruption: async member => corruptionOf(member),
-  // Check for a vote: a member that returns with an empty disk is not even a learner at first.
-  non_learner: async member => {
-    const votes = member.driver.report().raft.config.voters.includes(member.id);
+  // Check for a vote: a member that returns with an empty disk is not even a learner at first. The promotion must be
+  // committed: until then the member list shows a learner, and a new leader may discard the entry.
+  non_learner: async ({ id, driver, membership }) => {
+    const versions = [driver.report().raft, membership.committedVersion()];
+    const votes = versions.every(({ config }) => config.voters.includes(id));
     return votes ? null : 'does not vote. To probe a learner, add ?exclude=non_learner';
   },
   declared_members: member => declaredMembers(member),

@@ -19,6 +19,12 @@ spec:
     {{- include "kontiki.commandContainer" (list . "del" (list "del" $key "--timeout=30s")) | nindent 4 }}
   containers:
     {{- include "kontiki.commandContainer" (list . "status" (list "status" "--timeout=30s")) | nindent 4 }}
+      # A DNS cache may deny the name of a new member, or give its old address, for another 30 seconds.
+      command:
+        - bash
+        - -c
+        - until kontiki "$@"; do [ "$SECONDS" -lt 60 ] || exit 1; sleep 5; done
+        - retry
   {{- with include "kontiki.tlsVolume" (list . false) }}
   volumes:
     {{- . | nindent 4 }}

@@ -63,7 +63,7 @@ describe('with a lineage', { timeout: 90_000 }, () => {
     using library = new Sample('lineage-1', 'library-backup');
     const catalog = CATALOGS.get(present.backupDirectory(library.directory).load)!;
     const backups = [
-      ...(await storedBackups(server.directory)),
+      ...(await storedBackups(server.directory, new AbortController().signal)),
       ...(await catalog.list(new AbortController().signal)),
     ];
     expect(backups.map(({ lineage }) => lineage)).toEqual([
@@ -105,7 +105,9 @@ describe('with a lineage', { timeout: 90_000 }, () => {
   test('the stored marker puts its backup after a later name', async () => {
     using sample = new Sample('lineage-1', 'server-backup');
     writeFileSync(join(sample.directory, 'kontiki-21000101T000000Z-a-1.db'), '');
-    expect((await storedBackups(sample.directory))[0]!.cluster).toBe(0xa);
+    expect((await storedBackups(sample.directory, new AbortController().signal))[0]!.cluster).toBe(
+      0xa,
+    );
   });
 
   test.skipIf(!hasHistory())('de3bbbd restores both', async () => {

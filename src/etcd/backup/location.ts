@@ -22,6 +22,7 @@ import { importingDir, RESTORED_AT } from '../startup/data-dir.ts';
 import { backupFileName, isBackup, parseBackupName } from './backup-dir.ts';
 import { SnapshotError } from './bolt-format.ts';
 import { importSnapshot } from './restore.ts';
+import { type LineageResult, readLineages } from './scheduled/verify.ts';
 import { type Pause, type SnapshotFile, withSnapshot } from './snapshot-file.ts';
 
 const PROGRESS_MS = 5000;
@@ -59,7 +60,7 @@ export function backupDirLocation(parts: LocationParts): BackupLocation {
   };
   return {
     ...lineageRecordsIn(parts.backupDir),
-    list: () => storedBackups(parts.backupDir).catch(ignoreIfOptional),
+    list: signal => storedBackups(parts.backupDir, signal).catch(ignoreIfOptional),
     async verify(id, signal) {
       const path = join(parts.backupDir, id);
       const pause = pauseFor(parts.logger, signal);
@@ -114,18 +115,25 @@ async function* imageOf(
 }
 
 /** A file that is named for cluster 0 is the operator's choice, so its lineage does not count. */
-export function storedBackups(dir: string): Promise<StoredBackup[]> {
+export function storedBackups(dir: string, signal: AbortSignal): Promise<StoredBackup[]> {
+  const results = new Map<string, LineageResult>();
+  const list = async (): Promise<string[]> => {
+    const ids = await backupsIn(dir);
+    const unread = ids.filter(id => !results.has(id));
+    const paths = unread.map(id => join(dir, id));
+    for (const [i, result] of (await readLineages(paths, signal)).entries())
+      results.set(unread[i]!, result);
+    return ids;
+  };
   const describe = async (id: string): Promise<StoredBackup> => {
-    await nextTurn();
     const { time, revision: position, ...name } = parseBackupName(id)!;
     const cluster = innerId(BigInt(`0x${name.cluster}`));
     // A damaged file, or one of another user, is listed all the same. If it is chosen, its verification fails.
-    const found = await withSnapshot(join(dir, id), async file => file.lineage()).catch(error => {
-      if ('syscall' in error && !hasCode(error, 'EACCES', 'EPERM')) throw error;
-    });
+    const { lineage: found, ioError } = results.get(id)!;
+    if (ioError !== undefined) throw new Error(ioError);
     return { id, cluster, position, time, lineage: found?.cluster === cluster ? found : null };
   };
-  return describeBackups(() => backupsIn(dir), describe);
+  return describeBackups(list, describe);
 }
 
 /** Empty only if the directory exists and holds nothing that looks like a backup. */

@@ -131,7 +131,7 @@ export async function openRecovery(
     async run(accept) {
       const { backupDir } = settings;
       const backups = backupDir
-        ? await readBriefly(systemClock, () => storedBackups(backupDir))
+        ? await readBriefly(systemClock, signal => storedBackups(backupDir, signal))
         : null;
       const transport = links.create({ ...data.store.identity, address: '127.0.0.1:0', log });
       const words = { nameOf, force: '--accept-second-cluster' };

@@ -46,9 +46,11 @@ export async function makeBackup(job: BackupJob, task: Task): Promise<LastBackup
   const files = (await listBackups(dir)).filter(file => file.cluster === cluster);
   const lineages = await readLineages(
     files.map(({ path }) => path),
-    task,
+    task.signal,
   );
-  const own = files.filter((_, i) => !isFromElsewhere(lineages[i]!, member.membership.lineage));
+  const own = files.filter(
+    (_, i) => !isFromElsewhere(lineages[i]!.lineage, member.membership.lineage),
+  );
   const last = own.at(-1);
   const now = Date.now();
   const isRolledBack = last !== undefined && last.revision > member.kv.store.revision;

@@ -14,14 +14,20 @@ export function verifyBackup(path: string, { signal, progress }: Task): Promise<
   return runWorker(path, signal, progress);
 }
 
-/** Null for a file that has no lineage, or can't be read. */
+export interface LineageResult {
+  /** Null for a file that has no lineage, or can't be read. */
+  readonly lineage: Lineage | null;
+  /** The message of an I/O error. A damaged file, or one of another user, is no such error. */
+  readonly ioError?: string;
+}
+
 export async function readLineages(
   paths: readonly string[],
-  { signal }: Task,
-): Promise<(Lineage | null)[]> {
-  const lineages: (Lineage | null)[] = [];
-  if (paths.length > 0) await runWorker<Lineage | null>(paths, signal, one => lineages.push(one));
-  return lineages;
+  signal: AbortSignal,
+): Promise<LineageResult[]> {
+  const results: LineageResult[] = [];
+  if (paths.length > 0) await runWorker<LineageResult>(paths, signal, one => results.push(one));
+  return results;
 }
 
 async function runWorker<T>(

@@ -90,12 +90,7 @@ const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
   NOT_JOINED: {
     severity: 'critical',
     meaning: 'The member has not joined a cluster yet, and serves no requests.',
-    advice: {
-      server:
-        'Start all initial members with the same --initial-cluster. The log of the member says what it waits for.',
-      library:
-        'Start all initial nodes, and check that discovery or the peers option lists them. The log of the node says what it waits for.',
-    },
+    advice: 'The log of the member says what it waits for, and what to do.',
   },
   MEMBER_STOPPED: {
     severity: 'critical',

@@ -3,25 +3,14 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { KvMachine } from '../../src/kv/kv-machine.ts';
-import { LmdbBackend } from '../../src/kv/lmdb/backend.ts';
 import { runHere } from '../cli/program.ts';
-import { entry } from '../support/core-cluster.ts';
 import { ask, b64, type Door, must } from '../support/json-calls.ts';
-import { put } from '../support/kv-commands.ts';
 import { until } from '../support/process-wait.ts';
 import { ProcessCluster } from '../support/processes.ts';
+import { addStrayKey } from '../support/stray-key.ts';
 
 const ALARM = 'from that of most members';
 const WAIT_MS = 90_000;
-
-async function addStrayKey(dataDir: string): Promise<void> {
-  const kv = new KvMachine(new LmdbBackend(join(dataDir, 'member/db')));
-  const { index, term } = kv.applied;
-  kv.apply([{ ...entry(index, term, 'command'), data: put('stray') }], { has: () => false });
-  kv.commit({ index, term }, new Map());
-  await kv.close();
-}
 
 test('an outvoted member stays quarantined after a restart, and --auto-repair replaces it', async () => {
   await using cluster = await ProcessCluster.start();

@@ -10,6 +10,7 @@ import { serverCommand } from '../support/process-program.ts';
 import { until } from '../support/process-wait.ts';
 import { ProcessCluster } from '../support/processes.ts';
 import { restoreArguments } from '../support/snapshots.ts';
+import { addStrayKey } from '../support/stray-key.ts';
 import { type Finished, runHere, succeeds } from './program.ts';
 
 vi.setConfig({ testTimeout: 120_000 });
@@ -101,4 +102,30 @@ test('a backup without a quorum, and the replacement of a dead member', async ()
   } finally {
     await added.kill();
   }
+});
+
+test('an outvoted member, and only one other that is left', async () => {
+  await using cluster = await ProcessCluster.start();
+  const [odd, intact, lost] = [cluster.member(0), cluster.member(1), cluster.member(2)];
+  const recover = () => runHere(['recover', `--data-dir=${intact.dataDir}`, '--accept-data-loss']);
+  await odd.terminate();
+  await addStrayKey(odd.dataDir);
+  await succeeds(on(cluster, 'put', 'right', 'v', '--timeout=30s'));
+  odd.spawn();
+  await intact.waitForOutput(
+    'stop all members, run `kontiki recover` on one of the others',
+    90_000,
+  );
+  await lost.kill();
+  await intact.terminate();
+  expect((await recover()).stderr).toContain('the quorum is not lost');
+
+  await odd.terminate();
+  await succeeds(recover());
+  for (const { dataDir } of [odd, lost]) rmSync(dataDir, { recursive: true });
+  for (const member of cluster.members) member.spawn();
+  await healthy(cluster);
+  const { stdout } = await runHere(['get', '', '--prefix', '--endpoints', odd.endpoint]);
+  expect(stdout).toContain('right');
+  expect(stdout).not.toContain('stray');
 });

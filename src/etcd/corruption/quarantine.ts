@@ -6,7 +6,7 @@ import type { Driver } from '../../replica/driver/driver.ts';
 import { encodeOutvoted, type Outvoted, type OutvotedFile } from './outvoted-file.ts';
 
 const STOPPED_FOR_REPAIR =
-  "this member's store differs from that of most members, so it has stopped. Start it again with --auto-repair, and its cluster replaces it. If the cluster has lost its quorum, run `kontiki recover` on another member, not on this one.";
+  "this member's store differs from that of most members, so it has stopped. Start it again with --auto-repair, and its cluster replaces it. If the cluster has lost its quorum, stop all members, run `kontiki recover` on another member, not on this one, and start the rest with empty directories.";
 
 /** Its code makes the driver mark the data as unusable, which the next start repairs. */
 export class OutvotedError extends KontikiError {}

@@ -113,7 +113,7 @@ export class StoreVerdicts {
     if (known !== undefined && (known.isOutvoted || !isOutvoted)) return;
     const what = `alarm CORRUPT: the store of ${this.#parts.nameOf(member)} differs at revision ${revision}`;
     const text = isOutvoted
-      ? `${what} from that of most members. It avoids leadership and sends no snapshots. Start the other members if they are down. Then stop it, move its --data-dir away, and start it again, or let --auto-repair do so. If the others can't regain a quorum, run \`kontiki recover\` on one of them`
+      ? `${what} from that of most members. It avoids leadership and sends no snapshots. Start the other members if they are down. Then stop it, move its --data-dir away, and start it again, or let --auto-repair do so. If the others can't regain a quorum, stop all members, run \`kontiki recover\` on one of the others, and start the rest with empty directories`
       : `${what} from another member's, and no majority agrees on either. Compare their keys`;
     this.#alarms.set(member, { text, revision, isOutvoted });
     this.#parts.raised(text);

@@ -22,18 +22,19 @@ const WARNING_MS = 5000;
 export async function keepAuthEnabled(member: Member, passwordFile: string): Promise<void> {
   const { callers, driver, barrier, logger } = member;
   let hash: string | undefined;
-  let quietSince = performance.now();
+  let warnAt: number | null = null;
   while (!member.stopping && !member.kv.isClosed) {
     try {
       if (callers.awaitsAuth && driver.leader !== 0 && barrier.isOpen) {
         hash ??= await hashOf(readRootPassword(passwordFile), member.config.bcryptCost);
         await enable(member, hash);
       }
-      quietSince = performance.now();
+      warnAt = null;
     } catch (error) {
-      // A single failure is normal: another member with the flag was faster.
-      if (performance.now() - quietSince >= WARNING_MS) {
-        quietSince = performance.now();
+      // A single failure is normal, however long the attempt took: another member with the flag was faster.
+      warnAt ??= performance.now() + WARNING_MS;
+      if (callers.awaitsAuth && performance.now() >= warnAt) {
+        warnAt = null;
         logger.warn(adviceFor(member, error), { error: String(error) });
       }
     }

@@ -29,6 +29,8 @@ const FIRST_FORMAT = {
   autoMembers: 5,
   /** Instances: every instance renews and obeys the lease in the checkpoint store. */
   storeLease: 6,
+  /** Server: a random offset in session ids, which keeps them unique when a restore or recovery reuses log indexes. */
+  sessionOffsets: 6,
 } as const;
 
 export type Feature = keyof typeof FIRST_FORMAT;

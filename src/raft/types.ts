@@ -5,7 +5,7 @@
 export type Term = number;
 export type LogIndex = number;
 export type NodeId = number;
-/** The log index of the entry that opened the session (dissertation §6.3); 0 means no session. */
+/** The `index` of the entry that opened the session, plus that entry's `session` (dissertation §6.3); 0 means no session. */
 export type SessionId = number;
 
 /** The index and term of a log entry. */

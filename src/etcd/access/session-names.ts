@@ -1,12 +1,12 @@
-// Hides session ids from other users. A session id is a log index, which is easy to guess, and a session caches
-// responses that contain values. With authentication enabled, a user gets a session "name" instead: the index under a
+// Hides session ids from other users. A session id follows the log index, so it is easy to guess, and a session caches
+// responses that contain values. With authentication enabled, a user gets a session "name" instead: the id under a
 // permutation keyed by the user and the cluster's secret (a Feistel network of HMACs). For any other user, the same
-// name maps to a different index.
+// name maps to a different id.
 
 import { createHmac } from 'node:crypto';
 
 const HALF = 2 ** 26;
-/** Names are greater than every log index. */
+/** Names are greater than every session id. */
 const FIRST_NAME = HALF * HALF;
 const ROUNDS = [0, 1, 2, 3, 4, 5, 6, 7];
 const KNOWN_MAX = 64;

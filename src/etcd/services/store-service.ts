@@ -2,15 +2,25 @@
 
 import { kontikiErrors } from '../../api/errors.ts';
 import { encodeOpenSessionResponse } from '../../api/store-codec.ts';
+import { randomId } from '../../base/clock.ts';
 import type { UnaryCall } from '../../grpc/calls.ts';
+import type { ProposalSink } from '../../replica/driver/driver-types.ts';
 import type { Member } from '../member/member.ts';
 import { failWith, refuse } from '../member/replies.ts';
 import { ensureSecret } from './auth-service.ts';
 import type { KvService } from './kv-service.ts';
 
+/** Offset and log index together stay below 2^52, where the names of access/session-names.ts begin. */
+const SESSION_OFFSET_MAX = 2 ** 51;
+
 export class StoreService {
   readonly #member: Member;
   readonly #kv: KvService;
+  /**
+   * Clients outlive a restore or recovery, after which log indexes are used again. Without the offset, two clients could
+   * share a session, and the writes of one would be taken for retries of the other's.
+   */
+  readonly #sessionOffset = randomId(Math.random) % SESSION_OFFSET_MAX;
 
   constructor(member: Member, kv: KvService) {
     this.#member = member;
@@ -25,14 +35,15 @@ export class StoreService {
     if (this.#failIfUnsupported(call)) return;
     await ensureSecret(this.#member);
     const { driver, replies, kv, callers } = this.#member;
-    driver.openSession({
+    const sink: ProposalSink = {
       applied: result => {
         const session = callers.sessionsOf(call)?.nameOf(result as number) ?? (result as number);
         const response = { header: null, session };
         replies.send(call, kv.store.readRevision, encodeOpenSessionResponse, response);
       },
       failed: error => failWith(call, error),
-    });
+    };
+    driver.openSession(sink, this.#member.supports('sessionOffsets') ? this.#sessionOffset : 0);
   }
 
   /** Fails the call if a member runs an older release, which could not apply the command. */

@@ -159,9 +159,12 @@ export class Driver {
     this.#propose({ kind: 'command', data, session, sequence }, sink);
   }
 
-  /** Opens a client session. The result is the session's id. */
-  openSession(sink: ProposalSink): void {
-    this.#propose({ kind: 'openSession', data: NO_DATA, session: 0, sequence: 0 }, sink);
+  /**
+   * Opens a client session. The result is the session's id: the entry's index plus `idOffset`. An offset needs cluster
+   * format 6.
+   */
+  openSession(sink: ProposalSink, idOffset = 0): void {
+    this.#propose({ kind: 'openSession', data: NO_DATA, session: idOffset, sequence: 0 }, sink);
   }
 
   closeSession(session: SessionId, sink: ProposalSink): void {

@@ -6,7 +6,7 @@ import { markOf } from '../../../raft/marks.ts';
 import type { Entry, LogIndex } from '../../../raft/types.ts';
 import type { ReplyCodec } from '../driver-types.ts';
 import type { BookkeepingChanges } from '../machine.ts';
-import type { Refusal, SessionTable, Slot } from './sessions.ts';
+import { openedSession, type Refusal, type SessionTable, type Slot } from './sessions.ts';
 import { STATE_MARK, stateMarkData } from './state-mark.ts';
 
 /** Holds the data of the newest configuration entry that has any: the addresses of the nodes. */
@@ -37,7 +37,7 @@ export class ApplyBatch {
         if (entry.session === 0 || this.#admitToSession(entry)) commands.push(entry);
       } else if (entry.kind === 'openSession') {
         this.#sessionsTouched = true;
-        this.#sessions.open(entry.index);
+        this.#sessions.open(entry.index, openedSession(entry));
       } else if (entry.kind === 'closeSession') {
         this.#sessionsTouched = true;
         this.#sessions.close(entry.session);
@@ -109,7 +109,7 @@ function isPlain(entries: readonly Entry[]): boolean {
 
 /** The result for an entry that is not a state machine command. */
 export function resultOf(entry: Entry): unknown {
-  if (entry.kind === 'openSession') return entry.index;
+  if (entry.kind === 'openSession') return openedSession(entry);
   return entry.kind === 'config' ? entry.config : null;
 }
 

@@ -71,9 +71,8 @@ export class SessionTable {
     for (const session of sessions) this.#sessions.set(session.id, session);
   }
 
-  open(index: LogIndex): void {
-    this.#sessions.set(index, { id: index, lastUse: index, highest: 0, slots: [] });
-    this.#changed.add(index);
+  open(index: LogIndex, id: SessionId = index): void {
+    this.#use({ id, lastUse: index, highest: 0, slots: [] }, index);
     while (this.#sessions.size > this.#max) {
       const [leastRecent] = this.#sessions.keys();
       this.#remove(leastRecent!);
@@ -124,6 +123,11 @@ export class SessionTable {
     this.#sessions.delete(id);
     this.#changed.add(id);
   }
+}
+
+/** The id of the session that an `openSession` entry opens. */
+export function openedSession({ index, session: offset }: Entry): SessionId {
+  return index + offset;
 }
 
 /** Padded, so that names sort as the numbers do. */

@@ -87,6 +87,10 @@ export type { LeaderEvent, ProposeEvent } from './observed/meter.ts';
 export { type Metrics, OPEN_METRICS_TYPE, openMetrics } from './observed/metrics.ts';
 export type { RunEndEvent, RunStartEvent, ScheduleMetrics } from './observed/schedule-meter.ts';
 export { type RecoverOptions, recoverCluster } from './recover-cluster.ts';
-export { type BackupDirectory, backupDirectory } from './system-backup-directory.ts';
+export {
+  type BackupDirectory,
+  backupDirectory,
+  type DirectoryStore,
+} from './system-backup-directory.ts';
 export { localInstances } from './system-local-instances.ts';
 export { Readiness, type ReadinessOptions, readiness } from './system-readiness.ts';

@@ -1,10 +1,10 @@
 // The library's backups in a directory (replica/system-backup-store.ts). Each is a file whose name holds its time.
 // Checkpoints are numbered instead: creating the next number fails if another process has done so, which makes a save
-// a compare-and-set without a lock.
+// a compare-and-set without a lock. The lease and the states that were saved aside are in subdirectories.
 
 import { randomBytes } from 'node:crypto';
 import { createReadStream } from 'node:fs';
-import { link, readdir, rm, stat } from 'node:fs/promises';
+import { readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { checkNumber, wrongValue } from '../base/check-options.ts';
 import { KontikiError } from '../base/errors.ts';
@@ -22,11 +22,22 @@ import {
 } from '../replica/system-backup-store.ts';
 import { lineageRecordsIn } from '../replica/system-lineage-records.ts';
 import { CATALOGS, describeBackup } from './backups/catalog.ts';
-import { type CheckpointSaveOptions, checkService, isNewer } from './backups/checkpoint-options.ts';
+import {
+  type CheckpointSaveOptions,
+  type CheckpointStore,
+  checkService,
+  type InstanceCheckpoint,
+  isNewer,
+  type StoreCallOptions,
+  type StoredLease,
+} from './backups/checkpoint-options.ts';
 import { type BackupHeader, BackupReader, verifyBackup } from './backups/format.ts';
 import type { Backup, BackupStore } from './backups/options.ts';
+import { ASIDE_KEPT } from './backups/store-calls.ts';
+import { hardLink } from './system-hard-links.ts';
+import { loadLease, saveLease, subdirectory } from './system-lease-files.ts';
 
-/** The store that backupDirectory() returns. Its methods can be called without options. */
+/** The backups and checkpoints of a directory. The methods can be called without options. */
 export interface BackupDirectory extends BackupStore {
   /**
    * Writes the backup atomically and verifies the file. Without `keep`, no older backup is deleted. Returns false only
@@ -37,24 +48,52 @@ export interface BackupDirectory extends BackupStore {
   load(): Promise<AsyncIterable<Uint8Array> | null>;
 }
 
+/** The store that backupDirectory() returns. These methods reject if the directory does not exist. */
+export interface DirectoryStore extends BackupDirectory {
+  loadLease(options?: Partial<StoreCallOptions>): Promise<StoredLease | null>;
+  saveLease(lease: StoredLease, options?: Partial<StoreCallOptions>): Promise<boolean>;
+  /** Writes the state to the subdirectory `aside`, which keeps the last ten. */
+  saveAside(checkpoint: InstanceCheckpoint, options?: Partial<StoreCallOptions>): Promise<void>;
+}
+
 const EXTENSION = '.kbackup';
 const NAME = /^(\d{4}-\d\d-\d\dT\d\d)-(\d\d)-(\d\d\.\d{3}Z)\.kbackup$/;
 const CHECKPOINT = /^checkpoint-\d{12}\.kbackup$/;
+const ASIDE = /^[\dT.-]+Z-\d+-\d+\.kbackup$/;
 const TEMPORARY = /^\.[0-9a-f]{16}\.kbackup\.tmp$/;
 /** A temporary file that has not grown for this long was left by a crash. */
 const ABANDONED_MS = 3_600_000;
+/** The directory of each store, by its save(), so that a copy of the store is recognized too. */
+const DIRECTORIES = new WeakMap<CheckpointStore['save'], string>();
 
 /** Keeps backups as files in a directory that all nodes share, outside their own volumes. */
-export function backupDirectory(path: string): BackupDirectory {
+export function backupDirectory(path: string): DirectoryStore {
   if (typeof path !== 'string' || path === '') throw wrongValue('path', path, "a directory's path");
   const dir = resolve(path);
-  const store: BackupDirectory = {
+  const store: DirectoryStore = {
     save: (backup, options = {}) => save(dir, backup, options),
     load: () => load(dir),
+    loadLease: options => loadLease(dir, options?.signal),
+    saveLease: (lease, options) => saveLease(dir, lease, options?.signal),
+    saveAside: (checkpoint, options) => saveAside(dir, checkpoint, options?.signal),
   };
+  DIRECTORIES.set(store.save, dir);
   const only = (id: string) => ({ load: async () => contentOf(join(dir, id)) });
   CATALOGS.set(store.load, { ...lineageRecordsIn(dir), list: () => list(dir), only });
   return store;
+}
+
+/** Creates and removes a hard link, if the store is a directory. */
+export async function probeHardLinks(store: CheckpointStore): Promise<void> {
+  const dir = DIRECTORIES.get(store.save);
+  if (dir === undefined) return;
+  const [file, link] = [join(dir, temporaryName()), join(dir, temporaryName())];
+  await writeFile(file, '', { flag: 'wx', mode: 0o600 });
+  try {
+    await hardLink(file, link);
+  } finally {
+    await Promise.allSettled([rm(file), rm(link)]);
+  }
 }
 
 async function save(
@@ -63,9 +102,8 @@ async function save(
   { keep = Number.POSITIVE_INFINITY, signal, replacesUpTo }: Partial<CheckpointSaveOptions>,
 ): Promise<boolean> {
   checkNumber('keep', keep, keep >= 1, 'at least 1');
-  await prepareDirectory(dir, name => TEMPORARY.test(name) && isAbandoned(join(dir, name)));
-  const temporary = `.${randomBytes(8).toString('hex')}${EXTENSION}.tmp`;
-  const file = { temporary, content: backup, signal };
+  await prepare(dir);
+  const file = { temporary: temporaryName(), content: backup, signal };
   const verify = (path: string) => verifyBackup(contentOf(path));
   if (replacesUpTo === undefined) {
     const name = freeName(await readdir(dir), backup.createdAt.getTime());
@@ -86,6 +124,37 @@ async function save(
   return true;
 }
 
+async function saveAside(
+  dir: string,
+  state: InstanceCheckpoint,
+  signal?: AbortSignal,
+): Promise<void> {
+  const folder = await subdirectory(dir, 'aside');
+  await prepare(folder);
+  const time = state.createdAt.toISOString().replaceAll(':', '-');
+  const name = `${time}-${state.generation}-${state.index}${EXTENSION}`;
+  await writeAtomically(
+    folder,
+    { temporary: temporaryName(), content: state, signal },
+    async path => {
+      await verifyBackup(contentOf(path));
+      await rename(path, join(folder, name));
+    },
+  );
+  // The new file stays even if this machine's clock is behind.
+  const others = (await readdir(folder)).filter(other => ASIDE.test(other) && other !== name);
+  for (const old of others.sort().slice(0, 1 - ASIDE_KEPT))
+    await rm(join(folder, old), { force: true });
+}
+
+function prepare(dir: string): Promise<void> {
+  return prepareDirectory(dir, name => TEMPORARY.test(name) && isAbandoned(join(dir, name)));
+}
+
+function temporaryName(): string {
+  return `.${randomBytes(8).toString('hex')}${EXTENSION}.tmp`;
+}
+
 /** Gives the file the next number, unless a checkpoint newer than `replacesUpTo` is there. */
 async function linkCheckpoint(
   dir: string,
@@ -101,7 +170,7 @@ async function linkCheckpoint(
       const { generation = 0, index = 0, service: stored } = await newestHeader(dir, names);
       checkService(stored, service);
       if (isNewer({ generation, index }, replacesUpTo)) return false;
-      await link(file, join(dir, name));
+      await hardLink(file, join(dir, name));
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException;
       const hasChanged = checkpointsOf(await readdir(dir)).at(-1) !== names.at(-1);

@@ -11,6 +11,7 @@ import { openInstance } from './instances/open-instance.ts';
 import { checkInstanceOptions, type InstanceOptions } from './instances/options.ts';
 import type { AnyStateMachine } from './machine/state-machine.ts';
 import type { KontikiNode } from './node.ts';
+import { checkStoreCanWork } from './system-instance-checks.ts';
 import { ownAmong, unlistedText, wildcardFor } from './system-own-address.ts';
 import { systemSurroundings } from './system-surroundings.ts';
 
@@ -31,6 +32,7 @@ export async function openSystemInstance<M extends AnyStateMachine>({
   checkInstanceOptions(given);
   if (typeof waitForAddress !== 'boolean')
     throw wrongValue('waitForAddress', waitForAddress, 'true or false');
+  if (given.checkpoint !== undefined) await checkStoreCanWork(given.checkpoint.store, signal);
   const search = new AddressSearch(given);
   const options = { ...given, transport: search.transport };
   if (!waitForAddress && search.mayTakeLong) return openUnlisted(options, search);

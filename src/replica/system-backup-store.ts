@@ -20,7 +20,8 @@ const SYNC_BYTES = 8 * 1024 * 1024;
 
 export interface NewFile {
   readonly temporary: string;
-  readonly content: AsyncIterable<Uint8Array>;
+  readonly content: AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+  readonly mode?: number;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -55,11 +56,11 @@ export async function prepareDirectory(
 /** Writes and syncs the temporary file. `publish` gives it its name. */
 export async function writeAtomically<T>(
   dir: string,
-  { temporary, content, signal }: NewFile,
+  { temporary, content, signal, mode = 0o600 }: NewFile,
   publish: (path: string) => Promise<T>,
 ): Promise<T> {
   const path = join(dir, temporary);
-  const file = await open(path, 'wx', 0o600);
+  const file = await open(path, 'wx', mode);
   try {
     let unsynced = 0;
     for await (const piece of content) {

@@ -178,8 +178,9 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
     const propose = this.#meter.timed(proposerFor(this.commands));
     const canBatch = () => supports(this.#replica.membership.formats, 'batchedRenewals');
     const host = () => (supports(this.clusterFormat, 'nodeNames') ? this.name : undefined);
-    this.#locks = new Locks({ ...parts, propose, canBatch, host, table: this.#machine.locks });
-    const table = this.#machine.schedules;
+    const delay = this.#replica.lockDelay?.bind(this.#replica);
+    const { locks, schedules: table } = this.#machine;
+    this.#locks = new Locks({ ...parts, propose, canBatch, host, delay, table: locks });
     this.#scheduleMeter = new ScheduleMeter(parts, table);
     const read = <R>(query: () => R) => this.#readOn(this.#replica.guest ?? this.driver, query, {});
     this.#schedules = new Schedules({

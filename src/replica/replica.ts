@@ -2,6 +2,7 @@
 // server and simulator all run this class, each with its own state machine.
 
 import type { KontikiError } from '../base/errors.ts';
+import type { LockDelay } from '../base/lock-delay.ts';
 import type { ProcessStatus } from '../base/member-status.ts';
 import { listsReplica, type MembershipVersion } from '../members/address-book.ts';
 import { supports } from '../members/features.ts';
@@ -116,6 +117,8 @@ export interface NodeReplica extends ChecksumFile {
    * log.
    */
   versions?(): ReadonlyMap<number, number> | null;
+  /** Why an instance's lease does not let it grant a lock with this TTL yet; null if it does. */
+  lockDelay?(ttlMs: number): LockDelay | null;
   /** Recovers from storage and starts the replica. */
   start(): Promise<void>;
   report(): NodeReport;

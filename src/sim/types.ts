@@ -85,7 +85,8 @@ export type PastFaultClass = (typeof PAST_FAULT_CLASSES)[number];
 /**
  * Fault classes for interchangeable instances. No seed draws them; a plan that names one gets a special kind of run
  * (instances/episodes.ts). With `wrongList`, discovery lags, fails and returns stale answers. With `refusingAddress`,
- * it lists pods that have not started. With `checkpointFault`, the checkpoint store fails or is slow.
+ * it lists pods that have not started. With `checkpointFault`, the checkpoint store fails or is slow. The last three
+ * need a store with a lease (instances/lease-episodes.ts).
  */
 export const INSTANCE_FAULT_CLASSES = [
   'roughStart',
@@ -100,6 +101,9 @@ export const INSTANCE_FAULT_CLASSES = [
   'fewReplicas',
   'scaleToZero',
   'checkpointFault',
+  'rejectedPort',
+  'isolatedReplicas',
+  'pausedHolder',
 ] as const;
 export type InstanceFaultClass = (typeof INSTANCE_FAULT_CLASSES)[number];
 

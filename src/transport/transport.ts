@@ -79,6 +79,8 @@ export type Answer =
       readonly isThere?: boolean;
       /** The host refused the connection (ECONNREFUSED). A timeout, a reset or an unreachable host is no refusal. */
       readonly isRefused?: boolean;
+      /** The connection was reset or closed before any answer, as a proxy does when nothing listens behind it. */
+      readonly isReset?: boolean;
       /** The node at that address belongs to another cluster. */
       readonly isOtherCluster?: boolean;
     };

@@ -2,27 +2,8 @@
 
 import { readFileSync } from 'node:fs';
 import { assert, expect, test } from 'vitest';
-import { isNewer } from '../../src/node/backups/checkpoint-options.ts';
-import type { CheckpointStore } from '../../src/node/index.ts';
+import { Store } from './memory-store.ts';
 import { type Node, Service, Sum } from './virtual-service.ts';
-
-class Store implements CheckpointStore {
-  newest: { generation: number; index: number; bytes: Buffer } | null = null;
-  /** Awaited before a save takes effect. */
-  gate: () => Promise<void> = async () => {};
-
-  save: CheckpointStore['save'] = async (checkpoint, { replacesUpTo }) => {
-    const chunks = [];
-    for await (const chunk of checkpoint) chunks.push(chunk);
-    await this.gate();
-    if (this.newest !== null && isNewer(this.newest, replacesUpTo)) return false;
-    const { generation, index } = checkpoint;
-    this.newest = { generation, index, bytes: Buffer.concat(chunks) };
-    return true;
-  };
-
-  load: CheckpointStore['load'] = async () => this.newest?.bytes ?? null;
-}
 
 function setUp() {
   const [service, store, errors] = [new Service(), new Store(), [] as string[]];
@@ -73,6 +54,31 @@ test('a crash of all loses only the writes since the last timed checkpoint', asy
   expect(old.metrics()).toMatchObject({ checkpoints: 3, checkpointsFailed: 0 });
   await service.done(old.kill());
   expect(await sumOn((await service.start(2, options))[1])).toBe(1);
+});
+
+test('the renewals of a lock cause no checkpoint', async () => {
+  const { service, options } = setUp();
+  const [node] = await service.start(1, options);
+  await service.done(node.lock('turn'));
+  await service.clock.advance(11_000);
+  const { checkpoints } = node.metrics();
+  await service.clock.advance(60_000);
+  expect(node.metrics().checkpoints).toBe(checkpoints);
+});
+
+test('a finished run is saved soon, so that a crash does not repeat it', async () => {
+  const { service, store, options } = setUp();
+  const rarely = { ...options, checkpoint: { store, everyMs: 600_000 } };
+  const keys: string[] = [];
+  for (let life = 1; life <= 3; life++) {
+    const [node] = await service.start(1, rarely);
+    node.schedule('job', { cron: '* * * * *', missed: 'run-all' }, run => void keys.push(run.key));
+    await service.clock.until(() => keys.length >= life, 70_000);
+    await service.clock.advance(1500);
+    expect(node.metrics().checkpoints).toBe(3);
+    await service.done(node.kill());
+  }
+  expect(new Set(keys).size).toBe(keys.length);
 });
 
 test('a late save of an earlier cluster does not replace the checkpoint of the next', async () => {

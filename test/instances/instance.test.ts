@@ -87,8 +87,8 @@ test('a survivor that closes looks at its source once more, and waits for newcom
 
 test('an instance that yields brings the schedules that the older cluster lacks', async () => {
   const service = new Service();
-  const [older] = await service.start(1, { foundersMin: 1, instances: ['host1:1'] });
-  const seen = ['host2:1'];
+  const [seenByOlder, seen] = [['host1:1'], ['host2:1']];
+  const [older] = await service.start(1, { foundersMin: 1, instances: () => seenByOlder });
   const [younger] = await service.start(1, { foundersMin: 1, instances: () => seen });
   older.schedule('both', { cron: '1 1 * * *' }, () => {});
   await service.clock.advance(100);
@@ -97,6 +97,7 @@ test('an instance that yields brings the schedules that the older cluster lacks'
   await service.done(younger.schedules.remove('removed'));
   for (const name of ['both', 'paused']) await service.done(younger.schedules.pause(name));
   seen.push('host1:1');
+  seenByOlder.push('host2:1');
   await service.clock.advance(6000);
   expect(await service.done(older.schedules.list())).toMatchObject([
     // The definition that appeared last is in effect, as in any cluster with two releases.

@@ -30,6 +30,10 @@ export class Service {
   delayMs = 0;
   #count = 0;
 
+  get nextAddress(): string {
+    return `host${this.#count + 1}:1`;
+  }
+
   async start(
     count: number,
     more: Partial<InstanceOptions<Sum>> = {},

@@ -2,11 +2,14 @@
 
 import { type Clock, pause } from '../../base/clock.ts';
 import { KontikiError, TRANSIENT_CODES } from '../../base/errors.ts';
+import type { LockDelay } from '../../base/lock-delay.ts';
 import { lockLostMessage } from './lock.ts';
 import type { LockCommand, LockTable } from './lock-table.ts';
 import { type Grantor, RENEWALS_PER_TTL, RETRY_MS, RenewedGrant } from './renewed-grant.ts';
 
 export interface LockRequestHost {
+  /** Null if a lock with this TTL may be granted now. */
+  readonly delay?: ((ttlMs: number) => LockDelay | null) | undefined;
   readonly clock: Clock;
   readonly table: LockTable;
   /** Proposes a lock command, and resolves to the request's fencing token. */
@@ -25,6 +28,7 @@ export class LockRequest {
   token = 0;
   readonly #host: LockRequestHost;
   #lastError: unknown = null;
+  #delay: LockDelay | null = null;
   #wake: () => void = () => {};
 
   constructor(host: LockRequestHost, name: string, id: string, ttlMs: number) {
@@ -37,7 +41,7 @@ export class LockRequest {
 
   /** The error that keeps the cluster from confirming this request; null while the request is confirmed. */
   get lastError(): unknown {
-    return this.#lastError ?? (this.token === 0 ? timeoutError() : null);
+    return this.#lastError ?? (this.token === 0 ? timeoutError() : (this.#delay?.error() ?? null));
   }
 
   /** Wakes acquire(), because the request may have reached the head of the queue or its caller has given up. */
@@ -51,10 +55,21 @@ export class LockRequest {
 
   /** Resolves to true once the lock is held, or to false once `mayWait` says no. Rejects if the node has stopped. */
   async acquire(mayWait: () => boolean): Promise<boolean> {
+    const { clock, table, delay } = this.#host;
+    let delayedAt: number | undefined;
     for (;;) {
       if (this.grant.error === null && this.token === 0) await this.#enqueue(mayWait);
       if (this.grant.error !== null) throw this.grant.error;
-      if (this.#host.table.isHeldBy(this) && this.grant.hold()) return true;
+      const isFirst = table.isHeldBy(this);
+      this.#delay = (isFirst && delay?.(this.ttlMs)) || null;
+      if (this.#delay !== null) {
+        delayedAt ??= clock.now();
+        if (!mayWait() && clock.now() - delayedAt >= this.#delay.graceMs) return false;
+        const timer = clock.after(this.#delay.ms, () => this.#wake());
+        await this.#nextChange().finally(() => timer.cancel());
+        continue;
+      }
+      if (isFirst && this.grant.hold()) return true;
       if (!mayWait()) return false;
       if (this.token !== 0) await this.#nextChange();
     }

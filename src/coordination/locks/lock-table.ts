@@ -101,6 +101,12 @@ export class LockTable {
     return this.#lift.floor;
   }
 
+  get longestTtlMs(): number {
+    let longest = 0;
+    for (const { ttlMs } of this.#byToken.values()) longest = Math.max(longest, ttlMs);
+    return longest;
+  }
+
   /** The request that holds the lock; undefined while the lock is free. */
   holder(name: string): Readonly<QueuedRequest> | undefined {
     return this.#queues.get(name)?.[0];

@@ -26,7 +26,7 @@ import type { LockTable } from './lock-table.ts';
 import { OpenGrants } from './open-grants.ts';
 import { type RenewalParts, Renewals } from './renewals.ts';
 
-interface LocksParts extends RenewalParts {
+interface LocksParts extends RenewalParts, Pick<LockRequestHost, 'delay'> {
   readonly id: number;
   readonly random: Random;
   readonly table: LockTable;
@@ -164,8 +164,9 @@ export class Locks {
   }
 
   #requestHost(): LockRequestHost {
-    const { clock, table, propose } = this.#parts;
+    const { clock, table, propose, delay } = this.#parts;
     return {
+      delay,
       clock,
       table,
       propose: (command, timeoutMs) => {

@@ -40,7 +40,7 @@ export function obstacleOf(self: LocalInstance, own: InstanceStatus): WaitReason
   const { list, listed } = peers;
   if (!list.includes(settings.address)) return { code: 'unlisted', addresses: listed };
   if (list.length < settings.foundersMin)
-    return { code: 'tooFew', addresses: list, refusing: listed.filter(a => peers.isRefusing(a)) };
+    return { code: 'tooFew', addresses: list, refusing: peers.refusing() };
   const rest = list.filter(address => address !== settings.address);
   const silent = rest.filter(address => peers.statusAt(address) === null);
   const failed = silent.filter(address => peers.problemAt(address) !== null);
@@ -82,9 +82,10 @@ export function planOf(
   { participants, voters, formats, checkpoint }: Draft,
   cluster: number,
   wall: number,
+  leaseToken: number,
 ): BootstrapPlan {
   const known = Math.max(checkpoint?.token ?? 0, ...participants.map(({ copy }) => copy.token));
-  const index = Math.max(Math.floor(wall * 1000), known + TOKEN_MARGIN);
+  const index = Math.max(Math.floor(wall * 1000), Math.max(known, leaseToken) + TOKEN_MARGIN);
   const records = new Map(voters.map(status => [status.id, recordOf(status, formats)]));
   const ownIndex = participants[0]!.copy.index;
   // Only a former guest knows a token and has no state.

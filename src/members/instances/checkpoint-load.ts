@@ -1,6 +1,8 @@
 // The look at the checkpoint store that precedes a bootstrap. Without a state of its own, an instance can't bootstrap
-// until it knows what the store holds. With one, it waits only for a while.
+// until it knows what the store holds. With one, it waits only for a while, unless the lease is required: the
+// state of a standby may be much older than the checkpoint.
 
+import type { LogIndex } from '../../raft/types.ts';
 import type { CheckpointInfo, CheckpointLoaded } from './io.ts';
 import type { LocalInstance } from './local-instance.ts';
 
@@ -29,18 +31,25 @@ export class CheckpointLoad {
     return this.#load.kind === 'loaded' ? this.#load.found : undefined;
   }
 
+  /** Whether the next try of a failed load is not due yet. The lease is left to other candidates meanwhile. */
+  isBackingOff(passedMs: number): boolean {
+    if (this.#load.kind !== 'failed' || this.#isOptional) return false;
+    this.#sinceChangeMs += passedMs;
+    return this.#sinceChangeMs < RETRY_MS;
+  }
+
   /** Starts or repeats the load. Returns whether the bootstrap may go on. */
-  poll(passedMs: number): boolean {
+  poll(passedMs: number, ownIndex: LogIndex): boolean {
     const self = this.#self;
     const { kind } = this.#load;
     if (self.settings.hasCheckpoints !== true || kind === 'loaded') return true;
     this.#sinceChangeMs += passedMs;
     const isSlow = kind === 'loading' && this.#sinceChangeMs >= STORE_WAIT_MS;
     if (isSlow) this.problem ??= 'the store has not answered yet';
-    if (self.state.kind === 'kept' && (kind === 'failed' || isSlow)) return true;
-    if (kind === 'idle' || (kind === 'failed' && this.#sinceChangeMs >= RETRY_MS)) {
+    if (this.#isOptional && (kind === 'failed' || isSlow)) return true;
+    if (kind === 'idle' || kind === 'failed') {
       this.#change({ kind: 'loading' });
-      self.emit({ kind: 'loadCheckpoint', attempt: ++this.#attempt });
+      self.emit({ kind: 'loadCheckpoint', attempt: ++this.#attempt, ownIndex });
     }
     return false;
   }
@@ -57,6 +66,16 @@ export class CheckpointLoad {
   reset(): void {
     this.problem = null;
     this.#change({ kind: 'idle' });
+  }
+
+  /** Drops a load that was made under a lease which the instance no longer holds. */
+  invalidate(): void {
+    if (this.#load.kind !== 'failed') this.#change({ kind: 'idle' });
+  }
+
+  get #isOptional(): boolean {
+    const self = this.#self;
+    return self.state.kind === 'kept' && self.settings.lease?.isRequired !== true;
   }
 
   #change(load: Load): void {

@@ -100,11 +100,13 @@ test.each([
   expect(all[0].core.wait?.code).toBe(code);
 });
 
-test('an instance that hears of a cluster enters it', () => {
+test('an instance that hears of a cluster bootstraps none, and joins once that is listed', () => {
   const [a, b, c] = actors('abc');
   const bonds = [{ cluster: 7, halves: [[{ id: 1, birth: 1, address: 'z' }]] }];
   c.hears({ card: { ...new Actor('z', '').card, pledge: 7, founded: 1, bonds } });
   expect(talk([a, b, c])).toBe('');
+  expect(c.core.wait).toEqual({ code: 'unlistedCluster', addresses: ['z'] });
+  c.sees('abcz');
   expect(c.card.pledge).toBe(7);
 });
 
@@ -192,8 +194,9 @@ test('a member yields only to a cluster that has proved its leader', () => {
   };
   const bonds = [{ cluster: 7, halves: [[{ id: 1, birth: 1, address: 'z' }]] }];
   const card = { ...new Actor('z', '').card, pledge: 7, founded: index - 1, bonds };
+  a.sees('abcz');
   a.hears({ card });
-  expect(a.effects).toContainEqual({ kind: 'alarm', rival: card, isOlder: true });
+  expect(a.effects).toContainEqual({ kind: 'alarm', rival: card, yields: true });
   expect(a.card.pledge).toBe(cluster);
   a.hears({ card: { ...card, serial: 9, outlives: [cluster] } });
   expect(a.card).toMatchObject({ pledge: 7, birth: 2 });

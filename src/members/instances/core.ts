@@ -1,13 +1,17 @@
 // An instance without a name or a disk, as a function of its inputs (io.ts).
 //
 //   joiner --joins/bootstraps (joiner.ts)---> member or guest; a leader admits (admit.ts, votes.ts)
-//       ^---- removed, its cluster is lost, or an older one is met (split-brain.ts): a new birth ----'
+//       ^---- removed; its cluster is lost, replaced (lease/) or merges (split-brain.ts): a new birth ----'
 
 import { unreachable } from '../../raft/assert.ts';
+import { NO_NODE } from '../../raft/types.ts';
 import { WIRE_VERSION } from '../../wire/message.ts';
 import { listsReplica, type MembershipVersion, membersAndGuests } from '../address-book.ts';
+import { supports } from '../features.ts';
 import type { Effect, Facts, Input, InstanceSettings, WaitReason } from './io.ts';
 import { Joiner } from './joiner.ts';
+import type { LeaseCore } from './lease/core.ts';
+import type { LeaseRole } from './lease/io.ts';
 import { LocalInstance } from './local-instance.ts';
 import { type LocalState, nextState } from './local-state.ts';
 import { Prober, type ProbeTargets } from './probes.ts';
@@ -24,6 +28,8 @@ const DISCOVERY_EVERY_MS = { leaderless: 500, voter: 900, other: 5000 };
 const LATENESS_MAX = 1.5;
 /** The last instance stays this long, to tell the others of their removal and to look for a successor. */
 const LINGER_MS = 600;
+/** A listed address that refuses connections for this long is no longer taken for a pod that is starting. */
+const LEFT_OUT_MS = 45_000;
 
 export class InstanceCore {
   readonly #self: LocalInstance;
@@ -45,6 +51,7 @@ export class InstanceCore {
   #sinceFinalLookupMs = 0;
   /** The ids of the outdated instances that have been reported. */
   #outdated: number[] = [];
+  #leftOut: readonly string[] = [];
 
   constructor(settings: InstanceSettings) {
     this.#self = new LocalInstance(settings);
@@ -78,6 +85,20 @@ export class InstanceCore {
     return this.#self.stateFormats;
   }
 
+  get lease(): LeaseCore | null {
+    return this.#self.lease;
+  }
+
+  /** False while the state may be that of a cluster which runs beside the holder of the lease. */
+  get maySaveState(): boolean {
+    return !this.#self.isStateOutranked && this.lease?.view.standing !== 'unknown';
+  }
+
+  /** The listed addresses without which the cluster has run for long. Without a lease, another may run there. */
+  get leftOut(): readonly string[] {
+    return this.#leftOut;
+  }
+
   /** The instances of other working clusters of this service. */
   get rivals(): InstanceStatus[] {
     return this.#isMember ? this.#rivals.statuses.filter(({ founded }) => founded !== 0) : [];
@@ -86,7 +107,11 @@ export class InstanceCore {
   /** Null on a member whose cluster has a leader, or is just electing one. */
   get wait(): WaitReason | null {
     const self = this.#self;
-    if (this.#isMember && !self.isLeaderOverdue) return null;
+    if (this.#isMember && !self.isLeaderOverdue) {
+      const view = self.lease?.view;
+      if (view?.standing === undefined || view.mayAcknowledge || !this.#hasLeader) return null;
+      return { code: 'lease', lease: view.wait, refusing: [] };
+    }
     if (!this.#isMember && (self.promisedCluster !== 0 || self.voterSets.size === 0))
       return this.#joiner.wait;
     const awaited = self.knownVoters.filter(voter => !self.isSelf(voter) && !self.isGone(voter));
@@ -136,6 +161,7 @@ export class InstanceCore {
       case 'stopped':
       case 'discarded':
         self.state = nextState(self.state, input);
+        if (input.kind === 'restored') self.isStateOutranked = false;
         return false;
       case 'confirmed':
         this.#rivals.confirmed(input.rival);
@@ -163,10 +189,13 @@ export class InstanceCore {
     self.stateFormats = Math.max(self.stateFormats, facts.membership.formats);
     if (self.isLeaving && this.#mayShutDown(facts))
       return self.emit({ kind: 'left', isRemoved: this.#isRemoved });
+    const { birth } = self;
     if (this.#isRemoved) self.restart('removed');
     else if (this.#isMember) this.#tickAsMember(facts);
     else this.#joiner.tick(this.#status, facts, passedMs);
     this.#isRemoved = false;
+    if (self.birth === birth) self.lease?.setRole(this.#leaseRole(facts));
+    this.#reportLeftOut();
     this.#updateStatus();
     this.#lookUpIfDue(facts);
     if (!self.effects.some(({ kind }) => kind === 'restart' || kind === 'bootstrap'))
@@ -201,13 +230,50 @@ export class InstanceCore {
       this.#ledCluster = voterSet.cluster;
     }
     self.voterSets.set(voterSet.cluster, voterSet);
-    if (this.#rivals.tick(facts)) return;
+    self.expectFormats(facts.membership.formats);
+    if (this.#leaveIfReplaced() || this.#rivals.tick(facts)) return;
     // A cluster that never had a leader has acknowledged nothing, so nothing is lost with it.
     if (self.hasWaitedForLeader && self.isLost(voterSet) && !this.#hearsOfLeader)
       return self.restart(this.#ledCluster === voterSet.cluster ? 'lost' : 'refused');
     const step = facts.followers === null ? null : nextStep(self, facts, facts.followers);
     if (step !== null) self.emit(step);
     if (facts.followers !== null) this.#reportOutdated(facts.membership);
+  }
+
+  /** Rule 4 of the lease. Returns whether this instance has left its cluster. */
+  #leaveIfReplaced(): boolean {
+    const self = this.#self;
+    const { lease } = self;
+    if (lease?.view.standing === undefined) return false;
+    lease.heardOfReplaced(self.peers.statuses.flatMap(({ replaced = [] }) => replaced));
+    if (!lease.view.isLost) return false;
+    self.isStateOutranked = lease.view.isLostToOlder;
+    self.restart('replaced');
+    return true;
+  }
+
+  #leaseRole(facts: Facts): LeaseRole {
+    if (!this.#isMember) return this.#joiner.leaseRole(this.#status);
+    const { membership, firstIndex, leader = NO_NODE, linked = [], lockTtlMs = 0 } = facts;
+    const { cluster, config, formats } = membership;
+    if (!supports(formats, 'storeLease')) return { kind: 'idle' };
+    const isElectingFirst = this.#ledCluster !== cluster && !this.#self.isLeaderOverdue;
+    return {
+      kind: 'member',
+      ...{ cluster, firstIndex, leader, linked, lockTtlMs },
+      mayRenew: facts.hasLeader || isElectingFirst,
+      voters: config.voters,
+      token: facts.copy.token,
+    };
+  }
+
+  #reportLeftOut(): void {
+    const self = this.#self;
+    const isAtRisk = this.#hasLeader && self.lease?.view.standing !== 'fresh';
+    const addresses = isAtRisk ? self.peers.refusing(LEFT_OUT_MS) : [];
+    if (addresses.some(address => !this.#leftOut.includes(address)))
+      self.emit({ kind: 'leftOut', addresses });
+    this.#leftOut = addresses;
   }
 
   /** The leader reports them, because release 0.3 logs its refusal only at the debug level. */
@@ -298,6 +364,8 @@ export class InstanceCore {
     const { settings, birth, promisedCluster: pledge, voterSets: bonds, isLeaving } = this.#self;
     const { name, id, address, zone, since, version } = settings;
     const { copy = NO_COPY } = this.#facts ?? {};
+    const kept = this.#self.isStateOutranked ? { ...copy, index: Math.min(copy.index, 1) } : copy;
+    const { standing: lease, replaced = [] } = this.lease?.view ?? {};
     const need = this.#needsState ? 'wanted' : 'unwanted';
     return {
       name,
@@ -313,12 +381,14 @@ export class InstanceCore {
       ...this.#joiner.status,
       bonds: [...bonds.values()],
       state: copy.index > 0 ? 'held' : need,
-      copy: this.#isMember ? NO_COPY : this.#joiner.withClaims(copy),
+      copy: this.#isMember ? NO_COPY : this.#joiner.withClaims(kept),
       founded: this.#hasLeader ? this.#facts!.firstIndex : 0,
       outlives: this.#rivals.outlived,
       reads: WIRE_VERSION,
       ...(settings.host !== undefined && { host: settings.host }),
       ...(settings.holdsUpgrade === true && { holdsUpgrade: true }),
+      ...(lease !== undefined && { lease }),
+      ...(replaced.length > 0 && { replaced }),
     };
   }
 }

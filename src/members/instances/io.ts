@@ -5,12 +5,14 @@
 // The core makes decisions only on a `tick`; other inputs are recorded, and request an early tick. A `lookUp` (a
 // discovery lookup) comes back as `listed`, a `probe` as `answered`, a successful `confirm` as `confirmed`,
 // `loadCheckpoint` as `checkpointLoaded`, and `claim` as `claimed`. The host sends no tick while it performs `restart`
-// or `bootstrap`, and sends each StateEvent at once.
+// or `bootstrap`, and sends each StateEvent at once. The rules of the lease, `core.lease`, have a contract of their own
+// (lease/io.ts).
 
 import type { Random } from '../../base/clock.ts';
 import type { LogIndex, NodeId } from '../../raft/types.ts';
 import type { MemberRecord, MembershipVersion } from '../address-book.ts';
 import type { Proposal } from '../io.ts';
+import type { LeaseWait } from './lease/io.ts';
 import type { StateEvent } from './local-state.ts';
 import type { InstanceStatus, StateCopy } from './status.ts';
 
@@ -32,6 +34,8 @@ export interface InstanceSettings
   readonly trustsRefusals?: boolean;
   /** There is a checkpoint store. Default false. */
   readonly hasCheckpoints?: boolean;
+  /** Set if the store has a lease. */
+  readonly lease?: { readonly durationMs: number; readonly isRequired: boolean } | undefined;
   readonly random: Random;
 }
 
@@ -51,6 +55,10 @@ export interface Facts {
   readonly followers: readonly Follower[] | null;
   /** The instance's last save of a checkpoint has succeeded. */
   readonly savesCheckpoints?: boolean;
+  /** Only needed with a lease: the leader, the voters to which a link is up, and the longest TTL in the lock table. */
+  readonly leader?: NodeId;
+  readonly linked?: readonly NodeId[];
+  readonly lockTtlMs?: number;
 }
 
 export interface Follower {
@@ -69,6 +77,8 @@ export interface ProbeResult {
   readonly problem: string | null;
   /** The host refused the connection. */
   readonly isRefused?: boolean;
+  /** The connection was accepted, and ended without an answer. */
+  readonly isReset?: boolean;
 }
 
 /** Checkpoints are ordered by generation, then by index. Each bootstrap begins a higher generation. */
@@ -125,7 +135,7 @@ export interface BootstrapPlan {
   readonly source: 'memory' | 'checkpoint' | 'lost';
 }
 
-export type RestartReason = 'refused' | 'removed' | 'lost' | 'yielded';
+export type RestartReason = 'refused' | 'removed' | 'lost' | 'yielded' | 'replaced';
 
 export type Effect =
   | { readonly kind: 'tickWithin'; readonly ms: number }
@@ -133,7 +143,8 @@ export type Effect =
   | { readonly kind: 'probe'; readonly address: string }
   /** Stop the replica at once, notify lock holders, and start an empty replica. */
   | { readonly kind: 'restart'; readonly reason: RestartReason }
-  | { readonly kind: 'loadCheckpoint'; readonly attempt: number }
+  /** The checkpoint's state is needed only if it is newer than `ownIndex`. */
+  | { readonly kind: 'loadCheckpoint'; readonly attempt: number; readonly ownIndex: LogIndex }
   /** Save the plan's first state as a new generation, unless the store has something newer than `replacesUpTo`. */
   | {
       readonly kind: 'claim';
@@ -149,7 +160,9 @@ export type Effect =
   /** Have a majority confirm the leader. */
   | { readonly kind: 'confirm'; readonly rival: number }
   /** Alert the operator that another cluster of this service is running. */
-  | { readonly kind: 'alarm'; readonly rival: InstanceStatus; readonly isOlder: boolean }
+  | { readonly kind: 'alarm'; readonly rival: InstanceStatus; readonly yields: boolean }
+  /** Alert the operator that the cluster runs without these listed addresses, which refuse connections. */
+  | { readonly kind: 'leftOut'; readonly addresses: readonly string[] }
   /** Alert the operator that an instance can't read the cluster's format, and is not admitted. */
   | { readonly kind: 'outdated'; readonly address: string; readonly formats: number }
   /** The instance may shut down. `isRemoved`: its cluster goes on without it. */
@@ -158,12 +171,16 @@ export type Effect =
 /** The reason why an instance is not part of a working cluster. */
 export type WaitReason =
   | { readonly code: 'entering' | 'founding' }
-  | { readonly code: 'unlisted' | 'disagree' | 'voters'; readonly addresses: readonly string[] }
+  | {
+      readonly code: 'unlisted' | 'unlistedCluster' | 'disagree' | 'voters';
+      readonly addresses: readonly string[];
+    }
   | {
       readonly code: 'tooFew';
       readonly addresses: readonly string[];
       readonly refusing: readonly string[];
     }
+  | { readonly code: 'lease'; readonly lease: LeaseWait; readonly refusing: readonly string[] }
   | { readonly code: 'checkpoint'; readonly address: string; readonly problem: string }
   | {
       readonly code: 'noAnswer';

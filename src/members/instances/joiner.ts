@@ -1,9 +1,11 @@
 // An instance that has not joined either joins a cluster that it hears of, or bootstraps one (docs/adr/0031).
 //
 // A bootstrap needs a promise from every instance on one identical discovery list, and promises never time out. So two
-// clusters can arise only from two lists that have no live instance in common.
+// clusters can arise only from two lists that have no live instance in common. If the store has a lease, the
+// proposer must hold that as well (docs/adr/0036).
 
 import { randomId } from '../../base/clock.ts';
+import { supports } from '../features.ts';
 import {
   type Draft,
   draftOf,
@@ -14,14 +16,17 @@ import {
 } from './bootstrap-plan.ts';
 import { CheckpointLoad, STORE_WAIT_MS } from './checkpoint-load.ts';
 import type { BootstrapPlan, Facts, SaveOutcome, WaitReason } from './io.ts';
+import type { LeaseRole, LeaseWait } from './lease/io.ts';
 import type { LocalInstance } from './local-instance.ts';
 import { byAge } from './split-brain.ts';
 import { type InstanceStatus, promisedVoterSet, type StateCopy, votersOf } from './status.ts';
 
 type Stage =
-  | { readonly kind: 'unpledged'; agreedMs: number }
+  | { readonly kind: 'unpledged'; agreedMs: number; isCandidate?: boolean }
   | { readonly kind: 'proposing'; readonly draft: Draft; promises: number }
-  /** All have promised, and the first state is being saved as a checkpoint. */
+  /** All have promised, and the cluster is being recorded in the lease. */
+  | { readonly kind: 'recording'; readonly draft: Draft; readonly plan: BootstrapPlan }
+  /** The first state is being saved as a checkpoint. */
   | {
       readonly kind: 'claiming';
       readonly draft: Draft;
@@ -29,7 +34,8 @@ type Stage =
       outcome: SaveOutcome | null;
     }
   | { readonly kind: 'promised'; readonly proposer: InstanceStatus }
-  | { readonly kind: 'entering' };
+  /** `plan` is set on the proposer. */
+  | { readonly kind: 'entering'; readonly plan?: BootstrapPlan };
 
 /** An instance waits this many attempt timeouts for a cluster whose members answer but elect no leader. */
 const LEADERLESS_TIMEOUTS_MAX = 8;
@@ -49,17 +55,41 @@ export class Joiner {
     this.checkpoint = new CheckpointLoad(self);
   }
 
-  get status(): Pick<InstanceStatus, 'list' | 'proposes' | 'checkpointProblem'> {
+  get status(): Pick<InstanceStatus, 'list' | 'proposes' | 'checkpointProblem' | 'leaseWait'> {
     const { voterSets, peers } = this.#self;
     const stage = this.#stage;
-    if (stage.kind === 'proposing' || stage.kind === 'claiming')
+    const leaseWait = this.#leaseWait;
+    if ('draft' in stage)
       return { list: stage.draft.participants.map(one => one.address).sort(), proposes: true };
     const { problem } = this.checkpoint;
     return {
       list: voterSets.size === 0 ? peers.list : [],
       proposes: false,
       ...(problem !== null && { checkpointProblem: problem }),
+      ...(leaseWait !== null && { leaseWait }),
     };
+  }
+
+  leaseRole({ id, copy: { index: position } }: InstanceStatus): LeaseRole {
+    const stage = this.#stage;
+    if (stage.kind === 'proposing' || (stage.kind === 'unpledged' && stage.isCandidate))
+      return { kind: 'candidate', position, start: null };
+    const plan = 'plan' in stage ? stage.plan : undefined;
+    if (plan?.cluster !== this.#self.promisedCluster || !supports(plan.formats, 'storeLease'))
+      return { kind: 'idle' };
+    const start = { cluster: plan.cluster, firstIndex: plan.index };
+    if (stage.kind !== 'entering') return { kind: 'candidate', position, start };
+    // The proposer renews for its cluster while it restores the first state.
+    const voters = { leader: id, voters: [...plan.voters.keys()], linked: [id] };
+    return { kind: 'member', ...start, ...voters, mayRenew: true, token: plan.index, lockTtlMs: 0 };
+  }
+
+  get #leaseWait(): LeaseWait | null {
+    const stage = this.#stage;
+    const view = this.#self.lease?.view;
+    if (view === undefined || stage.kind !== 'unpledged' || !stage.isCandidate) return null;
+    const isBlocked = !view.mayPropose || view.storeProblem !== null;
+    return isBlocked && view.wait.reason !== 'stale' ? view.wait : null;
   }
 
   get wait(): WaitReason {
@@ -104,21 +134,33 @@ export class Joiner {
   tick(own: InstanceStatus, facts: Facts, passedMs: number): void {
     const self = this.#self;
     const stage = this.#stage;
-    const led = self.peers.statuses.filter(({ founded }) => founded !== 0).sort(byAge);
-    const host = led.find(
-      ({ pledge }) => self.promisedCluster === 0 || pledge === self.promisedCluster,
-    );
+    const led = self.peers.statuses
+      .filter(status => status.founded !== 0 && !self.isReplaced(status))
+      .sort(byAge);
+    const host = led.find(status => this.#mayJoin(status));
     this.#stalledMs += passedMs;
     if (host !== undefined) return this.#join(host);
-    if (stage.kind === 'proposing' || stage.kind === 'claiming') {
-      if (led.length > 0) return this.#cancel();
-      return stage.kind === 'proposing'
-        ? this.#collectPromises(stage, facts)
-        : this.#awaitClaim(stage);
+    if ('draft' in stage) {
+      if (led.length > 0 || self.lease?.view.isLost === true) return this.#cancel();
+      if (stage.kind === 'proposing') return this.#collectPromises(stage, facts);
+      return stage.kind === 'recording' ? this.#awaitRecord(stage) : this.#awaitClaim(stage);
     }
     if (self.promisedCluster !== 0) return this.#waitOnPromise(led.length > 0);
-    if (stage.kind === 'unpledged') return this.#tryBootstrap(own, stage, passedMs);
+    if (led.length > 0)
+      this.#wait = { code: 'unlistedCluster', addresses: led.map(({ address }) => address) };
+    else if (stage.kind === 'unpledged') return this.#tryBootstrap(own, stage, passedMs);
     this.#enter({ kind: 'unpledged', agreedMs: 0 });
+  }
+
+  /** A cluster that discovery does not list may be another deployment's, whose old list still names this address. */
+  #mayJoin(member: InstanceStatus): boolean {
+    const { promisedCluster, voterSets, peers, settings } = this.#self;
+    if (promisedCluster !== 0) return member.pledge === promisedCluster;
+    const isListed = ({ address }: { readonly address: string }) =>
+      address !== settings.address && peers.isListed(address);
+    return (
+      voterSets.has(member.pledge) || [member, ...votersOf(promisedVoterSet(member))].some(isListed)
+    );
   }
 
   #enter(stage: Stage): void {
@@ -164,8 +206,9 @@ export class Joiner {
     return now?.id === id && now.birth === birth && now.pledge !== pledge;
   }
 
-  #tryBootstrap(own: InstanceStatus, stage: { agreedMs: number }, passedMs: number): void {
+  #tryBootstrap(own: InstanceStatus, stage: Stage & { kind: 'unpledged' }, passedMs: number): void {
     const self = this.#self;
+    stage.isCandidate = false;
     if (self.peers.statuses.some(status => this.#waitsForRefusal(status)))
       return self.restart('refused');
     for (const voterSet of self.voterSets.values()) {
@@ -179,14 +222,25 @@ export class Joiner {
     const isProposer = proposerOf(self, own) === own.address;
     if (!isProposer || (obstacle !== null && this.checkpoint.found !== undefined))
       this.checkpoint.reset();
-    this.#wait = this.#checkpointObstacle(own) ?? obstacle ?? { code: 'founding' };
-    if (isProposer && stage.agreedMs > self.settings.quietMs && this.checkpoint.poll(passedMs))
-      this.#propose(draftOf(self, own, this.checkpoint.found));
+    this.#wait = this.#storeObstacle(own) ?? obstacle ?? { code: 'founding' };
+    if (!isProposer || stage.agreedMs <= self.settings.quietMs) return;
+    if (this.checkpoint.isBackingOff(passedMs)) return;
+    // A lost lease ends the candidacy, and the next tick begins another.
+    stage.isCandidate = self.lease?.view.isLost !== true;
+    if (self.lease?.view.mayPropose === false) return this.checkpoint.invalidate();
+    if (!this.checkpoint.poll(passedMs, own.copy.index)) return;
+    const draft = draftOf(self, own, this.checkpoint.found);
+    const formats = Math.min(draft.formats, draft.checkpoint?.formats ?? draft.formats);
+    if (!self.expectFormats(formats)) this.#propose(draft);
   }
 
-  #checkpointObstacle(own: InstanceStatus): WaitReason | null {
-    const { address, checkpointProblem: problem } =
-      this.#self.peers.statusAt(proposerOf(this.#self, own)) ?? own;
+  /** The proposer's trouble with the store, which all instances report. */
+  #storeObstacle(own: InstanceStatus): WaitReason | null {
+    const { peers } = this.#self;
+    const proposer = peers.statusAt(proposerOf(this.#self, own)) ?? own;
+    const { address, checkpointProblem: problem, leaseWait: lease } = proposer;
+    if (lease !== undefined && (problem === undefined || lease.reason !== 'store'))
+      return { code: 'lease', lease, refusing: peers.refusing() };
     return problem === undefined ? null : { code: 'checkpoint', address, problem };
   }
 
@@ -229,15 +283,28 @@ export class Joiner {
     const promises = draft.participants.filter(hasPromised).length;
     if (promises > Math.max(stage.promises, 1)) this.#stalledMs = 0;
     stage.promises = Math.max(stage.promises, promises);
-    if (draft.participants.every(hasPromised)) return this.#claim(draft, facts);
+    if (draft.participants.every(hasPromised)) return this.#plan(draft, facts);
     if (this.#stalledMs < self.attemptTimeoutMs) return;
     self.timeouts += 1;
     this.#cancel();
   }
 
+  #plan(draft: Draft, { wall }: Facts): void {
+    const { promisedCluster, lease } = this.#self;
+    const plan = planOf(draft, promisedCluster, wall, lease?.view.token ?? 0);
+    if (lease === null || !supports(plan.formats, 'storeLease')) this.#claim(draft, plan);
+    else this.#enter({ kind: 'recording', draft, plan });
+  }
+
+  /** The record precedes the claim, so that any later holder of the lease has a higher generation than this plan. */
+  #awaitRecord({ draft, plan }: Stage & { kind: 'recording' }): void {
+    const { view } = this.#self.lease!;
+    if (view.mayStart) this.#claim(draft, plan);
+    else if (!view.mayPropose || view.storeProblem !== null) this.#cancel();
+  }
+
   /** If the load has failed, or there is no store, the first checkpoint of the new leader is the claim. */
-  #claim(draft: Draft, { wall }: Facts): void {
-    const plan = planOf(draft, this.#self.promisedCluster, wall);
+  #claim(draft: Draft, plan: BootstrapPlan): void {
     if (draft.checkpoint === undefined) return this.#bootstrap(plan);
     const { generation = 0, index = 0 } = draft.checkpoint ?? {};
     this.#self.emit({ kind: 'claim', plan, replacesUpTo: { generation, index } });
@@ -253,6 +320,6 @@ export class Joiner {
   #bootstrap(plan: BootstrapPlan): void {
     this.#self.peers.forgetProbes();
     this.#self.emit({ kind: 'bootstrap', plan });
-    this.markJoined();
+    this.#enter({ kind: 'entering', plan });
   }
 }

@@ -9,19 +9,26 @@
 import { majority } from '../../raft/quorum.ts';
 import type { KnownMember } from '../../wire/introduction.ts';
 import { FORMATS_INSTANCES_MIN } from '../../wire/message.ts';
+import { supports } from '../features.ts';
 import type { Effect, InstanceSettings, RestartReason } from './io.ts';
+import { LeaseCore } from './lease/core.ts';
+import { leaseTimes } from './lease/io.ts';
 import { type LocalState, NO_STATE } from './local-state.ts';
 import { PeerTable } from './peer-table.ts';
-import { type VoterSet, votersOf } from './status.ts';
+import { type InstanceStatus, type VoterSet, votersOf } from './status.ts';
 
 const DOUBLINGS_MAX = 3;
 
 export class LocalInstance {
   readonly settings: InstanceSettings;
   readonly peers: PeerTable;
+  /** Null unless the store has a lease. */
+  readonly lease: LeaseCore | null;
   readonly effects: Effect[] = [];
   readonly voterSets = new Map<number, VoterSet>();
   state: LocalState = NO_STATE;
+  /** The kept state is from a cluster that has lost the lease to an older one. Any other state comes first. */
+  isStateOutranked = false;
   birth = 1;
   promisedCluster = 0;
   isLeaving = false;
@@ -35,6 +42,27 @@ export class LocalInstance {
   constructor(settings: InstanceSettings) {
     this.settings = settings;
     this.peers = new PeerTable(settings);
+    const { lease, id, name: service, host = settings.address } = settings;
+    this.lease = lease
+      ? new LeaseCore({ ...lease, ...leaseTimes(lease.durationMs), id, service, host })
+      : null;
+    this.peers.trustResets(lease?.isRequired === true && settings.holdsUpgrade !== true);
+  }
+
+  /**
+   * Rule 5 of the lease: a reset counts as a refusal, unless a cluster of this format may run there without the lease.
+   * Returns whether an address was left out wrongly.
+   */
+  expectFormats(formats: number): boolean {
+    const isRequired = this.settings.lease?.isRequired === true;
+    return this.peers.trustResets(isRequired && supports(formats, 'storeLease'));
+  }
+
+  /** Whether the instance belongs to a cluster whose lease has passed to another. */
+  isReplaced({ pledge, lease }: InstanceStatus): boolean {
+    if (lease === undefined || lease === 'fresh') return false;
+    const known = [this.lease?.view, ...this.peers.statuses];
+    return known.some(one => one?.replaced?.includes(pledge));
   }
 
   get isLeaderOverdue(): boolean {
@@ -88,6 +116,7 @@ export class LocalInstance {
     this.birth += 1;
     this.promisedCluster = 0;
     this.peers.forgetProbes();
+    this.lease?.setRole({ kind: 'idle' });
     this.emit({ kind: 'restart', reason });
   }
 

@@ -39,10 +39,13 @@ class Contact {
   refusingMs: number | null = null;
   /** Set once the series is long enough: the voters that its last refusal shows to be dead. */
   refusedFor: readonly NodeId[] | null = null;
+  /** The series includes a reset. */
+  hasReset = false;
 
   forgetRefusals(): void {
     this.refusingMs = null;
     this.refusedFor = null;
+    this.hasReset = false;
   }
 }
 
@@ -50,6 +53,7 @@ export class PeerTable {
   readonly #own: InstanceSettings;
   readonly #contacts = new Map<string, Contact>();
   readonly #listed: DiscoveryList;
+  #trustsResets = false;
 
   constructor(own: InstanceSettings) {
     this.#own = own;
@@ -108,6 +112,25 @@ export class PeerTable {
 
   isRefusing(address: string): boolean {
     return (this.#contacts.get(address)?.refusedFor ?? null) !== null;
+  }
+
+  /** The listed addresses that have refused connections for at least this long. */
+  refusing(ms = 0): string[] {
+    return this.listed.filter(
+      address => this.isRefusing(address) && this.#contact(address).refusingMs! >= ms,
+    );
+  }
+
+  /** Sets whether a reset counts as a refusal. Returns whether that has put an address back on the list. */
+  trustResets(trusts: boolean): boolean {
+    this.#trustsResets = trusts;
+    const reset = trusts ? [] : [...this.#contacts.values()].filter(({ hasReset }) => hasReset);
+    for (const contact of reset) contact.forgetRefusals();
+    return reset.length > 0;
+  }
+
+  isListed(address: string): boolean {
+    return this.#listed.addresses.has(address);
   }
 
   /** Whether the voter's address has refused a probe that began when the voter was already known. */
@@ -170,7 +193,8 @@ export class PeerTable {
   }
 
   /** Returns whether the address has just begun to count as refusing. */
-  probeEnded({ address, problem, isRefused }: ProbeResult): boolean {
+  probeEnded({ address, problem, isReset = false, ...result }: ProbeResult): boolean {
+    const isRefused = result.isRefused === true || (isReset && this.#trustsResets);
     const contact = this.#contact(address);
     const { probe, refusedFor } = contact;
     contact.probe = null;
@@ -180,6 +204,7 @@ export class PeerTable {
       return false;
     }
     contact.isFresh = false;
+    contact.hasReset ||= isReset;
     contact.refusingMs ??= 0;
     if (contact.refusingMs >= REFUSAL_MS_MIN) contact.refusedFor = probe.voters;
     return refusedFor === null && contact.refusedFor !== null;

@@ -1,9 +1,10 @@
-// Split-brain handling: when two clusters of one service meet, both raise an alarm, and the instances of the younger
-// cluster move to the older one. Each cluster is called the other's rival.
+// Split-brain handling: when two clusters of one service meet, both raise an alarm, and the instances of one move
+// to the other. The lease decides which stays, or else the older one does. Each cluster is called the other's rival.
 
+import { majority } from '../../raft/quorum.ts';
 import type { Facts } from './io.ts';
 import type { LocalInstance } from './local-instance.ts';
-import { type InstanceStatus, promisedVoterSet } from './status.ts';
+import { type InstanceStatus, promisedVoterSet, votersOf } from './status.ts';
 
 type ClusterAge = Pick<InstanceStatus, 'founded' | 'pledge'>;
 
@@ -40,14 +41,39 @@ export class SplitBrainResolver {
   tick({ firstIndex, hasLeader }: Facts): boolean {
     const self = this.#self;
     const { statuses } = this;
-    this.#confirmLeader(new Set(hasLeader ? statuses.map(({ pledge }) => pledge) : []));
+    const listed = statuses.filter(rival => this.#isListed(rival));
+    this.#confirmLeader(new Set(hasLeader ? listed.map(({ pledge }) => pledge) : []));
     for (const rival of statuses.filter(status => status.founded !== 0).sort(byAge)) {
-      const isOlder = byAge(rival, { founded: firstIndex, pledge: self.promisedCluster }) < 0;
-      if (!this.#alarmed.has(rival.pledge)) self.emit({ kind: 'alarm', rival, isOlder });
+      const yields = this.#yieldsTo(rival, firstIndex);
+      if (!this.#alarmed.has(rival.pledge)) self.emit({ kind: 'alarm', rival, yields });
       this.#alarmed.add(rival.pledge);
-      if ((isOlder || self.isLeaderOverdue) && this.#mergeInto(rival)) return true;
+      if (!listed.includes(rival) || self.isReplaced(rival)) continue;
+      if ((yields || self.isLeaderOverdue) && this.#mergeInto(rival)) return true;
     }
     return false;
+  }
+
+  #yieldsTo(rival: InstanceStatus, founded: number): boolean {
+    const self = this.#self;
+    const own = self.lease?.view.standing;
+    if (own !== undefined && rival.lease !== undefined) {
+      if (self.isReplaced(rival) || own === 'unknown' || rival.lease === 'unknown') return false;
+      if ((own === 'none') !== (rival.lease === 'none')) return own === 'none';
+    }
+    return byAge(rival, { founded, pledge: self.promisedCluster }) < 0;
+  }
+
+  /**
+   * Whether discovery lists the rival's cluster. One address is not enough: a pod of another deployment may have got it
+   * since the list was made. The voters of a cluster without a leader may be gone.
+   */
+  #isListed(rival: InstanceStatus): boolean {
+    const { peers } = this.#self;
+    if (rival.founded === 0) return peers.isListed(rival.address);
+    const voters = votersOf(promisedVoterSet(rival));
+    return (
+      voters.filter(({ address }) => peers.isListed(address)).length >= majority(voters.length)
+    );
   }
 
   #confirmLeader(rivals: ReadonlySet<number>): void {
@@ -59,7 +85,7 @@ export class SplitBrainResolver {
 
   /**
    * Moves to the other cluster once a majority has confirmed its leader: a process that was paused may report a leader
-   * that is long gone.
+   * that is long gone. The other cluster confirms only if its discovery lists this one.
    */
   #mergeInto(rival: InstanceStatus): boolean {
     if (!rival.outlives.includes(this.#self.promisedCluster)) return false;

@@ -4,6 +4,7 @@
 import type { LogIndex, NodeId } from '../../raft/types.ts';
 import type { KnownMember } from '../../wire/introduction.ts';
 import { FORMATS_INSTANCES_MIN } from '../../wire/message.ts';
+import type { LeaseStanding, LeaseWait } from './lease/io.ts';
 
 /**
  * The voter set of a cluster that exists or may come to exist. A quorum is a majority of each half; a joint
@@ -61,6 +62,12 @@ export interface InstanceStatus {
   readonly host?: string;
   /** Why the instance can't load the checkpoint, which it needs to bootstrap a cluster. */
   readonly checkpointProblem?: string;
+  /** Why the instance does not get the lease, which it needs to bootstrap a cluster. */
+  readonly leaseWait?: LeaseWait;
+  /** Omitted unless the instance is in a cluster that uses the lease. */
+  readonly lease?: LeaseStanding;
+  /** Clusters whose lease has passed to another. */
+  readonly replaced?: readonly number[];
 }
 
 export function formatsReadBy({ reads = FORMATS_INSTANCES_MIN }: InstanceStatus): number {
@@ -97,6 +104,8 @@ function isStatus(status: InstanceStatus): boolean {
     [status.name, status.address, status.zone, status.state].every(isString) &&
     isNonNegativeInteger(formatsReadBy(status)) &&
     [status.checkpointProblem ?? '', status.host ?? ''].every(isString) &&
+    (status.leaseWait === undefined || isString(status.leaseWait.detail)) &&
+    (status.replaced ?? []).every(isNonNegativeInteger) &&
     outlives.every(isNonNegativeInteger) &&
     list.every(isString) &&
     bonds.every(

@@ -2,7 +2,7 @@
 // instances save and load by themselves, with a condition on each save.
 
 import { checkNames, checkNumber, invalid, wrongValue } from '../../base/check-options.ts';
-import type { CheckpointVersion } from '../../members/instances/io.ts';
+import type { CheckpointVersion, InstanceSettings } from '../../members/instances/io.ts';
 import type { Backup, BackupSaveOptions, BackupStore } from './options.ts';
 
 /** The state of a cluster of instances. Iterate over it, once, to get its bytes. */
@@ -45,16 +45,30 @@ export interface CheckpointStore extends Pick<BackupStore, 'load'> {
 }
 
 export interface CheckpointSettings {
-  /** backupDirectory(path), or your own `save` and `load`. */
+  /** postgresStore(pool), backupDirectory(path), or your own. */
   readonly store: CheckpointStore;
+  /**
+   * Recommended. While the store is down, no cluster starts and a single instance stops working, so that a failing store
+   * causes no split brain. A peer connection that is reset, as by a service mesh, counts as refused. Default false.
+   */
+  readonly requireLease?: boolean;
+  /** The duration of the lease, from 1000 to 600,000. Each lease call of the store must finish within a quarter of it. Default 10,000. */
+  readonly leaseMs?: number;
   /** The interval at which the leader saves a changed state, at least 1000. Default 10,000. */
   readonly everyMs?: number;
   /** The time limit for saving or loading one checkpoint. Default 60,000. */
   readonly timeoutMs?: number;
 }
 
-export const CHECKPOINT_DEFAULTS = { everyMs: 10_000, timeoutMs: 60_000 } as const;
+export const CHECKPOINT_DEFAULTS = { everyMs: 10_000, timeoutMs: 60_000, leaseMs: 10_000 } as const;
 const EVERY_MS_MIN = 1000;
+
+/** Undefined unless there is a store with a lease. */
+export function leaseOf(settings: CheckpointSettings | undefined): InstanceSettings['lease'] {
+  if (settings?.store.loadLease === undefined) return undefined;
+  const { leaseMs = CHECKPOINT_DEFAULTS.leaseMs, requireLease = false } = settings;
+  return { durationMs: Math.ceil(leaseMs), isRequired: requireLease };
+}
 
 export function isNewer(a: CheckpointVersion, b: CheckpointVersion): boolean {
   return (a.generation - b.generation || a.index - b.index) > 0;
@@ -74,7 +88,7 @@ export function checkCheckpointSettings(settings: CheckpointSettings): void {
     throw wrongValue('checkpoint', settings, 'an object: { store: backupDirectory(path) }');
   if ('save' in settings)
     throw invalid('checkpoint is a store. Pass it as `checkpoint: { store }`.');
-  checkNames(settings, ['store', 'everyMs', 'timeoutMs']);
+  checkNames(settings, ['store', 'requireLease', 'leaseMs', 'everyMs', 'timeoutMs']);
   const { store, everyMs = EVERY_MS_MIN, timeoutMs = 1 } = settings;
   if (typeof store?.save !== 'function' || typeof store.load !== 'function')
     throw wrongValue('checkpoint.store', store, 'backupDirectory(path), or have save() and load()');
@@ -82,4 +96,20 @@ export function checkCheckpointSettings(settings: CheckpointSettings): void {
   checkNumber('checkpoint.everyMs', everyMs, isInterval, `at least ${EVERY_MS_MIN}, and finite`);
   const isTimeout = timeoutMs > 0 && timeoutMs < 2 ** 31;
   checkNumber('checkpoint.timeoutMs', timeoutMs, isTimeout, 'positive, and less than 2^31');
+  checkLease(settings);
+}
+
+function checkLease({ store, requireLease = false, leaseMs = 1000 }: CheckpointSettings): void {
+  if (typeof requireLease !== 'boolean')
+    throw wrongValue('checkpoint.requireLease', requireLease, 'true or false');
+  const isDuration = leaseMs >= 1000 && leaseMs <= 600_000;
+  checkNumber('checkpoint.leaseMs', leaseMs, isDuration, 'from 1000 to 600,000');
+  const methods = [store.loadLease, store.saveLease];
+  if (methods.every(method => typeof method === 'function')) return;
+  if (methods.some(method => method !== undefined))
+    throw invalid('checkpoint.store must have both loadLease() and saveLease(), or neither.');
+  if (requireLease)
+    throw invalid(
+      'checkpoint.requireLease needs a store with loadLease() and saveLease(), such as postgresStore(pool) or backupDirectory(path).',
+    );
 }

@@ -1,10 +1,12 @@
-// An instance's use of the checkpoint store: the load and the claim before a bootstrap, the leader's timed saves, and
-// the save of an instance that stops with the last copy. The store is the user's code, and may fail or hang.
+// An instance's use of the checkpoint store: the load and the claim before a bootstrap, the leader's timed saves, the
+// save of an instance that stops with the last copy, and states that are saved aside.
+// The store is the user's code, and may fail or hang.
 
 import { type Clock, wallOf } from '../../base/clock.ts';
 import { KontikiError, messageOf } from '../../base/errors.ts';
 import type { Log } from '../../base/log.ts';
 import { paced } from '../../base/pace.ts';
+import { TOKEN_MARGIN } from '../../members/instances/admit.ts';
 import type {
   BootstrapPlan,
   CheckpointInfo,
@@ -12,6 +14,7 @@ import type {
   CheckpointVersion,
   SaveOutcome,
 } from '../../members/instances/io.ts';
+import type { LogIndex } from '../../raft/types.ts';
 import type { CheckpointCounts } from '../../replica/replica.ts';
 import { FORMATS_PREVIOUS, WIRE_VERSION } from '../../wire/message.ts';
 import {
@@ -35,32 +38,45 @@ export interface CheckpointsHost {
   alarm(text: string): void;
   /** The id and format version of the cluster that the state comes from. */
   cluster(): { readonly cluster: number; readonly formats: number };
+  holdsLease(): boolean;
+  raiseTokens(above: number): void;
+}
+
+interface Loaded {
+  readonly header: BackupHeader;
+  /** Empty if the state is not needed. */
+  readonly image: Uint8Array[];
 }
 
 type Header = Omit<Required<BackupHeader>, 'time' | 'service' | 'lineage'>;
 
 /** A platform may kill a leaving instance at any moment, so it saves more often. */
 const LEAVING_EVERY_MS = 1000;
+/** The interval after a finished run: at least `ms`, and long enough that a large state costs little time and traffic. */
+const AFTER_RUN = { ms: 1000, perSaveMs: 20, bytesPerMs: 200 };
 /** The newest checkpoint, and one to go back to if that is damaged. */
 const KEPT = 2;
 /** The problem travels in every handshake. */
 const PROBLEM_LENGTH_MAX = 500;
 const CONFLICT =
   'the store holds a checkpoint of a newer cluster. Make sure that only one cluster of one service uses it. If the other cluster is gone, remove its checkpoints';
+const OUTRANKED =
+  'the store holds a checkpoint of another cluster, which ran beside this one. This cluster has the lease, so it replaces that checkpoint and revokes its locks to get higher fencing tokens. The writes of the other cluster are lost.';
 
 export class Checkpoints {
   /** Why the last save failed; null if it succeeded. */
   problem: string | null = null;
   readonly #host: CheckpointsHost;
-  readonly #settings: Required<CheckpointSettings>;
+  readonly #settings: Required<Pick<CheckpointSettings, 'store' | 'everyMs' | 'timeoutMs'>>;
   readonly #stopped = new AbortController();
-  /** The checkpoint that was loaded last, if it is newer than the instance's own state. */
-  #loaded: { readonly header: BackupHeader; readonly image: Uint8Array[] } | null = null;
+  #loaded: Loaded | null = null;
   #loads = 0;
   #loadProblem = '';
   #isSaving = false;
   #triedAt = Number.NEGATIVE_INFINITY;
-  #savedIndex = 0;
+  #saved = { index: 0, generation: 0, formats: 0 };
+  #afterRunMs = AFTER_RUN.ms;
+  #savingAside: Promise<unknown> | null = null;
   #conflicts = 0;
   #counts: CheckpointCounts = { checkpoints: 0, checkpointsFailed: 0, lastCheckpointTime: 0 };
 
@@ -80,10 +96,13 @@ export class Checkpoints {
     return this.#counts.checkpoints > 0 && this.problem === null && this.#conflicts === 0;
   }
 
-  /** Reads and verifies the newest checkpoint. Never rejects. */
-  async load(): Promise<Pick<CheckpointLoaded, 'found' | 'problem'>> {
+  /** Reads and verifies the newest checkpoint. Keeps its state if that is newer than `ownIndex`. Never rejects. */
+  async load(ownIndex: LogIndex): Promise<Pick<CheckpointLoaded, 'found' | 'problem'>> {
+    const load = ++this.#loads;
     try {
-      return { found: await this.#read(), problem: null };
+      const loaded = await this.#read(({ index }) => index > ownIndex);
+      if (load === this.#loads) this.#loaded = loaded;
+      return { found: loaded && infoOf(loaded.header), problem: null };
     } catch (error) {
       const problem = messageOf(withAdvice(error, 'checkpoint')).slice(0, PROBLEM_LENGTH_MAX);
       if (problem !== this.#loadProblem && !this.#stopped.signal.aborted)
@@ -93,8 +112,7 @@ export class Checkpoints {
     }
   }
 
-  async #read(): Promise<CheckpointInfo | null> {
-    const load = ++this.#loads;
+  async #read(needsImage: (info: CheckpointInfo) => boolean): Promise<Loaded | null> {
     const limit = this.#limit();
     let reader: BackupReader | undefined;
     try {
@@ -103,12 +121,10 @@ export class Checkpoints {
       reader = new BackupReader(bytes);
       const header = await reader.header();
       checkService(header.service, this.#host.service);
-      const info = infoOf(header);
-      if (info.index <= this.#host.machine.applied.index) return info;
       const image: Uint8Array[] = [];
-      for await (const block of reader.image()) image.push(block.slice());
-      if (load === this.#loads) this.#loaded = { header, image };
-      return info;
+      if (needsImage(infoOf(header)))
+        for await (const block of reader.image()) image.push(block.slice());
+      return { header, image };
     } finally {
       await reader?.close();
       limit.end();
@@ -142,68 +158,152 @@ export class Checkpoints {
 
   /** Called regularly while the instance is in a cluster. The leader saves if the state has changed. */
   tick(isLeader: boolean, isLeaving: boolean): void {
-    const { clock } = this.#host;
-    const { everyMs } = this.#settings;
-    const intervalMs = isLeaving ? Math.min(everyMs, LEAVING_EVERY_MS) : everyMs;
     this.#loaded = null;
     // Only the leader finds out when the store works again.
     if (!isLeader) this.problem = null;
-    if (!isLeader || this.#isSaving || clock.now() - this.#triedAt < intervalMs) return;
+    if (!isLeader || this.#isSaving || !this.#isDue(isLeaving)) return;
     this.#isSaving = true;
-    void this.saveState().then(outcome => {
-      this.#isSaving = false;
-      this.#triedAt = clock.now();
+    void this.saveState().then(async outcome => {
       this.#conflicts = outcome === 'conflict' ? this.#conflicts + 1 : 0;
       // One conflict is usual when another leader of this cluster has just saved.
       if (this.#conflicts > 1) this.#failed(CONFLICT);
+      const isResolved = outcome === 'conflict' && (await this.#outrankStored());
+      this.#isSaving = false;
+      if (!isResolved || this.#conflicts > 1) this.#triedAt = this.#host.clock.now();
     });
   }
 
   /** Saves the state that the instance has applied, all of which is committed. Never rejects. */
   async saveState(): Promise<SaveOutcome> {
     const { machine } = this.#host;
-    const { index } = machine.applied;
-    if (index === this.#savedIndex) return 'saved';
+    const header = this.#header;
+    const version = { generation: header.generation, index: header.index };
+    if (header.index === this.#saved.index) return 'saved';
     if (!machine.isSettled) return 'failed';
-    const version = { generation: machine.locks.tokenFloor, index };
-    const header = { ...this.#host.cluster(), ...version, token: machine.locks.tokenAt(index) };
     const outcome = await this.#save(header, () => machine.snapshot().content(), version);
-    if (outcome === 'saved') this.#savedIndex = index;
+    if (outcome === 'saved') this.#saved = header;
     return outcome;
+  }
+
+  /** Keeps the state of a cluster that has lost to another, if the store can. */
+  saveStateAside(): void {
+    const { machine } = this.#host;
+    if (machine.isSettled)
+      this.#savingAside = this.#saveAside(this.#header, () => machine.snapshot().content());
+  }
+
+  async close(): Promise<void> {
+    await this.#savingAside;
+    this.stop();
   }
 
   stop(): void {
     this.#stopped.abort(new Error('the instance has stopped'));
   }
 
-  /** @param image Called at once, so that it captures the state that the header describes. */
+  get #header(): Header {
+    const { applied, locks } = this.#host.machine;
+    const { index } = applied;
+    const version = { generation: locks.tokenFloor, index };
+    return { ...this.#host.cluster(), ...version, token: locks.tokenAt(index) };
+  }
+
+  #isDue(isLeaving: boolean): boolean {
+    const { clock, machine } = this.#host;
+    const saved = this.#saved;
+    const { generation, formats } = this.#header;
+    const isSame = generation === saved.generation && formats === saved.formats;
+    if (isSame && machine.changedIndex <= saved.index) return false;
+    let intervalMs = this.#settings.everyMs;
+    if (isLeaving) intervalMs = Math.min(intervalMs, LEAVING_EVERY_MS);
+    // A takeover repeats the runs that the checkpoint lacks.
+    if (machine.runEndedIndex > saved.index && this.problem === null)
+      intervalMs = Math.min(intervalMs, this.#afterRunMs);
+    return clock.now() - this.#triedAt >= intervalMs;
+  }
+
+  /**
+   * The lease decides whose state the store keeps. If a cluster without it has left a higher generation, the holder saves
+   * that checkpoint aside and raises its own generation. Returns whether it has.
+   */
+  async #outrankStored(): Promise<boolean> {
+    const { holdsLease, raiseTokens, alarm } = this.#host;
+    const isAbove = ({ generation }: CheckpointInfo) => generation > this.#header.generation;
+    const stored = holdsLease() ? await this.#read(isAbove).catch(() => null) : null;
+    if (stored === null || stored.image.length === 0 || !holdsLease()) return false;
+    const header = { ...stored.header, ...infoOf(stored.header) };
+    if (header.cluster === this.#header.cluster) return false;
+    await this.#saveAside(header, () => streamOf(stored.image));
+    if (!holdsLease()) return false;
+    alarm(OUTRANKED);
+    raiseTokens(Math.max(header.token, this.#header.token) + TOKEN_MARGIN);
+    return true;
+  }
+
+  async #saveAside(header: Header, image: () => AsyncIterable<Uint8Array>): Promise<void> {
+    const { store } = this.#settings;
+    const { log, alarm } = this.#host;
+    if (store.saveAside === undefined) return;
+    try {
+      await this.#write(header, image, (state, signal) => store.saveAside!(state, { signal }));
+      log(
+        'warn',
+        `the last state of cluster ${header.cluster} was saved aside in the checkpoint store.`,
+      );
+    } catch (error) {
+      if (this.#stopped.signal.aborted) return;
+      alarm(`the last state of cluster ${header.cluster} was not saved aside: ${messageOf(error)}`);
+    }
+  }
+
   async #save(
     header: Header,
     image: () => AsyncIterable<Uint8Array>,
     replacesUpTo: CheckpointVersion,
   ): Promise<SaveOutcome> {
-    const { clock, service } = this.#host;
-    const time = Math.floor(wallOf(clock));
-    const limit = this.#limit();
+    const lastCheckpointTime = Math.floor(wallOf(this.#host.clock)) / 1000;
     try {
-      const bytes = writeBackup({ ...header, time, service }, paced(image(), clock));
-      const { cluster, index, generation } = header;
-      const facts = { cluster, index, generation, createdAt: new Date(time), isCurrent: false };
-      const checkpoint: InstanceCheckpoint = { ...facts, [Symbol.asyncIterator]: () => bytes };
-      const options = { keep: KEPT, signal: limit.signal, replacesUpTo };
-      const isSaved = await saveWhole(checkpoint, limit, async watched =>
-        checked(await this.#settings.store.save(watched, options)),
+      const isSaved = await this.#write(header, image, async (checkpoint, signal) =>
+        checked(await this.#settings.store.save(checkpoint, { keep: KEPT, signal, replacesUpTo })),
       );
       if (!isSaved) return 'conflict';
       this.problem = null;
       const checkpoints = this.#counts.checkpoints + 1;
-      this.#counts = { ...this.#counts, checkpoints, lastCheckpointTime: time / 1000 };
+      this.#counts = { ...this.#counts, checkpoints, lastCheckpointTime };
       return 'saved';
     } catch (error) {
       if (!this.#stopped.signal.aborted) this.#failed(messageOf(error));
       return 'failed';
+    }
+  }
+
+  /** @param image Called at once, so that it captures the state that the header describes. */
+  async #write(
+    header: Header,
+    image: () => AsyncIterable<Uint8Array>,
+    save: (checkpoint: InstanceCheckpoint, signal: AbortSignal) => Promise<unknown>,
+  ): Promise<boolean> {
+    const { clock, service } = this.#host;
+    const [from, time] = [clock.now(), Math.floor(wallOf(clock))];
+    const limit = this.#limit();
+    let length = 0;
+    try {
+      const blocks = writeBackup({ ...header, time, service }, paced(image(), clock));
+      const { cluster, index, generation } = header;
+      const checkpoint: InstanceCheckpoint = {
+        ...{ cluster, index, generation, createdAt: new Date(time), isCurrent: false },
+        async *[Symbol.asyncIterator]() {
+          for await (const block of blocks) {
+            length += block.length;
+            yield block;
+          }
+        },
+      };
+      return await saveWhole(checkpoint, limit, watched => save(watched, limit.signal));
     } finally {
       limit.end();
+      const { ms, perSaveMs, bytesPerMs } = AFTER_RUN;
+      this.#afterRunMs = Math.max(ms, perSaveMs * (clock.now() - from), length / bytesPerMs);
     }
   }
 

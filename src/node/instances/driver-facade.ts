@@ -2,14 +2,21 @@
 
 import type { Clock } from '../../base/clock.ts';
 import { endedError, KontikiError } from '../../base/errors.ts';
-import type { ProposalSink, ReadSink } from '../../replica/driver/driver-types.ts';
+import {
+  IGNORING_SINK,
+  type ProposalSink,
+  type ReadSink,
+} from '../../replica/driver/driver-types.ts';
 import type { NodeDriver } from '../../replica/replica.ts';
 import { isVersionedCommand } from '../machine/envelope.ts';
+import type { Caller } from './guests/requests.ts';
 import type { Incarnation } from './incarnation.ts';
+import type { LeaseGate } from './lease-gate.ts';
 
 interface FacadeHost extends Pick<NodeDriver, 'id' | 'closed' | 'report' | 'stop' | 'kill'> {
   readonly clock: Clock;
   readonly requestTimeoutMs: number;
+  readonly gate: LeaseGate | null;
   incarnation(): Incarnation;
   lacksState(): boolean;
   /** Calls `run` once the next replica runs or the instance has ended. Returns false if no replica is being started. */
@@ -29,8 +36,16 @@ type Failed = ReadSink['failed'];
 type Send = (failed: Failed, timeoutMs: number | undefined) => void;
 
 export function driverFacade(host: FacadeHost): DriverFacade {
-  const { incarnation, lacksState, end, clock, requestTimeoutMs, afterSwitch, ...rest } = host;
+  const { incarnation, lacksState, end, clock, requestTimeoutMs, afterSwitch, gate, ...rest } =
+    host;
   const current = () => incarnation().replica.driver;
+  const gated = (target: () => Caller): (() => Caller) => {
+    const behindGate = gate?.before(target);
+    return behindGate === undefined ? target : () => behindGate;
+  };
+  const direct = () => incarnation().caller;
+  const caller = gated(direct);
+  const stateReader = gated(current);
   // The end of one replica is a transient error: locks, sessions and schedules retry.
   const translated = (error: KontikiError): KontikiError => {
     if (error.code !== 'STOPPED') return error;
@@ -68,7 +83,7 @@ export function driverFacade(host: FacadeHost): DriverFacade {
       if (lacksState()) readState(sink, Math.max(1, until - clock.now()));
       else sink.ready(...values);
     };
-    current().read({ ...sink, ready }, timeoutMs);
+    stateReader().read({ ...sink, ready }, timeoutMs);
   };
   return {
     ...rest,
@@ -86,22 +101,23 @@ export function driverFacade(host: FacadeHost): DriverFacade {
     },
     entryAt: index => current().entryAt(index),
     propose(data, sink, timeoutMs) {
+      // Nobody learns of these results. They include the steps of the lock clock, which must not be delayed.
+      const target = sink === IGNORING_SINK ? direct : caller;
       // The version was checked for this cluster. Older instances of the next one would stop at the command.
-      if (isVersionedCommand(data))
-        return incarnation().caller.propose(data, write(sink), timeoutMs);
+      if (isVersionedCommand(data)) return caller().propose(data, write(sink), timeoutMs);
       sendAcrossSwitch(sink, timeoutMs, (failed, ms) =>
-        incarnation().caller.propose(data, { ...write(sink), failed }, ms),
+        target().propose(data, { ...write(sink), failed }, ms),
       );
     },
     proposeInSession: (id, sequence, data, sink) =>
-      incarnation().caller.proposeInSession(id, sequence, data, write(sink)),
-    openSession: sink => incarnation().caller.openSession(write(sink)),
-    closeSession: (id, sink) => incarnation().caller.closeSession(id, write(sink)),
+      caller().proposeInSession(id, sequence, data, write(sink)),
+    openSession: sink => caller().openSession(write(sink)),
+    closeSession: (id, sink) => caller().closeSession(id, write(sink)),
     read: (sink, timeoutMs) =>
       sendAcrossSwitch(sink, timeoutMs, (failed, ms) => readState({ ...read(sink), failed }, ms)),
     readTables: (sink, timeoutMs) =>
       sendAcrossSwitch(sink, timeoutMs, (failed, ms) =>
-        incarnation().caller.read({ ...read(sink), failed }, ms),
+        caller().read({ ...read(sink), failed }, ms),
       ),
     whenApplied: (index, sink) => current().whenApplied(index, read(sink)),
     changeMembership: (changes, data, index, sink) =>

@@ -9,6 +9,7 @@ import {
   membersAndGuests,
 } from '../../members/address-book.ts';
 import type { BootstrapPlan, Facts, ProbeResult } from '../../members/instances/io.ts';
+import type { LeaseMessage } from '../../members/instances/lease/io.ts';
 import type { StateEvent } from '../../members/instances/local-state.ts';
 import type { InstanceStatus } from '../../members/instances/status.ts';
 import { type LogIndex, NO_NODE, type NodeId, type Term } from '../../raft/types.ts';
@@ -16,6 +17,7 @@ import type { DriverEvents } from '../../replica/driver/driver-types.ts';
 import { type NodeReport, Replica, type ReplicaParts } from '../../replica/replica.ts';
 import { ELECTION_MS } from '../../replica/settings.ts';
 import type { Doorkeeper } from '../../transport/transport.ts';
+import { internalCommandData } from '../machine/envelope.ts';
 import { openReplica, type ReplicaOptions, type Surroundings } from '../open-node.ts';
 import { followersOf } from './followers.ts';
 import { Guest } from './guests/guest.ts';
@@ -42,6 +44,7 @@ interface IncarnationHost extends StatusExchange {
   needsState(): void;
   /** The report of the whole instance; null while its replica is being replaced. */
   report(): NodeReport | null;
+  leaseMessage(from: NodeId, message: LeaseMessage): void;
   removed(): void;
 }
 
@@ -132,6 +135,17 @@ export class Incarnation {
     return (this.#isGuest ? this.#guest : this.replica.driver).term;
   }
 
+  get cluster(): number {
+    return this.replica.membership.cluster || this.membership.cluster;
+  }
+
+  /** Whether no other instance can commit anything, in the committed configuration or a pending one. */
+  get isOnlyVoter(): boolean {
+    return [this.membership, this.newestMembership].every(({ config: { voters, outgoing } }) =>
+      [voters[0], ...voters, ...outgoing].every(id => id === this.#own.id),
+    );
+  }
+
   /** The first index of the cluster; 0 until the replica has its state, or is its guest. */
   get firstIndex(): LogIndex {
     return (this.#isGuest ? this.#guest : this.#view).founded;
@@ -164,6 +178,22 @@ export class Incarnation {
     };
   }
 
+  get leaseFacts(): Pick<Facts, 'leader' | 'linked' | 'lockTtlMs'> {
+    const { voters } = this.newestMembership.config;
+    const linked = voters.filter(id => id === this.#own.id || this.#links.isUp(id));
+    return { leader: this.leader, linked, lockTtlMs: this.#state.locks.longestTtlMs };
+  }
+
+  post(to: readonly NodeId[], message: LeaseMessage): void {
+    this.#links.post(to, message);
+  }
+
+  /** Lets the current locks expire, and issues only fencing tokens above this one. */
+  raiseTokens(above: number): void {
+    const command = internalCommandData({ kind: 'lock', order: { do: 'lift', above } });
+    this.replica.driver.proposeAsLeader(command);
+  }
+
   /** Guests count as learners: any of them may become one. */
   report(): NodeReport {
     const report = this.#withCalls(this.replica.report());
@@ -193,10 +223,10 @@ export class Incarnation {
   }
 
   probe(address: string, answered: (result: ProbeResult) => void): void {
-    const end = (problem: string | null, isRefused = false) =>
-      answered({ kind: 'answered', address, problem, isRefused });
+    const end = (problem: string | null, isRefused = false, isReset = false) =>
+      answered({ kind: 'answered', address, problem, isRefused, isReset });
     this.#parts.transport.ask(address, answer => {
-      if (answer.problem !== null) return end(answer.problem, answer.isRefused);
+      if (answer.problem !== null) return end(answer.problem, answer.isRefused, answer.isReset);
       if (answer.doubt) return end(answer.doubt);
       // A member that was away for long may know none of the present members.
       this.replica.membership.onProbeAnswer(answer.node, answer.introduction);
@@ -262,6 +292,9 @@ export class Incarnation {
       case 'applied':
       case 'failed':
         return this.#calls.answer(guestMessage, data);
+      case 'leaseQuestion':
+      case 'leaseAnswer':
+        return this.#host.leaseMessage(from, guestMessage);
       case 'tooLarge':
         return this.#host.needsState();
       case 'news':

@@ -2,6 +2,7 @@
 
 import type { Clock, Timer } from '../../base/clock.ts';
 import { KontikiError, stoppedError } from '../../base/errors.ts';
+import type { LockDelay } from '../../base/lock-delay.ts';
 import { EMPTY_CONFIG, membersAndGuests } from '../../members/address-book.ts';
 import { InstanceCore } from '../../members/instances/core.ts';
 import type {
@@ -25,8 +26,6 @@ import type {
 } from '../../replica/replica.ts';
 import { REQUEST_TIMEOUT_MS } from '../../replica/settings.ts';
 import type { CheckpointSettings } from '../backups/checkpoint-options.ts';
-import { internalCommandData } from '../machine/envelope.ts';
-import { Checkpoints } from './checkpoints.ts';
 import type { Discovery } from './discovery.ts';
 import { type DriverFacade, driverFacade } from './driver-facade.ts';
 import { Incarnation, type IncarnationParts } from './incarnation.ts';
@@ -35,6 +34,7 @@ import { PeerPort } from './peer-port.ts';
 import { ProgressLog } from './progress-log.ts';
 import {
   alarmText,
+  leftOutText,
   outdatedText,
   RESTART_REASONS,
   STATE_LOST,
@@ -42,6 +42,7 @@ import {
   splitBrainText,
   waitText,
 } from './texts.ts';
+import { Witness } from './witness.ts';
 
 /** The search for the address of an instance that starts before discovery lists it. */
 export interface AddressWait {
@@ -81,7 +82,8 @@ export class Instance implements NodeReplica {
   readonly #clock: Clock;
   readonly #port: PeerPort;
   readonly #progress: ProgressLog;
-  readonly #checkpoints: Checkpoints | null;
+  /** Null without a checkpoint store. */
+  readonly #witness: Witness | null;
   /** The calls that wait for the next replica. */
   readonly #deferredCalls: (() => void)[] = [];
   #core!: InstanceCore;
@@ -101,7 +103,7 @@ export class Instance implements NodeReplica {
     this.#clock = parts.surroundings.clock;
     this.#port = new PeerPort(parts.options.transport);
     this.#progress = new ProgressLog(this.#clock, parts.log);
-    this.#checkpoints = this.#createCheckpoints();
+    this.#witness = parts.checkpoint ? this.#createWitness(parts.checkpoint) : null;
     const ready = new Promise<void>((resolve, reject) => {
       this.#settleReady = { resolve, reject };
     });
@@ -137,11 +139,12 @@ export class Instance implements NodeReplica {
   report(): NodeReport {
     const report = this.#incarnation.report();
     const alarms = [...(report.alarms ?? []), ...this.#core.rivals.slice(0, 1).map(splitBrainText)];
-    if (this.#checkpoints?.problem) alarms.push(this.#checkpoints.problem);
+    if (this.#core.leftOut.length > 0) alarms.push(leftOutText(this.#core.leftOut));
+    alarms.push(...(this.#witness?.alarms ?? []));
     const error = this.#end?.error ?? null;
     const ended = error === null ? 'stopped' : 'failed';
     const state = this.#end === null ? 'running' : ended;
-    const checkpoints = this.#checkpoints && { checkpoints: this.#checkpoints.counts };
+    const checkpoints = this.#witness && { checkpoints: this.#witness.checkpoints.counts };
     return { ...report, ...checkpoints, state, error, alarms, waitsFor: this.#waitsFor };
   }
 
@@ -150,6 +153,10 @@ export class Instance implements NodeReplica {
     const all = membersAndGuests(newestMembership);
     if (firstIndex === 0 || this.#switching !== null || !all.has(this.driver.id)) return null;
     return new Map([...all].map(([id, { instance }]) => [id, instance?.version ?? 1]));
+  }
+
+  lockDelay(ttlMs: number): LockDelay | null {
+    return this.#witness?.lockDelay(ttlMs) ?? null;
   }
 
   /** An instance never restarts, so it does not persist result checksums. */
@@ -172,19 +179,21 @@ export class Instance implements NodeReplica {
 
   /** A replica that stops does not notify its peers, and its log is in memory, so the others see a crash. */
   kill(): Promise<void> {
-    this.#checkpoints?.stop();
+    this.#witness?.stop();
     return this.#finish(null);
   }
 
-  #createCheckpoints(): Checkpoints | null {
-    const { checkpoint, machine, log, alarm } = this.#parts;
-    const cluster = () => ({
-      cluster: this.membership.cluster,
-      formats: Math.max(this.membership.formats, this.#core.stateFormats),
+  #createWitness(checkpoint: CheckpointSettings): Witness {
+    return new Witness({
+      ...this.#parts,
+      checkpoint,
+      clock: this.#clock,
+      requestTimeoutMs: this.#parts.options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS,
+      core: () => this.#core,
+      incarnation: () => this.#incarnation,
+      isRunning: () => this.#switching === null && this.#end === null,
+      tickWithin: ms => this.#tickWithin(ms),
     });
-    const service = this.#parts.settings.name;
-    const host = { clock: this.#clock, service, machine, log, alarm, cluster };
-    return checkpoint === undefined ? null : new Checkpoints(host, checkpoint);
   }
 
   #createDriver(): DriverFacade {
@@ -194,6 +203,7 @@ export class Instance implements NodeReplica {
         this.#closed = resolve;
       }),
       incarnation: () => this.#incarnation,
+      gate: this.#witness?.gate ?? null,
       lacksState: () => this.#lacksState,
       clock: this.#clock,
       requestTimeoutMs: this.#parts.options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS,
@@ -244,12 +254,12 @@ export class Instance implements NodeReplica {
       case 'restart':
         return this.#restart(effect.reason);
       case 'loadCheckpoint':
-        return void this.#checkpoints!.load().then(result =>
+        return void this.#witness!.checkpoints.load(effect.ownIndex).then(result =>
           this.#step({ ...effect, ...result, kind: 'checkpointLoaded' }),
         );
       case 'claim':
-        return void this.#checkpoints!.claim(effect.plan, effect.replacesUpTo).then(outcome =>
-          this.#step({ kind: 'claimed', plan: effect.plan, outcome }),
+        return void this.#witness!.checkpoints.claim(effect.plan, effect.replacesUpTo).then(
+          outcome => this.#step({ kind: 'claimed', plan: effect.plan, outcome }),
         );
       case 'bootstrap':
         return this.#bootstrap(effect.plan);
@@ -263,9 +273,7 @@ export class Instance implements NodeReplica {
       case 'transfer':
         return driver.transferLeadership(effect.to, IGNORE_RESULT);
       case 'raiseTokens':
-        return driver.proposeAsLeader(
-          internalCommandData({ kind: 'lock', order: { do: 'lift', above: effect.above } }),
-        );
+        return this.#incarnation.raiseTokens(effect.above);
       case 'confirm':
         return this.#incarnation.caller.read({
           ...IGNORE_RESULT,
@@ -273,7 +281,9 @@ export class Instance implements NodeReplica {
         });
       case 'alarm':
         this.#parts.surroundings.onSplitBrain?.();
-        return this.#parts.alarm(alarmText(effect.rival, effect.isOlder));
+        return this.#parts.alarm(alarmText(effect.rival, effect.yields));
+      case 'leftOut':
+        return this.#parts.alarm(leftOutText(effect.addresses));
       case 'outdated':
         return this.#parts.alarm(outdatedText(effect.address, effect.formats));
       case 'left':
@@ -300,15 +310,18 @@ export class Instance implements NodeReplica {
     this.#next = null;
     if (this.#switching !== null || this.#addressWait !== undefined) return;
     this.#incarnation.tick();
-    const savesCheckpoints = this.#checkpoints?.isWorking === true;
-    this.#step({ kind: 'tick', facts: { ...this.#incarnation.facts, savesCheckpoints } });
+    const witness = this.#witness;
+    const savesCheckpoints = witness?.checkpoints.isWorking === true;
+    const leaseFacts = witness?.lease?.sync() && this.#incarnation.leaseFacts;
+    const facts = { ...this.#incarnation.facts, ...leaseFacts, savesCheckpoints };
+    this.#step({ kind: 'tick', facts });
+    witness?.tick();
     const { membership } = this.#incarnation;
-    const { id, isLeader } = this.driver;
-    const { founded, isLeaving } = this.#core.status;
+    const { id } = this.driver;
     const isListed = membership.members.has(id) || membership.guests.has(id);
-    if (founded !== 0 && isListed) this.#settleReady.resolve();
-    if (founded !== 0 && this.#end === null) this.#checkpoints?.tick(isLeader, isLeaving);
-    this.#progress.waiting(this.#waitsFor);
+    if (this.#core.status.founded !== 0 && isListed && witness?.mayAcknowledge !== false)
+      this.#settleReady.resolve();
+    this.#progress.waiting(this.#waitsFor, witness?.isStandby === true);
     if (isListed) this.#progress.role(membership, id);
   }
 
@@ -350,6 +363,8 @@ export class Instance implements NodeReplica {
         needsState: () => this.#fetchState(),
         report: () => (this.#switching === null ? this.report() : null),
         heard: status => this.#step({ kind: 'status', status }),
+        leaseMessage: (from, message) =>
+          this.#witness?.lease?.step({ kind: 'received', from, message }),
         removed: () => this.#step({ kind: 'removed' }),
       },
       plan,
@@ -390,7 +405,7 @@ export class Instance implements NodeReplica {
   async #restoreCheckpoint(): Promise<void> {
     const { events, machine } = this.#parts;
     this.#core.step({ kind: 'discarded' });
-    await this.#checkpoints!.restore();
+    await this.#witness!.checkpoints.restore();
     events.restored({ last: machine.applied, config: EMPTY_CONFIG, configIndex: 0 });
   }
 
@@ -404,7 +419,9 @@ export class Instance implements NodeReplica {
     if (reason === 'refused') log('info', text);
     else alarm(text);
     if (leader !== NO_NODE) events.leaderChanged(NO_NODE, term);
-    if (reason === 'yielded' && !lacksState) yielded();
+    if (lacksState || (reason !== 'yielded' && reason !== 'replaced')) return;
+    this.#witness?.checkpoints.saveStateAside();
+    yielded();
   }
 
   /**
@@ -422,6 +439,7 @@ export class Instance implements NodeReplica {
         error => this.#fail(startError(error)),
       );
     void driver.stop();
+    this.#witness?.gate?.failAll();
   }
 
   #switched(): void {
@@ -446,13 +464,13 @@ export class Instance implements NodeReplica {
     this.#end = { error };
     this.#next?.timer.cancel();
     source.stop();
+    this.#witness?.gate?.failAll();
     this.#sendDeferred();
     this.#rejectReady(error ?? stoppedError('not-applied'));
     events.stopped(error);
     if (this.#switching !== null) await this.#switching;
     await this.#incarnation.replica.driver.stop();
-    if (mayBeLast && !this.#lacksState) await this.#checkpoints?.saveState();
-    this.#checkpoints?.stop();
+    await this.#witness?.close(mayBeLast && !this.#lacksState);
     await this.#port.close();
     // A failure is harmless: the others drop the registration of a process that has exited.
     await source.register?.leave(this.#core.status.address).catch(() => {});

@@ -28,7 +28,7 @@ export function membershipFacade(
       move: refuse,
     },
     get cluster() {
-      return current().replica.membership.cluster || current().membership.cluster;
+      return current().cluster;
     },
     get waitsFor() {
       return waitsFor();

@@ -5,6 +5,7 @@ import { messageOf } from '../../base/errors.ts';
 import { logTo } from '../../base/log.ts';
 import { startError } from '../../replica/driver/errors.ts';
 import { ELECTION_MS } from '../../replica/settings.ts';
+import { leaseOf } from '../backups/checkpoint-options.ts';
 import type { AnyStateMachine } from '../machine/state-machine.ts';
 import type { KontikiNode } from '../node.ts';
 import { createNodeOn, type Surroundings } from '../open-node.ts';
@@ -94,6 +95,7 @@ function settingsOf<M extends AnyStateMachine>(
     holdsUpgrade: options.finishUpgrade === false,
     trustsRefusals: anyReplicaCount,
     hasCheckpoints: options.checkpoint !== undefined,
+    lease: leaseOf(options.checkpoint),
     votersMax,
     foundersMin,
     lostAfterMs,

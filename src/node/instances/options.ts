@@ -44,10 +44,11 @@ export interface InstanceOptions<M extends AnyStateMachine>
   readonly voters?: 3 | 5;
   /**
    * Any number of instances works, also one or two: a single instance may bootstrap a cluster, and a voter whose address
-   * refuses connections counts as dead at once. A firewall that rejects connections then causes a split brain. Default false.
+   * refuses connections counts as dead at once. Use it with `checkpoint.requireLease`: otherwise a proxy or firewall that
+   * rejects connections can cause a split brain. Default false.
    */
   readonly anyReplicaCount?: boolean;
-  /** Saves the state in a store, from which a new cluster starts after all instances have stopped. */
+  /** A store that keeps the state while no instance runs, and whose lease lets only one cluster run. */
   readonly checkpoint?: CheckpointSettings;
   /** No instance is a guest, so localRead() and changes() work on each once it is ready. Default false. */
   readonly stateOnEveryInstance?: boolean;
@@ -57,7 +58,7 @@ export interface InstanceOptions<M extends AnyStateMachine>
   readonly lostAfterMs?: number;
   /** How long close() tries to hand this instance's vote to another instance. Default 20,000. */
   readonly handOverMs?: number;
-  /** Called with the final state when this cluster merges into an older one, before that state is replaced. */
+  /** Called with the final state when this cluster merges into another or loses the lease, before that state is replaced. */
   onYield?(machine: M): void;
 }
 

@@ -13,6 +13,7 @@ export class ProgressLog {
   readonly #log: Log;
   #remindAt: number;
   #role = '';
+  #wasStandby = false;
 
   constructor(clock: Clock, log: Log) {
     this.#clock = clock;
@@ -26,7 +27,13 @@ export class ProgressLog {
     this.#role = text;
   }
 
-  waiting(waitsFor: string | null): void {
+  /** A standby may be one by design, so it says that only once. */
+  waiting(waitsFor: string | null, isStandby: boolean): void {
+    if (isStandby) {
+      if (!this.#wasStandby) this.#log('warn', `${waitsFor}.`);
+      this.#remindAt = this.#clock.now() + REMIND_MS;
+    }
+    this.#wasStandby = isStandby;
     if (waitsFor !== null && this.#clock.now() < this.#remindAt) return;
     this.#remindAt = this.#clock.now() + REMIND_MS;
     if (waitsFor !== null)

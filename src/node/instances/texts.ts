@@ -5,12 +5,15 @@ import type { MembershipVersion } from '../../members/address-book.ts';
 import type { InstanceSettings, RestartReason, WaitReason } from '../../members/instances/io.ts';
 import type { InstanceStatus } from '../../members/instances/status.ts';
 import { unreachable } from '../../raft/assert.ts';
+import { leaseWaitText } from './lease-texts.ts';
 
 export const RESTART_REASONS: Readonly<Record<RestartReason, string>> = {
   refused: 'the cluster that this instance was joining has no leader',
   removed: 'this instance was silent for so long that its cluster removed it',
   lost: 'the cluster has lost most of its voters, and possibly its latest writes',
   yielded: 'the cluster is merging into another cluster, and its writes are lost',
+  replaced:
+    'another cluster has taken over the lease in the checkpoint store, and may lack the latest writes of this one',
 };
 
 export const STATE_LOST =
@@ -34,11 +37,13 @@ export function splitBrainText({ address }: InstanceStatus): string {
   return `two clusters of this service are running (split brain), and a lock may have a holder in each: ${address} is in the other cluster`;
 }
 
-export function alarmText(rival: InstanceStatus, isOlder: boolean): string {
-  const next = isOlder
-    ? 'That cluster is older, so this one merges into it.'
-    : 'That cluster is newer, so it merges into this one.';
-  return `${splitBrainText(rival)}. ${next} Make sure that \`instances\` lists every running instance, and raise foundersMin.`;
+export function alarmText(rival: InstanceStatus, yields: boolean): string {
+  const next = yields ? 'This cluster merges into that one' : 'That cluster merges into this one';
+  return `${splitBrainText(rival)}. ${next}, provided that the discovery of each lists the other. Make sure that \`instances\` lists every running instance of this deployment and no other, and use a checkpoint store with requireLease.`;
+}
+
+export function leftOutText(addresses: readonly string[]): string {
+  return `the cluster runs without these listed instances, which refuse connections: ${addresses.join(', ')}. If they run behind a firewall or network policy that rejects the peer port, they may have their own cluster, and a lock has a holder in each. Open the port, or remove them from the list`;
 }
 
 export function outdatedText(address: string, formats: number): string {
@@ -62,6 +67,11 @@ export function waitText(
       return 'the instances are looking for a cluster, or bootstrapping one';
     case 'unlisted':
       return `its address ${own.address} is not among the listed instances (${names}). On Kubernetes, the Service must be headless (\`clusterIP: None\`) and set \`publishNotReadyAddresses\``;
+    case 'unlistedCluster':
+      return `a cluster of this service has contacted it from ${names}, but its discovery lists no instance of that cluster. It waits until the two lists agree`;
+    case 'lease':
+      if (wait.refusing.length === 0) return leaseWaitText(wait.lease);
+      return `${leaseWaitText(wait.lease)} (these listed addresses refuse or reset connections: ${wait.refusing.join(', ')})`;
     case 'tooFew':
       return `a new cluster needs ${own.foundersMin} instances (foundersMin), and only these are listed: ${names}${refusingText(wait.refusing)}. To run fewer, set anyReplicaCount`;
     case 'checkpoint':

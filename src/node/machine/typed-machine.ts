@@ -70,6 +70,13 @@ export interface GuestCommand extends LogId {
 }
 
 const GUEST_KINDS: ReadonlySet<InternalCommand['kind']> = new Set(['lock', 'schedule']);
+const KEEP_ALIVES: ReadonlySet<string> = new Set([
+  'renew',
+  'renewMany',
+  'pass',
+  'rollCall',
+  'present',
+]);
 /** The prefix of the bookkeeping names that store each node's state machine version. The node id follows it. */
 const VERSION_PREFIX = 'versions/';
 export const MAPS = 'maps';
@@ -84,6 +91,9 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
   onShared: ((note: GuestCommand, after: LogIndex) => void) | null = null;
   /** The index of the last lock or schedule command, or of a later restored snapshot. */
   sharedIndex: LogIndex = 0;
+  /** The last index that changed more than the expiry times of locks, and the last that ended a scheduled run. */
+  changedIndex: LogIndex = 0;
+  runEndedIndex: LogIndex = 0;
   /** The coordination tables. They are replicated and snapshotted, but hidden from the user's state machine. */
   readonly locks = new LockTable();
   readonly maps = new MapTable();
@@ -154,6 +164,7 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     for (let i = 0; i < commands.length; i++) {
       const entry = commands[i]!;
       const content = this.#read(entry);
+      if (content.note === null || !isKeepAlive(content.note)) this.changedIndex = entry.index;
       replies.push(
         content.note === null
           ? this.#applyUserCommand(entry, content)
@@ -242,6 +253,8 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     this.schedules.load(names);
     this.#applied = last;
     this.sharedIndex = last.index;
+    this.changedIndex = last.index;
+    this.runEndedIndex = 0;
     this.#devChecks?.forget();
     this.#settings.divergenceCheck?.restored(last.index);
     this.#settled();
@@ -287,6 +300,7 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     if (note.kind === 'lock') return coordinationReply(this.locks.apply(entry, note.order));
     if (note.kind === 'map') return coordinationReply(this.maps.apply(note.order, entry.index));
     if (note.kind === 'schedule') {
+      if (note.order.do === 'end') this.runEndedIndex = entry.index;
       const isHeld = (fence: Fence) => this.locks.isHeldBy(fence);
       return coordinationReply(this.schedules.apply(entry, note.order, isHeld));
     }
@@ -351,6 +365,11 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
       throw undecodableError(error, index);
     }
   }
+}
+
+/** Whether a command only shows that its sender runs or that time passes. A checkpoint can do without it. */
+function isKeepAlive(command: InternalCommand): boolean {
+  return !('order' in command) || (command.kind !== 'map' && KEEP_ALIVES.has(command.order.do));
 }
 
 /**

@@ -4,8 +4,9 @@
 import { majority } from '../../raft/quorum.ts';
 import type { Prng } from '../time/prng.ts';
 import type { InstanceFaultClass } from '../types.ts';
+import { isolatedReplicas, pausedHolder, rejectedPort } from './lease-episodes.ts';
 import type { Platform } from './platform.ts';
-import { CHECKPOINT_MS, LOST_AFTER_MS, TTL_MS } from './pod.ts';
+import { CHECKPOINT_MS, LEASE_MS, LOST_AFTER_MS, TTL_MS } from './pod.ts';
 
 type Episode = (platform: Platform, chance: Prng) => Promise<void>;
 
@@ -18,6 +19,9 @@ export const EPISODES = {
   splitList,
   fewReplicas,
   scaleToZero,
+  rejectedPort,
+  isolatedReplicas,
+  pausedHolder,
 } satisfies Partial<Record<InstanceFaultClass, Episode>>;
 
 const FOUNDERS_MIN = 3;
@@ -121,7 +125,7 @@ async function totalLoss(platform: Platform, chance: Prng): Promise<void> {
 
 /** The service shrinks to one or two instances. Of two, one is cut off for long, or crashes. */
 async function fewReplicas(platform: Platform, chance: Prng): Promise<void> {
-  const { watch, listing, checkpoints, anyReplicaCount } = platform.parts;
+  const { watch, listing, checkpoints, anyReplicaCount, lease } = platform.parts;
   if (!anyReplicaCount) return;
   platform.deleteIdle();
   for (const pod of chance.shuffle(platform.pods).slice(chance.between(1, 2))) pod.stop();
@@ -137,7 +141,11 @@ async function fewReplicas(platform: Platform, chance: Prng): Promise<void> {
     const hasTakenOver = () =>
       survivor.isReady && !survivor.node!.instances.some(({ id }) => id === victim!.id);
     if (!listing.isWrong && !checkpoints?.fault)
-      await platform.until('the survivor', hasTakenOver, TAKE_OVER_MS_MAX);
+      await platform.until(
+        'the survivor',
+        hasTakenOver,
+        TAKE_OVER_MS_MAX + (lease ? 2 * LEASE_MS : 0),
+      );
     platform.deleteIdle();
   } else await rollOut(platform, chance);
   await platform.settle();
@@ -162,7 +170,7 @@ async function scaleToZero(platform: Platform, chance: Prng): Promise<void> {
   await platform.pass(chance.below(10_000));
   checkpoints.fault = fault;
   const fresh = platform.start(chance.between(FOUNDERS_MIN, 6));
-  if (fault !== 'unreadable' && fault !== 'damaged') return;
+  if (fault !== 'unreadable' && fault !== 'damaged' && fault !== 'down') return;
   await platform.pass(chance.below(20_000));
   const isBlocked = fresh.every(({ node }) => !node?.cluster);
   judge.check('handOver', 0, isBlocked, () => 'a cluster has started without its checkpoint');
@@ -170,7 +178,8 @@ async function scaleToZero(platform: Platform, chance: Prng): Promise<void> {
 
 /** New instances that see only each other bootstrap a second cluster; then discovery lists all instances again. */
 async function splitList(platform: Platform, chance: Prng): Promise<void> {
-  const { watch, listing, judge, checkpoints } = platform.parts;
+  const { watch, listing, judge, checkpoints, lease } = platform.parts;
+  if (lease !== null) return isolatedReplicas(platform, chance);
   checkpoints?.heal();
   const older = platform.pods[0]!.node!.cluster;
   watch.expectedFailure = 'split';

@@ -23,6 +23,9 @@ import { ServiceInvariants } from './service-invariants.ts';
 import { CHECKPOINT_FAULTS, SimCheckpoints } from './sim-checkpoints.ts';
 import { SimDiscovery } from './sim-discovery.ts';
 
+const LEASES = [null, 'optional', 'required', 'required', 'required'] as const;
+const LEASE_EPISODES = ['rejectedPort', 'pausedHolder'];
+
 export function hasInstanceFaults({ classes }: Plan): boolean {
   return INSTANCE_FAULT_CLASSES.some(name => classes.includes(name));
 }
@@ -36,6 +39,9 @@ export function createPlatform(
   const judge = new Judge(world, properties ?? null);
   const network = createNetwork(world, seed, plan);
   const chance = Prng.stream(seed, 'instance options');
+  const anyReplicaCount = chance.chance(0.6);
+  const checkpoints = chance.chance(0.75) ? new SimCheckpoints(world, chance) : null;
+  const lease = checkpoints && chance.pick(LEASES);
   const parts: PodParts = {
     seed,
     plan,
@@ -45,10 +51,13 @@ export function createPlatform(
     wires: new BatchedNetwork(world, network),
     watch: new ServiceInvariants(judge),
     refusing: new Set(),
+    rejecting: new Set(),
     // With three voters more instances are guests.
     voters: Prng.stream(seed, 'voters').pick([3, 5] as const),
-    anyReplicaCount: chance.chance(0.6),
-    checkpoints: chance.chance(0.6) ? new SimCheckpoints(world, chance) : null,
+    anyReplicaCount,
+    checkpoints,
+    lease,
+    hasMesh: lease === 'required' && chance.chance(0.5),
   };
   return new Platform({ ...parts, ...more }, network);
 }
@@ -94,7 +103,10 @@ export class InstancesRun {
 
   async #episode(number: number, chance: Prng): Promise<void> {
     const platform = this.#platform;
-    const name = chance.pick(Object.keys(EPISODES)) as keyof typeof EPISODES;
+    const isOfLease = platform.parts.lease !== null && chance.chance(0.3);
+    const name = chance.pick(
+      isOfLease ? LEASE_EPISODES : Object.keys(EPISODES),
+    ) as keyof typeof EPISODES;
     this.#setConditions(number, chance);
     if (this.#strikes(number, name)) await EPISODES[name](platform, chance);
     await platform.settle();

@@ -107,6 +107,8 @@ export class Platform {
     this.network.healAll();
     this.parts.listing.isWrong = false;
     this.parts.listing.apart.clear();
+    this.parts.listing.alone.clear();
+    this.parts.rejecting.clear();
     this.parts.checkpoints?.heal();
     await this.until('rest', () => this.#listed.every(pod => this.#isInPlace(pod)));
   }

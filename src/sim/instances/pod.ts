@@ -5,6 +5,7 @@ import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
 import { openInstance } from '../../node/instances/open-instance.ts';
 import type { KontikiNode } from '../../node/node.ts';
+import { majority } from '../../raft/quorum.ts';
 import type { TransportRequest } from '../../replica/kinds.ts';
 import type { Answer, GuardedTransport } from '../../transport/transport.ts';
 import type { Judge } from '../oracles/judge.ts';
@@ -25,6 +26,11 @@ export interface PodParts {
   readonly voters: 3 | 5;
   readonly anyReplicaCount: boolean;
   readonly checkpoints: SimCheckpoints | null;
+  readonly lease: 'required' | 'optional' | null;
+  /** Connections are reset instead of refused. */
+  readonly hasMesh: boolean;
+  /** The addresses of running instances whose cut links refuse connections. */
+  readonly rejecting: Set<string>;
   /** The listed addresses at which no process listens. Others without a process are silent. */
   readonly refusing: Set<string>;
   /** Each pod blocks its event loop for up to this long, again and again. */
@@ -39,6 +45,10 @@ export interface PodParts {
 
 export const LOST_AFTER_MS = LAG_MS_MAX + 1000;
 export const TTL_MS = 3000;
+export const LEASE_MS = 4000;
+/** Longer than a takeover, so that only the TTL in the lease prevents a second holder. */
+export const LONG_TTL_MS = 14_000;
+const READ_EVERY_MS = 700;
 export const CHECKPOINT_MS = { everyMs: 2000, timeoutMs: 5000 };
 
 class Writes {
@@ -98,6 +108,15 @@ export class Pod {
     this.#ended();
   }
 
+  /** @param isSuspended The monotonic clock stops too, as in a virtual machine that is suspended. */
+  pause(ms: number, isSuspended: boolean): void {
+    const { world } = this.#parts;
+    if (this.process.pausedUntil > world.now) return;
+    this.#clock.now();
+    if (isSuspended) this.#clock.standStill();
+    world.pause(this.process, world.now + ms * 1000);
+  }
+
   #keepBusy(msMax: number): void {
     const { world } = this.#parts;
     const us = this.#chance.between(1, msMax) * 1000;
@@ -112,12 +131,13 @@ export class Pod {
     const options = { cron: `every ${DUE_EVERY_MS}`, missed: 'run-all', ttlMs: TTL_MS } as const;
     node.schedule('job', options, run => this.#parts.watch.ran(this.id, run));
     void this.#work(node);
+    if (this.#parts.lease !== null) void this.#keepReading(node);
     await node.closed;
     this.kill();
   }
 
   #open(): Promise<KontikiNode<Writes>> {
-    const { plan, listing, voters, anyReplicaCount, checkpoints, logger } = this.#parts;
+    const { plan, listing, voters, anyReplicaCount, checkpoints, lease, logger } = this.#parts;
     const options = {
       instances: () => listing.seenBy(this.address),
       transport: { create: (request: TransportRequest) => this.#connect(request) },
@@ -127,7 +147,12 @@ export class Pod {
       lostAfterMs: LOST_AFTER_MS,
       anyReplicaCount,
       ...(checkpoints && {
-        checkpoint: { store: checkpoints.for(this.process), ...CHECKPOINT_MS },
+        checkpoint: {
+          store: checkpoints.for(this.process, lease !== null),
+          ...CHECKPOINT_MS,
+          leaseMs: LEASE_MS,
+          requireLease: lease === 'required',
+        },
       }),
       ...(logger && { logger }),
       heartbeatMs: plan.tickMs * plan.heartbeatTicks,
@@ -159,9 +184,12 @@ export class Pod {
       this.#parts.busyMsMax === undefined ? later : (run: () => void) => later(() => later(run));
     transport.ask = (to, answered) =>
       slowly(() => {
-        const isRefused = this.#parts.refusing.has(to);
+        const { refusing, rejecting, hasMesh } = this.#parts;
+        const isClosed = refusing.has(to) || rejecting.has(to) || rejecting.has(this.address);
         const withRefusal = (answer: Answer) =>
-          answer.problem === null ? answer : { ...answer, isRefused };
+          answer.problem === null
+            ? answer
+            : { ...answer, [hasMesh ? 'isReset' : 'isRefused']: isClosed };
         ask(to, answer => slowly(() => answered(withRefusal(answer))));
       });
     // Connections must end with their transport, and never carry over to the instance's next replica.
@@ -182,7 +210,10 @@ export class Pod {
       await pause(this.#clock, this.#chance.below(8000));
       const operation = ++watch.counts.operations;
       session.propose(operation).then(
-        () => watch.wrote(operation),
+        () => {
+          this.#answered(node);
+          watch.wrote(operation);
+        },
         () => {},
       );
       await this.#takeTurn(node).catch(() => {});
@@ -190,9 +221,36 @@ export class Pod {
   }
 
   async #takeTurn(node: KontikiNode<Writes>): Promise<void> {
-    const lock = await node.lock('turn', { ttlMs: TTL_MS });
-    this.#parts.watch.granted(this.id, lock);
-    await pause(this.#clock, this.#chance.logUniform(10, 3000));
+    const { watch } = this.#parts;
+    const isLong = watch.readsOften && this.#chance.chance(0.3);
+    const lock = await node.lock('turn', { ttlMs: isLong ? LONG_TTL_MS : TTL_MS });
+    this.#answered(node, isLong);
+    watch.granted(this.id, lock);
+    await pause(this.#clock, isLong ? LONG_TTL_MS : this.#chance.logUniform(10, 3000));
     await lock.release();
+  }
+
+  async #keepReading(node: KontikiNode<Writes>): Promise<void> {
+    while (!this.isStopping) {
+      await pause(this.#clock, this.#chance.below(2 * READ_EVERY_MS));
+      if (!this.#parts.watch.readsOften) continue;
+      node.locks.list().then(
+        () => this.#answered(node),
+        () => {},
+      );
+    }
+  }
+
+  /** The stated risk: a quorum that is cut off from the store misses a takeover, and can't record a longer TTL. */
+  #answered({ cluster, instances }: KontikiNode<Writes>, isLongLock = false): void {
+    const { checkpoints, lease, watch } = this.#parts;
+    if (checkpoints === null || lease === null) return;
+    const voters = instances.filter(({ votes }) => votes);
+    const failing = voters.filter(({ id }) => checkpoints.hasFailedFor(id, LEASE_MS));
+    const isCutOff = voters.length > 1 && failing.length >= majority(voters.length);
+    const isHolder = checkpoints.lease.state === 'running' && checkpoints.lease.cluster === cluster;
+    if (watch.expectedFailure === 'takeover' && isCutOff && (isLongLock || !isHolder))
+      watch.expectedFailure = 'split';
+    watch.answered(this.id, cluster);
   }
 }

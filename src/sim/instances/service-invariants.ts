@@ -8,10 +8,15 @@ import type { Judge } from '../oracles/judge.ts';
 export const DUE_EVERY_MS = 4000;
 
 export class ServiceInvariants {
-  /** `loss`: the cluster may begin again. `split`: the source hides instances, so there may be two. */
-  expectedFailure: 'loss' | 'split' | null = 'loss';
+  /**
+   * `loss`: the cluster may begin again. `takeover`: the old one may also still have a leader, but must not act.
+   * `split`: there may be two, for one of the reasons in docs/reference/guarantees.md.
+   */
+  expectedFailure: 'loss' | 'takeover' | 'split' | null = 'loss';
   /** The next cluster starts from the checkpoint of a graceful stop, so it is another one but has lost nothing. */
   expectsRestart = false;
+  /** The instances read often, so that even a short overlap of two clusters shows. */
+  readsOften = false;
   readonly counts = { operations: 0, acknowledged: 0 };
   /** The clusters that have reported a split brain. */
   readonly alarmed = new Set<number>();
@@ -20,6 +25,8 @@ export class ServiceInvariants {
   readonly #tokens = new Set<number>();
   #highestToken = 0;
   #cluster = 0;
+  /** The clusters that have answered calls, in order. */
+  #answering: number[] = [];
   #acknowledged: number[] = [];
   #lastRun: ScheduledRun | null = null;
 
@@ -29,13 +36,22 @@ export class ServiceInvariants {
 
   /** @param clusters those that have a leader now. */
   led(clusters: ReadonlySet<number>): void {
-    if (this.expectedFailure === 'split') return;
+    if (this.expectedFailure === 'split' || this.expectedFailure === 'takeover') return;
     this.#judge.check(
       'founding',
       0,
       clusters.size <= 1,
       () => `${clusters.size} clusters have leaders`,
     );
+  }
+
+  /** With a lease, a cluster never answers a call after its successor has. */
+  answered(node: NodeId, cluster: number): void {
+    if (this.expectedFailure === 'split') this.#answering = [];
+    if (!this.#answering.includes(cluster)) this.#answering.push(cluster);
+    const newest = this.#answering.at(-1);
+    const text = () => `cluster ${cluster} acknowledges a call after cluster ${newest} has`;
+    this.#judge.check('founding', node, cluster === newest, text);
   }
 
   granted(node: NodeId, lock: Lock): void {

@@ -1,11 +1,20 @@
 // A simulated checkpoint store. A slow save takes effect late, even after its process has died or given up on it.
 
-import { type CheckpointStore, isNewer } from '../../node/backups/checkpoint-options.ts';
+import { onAbort } from '../../base/abort.ts';
+import { decodeLease, type LeaseRecord, NO_LEASE } from '../../members/instances/lease/record.ts';
+import {
+  type CheckpointStore,
+  isNewer,
+  type StoredLease,
+} from '../../node/backups/checkpoint-options.ts';
+import type { NodeId } from '../../raft/types.ts';
 import type { Prng } from '../time/prng.ts';
 import type { Process } from '../time/process.ts';
 import type { World } from '../time/world.ts';
 
-export const CHECKPOINT_FAULTS = ['slow', 'unwritable', 'unreadable', 'damaged'] as const;
+export const CHECKPOINT_FAULTS = ['slow', 'unwritable', 'unreadable', 'damaged', 'down'] as const;
+
+type CheckpointFault = (typeof CHECKPOINT_FAULTS)[number];
 
 interface Stored {
   readonly cluster: number;
@@ -17,8 +26,13 @@ interface Stored {
 const DELAY_MS_MAX = { usual: 100, slow: 20_000 };
 
 export class SimCheckpoints {
-  fault: (typeof CHECKPOINT_FAULTS)[number] | null = null;
+  fault: CheckpointFault | null = null;
   newest: Stored | null = null;
+  /** The calls of these instances fail or hang. */
+  readonly unreachableBy = new Set<NodeId>();
+  lease: LeaseRecord = NO_LEASE;
+  #storedLease: StoredLease | null = null;
+  readonly #failedAt = new Map<NodeId, number>();
   readonly #world: World;
   readonly #chance: Prng;
 
@@ -29,11 +43,18 @@ export class SimCheckpoints {
 
   heal(): void {
     this.fault = null;
+    this.unreachableBy.clear();
+  }
+
+  /** Whether a lease call of the instance has failed or timed out in the last `ms`. */
+  hasFailedFor(id: NodeId, ms: number): boolean {
+    return this.#world.nowMs - (this.#failedAt.get(id) ?? Number.NEGATIVE_INFINITY) <= ms;
   }
 
   /** The store as one process sees it. */
-  for(process: Process): CheckpointStore {
+  for(process: Process, hasLease: boolean): CheckpointStore {
     return {
+      ...(hasLease && this.#leaseFor(process)),
       save: async (checkpoint, { replacesUpTo }) => {
         if (this.fault === 'unwritable') throw new Error('the store is read-only');
         const chunks: Uint8Array[] = [];
@@ -54,12 +75,42 @@ export class SimCheckpoints {
     };
   }
 
+  #leaseFor(process: Process): Pick<CheckpointStore, 'loadLease' | 'saveLease'> {
+    const failed = () => void this.#failedAt.set(process.node, this.#world.nowMs);
+    const call = <T>(blockedBy: CheckpointFault, signal: AbortSignal, operate: () => T) => {
+      const result =
+        this.fault === blockedBy
+          ? Promise.reject(new Error(`the store is ${blockedBy}`))
+          : this.#later(process, operate);
+      onAbort(signal, failed);
+      result.catch(failed);
+      return result;
+    };
+    return {
+      loadLease: ({ signal }) => call('unreadable', signal, () => this.#storedLease),
+      saveLease: (lease, { signal }) =>
+        call('unwritable', signal, () => {
+          if (lease.revision !== (this.#storedLease?.revision ?? 0) + 1) return false;
+          this.#storedLease = lease;
+          this.lease = decodeLease(lease.value) as LeaseRecord;
+          return true;
+        }),
+    };
+  }
+
+  /** The operation takes effect at some time before its answer arrives. */
   #later<T>(process: Process, operate: () => T): Promise<T> {
+    if (this.fault === 'down' || this.unreachableBy.has(process.node)) {
+      const hangs = this.#chance.chance(0.5);
+      return hangs ? new Promise(() => {}) : Promise.reject(new Error('the store is unreachable'));
+    }
     const ms = this.#chance.logUniform(1, DELAY_MS_MAX[this.fault === 'slow' ? 'slow' : 'usual']);
+    const us = Math.ceil(ms * 1000);
+    const thereUs = this.#chance.between(1, us);
     return new Promise(resolve => {
-      this.#world.after(Math.ceil(ms * 1000), 'check', null, () => {
+      this.#world.after(thereUs, 'check', null, () => {
         const result = operate();
-        process.enter(() => resolve(result));
+        this.#world.after(us - thereUs, 'check', null, () => process.enter(() => resolve(result)));
       });
     });
   }

@@ -11,6 +11,8 @@ export class SimDiscovery {
   isWrong = false;
   /** These instances see only each other, and the others do not see them. Real discovery must never do that. */
   readonly apart = new Set<string>();
+  /** These instances see only themselves, and nobody sees them. */
+  readonly alone = new Set<string>();
   readonly #world: World;
   readonly #chance: Prng;
   readonly #history = [{ at: Number.NEGATIVE_INFINITY, addresses: [] as readonly string[] }];
@@ -26,13 +28,16 @@ export class SimDiscovery {
   }
 
   seenBy(asker: string): readonly string[] {
+    if (this.alone.has(asker)) return [asker];
     if (this.isWrong && this.#chance.chance(0.01)) throw new Error('SERVFAIL');
     if (this.isWrong && this.#chance.chance(0.01)) return [];
     const asOf = this.isWrong
       ? this.#cachedFor(asker)
       : this.#world.nowMs - this.#chance.below(USUAL_LAG_MS);
     const { addresses } = this.#history.findLast(({ at }) => at <= asOf)!;
-    return addresses.filter(address => this.apart.has(address) === this.apart.has(asker));
+    return addresses.filter(
+      address => !this.alone.has(address) && this.apart.has(address) === this.apart.has(asker),
+    );
   }
 
   /** Each caller keeps the same name server, and so the same lag, for a while. */

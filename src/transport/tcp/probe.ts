@@ -12,6 +12,8 @@ import type { LinkHost } from './host.ts';
 import { formatProblem, HUNG_UP, socketProblem } from './problems.ts';
 import { scopeProblem } from './scope.ts';
 
+const RESETS: ReadonlySet<string | undefined> = new Set(['ECONNRESET', 'EPIPE']);
+
 /** Calls `answered` exactly once, and never before this function returns. */
 export function probe(host: LinkHost, address: string, answered: (answer: Answer) => void): void {
   const routes = host.routesTo(address);
@@ -22,7 +24,15 @@ export function probe(host: LinkHost, address: string, answered: (answer: Answer
     if (isAnswered || (answer.problem !== null && answers.length < routes.length)) return;
     isAnswered = true;
     const reached = answers.findLast(one => one.problem === null || one.isThere);
-    answered(reached ?? answers.findLast(one => one.problem !== null && !one.isRefused) ?? answer);
+    const best =
+      reached ?? answers.findLast(one => one.problem !== null && !one.isRefused) ?? answer;
+    // A route that is silent may lead to a running node.
+    const areAllClosed = answers.every(
+      one => one.problem !== null && (one.isRefused || one.isReset),
+    );
+    answered(
+      best.problem !== null && best.isReset && !areAllClosed ? { ...best, isReset: false } : best,
+    );
   };
   // Probe all routes at once: on a network that drops packets, each attempt takes a whole timeout.
   for (const route of routes) probeRoute(host, route, onAnswer);
@@ -74,11 +84,13 @@ export function probeRoute(
       finish({ problem: `it answered with an invalid handshake: ${error.message}` });
     }
   });
+  const unanswered = () => !socket.bytesRead && { isReset: true };
   socket.on('error', error => {
     const problem = formatProblem(socketProblem(error));
-    finish({ problem, ...(isRefusal(error) && { isRefused: true }) });
+    const isReset = RESETS.has((error as NodeJS.ErrnoException).code) && unanswered();
+    finish({ problem, ...(isRefusal(error) && { isRefused: true }), ...isReset });
   });
-  socket.on('close', () => finish({ problem: HUNG_UP }));
+  socket.on('close', () => finish({ problem: HUNG_UP, ...unanswered() }));
 }
 
 /** A name with several IP addresses fails with one error for each, and all must be refusals. */

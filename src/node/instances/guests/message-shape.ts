@@ -82,4 +82,13 @@ export const isValidGuestMessage = union('kind', {
   applied: { id: string, index: whole, term: whole, sharedIndex: whole },
   failed: { id: string, code: string, outcome: oneOf('not-applied', 'unknown'), text: string },
   tooLarge: {},
+  leaseQuestion: { askedAt: number },
+  leaseAnswer: {
+    askedAt: number,
+    freshMs: number,
+    downMs: number,
+    grantTtlMs: whole,
+    lockWaitMs: nullable(whole),
+    replaced: listOf(whole),
+  },
 });

@@ -4,6 +4,7 @@
 import type { ErrorCode, Outcome } from '../../../base/errors.ts';
 import { jsonCodec } from '../../../base/json-codec.ts';
 import type { MembershipVersion } from '../../../members/address-book.ts';
+import type { LeaseMessage } from '../../../members/instances/lease/io.ts';
 import type { ForwardProposals, Message } from '../../../raft/messages.ts';
 import { type LogIndex, NO_DATA, type NodeId, type Term } from '../../../raft/types.ts';
 import { isStatusMessage } from '../../../replica/status/status-message.ts';
@@ -20,6 +21,8 @@ export type GuestMessage =
   | LeaderUpdate
   | Tables
   | Answer
+  /** Members exchange these as well. */
+  | LeaseMessage
   | { readonly kind: 'tooLarge' };
 
 /** A guest's heartbeat. */

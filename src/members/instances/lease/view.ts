@@ -1,0 +1,126 @@
+// The permissions that follow from an instance's knowledge of the lease, at the time that the core was last given.
+
+import type { LeaseSettings, LeaseStanding, LeaseWait } from './io.ts';
+import { takeoverMs } from './next-record.ts';
+import { hasHeld, isFresh, type LeaseState, lockWaitMs, owns, toleratesOutage } from './state.ts';
+
+export class LeaseView {
+  readonly #state: LeaseState;
+  readonly #settings: LeaseSettings;
+
+  constructor(state: LeaseState, settings: LeaseSettings) {
+    this.#state = state;
+    this.#settings = settings;
+  }
+
+  /** Another candidate or cluster has got the lease. */
+  get isLost(): boolean {
+    return this.#state.tenure.isLost;
+  }
+
+  get mustRelease(): boolean {
+    return this.#state.mustRelease;
+  }
+
+  /** The clusters that are known to be replaced. */
+  get replaced(): readonly number[] {
+    const { replaced, role } = this.#state;
+    if (role.kind !== 'member' || this.isLost) return replaced;
+    return replaced.filter(cluster => cluster !== role.cluster);
+  }
+
+  /** Why the store fails, once that has lasted for a while; otherwise null. */
+  get storeProblem(): string | null {
+    const { failure } = this.#state;
+    const isLasting = failure !== null && failure.last - failure.since >= this.#settings.downMs;
+    return isLasting ? failure.problem : null;
+  }
+
+  /** For a candidate that may not go on, or a member that may not acknowledge. */
+  get wait(): LeaseWait {
+    const { failure, seen, tenure, role } = this.#state;
+    if (failure !== null) return { reason: 'store', detail: failure.problem };
+    const isRival =
+      seen !== null &&
+      seen.record.state !== 'free' &&
+      !owns(this.#state, this.#settings, seen.record) &&
+      (role.kind !== 'member' || seen.record.challenges.length > 0 || tenure.isHolderAlive);
+    if (!isRival) return { reason: 'stale', detail: '' };
+    const { service, host, challenges } = seen.record;
+    if (service !== this.#settings.service) return { reason: 'otherService', detail: service };
+    const isLate = challenges.length > 0 && seen.last - seen.since >= this.#settings.askMs;
+    return { reason: tenure.isHolderAlive && !isLate ? 'standby' : 'takeover', detail: host };
+  }
+
+  // -------------------------------------------------------------------------- a candidate
+
+  /** Whether a candidate may load the checkpoint and propose a cluster. */
+  get mayPropose(): boolean {
+    return !this.isLost && (hasHeld(this.#state) || this.#goesWithoutStore);
+  }
+
+  /** Whether a candidate may claim the checkpoint and start its cluster. */
+  get mayStart(): boolean {
+    return !this.isLost && (this.isClusterRecorded || this.#goesWithoutStore);
+  }
+
+  get isClusterRecorded(): boolean {
+    const { role, seen } = this.#state;
+    if (role.kind !== 'candidate' || role.start === null || seen === null) return false;
+    return seen.record.cluster === role.start.cluster && isFresh(this.#state);
+  }
+
+  /** No earlier holder has given out a higher fencing token. */
+  get token(): number {
+    return this.#state.seen?.record.token ?? 0;
+  }
+
+  /** Without `requireLease` a failing store blocks no bootstrap, but a holder that was seen gets its time. */
+  get #goesWithoutStore(): boolean {
+    const { failure, seen, time } = this.#state;
+    if (this.#settings.isRequired || failure === null) return false;
+    const isHeld =
+      seen !== null &&
+      seen.record.state !== 'free' &&
+      !owns(this.#state, this.#settings, seen.record);
+    if (!isHeld) return this.storeProblem !== null;
+    return time.elapsed - failure.since >= takeoverMs(seen.record, Number.POSITIVE_INFINITY);
+  }
+
+  // -------------------------------------------------------------------------- a member
+
+  /** Rule 3. */
+  get mayAcknowledge(): boolean {
+    return this.#state.role.kind === 'member' && (isFresh(this.#state) || this.toleratesOutage);
+  }
+
+  get toleratesOutage(): boolean {
+    return toleratesOutage(this.#state, this.#settings);
+  }
+
+  /** Rule 4: the time until the locks of earlier clusters have expired. */
+  get lockWaitMs(): number {
+    return lockWaitMs(this.#state) ?? 0;
+  }
+
+  /** Rule 4: whether a successor would wait for a lock with this TTL to expire. */
+  coversLock(ttlMs: number): boolean {
+    return ttlMs <= this.#state.tenure.grantTtlMs || this.toleratesOutage;
+  }
+
+  /** Undefined unless the instance is in a cluster that uses the lease. */
+  get standing(): LeaseStanding | undefined {
+    if (this.#state.role.kind !== 'member') return undefined;
+    if (isFresh(this.#state)) return 'fresh';
+    if (hasHeld(this.#state)) return 'stale';
+    return this.toleratesOutage ? 'none' : 'unknown';
+  }
+
+  /** Whether a lost lease may belong to a cluster with lower indexes, whose checkpoints would seem older than this state. */
+  get isLostToOlder(): boolean {
+    const { role, seen } = this.#state;
+    if (role.kind !== 'member') return false;
+    const isSeen = seen?.record.replaced.includes(role.cluster) === true;
+    return isSeen ? seen.record.firstIndex < role.firstIndex : !hasHeld(this.#state);
+  }
+}

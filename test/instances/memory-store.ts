@@ -1,0 +1,65 @@
+// Checkpoint stores in memory, for tests in virtual time.
+
+import { isNewer } from '../../src/node/backups/checkpoint-options.ts';
+import type { CheckpointStore, StoredLease } from '../../src/node/index.ts';
+
+export class Store implements CheckpointStore {
+  newest: { generation: number; index: number; bytes: Buffer } | null = null;
+  /** Awaited before a save takes effect. */
+  gate: () => Promise<void> = async () => {};
+
+  save: CheckpointStore['save'] = async (checkpoint, { replacesUpTo }) => {
+    const chunks = [];
+    for await (const chunk of checkpoint) chunks.push(chunk);
+    await this.gate();
+    if (this.newest !== null && isNewer(this.newest, replacesUpTo)) return false;
+    const { generation, index } = checkpoint;
+    this.newest = { generation, index, bytes: Buffer.concat(chunks) };
+    return true;
+  };
+
+  load: CheckpointStore['load'] = async () => this.newest?.bytes ?? null;
+}
+
+export class StoreWithLease extends Store {
+  lease: StoredLease | null = null;
+  /** The clusters whose state was saved aside. */
+  readonly aside: number[] = [];
+  fault: Fault = null;
+
+  get record() {
+    return JSON.parse(this.lease!.value);
+  }
+
+  /** The store as one instance reaches it. */
+  connect(): Connection {
+    const reach = async (writes: boolean) => {
+      const fault = connection.fault ?? this.fault;
+      connection.calls += 1;
+      if (fault === 'hanging') await new Promise(() => {});
+      if (fault === 'down' || (fault === 'read-only' && writes)) throw new Error(`it is ${fault}`);
+    };
+    const connection: Connection = {
+      fault: null,
+      calls: 0,
+      load: options => reach(false).then(() => this.load(options)),
+      save: (...args) => reach(true).then(() => this.save(...args)),
+      loadLease: () => reach(false).then(() => this.lease),
+      saveLease: async lease => {
+        await reach(true);
+        if (lease.revision !== (this.lease?.revision ?? 0) + 1) return false;
+        this.lease = lease;
+        return true;
+      },
+      saveAside: async state => {
+        await reach(true);
+        for await (const _ of state);
+        this.aside.push(state.cluster);
+      },
+    };
+    return connection;
+  }
+}
+
+type Fault = 'down' | 'hanging' | 'read-only' | null;
+export type Connection = CheckpointStore & { fault: Fault; calls: number };

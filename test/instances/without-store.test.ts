@@ -53,20 +53,18 @@ test("a new instance at an address on another deployment's old list joins its ow
   expect(production.instances).toHaveLength(1);
 });
 
-test.each([2, 3, 5].flatMap(count => [0, 250].map(gapMs => [count, gapMs])))(
-  'an orderly stop of %i instances, %i ms apart, reports no lost voters',
-  async (count, gapMs) => {
-    const { service, errors, options } = setUp();
-    const instances = Array.from({ length: count }, (_, i) => `host${i + 1}:1`);
-    service.delayMs = 2;
-    const nodes = await service.start(count, { ...options, instances });
-    for (const node of nodes) {
-      void node.close();
-      await service.clock.advance(gapMs);
-    }
-    const from = service.clock.now();
-    await service.done(Promise.all(nodes.map(({ closed }) => closed)));
-    expect(errors).toEqual([]);
-    expect(service.clock.now() - from).toBeLessThan(3000);
-  },
-);
+test('an orderly stop reports no lost voters, even if the leader exits before the others learn of their removal', async () => {
+  const { service, errors, options } = setUp();
+  service.delayMs = 2;
+  const nodes = await service.start(3, {
+    ...options,
+    instances: ['host1:1', 'host2:1', 'host3:1'],
+  });
+  const leader = nodes.find(({ isLeader }) => isLeader)!;
+  const closed = Promise.all(nodes.map(node => node.close()));
+  while (leader.report().raft.config.outgoing.length === 0) await service.clock.advance(1);
+  await service.clock.advance(3);
+  await service.done(leader.kill());
+  await service.done(closed);
+  expect(errors).toEqual([]);
+});

@@ -5,10 +5,11 @@
 
 import { unreachable } from '../../raft/assert.ts';
 import { NO_NODE } from '../../raft/types.ts';
+import type { KnownMember } from '../../wire/introduction.ts';
 import { WIRE_VERSION } from '../../wire/message.ts';
 import { listsReplica, type MembershipVersion, membersAndGuests } from '../address-book.ts';
 import { supports } from '../features.ts';
-import type { Effect, Facts, Input, InstanceSettings, WaitReason } from './io.ts';
+import type { Effect, Facts, Input, InstanceSettings, RestartReason, WaitReason } from './io.ts';
 import { Joiner } from './joiner.ts';
 import type { LeaseCore } from './lease/core.ts';
 import type { LeaseRole } from './lease/io.ts';
@@ -232,12 +233,24 @@ export class InstanceCore {
     self.voterSets.set(voterSet.cluster, voterSet);
     self.expectFormats(facts.membership.formats);
     if (this.#leaveIfReplaced() || this.#rivals.tick(facts)) return;
-    // A cluster that never had a leader has acknowledged nothing, so nothing is lost with it.
     if (self.hasWaitedForLeader && self.isLost(voterSet) && !this.#hearsOfLeader)
-      return self.restart(this.#ledCluster === voterSet.cluster ? 'lost' : 'refused');
+      return self.restart(this.#endOf(voterSet));
     const step = facts.followers === null ? null : nextStep(self, facts, facts.followers);
     if (step !== null) self.emit(step);
     if (facts.followers !== null) this.#reportOutdated(facts.membership);
+  }
+
+  /** How a cluster has ended whose majority is gone. */
+  #endOf({ cluster, halves: [voters = []] }: VoterSet): RestartReason {
+    const self = this.#self;
+    // A cluster that never had a leader has acknowledged nothing, so nothing is lost with it.
+    if (this.#ledCluster !== cluster) return 'refused';
+    // When all instances stop, the leader removes the others, and may exit before they have learned of that.
+    const hasLeft = ({ address }: KnownMember) => self.peers.lastStatusAt(address)?.isLeaving;
+    const isOrderly =
+      !voters.some(voter => self.isSelf(voter)) ||
+      voters.filter(voter => self.isGone(voter)).every(hasLeft);
+    return self.isLeaving && isOrderly ? 'stopped' : 'lost';
   }
 
   /** Rule 4 of the lease. Returns whether this instance has left its cluster. */

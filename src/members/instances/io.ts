@@ -135,7 +135,7 @@ export interface BootstrapPlan {
   readonly source: 'memory' | 'checkpoint' | 'lost';
 }
 
-export type RestartReason = 'refused' | 'removed' | 'lost' | 'yielded' | 'replaced';
+export type RestartReason = 'refused' | 'removed' | 'lost' | 'stopped' | 'yielded' | 'replaced';
 
 export type Effect =
   | { readonly kind: 'tickWithin'; readonly ms: number }

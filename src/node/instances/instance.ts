@@ -416,7 +416,7 @@ export class Instance implements NodeReplica {
     this.#switchIncarnation(() => this.#startIncarnation(null));
     events.displaced?.(`was lost because ${RESTART_REASONS[reason]}`);
     const text = `${RESTART_REASONS[reason]}. This instance gives up its locks and joins a cluster again.`;
-    if (reason === 'refused') log('info', text);
+    if (reason === 'refused' || reason === 'stopped') log('info', text);
     else alarm(text);
     if (leader !== NO_NODE) events.leaderChanged(NO_NODE, term);
     if (lacksState || (reason !== 'yielded' && reason !== 'replaced')) return;

@@ -9,8 +9,8 @@ import type { CheckpointStore } from '../backups/checkpoint-options.ts';
 
 type StoreCall = LeaseEffect & { readonly kind: 'load' | 'save' };
 
-/** The time limit consists of this many timers in a row, so that a pause of the process uses up only one. */
-const SLICES = 5;
+/** The time limit consists of this many timers in a row, so a pause or a long turn of the event loop uses up only one. */
+const SLICES = 25;
 /** The problem travels in every handshake. */
 const PROBLEM_LENGTH_MAX = 500;
 

@@ -11,6 +11,7 @@ export const RESTART_REASONS: Readonly<Record<RestartReason, string>> = {
   refused: 'the cluster that this instance was joining has no leader',
   removed: 'this instance was silent for so long that its cluster removed it',
   lost: 'the cluster has lost most of its voters, and possibly its latest writes',
+  stopped: 'the other instances have stopped',
   yielded: 'the cluster is merging into another cluster, and its writes are lost',
   replaced:
     'another cluster has taken over the lease in the checkpoint store, and may lack the latest writes of this one',

@@ -244,8 +244,7 @@ export class LeaseCore {
     // Rule 2: the holder may have been unable to renew as well, so the wait for a takeover starts again.
     if (seen !== null) state.seen = { ...seen, last: LONG_AGO };
     // After a pause, the first calls often fail on connections that have ended meanwhile.
-    const wasPaused =
-      role.kind === 'member' && time.elapsed - (failure?.last ?? sentAt.elapsed) > gapMs;
+    const wasPaused = isRequired && time.elapsed - (failure?.last ?? sentAt.elapsed) > gapMs;
     const since = wasPaused ? time.elapsed : (failure?.since ?? sentAt.elapsed);
     state.failure = { since, last: time.elapsed, isOfSave, problem };
     // A store that still shows a rival is not down, even if it takes no writes from here.

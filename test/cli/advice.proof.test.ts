@@ -1,6 +1,6 @@
 // Messages about restores, backups and members that tell the operator what to do. Each test does that, and ends healthy.
 
-import { rmSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { LocalServer } from '../support/local-server.ts';
@@ -10,6 +10,7 @@ import { serverCommand } from '../support/process-program.ts';
 import { until } from '../support/process-wait.ts';
 import { ProcessCluster } from '../support/processes.ts';
 import { restoreArguments } from '../support/snapshots.ts';
+import { Sample } from '../support/stored/samples.ts';
 import { addStrayKey } from '../support/stray-key.ts';
 import { type Finished, runHere, succeeds } from './program.ts';
 
@@ -19,8 +20,12 @@ function on({ endpoints }: ProcessCluster, ...args: string[]): Promise<Finished>
   return runHere([...args, '--endpoints', endpoints.join(',')]);
 }
 
-async function healthy(cluster: ProcessCluster): Promise<void> {
-  await until('it is healthy', async () => (await on(cluster, 'status')).code === 0, 60_000);
+async function healthy(cluster: ProcessCluster, ...flags: string[]): Promise<void> {
+  await until(
+    'it is healthy',
+    async () => (await on(cluster, 'status', ...flags)).code === 0,
+    60_000,
+  );
 }
 
 test('members that were restored separately, and then a lost disk under another token', async () => {
@@ -128,4 +133,37 @@ test('an outvoted member, and only one other that is left', async () => {
   const { stdout } = await runHere(['get', '', '--prefix', '--endpoints', odd.endpoint]);
   expect(stdout).toContain('right');
   expect(stdout).not.toContain('stray');
+});
+
+test('--recover-from beside a running quorum', async () => {
+  await using cluster = await ProcessCluster.start();
+  const member = cluster.member(0);
+  const { clusterId } = (await cluster.status(0)).header!;
+  await member.terminate();
+  member.spawn([`--recover-from=n1:${clusterId.toString(16)}`]);
+  await until('it is refused', () => !member.isRunning, 60_000);
+  expect(member.output()).toContain('Remove the setting');
+  member.spawn();
+  await healthy(cluster);
+});
+
+test('--root-password-file in a cluster whose format has no authentication', async () => {
+  using sample = new Sample('9cc92a9', 'server');
+  await using cluster = await ProcessCluster.create(sample);
+  const file = join(cluster.directory, 'password');
+  writeFileSync(file, 'secret');
+  const restart = async (...flags: string[]) => {
+    await cluster.killAll();
+    for (const member of cluster.members) member.spawn(['--bcrypt-cost=4', ...flags]);
+  };
+  await restart(`--root-password-file=${file}`);
+  await cluster.member(0).waitForOutput('run `kontiki upgrade --finish` first', 60_000);
+  await restart();
+  await healthy(cluster);
+  await until('it is upgraded', async () => (await on(cluster, 'upgrade', '--finish')).code === 0);
+  await restart(`--root-password-file=${file}`);
+  await healthy(cluster, '--user=root:secret');
+  expect((await on(cluster, 'put', 'k', 'v')).code).not.toBe(0);
+  for (const member of cluster.members)
+    expect(member.output()).not.toContain('could not be turned on');
 });

@@ -1,9 +1,11 @@
 // The bytes that announce and record cluster formats 5 and 6. Their commands are in json-shapes.txt.
 
 import { expect, test } from 'vitest';
+import { resultOf } from '../../src/replica/driver/apply/apply-batch.ts';
 import { IDENTITY_FILE, readIdentity, writeIdentity } from '../../src/storage/identity.ts';
 import { MemoryDisk } from '../../src/storage/memory/disk.ts';
 import { ByteReader, ByteWriter } from '../../src/wire/bytes.ts';
+import { decodeEntries } from '../../src/wire/entry.ts';
 import { decodeIntroduction, encodeIntroduction } from '../../src/wire/introduction.ts';
 
 const NODE = { cluster: 1, birth: 2, run: 3, address: 'a', returns: false, isLed: true, index: 4 };
@@ -31,4 +33,11 @@ test.each([
     `kontiki data directory\nformat ${formats}\ncluster 1\nnode 2\nbirth 3\nstate begun\nchecksum ${checksum}\n`,
   );
   expect(await readIdentity(disk, [IDENTITY_FILE])).toEqual(identity);
+});
+
+test.each([
+  [5, '0107020300', 7],
+  [6, '0107021300808080808080800200', 2 ** 50 + 7],
+])('the entry that opens a session of a server in format %d', (_, hex, id) => {
+  expect(decodeEntries(new ByteReader(Buffer.from(hex, 'hex'))).map(resultOf)).toEqual([id]);
 });

@@ -303,6 +303,54 @@ test.each([
   },
 );
 
+test('nodes that have all lost their states continue from the log of one', async () => {
+  const site = await production();
+  for (let i = 0; i < 30; i++) await site.add(1);
+  await site.close();
+  for (const id of IDS) await site.damageSnapshots(id);
+  await site.up();
+  expect(await site.waitsFor()).toContain('Stop them, and use recoverCluster()');
+  await site.close();
+  await site.run(recoverCluster(site.settings(1, IDS), () => true));
+  site.wipe(2, 3);
+  await site.up();
+  expect(await site.add()).toBe(41);
+});
+
+test('an old member that has missed two recoveries joins with an empty directory', async () => {
+  const site = await production();
+  site.store.fault = 'missing';
+  await site.close();
+  await site.run(recoverCluster(site.settings(3, IDS), () => true));
+  site.wipe(2);
+  await site.up([2, 3]);
+  await site.add(100);
+  await site.close();
+  await site.run(recoverCluster(site.settings(2, IDS), () => true));
+  await site.up([1, 2]);
+  await site.clock.advance(8000);
+  expect(site.node(1).report().waitsFor).toMatch(
+    /works in another cluster.*empty its data directory/,
+  );
+  await site.stop(1);
+  site.wipe(1, 3);
+  await site.up([1, 3]);
+  expect(await site.add()).toBe(111);
+});
+
+test('a removed node comes back as its error advises', async () => {
+  const site = await production();
+  const { closed } = site.node(3);
+  await site.change({ kind: 'remove', node: 3 });
+  await expect(site.run(closed)).rejects.toThrow('start it with `join: true`, and add it');
+  await site.stop(3);
+  site.wipe(3);
+  site.options = { ...site.options, join: true, rejoin: false };
+  await site.up([3]);
+  await site.run((await site.leader()).members.add(3, { address: site.address(3) }));
+  expect(await site.add()).toBe(11);
+});
+
 test('empty nodes wait for a missing location, and restore once it is mounted', async () => {
   const site = await production();
   await site.swapDisks();

@@ -11,7 +11,7 @@ import { openInstance } from './instances/open-instance.ts';
 import { checkInstanceOptions, type InstanceOptions } from './instances/options.ts';
 import type { AnyStateMachine } from './machine/state-machine.ts';
 import type { KontikiNode } from './node.ts';
-import { checkStoreCanWork } from './system-instance-checks.ts';
+import { checkStoreCanWork, setUpWarning } from './system-instance-checks.ts';
 import { ownAmong, unlistedText, wildcardFor } from './system-own-address.ts';
 import { systemSurroundings } from './system-surroundings.ts';
 
@@ -33,11 +33,19 @@ export async function openSystemInstance<M extends AnyStateMachine>({
   if (typeof waitForAddress !== 'boolean')
     throw wrongValue('waitForAddress', waitForAddress, 'true or false');
   if (given.checkpoint !== undefined) await checkStoreCanWork(given.checkpoint.store, signal);
+  warnOfRisk(given);
   const search = new AddressSearch(given);
   const options = { ...given, transport: search.transport };
   if (!waitForAddress && search.mayTakeLong) return openUnlisted(options, search);
   const places = await search.waitUntilListed(UNLISTED_MS_MAX, signal);
   return openInstance(options, places, systemSurroundings);
+}
+
+function warnOfRisk<M extends AnyStateMachine>(options: InstanceOptions<M>): void {
+  const warning = setUpWarning(options);
+  if (warning === null) return;
+  if (options.logger?.warn === undefined) systemSurroundings.warn?.(warning);
+  else logTo(options.logger)('warn', warning);
 }
 
 /** Opens the instance at a placeholder address, which it leaves once discovery lists this machine. */

@@ -14,6 +14,8 @@ const FILE = /^[1-9]\d{0,8}-[23]\d{4}$/;
 const PORTS_TRIED = 50;
 /** The port of a live instance is closed only while it starts a new incarnation. */
 const CLOSED_MS_MAX = 5000;
+/** The results of localInstances(). */
+export const LOCAL_SOURCES = new WeakSet<object>();
 
 /**
  * Discovers the processes on this machine that use the same directory, as under PM2 or `node:cluster`. Each takes a
@@ -27,7 +29,9 @@ export function localInstances(dir: string): InstanceSource {
     enter: (address: string) => directory.enter(address),
     leave: (address: string) => directory.leave(address),
   };
-  return Object.assign(() => directory.list(), { register });
+  const source = Object.assign(() => directory.list(), { register });
+  LOCAL_SOURCES.add(source);
+  return source;
 }
 
 class Directory {

@@ -26,6 +26,7 @@ const OPTIONS: Readonly<Record<string, readonly string[]>> = {
   'createConsole()': ['frameworks/console ConsoleOptions'],
   backups: ['node/backups/options BackupSettings'],
   checkpoint: ['node/backups/checkpoint-options CheckpointSettings'],
+  'postgresStore()': ['node/system-postgres-store PostgresStoreOptions'],
   'backup()': ['node/backups/options BackupCallOptions'],
   'dnsInstances()': ['replica/system-dns DnsOptions'],
   'createNode() and devCluster()': ['replica/settings Timing', 'replica/settings Settings'],
@@ -41,6 +42,7 @@ const OPTIONS: Readonly<Record<string, readonly string[]>> = {
   'schedule()': ['coordination/schedules/definition ScheduleOptions'],
   'members.add()': ['replica/members/members AddOptions'],
   'devCluster()': ['node/dev-cluster DevClusterOptions'],
+  'checkStore()': ['testing/store-check CheckStoreOptions'],
   'testCluster()': ['testing/test-cluster TestClusterOptions'],
 };
 

@@ -71,11 +71,7 @@ export function proofParts(isNight) {
       60,
       sim('--plan', 'instances', '--seeds', '11-2000'),
       tsx('proof/instances.ts', 'deployment', 'cluster', 'pm2'),
-      proofs(
-        ...['deployment', 'drained-jobs', 'slow-start', 'postgres'].map(
-          name => `instances/${name}`,
-        ),
-      ),
+      proofs(...['deployment', 'drained-jobs', 'slow-start'].map(name => `instances/${name}`)),
     ),
     deployment: part(60, tsx('proof/deployment.ts')),
     chart: part(120, tsx('proof/server.ts', 'kubernetes', 'kubernetes-dns-cache')),

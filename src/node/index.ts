@@ -93,4 +93,10 @@ export {
   type DirectoryStore,
 } from './system-backup-directory.ts';
 export { localInstances } from './system-local-instances.ts';
+export type { PostgresConnection, PostgresPool } from './system-postgres-queue.ts';
+export {
+  type PostgresStore,
+  type PostgresStoreOptions,
+  postgresStore,
+} from './system-postgres-store.ts';
 export { Readiness, type ReadinessOptions, readiness } from './system-readiness.ts';

@@ -1,9 +1,10 @@
-import { copyFileSync, existsSync, readdirSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { link, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { removeDirectory, temporaryDirectory } from '../../test/support/process-ports.ts';
 import { sampleCheckpoint } from '../testing/sample-checkpoint.ts';
+import { checkStore } from '../testing/store-check.ts';
 import { verifyBackup } from './backups/format.ts';
 import { backupDirectory, createNode, localInstances, tcpTransport } from './index.ts';
 
@@ -23,6 +24,14 @@ function setUp() {
   };
   return { dir, store, renew, folder: join(dir, '.lease') };
 }
+
+test('the directory store conforms', async () => {
+  const { dir } = setUp();
+  await checkStore(name => {
+    mkdirSync(join(dir, name), { recursive: true });
+    return backupDirectory(join(dir, name));
+  });
+}, 120_000);
 
 test.each([
   [1, 1],

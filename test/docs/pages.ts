@@ -9,10 +9,11 @@ export const PAGES = ['.', 'docs', ...SECTIONS].flatMap(folder => {
   return names.map(name => (folder === '.' ? name : `${folder}/${name}`));
 });
 
-/** Their samples need an etcd, damaged data or a platform, and belong to the tests and proofs of their subject. */
+/** Their samples need an etcd, a database, damaged data or a platform, and belong to the tests and proofs of their subject. */
 export const WITH_OWN_TESTS = [
   'operate/backup',
   'guide/client',
+  'guide/stores',
   'operate/divergence',
   'reference/etcd',
   'guide/from-etcd3',

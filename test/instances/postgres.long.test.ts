@@ -1,0 +1,186 @@
+// postgresStore() against a real PostgreSQL, and the samples of docs/guide/stores.md.
+
+import { symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { verifyBackup } from '../../src/node/backups/format.ts';
+import { createNode, localInstances, postgresStore, tcpTransport } from '../../src/node/index.ts';
+import { sampleCheckpoint } from '../../src/testing/sample-checkpoint.ts';
+import { checkStore } from '../../src/testing/store-check.ts';
+import { samplesOf } from '../docs/pages.ts';
+import { Sandbox } from '../programs/sandbox.ts';
+import { requirement } from '../support/requirements.ts';
+import { INITDB, PGBOUNCER, type Pool, PostgresServer } from './postgres-server.ts';
+
+const PAGE = 'docs/guide/stores.md';
+const [CREATE, RESTORE] = samplesOf(PAGE, 'sql').map(({ text }) => text);
+const LEASE = { revision: 1, value: '{}' };
+const OVER_ANY = {
+  replacesUpTo: { generation: 99, index: 0 },
+  keep: 2,
+  signal: new AbortController().signal,
+};
+
+describe.runIf(requirement('postgresql', INITDB !== undefined))(
+  'PostgreSQL',
+  { timeout: 120_000 },
+  () => {
+    let server: PostgresServer;
+    beforeAll(async () => {
+      server = new PostgresServer();
+      await server.start();
+    }, 300_000);
+    afterAll(() => server.stop());
+
+    function open(options: object = {}): Pool {
+      const pool = server.pool(options);
+      onTestFinished(() => pool.end());
+      return pool;
+    }
+
+    /** An empty database. `lock` resolves to the function that unlocks. */
+    async function setUp(options: object = {}) {
+      const admin = open();
+      await admin.query('DROP SCHEMA public CASCADE; CREATE SCHEMA public');
+      const pool = open({ application_name: 'app', ...options });
+      const backends = async (columns = 'pid', where = 'true') =>
+        (
+          await admin.query(
+            `SELECT ${columns} FROM pg_stat_activity WHERE application_name = 'app' AND ${where}`,
+          )
+        ).rows.length;
+      const lock = async (tables: string) => {
+        const connection = await admin.connect();
+        onTestFinished(() => connection.release(true));
+        await connection.query(`BEGIN; LOCK ${tables}`);
+        return () => connection.query('COMMIT');
+      };
+      const blocked = () => backends('pid', "wait_event_type = 'Lock'");
+      return { admin, pool, store: postgresStore(pool), backends, blocked, lock };
+    }
+
+    test('the store conforms, whatever the defaults of the connection are', async () => {
+      const { admin, pool } = await setUp({
+        options: '-c default_transaction_isolation=serializable -c synchronous_commit=off',
+      });
+      await admin.query('CREATE SCHEMA "My-app"');
+      await checkStore(name => postgresStore(pool, { service: `${name}'\\`, schema: 'My-app' }));
+      expect((await pool.query('SHOW synchronous_commit')).rows).toEqual([
+        { synchronous_commit: 'off' },
+      ]);
+    });
+
+    test.runIf(requirement('pgbouncer', PGBOUNCER !== undefined))(
+      'the store conforms behind a pooler, and leaves no setting',
+      async () => {
+        const { pool } = await setUp({
+          port: await server.startPooler(),
+          application_name: 'pooled',
+        });
+        await checkStore(service => postgresStore(pool, { service }));
+        expect((await pool.query('SHOW lock_timeout')).rows).toEqual([{ lock_timeout: '0' }]);
+      },
+    );
+
+    test('a map entry and the fencing tokens outlive all instances', async () => {
+      const { pool } = await setUp();
+      const start = async () => {
+        const node = await createNode({
+          instances: localInstances(join(server.dir, 'instances')),
+          transport: tcpTransport(),
+          checkpoint: { store: postgresStore(pool) },
+        });
+        await node.ready;
+        return node;
+      };
+      const old = await Promise.all([start(), start()]);
+      const first = await old[0].lock('turn');
+      await first.release();
+      await old[1].map('stock').set('apples', 7);
+      await Promise.all(old.map(node => node.close()));
+      await using node = await start();
+      expect(await node.map('stock').get('apples')).toBe(7);
+      expect((await node.lock('turn')).token).toBeGreaterThan(first.token);
+    });
+
+    test('stores create the tables concurrently', async () => {
+      const { pool } = await setUp();
+      const loads = Array.from({ length: 8 }, () => postgresStore(pool).load());
+      expect(await Promise.all(loads)).toEqual(Array(8).fill(null));
+    });
+
+    test("a large row of 0.4's example is read, also from a later schema of the search path", async () => {
+      const { admin, pool } = await setUp({ options: '-c search_path=earlier,public' });
+      await admin.query(
+        'CREATE SCHEMA earlier; CREATE TABLE kontiki_checkpoints (service text PRIMARY KEY, generation bigint NOT NULL, log_index bigint NOT NULL, data bytea NOT NULL)',
+      );
+      const bytes = await buffer(sampleCheckpoint(1, 2, { blocks: 4200 }));
+      await admin.query("INSERT INTO kontiki_checkpoints VALUES ('orders', 1, 2, $1)", [bytes]);
+      const store = postgresStore(pool, { service: 'orders' });
+      expect(await store.loadLease()).toBeNull();
+      expect(bytes.equals((await store.load())!)).toBe(true);
+    });
+
+    test('without the right to create tables, the error has the SQL of the manual', async () => {
+      const { admin, store } = await setUp({ user: 'app' });
+      await admin.query('CREATE ROLE app LOGIN; GRANT USAGE ON SCHEMA public TO app');
+      const sql = CREATE!.split('\nGRANT')[0]!.replace(/\s+/g, ' ');
+      await expect(store.loadLease()).rejects.toThrow(sql);
+      await admin.query(CREATE!);
+      expect(await store.saveLease(LEASE)).toBe(true);
+      await store.saveAside(sampleCheckpoint(1, 1));
+    });
+
+    test('locked tables take two connections, however many calls are aborted', async () => {
+      const { pool, store, blocked, lock } = await setUp();
+      await store.load();
+      const unlock = await lock('kontiki_checkpoints, kontiki_leases');
+      for (let i = 0; i < 20; i++) {
+        const signal = AbortSignal.timeout(20);
+        const calls = [
+          store.loadLease({ signal }),
+          store.save(sampleCheckpoint(1, i), { ...OVER_ANY, signal }),
+        ];
+        await Promise.all(calls.map(call => expect(call).rejects.toThrow()));
+        expect(pool.totalCount).toBeLessThanOrEqual(2);
+      }
+      await expect(store.loadLease()).rejects.toThrow('lock timeout');
+      await expect.poll(blocked).toBeLessThanOrEqual(1);
+      await unlock();
+      expect(await store.load()).toBeNull();
+    });
+
+    test('the lease works beside a blocked save, and the store survives killed connections', async () => {
+      const { pool, store, backends, blocked, lock } = await setUp();
+      await store.load();
+      const unlock = await lock('kontiki_checkpoints');
+      const failed = expect(store.save(sampleCheckpoint(1, 1), OVER_ANY)).rejects.toThrow();
+      await expect.poll(blocked).toBe(1);
+      expect(await store.saveLease(LEASE)).toBe(true);
+      await backends('pg_terminate_backend(pid)');
+      await failed;
+      await expect.poll(() => pool.totalCount).toBe(0);
+      await unlock();
+      expect([await store.loadLease(), await store.load()]).toEqual([LEASE, null]);
+    });
+
+    test('ten states are kept aside, and the SQL of the manual restores the last', async () => {
+      const { admin, store } = await setUp();
+      await store.save(sampleCheckpoint(2, 50), OVER_ANY);
+      for (let index = 1; index <= 12; index++) await store.saveAside(sampleCheckpoint(1, index));
+      expect((await admin.query('SELECT 1 FROM kontiki_aside')).rows).toHaveLength(10);
+      await admin.query(RESTORE!);
+      expect(await verifyBackup((await store.load())!)).toMatchObject({ index: 12 });
+    });
+
+    test.each(samplesOf(PAGE, 'js'))('program %# of the manual runs', async ({ text, prints }) => {
+      await setUp();
+      await using sandbox = new Sandbox();
+      sandbox.write('app/main.mjs', text);
+      symlinkSync(join(server.dir, 'node_modules'), join(sandbox.folder, 'app/node_modules'));
+      const DATABASE_URL = `postgres://kontiki@${encodeURIComponent(server.host)}:5432/postgres`;
+      expect(await sandbox.start('app/main.mjs', [], { DATABASE_URL }).ended()).toBe(prints);
+    });
+  },
+);

@@ -1,12 +1,15 @@
 // The files of examples/instances on the real platforms. Arguments choose parts:
 //   npx tsx scripts/proof/deployment.ts kubernetes kubernetes-dns-cache compose pm2
-// All but the last need root and the programs that lab/lab.ts names. After a failure the logs stay.
+//     --steps killed-pod,scale   only these steps on Kubernetes; deployment/kubernetes.ts lists them
+// All parts but pm2 need root and the programs that lab/lab.ts names. After a failure the logs stay.
 
 import { join } from 'node:path';
+import { parseArgs } from 'node:util';
 import { removeDirectory, temporaryDirectory } from '../../test/support/process-ports.ts';
 import { liveOnCompose } from './deployment/compose.ts';
 import { copyExample } from './deployment/example.ts';
-import { liveOnKubernetes } from './deployment/kubernetes.ts';
+import { NODES } from './deployment/faults.ts';
+import { liveOnKubernetes, STEPS } from './deployment/kubernetes.ts';
 import { liveOnPm2 } from './deployment/pm2.ts';
 import { step } from './deployment/steps.ts';
 import { buildImage, Lab } from './lab/lab.ts';
@@ -18,7 +21,14 @@ const PARTS: Record<string, (directory: string) => Promise<unknown>> = {
   pm2: directory => liveOnPm2(directory, example),
 };
 
-const chosen = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(PARTS);
+const { values, positionals } = parseArgs({
+  options: { steps: { type: 'string' } },
+  allowPositionals: true,
+});
+const steps: readonly string[] = values.steps?.split(',') ?? STEPS;
+if (!steps.every(name => STEPS.some(known => known === name)))
+  throw new Error(`the steps are ${STEPS.join(', ')}`);
+const chosen = positionals.length > 0 ? positionals : Object.keys(PARTS);
 if (!chosen.every(name => Object.hasOwn(PARTS, name)))
   throw new Error(`the parts are ${Object.keys(PARTS).join(', ')}`);
 
@@ -39,9 +49,9 @@ for (const name of chosen) {
 if (process.exitCode === undefined) removeDirectory(folder);
 
 async function onKubernetes(directory: string, dnsCacheSeconds: number): Promise<unknown> {
-  const options = { images, nodes: 1, dnsCacheSeconds };
+  const options = { images, nodes: NODES.length, dnsCacheSeconds };
   await using lab = await step('Kubernetes', () => Lab.kubernetes(directory, options));
-  return await liveOnKubernetes(lab, example);
+  return await liveOnKubernetes(lab, example, steps);
 }
 
 async function onCompose(directory: string): Promise<unknown> {

@@ -73,7 +73,7 @@ export function proofParts(isNight) {
       tsx('proof/instances.ts', 'deployment', 'cluster', 'pm2'),
       proofs(...['deployment', 'drained-jobs', 'slow-start'].map(name => `instances/${name}`)),
     ),
-    deployment: part(60, tsx('proof/deployment.ts')),
+    deployment: part(120, tsx('proof/deployment.ts')),
     chart: part(120, tsx('proof/server.ts', 'kubernetes', 'kubernetes-dns-cache')),
     compose: part(30, tsx('proof/server.ts', 'compose')),
     client: part(20, tsx('proof/typescript-client.ts')),

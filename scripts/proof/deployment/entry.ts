@@ -14,8 +14,13 @@ const FETCH = `
   if (!response.ok) throw new Error(text);
   console.log(text);`;
 
-function request(run: Run, origin: string, init: RequestInit): Promise<string> {
-  const args = [origin + ENTRY_PATH, JSON.stringify(init)];
+function request(
+  run: Run,
+  origin: string,
+  init: RequestInit,
+  path: string = ENTRY_PATH,
+): Promise<string> {
+  const args = [origin + path, JSON.stringify(init)];
   const command = [process.execPath, '--input-type=module', '-e', FETCH, ...args];
   return eventually(`${origin} answers`, () => run(command));
 }
@@ -23,6 +28,11 @@ function request(run: Run, origin: string, init: RequestInit): Promise<string> {
 export async function writeEntry(run: Run, origin: string): Promise<void> {
   const headers = { 'content-type': 'application/json' };
   await request(run, origin, { method: 'PUT', headers, body: JSON.stringify(VALUE) });
+}
+
+/** The keys that workload.txt has written. */
+export async function storedWrites(run: Run, origin: string): Promise<string[]> {
+  return JSON.parse(await request(run, origin, {}, '/writes'));
 }
 
 export async function checkEntry(run: Run, origin: string): Promise<void> {

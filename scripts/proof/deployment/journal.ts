@@ -7,12 +7,26 @@ import { eventually } from './steps.ts';
 
 interface Line
   extends Record<'level' | 'time' | 'pid' | 'due' | 'attempt' | 'token' | 'instances', number> {
-  readonly what?: 'state' | 'run' | 'holds' | 'held' | 'lockFailed';
+  readonly what?: 'state' | 'run' | 'holds' | 'held' | 'lockFailed' | 'wrote';
+  readonly key: string;
+  readonly isLeader: boolean;
   readonly hostname: string;
   readonly problem: string | null;
   readonly msg?: string;
 }
 
+/** A crash may repeat the run in progress. A takeover may also undo the runs and writes since the last checkpoint. */
+interface Fault {
+  readonly kind: 'crash' | 'takeover';
+  /** The times of the log lines that it may affect. */
+  readonly from: number;
+  readonly to: number;
+}
+
+/** The interval of checkpoints, and the time to save one. */
+const BEFORE_FAULT_MS = 15_000;
+/** For answers that were in flight. Less than the lease, so it excuses nothing that a successor did. */
+const AFTER_FAULT_MS = 5000;
 const PERIOD_MS = 2000;
 /** `missed: 'run-all'` keeps this many due times. */
 const MISSED_MAX = 100;
@@ -20,6 +34,8 @@ const ERROR_LEVEL = 50;
 
 export class Journal {
   readonly #file: string;
+  readonly #faults: Fault[] = [];
+  #writes: { writes?: number; writesLostInTakeover?: number } = {};
 
   constructor(checkpointDirectory: string) {
     this.#file = join(checkpointDirectory, 'journal');
@@ -32,17 +48,47 @@ export class Journal {
   async settled(count: number, replicas: () => Promise<string[]>): Promise<void> {
     const since = Date.now();
     await eventually(`${count} replicas work in one cluster`, async () => {
-      const names = await replicas();
-      const lines = this.#lines();
-      const states = names.map(name => {
-        const isOwn = ({ hostname, pid }: Line) => hostname === name || `${pid}` === name;
-        const state = lines.findLast(line => line.what === 'state' && isOwn(line));
-        return state?.problem ?? state?.instances;
-      });
-      assert.deepEqual(states, Array(count).fill(count));
-      const hasRun = lines.some(({ what, due }) => what === 'run' && due > since);
-      return hasRun && lines.some(({ what, time }) => what === 'held' && time > since);
+      assert.deepEqual(this.states(await replicas()), Array(count).fill(count));
+      return this.#hasWorked(since);
     });
+  }
+
+  /** Resolves after a new run, a turn with the lock, and a write, which must be that of `writer` if one is named. */
+  async works(writer?: string): Promise<void> {
+    const since = Date.now();
+    await eventually(`${writer ?? 'the service'} works`, () => this.#hasWorked(since, writer));
+  }
+
+  /** For each replica its problem or, if it has none, the size of its cluster. */
+  states(names: readonly string[]): (string | number | undefined)[] {
+    return this.#lastStates(names).map(state => state?.problem ?? state?.instances);
+  }
+
+  leader(names: readonly string[]): Promise<string> {
+    return eventually(
+      'a replica leads',
+      () => this.#lastStates(names).find(state => state?.isLeader)?.hostname,
+    );
+  }
+
+  async fault(kind: Fault['kind'], inject: () => Promise<unknown>): Promise<void> {
+    const from = Date.now() - BEFORE_FAULT_MS;
+    await inject();
+    this.#faults.push({ kind, from, to: Date.now() + AFTER_FAULT_MS });
+  }
+
+  /** Throws if an acknowledged write is not among the stored keys, unless a takeover may have undone it. */
+  async checkWrites(storedKeys: () => Promise<string[]>): Promise<void> {
+    const writes = this.#lines().filter(({ what }) => what === 'wrote');
+    const stored = new Set(await storedKeys());
+    const lost = writes.filter(({ key }) => !stored.has(key));
+    const unexpected = lost.filter(line => !isAffected(line, 'takeover', this.#faults));
+    assert.equal(
+      unexpected.length,
+      0,
+      `${unexpected.length} lost writes: ${JSON.stringify(unexpected.slice(0, 5))}`,
+    );
+    this.#writes = { writes: writes.length, writesLostInTakeover: lost.length };
   }
 
   /** Throws if a guarantee was broken, and returns the figures. */
@@ -51,7 +97,28 @@ export class Journal {
     const errors = lines.filter(({ level }) => level >= ERROR_LEVEL).map(({ msg }) => msg);
     const isSplit = errors.some(text => text?.includes('split brain'));
     assert.ok(!isSplit, 'there is never a second cluster');
-    return { ...judgeLock(lines), ...judgeRuns(lines), errors: [...new Set(errors)] };
+    return {
+      ...judgeLock(lines),
+      ...judgeRuns(lines, this.#faults),
+      ...this.#writes,
+      errors: [...new Set(errors)],
+    };
+  }
+
+  #hasWorked(since: number, writer?: string): boolean {
+    const lines = this.#lines().filter(({ time }) => time > since);
+    return (
+      lines.some(({ what, due }) => what === 'run' && due > since) &&
+      lines.some(({ what }) => what === 'held') &&
+      lines.some(({ what, hostname }) => what === 'wrote' && hostname === (writer ?? hostname))
+    );
+  }
+
+  #lastStates(names: readonly string[]): (Line | undefined)[] {
+    const states = this.#lines().filter(({ what }) => what === 'state');
+    return names.map(name =>
+      states.findLast(({ hostname, pid }) => hostname === name || `${pid}` === name),
+    );
   }
 
   #lines(): Line[] {
@@ -72,15 +139,34 @@ function judgeLock(all: readonly Line[]) {
   return { lockHolds: lines.filter(({ what }) => what === 'holds').length };
 }
 
-/** No replica crashes in these scenarios, so each due time runs exactly once, and in order. */
-function judgeRuns(all: readonly Line[]) {
-  const runs = all.filter(({ what }) => what === 'run');
+function isAffected({ time }: Line, kind: Fault['kind'], faults: readonly Fault[]): boolean {
+  return faults.some(fault => fault.kind === kind && fault.from <= time && time <= fault.to);
+}
+
+/** Each due time runs once and in order, except for the repeats that a fault allows. */
+function judgeRuns(all: readonly Line[], faults: readonly Fault[]) {
+  const attempts = all.filter(({ what }) => what === 'run');
+  const latest = new Map<number, Line>();
+  const runs: Line[] = [];
+  for (const run of attempts) {
+    const earlier = latest.get(run.due);
+    latest.set(run.due, run);
+    if (earlier === undefined) {
+      runs.push(run);
+      continue;
+    }
+    const isRetry = run.attempt > earlier.attempt && isAffected(earlier, 'crash', faults);
+    assert.ok(
+      isRetry || isAffected(earlier, 'takeover', faults),
+      `doubled: ${JSON.stringify([earlier, run])}`,
+    );
+  }
   for (const [i, run] of runs.slice(1).entries()) {
     const last = runs[i]!;
     const isOldestKept = run.due > last.due && run.time - run.due >= (MISSED_MAX - 1) * PERIOD_MS;
     const isNext = run.due === last.due + PERIOD_MS || isOldestKept;
-    assert.ok(isNext, `lost or doubled: ${JSON.stringify([last, run])}`);
+    assert.ok(isNext, `lost or out of order: ${JSON.stringify([last, run])}`);
   }
   const latestRunMs = Math.max(...runs.map(({ time, due }) => time - due));
-  return { runs: runs.length, latestRunMs };
+  return { runs: runs.length, repeatedRuns: attempts.length - runs.length, latestRunMs };
 }

@@ -47,6 +47,7 @@ END
     unshare --net --mount --uts --pid --fork --mount-proc --kill-child bash "$self" node "$dir" "$images" "$n" >"logs/node$n.log" 2>&1 &
     pid=$!
     wait_for test -e "node$n/waits"
+    echo $pid >"node$n/pid"
     ip link add "node$n" type veth peer name eth0 netns $pid
     ip link set "node$n" master hub up
     ip route add "10.78.$n.0/24" via "10.77.0.1$n"

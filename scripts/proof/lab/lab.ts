@@ -92,6 +92,18 @@ export class Lab implements AsyncDisposable {
     return (await running).stdout.trim();
   }
 
+  /** Runs a command with the network and the mounts of a Kubernetes node, such as `nft` or `ctr`. */
+  runOnNode(node: string, command: readonly string[]): Promise<string> {
+    // The node's process id is valid only in the lab's own /proc.
+    const namespaces = `/proc/${this.#pidIn('.')}/root/proc/${this.#pidIn(node)}/ns`;
+    return this.run([
+      'nsenter',
+      `--net=${namespaces}/net`,
+      `--mount=${namespaces}/mnt`,
+      ...command,
+    ]);
+  }
+
   /** Starts a command in the lab's network. The caller ends it. */
   spawn(command: readonly string[]): ChildProcess {
     return spawn('nsenter', this.#inside(command), {
@@ -117,8 +129,11 @@ export class Lab implements AsyncDisposable {
   }
 
   #inside(command: readonly string[]): string[] {
-    const pid = readFileSync(join(this.directory, 'pid'), 'utf8').trim();
-    return ['--net', '--target', pid, ...command];
+    return ['--net', '--target', this.#pidIn('.'), ...command];
+  }
+
+  #pidIn(folder: string): string {
+    return readFileSync(join(this.directory, folder, 'pid'), 'utf8').trim();
   }
 
   async #ready(): Promise<Lab> {

@@ -25,7 +25,7 @@ kind: PersistentVolumeClaim
 metadata:
   name: orders-checkpoint
 spec:
-  # All pods mount it, so it needs a storage class with shared volumes. Without one, keep the checkpoint in a database.
+  # All pods mount it, so it needs a storage class with shared volumes and hard links. Without one, use postgresStore().
   accessModes: [ReadWriteMany]
   resources:
     requests: { storage: 1Gi }

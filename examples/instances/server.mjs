@@ -22,7 +22,7 @@ await app.register(fastifyKontiki, {
   transport: tcpTransport({ secret: SECRET_FILE ? { file: SECRET_FILE } : SECRET }),
   anyReplicaCount: true,
   stateOnEveryInstance: true,
-  checkpoint: { store: backupDirectory(CHECKPOINT_DIR) },
+  checkpoint: { store: backupDirectory(CHECKPOINT_DIR), requireLease: true },
 });
 const node = app.kontiki;
 node.closed.catch(() => process.exit(1));

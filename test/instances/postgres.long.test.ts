@@ -89,7 +89,7 @@ describe.runIf(requirement('postgresql', INITDB !== undefined))(
         const node = await createNode({
           instances: localInstances(join(server.dir, 'instances')),
           transport: tcpTransport(),
-          checkpoint: { store: postgresStore(pool) },
+          checkpoint: { store: postgresStore(pool), requireLease: true },
         });
         await node.ready;
         return node;

@@ -1,4 +1,4 @@
-// `npm run bench -- many [seconds | minute | map | locks | state]`: schedules, maps, locks and whole states at a usual
+// `npm run bench -- many [seconds | minute | rest | map | locks | state]`: schedules, maps, locks and whole states at a usual
 // size and at ten times that, on three embedded nodes.
 
 import { setTimeout as pause } from 'node:timers/promises';
@@ -16,6 +16,7 @@ type Row = [
 const ROWS: Record<string, Row> = {
   seconds: ['schedules of every second', 100, everySecond],
   minute: ['schedules of the same moment', 100, sameMoment],
+  rest: ['schedules with distinct expressions', 1000, atRest],
   map: ['map entries for a new watch()', 10_000, watchedMap],
   locks: ['locks held', 1000, heldLocks],
   state: ['MB of whole state', 50, wholeState, { snapshotCount: 1200, trailingEntries: 100_000 }],
@@ -69,6 +70,22 @@ async function scheduled(
   await pause(1000 * (seconds + 2));
   const delays = (await trio.all<number[]>('delays', from, from + 1000 * seconds)).flat();
   return `${delays.length} runs in ${seconds} s, at most ${Math.max(...delays)} ms late`;
+}
+
+/** The figures are those of the node that needs most. Watching the event loop costs processor time, so it comes last. */
+async function atRest(trio: Trio, count: number): Promise<string> {
+  const cpu = async () => {
+    await pause(20_000);
+    return Math.max(...(await trio.all<number>('cpuPercent', 30_000))).toFixed(1);
+  };
+  const without = await cpu();
+  const before = await trio.all<number>('heapMb');
+  await trio.all('scheduleDistinct', count);
+  const percent = await cpu();
+  const grown = (await trio.all<number>('heapMb')).map((mb, i) => mb - before[i]!);
+  await trio.all('watchLoop');
+  await pause(5000);
+  return `${Math.round(Math.max(...grown))} MB of heap, ${percent} % of a core at rest (${without} % without them)`;
 }
 
 async function watchedMap(trio: Trio, count: number): Promise<string> {

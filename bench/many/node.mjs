@@ -1,5 +1,6 @@
 // One node of bench/many.ts in a process of its own. It does the tasks that its parent names.
 
+import { setTimeout as pause } from 'node:timers/promises';
 import { createNode, fileStorage, tcpTransport } from '../../dist/node/index.js';
 import { longestTurn, watchLoop } from './turns.mjs';
 
@@ -35,6 +36,27 @@ const tasks = {
   schedule(count, cron) {
     const note = ({ due }) => runs.push([due.getTime(), Date.now() - due]);
     for (let i = 0; i < count; i++) node.schedule(`job ${i}`, { cron, missed: 'run-all' }, note);
+  },
+  async scheduleDistinct(count) {
+    const weekday = (new Date().getUTCDay() + 3) % 7;
+    for (let i = 0; i < count; i++) {
+      const cron = `${i % 60} ${Math.floor(i / 60) % 60} ${Math.floor(i / 3600)} * * ${weekday}`;
+      node.schedule(`job ${i}`, { cron }, () => {});
+      if (i % 100 === 0) await pause(1);
+    }
+    const listed = () => node.schedules.list().catch(() => []);
+    while ((await listed()).filter(({ nodes }) => nodes.length === 3).length < count)
+      await pause(1000);
+  },
+  heapMb() {
+    globalThis.gc();
+    return process.memoryUsage().heapUsed / 1e6;
+  },
+  async cpuPercent(ms) {
+    const before = process.cpuUsage();
+    await pause(ms);
+    const { user, system } = process.cpuUsage(before);
+    return (user + system) / ms / 10;
   },
   delays: (from, to) => runs.filter(([due]) => due >= from && due < to).map(([, ms]) => ms),
   fillMap: count =>

@@ -18,7 +18,7 @@ export class Trio implements AsyncDisposable {
     this.nodes = [1, 2, 3].map(id => {
       const options = { ...settings, id, peers: PEERS, directory: join(this.#directory, `${id}`) };
       return fork(new URL('node.mjs', import.meta.url), [JSON.stringify(options)], {
-        execArgv: [],
+        execArgv: ['--expose-gc'],
       });
     });
     this.ready = Promise.all(this.nodes.map(node => answerOf(node, 0)));

@@ -1,36 +1,19 @@
 // A NestJS application in any number of copies, of which one makes the invoices: `npx tsx job.ts` in some terminals.
 
 import 'reflect-metadata';
-import {
-  Inject,
-  Injectable,
-  Module,
-  type OnApplicationBootstrap,
-  type OnModuleDestroy,
-} from '@nestjs/common';
+import { Injectable, Module } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
-import { KontikiNode, localInstances, type ScheduleHandle, tcpTransport } from 'kontiki';
-import { KontikiModule } from 'kontiki/nest';
+import { localInstances, type ScheduledRun, tcpTransport } from 'kontiki';
+import { Cron, KontikiModule } from 'kontiki/nest';
 import { ProbesController } from './probes.controller.ts';
 
 const { FOLDER = '.', CRON = '*/5 * * * * *' } = process.env;
 
 @Injectable()
-class Invoices implements OnApplicationBootstrap, OnModuleDestroy {
-  #schedule: ScheduleHandle | undefined;
-
-  @Inject(KontikiNode) private readonly node!: KontikiNode;
-
-  onApplicationBootstrap(): void {
-    const options = { cron: CRON, drainMs: 20_000 };
-    this.#schedule = this.node.schedule('invoices', options, run =>
-      console.log(`making ${run.key}`),
-    );
-  }
-
-  /** Lets a running job finish while the providers that it uses are still open. */
-  async onModuleDestroy(): Promise<void> {
-    await this.#schedule?.stop();
+class Invoices {
+  @Cron(CRON, { name: 'invoices', passRun: true })
+  make(run: ScheduledRun): void {
+    console.log(`making ${run.key}`);
   }
 }
 

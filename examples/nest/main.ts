@@ -11,15 +11,9 @@
 import 'reflect-metadata';
 import { appendFile } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
-import {
-  Inject,
-  Injectable,
-  Module,
-  type OnApplicationBootstrap,
-  type OnModuleDestroy,
-} from '@nestjs/common';
+import { Inject, Injectable, Module, type OnApplicationBootstrap } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
-import { fileStorage, KontikiNode, type ScheduleHandle, tcpTransport } from 'kontiki';
+import { fileStorage, KontikiNode, tcpTransport } from 'kontiki';
 import { KontikiModule } from 'kontiki/nest';
 
 const id = Number(process.argv[2]);
@@ -54,21 +48,15 @@ class Payments {
 }
 
 @Injectable()
-class NightlyReport implements OnApplicationBootstrap, OnModuleDestroy {
-  #schedule: ScheduleHandle | undefined;
-
+class NightlyReport implements OnApplicationBootstrap {
   @Inject(KontikiNode) private readonly node!: KontikiNode<Paid>;
 
   onApplicationBootstrap(): void {
     const times = { cron: REPORT, timeZone: 'Europe/Berlin', drainMs: 20_000 };
-    this.#schedule = this.node.schedule('report', times, async run => {
+    this.node.schedule('report', times, async run => {
       const count = this.node.localRead(({ orders }) => orders.size);
       await appendFile(`${FOLDER}/reports.txt`, `${run.key}: ${count} orders\n`);
     });
-  }
-
-  async onModuleDestroy(): Promise<void> {
-    await this.#schedule?.stop();
   }
 }
 

@@ -39,7 +39,10 @@ const OPTIONS: Readonly<Record<string, readonly string[]>> = {
   'session()': ['node/calls/session-client SessionOptions'],
   'lock()': ['coordination/locks/lock LockOptions'],
   'elect()': ['coordination/locks/election ElectOptions'],
-  'schedule()': ['coordination/schedules/definition ScheduleOptions'],
+  'schedule()': [
+    'coordination/schedules/definition ScheduleOptions',
+    'coordination/schedules/definition IntervalOptions',
+  ],
   'members.add()': ['replica/members/members AddOptions'],
   'devCluster()': ['node/dev-cluster DevClusterOptions'],
   'checkStore()': ['testing/store-check CheckStoreOptions'],

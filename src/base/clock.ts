@@ -18,6 +18,18 @@ export interface Clock {
   after(delayMs: number, fire: () => void): Timer;
   /** Calls `run` at the end of this event loop turn, after all input that has already arrived was delivered. */
   endOfTurn(run: () => void): void;
+  /** Captures the caller's asynchronous context, on a platform that has one. */
+  captureContext?(): InContext;
+}
+
+/** Calls `run` in a captured asynchronous context. */
+export type InContext = <R>(run: () => R) => R;
+
+const withoutContext: InContext = run => run();
+
+/** The caller's context, for a callback that is called later. */
+export function contextOf(clock: Clock): InContext {
+  return clock.captureContext?.() ?? withoutContext;
 }
 
 /** Wall-clock time, or monotonic time on a clock that has none. */
@@ -27,6 +39,22 @@ export function wallOf(clock: Pick<Clock, 'now' | 'wall'>): number {
 
 export function pause(clock: Pick<Clock, 'after'>, ms: number): Promise<void> {
   return new Promise(resolve => void clock.after(ms, resolve));
+}
+
+/** Resolves when `work` has settled, or after `ms`. Leaves no timer running. */
+export function waitAtMost(
+  clock: Pick<Clock, 'after'>,
+  ms: number,
+  work: Promise<unknown>,
+): Promise<void> {
+  return new Promise(resolve => {
+    const timer = clock.after(ms, resolve);
+    const end = () => {
+      timer.cancel();
+      resolve();
+    };
+    work.then(end, end);
+  });
 }
 
 /** Uniform in [0, 1). */

@@ -1,6 +1,7 @@
 // The real time of this process, for everything that runs outside of the simulator.
 
 import type { Clock, Timer } from './clock.ts';
+import { captureContext } from './system-context.ts';
 
 /** setTimeout() fires at once for a longer delay. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
@@ -24,6 +25,7 @@ export const systemClock: Clock = {
   endOfTurn(run) {
     setImmediate(run);
   },
+  captureContext,
 };
 
 function afterLong(delayMs: number, fire: () => void): Timer {

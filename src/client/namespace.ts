@@ -20,7 +20,12 @@ import type { Lease } from './coordination/lease.ts';
 import type { LeaseOptions } from './coordination/leases.ts';
 import { type Lock, type LockOptions, Locks } from './coordination/lock.ts';
 import { scheduleControl } from './coordination/schedule-control.ts';
-import { type ScheduledRun, type ScheduleOptions, schedule } from './coordination/schedules.ts';
+import {
+  type IntervalOptions,
+  type ScheduledRun,
+  type ScheduleOptions,
+  schedule,
+} from './coordination/schedules.ts';
 import { PrefixMapStore } from './coordination/shared-map.ts';
 import { jsonOf, jsonText } from './json.ts';
 import {
@@ -253,7 +258,7 @@ export class Namespace {
    */
   schedule(
     name: string,
-    options: ScheduleOptions,
+    options: ScheduleOptions | IntervalOptions,
     run: (run: ScheduledRun) => unknown,
   ): ScheduleHandle {
     return schedule(this, this.#parts.runners, name, options, run);

@@ -4,7 +4,7 @@
  * @module kontiki/fastify
  */
 
-import type { FastifyInstance, FastifyPluginAsync } from 'fastify';
+import type { FastifyInstance, FastifyPluginAsync, RegisterOptions } from 'fastify';
 import { checkNames, wrongValue } from '../base/check-options.ts';
 import type { AnyStateMachine } from '../node/machine/state-machine.ts';
 import type { KontikiNode } from '../node/node.ts';
@@ -43,13 +43,17 @@ export const fastifyKontiki: FastifyPluginAsync<FastifyKontikiOptions> = Object.
   [Symbol.for('plugin-meta')]: { name: 'kontiki' },
 });
 
-async function register(app: FastifyInstance, given: FastifyKontikiOptions): Promise<void> {
-  const { probes = {}, ...options } = given;
+async function register(
+  app: FastifyInstance,
+  given: FastifyKontikiOptions & RegisterOptions,
+): Promise<void> {
+  const { probes = {}, prefix = '', logLevel = 'warn', logSerializers = {}, ...options } = given;
   const paths = pathsOf(probes);
+  if (typeof prefix !== 'string') throw wrongValue('prefix', prefix, 'a path');
   // Without a `logger` option Fastify's logger has no level and discards everything, including the node's errors.
   const service = await openServiceNode(options, app.log.level === undefined ? undefined : app.log);
   try {
-    attach(app, service, paths);
+    attach(app, service, paths, { prefix, logLevel, logSerializers });
   } catch (error) {
     await service.node.close();
     throw error;
@@ -70,14 +74,24 @@ function attach(
   app: FastifyInstance,
   { node, readiness }: ServiceNode,
   paths: Required<ProbeRoutes>,
+  { prefix, ...logging }: Required<Pick<RegisterOptions, 'prefix' | 'logLevel' | 'logSerializers'>>,
 ): void {
   app.decorate('kontiki', node);
   app.decorate('kontikiReadiness', readiness);
+  app.addHook('preClose', async () => {
+    // Not awaited: the server closes meanwhile, and node.close() waits for the rest of the drain.
+    void node.drainJobs();
+    // The server closes only the connections that are idle now. One with a request in flight would delay onClose by
+    // the whole keep-alive timeout. 0 would mean no timeout.
+    app.server.keepAliveTimeout = 1;
+  });
   app.addHook('onClose', () => node.close());
+  // Fastify applies its register options only to encapsulated plugins.
+  const base = prefix.replace(/^\/?/, '/').replace(/\/$/, '');
   const probe = (path: string | false, passes: () => boolean) => {
     if (path === false) return;
     // The body has no details, because the port may be public and health().problem names internal addresses.
-    app.get(path, { logLevel: 'warn' }, (_, reply) =>
+    app.get(base + path, logging, (_, reply) =>
       passes() ? reply.send('ok') : reply.code(503).send('unavailable'),
     );
   };

@@ -1,5 +1,5 @@
 /**
- * A global NestJS module that provides `KontikiNode` and `Readiness`.
+ * A global NestJS module that provides `KontikiNode` and `Readiness`, and runs the methods that have `@Cron()`.
  *
  * @module kontiki/nest
  */
@@ -14,7 +14,11 @@ import { wrongValue } from '../base/check-options.ts';
 import type { AnyStateMachine } from '../node/machine/state-machine.ts';
 import { KontikiNode } from '../node/node.ts';
 import { Readiness } from '../node/system-readiness.ts';
+import { jobsModule } from './nest/jobs-module.ts';
 import { openServiceNode, type ServiceNode, type ServiceOptions } from './service-node.ts';
+
+export { Cron, type CronOptions } from './nest/cron.ts';
+export { CronExpression } from './nest/cron-expression.ts';
 
 export type KontikiModuleOptions<M extends AnyStateMachine = AnyStateMachine> = ServiceOptions<M>;
 
@@ -26,8 +30,6 @@ export interface KontikiModuleAsyncOptions<M extends AnyStateMachine = AnyStateM
   /** Returns the options of forRoot(). */
   useFactory(...injected: never[]): KontikiModuleOptions<M> | Promise<KontikiModuleOptions<M>>;
 }
-
-const SERVICE = Symbol('kontiki');
 
 /** Starts the node without waiting for a cluster, and closes it after the HTTP server. */
 export class KontikiModule {
@@ -41,18 +43,20 @@ export class KontikiModule {
   ): DynamicModule {
     if (typeof options?.useFactory !== 'function')
       throw wrongValue('useFactory', options?.useFactory, 'a function that returns the options');
-    const { imports = [], inject = [] } = options;
+    const token = Symbol('kontiki');
+    const { inject = [] } = options;
+    const imports = [...(options.imports ?? []), jobsModule(token)];
     const open = async (...injected: unknown[]) => {
       const given = await options.useFactory(...(injected as never[]));
       const service = await openServiceNode(given, nestLogger());
       return { ...service, onApplicationShutdown: () => service.node.close() };
     };
-    const exports = [
-      { provide: KontikiNode, inject: [SERVICE], useFactory: ({ node }: ServiceNode) => node },
-      { provide: Readiness, inject: [SERVICE], useFactory: (own: ServiceNode) => own.readiness },
+    const providers = [
+      { provide: token, inject, useFactory: open },
+      { provide: KontikiNode, inject: [token], useFactory: ({ node }: ServiceNode) => node },
+      { provide: Readiness, inject: [token], useFactory: (own: ServiceNode) => own.readiness },
     ];
-    const providers = [{ provide: SERVICE, inject, useFactory: open }, ...exports];
-    return { module: KontikiModule, global: true, imports, providers, exports };
+    return { module: KontikiModule, global: true, imports, providers, exports: providers };
   }
 }
 

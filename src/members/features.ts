@@ -27,6 +27,8 @@ const FIRST_FORMAT = {
   jobRuns: 5,
   /** Server: the declared members in the address book, for `--auto-members`. */
   autoMembers: 5,
+  /** Schedules: intervals, and a due time of `missed: 'skip'` that waits for the run in progress. */
+  extendedSchedules: 6,
   /** Instances: every instance renews and obeys the lease in the checkpoint store. */
   storeLease: 6,
   /** Server: a random offset in session ids, which keeps them unique when a restore or recovery reuses log indexes. */

@@ -8,7 +8,7 @@ import type { AnyStateMachine, NotPromised, Synchronous } from './machine/state-
 import type { KontikiNode } from './node.ts';
 import { OPEN_OPTIONS, type OpenOptions, openNode } from './open-node.ts';
 import { openSystemInstance } from './system-instances.ts';
-import { systemSurroundings } from './system-surroundings.ts';
+import { nodeSurroundings, systemSurroundings } from './system-surroundings.ts';
 import { warnWithoutLogger } from './without-logger.ts';
 
 export interface NodeOptions<M extends AnyStateMachine> extends OpenOptions<M> {
@@ -80,7 +80,7 @@ async function openNamed(given: NamedNodeOptions): Promise<KontikiNode<AnyStateM
     throw wrongValue('thread', thread, 'true, false, or the URL of the bundled kontiki/thread');
   }
   const options: OpenOptions<AnyStateMachine> = { machine: noMachine(), ...rest };
-  if (thread === false) return openNode(options, { ...systemSurroundings, signal });
+  if (thread === false) return openNode(options, { ...nodeSurroundings(), signal });
   // Imported lazily: most nodes use no thread.
   const { openNodeInThread } = await import('./system-thread.ts');
   return openNodeInThread(options, thread === true ? undefined : thread);

@@ -6,6 +6,7 @@ import { invalid } from '../base/check-options.ts';
 import { pause } from '../base/clock.ts';
 import { KontikiError } from '../base/errors.ts';
 import { systemClock } from '../base/system-clock.ts';
+import { clockInContext } from '../base/system-context.ts';
 import type { LogIndex, NodeId, SessionId } from '../raft/types.ts';
 import type { ProposalSink } from '../replica/driver/driver-types.ts';
 import type { StorageKind } from '../replica/kinds.ts';
@@ -105,9 +106,9 @@ export class DevCluster<M extends AnyStateMachine = NoMachine> {
   /** @param process Supplies the nodes' clock and random source. */
   constructor(size: number, options: DevClusterOptions<M>, process = systemProcess) {
     this.#options = options;
-    this.#process = process;
+    this.#process = { ...process, clock: clockInContext(process.clock) };
     this.#requestTimeoutMs = options.requestTimeoutMs ?? 5000;
-    const { clock, schedule } = process;
+    const { clock, schedule } = this.#process;
     this.network = new MemoryNetwork({ schedule, now: () => clock.now(), encode: true });
     for (let id = 1; id <= size; id++) {
       const { dir } = options;

@@ -15,6 +15,7 @@ export type { Fence } from '../coordination/locks/lock-table.ts';
 export type { MapEntry, SharedMap } from '../coordination/maps/shared-map.ts';
 export type { ScheduleControl } from '../coordination/schedules/control.ts';
 export type {
+  IntervalOptions,
   ScheduledRun,
   ScheduleHandle,
   ScheduleOptions,

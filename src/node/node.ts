@@ -3,8 +3,8 @@
 
 import { type CallOptions, call } from '../base/call.ts';
 import { checkId, checkNames } from '../base/check-options.ts';
-import type { Clock, Random } from '../base/clock.ts';
-import { wallOf } from '../base/clock.ts';
+import type { Clock, InContext, Random } from '../base/clock.ts';
+import { contextOf, wallOf } from '../base/clock.ts';
 import { KontikiError, messageOf } from '../base/errors.ts';
 import type { Codec } from '../base/json-codec.ts';
 import type { Propose } from '../coordination/host.ts';
@@ -17,7 +17,9 @@ import { logMap } from '../coordination/maps/log-map.ts';
 import { SharedMap } from '../coordination/maps/shared-map.ts';
 import type { CreateCalendar } from '../coordination/schedules/calendar.ts';
 import type { ScheduleControl } from '../coordination/schedules/control.ts';
+import { CronWarnings } from '../coordination/schedules/cron-warnings.ts';
 import type {
+  IntervalOptions,
   ScheduledRun,
   ScheduleHandle,
   ScheduleOptions,
@@ -144,7 +146,7 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
   readonly #changes: ChangeFeed<CommandOf<M>, ResultOf<M>>;
   #closing: Promise<void> | null = null;
   #hasEnded = false;
-  readonly #leaderListeners = new Set<(change: LeaderChange) => void>();
+  readonly #leaderListeners = new Map<(change: LeaderChange) => void, InContext>();
 
   constructor(parts: NodeParts<M>) {
     const { machine, codecs, clock } = parts;
@@ -192,6 +194,7 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
       observer: this.#scheduleMeter,
       isLeader: () => this.isLeader,
       isUpgraded: () => supports(this.#replica.membership.formats, 'jobRuns'),
+      hasFormat6: () => supports(this.clusterFormat, 'extendedSchedules'),
     });
     this.inspector = this.#createInspector(log);
     this.#staggeredSnapshots = new StaggeredSnapshots(this.#staggerHost(parts.electionMs));
@@ -293,7 +296,7 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
    */
   schedule(
     name: string,
-    options: ScheduleOptions,
+    options: ScheduleOptions | IntervalOptions,
     run: (run: ScheduledRun) => unknown,
   ): ScheduleHandle {
     return this.#schedules.add(name, options, run);
@@ -331,10 +334,15 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
     query: (machine: M) => T,
     options: CallOptions,
   ): Promise<T> {
+    const inContext = contextOf(this.#clock);
     const answer = call<T>(options, 'not-applied', sink => {
       const ready = () => {
         try {
-          sink.applied(query(this.#machine.user), 0, 0);
+          sink.applied(
+            inContext(() => query(this.#machine.user)),
+            0,
+            0,
+          );
         } catch (error) {
           sink.failed(error);
         }
@@ -407,7 +415,7 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
 
   /** Calls the listener on every leader change. Returns a function that unsubscribes it. */
   onLeaderChange(listener: (change: LeaderChange) => void): () => void {
-    this.#leaderListeners.add(listener);
+    this.#leaderListeners.set(listener, contextOf(this.#clock));
     return () => this.#leaderListeners.delete(listener);
   }
 
@@ -446,6 +454,16 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
    */
   changeMembership(changes: readonly MemberChange[]): Promise<Configuration> {
     return this.#replica.membership.change(changes);
+  }
+
+  /**
+   * Begins a shutdown: no job takes another run, and the runs in progress drain together. Everything else keeps working
+   * until close(). Never rejects, and may be called again.
+   *
+   * @internal
+   */
+  drainJobs(): Promise<void> {
+    return this.#schedules.drain();
   }
 
   /**
@@ -509,12 +527,14 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
     createCalendar,
     log,
     failed,
+    warn,
   }: Omit<
     NodeParts<AnyStateMachine>,
     'machine' | 'codecs' | 'createReplica'
   >): TimedBackups | null {
     const due = backups && dueTimes(backups, createCalendar, wallOf(clock));
     if (!due) return null;
+    new CronWarnings({ clock, createCalendar, warn }).check(backups);
     const host = {
       ...{ clock, log, failed, maps: this.#machine.maps },
       isLeader: () => this.isLeader,
@@ -563,9 +583,9 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
       leaderChanged: (leader, term) => {
         this.#announcer.leaderChanged();
         this.#meter.leaderChanged(leader, term);
-        for (const listener of [...this.#leaderListeners]) {
+        for (const [listener, inContext] of [...this.#leaderListeners]) {
           try {
-            listener({ leader, term });
+            inContext(() => listener({ leader, term }));
           } catch (error) {
             log('error', `a listener of onLeaderChange() threw: ${messageOf(error)}`);
           }

@@ -13,7 +13,7 @@ import type { AnyStateMachine } from './machine/state-machine.ts';
 import type { KontikiNode } from './node.ts';
 import { checkStoreCanWork, setUpWarning } from './system-instance-checks.ts';
 import { ownAmong, unlistedText, wildcardFor } from './system-own-address.ts';
-import { systemSurroundings } from './system-surroundings.ts';
+import { nodeSurroundings, systemSurroundings } from './system-surroundings.ts';
 
 /** How long to wait until this instance is listed: twice the time for which Kubernetes DNS caches an answer. */
 const UNLISTED_MS_MAX = 60_000;
@@ -38,7 +38,7 @@ export async function openSystemInstance<M extends AnyStateMachine>({
   const options = { ...given, transport: search.transport };
   if (!waitForAddress && search.mayTakeLong) return openUnlisted(options, search);
   const places = await search.waitUntilListed(UNLISTED_MS_MAX, signal);
-  return openInstance(options, places, systemSurroundings);
+  return openInstance(options, places, nodeSurroundings());
 }
 
 function warnOfRisk<M extends AnyStateMachine>(options: InstanceOptions<M>): void {
@@ -62,7 +62,7 @@ async function openUnlisted<M extends AnyStateMachine>(
       resolve = settle;
     }),
   };
-  const node = await openInstance({ ...options, addressWait }, [PLACEHOLDER], systemSurroundings);
+  const node = await openInstance({ ...options, addressWait }, [PLACEHOLDER], nodeSurroundings());
   const ended = new AbortController();
   const stop = () => {
     ended.abort();

@@ -4,6 +4,7 @@ import { channel } from 'node:diagnostics_channel';
 import { hostname } from 'node:os';
 import { escapeControls } from '../base/escape.ts';
 import { systemClock } from '../base/system-clock.ts';
+import { clockInContext } from '../base/system-context.ts';
 import { processFacts } from '../base/system-memory.ts';
 import { systemCalendar } from '../coordination/system-calendar.ts';
 import type { Surroundings } from './open-node.ts';
@@ -17,3 +18,8 @@ export const systemSurroundings: Surroundings = {
   channel,
   warn: text => process.emitWarning(escapeControls(text), 'KontikiWarning'),
 };
+
+/** The surroundings of a new node, whose shared work runs in the asynchronous context of this call. */
+export function nodeSurroundings(): Surroundings {
+  return { ...systemSurroundings, clock: clockInContext(systemClock) };
+}

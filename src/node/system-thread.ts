@@ -19,7 +19,7 @@ import { backupPartsOf } from './backups/location.ts';
 import type { AnyStateMachine } from './machine/state-machine.ts';
 import type { KontikiNode } from './node.ts';
 import { checkOpenOptions, createNodeOn, type OpenOptions } from './open-node.ts';
-import { systemSurroundings } from './system-surroundings.ts';
+import { nodeSurroundings } from './system-surroundings.ts';
 import { sharedClocks, type ThreadData, type ThreadOptions } from './system-thread-data.ts';
 import { serveBackupLocation } from './thread/backup-location.ts';
 import type { ReplicaCalls } from './thread/calls.ts';
@@ -50,7 +50,9 @@ export async function openNodeInThread<M extends AnyStateMachine>(
     backups,
     ...plain
   } = options;
-  const { backupLocation, ...backupSettings } = backupPartsOf(backups, systemClock);
+  const surroundings = nodeSurroundings();
+  const { clock } = surroundings;
+  const { backupLocation, ...backupSettings } = backupPartsOf(backups, clock);
   const threadOptions: ThreadOptions = {
     ...plain,
     directory: recipeOf('storage', storage, 'fileStorage()') as string,
@@ -67,10 +69,10 @@ export async function openNodeInThread<M extends AnyStateMachine>(
   try {
     const node = createNodeOn(
       options,
-      systemSurroundings,
+      surroundings,
       (typed, events) => {
-        const replica = new ReplicaProxy(thread, events, { clock: systemClock, log, ...limits });
-        const served = new MachineServer(typed, systemClock, thread.rpc, (commands, replies) =>
+        const replica = new ReplicaProxy(thread, events, { clock, log, ...limits });
+        const served = new MachineServer(typed, clock, thread.rpc, (commands, replies) =>
           events.applied(commands, replies),
         );
         thread.begin(replica, served, log, backupLocation);

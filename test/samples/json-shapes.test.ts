@@ -8,6 +8,7 @@ import { jsonCodec } from '../../src/base/json-codec.ts';
 import { LockTable } from '../../src/coordination/locks/lock-table.ts';
 import { MapTable } from '../../src/coordination/maps/map-table.ts';
 import type { ScheduleCommand } from '../../src/coordination/schedules/commands.ts';
+import { intervalExpression } from '../../src/coordination/schedules/interval.ts';
 import { ScheduleTable } from '../../src/coordination/schedules/schedule-table.ts';
 import { Accounts } from '../../src/etcd/access/accounts.ts';
 import { AlarmTable } from '../../src/etcd/access/alarm-table.ts';
@@ -116,6 +117,11 @@ const JOB_COMMANDS: readonly ScheduleCommand[] = [
   { do: 'present', ...worker },
   { do: 'unregister', name: 's', ...worker },
   { do: 'leave', ...worker },
+];
+
+const EXTENDED_COMMANDS: readonly ScheduleCommand[] = [
+  { do: 'define', name: 's', definition: { ...definition, cron: intervalExpression(90_000) } },
+  { do: 'due', name: 's', term: 1, from: 2, until: 4, times: [3], waits: true },
 ];
 
 const member = { address: 'a:1', birth: 5, instance: { zone: 'z', since: 6, version: 1 } };
@@ -274,6 +280,7 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
   'unencodable result': unencodableResults().map(result => resultReply(result, jsonCodec)),
   'snapshot record': [lockImage(), scheduleImage(), mapImage()],
   'schedule command': JOB_COMMANDS.map(order => internalCommandData({ kind: 'schedule', order })),
+  'schedule command of format 6': EXTENDED_COMMANDS.map(order => JSON.stringify(order)),
   'schedule record': [...jobImages(4), ...jobImages(8)],
   'result checksums': [encodeChecksumFile([{ version: 1, since: 2, indexes: [3], hashes: [4] }])],
   'configuration entry': [encodeAddressBook(MEMBERSHIP)],

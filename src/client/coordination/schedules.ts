@@ -5,6 +5,7 @@ import { hostname } from 'node:os';
 import { eitherSignal } from '../../base/abort.ts';
 import { systemClock } from '../../base/system-clock.ts';
 import type { ScheduleCommand } from '../../coordination/schedules/commands.ts';
+import { CronWarnings } from '../../coordination/schedules/cron-warnings.ts';
 import {
   type ScheduleOptions as NodeOptions,
   parsePolicy,
@@ -49,6 +50,11 @@ export interface ScheduleOptions extends Omit<NodeOptions, 'onError'> {
   readonly onError?: (error: unknown, run: ScheduledRun) => void;
 }
 
+export interface IntervalOptions extends Omit<ScheduleOptions, 'cron' | 'timeZone'> {
+  /** A fixed interval in place of `cron`: a multiple of 1000, up to a year. Due times are its multiples since 1970. */
+  readonly everyMs: number;
+}
+
 export interface ScheduleHost extends Pick<KeyValueCalls, 'get' | 'txn' | 'watch'> {
   elect<T>(
     name: string,
@@ -62,20 +68,21 @@ type Work = (run: ScheduledRun) => unknown;
 const RETRY_MS = 500;
 /** The longest sleep before checking the time again, because the wall clock may be adjusted meanwhile. */
 const SLEEP_MS_MAX = 10_000;
+const SYSTEM = { clock: systemClock, createCalendar: systemCalendar, warn };
+const cronWarnings = new CronWarnings(SYSTEM);
 
 /** @param runners The client's schedules, which its close() drains. */
 export function schedule(
   host: ScheduleHost,
   runners: Set<Runner>,
   name: string,
-  options: ScheduleOptions,
+  options: ScheduleOptions | IntervalOptions,
   work: Work,
 ): ScheduleHandle {
   if (typeof work !== 'function') throw invalid('a schedule needs a function to run.');
   const { onError, ...rest } = options;
-  const policy = checked(() =>
-    parsePolicy(name, rest, { clock: systemClock, createCalendar: systemCalendar }),
-  );
+  const policy = checked(() => parsePolicy(name, rest, SYSTEM));
+  cronWarnings.check(policy.definition);
   const job = new ClientJob(host, { name, policy, work, onError });
   runners.add(job.runner);
   const serving = job.serve().finally(() => runners.delete(job.runner));
@@ -166,7 +173,7 @@ class ClientJob {
     const next = (until === null ? null : calendar.next(until)) ?? Number.POSITIVE_INFINITY;
     const now = Date.now();
     if (!isPaused && isBehind(schedule, next, now))
-      await this.#propose(dueCommand(schedule, { name, term: 0, now }, calendar));
+      await this.#propose(dueCommand(schedule, { name, term: 0, now }, calendar, true));
     else if (currentRun(schedule) === undefined)
       await this.#sleep(isPaused ? SLEEP_MS_MAX : wakeTime(schedule, next) - now);
     if (currentRun(this.#stored.schedule) === undefined || !this.#mayRun) return true;

@@ -2,6 +2,7 @@
 // connection is opened at the first call, and reopened at the first call after it was lost.
 
 import { Code } from '../../api/errors.ts';
+import { captureContext } from '../../base/system-context.ts';
 import { GrpcChannel, KEEP_ALIVE_MS } from '../../grpc/client/channel.ts';
 import type { ChannelOptions } from '../../grpc/options.ts';
 import { ClientError } from '../client-error.ts';
@@ -15,6 +16,8 @@ const REPLACED_MAX = 8;
 export class Endpoint {
   /** host:port, with https:// before it if it is reached by TLS. */
   readonly address: string;
+  /** Calls share a connection, so it must not keep the context of the first. */
+  readonly #inContext = captureContext();
   #options: ChannelOptions;
   #channel: GrpcChannel | null = null;
   /** Earlier connections that close when their calls have ended. */
@@ -27,7 +30,9 @@ export class Endpoint {
 
   channel(): GrpcChannel {
     if (this.#channel === null || !this.#channel.usable) {
-      this.#channel = GrpcChannel.connect(this.address.replace(HTTPS, ''), this.#options);
+      this.#channel = this.#inContext(() =>
+        GrpcChannel.connect(this.address.replace(HTTPS, ''), this.#options),
+      );
       this.#channel.onClosing = why => {
         if (why.includes('too_many_pings')) this.#pingLess();
       };

@@ -8,6 +8,7 @@ import { toBytes } from '../../api/proto-writer.ts';
 import { type WatchCreateRequest, WatchFilter, type WatchResponse } from '../../api/watch.ts';
 import { emptyWatchCreateRequest, encodeWatchCreateRequest } from '../../api/watch-codec.ts';
 import { onAbort } from '../../base/abort.ts';
+import { captureContext } from '../../base/system-context.ts';
 import { ClientError } from '../client-error.ts';
 import { stripKeys } from '../rpc/prefix.ts';
 import type { Subscriber } from './watch-stream.ts';
@@ -69,6 +70,8 @@ type Reader = {
 };
 
 export class Watch implements AsyncIterableIterator<WatchUpdate>, AsyncDisposable {
+  /** The context of the call of watch(). The connection belongs to whichever call opened it. */
+  readonly #inContext = captureContext();
   readonly #host: WatchHost;
   readonly #options: WatchOptions;
   readonly #subscriber: Subscriber;
@@ -159,15 +162,19 @@ export class Watch implements AsyncIterableIterator<WatchUpdate>, AsyncDisposabl
     this.#fragments = [];
     // Fix the start revision now, so that the watch can resume from it on any server.
     if (this.#next === 0) this.#next = (header?.revision ?? 0) + 1;
-    // Deferred, so that a callback that throws can't break the connection.
-    if (this.#isConnected !== true) queueMicrotask(() => this.#options.onConnect?.(header));
+    if (this.#isConnected !== true) this.#callBack(() => this.#options.onConnect?.(header));
     this.#isConnected = true;
     this.#settleReady(null);
   }
 
   #interrupted(error: ClientError): void {
-    if (this.#isConnected !== false) queueMicrotask(() => this.#options.onDisconnect?.(error));
+    if (this.#isConnected !== false) this.#callBack(() => this.#options.onDisconnect?.(error));
     this.#isConnected = false;
+  }
+
+  /** Deferred, so that a callback that throws can't break the connection. */
+  #callBack(callback: () => void): void {
+    queueMicrotask(() => this.#inContext(callback));
   }
 
   #changed(response: WatchResponse): void {

@@ -1,7 +1,7 @@
 // A time-limited grant from the cluster: a position in a lock's wait queue, or a lease. The process renews the grant,
 // and treats it as lost before the cluster can expire it.
 
-import type { Clock, Timer } from '../../base/clock.ts';
+import { type Clock, contextOf, type InContext, type Timer } from '../../base/clock.ts';
 import { LocalExpiry, type Timestamp } from './local-expiry.ts';
 
 /** The number of renewals per TTL. */
@@ -23,6 +23,8 @@ export class RenewedGrant {
   readonly #grantor: Grantor;
   readonly #time: LocalExpiry;
   readonly #lost = new AbortController();
+  /** The holder's context, for the listeners of the signal. */
+  readonly #inContext: InContext;
   #ttlMs: number;
   /** Whether work relies on the grant, which makes its expiry a failure. Until then it can be requested again. */
   #isHeld = false;
@@ -32,6 +34,7 @@ export class RenewedGrant {
 
   constructor(grantor: Grantor, ttlMs: number) {
     this.#grantor = grantor;
+    this.#inContext = contextOf(grantor.clock);
     this.#ttlMs = ttlMs;
     this.#time = new LocalExpiry(grantor.clock, () => this.#expire());
   }
@@ -79,7 +82,7 @@ export class RenewedGrant {
     if (this.#hasEnded) return;
     this.#error = error;
     this.#stopTimers();
-    this.#lost.abort(error);
+    this.#inContext(() => this.#lost.abort(error));
     this.#grantor.changed?.();
   }
 

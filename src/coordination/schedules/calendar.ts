@@ -16,17 +16,32 @@ const FORWARD_STEPS_MAX = 8;
 
 /** Adds a cache to a calendar that many schedules share, so that `slow` computes each due time once. */
 export function withCache(slow: Calendar): Calendar {
-  const known: { readonly after: number; readonly time: number }[] = [];
-  const next = (after: number): number | null => {
-    const span = known.find(one => one.after <= after && after < one.time);
+  return new CachedCalendar(slow);
+}
+
+/** A class, because there may be tens of thousands, and closures take more memory. */
+class CachedCalendar implements Calendar {
+  readonly #slow: Calendar;
+  #known: readonly { readonly after: number; readonly time: number | null }[] = [];
+
+  constructor(slow: Calendar) {
+    this.#slow = slow;
+  }
+
+  next(after: number): number | null {
+    const span = this.#known.find(
+      one => one.after <= after && (one.time === null || after < one.time),
+    );
     if (span !== undefined) return span.time;
-    const time = slow.next(after);
-    if (time !== null && known.unshift({ after, time }) > 2 * FORWARD_STEPS_MAX) known.pop();
+    const time = this.#slow.next(after);
+    this.#known = [{ after, time }].concat(this.#known.slice(0, 2 * FORWARD_STEPS_MAX - 1));
     return time;
-  };
-  const newest: Calendar['newest'] = (countMax, from, until) =>
-    timesBetween(next, from, until)?.slice(-countMax) ?? slow.newest(countMax, from, until);
-  return { next, newest };
+  }
+
+  newest(countMax: number, from: number, until: number): number[] {
+    const times = timesBetween(after => this.next(after), from, until);
+    return times?.slice(-countMax) ?? this.#slow.newest(countMax, from, until);
+  }
 }
 
 /** Lists the due times in a range. Returns null if there are many, as after an outage. */

@@ -57,6 +57,11 @@ export interface DueCommand {
   readonly until: number;
   /** The newest due times between `from` and `until`, oldest first. */
   readonly times: readonly number[];
+  /**
+   * With `missed: 'skip'`, the newest due time waits for a run that has begun. Needs cluster format 6: older releases
+   * drop that due time, and their entries must keep that effect.
+   */
+  readonly waits?: true;
 }
 
 export interface RunFence {

@@ -6,6 +6,8 @@ import { messageOf } from '../../base/errors.ts';
 import { TTL_MS } from '../locks/lock.ts';
 import type { Fence } from '../locks/lock-table.ts';
 import type { CreateCalendar } from './calendar.ts';
+import { ambiguityOf, portableCron } from './cron-syntax.ts';
+import { intervalExpression } from './interval.ts';
 import type { Definition } from './state.ts';
 
 export interface ScheduleOptions extends Partial<Definition> {
@@ -19,7 +21,7 @@ export interface ScheduleOptions extends Partial<Definition> {
   /**
    * The policy for due times that are missed because there is no quorum or the previous run is still going. `run-once`
    * (default): run once, for the latest missed time. `run-all`: run each in order, up to the latest hundred. `skip`:
-   * skip any run that is more than a minute late.
+   * as `run-once`, but not if the run would start more than a minute late.
    */
   readonly missed?: Definition['missed'];
   /**
@@ -46,6 +48,12 @@ export interface ScheduleOptions extends Partial<Definition> {
   readonly onError?: (error: unknown, run: ScheduledRun) => void;
 }
 
+/** The options of a schedule with a fixed interval in place of `cron`. */
+export interface IntervalOptions extends Omit<ScheduleOptions, 'cron' | 'timeZone'> {
+  /** A fixed interval in place of `cron`: a multiple of 1000, up to a year. Due times are its multiples since 1970. */
+  readonly everyMs: number;
+}
+
 /** This process's registration for a schedule. */
 export interface ScheduleHandle extends AsyncDisposable {
   readonly name: string;
@@ -70,11 +78,9 @@ export interface RunPolicy {
 const NAME_LENGTH_MAX = 400;
 const RETRY_DELAY_MS = 1000;
 const RETRY_DELAY_MS_MAX = 3_600_000;
-const OPTIONS = Object.keys({
-  cron: true,
-  timeZone: true,
-  missed: true,
-  crashed: true,
+const INTERVAL_MS_MAX = 366 * 86_400_000;
+/** The options that are not replicated. */
+export const RUN_OPTIONS: readonly string[] = Object.keys({
   ttlMs: true,
   drainMs: true,
   timeoutMs: true,
@@ -82,11 +88,12 @@ const OPTIONS = Object.keys({
   retryDelayMs: true,
   retryDelayMaxMs: true,
   onError: true,
-} satisfies Record<keyof ScheduleOptions, true>);
+} satisfies Record<Exclude<keyof ScheduleOptions, keyof Definition>, true>);
+const OPTIONS = ['cron', 'everyMs', 'timeZone', 'missed', 'crashed', ...RUN_OPTIONS];
 const MISSED = ['run-once', 'skip', 'run-all'];
 const CRASHED = ['run-again', 'skip'];
 
-interface ScheduleEnvironment {
+export interface ScheduleEnvironment {
   readonly clock: Pick<Clock, 'now' | 'wall'>;
   readonly createCalendar: CreateCalendar;
 }
@@ -94,23 +101,21 @@ interface ScheduleEnvironment {
 /** Validates the options. Throws INVALID_OPTION for an invalid schedule. */
 export function parsePolicy(
   name: string,
-  options: ScheduleOptions,
+  options: Partial<ScheduleOptions & IntervalOptions>,
   surroundings: ScheduleEnvironment,
 ): RunPolicy {
   if (typeof name !== 'string' || name === '' || name.length > NAME_LENGTH_MAX) {
     throw invalid(`a schedule name must be a string of 1 to ${NAME_LENGTH_MAX} characters.`);
   }
-  if (typeof options?.cron !== 'string') {
-    throw invalid("a schedule needs a cron expression: { cron: '0 3 * * *' }.");
-  }
+  const expression = expressionOf(options ?? {});
   checkNames(options, OPTIONS);
-  const { cron, timeZone = 'UTC', missed = 'run-once', crashed = 'run-again' } = options;
+  const { timeZone = 'UTC', missed = 'run-once', crashed = 'run-again' } = options;
   const { ttlMs = TTL_MS } = options;
   checkTtl(ttlMs);
   checkOneOf('missed', missed, MISSED);
   checkOneOf('crashed', crashed, CRASHED);
+  const cron = checkedCron(expression, timeZone, surroundings);
   const definition = { cron, timeZone, missed, crashed };
-  checkTimes(definition, surroundings);
   const { drainMs = null, timeoutMs = null } = options;
   if (drainMs !== null) checkDuration('drainMs', drainMs, 0);
   if (timeoutMs !== null) checkDuration('timeoutMs', timeoutMs, 1);
@@ -125,7 +130,7 @@ export function retryDelayMs(policy: RunPolicy, retries: number): number {
 }
 
 function parseRetries(
-  options: ScheduleOptions,
+  options: Partial<ScheduleOptions>,
 ): Pick<RunPolicy, 'retries' | 'retryDelayMs' | 'retryDelayMaxMs'> {
   const { retries = 0, retryDelayMs = RETRY_DELAY_MS } = options;
   const isCount = Number.isSafeInteger(retries) && retries >= 0;
@@ -141,8 +146,32 @@ function checkDuration(option: string, ms: number, min: number): void {
   checkNumber(option, ms, isInRange, `at least ${min}, and less than 2^31`);
 }
 
-function checkTimes(definition: Definition, { clock, createCalendar }: ScheduleEnvironment): void {
-  const { cron, timeZone } = definition;
+function expressionOf({
+  cron,
+  everyMs,
+  timeZone,
+}: Partial<ScheduleOptions & IntervalOptions>): string {
+  if (everyMs === undefined) {
+    if (typeof cron === 'string') return cron;
+    throw invalid(
+      "a schedule needs a cron expression or an interval: { cron: '0 3 * * *' } or { everyMs: 90_000 }.",
+    );
+  }
+  if (cron !== undefined || timeZone !== undefined)
+    throw invalid('a schedule with everyMs takes neither cron nor timeZone.');
+  // Due times are whole seconds, so that their keys differ from those of manual runs.
+  const isValid =
+    Number.isInteger(everyMs) && everyMs > 0 && everyMs <= INTERVAL_MS_MAX && everyMs % 1000 === 0;
+  checkNumber('everyMs', everyMs, isValid, 'a multiple of 1000, from a second to a year');
+  return intervalExpression(everyMs);
+}
+
+/** Returns the expression as it is stored: in a form that a leader of an older release reads too. */
+function checkedCron(
+  cron: string,
+  timeZone: string,
+  { clock, createCalendar }: ScheduleEnvironment,
+): string {
   let next: number | null;
   try {
     const calendar = createCalendar(cron, timeZone);
@@ -150,10 +179,11 @@ function checkTimes(definition: Definition, { clock, createCalendar }: ScheduleE
     next = calendar.next(wallOf(clock)) ?? calendar.next(0);
   } catch (error) {
     throw invalid(
-      `${JSON.stringify(cron)} in ${timeZone} is not a valid schedule: ${messageOf(error)}`,
+      `${JSON.stringify(cron)} in ${timeZone} is not a valid schedule: ${messageOf(error)} ${ambiguityOf(cron) ?? ''}`.trimEnd(),
     );
   }
   if (next === null) throw invalid(`${JSON.stringify(cron)} in ${timeZone} is never due.`);
+  return portableCron(cron);
 }
 
 function checkOneOf(option: string, value: string, known: readonly string[]): void {

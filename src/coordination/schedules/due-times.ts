@@ -9,6 +9,7 @@ import type { LeaderProposer } from '../host.ts';
 import type { Calendar, CreateCalendar } from './calendar.ts';
 import { dueCommand, isBehind, wakeTime } from './due-command.ts';
 import { RollCalls } from './roll-calls.ts';
+import { hasLateRun } from './run-queue.ts';
 import type { ScheduleTable } from './schedule-table.ts';
 import type { Definition, Schedule } from './state.ts';
 
@@ -17,6 +18,8 @@ export interface DueParts {
   readonly table: ScheduleTable;
   readonly createCalendar: CreateCalendar;
   readonly log: Log;
+  /** Whether the commands and fields of cluster format 6 may be used. */
+  hasFormat6(): boolean;
 }
 
 /** The calendar and next due time of a schedule, cached until its state changes because both are costly to compute. */
@@ -44,6 +47,8 @@ export class DueTimeAnnouncer {
   #leader: LeaderProposer | null = null;
   #next: { readonly at: number; readonly timer: Timer } | null = null;
   #isScanning = false;
+  /** The span of wall-clock time in which a scan would find nothing. Null once the table has changed. */
+  #idle: { readonly from: number; until: number } | null = null;
 
   constructor(parts: DueParts) {
     this.#parts = parts;
@@ -62,6 +67,7 @@ export class DueTimeAnnouncer {
 
   /** Schedules a scan because the table has changed. */
   scanSoon(): void {
+    this.#idle = null;
     this.#scanWithin(SCAN_MS_MIN);
   }
 
@@ -87,14 +93,23 @@ export class DueTimeAnnouncer {
   async #checkAll(): Promise<number> {
     const { clock, table } = this.#parts;
     const pace = new Pace(clock, CALENDARS_PER_TURN);
-    if (this.#leader?.isLeader === true) this.#rollCalls.check(this.#leader, clock.now());
     let soonest = Number.POSITIVE_INFINITY;
+    if (this.#leader?.isLeader !== true) return soonest;
+    this.#rollCalls.check(this.#leader, clock.now());
+    const now = wallOf(clock);
+    if (this.#idle !== null && this.#idle.from <= now && now < this.#idle.until)
+      return this.#idle.until;
+    const idle = { from: now, until: now };
+    this.#idle = idle;
     for (const [name, schedule] of table.all()) {
-      if (this.#leader?.isLeader !== true) break;
+      if (this.#leader?.isLeader !== true) return soonest;
       if (!schedule.isPaused)
         soonest = Math.min(soonest, this.#check(this.#leader, name, schedule));
+      // A waiting run becomes late without a change of the table.
+      if (hasLateRun(schedule, Number.POSITIVE_INFINITY)) this.#idle = null;
       if (pace.isDue) await pace.turn();
     }
+    idle.until = soonest;
     return soonest;
   }
 
@@ -109,7 +124,7 @@ export class DueTimeAnnouncer {
     Object.assign(cached, { term, proposedAt: now });
     leader.propose({
       kind: 'schedule',
-      order: dueCommand(schedule, { name, term, now }, cached.calendar),
+      order: dueCommand(schedule, { name, term, now }, cached.calendar, this.#parts.hasFormat6()),
     });
     return now;
   }
@@ -122,8 +137,14 @@ export class DueTimeAnnouncer {
     }
     const calendar = known?.definition === definition ? known.calendar : this.#calendarOf(schedule);
     const next = until === null ? null : (calendar?.next(until) ?? null);
-    const cached = { from: until, definition, calendar, next: next ?? Number.POSITIVE_INFINITY };
-    const fresh = { ...cached, term: 0, proposedAt: 0 };
+    const fresh = {
+      from: until,
+      definition,
+      calendar,
+      next: next ?? Number.POSITIVE_INFINITY,
+      term: 0,
+      proposedAt: 0,
+    };
     this.#caches.set(schedule, fresh);
     return fresh;
   }

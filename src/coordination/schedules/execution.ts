@@ -1,7 +1,7 @@
 // One call of a scheduled function: its abort signal, its timeout, and the outcome that it counts as.
 
 import { onAbort } from '../../base/abort.ts';
-import type { Timer } from '../../base/clock.ts';
+import { contextOf, type InContext, type Timer } from '../../base/clock.ts';
 import { isHeld } from '../locks/lock.ts';
 import type { ScheduledRun } from './definition.ts';
 import type { RunEnded } from './observer.ts';
@@ -18,6 +18,8 @@ export class Execution {
   readonly #parts: RunParts;
   readonly #lock: HeldLock;
   readonly #abort = new AbortController();
+  /** The function's context, for the listeners of the signal. */
+  readonly #inContext: InContext;
   readonly #timers: Timer[] = [];
   /** The result that a timeout or a cancellation has decided, whatever the function does afterwards. */
   #verdict: RunResult | null = null;
@@ -27,6 +29,7 @@ export class Execution {
   constructor(parts: RunParts, lock: HeldLock, { due, attempt }: Readonly<Run>) {
     this.#parts = parts;
     this.#lock = lock;
+    this.#inContext = contextOf(parts.clock);
     this.run = {
       name: lock.name,
       token: lock.token,
@@ -42,7 +45,7 @@ export class Execution {
   async result(): Promise<RunResult> {
     const { timeoutMs } = this.#parts.policy;
     const { signal } = this.#lock;
-    const forget = onAbort(signal, () => this.#abort.abort(signal.reason));
+    const forget = onAbort(signal, () => this.#abortWith(signal.reason));
     if (timeoutMs !== null) this.after(timeoutMs, () => this.#timeOut(timeoutMs));
     const result = await new Promise<RunResult>(resolve => {
       this.#settle = resolve;
@@ -88,7 +91,11 @@ export class Execution {
       );
       this.#settle(verdict);
     });
-    this.#abort.abort(reason);
+    this.#abortWith(reason);
+  }
+
+  #abortWith(reason: unknown): void {
+    this.#inContext(() => this.#abort.abort(reason));
   }
 
   async #call(): Promise<RunResult> {

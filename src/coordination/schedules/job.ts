@@ -3,10 +3,11 @@
 // The lock alone keeps runs from overlapping. The table's assignment only spreads them: the assigned node asks for the
 // lock at once, and the others after a delay, in case that node is gone or crashes during the run.
 
-import { pause, type Timer } from '../../base/clock.ts';
+import { pause, type Timer, waitAtMost } from '../../base/clock.ts';
 import type { Turnstile } from '../../base/pace.ts';
 import { withLock } from '../locks/election.ts';
 import type { Locks } from '../locks/log-locks.ts';
+import { STOP_MS } from './execution.ts';
 import type { HeldLock, RunParts } from './run-parts.ts';
 import { type NextStep, Runner } from './runner.ts';
 import type { Slots } from './slots.ts';
@@ -60,6 +61,15 @@ export class Job {
   drain(reason: Error): Promise<void> | null {
     this.#endStandby();
     return this.runner.drain(reason);
+  }
+
+  /** Drains while the node stays open. A run without `drainMs` is left alone, because only close() may abort it. */
+  async drainEarly(reason: Error): Promise<void> {
+    const { policy, clock } = this.#parts;
+    this.runner.isStopping = true;
+    if (policy.drainMs === null || this.#serving === null) return;
+    await this.drain(reason);
+    await waitAtMost(clock, STOP_MS, this.#idle());
   }
 
   /** Drains, and waits as handle.stop() does. `onIdle` is called once the lock is released, which may be later. */

@@ -13,7 +13,9 @@ import {
   scheduleControl,
   scheduleDetails,
 } from './control.ts';
+import { CronWarnings } from './cron-warnings.ts';
 import {
+  type IntervalOptions,
   parsePolicy,
   type ScheduledRun,
   type ScheduleHandle,
@@ -34,6 +36,8 @@ interface SchedulesParts extends OrphanParts, RegistrarParts {
   readonly observer?: RunObserver | undefined;
 }
 
+type RunHost = Omit<RunParts, 'name' | 'policy' | 'work' | 'onError'>;
+
 const PROPOSE_TIMEOUT_MS = 5000;
 /** Warn if the leader's clock is ahead by this much. Synchronized clocks differ by far less. */
 const CLOCK_SKEW_WARN_MS = 5000;
@@ -50,6 +54,8 @@ export class Schedules {
   readonly #orphans: Orphans;
   readonly #jobs = new Map<string, Job>();
   readonly #jobHost: JobHost;
+  readonly #runHost: RunHost;
+  readonly #cronWarnings: CronWarnings;
   #takesRuns = true;
   #comparedAt = Number.NEGATIVE_INFINITY;
 
@@ -63,6 +69,8 @@ export class Schedules {
     this.#registrar = new Registrar(parts, propose);
     this.#registrar.onDefined = name => this.#jobs.get(name)?.serve();
     this.#orphans = new Orphans(parts);
+    this.#cronWarnings = new CronWarnings(parts);
+    this.#runHost = this.#createRunHost();
     this.#jobHost = {
       locks: parts.locks,
       slots: new Slots(parts.scheduledRunsMax ?? Number.POSITIVE_INFINITY),
@@ -82,6 +90,14 @@ export class Schedules {
 
   begin(leader: LeaderProposer): void {
     this.#dueTimes.begin(leader);
+  }
+
+  /** Takes no more runs, and waits for those in progress that have a `drainMs`. The node stays open. */
+  async drain(): Promise<void> {
+    this.#takesRuns = false;
+    void this.#registrar.leave();
+    const reason = stoppedError('not-applied');
+    await Promise.all([...this.#jobs.values()].map(job => job.drainEarly(reason)));
   }
 
   /**
@@ -110,7 +126,7 @@ export class Schedules {
   /** Registers a schedule. Throws a KontikiError for invalid options; the definition is proposed in the background. */
   add(
     name: string,
-    options: ScheduleOptions,
+    options: ScheduleOptions | IntervalOptions,
     work: (run: ScheduledRun) => unknown,
   ): ScheduleHandle {
     const policy = parsePolicy(name, options, this.#parts);
@@ -123,8 +139,9 @@ export class Schedules {
     if (this.#jobs.has(name)) {
       throw invalid(`the schedule ${JSON.stringify(name)} is already registered on this node.`);
     }
+    this.#cronWarnings.check(policy.definition);
     const { onError } = options;
-    const job = new Job({ ...this.#runHost(), name, policy, work, onError }, this.#jobHost);
+    const job = new Job({ name, policy, work, onError, ...this.#runHost }, this.#jobHost);
     this.#jobs.set(name, job);
     this.#registrar.add(name, policy.definition);
     const stop = () => this.#remove(name, job);
@@ -136,7 +153,7 @@ export class Schedules {
     this.#registrar.redefineAll();
   }
 
-  #runHost(): Omit<RunParts, 'name' | 'policy' | 'work' | 'onError'> {
+  #createRunHost(): RunHost {
     const { id: node, name: host, clock, createCalendar, table, observer } = this.#parts;
     const { warn, failed, isUpgraded } = this.#parts;
     return {

@@ -1,10 +1,19 @@
 // Keeps the schedule table in line with the functions that this node has: proposes their definitions, repeats them when
 // the table has lost them, answers roll calls, and withdraws them at shutdown.
 
-import { type Clock, pause, type Random, randomId, type Timer, wallOf } from '../../base/clock.ts';
+import {
+  type Clock,
+  pause,
+  type Random,
+  randomId,
+  type Timer,
+  waitAtMost,
+  wallOf,
+} from '../../base/clock.ts';
 import { KontikiError, messageOf } from '../../base/errors.ts';
 import type { NodeId } from '../../raft/types.ts';
 import type { ScheduleCommand, WorkerId } from './commands.ts';
+import { intervalOf } from './interval.ts';
 import type { ScheduleTable } from './schedule-table.ts';
 import { type Definition, isSameDefinition, type Schedule } from './state.ts';
 import { versionAt } from './versions.ts';
@@ -21,6 +30,8 @@ export interface RegistrarParts {
   readonly failed: (text: string) => void;
   /** Whether the commands and fields of cluster format 5 may be used. */
   isUpgraded(): boolean;
+  hasFormat6(): boolean;
+  readonly warn: (text: string) => void;
   read<R>(query: () => R): Promise<R>;
 }
 
@@ -48,6 +59,7 @@ export class Registrar {
   /** Null until this node registers its first function. */
   #worker: WorkerId | null = null;
   #upgradePoll: Timer | null = null;
+  #left: Promise<void> | null = null;
   #isStopped = false;
 
   constructor(parts: RegistrarParts, propose: (command: ScheduleCommand) => Promise<unknown>) {
@@ -99,15 +111,11 @@ export class Registrar {
   leave(): Promise<void> | null {
     const mustLeave = this.#isListed && !this.#isStopped;
     this.stop();
-    if (!mustLeave) return null;
-    return new Promise(resolve => {
-      const timer = this.#parts.clock.after(LEAVE_MS, resolve);
-      const end = () => {
-        timer.cancel();
-        resolve();
-      };
-      this.#propose({ do: 'leave', ...this.#worker! }).then(end, end);
-    });
+    if (mustLeave) {
+      const withdrawn = this.#propose({ do: 'leave', ...this.#worker! });
+      this.#left = waitAtMost(this.#parts.clock, LEAVE_MS, withdrawn);
+    }
+    return this.#left;
   }
 
   stop(): void {
@@ -127,8 +135,20 @@ export class Registrar {
   ): Promise<void> {
     const { table, read, clock, failed } = this.#parts;
     let isNeeded = carried === null;
+    let hasWarned = false;
     while (this.#registrations.get(name) === registration && !this.#isStopped) {
       try {
+        if (!this.#canStore(registration)) {
+          // A node that has just started learns the cluster's format when it catches up.
+          if (!hasWarned && (await read(() => !this.#canStore(registration)))) {
+            hasWarned = true;
+            this.#parts.warn(
+              `the schedule ${JSON.stringify(name)} waits, because everyMs needs cluster format 6. Update all nodes to Kontiki 0.5 or later, and finish the upgrade (docs/operate/upgrade.md).`,
+            );
+          }
+          if (hasWarned) await pause(clock, RETRY_MS);
+          continue;
+        }
         isNeeded ||= await read(() => table.get(name) === undefined);
         if (isNeeded) await this.#proposeDefinition(name, registration, carried?.isPaused ?? false);
         registration.isDefined = true;
@@ -143,6 +163,10 @@ export class Registrar {
         if (!this.#isStopped) await pause(clock, RETRY_MS);
       }
     }
+  }
+
+  #canStore({ definition }: Registration): boolean {
+    return intervalOf(definition.cron) === null || this.#parts.hasFormat6();
   }
 
   /** Proposes the definition and `pause` together, so that a paused schedule can't become due between them. */
@@ -182,7 +206,7 @@ export class Registrar {
     if (wanted === undefined) return listed ? { do: 'unregister', name, ...this.#worker } : null;
     const isRight = listed !== undefined && isSameDefinition(listed.definition, wanted.definition);
     if (isRight || !wanted.isDefined || !this.#parts.isUpgraded()) return null;
-    return this.#registerCommand(name, wanted, false);
+    return this.#canStore(wanted) ? this.#registerCommand(name, wanted, false) : null;
   }
 
   /** Proposes the command that `needed` returns, one at a time, until it returns null. */

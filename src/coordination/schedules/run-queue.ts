@@ -1,6 +1,6 @@
 // The transitions of a schedule's queue of runs. Each is a deterministic function of the state and a command.
 
-import type { BeginCommand, EndCommand, RunFence } from './commands.ts';
+import type { BeginCommand, DueCommand, EndCommand, RunFence } from './commands.ts';
 import type { Attempt, Run, RunEnd, RunOutcome, Schedule } from './state.ts';
 
 /** The most runs that a `run-all` schedule queues. Beyond that, the oldest are dropped. */
@@ -13,18 +13,22 @@ const LATE_MS = 60_000;
 const CRASHES_MAX = 3;
 
 /** Queues new due times, and applies the `missed` policy to the runs that wait. */
-export function queueDueTimes(schedule: Schedule, times: readonly number[], now: number): void {
-  const runs = schedule.runs.concat(times.map(waitingRun));
-  const kept = new Set(applyMissedPolicy(schedule, runs.filter(isMissable), now));
+export function queueDueTimes(schedule: Schedule, command: DueCommand): void {
+  const runs = schedule.runs.concat(command.times.map(waitingRun));
+  const kept = new Set(applyMissedPolicy(schedule, runs.filter(isMissable), command));
   schedule.runs = runs.filter(run => !isMissable(run) || kept.has(run));
 }
 
-function applyMissedPolicy({ definition, runs }: Schedule, waiting: Run[], now: number): Run[] {
+function applyMissedPolicy(
+  { definition, runs }: Schedule,
+  waiting: Run[],
+  { until: now, waits }: DueCommand,
+): Run[] {
   if (definition.missed === 'run-all') return waiting.slice(-WAITING_MAX);
   const newest = waiting.slice(-1);
   if (definition.missed === 'run-once') return newest;
   const hasBegun = runs.some(({ attempt }) => attempt > 0);
-  return hasBegun ? [] : newest.filter(({ due }) => now - due <= LATE_MS);
+  return hasBegun && waits !== true ? [] : newest.filter(({ due }) => now - due <= LATE_MS);
 }
 
 /** A run that has started, or that a user has asked for, is never dropped. */

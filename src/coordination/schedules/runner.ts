@@ -1,7 +1,7 @@
 // Executes the runs of one schedule in this process, from holding the lock to committing the outcome, and drains them
 // at shutdown. Embedded nodes and the client share it.
 
-import { pause, wallOf } from '../../base/clock.ts';
+import { contextOf, type InContext, pause, wallOf } from '../../base/clock.ts';
 import { KontikiError, messageOf } from '../../base/errors.ts';
 import { isHeld } from '../locks/lock.ts';
 import type { EndCommand, ScheduleCommand } from './commands.ts';
@@ -29,11 +29,13 @@ const ENDS: Readonly<Record<RunResult['outcome'], RunEnd>> = {
 };
 
 export class Runner {
-  /** Whether drain() was called. No more runs start then. */
+  /** Once true, no more runs start. drain() sets it. */
   isStopping = false;
   /** Describes the run in progress while it blocks later due times. */
   alarm: string | null = null;
   readonly #parts: RunParts;
+  /** The context in which the function was registered. */
+  readonly #inContext: InContext;
   readonly #stop = new AbortController();
   /** True from the claim of a run until its outcome is committed. */
   #isBusy = false;
@@ -45,6 +47,7 @@ export class Runner {
 
   constructor(parts: RunParts) {
     this.#parts = parts;
+    this.#inContext = contextOf(parts.clock);
   }
 
   /** Aborted when the drain is over. The host ends its wait for the lock by it, and joins it to the lock's signal. */
@@ -57,7 +60,7 @@ export class Runner {
    * Returns null if there was nothing to wait for.
    */
   drain(reason: unknown): Promise<void> | null {
-    if (this.isStopping) return this.#drained;
+    if (this.#drained !== null || this.signal.aborted) return this.#drained;
     this.isStopping = true;
     const { clock, policy } = this.#parts;
     if (!this.#isBusy || !policy.drainMs) {
@@ -111,7 +114,11 @@ export class Runner {
   }
 
   /** Claims the next run of the schedule and executes it. Never rejects. */
-  async runNext(lock: HeldLock, ttlMs: number): Promise<NextStep> {
+  runNext(lock: HeldLock, ttlMs: number): Promise<NextStep> {
+    return this.#inContext(() => this.#claimAndExecute(lock, ttlMs));
+  }
+
+  async #claimAndExecute(lock: HeldLock, ttlMs: number): Promise<NextStep> {
     this.#isBusy = true;
     try {
       const claimed = await this.#claim(lock, ttlMs);

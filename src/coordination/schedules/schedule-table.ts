@@ -200,11 +200,12 @@ export class ScheduleTable {
     }
   }
 
-  #due(schedule: Schedule, { from, until, times }: DueCommand): boolean {
+  #due(schedule: Schedule, command: DueCommand): boolean {
+    const { from, until } = command;
     if (schedule.isPaused || schedule.until !== from) return false;
     schedule.until = until;
     this.onLeaderTime(until);
-    queue.queueDueTimes(schedule, times, until);
+    queue.queueDueTimes(schedule, command);
     queue.advanceRetry(schedule, until);
     return true;
   }

@@ -423,3 +423,42 @@ test('nodes that run when the upgrade is finished register without a restart', a
   await cluster.clock.advance(3000);
   expect((await info()).nodes).toHaveLength(3);
 });
+
+test('drainJobs() drains all jobs together, and leaves the node usable', async () => {
+  await start(1);
+  const node = cluster.node(1);
+  scheduleOn(1, { ...EVERY_SECOND, drainMs: 5000 }, () => pause(cluster.clock, 2000));
+  scheduleOn(1, { ...EVERY_SECOND, drainMs: 3000 }, hang, 'hangs');
+  scheduleOn(1, EVERY_SECOND, aborted, 'without drainMs');
+  await started(3);
+  const from = cluster.clock.now();
+  await cluster.run(Promise.all([node.drainJobs(), node.drainJobs()]));
+  expect(Math.round((cluster.clock.now() - from) / 1000)).toBe(4);
+  scheduleOn(1, EVERY_SECOND, () => {}, 'late');
+  await cluster.clock.advance(3000);
+  expect(runs.map(({ signal }) => signal.aborted)).toEqual([false, true, false]);
+  expect(await outcomes()).toEqual(['done']);
+  await cluster.run(node.lock('l').then(lock => lock.release()));
+  await cluster.stop(1);
+  expect(runs[2]!.signal.aborted).toBe(true);
+});
+
+test('nothing of format 6 is used until the upgrade is finished', async () => {
+  await start(3, { finishUpgrade: false });
+  await cluster.stop(1);
+  const node = await cluster.start(1, { options: { heartbeatMs: 100, electionMs: 400 } });
+  node.schedule('interval', { everyMs: 1000 }, () => {});
+  scheduleOn(1, { ...EVERY_SECOND, missed: 'skip' }, aborted);
+  await cluster.clock.advance(5000);
+  expect(await cluster.run(control().list())).toMatchObject([{ name: 'job', waiting: 0 }]);
+  expect(logged('everyMs needs cluster format 6')).toHaveLength(1);
+  for (const id of [2, 3]) {
+    await cluster.stop(id);
+    await cluster.start(id, { options: { heartbeatMs: 100, electionMs: 400 } });
+  }
+  await cluster.clock.advance(8000);
+  expect(await cluster.run(control().list())).toMatchObject([
+    { waiting: 1 },
+    { last: { end: 'done' } },
+  ]);
+});

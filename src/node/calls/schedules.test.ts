@@ -250,7 +250,7 @@ test('options that make no schedule are refused at once, in words', async () => 
     (options: object, name = 'job', work: unknown = () => {}) =>
     () =>
       cluster.node(1).schedule(name, options as ScheduleOptions, work as () => void);
-  expect(add({})).toThrow("a schedule needs a cron expression: { cron: '0 3 * * *' }.");
+  expect(add({})).toThrow('a schedule needs a cron expression or an interval');
   expect(add({ cron: '0 25 * * *' })).toThrow('"0 25 * * *" in UTC is not a valid schedule:');
   expect(add({ cron: '0 3 * * *', timeZone: 'Mars/North' })).toThrow('Mars/North');
   expect(add({ cron: '0 0 31 2 *' })).toThrow('is never due');

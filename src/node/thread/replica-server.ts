@@ -1,6 +1,7 @@
 // Runs a replica in the worker thread: serves the calls of the node in the service's thread, and sends it events.
 
 import type { CreateCalendar } from '../../coordination/schedules/calendar.ts';
+import { supports } from '../../members/features.ts';
 import { type NodeReport, Replica, type ReplicaParts } from '../../replica/replica.ts';
 import type { LeaderDriver } from '../calls/typed-driver.ts';
 import type { LifecycleCalls, NodeCalls, SyncQueries } from './calls.ts';
@@ -34,7 +35,8 @@ export class ReplicaServer extends SnapshotStreams implements LifecycleCalls {
     super();
     this.#status = status;
     this.#parts = parts;
-    this.#committedTables = new CommittedTables({ ...parts, createCalendar });
+    const hasFormat6 = () => supports(this.#replica.membership.formats, 'extendedSchedules');
+    this.#committedTables = new CommittedTables({ ...parts, createCalendar, hasFormat6 });
     const machine = new MachineProxy(rpc, this, (last, names) => {
       this.#committedTables.restored(last, names, index => this.#replica.driver.entryAt(index));
     });

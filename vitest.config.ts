@@ -8,7 +8,7 @@ const MOCKING = [
   'src/kv/lmdb/layers.test.ts',
   'src/cli/locks/command-group.test.ts',
   'src/node/system-backup-directory.test.ts',
-  'src/node/system-lease-files.test.ts',
+  'test/conformance/directory-store.test.ts',
 ];
 /** The slower tests of several modules together, which would make `npm test` take twice as long. */
 const INTEGRATION = [

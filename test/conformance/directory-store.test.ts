@@ -2,11 +2,11 @@ import { copyFileSync, existsSync, mkdirSync, readdirSync, writeFileSync } from 
 import { link, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
-import { removeDirectory, temporaryDirectory } from '../../test/support/process-ports.ts';
-import { sampleCheckpoint } from '../testing/sample-checkpoint.ts';
-import { checkStore } from '../testing/store-check.ts';
-import { verifyBackup } from './backups/format.ts';
-import { backupDirectory, createNode, localInstances, tcpTransport } from './index.ts';
+import { verifyBackup } from '../../src/node/backups/format.ts';
+import { backupDirectory, createNode, localInstances, tcpTransport } from '../../src/node/index.ts';
+import { sampleCheckpoint } from '../../src/testing/sample-checkpoint.ts';
+import { checkStore } from '../../src/testing/store-check.ts';
+import { removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
 
 vi.mock('node:fs/promises', async original => {
   const fs = await original<typeof import('node:fs/promises')>();

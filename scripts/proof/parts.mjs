@@ -71,7 +71,12 @@ export function proofParts(isNight) {
       60,
       sim('--plan', 'instances', '--seeds', '11-2000'),
       tsx('proof/instances.ts', 'deployment', 'cluster', 'pm2'),
-      proofs(...['deployment', 'drained-jobs', 'slow-start'].map(name => `instances/${name}`)),
+      proofs(
+        ...['deployment', 'drained-jobs', 'lease-seeds', 'slow-start'].map(
+          name => `instances/${name}`,
+        ),
+      ),
+      oneByOne('test/instances/lease-model.long.test.ts'),
     ),
     deployment: part(120, tsx('proof/deployment.ts')),
     chart: part(120, tsx('proof/server.ts', 'kubernetes', 'kubernetes-dns-cache')),

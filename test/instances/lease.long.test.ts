@@ -260,6 +260,21 @@ describe('rule 3: a failing store', () => {
     expect(await service.sumOn(survivor)).toBe(3);
   });
 
+  test.each(['skip', 'suspend'] as const)(
+    'a call that is in flight during a pause (%s) waits for the store',
+    async pause => {
+      const service = new LeasedService();
+      const [node] = await service.cluster(1);
+      const result = node.propose(1, { timeoutMs: 30_000 });
+      node.store.fault = 'hanging';
+      service.clock[pause](15_000);
+      await expect(service.done(result)).rejects.toMatchObject({
+        code: 'TIMEOUT',
+        outcome: 'unknown',
+      });
+    },
+  );
+
   test('with requireLease, no cluster starts while the store is read-only', async () => {
     const service = new LeasedService();
     service.store.fault = 'read-only';

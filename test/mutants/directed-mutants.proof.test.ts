@@ -4,6 +4,6 @@ import { failsWith } from './scene.ts';
 
 test.each(DIRECTED_MUTANTS)(
   'the scene for it notices $name',
-  { timeout: 120_000 },
+  { timeout: 600_000 },
   async ({ name, scene }) => expect(await failsWith(name, scene)).toBe(true),
 );

@@ -2,6 +2,7 @@
 // test that plays the scene, which has to fail then: directed-mutants.proof.test.ts.
 
 import { INSTANCE_MUTANTS } from './instance-mutants.ts';
+import { LEASE_MUTANTS } from './lease-mutants.ts';
 import type { Edit, Scene } from './mutant.ts';
 import { STEPS_NOT_BACK } from './mutants.ts';
 
@@ -43,6 +44,7 @@ export const DIRECTED_REGRESSIONS: readonly DirectedMutant[] = [
 export const DIRECTED_MUTANTS: readonly DirectedMutant[] = [
   ...DIRECTED_REGRESSIONS,
   ...INSTANCE_MUTANTS,
+  ...LEASE_MUTANTS,
   {
     name: 'lease-by-own-patience',
     trap: 'B38: a leader counts on its own election timeout, while others have a shorter one',

@@ -6,7 +6,7 @@ const TRANSCRIPTS = 'test/transcripts/instances/instances.test.ts';
 const CHECKPOINTS = 'test/instances/checkpoints.test.ts';
 
 /** A bug of one edit, in a file below src/. */
-function bug(
+export function bug(
   name: string,
   trap: string,
   [file, find, replace]: readonly [string, string, string],

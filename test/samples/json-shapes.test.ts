@@ -24,6 +24,7 @@ import { Application, memberCard } from '../../src/members/application.ts';
 import { afterKeep, afterStart } from '../../src/members/declarations.ts';
 import type { RestoreStatus } from '../../src/members/empty-node-status.ts';
 import { encodeEmptyNodeStatus } from '../../src/members/empty-node-status.ts';
+import { encodeLease, NO_LEASE } from '../../src/members/instances/lease/record.ts';
 import type { InstanceStatus } from '../../src/members/instances/status.ts';
 import type { Lineage } from '../../src/members/lineage.ts';
 import type { BackupHeader } from '../../src/node/backups/format.ts';
@@ -337,6 +338,24 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
       claimedBy: 0,
       last: { member: 1, time: 2, revision: 3, cluster: 4 },
     }),
+  ],
+  lease: [
+    encodeLease({ ...NO_LEASE, state: 'running', taker: '1/0', replaced: [2], challenges: [3] }),
+    JSON.stringify({ kind: 'leaseQuestion', askedAt: 1 } satisfies GuestMessage),
+    JSON.stringify({
+      kind: 'leaseAnswer',
+      askedAt: 1,
+      freshMs: 2,
+      downMs: 3,
+      grantTtlMs: 4,
+      lockWaitMs: 5,
+      replaced: [6],
+    } satisfies GuestMessage),
+    JSON.stringify({
+      leaseWait: { reason: 'standby', detail: 'a' },
+      lease: 'fresh',
+      replaced: [1],
+    } satisfies Partial<InstanceStatus>),
   ],
 };
 

@@ -246,19 +246,23 @@ describe('rule 3: a failing store', () => {
     expect(standby.cluster).toBe(0);
   });
 
-  test.each(FAULTS)('without requireLease, a store that is %s stops nothing', async fault => {
-    const service = new LeasedService({});
-    const [leader, survivor] = await service.cluster(2);
-    await service.done(survivor.propose(3));
-    service.store.fault = fault;
-    await expectWorking(service, [leader, survivor], 15_000);
-    await service.done(leader.kill());
-    await service.clock.advance(40_000);
-    await expectWorking(service, [survivor], 15_000);
-    service.store.fault = null;
-    await service.clock.until(() => service.store.record.cluster === survivor.cluster, 30_000);
-    expect(await service.sumOn(survivor)).toBe(3);
-  });
+  test.each([...FAULTS, 'slow to confirm'] as const)(
+    'without requireLease, a store that is %s stops nothing',
+    async fault => {
+      const service = new LeasedService({});
+      const [leader, survivor] = await service.cluster(2);
+      await service.done(survivor.propose(3));
+      service.store.fault = fault;
+      await expectWorking(service, [leader, survivor], 15_000);
+      await service.done(leader.kill());
+      await service.clock.advance(40_000);
+      await expectWorking(service, [survivor], 15_000);
+      service.store.fault = null;
+      await expectWorking(service, [survivor], 25_000);
+      expect(service.store.record.cluster).toBe(survivor.cluster);
+      expect(await service.sumOn(survivor)).toBe(3);
+    },
+  );
 
   test.each(['skip', 'suspend'] as const)(
     'a call that is in flight during a pause (%s) waits for the store',

@@ -49,7 +49,7 @@ export class StoreWithLease extends Store {
         await reach(true);
         if (lease.revision !== (this.lease?.revision ?? 0) + 1) return false;
         this.lease = lease;
-        return true;
+        return this.fault === 'slow to confirm' ? new Promise(() => {}) : true;
       },
       saveAside: async state => {
         await reach(true);
@@ -61,5 +61,5 @@ export class StoreWithLease extends Store {
   }
 }
 
-type Fault = 'down' | 'hanging' | 'read-only' | null;
+type Fault = 'down' | 'hanging' | 'read-only' | 'slow to confirm' | null;
 export type Connection = CheckpointStore & { fault: Fault; calls: number };

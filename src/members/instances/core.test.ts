@@ -110,6 +110,14 @@ test('an instance that hears of a cluster bootstraps none, and joins once that i
   expect(c.card.pledge).toBe(7);
 });
 
+test('an instance joins a cluster that it lists under another name', () => {
+  const a = new Actor('a', 'ay');
+  const bonds = [{ cluster: 7, halves: [[{ id: 1, birth: 1, address: 'z' }]] }];
+  a.core.step({ kind: 'answered', address: 'y', problem: 'another address', advertised: 'z' });
+  a.hears({ card: { ...new Actor('z', '').card, pledge: 7, founded: 1, bonds } });
+  expect(a.card.pledge).toBe(7);
+});
+
 test('two services behind one name found a cluster each', () => {
   const all = [...'abcdef'].map((address, i) => new Actor(address, 'abcdef', `service ${i % 2}`));
   expect(talk(all)).toBe('ab');

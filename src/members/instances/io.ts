@@ -79,6 +79,8 @@ export interface ProbeResult {
   readonly isRefused?: boolean;
   /** The connection was accepted, and ended without an answer. */
   readonly isReset?: boolean;
+  /** The instance that has answered advertises this address instead. */
+  readonly advertised?: string;
 }
 
 /** Checkpoints are ordered by generation, then by index. Each bootstrap begins a higher generation. */

@@ -27,6 +27,8 @@ class Contact {
   /** The status is recent, or the next one is on its way. */
   isFresh = false;
   problem: string | null = null;
+  /** The address is another name for this one. */
+  advertised: string | undefined;
   silentMs = 0;
   /** For how long the address has been both silent and off the list. */
   missingMs = 0;
@@ -129,8 +131,11 @@ export class PeerTable {
     return reset.length > 0;
   }
 
+  /** Whether discovery lists the address, or another name for it. */
   isListed(address: string): boolean {
-    return this.#listed.addresses.has(address);
+    return this.listed.some(
+      one => one === address || this.#contacts.get(one)?.advertised === address,
+    );
   }
 
   /** Whether the voter's address has refused a probe that began when the voter was already known. */
@@ -199,6 +204,7 @@ export class PeerTable {
     const { probe, refusedFor } = contact;
     contact.probe = null;
     contact.problem = problem;
+    contact.advertised = result.advertised;
     if (isRefused !== true || probe === null || probe.isOvertaken) {
       contact.forgetRefusals();
       return false;

@@ -232,7 +232,9 @@ export class Incarnation {
       this.replica.membership.onProbeAnswer(answer.node, answer.introduction);
       const status = receiveStatus(this.#host, answer.node, answer.introduction);
       if (status === null) return end('the node there is not an instance');
-      end(status.address === address ? null : `it advertises the address ${status.address}`);
+      if (status.address === address) return end(null);
+      const problem = `it advertises the address ${status.address}`;
+      answered({ kind: 'answered', address, problem, advertised: status.address });
     });
   }
 

@@ -159,7 +159,9 @@ export class LeaseCore {
     const isOwn = owns(state, this.#settings, record);
     state.call = null;
     state.nextCallAt = time.monotonic + this.#settings.pollMs;
-    if (state.failure?.isOfSave !== true || revision !== before?.revision) this.#storeWorks();
+    // A load says nothing about saves, unless it shows that a rival's have worked. A save that timed out may have, too.
+    if (state.failure?.isOfSave !== true || (!isOwn && revision !== before?.revision))
+      this.#storeWorks();
     this.#see(revision, record);
     if (!isOwn) {
       const isAnswered = before !== null && clearsChallenge(before.record, record);
@@ -254,8 +256,10 @@ export class LeaseCore {
         ? isOfSave && seen.record.challenges.length > 0
         : isOfSave || seen.record.cluster === clusterOf(role));
     if (isRequired && showsRival) delete tenure.downUntil[id];
-    else if (time.elapsed - since >= this.#settings.downMs)
+    else if (time.elapsed - since >= this.#settings.downMs) {
       tenure.downUntil[id] = sentAt.elapsed + durationMs;
+      tenure.wasDown = true;
+    }
   }
 
   #storeWorks(): void {

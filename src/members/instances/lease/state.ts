@@ -29,6 +29,8 @@ export interface Tenure {
   isHolderAlive: boolean;
   /** For this instance and the voters: until when their failed calls show that the store is down. */
   downUntil: Record<NodeId, number>;
+  /** The store has counted as down for this instance at some time. */
+  wasDown: boolean;
   askedAt: number;
   wantedTtlMs: number;
   /** The leader's renewals since the record's TTLs changed, and the longest TTL in use at any of them. */
@@ -69,6 +71,7 @@ export function newTenure(): Tenure {
     isLost: false,
     isHolderAlive: false,
     downUntil: {},
+    wasDown: false,
     askedAt: LONG_AGO,
     wantedTtlMs: 0,
     ttlWindow: NO_TTL_WINDOW,
@@ -136,5 +139,7 @@ export function isDownForQuorum(state: LeaseState, { voters, linked }: Member): 
 /** Whether a member works without a fresh lease, because the store is down. */
 export function toleratesOutage(state: LeaseState, { id, isRequired }: LeaseSettings): boolean {
   if (state.role.kind !== 'member' || state.tenure.isLost) return false;
-  return isDownForQuorum(state, state.role) || (!isRequired && downMs(state, id) > 0);
+  if (isDownForQuorum(state, state.role)) return true;
+  // A cluster that has started without the lease also works while it waits for that of its predecessor to expire.
+  return !isRequired && (downMs(state, id) > 0 || (state.tenure.wasDown && !hasHeld(state)));
 }

@@ -24,7 +24,7 @@ import { CHECKPOINT_FAULTS, SimCheckpoints } from './sim-checkpoints.ts';
 import { SimDiscovery } from './sim-discovery.ts';
 
 const LEASES = [null, 'optional', 'required', 'required', 'required'] as const;
-const LEASE_EPISODES = ['rejectedPort', 'pausedHolder'];
+const LEASE_EPISODES = ['rejectedPort', 'isolatedReplicas', 'pausedHolder', 'pausedHolder'];
 
 export function hasInstanceFaults({ classes }: Plan): boolean {
   return INSTANCE_FAULT_CLASSES.some(name => classes.includes(name));
@@ -103,7 +103,7 @@ export class InstancesRun {
 
   async #episode(number: number, chance: Prng): Promise<void> {
     const platform = this.#platform;
-    const isOfLease = platform.parts.lease !== null && chance.chance(0.3);
+    const isOfLease = platform.parts.lease !== null && chance.chance(0.4);
     const name = chance.pick(
       isOfLease ? LEASE_EPISODES : Object.keys(EPISODES),
     ) as keyof typeof EPISODES;

@@ -35,9 +35,9 @@ export async function isolatedReplicas(platform: Platform, chance: Prng): Promis
   const { voters } = platform;
   const strangers = startApart(platform, chance);
   // One voter that reaches the store is enough.
-  if (chance.chance(0.5))
+  if (chance.chance(0.8))
     for (const pod of chance.shuffle(voters).slice(1)) checkpoints!.unreachableBy.add(pod.id);
-  await platform.pass(chance.between(LEASE_MS, 5 * LEASE_MS));
+  await platform.pass(chance.between(2 * LEASE_MS, 5 * LEASE_MS));
   const areStandbys = strangers.every(({ node }) => !node?.cluster);
   judge.check('founding', 0, areStandbys, () => 'a cluster has started beside a live lease');
   if (chance.chance(0.5))

@@ -1,5 +1,7 @@
 // Random cron expressions of five and six fields, in the syntax of several schedulers.
 
+import { seededRandom } from '../../src/testing/virtual-clock.ts';
+
 const RANGES = [
   [0, 59],
   [0, 59],
@@ -9,7 +11,12 @@ const RANGES = [
   [0, 7],
 ] as const;
 
-export function randomCron(random: () => number): string {
+export function generatedCrons(count: number): string[] {
+  const random = seededRandom(1);
+  return Array.from({ length: count }, () => randomCron(random));
+}
+
+function randomCron(random: () => number): string {
   const between = (min: number, max: number) => min + Math.floor(random() * (max - min + 1));
   const value = (field: number) => {
     const n = between(RANGES[field]![0], RANGES[field]![1]);

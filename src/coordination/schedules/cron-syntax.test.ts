@@ -1,8 +1,7 @@
 import { Cron } from 'croner';
 import { createTask, validate } from 'node-cron';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { randomCron } from '../../../test/support/cron-expressions.ts';
-import { seededRandom } from '../../testing/virtual-clock.ts';
+import { generatedCrons } from '../../../test/support/cron-expressions.ts';
 import { systemCalendar } from '../system-calendar.ts';
 import { ambiguityOf, portableCron } from './cron-syntax.ts';
 import { CronWarnings } from './cron-warnings.ts';
@@ -11,11 +10,6 @@ import { parsePolicy } from './definition.ts';
 const NOW = Date.parse('2026-03-04T10:07:20Z');
 const SYSTEM = { clock: { now: () => NOW }, createCalendar: systemCalendar };
 const stored = (cron: string) => parsePolicy('job', { cron }, SYSTEM).definition.cron;
-
-function generated(count: number): string[] {
-  const random = seededRandom(1);
-  return Array.from({ length: count }, () => randomCron(random));
-}
 
 test.each([
   ['0/15 * * * *', '0-59/15 * * * *'],
@@ -53,7 +47,7 @@ test.each([
 });
 
 test('a generated expression that earlier releases accepted is not changed', () => {
-  const accepted = generated(1000).filter(cron => {
+  const accepted = generatedCrons(1000).filter(cron => {
     try {
       return new Cron(cron);
     } catch {
@@ -67,7 +61,7 @@ test('a generated expression that earlier releases accepted is not changed', () 
 test('a generated expression is ambiguous, or has the due times that node-cron gives it', () => {
   vi.useFakeTimers({ toFake: ['Date'], now: NOW });
   onTestFinished(() => void vi.useRealTimers());
-  const compared = generated(150).filter(cron => ambiguityOf(cron) === null && validate(cron));
+  const compared = generatedCrons(150).filter(cron => ambiguityOf(cron) === null && validate(cron));
   expect(compared.length).toBeGreaterThan(50);
   for (const cron of compared) {
     const task = createTask(cron, () => {}, { timezone: 'UTC' });

@@ -86,11 +86,20 @@ async function expectTakeover(platform: Platform): Promise<void> {
 
 async function disturb(platform: Platform, chance: Prng): Promise<void> {
   for (let left = chance.between(2, 5); left > 0; left--) {
+    if (chance.chance(0.6)) await untilGrant(platform);
     if (chance.chance(0.5)) disturbStore(platform, chance);
     if (chance.chance(0.7)) disturbHolder(platform, chance);
     await platform.pass(chance.below(3 * LEASE_MS));
     if (chance.chance(0.6)) platform.parts.checkpoints!.heal();
   }
+}
+
+/** A lock that was just granted is in no checkpoint, so only the lease protects it. */
+async function untilGrant(platform: Platform): Promise<void> {
+  const { watch } = platform.parts;
+  const { grants } = watch;
+  for (let left = LONG_TTL_MS; left > 0 && watch.grants === grants; left -= 50)
+    await platform.pass(50);
 }
 
 function disturbStore(platform: Platform, chance: Prng): void {

@@ -222,7 +222,7 @@ export class Pod {
 
   async #takeTurn(node: KontikiNode<Writes>): Promise<void> {
     const { watch } = this.#parts;
-    const isLong = watch.readsOften && this.#chance.chance(0.3);
+    const isLong = watch.readsOften && this.#chance.chance(0.5);
     const lock = await node.lock('turn', { ttlMs: isLong ? LONG_TTL_MS : TTL_MS });
     this.#answered(node, isLong);
     watch.granted(this.id, lock);

@@ -82,6 +82,10 @@ export class ServiceInvariants {
     this.#holders.set(node, lock);
   }
 
+  get grants(): number {
+    return this.#tokens.size;
+  }
+
   ended(node: NodeId): void {
     this.#holders.delete(node);
   }

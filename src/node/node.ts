@@ -192,6 +192,7 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
       read,
       locks: this.#locks,
       observer: this.#scheduleMeter,
+      saveStart: this.#replica.saveRunStart?.bind(this.#replica),
       isLeader: () => this.isLeader,
       isUpgraded: () => supports(this.#replica.membership.formats, 'jobRuns'),
       hasFormat6: () => supports(this.clusterFormat, 'extendedSchedules'),
@@ -357,7 +358,7 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
    * await one read() first: this throws NO_LEADER while the instance is a guest or is fetching the state.
    */
   localRead<T>(query: (machine: M) => T): T {
-    if (this.#replica.guest?.fetchState()) throw guestError();
+    if (this.#replica.guest?.fetchState()) throw guestError(this.#replica.membership.waitsFor);
     return query(this.#machine.user);
   }
 
@@ -620,8 +621,10 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
   }
 }
 
-function guestError(): KontikiError {
+function guestError(waitsFor: string | null): KontikiError {
   const text =
-    'this instance holds no state yet, and is fetching it. Await one read() before localRead().';
+    waitsFor !== null
+      ? `this instance holds no state yet. Await one read() before localRead(). It is in no cluster: ${waitsFor}.`
+      : 'this instance holds no state yet, and is fetching it. Await one read() before localRead().';
   return new KontikiError('NO_LEADER', 'not-applied', text);
 }

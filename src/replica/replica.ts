@@ -119,6 +119,8 @@ export interface NodeReplica extends ChecksumFile {
   versions?(): ReadonlyMap<number, number> | null;
   /** Why an instance's lease does not let it grant a lock with this TTL yet; null if it does. */
   lockDelay?(ttlMs: number): LockDelay | null;
+  /** Lets an instance save a checkpoint before a scheduled run starts. Null if the run need not wait. */
+  saveRunStart?(due: number, isAtMostOnce: boolean): Promise<void> | null;
   /** Recovers from storage and starts the replica. */
   start(): Promise<void>;
   report(): NodeReport;

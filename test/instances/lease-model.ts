@@ -327,7 +327,7 @@ function normalize(actor: Actor): void {
   const { state } = actor;
   const { seen, call, tenure, role } = state;
   Object.assign(state, { nextCallAt: LONG_AGO, failure: null, replaced: [], mustRelease: true });
-  Object.assign(tenure, { askedAt: LONG_AGO, isHolderAlive: false });
+  Object.assign(tenure, { askedAt: LONG_AGO, steppedInAt: LONG_AGO, isHolderAlive: false });
   if (tenure.freshUntil <= 0) Object.assign(tenure, { freshUntil: LONG_AGO, grantTtlMs: 0 });
   if (tenure.locksFrom !== null) tenure.locksFrom = Math.max(tenure.locksFrom, 0);
   if (call?.record) {

@@ -379,6 +379,79 @@ describe('rule 4: the replaced cluster', () => {
   });
 });
 
+describe('what a successor starts from', () => {
+  const RARELY = { requireLease: true, everyMs: 600_000 };
+
+  test.each([
+    ['skip', 1],
+    ['run-again', 4],
+  ] as const)('a run that ends each holder is given up (crashed: %s)', async (crashed, runsMax) => {
+    const service = new LeasedService({ ...RARELY, everyMs: 30_000, leaseMs: 1000 });
+    let runs = 0;
+    for (let life = 0; life < 6; life++) {
+      const [node] = await service.cluster(1);
+      node.schedule('job', { cron: '1 * * * *', crashed, ttlMs: 1000 }, () => {
+        runs += 1;
+        return node.kill();
+      });
+      await service.clock.advance(life === 0 ? 60_000 : 8000);
+      await service.done(node.kill());
+    }
+    expect(runs).toBe(runsMax);
+  });
+
+  test('a voter saves in place of a leader that cannot reach the store', async () => {
+    const service = new LeasedService();
+    const nodes = await service.cluster(3);
+    nodes[0].store.fault = 'down';
+    await service.done(nodes[0].propose(1));
+    const { index } = service.store.newest!;
+    await service.clock.advance(8000);
+    expect(service.store.newest!.index).toBeGreaterThan(index);
+    await service.done(nodes[0].propose(100));
+    for (const node of nodes.toReversed()) await service.done(node.close());
+    expect(await service.sumOn((await service.cluster(1))[0])).toBe(101);
+  });
+
+  test('a survivor that must wait for silent voters saves before a standby takes over', async () => {
+    const service = new LeasedService(RARELY);
+    const [leader, other, survivor] = await service.cluster(3, { anyReplicaCount: false });
+    await service.done(survivor.propose(7));
+    await service.done(Promise.all([leader.kill(), other.kill()]));
+    expect(await service.sumOn((await service.cluster(1))[0])).toBe(7);
+  });
+
+  test('without requireLease, a standby with an old state needs the checkpoint too', async () => {
+    const service = new LeasedService({});
+    const [old] = await service.cluster(1);
+    old.store.fault = 'down';
+    await service.done(old.propose(1));
+    const [next] = await service.cluster(1);
+    old.store.fault = null;
+    await service.done(next.propose(100));
+    await service.clock.advance(8000);
+    expect(old.health().alarms).toBeUndefined();
+    const { load } = service.store;
+    service.store.load = () => Promise.reject(new Error('ECONNRESET'));
+    await service.done(next.close());
+    await service.clock.advance(5000);
+    service.store.load = load;
+    await service.clock.advance(4000);
+    expect(await service.sumOn(old)).toBe(100);
+  });
+
+  test('the last save outlasts a short outage', async () => {
+    const service = new LeasedService(RARELY);
+    const [node] = await service.cluster(1);
+    await service.done(node.propose(3));
+    node.store.fault = 'down';
+    service.clock.after(2500, () => void (node.store.fault = null));
+    await service.done(node.close());
+    expect(service.store.record.state).toBe('free');
+    expect(await service.sumOn((await service.cluster(1))[0])).toBe(3);
+  });
+});
+
 describe('rule 5: resets', () => {
   function behindMesh({ network }: LeasedService) {
     const kind = memoryTransport(network);

@@ -67,7 +67,7 @@ export const INSTANCE_MUTANTS: readonly DirectedMutant[] = [
   bug(
     'failed-load-starts-empty',
     'a store that cannot be read passes for an empty one',
-    ['members/instances/checkpoint-load', "self.state.kind === 'kept' && ", ''],
+    ['members/instances/checkpoint-load', "self.state.kind === 'kept' &&", ''],
     [CHECKPOINTS, 'blocks an empty start'],
   ),
   bug(

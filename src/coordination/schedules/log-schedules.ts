@@ -30,7 +30,7 @@ import type { RunParts } from './run-parts.ts';
 import { Slots } from './slots.ts';
 import type { Schedule } from './state.ts';
 
-interface SchedulesParts extends OrphanParts, RegistrarParts {
+interface SchedulesParts extends OrphanParts, RegistrarParts, Pick<RunParts, 'saveStart'> {
   readonly locks: Locks;
   readonly propose: Propose;
   readonly observer?: RunObserver | undefined;
@@ -163,6 +163,7 @@ export class Schedules {
       createCalendar,
       table,
       observer,
+      saveStart: this.#parts.saveStart,
       warn,
       failed,
       isUpgraded,

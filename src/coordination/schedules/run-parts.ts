@@ -18,6 +18,8 @@ export interface RunParts {
   readonly createCalendar: CreateCalendar;
   readonly table: ScheduleTable;
   readonly observer?: RunObserver | undefined;
+  /** For a host whose log may end with this process: stores that a run has begun. Null if there is nothing to wait for. */
+  readonly saveStart?: ((due: number, isAtMostOnce: boolean) => Promise<void> | null) | undefined;
   readonly work: (run: ScheduledRun) => unknown;
   /** The user's error handler. If it throws or rejects, the schedule and the process continue. */
   readonly onError: ((error: unknown, run: ScheduledRun) => unknown) | undefined;

@@ -150,6 +150,8 @@ export class Runner {
     const start = this.#parts.isUpgraded() && { start: { at: Math.floor(wallOf(clock)), host } };
     const isTaken = await this.#propose({ do: 'begin', ...held, node, ...start }, ttlMs);
     this.#logAbandonedRun(before);
+    const saving = isTaken && this.#saveStart(table.runUnder(held));
+    if (saving) await saving;
     const run = table.runUnder(held);
     // The process, or the cluster, may have been paused between the proposal and its result.
     const mayBegin = isTaken && !this.isStopping && !lock.signal.aborted && isHeld(lock);
@@ -157,6 +159,11 @@ export class Runner {
     const mayHaveIt = isTaken === null || table.wasTaken(held);
     if (mayHaveIt) await this.#propose({ do: 'unbegun', ...held }, ttlMs);
     return null;
+  }
+
+  #saveStart(run: Readonly<Run> | undefined): Promise<void> | null {
+    const { saveStart, policy } = this.#parts;
+    return (run && saveStart?.(run.due, policy.definition.crashed === 'skip')) ?? null;
   }
 
   /** Logs that the previous run was abandoned. Only the node that claims the next run learns of that. */

@@ -1,6 +1,6 @@
 // The look at the checkpoint store that precedes a bootstrap. Without a state of its own, an instance can't bootstrap
-// until it knows what the store holds. With one, it waits only for a while, unless the lease is required: the
-// state of a standby may be much older than the checkpoint.
+// until it knows what the store holds. With one, it waits only for a while, unless the lease is required or
+// its state is known to be outdated.
 
 import type { LogIndex } from '../../raft/types.ts';
 import type { CheckpointInfo, CheckpointLoaded } from './io.ts';
@@ -75,7 +75,11 @@ export class CheckpointLoad {
 
   get #isOptional(): boolean {
     const self = this.#self;
-    return self.state.kind === 'kept' && self.settings.lease?.isRequired !== true;
+    return (
+      self.state.kind === 'kept' &&
+      self.stateRank === 'current' &&
+      self.settings.lease?.isRequired !== true
+    );
   }
 
   #change(load: Load): void {

@@ -92,7 +92,15 @@ export class InstanceCore {
 
   /** False while the state may be that of a cluster which runs beside the holder of the lease. */
   get maySaveState(): boolean {
-    return !this.#self.isStateOutranked && this.lease?.view.standing !== 'unknown';
+    return this.#self.stateRank !== 'outranked' && this.lease?.view.standing !== 'unknown';
+  }
+
+  /** Whether this voter saves checkpoints, because the leader can't reach the store or is gone. A takeover may follow. */
+  get savesForLeader(): boolean {
+    const { lease, state, settings, isLeaderOverdue } = this.#self;
+    if (lease?.view.standing === undefined || state.kind !== 'replicated') return false;
+    const votes = this.#facts!.membership.config.voters.includes(settings.id);
+    return lease.view.renewsForLeader || (votes && isLeaderOverdue);
   }
 
   /** The listed addresses without which the cluster has run for long. Without a lease, another may run there. */
@@ -162,7 +170,7 @@ export class InstanceCore {
       case 'stopped':
       case 'discarded':
         self.state = nextState(self.state, input);
-        if (input.kind === 'restored') self.isStateOutranked = false;
+        if (input.kind === 'restored') self.stateRank = 'current';
         return false;
       case 'confirmed':
         this.#rivals.confirmed(input.rival);
@@ -260,7 +268,7 @@ export class InstanceCore {
     if (lease?.view.standing === undefined) return false;
     lease.heardOfReplaced(self.peers.statuses.flatMap(({ replaced = [] }) => replaced));
     if (!lease.view.isLost) return false;
-    self.isStateOutranked = lease.view.isLostToOlder;
+    self.stateRank = lease.view.isLostToOlder ? 'outranked' : 'outdated';
     self.restart('replaced');
     return true;
   }
@@ -377,7 +385,8 @@ export class InstanceCore {
     const { settings, birth, promisedCluster: pledge, voterSets: bonds, isLeaving } = this.#self;
     const { name, id, address, zone, since, version } = settings;
     const { copy = NO_COPY } = this.#facts ?? {};
-    const kept = this.#self.isStateOutranked ? { ...copy, index: Math.min(copy.index, 1) } : copy;
+    const kept =
+      this.#self.stateRank === 'outranked' ? { ...copy, index: Math.min(copy.index, 1) } : copy;
     const { standing: lease, replaced = [] } = this.lease?.view ?? {};
     const need = this.#needsState ? 'wanted' : 'unwanted';
     return {

@@ -223,6 +223,8 @@ export class Joiner {
     if (!isProposer || (obstacle !== null && this.checkpoint.found !== undefined))
       this.checkpoint.reset();
     this.#wait = this.#storeObstacle(own) ?? obstacle ?? { code: 'founding' };
+    const isStandby = this.#wait.code === 'lease' && this.#wait.lease.reason === 'standby';
+    if (isStandby && self.stateRank === 'current') self.stateRank = 'outdated';
     if (!isProposer || stage.agreedMs <= self.settings.quietMs) return;
     if (this.checkpoint.isBackingOff(passedMs)) return;
     // A lost lease ends the candidacy, and the next tick begins another.

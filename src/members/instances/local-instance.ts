@@ -27,8 +27,11 @@ export class LocalInstance {
   readonly effects: Effect[] = [];
   readonly voterSets = new Map<number, VoterSet>();
   state: LocalState = NO_STATE;
-  /** The kept state is from a cluster that has lost the lease to an older one. Any other state comes first. */
-  isStateOutranked = false;
+  /**
+   * `outdated`: a cluster has worked without the kept state, so the checkpoint may be much newer. `outranked`: that cluster
+   * also has lower indexes, so any other state comes first whatever its index.
+   */
+  stateRank: 'current' | 'outdated' | 'outranked' = 'current';
   birth = 1;
   promisedCluster = 0;
   isLeaving = false;

@@ -2,7 +2,7 @@
 // save of an instance that stops with the last copy, and states that are saved aside.
 // The store is the user's code, and may fail or hang.
 
-import { type Clock, wallOf } from '../../base/clock.ts';
+import { type Clock, pause, wallOf } from '../../base/clock.ts';
 import { KontikiError, messageOf } from '../../base/errors.ts';
 import type { Log } from '../../base/log.ts';
 import { paced } from '../../base/pace.ts';
@@ -14,6 +14,7 @@ import type {
   CheckpointVersion,
   SaveOutcome,
 } from '../../members/instances/io.ts';
+import type { InstanceStatus } from '../../members/instances/status.ts';
 import type { LogIndex } from '../../raft/types.ts';
 import type { CheckpointCounts } from '../../replica/replica.ts';
 import { FORMATS_PREVIOUS, WIRE_VERSION } from '../../wire/message.ts';
@@ -54,6 +55,8 @@ type Header = Omit<Required<BackupHeader>, 'time' | 'service' | 'lineage'>;
 const LEAVING_EVERY_MS = 1000;
 /** The interval after a finished run: at least `ms`, and long enough that a large state costs little time and traffic. */
 const AFTER_RUN = { ms: 1000, perSaveMs: 20, bytesPerMs: 200 };
+const LAST_SAVE = { everyMs: 1000, withinMs: 5000 };
+const SAVE_SOON_MS_MAX = 5000;
 /** The newest checkpoint, and one to go back to if that is damaged. */
 const KEPT = 2;
 /** The problem travels in every handshake. */
@@ -70,6 +73,8 @@ export class Checkpoints {
   readonly #settings: Required<Pick<CheckpointSettings, 'store' | 'everyMs' | 'timeoutMs'>>;
   readonly #stopped = new AbortController();
   #loaded: Loaded | null = null;
+  /** The callers of saveSoon(). */
+  readonly #waiting = new Set<() => void>();
   #loads = 0;
   #loadProblem = '';
   #isSaving = false;
@@ -156,25 +161,55 @@ export class Checkpoints {
     }
   }
 
-  /** Called regularly while the instance is in a cluster. The leader saves if the state has changed. */
-  tick(isLeader: boolean, isLeaving: boolean): void {
-    this.#loaded = null;
-    // Only the leader finds out when the store works again.
-    if (!isLeader) this.problem = null;
-    if (!isLeader || this.#isSaving || !this.#isDue(isLeaving)) return;
+  /** Called regularly. The leader, or an instance in its place, saves if the state has changed. */
+  tick(duty: 'leader' | 'substitute' | null, { founded, isLeaving }: InstanceStatus): void {
+    if (founded !== 0) this.#loaded = null;
+    // Only an instance that saves finds out when the store works again.
+    if (duty === null) this.problem = null;
+    if (duty === null || this.#isSaving) return;
+    if (this.#waiting.size === 0 && !this.#isDue(isLeaving)) return;
+    const waiting = [...this.#waiting];
     this.#isSaving = true;
-    void this.saveState().then(async outcome => {
-      this.#conflicts = outcome === 'conflict' ? this.#conflicts + 1 : 0;
+    void this.#saveState().then(async outcome => {
+      for (const end of waiting) end();
+      const isConflict = outcome === 'conflict' && duty === 'leader';
+      this.#conflicts = isConflict ? this.#conflicts + 1 : 0;
       // One conflict is usual when another leader of this cluster has just saved.
       if (this.#conflicts > 1) this.#failed(CONFLICT);
-      const isResolved = outcome === 'conflict' && (await this.#outrankStored());
+      const isResolved = isConflict && (await this.#outrankStored());
       this.#isSaving = false;
       if (!isResolved || this.#conflicts > 1) this.#triedAt = this.#host.clock.now();
     });
   }
 
+  /** Resolves once the next tick has saved the state. A store that fails or is slow holds nothing up for long. */
+  saveSoon(): Promise<void> | null {
+    if (this.problem !== null) return null;
+    return new Promise(resolve => {
+      const end = () => {
+        timer.cancel();
+        this.#waiting.delete(end);
+        resolve();
+      };
+      const timer = this.#host.clock.after(SAVE_SOON_MS_MAX, end);
+      this.#waiting.add(end);
+    });
+  }
+
+  /** The save of an instance that stops. It is tried again for a few seconds. Never rejects. */
+  async saveLast(): Promise<SaveOutcome> {
+    const { clock } = this.#host;
+    const until = clock.now() + Math.min(LAST_SAVE.withinMs, this.#settings.timeoutMs);
+    for (;;) {
+      const outcome = await this.#saveState();
+      const isOver = clock.now() + LAST_SAVE.everyMs >= until || this.#stopped.signal.aborted;
+      if (outcome !== 'failed' || isOver) return outcome;
+      await pause(clock, LAST_SAVE.everyMs);
+    }
+  }
+
   /** Saves the state that the instance has applied, all of which is committed. Never rejects. */
-  async saveState(): Promise<SaveOutcome> {
+  async #saveState(): Promise<SaveOutcome> {
     const { machine } = this.#host;
     const header = this.#header;
     const version = { generation: header.generation, index: header.index };
@@ -198,6 +233,7 @@ export class Checkpoints {
   }
 
   stop(): void {
+    for (const end of this.#waiting) end();
     this.#stopped.abort(new Error('the instance has stopped'));
   }
 

@@ -159,6 +159,10 @@ export class Instance implements NodeReplica {
     return this.#witness?.lockDelay(ttlMs) ?? null;
   }
 
+  saveRunStart(due: number, isAtMostOnce: boolean): Promise<void> | null {
+    return this.#witness?.saveRunStart(due, isAtMostOnce) ?? null;
+  }
+
   /** An instance never restarts, so it does not persist result checksums. */
   keepAnswers(): void {}
 
@@ -287,7 +291,7 @@ export class Instance implements NodeReplica {
       case 'outdated':
         return this.#parts.alarm(outdatedText(effect.address, effect.formats));
       case 'left':
-        return void this.#finish(null, !effect.isRemoved);
+        return void this.#finish(null, !effect.isRemoved || this.#core.savesForLeader);
       default:
         return unreachable(effect);
     }

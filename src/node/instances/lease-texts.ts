@@ -36,7 +36,7 @@ export function leaseError(outcome: Outcome, why: string): KontikiError {
 }
 
 export function lockWaitText(ms: number): string {
-  return `locks and jobs wait for another ${Math.ceil(ms / 1000)} s, because this cluster has taken over from one whose locks may still be held`;
+  return `locks and jobs wait for another ${Math.ceil(ms / 1000)} s, because this cluster has taken over from one whose locks may still be held for their ttlMs (docs/guide/checkpoints.md)`;
 }
 
 export function lockWaitError(ms: number): KontikiError {

@@ -14,7 +14,7 @@ export const RESTART_REASONS: Readonly<Record<RestartReason, string>> = {
   stopped: 'the other instances have stopped',
   yielded: 'the cluster is merging into another cluster, and its writes are lost',
   replaced:
-    'another cluster has taken over the lease in the checkpoint store, and may lack the latest writes of this one',
+    'another cluster has taken over the lease in the checkpoint store, and may lack the latest writes of this one. This one was blocked, paused or cut off for longer than checkpoint.leaseMs',
 };
 
 export const STATE_LOST =

@@ -100,15 +100,28 @@ export class Witness {
     return this.#usesLease ? this.lease!.lockDelay(ttlMs) : null;
   }
 
+  /**
+   * The only voter takes the start of a run with it when it fails, and its successor would run that again as a first
+   * attempt. For a run from before this cluster, that might go on for ever: the run itself may end each holder.
+   */
+  saveRunStart(due: number, isAtMostOnce: boolean): Promise<void> | null {
+    const { isOnlyVoter, firstIndex } = this.#host.incarnation();
+    const isInherited = due * 1000 < firstIndex;
+    if (!this.#usesLease || !isOnlyVoter || !(isAtMostOnce || isInherited)) return null;
+    this.#host.tickWithin(0);
+    return this.checkpoints.saveSoon();
+  }
+
   /** Called after each tick of the instance's core, which sets the role for the lease. */
   tick(): void {
     const { core, incarnation, isRunning } = this.#host;
     this.lease?.step({ kind: 'tick' });
     if (!isRunning()) return;
     this.gate?.advance();
-    const { status, maySaveState } = core();
-    if (status.founded !== 0 && maySaveState)
-      this.checkpoints.tick(incarnation().replica.driver.isLeader, status.isLeaving);
+    const { status, maySaveState, savesForLeader } = core();
+    const isLeader = status.founded !== 0 && incarnation().replica.driver.isLeader;
+    const duty = isLeader ? 'leader' : 'substitute';
+    this.checkpoints.tick(maySaveState && (isLeader || savesForLeader) ? duty : null, status);
   }
 
   /**
@@ -119,7 +132,7 @@ export class Witness {
     const { core, incarnation, machine } = this.#host;
     const { cluster, isOnlyVoter } = incarnation();
     const isSaved =
-      mayBeLast && core().maySaveState && (await this.checkpoints.saveState()) === 'saved';
+      mayBeLast && core().maySaveState && (await this.checkpoints.saveLast()) === 'saved';
     const isLast = isSaved && isOnlyVoter && this.lease?.view.standing !== undefined;
     const token = machine.locks.tokenAt(machine.applied.index);
     await this.lease?.close(isLast ? { kind: 'last', cluster, token } : { kind: 'idle' });

@@ -84,6 +84,13 @@ test.each([
   expect(view.mayAcknowledge).toBe(continues);
 });
 
+test('an outage lasts until a renewal has worked', () => {
+  const { after, view } = setUp(LEADER);
+  for (let i = 0; i < 3; i++) after(1000, FAILED);
+  after(1000, loaded(1, HELD), FAILED);
+  expect(view.mayAcknowledge).toBe(true);
+});
+
 test('a record with a missing or wrong field is damaged', () => {
   expect(decodeLease(encodeLease(CHALLENGED))).toEqual(CHALLENGED);
   for (const name of Object.keys(HELD))

@@ -159,9 +159,11 @@ export class LeaseCore {
     const isOwn = owns(state, this.#settings, record);
     state.call = null;
     state.nextCallAt = time.monotonic + this.#settings.pollMs;
-    // A load says nothing about saves, unless it shows that a rival's have worked. A save that timed out may have, too.
-    if (state.failure?.isOfSave !== true || (!isOwn && revision !== before?.revision))
-      this.#storeWorks();
+    // An outage lasts until a save works, or the store shows a rival.
+    const isChallenged = this.#settings.isRequired && record.challenges.length > 0;
+    const showsChange = state.failure?.isOfSave !== true || revision !== before?.revision;
+    const renews = isOwn && (role.kind !== 'member' || role.mayRenew);
+    if (showsChange && (!renews || isChallenged)) this.#storeWorks();
     this.#see(revision, record);
     if (!isOwn) {
       const isAnswered = before !== null && clearsChallenge(before.record, record);
@@ -220,6 +222,8 @@ export class LeaseCore {
     if (!owns(state, this.#settings, record) || record.challenges.length > 0) return;
     state.nextCallAt = LONG_AGO;
     if (tenure.isLost) return;
+    if (hasHeld(state) && ageMs(state, this.#settings) >= this.#settings.stepInMs)
+      tenure.steppedInAt = time.elapsed;
     // Rule 3: a candidate may have begun to count at any time after the renewal was sent.
     this.#learn(sentAt.elapsed + this.#settings.durationMs, record.grantTtlMs);
     this.#learnLockWait(sentAt.monotonic + record.lockWaitMs);

@@ -31,6 +31,8 @@ export interface Tenure {
   downUntil: Record<NodeId, number>;
   /** The store has counted as down for this instance at some time. */
   wasDown: boolean;
+  /** When this instance last renewed because the leader had not. */
+  steppedInAt: number;
   askedAt: number;
   wantedTtlMs: number;
   /** The leader's renewals since the record's TTLs changed, and the longest TTL in use at any of them. */
@@ -72,6 +74,7 @@ export function newTenure(): Tenure {
     isHolderAlive: false,
     downUntil: {},
     wasDown: false,
+    steppedInAt: LONG_AGO,
     askedAt: LONG_AGO,
     wantedTtlMs: 0,
     ttlWindow: NO_TTL_WINDOW,

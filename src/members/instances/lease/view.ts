@@ -94,6 +94,11 @@ export class LeaseView {
     return this.#state.role.kind === 'member' && (isFresh(this.#state) || this.toleratesOutage);
   }
 
+  get renewsForLeader(): boolean {
+    const { time, tenure } = this.#state;
+    return time.elapsed - tenure.steppedInAt < this.#settings.durationMs;
+  }
+
   get toleratesOutage(): boolean {
     return toleratesOutage(this.#state, this.#settings);
   }

@@ -27,7 +27,7 @@ export function outageText(problem: string): string {
 }
 
 export function takeoverText({ from, lockWaitMs }: LeaseEffect & { kind: 'tookOver' }): string {
-  return `this instance has taken over the lease from the cluster of ${from}, which has crashed or is cut off. Writes that neither the checkpoint nor a reachable instance has are lost. Locks and jobs wait ${lockWaitMs} ms for that cluster's locks to expire.`;
+  return `this instance has taken over the lease from a cluster that has crashed, lost its quorum or is cut off (last renewed by ${from}). Writes that neither the checkpoint nor a reachable instance has are lost. Locks and jobs wait ${lockWaitMs} ms for that cluster's locks to expire.`;
 }
 
 export function leaseError(outcome: Outcome, why: string): KontikiError {

@@ -1,5 +1,6 @@
 // Platform events in which only the lease in the checkpoint store keeps running instances from forming two clusters.
 
+import { isHeld, type Lock } from '../../coordination/locks/lock.ts';
 import { majority } from '../../raft/quorum.ts';
 import type { Prng } from '../time/prng.ts';
 import type { Platform } from './platform.ts';
@@ -48,8 +49,9 @@ export async function isolatedReplicas(platform: Platform, chance: Prng): Promis
 /** The holder pauses, crashes, stops or loses the store while standbys wait; and so do its successors. */
 export async function pausedHolder(platform: Platform, chance: Prng): Promise<void> {
   if (!(await prepare(platform, chance))) return;
-  startApart(platform, chance);
+  const standbys = startApart(platform, chance);
   await expectTakeover(platform);
+  if (chance.chance(0.35)) await pauseAtGrant(platform, standbys, chance);
   await disturb(platform, chance);
   await finish(platform);
 }
@@ -86,7 +88,6 @@ async function expectTakeover(platform: Platform): Promise<void> {
 
 async function disturb(platform: Platform, chance: Prng): Promise<void> {
   for (let left = chance.between(2, 5); left > 0; left--) {
-    if (chance.chance(0.6)) await untilGrant(platform);
     if (chance.chance(0.5)) disturbStore(platform, chance);
     if (chance.chance(0.7)) disturbHolder(platform, chance);
     await platform.pass(chance.below(3 * LEASE_MS));
@@ -94,12 +95,25 @@ async function disturb(platform: Platform, chance: Prng): Promise<void> {
   }
 }
 
-/** A lock that was just granted is in no checkpoint, so only the lease protects it. */
-async function untilGrant(platform: Platform): Promise<void> {
-  const { watch } = platform.parts;
-  const { grants } = watch;
-  for (let left = LONG_TTL_MS; left > 0 && watch.grants === grants; left -= 50)
-    await platform.pass(50);
+/** The holder pauses with a long lock that is in no checkpoint, and the standbys ask for the same lock. */
+async function pauseAtGrant(
+  platform: Platform,
+  standbys: readonly Pod[],
+  chance: Prng,
+): Promise<void> {
+  const holder = holderOf(platform);
+  const request = ({ node, process }: Pod, granted: (lock: Lock) => void) =>
+    process.enter(() => {
+      const options = { ttlMs: LONG_TTL_MS, waitMs: LONG_TTL_MS };
+      node?.lock(`long ${platform.started}`, options).then(granted, () => {});
+    });
+  request(chance.pick(holder), first => {
+    for (const pod of holder) pod.pause(LONG_TTL_MS, false);
+    const text = () => 'a successor grants a lock that is still held';
+    for (const pod of standbys)
+      request(pod, () => platform.parts.judge.check('holder', pod.id, !isHeld(first), text));
+  });
+  await platform.pass(LONG_TTL_MS);
 }
 
 function disturbStore(platform: Platform, chance: Prng): void {

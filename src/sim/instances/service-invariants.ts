@@ -82,10 +82,6 @@ export class ServiceInvariants {
     this.#holders.set(node, lock);
   }
 
-  get grants(): number {
-    return this.#tokens.size;
-  }
-
   ended(node: NodeId): void {
     this.#holders.delete(node);
   }

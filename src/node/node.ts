@@ -622,9 +622,7 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
 }
 
 function guestError(waitsFor: string | null): KontikiError {
-  const text =
-    waitsFor !== null
-      ? `this instance holds no state yet. Await one read() before localRead(). It is in no cluster: ${waitsFor}.`
-      : 'this instance holds no state yet, and is fetching it. Await one read() before localRead().';
+  const why = waitsFor === null ? '' : ` For that it must first join a cluster: ${waitsFor}.`;
+  const text = `this instance holds no state yet, and is fetching it.${why} Await one read() before localRead().`;
   return new KontikiError('NO_LEADER', 'not-applied', text);
 }

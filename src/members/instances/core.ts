@@ -290,7 +290,7 @@ export class InstanceCore {
 
   #reportLeftOut(): void {
     const self = this.#self;
-    const isAtRisk = this.#hasLeader && self.lease?.view.standing !== 'fresh';
+    const isAtRisk = this.#hasLeader && (self.lease?.view.standing ?? 'none') === 'none';
     const addresses = isAtRisk ? self.peers.refusing(LEFT_OUT_MS) : [];
     if (addresses.some(address => !this.#leftOut.includes(address)))
       self.emit({ kind: 'leftOut', addresses });

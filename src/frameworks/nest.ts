@@ -52,9 +52,9 @@ export class KontikiModule {
       return { ...service, onApplicationShutdown: () => service.node.close() };
     };
     const providers = [
-      { provide: token, inject, useFactory: open },
       { provide: KontikiNode, inject: [token], useFactory: ({ node }: ServiceNode) => node },
       { provide: Readiness, inject: [token], useFactory: (own: ServiceNode) => own.readiness },
+      { provide: token, inject, useFactory: open },
     ];
     return { module: KontikiModule, global: true, imports, providers, exports: providers };
   }

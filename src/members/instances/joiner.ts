@@ -137,7 +137,8 @@ export class Joiner {
     const led = self.peers.statuses
       .filter(status => status.founded !== 0 && !self.isReplaced(status))
       .sort(byAge);
-    const host = led.find(status => this.#mayJoin(status));
+    const host =
+      led.find(status => this.#mayJoin(status)) ?? led.find(status => this.#handsOver(status));
     this.#stalledMs += passedMs;
     if (host !== undefined) return this.#join(host);
     if ('draft' in stage) {
@@ -161,6 +162,15 @@ export class Joiner {
     return (
       voterSets.has(member.pledge) || [member, ...votersOf(promisedVoterSet(member))].some(isListed)
     );
+  }
+
+  /** Discovery may drop instances before they stop. If no listed instance has a cluster, theirs is the last copy of the state. */
+  #handsOver({ isLeaving }: InstanceStatus): boolean {
+    const { promisedCluster, peers, settings } = this.#self;
+    const hasNoCluster = (address: string) =>
+      address === settings.address || peers.statusAt(address)?.founded === 0;
+    const { list } = peers;
+    return isLeaving && promisedCluster === 0 && list.length > 0 && list.every(hasNoCluster);
   }
 
   #enter(stage: Stage): void {
